@@ -49,6 +49,6 @@ pub(super) async fn import(stand: &Stand, domain: &str, log: &Path) -> anyhow::R
     let log = log.to_str().context("the path is UTF-8")?;
     stand
         .node
-        .ask(&["import", "access-log", "--site", domain, log])
+        .command_json(&["import", "access-log", "--site", domain, log])
         .await
 }

@@ -94,7 +94,7 @@ async fn fill(stand: &Stand) -> anyhow::Result<()> {
     let log = stand.folder.path().join(SHOP);
     shop_log::write(&log)?;
     import(stand, SHOP, &log).await?;
-    stand.node.ask(&["archive", "seal"]).await.map(drop)
+    stand.node.command_json(&["archive", "seal"]).await.map(drop)
 }
 
 /// The access log of a site: visits of one to nine page views, pages by Zipf.

@@ -10,8 +10,8 @@ use tempfile::TempDir;
 use tokio::time::sleep;
 
 use ringtail_harness::{
-    client::Client,
-    process::{Node, NodeOptions},
+    client::TestClient,
+    process::{WorkloadNode, TestNodeOptions},
 };
 
 /// Sites added at the same time.
@@ -23,10 +23,10 @@ const WAITING_MAX: Duration = Duration::from_secs(300);
 
 /// A node, its folder, and a client with all rights.
 pub(super) struct Stand {
-    pub(super) node: Node,
+    pub(super) node: WorkloadNode,
     pub(super) folder: TempDir,
     pub(super) token: String,
-    pub(super) client: Client,
+    pub(super) client: TestClient,
     http: reqwest::Client,
 }
 
@@ -39,7 +39,7 @@ impl Stand {
     /// The same, configured by more variables of the environment.
     pub(super) async fn start_with(environment: &[(&str, &str)]) -> anyhow::Result<Self> {
         let folder = tempfile::tempdir_in(".")?;
-        let mut options = NodeOptions::new(folder.path().join("data"))?;
+        let mut options = TestNodeOptions::new(folder.path().join("data"))?;
         for name in [
             "SITE_EVENTS_PER_SECOND_MAX",
             "ADDRESS_EVENTS_PER_SECOND_MAX",
@@ -52,12 +52,12 @@ impl Stand {
             let variable = ((*name).to_owned(), (*value).to_owned());
             options.environment.push(variable);
         }
-        let node = Node::start(options).await?;
+        let node = WorkloadNode::start(options).await?;
         Ok(Self {
             token: node.admin_token()?,
             node,
             folder,
-            client: Client::new()?,
+            client: TestClient::new()?,
             http: reqwest::Client::new(),
         })
     }
@@ -146,13 +146,13 @@ impl Stand {
 
     /// Ends the node and starts it again on the same data.
     pub(super) async fn restart(mut self) -> anyhow::Result<Self> {
-        self.node = Node::start(self.node.kill().await?).await?;
+        self.node = WorkloadNode::start(self.node.kill().await?).await?;
         Ok(self)
     }
 
     /// Lets the node drain and starts it again on the same data.
     pub(super) async fn drain(mut self) -> anyhow::Result<Self> {
-        self.node = Node::start(self.node.terminate().await?).await?;
+        self.node = WorkloadNode::start(self.node.terminate().await?).await?;
         Ok(self)
     }
 

@@ -22,9 +22,9 @@ use tokio::{
 use crate::watch::watch_counts;
 use ringtail_harness::{
     checkers::Violation,
-    client::Client,
-    process::{Node, NodeOptions},
-    workload::{Driver, DriverOptions, Endpoint, GeneratorOptions, Ledger, Outcome, Site},
+    client::TestClient,
+    process::{WorkloadNode, TestNodeOptions},
+    workload::{WorkloadDriver, WorkloadDriverOptions, NodeEndpoint, WorkloadOptions, EventLedger, EventOutcome, WorkloadSite},
 };
 
 pub use read::Reader;
@@ -46,7 +46,7 @@ pub struct RunOptions {
     /// Batches started each second.
     pub batches_per_second: u32,
     /// How to start the node.
-    pub node: NodeOptions,
+    pub node: TestNodeOptions,
 }
 
 /// What a run found.
@@ -98,8 +98,8 @@ impl fmt::Display for Report {
 /// # Errors
 /// When the node does something that no checker has a word for: it ends by itself, refuses to start, never answers.
 pub async fn run(options: RunOptions) -> anyhow::Result<Report> {
-    let sites = Site::three();
-    let node = Node::start(options.node.clone()).await?;
+    let sites = WorkloadSite::standard_sites();
+    let node = WorkloadNode::start(options.node.clone()).await?;
     let mut keys = HashMap::new();
     for site in &sites {
         keys.insert(
@@ -107,11 +107,11 @@ pub async fn run(options: RunOptions) -> anyhow::Result<Report> {
             node.add_site(&site.domain, site.timezone).await?,
         );
     }
-    let reader = Reader::new(Client::new()?, node.admin_token()?);
+    let reader = Reader::new(TestClient::new()?, node.admin_token()?);
     let (endpoint, endpoint_seen) = watch::channel(vec![endpoint_of(&node, 0)]);
-    let mut driver = Driver::start(
-        DriverOptions {
-            plan: GeneratorOptions::new(options.seed, Timestamp::now()),
+    let mut driver = WorkloadDriver::start(
+        WorkloadDriverOptions {
+            plan: WorkloadOptions::new(options.seed, Timestamp::now()),
             grpc_domain: sites
                 .first()
                 .context("there are three sites")?
@@ -127,11 +127,11 @@ pub async fn run(options: RunOptions) -> anyhow::Result<Report> {
     let watcher = tokio::spawn(watching);
     let (node, kills, mut restarts) =
         kill_and_restart(&options, node, &endpoint, &mut driver).await?;
-    let ledger = driver.settle().await?;
+    let ledger = driver.finish().await?;
     drop(stop_watching);
     let mut violations = watcher.await?.violations;
     // A drain writes everything down; what comes back is the checkpoint's word, not the memory's.
-    let node = Node::start(node.terminate().await?).await?;
+    let node = WorkloadNode::start(node.terminate().await?).await?;
     restarts.push(node.ready_after);
     let checked = reader.check(&node.http, &sites, &ledger).await?;
     violations.extend(checked.violations);
@@ -142,8 +142,8 @@ pub async fn run(options: RunOptions) -> anyhow::Result<Report> {
     Ok(Report {
         seed: options.seed,
         kills,
-        acknowledged: ledger.count(&Outcome::Acknowledged),
-        unknown: ledger.count(&Outcome::Unknown),
+        acknowledged: ledger.count(&EventOutcome::Acknowledged),
+        unknown: ledger.count(&EventOutcome::Unknown),
         unknown_counted: unknown_counted(&ledger, &checked.present),
         duplicates: ledger.duplicates(),
         restart_max: restarts.into_iter().max().unwrap_or_default(),
@@ -181,47 +181,47 @@ pub(crate) fn whole_minutes(lasting: Duration) -> u64 {
     lasting.as_millis().div_ceil(60_000).max(1) as u64
 }
 
-fn endpoint_of(node: &Node, life: u32) -> Endpoint {
-    Endpoint {
+fn endpoint_of(node: &WorkloadNode, life: u32) -> NodeEndpoint {
+    NodeEndpoint {
         http: node.http.clone(),
         grpc: node.grpc.clone(),
-        life,
+        incarnation: life,
     }
 }
 
 async fn kill_and_restart(
     options: &RunOptions,
-    mut node: Node,
-    endpoint: &watch::Sender<Vec<Endpoint>>,
-    driver: &mut Driver,
-) -> anyhow::Result<(Node, u32, Vec<Duration>)> {
+    mut node: WorkloadNode,
+    endpoint: &watch::Sender<Vec<NodeEndpoint>>,
+    driver: &mut WorkloadDriver,
+) -> anyhow::Result<(WorkloadNode, u32, Vec<Duration>)> {
     // Another stream of randomness than the plan's.
     let mut random = ChaCha8Rng::seed_from_u64(options.seed.wrapping_add(1));
     let started = Instant::now();
     let mut restarts = Vec::new();
     let mut kills = 0;
     while kills < options.kills || started.elapsed() < options.lasting {
-        driver.acknowledged_more(ACKNOWLEDGED_MIN).await?;
+        driver.wait_for_acknowledgements(ACKNOWLEDGED_MIN).await?;
         // The random moment itself; nothing is awaited here.
         sleep(Duration::from_millis(random.random_range(0..800))).await;
         let again = node.kill().await?;
         endpoint.send_replace(Vec::new());
         kills += 1;
-        node = Node::start(again).await?;
+        node = WorkloadNode::start(again).await?;
         restarts.push(node.ready_after);
         endpoint.send_replace(vec![endpoint_of(&node, kills)]);
     }
-    driver.acknowledged_more(ACKNOWLEDGED_MIN).await?;
+    driver.wait_for_acknowledgements(ACKNOWLEDGED_MIN).await?;
     Ok((node, kills, restarts))
 }
 
 /// Events of counted batches whose answer never came.
-fn unknown_counted(ledger: &Ledger, present: &BTreeSet<u64>) -> usize {
+fn unknown_counted(ledger: &EventLedger, present: &BTreeSet<u64>) -> usize {
     let batches = ledger.entries().map(|entry| &entry.batch);
     let counted = batches.filter(|batch| present.contains(&batch.number));
     let events = counted.flat_map(|batch| &batch.events);
     events
-        .filter(|event| *ledger.outcome(event.id) == Outcome::Unknown)
+        .filter(|event| *ledger.outcome(event.id) == EventOutcome::Unknown)
         .count()
 }
 

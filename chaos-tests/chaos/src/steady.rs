@@ -7,21 +7,21 @@ use jiff::Timestamp;
 
 use crate::run::Reader;
 use ringtail_harness::{
-    checkers::{check_numbers, check_pages, sessionise},
-    client::Client,
-    process::Node,
-    workload::{Generator, GeneratorOptions, Ledger, Site},
+    checkers::{check_site_counts, check_pages, predict_counts},
+    client::TestClient,
+    process::WorkloadNode,
+    workload::{WorkloadGenerator, WorkloadOptions, EventLedger, WorkloadSite},
 };
 
 /// One site, one client that waits for each answer.
 #[derive(Debug)]
 pub struct Steady {
-    site: Site,
+    site: WorkloadSite,
     key: String,
-    client: Client,
+    client: TestClient,
     reader: Reader,
-    generator: Generator,
-    ledger: Ledger,
+    generator: WorkloadGenerator,
+    ledger: EventLedger,
 }
 
 impl Steady {
@@ -29,25 +29,25 @@ impl Steady {
     ///
     /// # Errors
     /// When the node refuses.
-    pub async fn start(node: &Node) -> anyhow::Result<Self> {
-        let site = Site {
+    pub async fn start(node: &WorkloadNode) -> anyhow::Result<Self> {
+        let site = WorkloadSite {
             domain: "steady.example".to_owned(),
             timezone: "UTC",
             offset_minutes: 0,
         };
-        let client = Client::new()?;
-        let plan = GeneratorOptions {
+        let client = TestClient::new()?;
+        let plan = WorkloadOptions {
             sites: vec![site.clone()],
             recent_hours: 1,
             recent_percent: 100,
-            ..GeneratorOptions::new(1, Timestamp::now())
+            ..WorkloadOptions::new(1, Timestamp::now())
         };
         Ok(Self {
             key: node.add_site(&site.domain, site.timezone).await?,
             reader: Reader::new(client.clone(), node.admin_token()?),
             client,
-            generator: Generator::new(plan),
-            ledger: Ledger::default(),
+            generator: WorkloadGenerator::new(plan),
+            ledger: EventLedger::default(),
             site,
         })
     }
@@ -56,11 +56,11 @@ impl Steady {
     ///
     /// # Errors
     /// When one is not acknowledged; that one is unknown from now on.
-    pub async fn send(&mut self, node: &Node, batches: usize) -> anyhow::Result<()> {
+    pub async fn send(&mut self, node: &WorkloadNode, batches: usize) -> anyhow::Result<()> {
         for batch in self.generator.by_ref().take(batches) {
-            self.ledger.sending(&batch);
+            self.ledger.record_attempt(&batch);
             let answer = self.client.send(&node.http, &self.key, &batch).await?;
-            self.ledger.answered(&batch, &answer);
+            self.ledger.record_response(&batch, &answer);
         }
         Ok(())
     }
@@ -69,14 +69,14 @@ impl Steady {
     ///
     /// # Errors
     /// When a promise is broken, with all that was found.
-    pub async fn check(&self, node: &Node) -> anyhow::Result<()> {
+    pub async fn check(&self, node: &WorkloadNode) -> anyhow::Result<()> {
         let pages: BTreeMap<_, _> = self.reader.pages(&node.http, &self.site).await?;
         let (mut violations, present) = check_pages(&self.ledger, &pages);
         let batches = self.ledger.entries().map(|entry| &entry.batch);
         let counted = batches.filter(|batch| present.contains(&batch.number));
-        let predicted = sessionise(&self.site, counted);
+        let predicted = predict_counts(&self.site, counted);
         let numbers = self.reader.numbers(&node.http, &self.site).await?;
-        violations.extend(check_numbers(&self.site.domain, &predicted, &numbers));
+        violations.extend(check_site_counts(&self.site.domain, &predicted, &numbers));
         let found: Vec<String> = violations.iter().map(ToString::to_string).collect();
         ensure!(found.is_empty(), "{}", found.join("\n"));
         Ok(())

@@ -9,8 +9,8 @@ use tokio::{
 
 use crate::run::Reader;
 use ringtail_harness::{
-    checkers::{Monotonic, Violation},
-    workload::{Endpoint, Site},
+    checkers::{MonotonicChecker, Violation},
+    workload::{NodeEndpoint, WorkloadSite},
 };
 
 /// Between two questions.
@@ -29,11 +29,11 @@ pub(crate) struct Watched {
 /// next node.
 pub(crate) async fn watch_counts(
     reader: Reader,
-    sites: Vec<Site>,
-    mut endpoints: watch::Receiver<Vec<Endpoint>>,
+    sites: Vec<WorkloadSite>,
+    mut endpoints: watch::Receiver<Vec<NodeEndpoint>>,
     mut stopped: oneshot::Receiver<()>,
 ) -> Watched {
-    let mut monotonic = Monotonic::default();
+    let mut monotonic = MonotonicChecker::default();
     let mut sessions: BTreeMap<String, String> = BTreeMap::new();
     let mut watched = Watched::default();
     let mut turn = 0_usize;

@@ -1,6 +1,6 @@
-//! Compares what the node counts with what the clients know.
+//! Compares a node's counts with the clients' record of sent events.
 
-mod sessions;
+mod visits;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -8,135 +8,135 @@ use std::{
     time::Duration,
 };
 
-pub use sessions::{HourCounts, SiteCounts, sessionise};
+pub use visits::{HourCounts, SiteCounts, predict_counts};
 
-use crate::workload::{Entry, Ledger, Outcome};
+use crate::workload::{LedgerEntry, EventLedger, EventOutcome};
 
-/// What one page counts.
+/// The counts of one page.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PageCounts {
-    /// Events, engagement left out.
+    /// Events, excluding engagement.
     pub events: u64,
     /// Page views.
     pub pageviews: u64,
 }
 
-/// A promise that was broken.
+/// A violated guarantee.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Violation {
-    /// Acknowledged, but not counted, or not wholly.
+    /// An acknowledged batch is not counted, or only in part.
     AcknowledgedLost {
-        /// The batch.
+        /// The batch number.
         batch: u64,
-        /// What was sent.
+        /// The counts that were sent.
         sent: PageCounts,
-        /// What is counted.
+        /// The counts that the node reports.
         counted: PageCounts,
     },
-    /// Counted more than once.
+    /// A batch is counted more than once.
     CountedTwice {
-        /// The batch.
+        /// The batch number.
         batch: u64,
-        /// What was sent.
+        /// The counts that were sent.
         sent: PageCounts,
-        /// What is counted.
+        /// The counts that the node reports.
         counted: PageCounts,
     },
-    /// Counted in part: events of one request are counted together or not at all.
+    /// A batch is counted in part, although the events of one request must be counted together or not at all.
     CountedInPart {
-        /// The batch.
+        /// The batch number.
         batch: u64,
-        /// What was sent.
+        /// The counts that were sent.
         sent: PageCounts,
-        /// What is counted.
+        /// The counts that the node reports.
         counted: PageCounts,
     },
-    /// A page is counted that nobody sent.
+    /// A page is counted that no client sent.
     NeverSent {
-        /// Site and page.
+        /// The domain and path of the page.
         page: String,
     },
-    /// An event of the plan was refused.
-    Refused {
-        /// The batch.
+    /// A planned event was rejected.
+    Rejected {
+        /// The batch number.
         batch: u64,
-        /// The reason given.
+        /// The reason that the node gave.
         reason: String,
     },
-    /// A site's numbers are not those predicted for the set that was counted.
-    Numbers {
-        /// The site.
+    /// A site's counts differ from those predicted for the batches that were counted.
+    WrongCounts {
+        /// The site's domain.
         domain: String,
-        /// Which numbers.
+        /// The counts that differ: the totals or one hour.
         of: String,
-        /// Predicted.
+        /// The predicted counts.
         predicted: String,
-        /// Counted.
+        /// The counts that the node reports.
         counted: String,
     },
-    /// A count fell while events only came.
+    /// A count decreased although events were only added.
     CountFell {
-        /// The site.
+        /// The site's domain.
         domain: String,
-        /// Earlier count.
+        /// The earlier count.
         before: u64,
-        /// Later count.
+        /// The later count.
         after: u64,
     },
     /// A restart took too long.
     SlowRestart {
-        /// How long.
+        /// The duration of the restart.
         took: Duration,
     },
-    /// A probe's site does not count what was acknowledged.
-    Probes {
-        /// The site.
+    /// The count of a probe's site does not match the acknowledged events.
+    WrongProbeCount {
+        /// The site's domain.
         domain: String,
-        /// Acknowledged events.
+        /// The number of acknowledged events.
         acknowledged: u64,
-        /// Events that nobody took; they may count or not.
+        /// The number of events that no node accepted. They may or may not be counted.
         failed: u64,
-        /// What is counted.
+        /// The count that the node reports.
         counted: u64,
     },
-    /// Two replicas at one index hold different states.
+    /// Two replicas have different states at the same log index.
     Diverged {
-        /// The group.
+        /// The group id.
         group: u64,
-        /// The index.
+        /// The log index.
         index: u64,
-        /// The nodes.
+        /// The ids of the two nodes.
         nodes: (u64, u64),
         /// The sites whose states differ.
         sites: Vec<String>,
     },
     /// After a fault was healed, some partition did not acknowledge by quorum in time.
     NotLive {
-        /// The fault.
+        /// The name of the fault.
         fault: &'static str,
-        /// How long was waited.
+        /// The time waited.
         waited: Duration,
     },
-    /// One of several nodes broke a promise.
-    On {
-        /// The node.
+    /// A violation on one of several nodes.
+    OnNode {
+        /// The node's name.
         node: String,
-        /// The promise.
+        /// The violation on that node.
         violation: Box<Violation>,
     },
 }
 
 impl Violation {
-    /// The same, of one node among several.
+    /// Attributes the violation to one node.
     #[must_use]
-    pub fn on(self, node: &str) -> Self {
-        Self::On {
+    pub fn on_node(self, node: &str) -> Self {
+        Self::OnNode {
             node: node.to_owned(),
             violation: Box::new(self),
         }
     }
 
-    /// One word for programs.
+    /// Returns a machine-readable name for the kind of violation.
     #[must_use]
     pub fn kind(&self) -> &'static str {
         match self {
@@ -144,14 +144,14 @@ impl Violation {
             Self::CountedTwice { .. } => "counted_twice",
             Self::CountedInPart { .. } => "counted_in_part",
             Self::NeverSent { .. } => "never_sent",
-            Self::Refused { .. } => "refused",
-            Self::Numbers { .. } => "numbers",
+            Self::Rejected { .. } => "refused",
+            Self::WrongCounts { .. } => "numbers",
             Self::CountFell { .. } => "count_fell",
             Self::SlowRestart { .. } => "slow_restart",
-            Self::Probes { .. } => "probes",
+            Self::WrongProbeCount { .. } => "probes",
             Self::Diverged { .. } => "diverged",
             Self::NotLive { .. } => "not_live",
-            Self::On { violation, .. } => violation.kind(),
+            Self::OnNode { violation, .. } => violation.kind(),
         }
     }
 }
@@ -165,7 +165,7 @@ impl fmt::Display for Violation {
                 counted,
             } => write!(
                 formatter,
-                "batch {batch} was acknowledged with {sent:?}, counted is {counted:?}"
+                "batch {batch} was acknowledged with {sent:?}, but the node counts {counted:?}"
             ),
             Self::CountedTwice {
                 batch,
@@ -174,7 +174,7 @@ impl fmt::Display for Violation {
             } => {
                 write!(
                     formatter,
-                    "batch {batch} holds {sent:?}, counted is {counted:?}"
+                    "batch {batch} has {sent:?}, but the node counts {counted:?}"
                 )
             }
             Self::CountedInPart {
@@ -185,18 +185,18 @@ impl fmt::Display for Violation {
                 formatter,
                 "unknown batch {batch} holds {sent:?}, counted in part: {counted:?}"
             ),
-            Self::NeverSent { page } => write!(formatter, "{page} is counted, nobody sent it"),
-            Self::Refused { batch, reason } => {
-                write!(formatter, "an event of batch {batch} was refused: {reason}")
+            Self::NeverSent { page } => write!(formatter, "{page} is counted but was never sent"),
+            Self::Rejected { batch, reason } => {
+                write!(formatter, "an event of batch {batch} was rejected: {reason}")
             }
-            Self::Numbers {
+            Self::WrongCounts {
                 domain,
-                of,
+                of: scope,
                 predicted,
                 counted,
             } => write!(
                 formatter,
-                "{of} of {domain}: predicted {predicted}, counted {counted}"
+                "{scope} of {domain}: predicted {predicted}, counted {counted}"
             ),
             Self::CountFell {
                 domain,
@@ -209,7 +209,7 @@ impl fmt::Display for Violation {
                 )
             }
             Self::SlowRestart { took } => write!(formatter, "a restart took {took:?}"),
-            Self::Probes {
+            Self::WrongProbeCount {
                 domain,
                 acknowledged,
                 failed,
@@ -231,18 +231,18 @@ impl fmt::Display for Violation {
             Self::NotLive { fault, waited } => {
                 write!(formatter, "not live {waited:?} after {fault} was healed")
             }
-            Self::On { node, violation } => write!(formatter, "{node}: {violation}"),
+            Self::OnNode { node, violation } => write!(formatter, "{node}: {violation}"),
         }
     }
 }
 
-/// Exactly once for what was acknowledged, at most once for what is unknown.
+/// Checks that acknowledged batches are counted exactly once and unknown batches at most once.
 ///
-/// `counted` holds the counts of each (domain, page). The second answer names the batches that are counted: with them
-/// the numbers of each site can be predicted.
+/// `counted` holds the counts of each (domain, page). Returns the violations and the numbers of the counted batches,
+/// from which each site's counts can be predicted.
 #[must_use]
 pub fn check_pages(
-    ledger: &Ledger,
+    ledger: &EventLedger,
     counted: &BTreeMap<(String, String), PageCounts>,
 ) -> (Vec<Violation>, BTreeSet<u64>) {
     let mut violations = Vec::new();
@@ -266,7 +266,7 @@ pub fn check_pages(
     (violations, present)
 }
 
-fn check_batch(ledger: &Ledger, entry: &Entry, counted: PageCounts) -> Option<Violation> {
+fn check_batch(ledger: &EventLedger, entry: &LedgerEntry, counted: PageCounts) -> Option<Violation> {
     let number = entry.batch.number;
     let sent = PageCounts {
         events: entry.batch.events.len() as u64,
@@ -275,14 +275,14 @@ fn check_batch(ledger: &Ledger, entry: &Entry, counted: PageCounts) -> Option<Vi
     let mut is_acknowledged = false;
     for event in &entry.batch.events {
         match ledger.outcome(event.id) {
-            Outcome::Refused(reason) => {
-                return Some(Violation::Refused {
+            EventOutcome::Rejected(reason) => {
+                return Some(Violation::Rejected {
                     batch: number,
                     reason: reason.clone(),
                 });
             }
-            Outcome::Acknowledged => is_acknowledged = true,
-            Outcome::Unknown => {}
+            EventOutcome::Acknowledged => is_acknowledged = true,
+            EventOutcome::Unknown => {}
         }
     }
     if counted == sent || (!is_acknowledged && counted == PageCounts::default()) {
@@ -311,14 +311,14 @@ fn check_batch(ledger: &Ledger, entry: &Entry, counted: PageCounts) -> Option<Vi
     })
 }
 
-/// Compares a site's numbers with those predicted, hour by hour and in total.
+/// Compares a site's counts with the predicted ones, by hour and in total.
 #[must_use]
-pub fn check_numbers(domain: &str, predicted: &SiteCounts, counted: &SiteCounts) -> Vec<Violation> {
+pub fn check_site_counts(domain: &str, predicted: &SiteCounts, counted: &SiteCounts) -> Vec<Violation> {
     let mut violations = Vec::new();
-    let mut differ = |of: String, predicted: String, counted: String| {
-        violations.push(Violation::Numbers {
+    let mut differ = |scope: String, predicted: String, counted: String| {
+        violations.push(Violation::WrongCounts {
             domain: domain.to_owned(),
-            of,
+            of: scope,
             predicted,
             counted,
         });
@@ -345,15 +345,15 @@ pub fn check_numbers(domain: &str, predicted: &SiteCounts, counted: &SiteCounts)
     violations
 }
 
-/// Counts of a site that was asked again and again; a fall is a violation.
+/// Tracks repeated counts of each site and reports any decrease as a violation.
 #[derive(Debug, Default)]
-pub struct Monotonic {
+pub struct MonotonicChecker {
     last: BTreeMap<String, u64>,
     violations: Vec<Violation>,
 }
 
-impl Monotonic {
-    /// Notes a count.
+impl MonotonicChecker {
+    /// Records a count.
     pub fn observe(&mut self, domain: &str, count: u64) {
         let last = self.last.entry(domain.to_owned()).or_default();
         if count < *last {
@@ -366,7 +366,7 @@ impl Monotonic {
         *last = count;
     }
 
-    /// What was found.
+    /// Returns the violations found so far.
     #[must_use]
     pub fn violations(&self) -> &[Violation] {
         &self.violations
@@ -379,26 +379,26 @@ mod tests {
 
     use super::*;
     use crate::{
-        client::Answer,
-        workload::{Batch, Generator, GeneratorOptions},
+        client::BatchResponse,
+        workload::{WorkloadBatch, WorkloadGenerator, WorkloadOptions},
     };
 
-    fn batch() -> Batch {
-        let options = GeneratorOptions::new(1, Timestamp::from_second(1_750_000_000).unwrap());
-        Generator::new(options)
+    fn batch() -> WorkloadBatch {
+        let options = WorkloadOptions::new(1, Timestamp::from_second(1_750_000_000).unwrap());
+        WorkloadGenerator::new(options)
             .find(|batch| batch.events.len() > 3)
             .unwrap()
     }
 
     fn check(is_acknowledged: bool, counted: impl Fn(PageCounts) -> PageCounts) -> Vec<Violation> {
         let batch = batch();
-        let mut ledger = Ledger::default();
-        ledger.sending(&batch);
+        let mut ledger = EventLedger::default();
+        ledger.record_attempt(&batch);
         if is_acknowledged {
             let accepted = batch.events.len() as u64;
-            ledger.answered(
+            ledger.record_response(
                 &batch,
-                &Answer {
+                &BatchResponse {
                     accepted,
                     duplicate: 0,
                     dropped: Vec::new(),
@@ -454,8 +454,8 @@ mod tests {
     }
 
     #[test]
-    fn a_count_that_falls_is_noticed() {
-        let mut monotonic = Monotonic::default();
+    fn decreasing_count_is_detected() {
+        let mut monotonic = MonotonicChecker::default();
         for count in [1, 5, 5, 4] {
             monotonic.observe("a.example", count);
         }

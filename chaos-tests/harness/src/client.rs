@@ -1,45 +1,45 @@
-//! What a client of the public interfaces says and hears: batches over HTTP, queries.
+//! A client of the public HTTP API that sends batches and runs queries.
 
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use serde_json::{Value, json};
 
-use crate::workload::{Batch, EventName};
+use crate::workload::{WorkloadBatch, PlannedEventName};
 
-/// A browser that no rule takes for a robot.
+/// A browser user agent that no rule classifies as a bot.
 pub const USER_AGENT: &str =
     "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0";
 
-/// A client that waits longer than this learns nothing: the batch is in doubt. A node without optimisation, on a busy
-/// machine, takes a third of it for its first answer.
-const ANSWER_AFTER_MAX: Duration = Duration::from_secs(30);
+/// After this time the client gives up and the batch's outcome is unknown. An unoptimized node on a busy machine needs
+/// a third of it for its first response.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// An HTTP client of one node; cheap to clone, keeps its connections.
+/// An HTTP client for nodes. It is cheap to clone and reuses its connections.
 #[derive(Clone, Debug)]
-pub struct Client {
+pub struct TestClient {
     http: reqwest::Client,
 }
 
-/// What became of a batch that was answered.
+/// A node's response to a batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Answer {
-    /// Counted now; late ones, which wait to be merged, among them.
+pub struct BatchResponse {
+    /// The number of newly accepted events, including late ones that wait to be merged.
     pub accepted: u64,
-    /// Counted before.
+    /// The number of events that were already counted.
     pub duplicate: u64,
-    /// Position and reason of each event that was not counted.
+    /// The position and drop reason of each event that was not counted.
     pub dropped: Vec<(usize, String)>,
 }
 
-impl Client {
-    /// A client that gives up after a while.
+impl TestClient {
+    /// Creates a client with a request timeout.
     ///
     /// # Errors
-    /// When the platform has no sockets.
+    /// Fails if the HTTP client cannot be initialized.
     pub fn new() -> anyhow::Result<Self> {
         let http = reqwest::Client::builder()
-            .timeout(ANSWER_AFTER_MAX)
+            .timeout(RESPONSE_TIMEOUT)
             .build()?;
         Ok(Self { http })
     }
@@ -47,8 +47,8 @@ impl Client {
     /// Sends a batch and waits until it is applied.
     ///
     /// # Errors
-    /// Whatever went wrong, the batch is in doubt.
-    pub async fn send(&self, http: &str, key: &str, batch: &Batch) -> anyhow::Result<Answer> {
+    /// After any error the batch's outcome is unknown.
+    pub async fn send(&self, http: &str, key: &str, batch: &WorkloadBatch) -> anyhow::Result<BatchResponse> {
         let response = self
             .http
             .post(format!("http://{http}/api/v1/events"))
@@ -59,19 +59,19 @@ impl Client {
         let status = response.status();
         let text = response.text().await?;
         ensure!(status.is_success(), "{status}: {text}");
-        let answer = answer(&serde_json::from_str(&text)?).with_context(|| text.clone())?;
-        let answered = answer.accepted + answer.duplicate + answer.dropped.len() as u64;
+        let parsed = parse_batch_response(&serde_json::from_str(&text)?).with_context(|| text.clone())?;
+        let reported = parsed.accepted + parsed.duplicate + parsed.dropped.len() as u64;
         ensure!(
-            answered == batch.events.len() as u64,
-            "an answer for {answered} events: {text}"
+            reported == batch.events.len() as u64,
+            "the response covers {reported} events: {text}"
         );
-        Ok(answer)
+        Ok(parsed)
     }
 
-    /// Asks `POST /api/v2/query`.
+    /// Sends `POST /api/v2/query`.
     ///
     /// # Errors
-    /// When the node does not answer 200.
+    /// Fails unless the node responds with 200.
     pub async fn query(&self, http: &str, token: &str, query: &Value) -> anyhow::Result<Value> {
         let response = self
             .http
@@ -82,27 +82,27 @@ impl Client {
             .await?;
         let status = response.status();
         let text = response.text().await?;
-        ensure!(status.is_success(), "{query} is answered {status}: {text}");
+        ensure!(status.is_success(), "{query} failed with {status}: {text}");
         serde_json::from_str(&text).with_context(|| text.clone())
     }
 
-    /// Status of a GET, and the body.
+    /// Sends a GET request and returns the status and the body.
     ///
     /// # Errors
-    /// When the node does not answer.
+    /// Fails if the node does not respond.
     pub async fn get(&self, http: &str, path: &str) -> anyhow::Result<(u16, String)> {
         let response = self.http.get(format!("http://{http}{path}")).send().await?;
         Ok((response.status().as_u16(), response.text().await?))
     }
 }
 
-fn body(batch: &Batch) -> Value {
+fn body(batch: &WorkloadBatch) -> Value {
     let events = batch.events.iter().map(|event| {
         json!({
             "id": event.id.to_string(),
             "name": match event.name {
-                EventName::Pageview => "pageview",
-                EventName::Custom => "signup",
+                PlannedEventName::Pageview => "pageview",
+                PlannedEventName::Custom => "signup",
             },
             "url": batch.url(),
             "time": event.time.to_string(),
@@ -113,7 +113,7 @@ fn body(batch: &Batch) -> Value {
     json!({ "site": batch.domain, "events": events.collect::<Vec<_>>() })
 }
 
-fn answer(document: &Value) -> Option<Answer> {
+fn parse_batch_response(document: &Value) -> Option<BatchResponse> {
     let dropped = match document.get("dropped") {
         Some(Value::Array(items)) => items
             .iter()
@@ -125,7 +125,7 @@ fn answer(document: &Value) -> Option<Answer> {
             .collect::<Option<Vec<_>>>()?,
         _ => Vec::new(),
     };
-    Some(Answer {
+    Some(BatchResponse {
         accepted: document.get("accepted")?.as_u64()? + document.get("pending")?.as_u64()?,
         duplicate: document.get("duplicate")?.as_u64()?,
         dropped,

@@ -1,4 +1,5 @@
-//! The real binary as a process: start, wait for readiness, kill, end, ask through its command line.
+//! Runs the real binary as a process: starts it, waits for readiness, kills or stops it, and runs CLI commands against
+//! it.
 
 mod binary;
 mod server;
@@ -20,35 +21,35 @@ use tokio::time::timeout;
 pub use binary::{binary, profile_folder};
 pub use server::{ReadyLine, ServerProcess, add_serve_arguments};
 
-/// Longer than any start that is still a start.
-const READY_AFTER_MAX: Duration = Duration::from_secs(60);
-/// Longer than any drain that is still a drain.
-const ENDED_AFTER_MAX: Duration = Duration::from_secs(60);
-/// How much of a node's last words an error repeats.
-const LAST_WORDS_BYTES_MAX: u64 = 4096;
+/// The maximum time for a node to become ready.
+const READY_TIMEOUT: Duration = Duration::from_secs(60);
+/// The maximum time for a node to exit after a graceful shutdown starts.
+const EXIT_TIMEOUT: Duration = Duration::from_secs(60);
+/// The maximum length of the stderr excerpt in an error.
+const STDERR_TAIL_BYTES_MAX: u64 = 4096;
 
-/// How to start a node.
+/// Options for starting a node.
 #[derive(Clone, Debug)]
-pub struct NodeOptions {
-    /// The binary.
+pub struct TestNodeOptions {
+    /// The path of the `ringtail` binary.
     pub binary: PathBuf,
-    /// Where it keeps its data.
+    /// The node's data directory.
     pub data_dir: PathBuf,
-    /// More arguments of `serve`.
+    /// Extra arguments for `serve`.
     pub arguments: Vec<String>,
-    /// More environment.
+    /// Extra environment variables.
     pub environment: Vec<(String, String)>,
-    /// What starts the binary, with its own arguments; empty for the binary itself. It must replace itself by the binary.
+    /// A wrapper command with its arguments, or empty to run the binary directly. The wrapper must `exec` the binary.
     pub launcher: Vec<String>,
-    /// Where the node's stderr of all its lives is kept, if not beside the data.
+    /// The file that collects the node's stderr across restarts. The default is next to the data directory.
     pub stderr: Option<PathBuf>,
 }
 
-impl NodeOptions {
-    /// A node with its data in this folder and otherwise as it comes.
+impl TestNodeOptions {
+    /// Creates default options for a node with this data directory.
     ///
     /// # Errors
-    /// When the binary is not built.
+    /// Fails if the binary is not built.
     pub fn new(data_dir: impl Into<PathBuf>) -> anyhow::Result<Self> {
         Ok(Self {
             binary: binary()?,
@@ -60,7 +61,7 @@ impl NodeOptions {
         })
     }
 
-    /// Where the node's stderr of all its lives is kept: beside the data, never in it.
+    /// Returns the file that collects the node's stderr across restarts. It is never inside the data directory.
     #[must_use]
     pub fn stderr_path(&self) -> PathBuf {
         let beside = || self.data_dir.with_extension("stderr");
@@ -89,77 +90,77 @@ impl NodeOptions {
         Ok(command)
     }
 
-    /// Starts the node and expects it to refuse; the answer is its exit status and what it said on stderr.
+    /// Starts a node that is expected to fail, and returns its exit status and stderr.
     ///
     /// # Errors
-    /// When it starts all the same, or neither starts nor ends.
-    pub async fn start_refused(&self) -> anyhow::Result<End> {
-        let said_before = fs::metadata(self.stderr_path()).map_or(0, |metadata| metadata.len());
+    /// Fails if the node does not exit in time.
+    pub async fn start_expecting_failure(&self) -> anyhow::Result<NodeExit> {
+        let stderr_offset = fs::metadata(self.stderr_path()).map_or(0, |metadata| metadata.len());
         let mut child = ServerProcess::spawn(&mut self.command()?)?;
-        let ended = timeout(READY_AFTER_MAX, child.wait()).await;
-        let message = read_from(&self.stderr_path(), said_before)?;
+        let ended = timeout(READY_TIMEOUT, child.wait()).await;
+        let message = read_from(&self.stderr_path(), stderr_offset)?;
         match ended {
-            Ok(status) => Ok(End {
+            Ok(status) => Ok(NodeExit {
                 status: status?,
                 message,
             }),
             Err(_) => {
                 child.kill()?;
-                bail!("the node neither refused nor ended; it said: {message}")
+                bail!("the node did not exit; its stderr: {message}")
             }
         }
     }
 }
 
-/// What a node that ended by itself leaves behind.
+/// The exit status and output of a node that exited by itself.
 #[derive(Debug)]
-pub struct End {
-    /// How it ended.
+pub struct NodeExit {
+    /// The exit status.
     pub status: ExitStatus,
-    /// What it said on stderr at last.
+    /// The end of the node's stderr.
     pub message: String,
 }
 
-impl fmt::Display for End {
+impl fmt::Display for NodeExit {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "{}: {}", self.status, self.message)
     }
 }
 
-/// A running node.
+/// A running node process.
 #[derive(Debug)]
-pub struct Node {
+pub struct WorkloadNode {
     child: ServerProcess,
-    options: NodeOptions,
-    /// Address of HTTP: `127.0.0.1:PORT`.
+    options: TestNodeOptions,
+    /// The HTTP address, such as `127.0.0.1:PORT`.
     pub http: String,
-    /// Address of gRPC.
+    /// The gRPC address.
     pub grpc: String,
-    /// Address of the Postgres protocol; none in a binary without SQL.
+    /// The Postgres protocol address, or `None` if the binary has no SQL support.
     pub postgres: Option<String>,
-    /// Address for the other nodes of the ring.
+    /// The address for the other nodes of the ring.
     pub peer: String,
-    /// From the start of the process to its line of readiness.
+    /// The time from the start of the process to its readiness line.
     pub ready_after: Duration,
 }
 
-impl Node {
-    /// Starts the binary and waits for its line of readiness.
+impl WorkloadNode {
+    /// Starts the binary and waits for its readiness line.
     ///
     /// # Errors
-    /// When it ends instead, with its last words, or is not ready in time.
-    pub async fn start(options: NodeOptions) -> anyhow::Result<Self> {
+    /// Fails if the node is not ready in time or exits. In the latter case the error includes its stderr.
+    pub async fn start(options: TestNodeOptions) -> anyhow::Result<Self> {
         let started = Instant::now();
         let mut child = ServerProcess::spawn(&mut options.command()?)?;
-        let line = timeout(READY_AFTER_MAX, child.first_line())
+        let line = timeout(READY_TIMEOUT, child.first_line())
             .await
-            .with_context(|| format!("not ready after {READY_AFTER_MAX:?}"))?;
+            .with_context(|| format!("not ready after {READY_TIMEOUT:?}"))?;
         let ready_after = started.elapsed();
         if line.is_empty() {
-            let status = timeout(ENDED_AFTER_MAX, child.wait()).await??;
+            let status = timeout(EXIT_TIMEOUT, child.wait()).await??;
             bail!(
-                "the node ended with {status}: {}",
-                last_words(&options.stderr_path())
+                "the node exited with {status}: {}",
+                stderr_tail(&options.stderr_path())
             );
         }
         let ready = ReadyLine::parse(line)?;
@@ -174,34 +175,34 @@ impl Node {
         })
     }
 
-    /// The token that the node made at its first start.
+    /// Returns the admin token that the node created at its first start.
     ///
     /// # Errors
-    /// When the file cannot be read.
+    /// Fails if the token file cannot be read.
     pub fn admin_token(&self) -> anyhow::Result<String> {
         let path = self.options.data_dir.join("admin.token");
         let token = fs::read_to_string(&path).with_context(|| path.display().to_string())?;
         Ok(token.trim().to_owned())
     }
 
-    /// The process id.
+    /// Returns the process id.
     ///
     /// # Errors
-    /// When the process has ended.
+    /// Fails if the process has exited.
     pub fn pid(&self) -> anyhow::Result<u32> {
         self.child.id()
     }
 
-    /// How this node was started.
+    /// Returns the options with which the node was started.
     #[must_use]
-    pub fn options(&self) -> &NodeOptions {
+    pub fn options(&self) -> &TestNodeOptions {
         &self.options
     }
 
-    /// Stops the process where it is; nobody is told.
+    /// Suspends the process with SIGSTOP.
     ///
     /// # Errors
-    /// When it has ended.
+    /// Fails if the process has exited.
     pub fn freeze(&self) -> anyhow::Result<()> {
         self.child.signal(Signal::STOP)
     }
@@ -209,65 +210,65 @@ impl Node {
     /// Undoes [`Self::freeze`].
     ///
     /// # Errors
-    /// When it has ended.
+    /// Fails if the process has exited.
     pub fn thaw(&self) -> anyhow::Result<()> {
         self.child.signal(Signal::CONT)
     }
 
-    /// How the process ended, if it did.
+    /// Returns the exit status and stderr if the process has exited.
     ///
     /// # Errors
-    /// When the system does not say.
-    pub fn ended(&mut self) -> anyhow::Result<Option<End>> {
+    /// Fails if the process state cannot be queried.
+    pub fn try_exit(&mut self) -> anyhow::Result<Option<NodeExit>> {
         let status = self.child.try_wait()?;
-        Ok(status.map(|status| End {
+        Ok(status.map(|status| NodeExit {
             status,
-            message: last_words(&self.options.stderr_path()),
+            message: stderr_tail(&self.options.stderr_path()),
         }))
     }
 
-    /// SIGKILL; returns when the process is gone.
+    /// Sends SIGKILL and waits for the process to exit.
     ///
     /// # Errors
-    /// When it had ended by itself before.
-    pub async fn kill(self) -> anyhow::Result<NodeOptions> {
-        self.begin_kill()?.gone().await
+    /// Fails if the process had already exited by itself.
+    pub async fn kill(self) -> anyhow::Result<TestNodeOptions> {
+        self.begin_kill()?.wait().await
     }
 
-    /// SIGKILL; the process may need a while to be gone.
+    /// Sends SIGKILL without waiting for the process to exit.
     ///
     /// # Errors
-    /// When it had ended by itself before.
-    pub fn begin_kill(mut self) -> anyhow::Result<Killed> {
+    /// Fails if the process had already exited by itself.
+    pub fn begin_kill(mut self) -> anyhow::Result<KilledNode> {
         if let Some(status) = self.child.try_wait()? {
-            let words = last_words(&self.options.stderr_path());
-            bail!("the node ended by itself with {status}: {words}");
+            let stderr_text = stderr_tail(&self.options.stderr_path());
+            bail!("the node exited unexpectedly with {status}: {stderr_text}");
         }
         self.child.signal(Signal::KILL)?;
-        Ok(Killed(self))
+        Ok(KilledNode(self))
     }
 
-    /// SIGTERM; returns when the node has drained and ended.
+    /// Sends SIGTERM and waits for the node to shut down gracefully.
     ///
     /// # Errors
-    /// When it takes too long or ends with another code than 0.
-    pub async fn terminate(mut self) -> anyhow::Result<NodeOptions> {
+    /// Fails if the shutdown times out or the exit code is not 0.
+    pub async fn terminate(mut self) -> anyhow::Result<TestNodeOptions> {
         self.child.signal(Signal::TERM)?;
-        let status = timeout(ENDED_AFTER_MAX, self.child.wait())
+        let status = timeout(EXIT_TIMEOUT, self.child.wait())
             .await
-            .context("the node does not drain")??;
-        let words = last_words(&self.options.stderr_path());
+            .context("the node did not shut down in time")??;
+        let stderr_text = stderr_tail(&self.options.stderr_path());
         ensure!(
             status.success(),
-            "the node drained and ended with {status}: {words}"
+            "the node shut down with {status}: {stderr_text}"
         );
         Ok(self.options)
     }
 
-    /// Runs a client command of the same binary against this node.
+    /// Runs a CLI command of the same binary against this node.
     ///
     /// # Errors
-    /// When it cannot be started.
+    /// Fails if the command cannot be started.
     pub async fn command(&self, arguments: &[&str]) -> anyhow::Result<Output> {
         let output = tokio::process::Command::new(&self.options.binary)
             .args(arguments)
@@ -280,11 +281,11 @@ impl Node {
         Ok(output)
     }
 
-    /// Runs a client command with `--json` and reads its answer.
+    /// Runs a CLI command with `--json` and parses its output.
     ///
     /// # Errors
-    /// When it fails, with what it said.
-    pub async fn ask(&self, arguments: &[&str]) -> anyhow::Result<Value> {
+    /// Fails with the command's stderr if the command fails.
+    pub async fn command_json(&self, arguments: &[&str]) -> anyhow::Result<Value> {
         let mut with_json = arguments.to_vec();
         with_json.push("--json");
         let output = self.command(&with_json).await?;
@@ -299,48 +300,48 @@ impl Node {
         serde_json::from_str(&text).with_context(|| format!("not JSON: {text}"))
     }
 
-    /// Adds a site and makes a key for it.
+    /// Adds a site and returns a new write key for it.
     ///
     /// # Errors
-    /// When either fails.
+    /// Fails if either command fails.
     pub async fn add_site(&self, domain: &str, timezone: &str) -> anyhow::Result<String> {
-        self.ask(&["site", "add", domain, "--timezone", timezone])
+        self.command_json(&["site", "add", domain, "--timezone", timezone])
             .await?;
         self.add_key(domain, "write").await
     }
 
-    /// Makes a key for a site.
+    /// Creates a key for a site and returns its secret.
     ///
     /// # Errors
-    /// When it fails.
+    /// Fails if the command fails.
     pub async fn add_key(&self, domain: &str, scope: &str) -> anyhow::Result<String> {
         let key = self
-            .ask(&["key", "add", "--site", domain, "--scope", scope])
+            .command_json(&["key", "add", "--site", domain, "--scope", scope])
             .await?;
         let secret = key.get("secret").and_then(Value::as_str).map(str::to_owned);
         secret.with_context(|| format!("no secret in {key}"))
     }
 }
 
-/// A node that was killed and may not be gone yet.
+/// A node that was sent SIGKILL and may not have exited yet.
 #[derive(Debug)]
-pub struct Killed(Node);
+pub struct KilledNode(WorkloadNode);
 
-impl Killed {
-    /// Returns when the process is gone.
+impl KilledNode {
+    /// Waits for the process to exit.
     ///
     /// # Errors
-    /// When the system does not say.
-    pub async fn gone(mut self) -> anyhow::Result<NodeOptions> {
+    /// Fails if waiting for the process fails.
+    pub async fn wait(mut self) -> anyhow::Result<TestNodeOptions> {
         self.0.child.wait().await?;
         Ok(self.0.options)
     }
 }
 
-/// The end of what a node said; it explains a failed start.
-fn last_words(stderr: &Path) -> String {
+/// Returns the end of a node's stderr, which explains a failed start.
+fn stderr_tail(stderr: &Path) -> String {
     let length = fs::metadata(stderr).map_or(0, |metadata| metadata.len());
-    read_from(stderr, length.saturating_sub(LAST_WORDS_BYTES_MAX))
+    read_from(stderr, length.saturating_sub(STDERR_TAIL_BYTES_MAX))
         .unwrap_or_else(|error| format!("{error:#}"))
 }
 

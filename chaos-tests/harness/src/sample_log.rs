@@ -1,4 +1,4 @@
-//! The sample access log as history: repeated, each time some days later, so that its end is yesterday.
+//! Generates history by repeating the sample access log, each time some days later, so that it ends yesterday.
 
 use std::{
     fs::File,
@@ -14,23 +14,23 @@ use jiff::{
     tz::TimeZone,
 };
 
-/// Days that the sample covers.
+/// The number of days that the sample covers.
 pub const SAMPLE_DAYS: i64 = 4;
 
-/// Writes the newest so many lines, oldest first.
+/// Writes the newest `lines` lines, oldest first.
 pub fn write_lines(path: &Path, lines: u64) -> anyhow::Result<()> {
     let sample = sample_lines()?;
     let length = sample.len() as u64;
-    anyhow::ensure!(length > 0, "the sample has lines");
+    anyhow::ensure!(length > 0, "the sample log is empty");
     let repeats = lines.div_ceil(length);
-    // The oldest repeat may be needed in part only.
-    let unwanted = usize::try_from(repeats * length - lines)?;
+    // Only part of the oldest repetition may be needed.
+    let excess = usize::try_from(repeats * length - lines)?;
     let repeats = i64::try_from(repeats)?;
     let mut log = BufWriter::new(File::create(path)?);
     let today = Timestamp::now().to_zoned(TimeZone::UTC).date();
     for repeat in (0..repeats).rev() {
         let first = today.checked_sub(((repeat + 1) * SAMPLE_DAYS).days())?;
-        let skipped = if repeat + 1 == repeats { unwanted } else { 0 };
+        let skipped = if repeat + 1 == repeats { excess } else { 0 };
         for line in sample.iter().skip(skipped) {
             writeln!(log, "{}", shifted(line, first)?)?;
         }
@@ -38,7 +38,7 @@ pub fn write_lines(path: &Path, lines: u64) -> anyhow::Result<()> {
     Ok(log.flush()?)
 }
 
-/// Writes the sample so often; answers the number of lines.
+/// Writes the sample `repeats` times and returns the number of lines.
 pub fn write_repeats(path: &Path, repeats: u64) -> anyhow::Result<u64> {
     let lines = repeats * sample_lines()?.len() as u64;
     write_lines(path, lines)?;
@@ -53,14 +53,14 @@ fn sample_lines() -> anyhow::Result<Vec<String>> {
         .collect::<Result<_, _>>()?)
 }
 
-/// The line with its day moved as far from `first` as it is from the sample's first day.
+/// Shifts a line's date so that the sample's first day becomes `first`.
 fn shifted(line: &str, first: Date) -> anyhow::Result<String> {
     let Some((head, tail)) = line.split_once('[') else {
         return Ok(line.to_owned());
     };
     let (day, rest) = tail
         .split_at_checked(11)
-        .context("a time stamp starts with its day")?;
+        .context("the timestamp does not start with a date")?;
     let day: Date = Date::strptime("%d/%b/%Y", day)?;
     let offset = day.since(date(2015, 5, 17))?;
     Ok(format!(
@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn as_many_lines_are_written_as_are_wanted_and_the_newest_of_them() {
+    fn writes_the_requested_number_of_newest_lines() {
         let folder = tempfile::tempdir().unwrap();
         let write = |lines: u64| {
             let path = folder.path().join("log");
@@ -93,7 +93,7 @@ mod tests {
         assert_eq!(more.lines().count(), 12_000);
         assert!(
             more.ends_with(&some),
-            "the shorter one lacks old lines only"
+            "the shorter log must lack only the oldest lines"
         );
     }
 }

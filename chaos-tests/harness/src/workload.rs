@@ -1,4 +1,4 @@
-//! Seeded visitors: what they do is known before they do it, so that counts can be predicted.
+//! A seeded workload whose events are known in advance, so that counts can be predicted.
 
 mod driver;
 mod generator;
@@ -8,25 +8,25 @@ mod ledger;
 use jiff::Timestamp;
 use uuid::Uuid;
 
-pub use driver::{Driver, DriverOptions, Endpoint};
-pub use generator::{Generator, GeneratorOptions};
-pub use ledger::{Entry, Ledger, Outcome};
+pub use driver::{WorkloadDriver, WorkloadDriverOptions, NodeEndpoint};
+pub use generator::{WorkloadGenerator, WorkloadOptions};
+pub use ledger::{LedgerEntry, EventLedger, EventOutcome};
 
-/// A site of the workload. The offsets are fixed ones, so that hours can be told without a time zone database.
+/// A site of the workload. Its UTC offset is fixed, so that local hours can be computed without a time zone database.
 #[derive(Clone, Debug)]
-pub struct Site {
-    /// Its domain.
+pub struct WorkloadSite {
+    /// The site's domain.
     pub domain: String,
-    /// IANA name of its zone.
+    /// The IANA name of the site's time zone.
     pub timezone: &'static str,
-    /// What that zone adds to UTC, all year.
+    /// The time zone's UTC offset, which is the same all year.
     pub offset_minutes: i64,
 }
 
-impl Site {
-    /// Three sites: one in UTC, one half an hour off, one a quarter of an hour off.
+impl WorkloadSite {
+    /// Returns three sites: one in UTC, one with a half-hour offset and one with a 45-minute offset.
     #[must_use]
-    pub fn three() -> Vec<Self> {
+    pub fn standard_sites() -> Vec<Self> {
         [
             ("utc", "UTC", 0),
             ("kolkata", "Asia/Kolkata", 330),
@@ -42,42 +42,42 @@ impl Site {
     }
 }
 
-/// What one request sends: events of one site, of one page and one UTC hour. The page belongs to this batch alone, so
-/// a query by page tells whether it was counted.
+/// The events of one request, all of one site, one page and one UTC hour. The page is unique to the batch, so a query
+/// by page shows whether the batch was counted.
 #[derive(Clone, Debug)]
-pub struct Batch {
-    /// Its place in the plan.
+pub struct WorkloadBatch {
+    /// The batch's position in the plan.
     pub number: u64,
-    /// Domain of the site.
+    /// The site's domain.
     pub domain: String,
-    /// The events.
+    /// The batch's events.
     pub events: Vec<PlannedEvent>,
-    /// The client asks again when no answer came; else the outcome stays unknown.
+    /// Whether the client retries if it gets no response. Otherwise the outcome stays unknown.
     pub is_retried: bool,
-    /// The client loses the answer and sends the batch once more after the next restart.
-    pub is_forgotten: bool,
+    /// Whether the client loses the response and sends the batch again after the next restart.
+    pub loses_response: bool,
 }
 
-impl Batch {
-    /// Path of the page.
+impl WorkloadBatch {
+    /// Returns the path of the batch's page.
     #[must_use]
     pub fn page(&self) -> String {
         format!("/batch/{}", self.number)
     }
 
-    /// Address of the page.
+    /// Returns the URL of the batch's page.
     #[must_use]
     pub fn url(&self) -> String {
         format!("https://{}{}", self.domain, self.page())
     }
 
-    /// Page views among the events.
+    /// Returns the number of page views in the batch.
     #[must_use]
     pub fn pageviews(&self) -> u64 {
         let pageviews = self
             .events
             .iter()
-            .filter(|event| event.name == EventName::Pageview);
+            .filter(|event| event.name == PlannedEventName::Pageview);
         pageviews.count() as u64
     }
 }
@@ -85,29 +85,29 @@ impl Batch {
 /// One event of the plan.
 #[derive(Clone, Debug)]
 pub struct PlannedEvent {
-    /// Its id, the same in each attempt.
+    /// The event id, which is the same in every attempt.
     pub id: Uuid,
     /// The visitor's number within the site.
     pub visitor: u32,
-    /// What it is.
-    pub name: EventName,
-    /// When it happened.
+    /// The kind of event.
+    pub name: PlannedEventName,
+    /// The time of the event.
     pub time: Timestamp,
 }
 
 impl PlannedEvent {
-    /// The visitor as the client names it.
+    /// Returns the visitor id that the client sends.
     #[must_use]
     pub fn visitor_name(&self) -> String {
         format!("visitor-{}", self.visitor)
     }
 }
 
-/// The kinds of event in the plan. Both are interactive and both make visits.
+/// The kinds of event in the plan. Both are interactive and both start visits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum EventName {
+pub enum PlannedEventName {
     /// A page view.
     Pageview,
-    /// An event of the site's own.
+    /// A custom event.
     Custom,
 }

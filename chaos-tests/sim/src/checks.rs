@@ -19,8 +19,8 @@ use super::{
     visitors::Visitors,
 };
 use ringtail_harness::{
-    checkers::{check_numbers, check_pages, sessionise},
-    workload::Site,
+    checkers::{check_site_counts, check_pages, predict_counts},
+    workload::WorkloadSite,
 };
 
 /// Virtual time from the end of all faults until every group acknowledges by quorum again, through every node.
@@ -202,7 +202,7 @@ impl Checks {
         }
     }
 
-    async fn counts(&self, host: u64, node: &Running, site: &Site, id: SiteId) {
+    async fn counts(&self, host: u64, node: &Running, site: &WorkloadSite, id: SiteId) {
         if let Err(error) = self.try_counts(host, node, site, id).await {
             self.ring.violated(format!(
                 "{} on host {host} cannot be read: {error:#}",
@@ -215,7 +215,7 @@ impl Checks {
         &self,
         host: u64,
         node: &Running,
-        site: &Site,
+        site: &WorkloadSite,
         id: SiteId,
     ) -> anyhow::Result<()> {
         // Late events show once they are merged.
@@ -236,7 +236,7 @@ impl Checks {
                 V::AcknowledgedLost { batch, .. }
                 | V::CountedTwice { batch, .. }
                 | V::CountedInPart { batch, .. }
-                | V::Refused { batch, .. } => !of_site(batch),
+                | V::Rejected { batch, .. } => !of_site(batch),
                 _ => false,
             }
         };
@@ -251,8 +251,8 @@ impl Checks {
             .entries()
             .filter(|entry| present.contains(&entry.batch.number))
             .map(|entry| &entry.batch);
-        let predicted = sessionise(site, batches);
-        for violation in check_numbers(&site.domain, &predicted, &numbers) {
+        let predicted = predict_counts(site, batches);
+        for violation in check_site_counts(&site.domain, &predicted, &numbers) {
             self.ring.violated(format!("on host {host}: {violation}"));
         }
         Ok(())

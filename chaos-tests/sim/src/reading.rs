@@ -10,9 +10,9 @@ use serde_json::Value;
 
 use super::{clock::EPOCH_MS, ring::Running};
 use ringtail_harness::{
-    answers,
+    report_queries,
     checkers::{PageCounts, SiteCounts},
-    workload::Site,
+    workload::WorkloadSite,
 };
 
 /// The plan's events lie in the 48 hours before the simulation begins; these days hold them in every zone.
@@ -20,13 +20,13 @@ const DAYS: [&str; 2] = ["2025-06-12", "2025-06-16"];
 
 /// One site at one moment of one node.
 pub(crate) struct Reading<'a> {
-    site: &'a Site,
+    site: &'a WorkloadSite,
     info: SiteInfo,
     view: ViewAt<SiteView>,
 }
 
 impl<'a> Reading<'a> {
-    pub(crate) async fn take(node: &Running, id: SiteId, site: &'a Site) -> anyhow::Result<Self> {
+    pub(crate) async fn take(node: &Running, id: SiteId, site: &'a WorkloadSite) -> anyhow::Result<Self> {
         Ok(Self {
             site,
             info: SiteInfo {
@@ -50,23 +50,23 @@ impl<'a> Reading<'a> {
     }
 
     pub(crate) fn events(&self) -> anyhow::Result<u64> {
-        answers::total(&self.ask(&["events"], &[])?)
+        report_queries::parse_total(&self.ask(&["events"], &[])?)
     }
 
     pub(crate) fn pages(&self) -> anyhow::Result<BTreeMap<(String, String), PageCounts>> {
-        let answer = self.ask(&answers::PAGE_NUMBERS, &["event:page"])?;
-        answers::pages(self.site, &answer)
+        let answer = self.ask(&report_queries::PAGE_METRICS, &["event:page"])?;
+        report_queries::parse_pages(self.site, &answer)
     }
 
     pub(crate) fn numbers(&self) -> anyhow::Result<SiteCounts> {
-        let total = self.ask(&answers::NUMBERS, &[])?;
-        let hours = self.ask(&answers::NUMBERS, &["time:hour"])?;
-        answers::numbers(&total, &hours)
+        let total = self.ask(&report_queries::SITE_METRICS, &[])?;
+        let hours = self.ask(&report_queries::SITE_METRICS, &["time:hour"])?;
+        report_queries::parse_site_counts(&total, &hours)
     }
 
     fn ask(&self, metrics: &[&str], dimensions: &[&str]) -> anyhow::Result<Value> {
         let days = DAYS.map(str::to_owned);
-        let query = answers::question(self.site, &days, metrics, dimensions);
+        let query = report_queries::report_query(self.site, &days, metrics, dimensions);
         let request = QueryRequest::parse(query.to_string().as_bytes())?;
         let now = UnixMillis(EPOCH_MS);
         let ViewAt {

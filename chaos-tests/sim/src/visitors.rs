@@ -15,8 +15,8 @@ use tokio::{
 
 use super::{clock::EPOCH_MS, plan::LATE_NODE, ring::Ring};
 use ringtail_harness::{
-    client::Answer,
-    workload::{Batch, EventName, Generator, GeneratorOptions, Ledger, PlannedEvent, Site},
+    client::BatchResponse,
+    workload::{WorkloadBatch, PlannedEventName, WorkloadGenerator, WorkloadOptions, EventLedger, PlannedEvent, WorkloadSite},
 };
 
 /// A client that waits longer than this learns nothing.
@@ -31,7 +31,7 @@ pub(crate) struct Visitors {
     ring: Arc<Ring>,
     seed: u64,
     sites: BTreeMap<String, SiteId>,
-    ledger: Mutex<Ledger>,
+    ledger: Mutex<EventLedger>,
     acknowledged: Mutex<[u64; 2]>,
 }
 
@@ -47,14 +47,14 @@ impl Visitors {
     }
 
     /// The plan of the batches, from the seed alone.
-    pub(crate) fn batches(seed: u64) -> Generator {
+    pub(crate) fn batches(seed: u64) -> WorkloadGenerator {
         let until = Timestamp::from_second(EPOCH_MS / 1_000 - PLAN_ENDS_BEFORE);
         let until = until.expect("it lies in 2025");
-        Generator::new(GeneratorOptions {
+        WorkloadGenerator::new(WorkloadOptions {
             visitors_per_site: 40,
             events_per_batch_max: 8,
             recent_percent: 75,
-            ..GeneratorOptions::new(seed, until)
+            ..WorkloadOptions::new(seed, until)
         })
     }
 
@@ -75,7 +75,7 @@ impl Visitors {
     }
 
     /// One batch's way. What its client does depends on the seed and on the answers, never on other clients.
-    async fn client(&self, batch: Batch, until: tokio::time::Instant) {
+    async fn client(&self, batch: WorkloadBatch, until: tokio::time::Instant) {
         let mut dice = ChaCha8Rng::seed_from_u64(self.seed ^ (batch.number << 20));
         loop {
             let host = dice.random_range(1..=LATE_NODE);
@@ -83,8 +83,8 @@ impl Visitors {
             let is_answered = self.offer(&batch, host).await.is_some();
             // Whoever loses the answer asks once more, later; a batch that must be answered outlives the faults.
             let is_over = tokio::time::Instant::now() > until;
-            match (is_answered, batch.is_forgotten || batch.is_retried) {
-                (true, _) if !batch.is_forgotten || dice.random_bool(0.5) => return,
+            match (is_answered, batch.loses_response || batch.is_retried) {
+                (true, _) if !batch.loses_response || dice.random_bool(0.5) => return,
                 (false, false) => return,
                 (true, _) if is_over => return,
                 _ => {}
@@ -94,9 +94,9 @@ impl Visitors {
     }
 
     /// Offers a batch to the node of a host and notes the answer.
-    pub(crate) async fn offer(&self, batch: &Batch, host: u64) -> Option<Durability> {
+    pub(crate) async fn offer(&self, batch: &WorkloadBatch, host: u64) -> Option<Durability> {
         let site = *self.sites.get(&batch.domain)?;
-        self.ledger.lock().sending(batch);
+        self.ledger.lock().record_attempt(batch);
         let offer = self.ring.offer(host, site, events(batch));
         let answer = timeout(ANSWER_AFTER_MAX, offer).await;
         let answer = answer.unwrap_or_else(|_elapsed| Err("no answer in time".to_owned()));
@@ -110,12 +110,12 @@ impl Visitors {
                     *count += 1;
                 }
                 let accepted = batch.events.len() as u64;
-                let answer = Answer {
+                let answer = BatchResponse {
                     accepted,
                     duplicate: 0,
                     dropped: Vec::new(),
                 };
-                self.ledger.lock().answered(batch, &answer);
+                self.ledger.lock().record_response(batch, &answer);
                 Some(durability)
             }
             Err(error) => {
@@ -125,7 +125,7 @@ impl Visitors {
         }
     }
 
-    pub(crate) fn ledger(&self) -> &Mutex<Ledger> {
+    pub(crate) fn ledger(&self) -> &Mutex<EventLedger> {
         &self.ledger
     }
 
@@ -134,13 +134,13 @@ impl Visitors {
         *self.acknowledged.lock()
     }
 
-    pub(crate) fn sites(&self) -> impl Iterator<Item = (Site, SiteId)> {
-        let sites = Site::three().into_iter();
+    pub(crate) fn sites(&self) -> impl Iterator<Item = (WorkloadSite, SiteId)> {
+        let sites = WorkloadSite::standard_sites().into_iter();
         sites.filter_map(|site| Some((site.clone(), *self.sites.get(&site.domain)?)))
     }
 
     /// A batch of one event, beside the plan, to see whether a site's group works.
-    pub(crate) fn probe(number: u64, domain: &str) -> Batch {
+    pub(crate) fn probe(number: u64, domain: &str) -> WorkloadBatch {
         let batch = Self::batches(number).find(|batch| batch.domain == domain);
         let mut batch = batch.expect("each site has its turn");
         batch.number = number;
@@ -149,7 +149,7 @@ impl Visitors {
     }
 }
 
-fn events(batch: &Batch) -> Vec<Event> {
+fn events(batch: &WorkloadBatch) -> Vec<Event> {
     let (client, place, acquisition) = Default::default();
     let event = |event: &PlannedEvent| Event {
         id: EventId(event.id.as_u128()),
@@ -157,8 +157,8 @@ fn events(batch: &Batch) -> Vec<Event> {
         visitor_previous: None,
         user_id: None,
         name: match event.name {
-            EventName::Pageview => "pageview".into(),
-            EventName::Custom => "signup".into(),
+            PlannedEventName::Pageview => "pageview".into(),
+            PlannedEventName::Custom => "signup".into(),
         },
         time: Some(UnixMillis(event.time.as_millisecond())),
         page: batch.page().as_str().into(),

@@ -17,9 +17,9 @@ use tokio::time::sleep;
 
 use crate::probe;
 use ringtail_harness::{
-    client::Client,
-    process::{Node, NodeOptions},
-    ring_client::RingClient,
+    client::TestClient,
+    process::{WorkloadNode, TestNodeOptions},
+    ring_client::RingAdminClient,
 };
 
 /// Sites added at the same time.
@@ -35,17 +35,17 @@ const REST: Duration = Duration::from_millis(500);
 
 /// A place for a node: fixed addresses and a folder.
 struct Seat {
-    options: NodeOptions,
+    options: TestNodeOptions,
     /// None while it is down.
-    node: Option<Node>,
+    node: Option<WorkloadNode>,
 }
 
 /// Some nodes that are one ring, and a client with all rights.
 pub(super) struct RingStand {
     pub(super) folder: TempDir,
     pub(super) partitions: u64,
-    client: RingClient,
-    queries: Client,
+    client: RingAdminClient,
+    queries: TestClient,
     seats: Vec<Seat>,
 }
 
@@ -64,8 +64,8 @@ impl RingStand {
         let mut ring = Self {
             folder: tempfile::tempdir_in(".")?,
             partitions,
-            client: RingClient::new()?,
-            queries: Client::new()?,
+            client: RingAdminClient::new()?,
+            queries: TestClient::new()?,
             seats: Vec::new(),
         };
         for data in data {
@@ -90,8 +90,8 @@ impl RingStand {
         Ok(())
     }
 
-    fn options(&self, data: PathBuf) -> anyhow::Result<NodeOptions> {
-        let mut options = NodeOptions::new(data)?;
+    fn options(&self, data: PathBuf) -> anyhow::Result<TestNodeOptions> {
+        let mut options = TestNodeOptions::new(data)?;
         // Clients look for a node where they knew it, also after a restart.
         for flag in ["--http", "--grpc", "--peer"] {
             let address = free_address()?;
@@ -120,13 +120,13 @@ impl RingStand {
     }
 
     /// The node at a seat.
-    pub(super) fn node(&self, seat: usize) -> anyhow::Result<&Node> {
+    pub(super) fn node(&self, seat: usize) -> anyhow::Result<&WorkloadNode> {
         let node = self.seat(seat)?.node.as_ref();
         node.with_context(|| format!("node {} is down", seat + 1))
     }
 
     /// The nodes that are up.
-    fn nodes(&self) -> Vec<&Node> {
+    fn nodes(&self) -> Vec<&WorkloadNode> {
         let seats = self.seats.iter();
         seats.filter_map(|seat| seat.node.as_ref()).collect()
     }
@@ -178,12 +178,12 @@ impl RingStand {
         body: Value,
     ) -> anyhow::Result<Value> {
         let node = self.node(seat)?;
-        self.client.ask(node, method, path, body).await
+        self.client.request(node, method, path, body).await
     }
 
     /// The ring as a node knows it.
     pub(super) async fn document(&self, seat: usize) -> anyhow::Result<Value> {
-        self.client.document(self.node(seat)?).await
+        self.client.ring_status(self.node(seat)?).await
     }
 
     /// Adds sites through the administration interface; each with the group that it lies in.
@@ -229,7 +229,7 @@ impl RingStand {
     /// Waits until each node that is up knows of a ring without work left, with voters and a leader for each group.
     pub(super) async fn until_settled(&self) -> anyhow::Result<()> {
         let members = self.seats.len();
-        self.client.until_settled(&self.nodes(), members).await
+        self.client.wait_until_converged(&self.nodes(), members).await
     }
 
     /// The seat of the node that leads most groups, as the first node that is up knows it, and how many it leads.
@@ -298,7 +298,7 @@ impl RingStand {
         }
     }
 
-    fn take(&mut self, seat: usize) -> anyhow::Result<Node> {
+    fn take(&mut self, seat: usize) -> anyhow::Result<WorkloadNode> {
         let taken = self.seats.get_mut(seat).and_then(|seat| seat.node.take());
         taken.with_context(|| format!("node {} is down", seat + 1))
     }
@@ -326,8 +326,8 @@ impl RingStand {
         let options = seats
             .iter()
             .map(|seat| Ok(self.seat(*seat)?.options.clone()));
-        let options: Vec<NodeOptions> = options.collect::<anyhow::Result<_>>()?;
-        let nodes = try_join_all(options.into_iter().map(Node::start)).await?;
+        let options: Vec<TestNodeOptions> = options.collect::<anyhow::Result<_>>()?;
+        let nodes = try_join_all(options.into_iter().map(WorkloadNode::start)).await?;
         for (seat, node) in seats.iter().zip(nodes) {
             if let Some(seat) = self.seats.get_mut(*seat) {
                 seat.node = Some(node);

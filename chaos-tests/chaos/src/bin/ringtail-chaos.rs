@@ -20,7 +20,7 @@ use ringtail_chaos::{
     },
     run::{RunOptions, random_seed, run_in},
 };
-use ringtail_harness::process::{NodeOptions, binary};
+use ringtail_harness::process::{TestNodeOptions, binary};
 use tokio::signal::unix::{SignalKind, signal};
 
 /// One run kills for so long; a long command is many runs.
@@ -219,7 +219,7 @@ async fn single(arguments: &Arguments) -> anyhow::Result<ExitCode> {
             kills: 1,
             lasting: RUN_LASTING.min(left),
             batches_per_second: arguments.batches_per_second,
-            node: NodeOptions::new(folder.path())?,
+            node: TestNodeOptions::new(folder.path())?,
         };
         let replay = options.replay_command();
         let report = run_in(folder.path(), options).await?;

@@ -12,10 +12,10 @@ use super::{Ring, cluster::LOOK, history::History};
 use crate::run::Reader;
 use ringtail_harness::{
     checkers::Violation,
-    client::Client,
-    process::Node,
-    ring_client::SETTLED_AFTER_MAX,
-    workload::{Ledger, Site},
+    client::TestClient,
+    process::WorkloadNode,
+    ring_client::CONVERGENCE_TIMEOUT,
+    workload::{EventLedger, WorkloadSite},
 };
 
 /// A group's index and the hash of each of its sites, as one node tells them.
@@ -25,8 +25,8 @@ type Hashes = BTreeMap<u64, (u64, BTreeMap<String, String>)>;
 pub(super) struct Check<'a> {
     pub(super) ring: &'a Ring,
     pub(super) reader: &'a Reader,
-    pub(super) sites: &'a [Site],
-    pub(super) ledger: &'a Mutex<Ledger>,
+    pub(super) sites: &'a [WorkloadSite],
+    pub(super) ledger: &'a Mutex<EventLedger>,
     /// By site: probes that were acknowledged, and probes that nobody took.
     pub(super) probes: &'a BTreeMap<String, (u64, u64)>,
     pub(super) history: History,
@@ -42,14 +42,14 @@ impl Check<'_> {
             if let Some(node) = &member.node {
                 let found = self.node(node).await?;
                 let name = format!("node {}", member.id);
-                violations.extend(found.into_iter().map(|violation| violation.on(&name)));
+                violations.extend(found.into_iter().map(|violation| violation.on_node(&name)));
             }
         }
         violations.extend(self.replicas().await?);
         Ok(violations)
     }
 
-    async fn node(&self, node: &Node) -> anyhow::Result<Vec<Violation>> {
+    async fn node(&self, node: &WorkloadNode) -> anyhow::Result<Vec<Violation>> {
         let (http, reader) = (&node.http, self.reader);
         let checked = reader.check(http, self.sites, self.ledger).await?;
         let mut violations = checked.violations;
@@ -58,7 +58,7 @@ impl Check<'_> {
             let site = probe_site(domain);
             let counted = reader.events(http, &site).await?;
             if !(*acknowledged..=acknowledged + failed).contains(&counted) {
-                violations.push(Violation::Probes {
+                violations.push(Violation::WrongProbeCount {
                     domain: domain.clone(),
                     acknowledged: *acknowledged,
                     failed: *failed,
@@ -83,7 +83,7 @@ impl Check<'_> {
                 return Ok(differences(&of_nodes));
             }
             ensure!(
-                started.elapsed() < SETTLED_AFTER_MAX,
+                started.elapsed() < CONVERGENCE_TIMEOUT,
                 "not every replica of all {} partitions comes to one index and tells its hashes: {:?}",
                 self.partitions,
                 of_nodes
@@ -98,7 +98,7 @@ impl Check<'_> {
 
 /// Waits until no node has anything left in its spool.
 pub(super) async fn until_spools_empty(ring: &Ring) -> anyhow::Result<()> {
-    let client = Client::new()?;
+    let client = TestClient::new()?;
     let started = Instant::now();
     for member in ring.members.values() {
         let Some(node) = &member.node else { continue };
@@ -110,7 +110,7 @@ pub(super) async fn until_spools_empty(ring: &Ring) -> anyhow::Result<()> {
                 break;
             }
             ensure!(
-                started.elapsed() < SETTLED_AFTER_MAX,
+                started.elapsed() < CONVERGENCE_TIMEOUT,
                 "node {} shows {files:?} files and {copies:?} copies in its spool, not none",
                 member.id
             );
@@ -128,8 +128,8 @@ fn gauge(metrics: &str, name: &str) -> Option<f64> {
 }
 
 /// The site that a probe's events go to.
-pub(super) fn probe_site(domain: &str) -> Site {
-    Site {
+pub(super) fn probe_site(domain: &str) -> WorkloadSite {
+    WorkloadSite {
         domain: domain.to_owned(),
         timezone: "UTC",
         offset_minutes: 0,
@@ -137,7 +137,7 @@ pub(super) fn probe_site(domain: &str) -> Site {
 }
 
 /// What a node's replicas hold.
-pub(super) async fn hashes(ring: &Ring, node: &Node) -> anyhow::Result<Hashes> {
+pub(super) async fn hashes(ring: &Ring, node: &WorkloadNode) -> anyhow::Result<Hashes> {
     let document = ring
         .ask(node, Method::GET, "/api/v1/ring/hashes", Value::Null)
         .await?;

@@ -16,9 +16,9 @@ use super::{
     sandbox::Sandbox, volume::Volume,
 };
 use ringtail_harness::{
-    process::{Node, NodeOptions},
-    ring_client::RingClient,
-    workload::Endpoint,
+    process::{WorkloadNode, TestNodeOptions},
+    ring_client::RingAdminClient,
+    workload::NodeEndpoint,
 };
 
 /// Between two looks at something that takes its time.
@@ -48,9 +48,9 @@ pub struct RingOptions {
 pub(super) struct Member {
     /// The node's id in the ring.
     pub(super) id: u64,
-    pub(super) options: NodeOptions,
+    pub(super) options: TestNodeOptions,
     /// None while it is down.
-    pub(super) node: Option<Node>,
+    pub(super) node: Option<WorkloadNode>,
     /// Counted over all nodes.
     pub(super) life: u32,
 }
@@ -66,8 +66,8 @@ pub struct Ring {
     pub(super) cuts: BTreeSet<(u8, u8)>,
     /// Where the archive is, if not on the nodes' own disks.
     pub(super) bucket: Option<Bucket>,
-    pub(super) client: RingClient,
-    endpoints: watch::Sender<Vec<Endpoint>>,
+    pub(super) client: RingAdminClient,
+    endpoints: watch::Sender<Vec<NodeEndpoint>>,
     pub(super) lives: u32,
 }
 
@@ -93,7 +93,7 @@ impl Ring {
             members: BTreeMap::new(),
             cuts: BTreeSet::new(),
             bucket,
-            client: RingClient::new()?,
+            client: RingAdminClient::new()?,
             endpoints: watch::channel(Vec::new()).0,
             lives: 0,
         };
@@ -105,7 +105,7 @@ impl Ring {
     }
 
     /// The nodes that are up, as they change.
-    pub(super) fn endpoints(&self) -> watch::Receiver<Vec<Endpoint>> {
+    pub(super) fn endpoints(&self) -> watch::Receiver<Vec<NodeEndpoint>> {
         self.endpoints.subscribe()
     }
 
@@ -132,7 +132,7 @@ impl Ring {
         member.with_context(|| format!("no node at slot {slot}"))
     }
 
-    pub(super) fn node(&self, slot: u8) -> anyhow::Result<&Node> {
+    pub(super) fn node(&self, slot: u8) -> anyhow::Result<&WorkloadNode> {
         let node = self.member(slot)?.node.as_ref();
         node.with_context(|| format!("the node at slot {slot} is down"))
     }
@@ -168,7 +168,7 @@ impl Ring {
         Ok(())
     }
 
-    fn node_options(&self, slot: u8) -> anyhow::Result<NodeOptions> {
+    fn node_options(&self, slot: u8) -> anyhow::Result<TestNodeOptions> {
         let address = self.network.address(slot);
         let volume = self.volume(slot)?;
         let mut arguments = Vec::new();
@@ -206,7 +206,7 @@ impl Ring {
             None => environment.push(("RINGTAIL_ARCHIVE".to_owned(), "own".to_owned())),
         }
         environment.extend(self.options.environment.iter().cloned());
-        Ok(NodeOptions {
+        Ok(TestNodeOptions {
             binary: self.options.binary.clone(),
             data_dir: volume.data(),
             arguments,
@@ -217,7 +217,7 @@ impl Ring {
     }
 
     /// From now on clients are sent there, too.
-    pub(super) fn is_up(&mut self, slot: u8, node: Node) {
+    pub(super) fn is_up(&mut self, slot: u8, node: WorkloadNode) {
         self.lives += 1;
         let life = self.lives;
         if let Some(member) = self.members.get_mut(&slot) {
@@ -231,22 +231,22 @@ impl Ring {
     pub(super) fn publish(&self) {
         let up = self.members.values().filter_map(|member| {
             let node = member.node.as_ref()?;
-            Some(Endpoint {
+            Some(NodeEndpoint {
                 http: node.http.clone(),
                 grpc: node.grpc.clone(),
-                life: member.life,
+                incarnation: member.life,
             })
         });
         self.endpoints.send_replace(up.collect());
     }
 
     /// The nodes that are up.
-    fn up(&self) -> Vec<&Node> {
+    fn up(&self) -> Vec<&WorkloadNode> {
         let members = self.members.values();
         members.filter_map(|member| member.node.as_ref()).collect()
     }
 
-    async fn id_of(&self, node: &Node) -> anyhow::Result<u64> {
+    async fn id_of(&self, node: &WorkloadNode) -> anyhow::Result<u64> {
         let status = self
             .ask(node, Method::GET, "/api/v1/status", Value::Null)
             .await?;
@@ -257,12 +257,12 @@ impl Ring {
     /// Asks one node's administration.
     pub(super) async fn ask(
         &self,
-        node: &Node,
+        node: &WorkloadNode,
         method: Method,
         path: &str,
         body: Value,
     ) -> anyhow::Result<Value> {
-        self.client.ask(node, method, path, body).await
+        self.client.request(node, method, path, body).await
     }
 
     /// Asks one node after the other until one does what it is asked.
@@ -272,19 +272,19 @@ impl Ring {
         path: &str,
         body: Value,
     ) -> anyhow::Result<Value> {
-        self.client.ask_any(&self.up(), method, path, body).await
+        self.client.request_any(&self.up(), method, path, body).await
     }
 
     /// Waits until every node that is up knows of a ring without work left, and every group has its voters and a leader.
     pub(super) async fn until_settled(&self) -> anyhow::Result<()> {
         let members = self.members.len();
-        self.client.until_settled(&self.up(), members).await
+        self.client.wait_until_converged(&self.up(), members).await
     }
 
     /// The slot of the node that leads the metadata, and with it decides about the ring; the first one, if nobody knows.
     pub(super) async fn leader(&self) -> anyhow::Result<u8> {
         for node in self.up() {
-            let Ok(ring) = self.client.document(node).await else {
+            let Ok(ring) = self.client.ring_status(node).await else {
                 continue;
             };
             let leader = ring.pointer("/groups/0/leader").and_then(Value::as_u64);

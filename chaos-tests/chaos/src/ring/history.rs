@@ -5,7 +5,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::Ring;
-use ringtail_harness::{checkers::Violation, client::Client, process::Node, sample_log};
+use ringtail_harness::{checkers::Violation, client::TestClient, process::WorkloadNode, sample_log};
 
 const DOMAIN: &str = "history.example";
 
@@ -29,7 +29,7 @@ impl History {
         let path = path.context("a temporary file has a plain name")?;
         let first = ring.slots().first().copied().context("a ring has nodes")?;
         let import = ["import", "access-log", "--site", DOMAIN, path];
-        let counted = ring.node(first)?.ask(&import).await?;
+        let counted = ring.node(first)?.command_json(&import).await?;
         let accepted = counted.get("accepted").and_then(Value::as_u64);
         let accepted = accepted.with_context(|| format!("no accepted lines in {counted}"))?;
         anyhow::ensure!(accepted > 0, "nothing was imported: {counted}");
@@ -37,14 +37,14 @@ impl History {
     }
 
     /// Whether a node has all of it, and once.
-    pub(super) async fn check(self, node: &Node, token: &str) -> anyhow::Result<Option<Violation>> {
+    pub(super) async fn check(self, node: &WorkloadNode, token: &str) -> anyhow::Result<Option<Violation>> {
         if self.accepted == 0 {
             return Ok(None);
         }
         let question = json!({"site_id": DOMAIN, "date_range": "all", "metrics": ["events"]});
-        let answer = Client::new()?.query(&node.http, token, &question).await?;
-        let counted = ringtail_harness::answers::total(&answer)?;
-        let lost = Violation::Numbers {
+        let answer = TestClient::new()?.query(&node.http, token, &question).await?;
+        let counted = ringtail_harness::report_queries::parse_total(&answer)?;
+        let lost = Violation::WrongCounts {
             domain: DOMAIN.to_owned(),
             of: "imported events".to_owned(),
             predicted: self.accepted.to_string(),

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use super::cluster::{LOOK, Ring};
-use ringtail_harness::{process::Node, ring_client::SETTLED_AFTER_MAX};
+use ringtail_harness::{process::WorkloadNode, ring_client::CONVERGENCE_TIMEOUT};
 
 /// Exit code of a node that was removed from its ring.
 const LEFT: i32 = 9;
@@ -29,7 +29,7 @@ impl Ring {
         }
         drop(held);
         for node in killed {
-            node.gone().await?;
+            node.wait().await?;
         }
         Ok(())
     }
@@ -41,7 +41,7 @@ impl Ring {
     }
 
     /// From now on clients are not sent there.
-    fn take(&mut self, slot: u8) -> anyhow::Result<Node> {
+    fn take(&mut self, slot: u8) -> anyhow::Result<WorkloadNode> {
         let member = self.members.get_mut(&slot);
         let node = member.and_then(|member| member.node.take());
         self.publish();
@@ -54,7 +54,7 @@ impl Ring {
         for slot in slots.iter().copied() {
             let options = self.member(slot)?.options.clone();
             starting.push(async move {
-                let node = Node::start(options).await;
+                let node = WorkloadNode::start(options).await;
                 let node = node.with_context(|| format!("the node at slot {slot}"))?;
                 anyhow::Ok((slot, node))
             });
@@ -97,7 +97,7 @@ impl Ring {
                 return Ok(());
             }
             anyhow::ensure!(
-                started.elapsed() < SETTLED_AFTER_MAX,
+                started.elapsed() < CONVERGENCE_TIMEOUT,
                 "node {id} is not drained: {ring}"
             );
             sleep(LOOK).await;
@@ -117,20 +117,20 @@ impl Ring {
         let id = self.member(slot)?.id;
         let others = self.members.iter().filter(|(other, _)| **other != slot);
         let others = others.filter_map(|(_, other)| other.node.as_ref());
-        let others: Vec<&Node> = others.collect();
+        let others: Vec<&WorkloadNode> = others.collect();
         let path = format!("/api/v1/ring/nodes/{id}/remove?force={is_forced}");
         self.client
-            .ask_any(&others, Method::POST, &path, json!({}))
+            .request_any(&others, Method::POST, &path, json!({}))
             .await?;
         let started = Instant::now();
         let end = loop {
             let member = self.members.get_mut(&slot);
             let node = member.and_then(|member| member.node.as_mut());
-            if let Some(end) = node.context("it was up")?.ended()? {
+            if let Some(end) = node.context("it was up")?.try_exit()? {
                 break end;
             }
             ensure!(
-                started.elapsed() < SETTLED_AFTER_MAX,
+                started.elapsed() < CONVERGENCE_TIMEOUT,
                 "node {id} was removed and runs on"
             );
             sleep(LOOK).await;
@@ -170,7 +170,7 @@ impl Ring {
         let mut ended = Vec::new();
         for member in self.members.values_mut() {
             let id = member.id;
-            let how = member.node.as_mut().map(Node::ended).transpose()?.flatten();
+            let how = member.node.as_mut().map(WorkloadNode::try_exit).transpose()?.flatten();
             ended.extend(how.map(|how| format!("node {id} ended by itself with {how}")));
         }
         Ok(ended)

@@ -17,7 +17,7 @@ use tokio::{
 };
 use uuid::Uuid;
 
-use ringtail_harness::{client::USER_AGENT, workload::Endpoint};
+use ringtail_harness::{client::USER_AGENT, workload::NodeEndpoint};
 
 /// Between two probes of a partition: what the gaps can be told to.
 const PROBE_INTERVAL: Duration = Duration::from_millis(100);
@@ -76,7 +76,7 @@ impl Probes {
     pub(super) fn start(
         sites: BTreeMap<u64, String>,
         token: &str,
-        endpoints: &watch::Receiver<Vec<Endpoint>>,
+        endpoints: &watch::Receiver<Vec<NodeEndpoint>>,
     ) -> anyhow::Result<Self> {
         let client = reqwest::Client::builder()
             .timeout(ANSWER_AFTER_MAX)
@@ -171,7 +171,7 @@ struct Prober {
     group: u64,
     domain: String,
     token: String,
-    endpoints: watch::Receiver<Vec<Endpoint>>,
+    endpoints: watch::Receiver<Vec<NodeEndpoint>>,
     series: Arc<Mutex<BTreeMap<u64, Series>>>,
 }
 

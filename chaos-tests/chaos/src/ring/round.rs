@@ -27,9 +27,9 @@ use crate::{
 };
 use ringtail_harness::{
     checkers::Violation,
-    client::Client,
-    ring_client::SETTLED_AFTER_MAX,
-    workload::{Driver, DriverOptions, GeneratorOptions, Outcome, Site},
+    client::TestClient,
+    ring_client::CONVERGENCE_TIMEOUT,
+    workload::{WorkloadDriver, WorkloadDriverOptions, WorkloadOptions, EventOutcome, WorkloadSite},
 };
 
 /// Probed before the first fault and between two.
@@ -109,16 +109,16 @@ async fn with_ring(
     ring: &mut Ring,
     report: &mut Report,
 ) -> anyhow::Result<()> {
-    let sites = Site::three();
+    let sites = WorkloadSite::standard_sites();
     let keys = add_sites(ring, &sites).await?;
-    let reader = Reader::new(Client::new()?, ring.token().to_owned());
+    let reader = Reader::new(TestClient::new()?, ring.token().to_owned());
     let probe_sites = probe_sites(ring, options.ring.partitions).await?;
     let history = History::import(ring, options.history_lines).await?;
     let probes = Probes::start(probe_sites, ring.token(), &ring.endpoints())?;
     let (_, grpc) = sites.split_last().context("there are three sites")?;
-    let mut driver = Driver::start(
-        DriverOptions {
-            plan: GeneratorOptions::new(options.seed, Timestamp::now()),
+    let mut driver = WorkloadDriver::start(
+        WorkloadDriverOptions {
+            plan: WorkloadOptions::new(options.seed, Timestamp::now()),
             grpc_domain: grpc
                 .first()
                 .context("there are three sites")?
@@ -132,12 +132,12 @@ async fn with_ring(
     let (stop_watching, stopped) = tokio::sync::oneshot::channel::<()>();
     let watching = watch_counts(reader.clone(), sites.clone(), ring.endpoints(), stopped);
     let watcher = tokio::spawn(watching);
-    driver.acknowledged_more(1).await?;
+    driver.wait_for_acknowledgements(1).await?;
     wait_until_live(&probes, options.live_after_max).await;
     break_things(options, ring, &probes, report).await?;
     ring.start_all().await?;
-    driver.acknowledged_more(1).await?;
-    let ledger = driver.settle().await?;
+    driver.wait_for_acknowledgements(1).await?;
+    let ledger = driver.finish().await?;
     let probes = probes.finish().await?;
     until_spools_empty(ring).await?;
     // A drain writes everything down; what comes back is the checkpoint's word, not the memory's.
@@ -162,8 +162,8 @@ async fn with_ring(
     }
     let ledger = ledger.lock();
     report.rounds += 1;
-    report.acknowledged += ledger.count(&Outcome::Acknowledged);
-    report.unknown += ledger.count(&Outcome::Unknown);
+    report.acknowledged += ledger.count(&EventOutcome::Acknowledged);
+    report.unknown += ledger.count(&EventOutcome::Unknown);
     report.duplicates += ledger.duplicates();
     Ok(())
 }
@@ -247,7 +247,7 @@ async fn wait_until_live(probes: &Probes, at_most: Duration) -> bool {
     true
 }
 
-async fn add_sites(ring: &Ring, sites: &[Site]) -> anyhow::Result<HashMap<String, String>> {
+async fn add_sites(ring: &Ring, sites: &[WorkloadSite]) -> anyhow::Result<HashMap<String, String>> {
     let mut keys = HashMap::new();
     for site in sites {
         let body = json!({"domain": site.domain, "timezone": site.timezone});
@@ -287,7 +287,7 @@ async fn probe_sites(ring: &Ring, partitions: u32) -> anyhow::Result<BTreeMap<u6
                 break group;
             }
             anyhow::ensure!(
-                started.elapsed() < SETTLED_AFTER_MAX,
+                started.elapsed() < CONVERGENCE_TIMEOUT,
                 "the settings of {domain} never arrive"
             );
             sleep(LOOK / 4).await;

@@ -9,8 +9,8 @@ use parking_lot::Mutex;
 
 use super::Reader;
 use ringtail_harness::{
-    checkers::{Violation, check_numbers, check_pages, sessionise},
-    workload::{Ledger, Site},
+    checkers::{Violation, check_site_counts, check_pages, predict_counts},
+    workload::{EventLedger, WorkloadSite},
 };
 
 /// Late events are merged after at most five minutes.
@@ -30,8 +30,8 @@ impl Reader {
     pub(crate) async fn check(
         &self,
         http: &str,
-        sites: &[Site],
-        ledger: &Mutex<Ledger>,
+        sites: &[WorkloadSite],
+        ledger: &Mutex<EventLedger>,
     ) -> anyhow::Result<Checked> {
         self.wait_until_merged(http, sites, MERGED_AFTER_MAX)
             .await?;
@@ -47,8 +47,8 @@ impl Reader {
         let counted = counted.filter(|batch| present.contains(&batch.number));
         let counted: Vec<_> = counted.collect();
         for (site, numbers) in sites.iter().zip(numbers) {
-            let predicted = sessionise(site, counted.iter().copied());
-            violations.extend(check_numbers(&site.domain, &predicted, &numbers));
+            let predicted = predict_counts(site, counted.iter().copied());
+            violations.extend(check_site_counts(&site.domain, &predicted, &numbers));
         }
         Ok(Checked {
             violations,

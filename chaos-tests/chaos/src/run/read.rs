@@ -11,10 +11,10 @@ use serde_json::Value;
 use tokio::time::sleep;
 
 use ringtail_harness::{
-    answers,
+    report_queries,
     checkers::{PageCounts, SiteCounts},
-    client::Client,
-    workload::Site,
+    client::TestClient,
+    workload::WorkloadSite,
 };
 
 /// Between two questions while a condition is awaited.
@@ -23,19 +23,19 @@ const ASK_AGAIN_AFTER: Duration = Duration::from_millis(200);
 /// Reads reports of all sites with one token.
 #[derive(Clone, Debug)]
 pub struct Reader {
-    client: Client,
+    client: TestClient,
     token: String,
 }
 
 impl Reader {
     /// A reader with the admin's token.
     #[must_use]
-    pub fn new(client: Client, token: String) -> Self {
+    pub fn new(client: TestClient, token: String) -> Self {
         Self { client, token }
     }
 
     /// All events of the plan lie in the last 48 hours; four local days hold them in every zone.
-    fn days(site: &Site) -> [String; 2] {
+    fn days(site: &WorkloadSite) -> [String; 2] {
         let local = Timestamp::now() + SignedDuration::from_mins(site.offset_minutes);
         let day = |back: i64| {
             let time = local - SignedDuration::from_hours(24 * back);
@@ -49,11 +49,11 @@ impl Reader {
     async fn ask(
         &self,
         http: &str,
-        site: &Site,
+        site: &WorkloadSite,
         metrics: &[&str],
         dimensions: &[&str],
     ) -> anyhow::Result<Value> {
-        let query = answers::question(site, &Self::days(site), metrics, dimensions);
+        let query = report_queries::report_query(site, &Self::days(site), metrics, dimensions);
         self.client.query(http, &self.token, &query).await
     }
 
@@ -64,15 +64,15 @@ impl Reader {
     pub async fn events_since(
         &self,
         http: &str,
-        site: &Site,
+        site: &WorkloadSite,
         session: Option<&str>,
     ) -> anyhow::Result<(u64, String)> {
-        let mut query = answers::question(site, &Self::days(site), &["events"], &[]);
+        let mut query = report_queries::report_query(site, &Self::days(site), &["events"], &[]);
         if let Some(fields) = query.as_object_mut() {
             fields.insert("session".to_owned(), session.into());
         }
         let answer = self.client.query(http, &self.token, &query).await?;
-        let count = answers::total(&answer)?;
+        let count = report_queries::parse_total(&answer)?;
         let session = answer.pointer("/meta/session").and_then(Value::as_str);
         let session = session.with_context(|| format!("no session in {answer}"))?;
         Ok((count, session.to_owned()))
@@ -82,9 +82,9 @@ impl Reader {
     ///
     /// # Errors
     /// When the node does not answer.
-    pub async fn events(&self, http: &str, site: &Site) -> anyhow::Result<u64> {
+    pub async fn events(&self, http: &str, site: &WorkloadSite) -> anyhow::Result<u64> {
         let answer = self.ask(http, site, &["events"], &[]).await?;
-        answers::total(&answer)
+        report_queries::parse_total(&answer)
     }
 
     /// Counts of each page of a site.
@@ -94,10 +94,10 @@ impl Reader {
     pub async fn pages(
         &self,
         http: &str,
-        site: &Site,
+        site: &WorkloadSite,
     ) -> anyhow::Result<BTreeMap<(String, String), PageCounts>> {
-        let metrics = &answers::PAGE_NUMBERS;
-        let mut query = answers::question(site, &Self::days(site), metrics, &["event:page"]);
+        let metrics = &report_queries::PAGE_METRICS;
+        let mut query = report_queries::report_query(site, &Self::days(site), metrics, &["event:page"]);
         let mut answer = self.client.query(http, &self.token, &query).await?;
         // Sums keep 1,000 pages of an hour apart. Under a filter the visits answer, which keep 10,000.
         if answer
@@ -109,18 +109,18 @@ impl Reader {
             fields.insert("filters".to_owned(), all);
             answer = self.client.query(http, &self.token, &query).await?;
         }
-        answers::pages(site, &answer)
+        report_queries::parse_pages(site, &answer)
     }
 
     /// A site's numbers in total and by hour.
     ///
     /// # Errors
     /// When the node does not answer.
-    pub async fn numbers(&self, http: &str, site: &Site) -> anyhow::Result<SiteCounts> {
-        let metrics = &answers::NUMBERS;
+    pub async fn numbers(&self, http: &str, site: &WorkloadSite) -> anyhow::Result<SiteCounts> {
+        let metrics = &report_queries::SITE_METRICS;
         let total = self.ask(http, site, metrics, &[]).await?;
         let hours = self.ask(http, site, metrics, &["time:hour"]).await?;
-        answers::numbers(&total, &hours)
+        report_queries::parse_site_counts(&total, &hours)
     }
 
     /// Waits until no site has late events that are not yet in its hours.
@@ -130,7 +130,7 @@ impl Reader {
     pub async fn wait_until_merged(
         &self,
         http: &str,
-        sites: &[Site],
+        sites: &[WorkloadSite],
         at_most: Duration,
     ) -> anyhow::Result<()> {
         let started = Instant::now();

@@ -6,7 +6,7 @@ use std::{
     process::Command,
 };
 
-use ringtail_harness::process::{Node, NodeOptions};
+use ringtail_harness::process::{WorkloadNode, TestNodeOptions};
 use serde_json::{Map, Value, json};
 
 const SITE: &str = "semicomplete.com";
@@ -40,7 +40,7 @@ fn recompute() -> Value {
 
 /// A node that holds the sample.
 struct Sample {
-    node: Node,
+    node: WorkloadNode,
 }
 
 impl Sample {
@@ -48,7 +48,7 @@ impl Sample {
         let log = repository().join("ops/sample/access.log.gz");
         let log = log.to_str().unwrap();
         self.node
-            .ask(&["import", "access-log", "--site", SITE, log])
+            .command_json(&["import", "access-log", "--site", SITE, log])
             .await
             .unwrap()
     }
@@ -61,7 +61,7 @@ impl Sample {
             "dimensions": dimension.into_iter().collect::<Vec<_>>(),
         });
         self.node
-            .ask(&["query", "--body", &body.to_string()])
+            .command_json(&["query", "--body", &body.to_string()])
             .await
             .unwrap()
     }
@@ -227,7 +227,7 @@ async fn check_all(sample: &Sample, expected: &Value) {
 async fn the_sample_log_counts_as_an_independent_recomputation_says() {
     let expected = recompute();
     let folder = tempfile::tempdir().unwrap();
-    let node = Node::start(NodeOptions::new(folder.path().join("data")).unwrap())
+    let node = WorkloadNode::start(TestNodeOptions::new(folder.path().join("data")).unwrap())
         .await
         .unwrap();
     node.add_site(SITE, "UTC").await.unwrap();
@@ -247,7 +247,7 @@ async fn the_sample_log_counts_as_an_independent_recomputation_says() {
     );
     check_all(&sample, &expected).await;
 
-    let node = Node::start(sample.node.kill().await.unwrap())
+    let node = WorkloadNode::start(sample.node.kill().await.unwrap())
         .await
         .unwrap();
     let sample = Sample { node };

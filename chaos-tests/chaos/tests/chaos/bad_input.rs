@@ -7,14 +7,14 @@ use jiff::{SignedDuration, Timestamp};
 use ringtail_chaos::steady::Steady;
 use ringtail_harness::{
     client::USER_AGENT,
-    process::{Node, NodeOptions},
+    process::{WorkloadNode, TestNodeOptions},
 };
 use serde_json::{Value, json};
 
 const SITE: &str = "steady.example";
 
 struct Public {
-    node: Node,
+    node: WorkloadNode,
     http: reqwest::Client,
 }
 
@@ -48,7 +48,7 @@ impl Public {
 }
 
 async fn public(folder: &std::path::Path) -> (Public, Steady) {
-    let node = Node::start(NodeOptions::new(folder.join("data")).unwrap())
+    let node = WorkloadNode::start(TestNodeOptions::new(folder.join("data")).unwrap())
         .await
         .unwrap();
     let mut steady = Steady::start(&node).await.unwrap();
@@ -227,7 +227,7 @@ async fn ten_thousand_addresses_of_pages_from_one_client_stay_within_bounds() {
     });
     let answer = public
         .node
-        .ask(&["query", "--body", &query.to_string()])
+        .command_json(&["query", "--body", &query.to_string()])
         .await
         .unwrap();
     let events: u64 = answer["results"]
@@ -243,7 +243,7 @@ async fn ten_thousand_addresses_of_pages_from_one_client_stay_within_bounds() {
     });
     let answer = public
         .node
-        .ask(&["query", "--body", &pages.to_string()])
+        .command_json(&["query", "--body", &pages.to_string()])
         .await
         .unwrap();
     let rows = answer["results"].as_array().unwrap();

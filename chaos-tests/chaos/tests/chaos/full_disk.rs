@@ -4,8 +4,8 @@ use std::time::{Duration, Instant};
 
 use ringtail_chaos::steady::Steady;
 use ringtail_harness::{
-    client::Client,
-    process::{Node, NodeOptions},
+    client::TestClient,
+    process::{WorkloadNode, TestNodeOptions},
 };
 use ringtail_testkit::SmallDisk;
 
@@ -21,12 +21,12 @@ async fn a_full_disk_sheds_events_keeps_queries_and_recovers() {
     let Some(disk) = SmallDisk::mount(DISK_MEGABYTES) else {
         return;
     };
-    let mut options = NodeOptions::new(disk.path().join("data")).unwrap();
+    let mut options = TestNodeOptions::new(disk.path().join("data")).unwrap();
     options.environment.push((
         "RINGTAIL_DISK_RESERVE_BYTES".to_owned(),
         RESERVE_BYTES.to_string(),
     ));
-    let node = Node::start(options).await.unwrap();
+    let node = WorkloadNode::start(options).await.unwrap();
     let mut steady = Steady::start(&node).await.unwrap();
     steady.send(&node, 10).await.unwrap();
 
@@ -47,7 +47,7 @@ async fn a_full_disk_sheds_events_keeps_queries_and_recovers() {
     );
     // What was counted is still told.
     steady.check(&node).await.unwrap();
-    let client = Client::new().unwrap();
+    let client = TestClient::new().unwrap();
     assert_eq!(client.get(&node.http, "/health/live").await.unwrap().0, 200);
     assert_eq!(
         client.get(&node.http, "/health/ready").await.unwrap().0,

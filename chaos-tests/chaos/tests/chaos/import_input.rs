@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path};
 
-use ringtail_harness::process::{Node, NodeOptions};
+use ringtail_harness::process::{WorkloadNode, TestNodeOptions};
 use serde_json::{Value, json};
 
 const SITE: &str = "shop.example";
@@ -10,15 +10,15 @@ const REFUSED: Option<i32> = Some(4);
 const UNREADABLE: Option<i32> = Some(8);
 const LINE: &str = r#"192.0.2.7 - - [17/May/2015:10:05:03 +0000] "GET /a HTTP/1.1" 200 17 "-" "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0""#;
 
-async fn node_with_site(folder: &Path) -> Node {
-    let node = Node::start(NodeOptions::new(folder.join("data")).unwrap())
+async fn node_with_site(folder: &Path) -> WorkloadNode {
+    let node = WorkloadNode::start(TestNodeOptions::new(folder.join("data")).unwrap())
         .await
         .unwrap();
     node.add_site(SITE, "UTC").await.unwrap();
     node
 }
 
-async fn import(node: &Node, file: &Path, source: &str) -> Value {
+async fn import(node: &WorkloadNode, file: &Path, source: &str) -> Value {
     let file = file.to_str().unwrap();
     let arguments = [
         "import",
@@ -29,10 +29,10 @@ async fn import(node: &Node, file: &Path, source: &str) -> Value {
         source,
         file,
     ];
-    node.ask(&arguments).await.unwrap()
+    node.command_json(&arguments).await.unwrap()
 }
 
-async fn import_refused(node: &Node, site: &str, file: &Path) -> (Option<i32>, String) {
+async fn import_refused(node: &WorkloadNode, site: &str, file: &Path) -> (Option<i32>, String) {
     let file = file.to_str().unwrap();
     let arguments = [
         "import",
@@ -49,12 +49,12 @@ async fn import_refused(node: &Node, site: &str, file: &Path) -> (Option<i32>, S
     (output.status.code(), message)
 }
 
-async fn pageviews(node: &Node) -> Value {
+async fn pageviews(node: &WorkloadNode) -> Value {
     let body = json!({
         "site_id": SITE, "date_range": ["2015-05-17", "2015-05-18"], "metrics": ["pageviews"],
     });
     let answer = node
-        .ask(&["query", "--body", &body.to_string()])
+        .command_json(&["query", "--body", &body.to_string()])
         .await
         .unwrap();
     answer["results"][0]["metrics"][0].clone()

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ringtail_chaos::run::{RunOptions, random_seed, run_in};
-use ringtail_harness::{checkers::Violation, process::NodeOptions};
+use ringtail_harness::{checkers::Violation, process::TestNodeOptions};
 
 const KILLS: u32 = 22;
 
@@ -16,7 +16,7 @@ async fn acknowledged_events_count_exactly_once_through_kills() {
         kills: KILLS,
         lasting: Duration::ZERO,
         batches_per_second: 150,
-        node: NodeOptions::new(folder.path()).unwrap(),
+        node: TestNodeOptions::new(folder.path()).unwrap(),
     };
     let replay = options.replay_command();
     let report = run_in(folder.path(), options).await.unwrap();

@@ -7,7 +7,7 @@ use std::{
 };
 
 use ringtail_chaos::steady::Steady;
-use ringtail_harness::process::{Node, NodeOptions};
+use ringtail_harness::process::{WorkloadNode, TestNodeOptions};
 
 /// The exit code of a data directory that cannot be used.
 const DATA_DIRECTORY: Option<i32> = Some(5);
@@ -32,7 +32,7 @@ fn append(path: &Path, bytes: &[u8]) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_torn_tail_of_any_kind_is_cut_and_nothing_acknowledged_is_lost() {
     let folder = tempfile::tempdir().unwrap();
-    let mut node = Node::start(NodeOptions::new(folder.path().join("data")).unwrap())
+    let mut node = WorkloadNode::start(TestNodeOptions::new(folder.path().join("data")).unwrap())
         .await
         .unwrap();
     let mut steady = Steady::start(&node).await.unwrap();
@@ -48,7 +48,7 @@ async fn a_torn_tail_of_any_kind_is_cut_and_nothing_acknowledged_is_lost() {
             "half a record" => append(&segment, whole.get(32..72).unwrap()),
             _ => append(&segment, &[7]),
         }
-        node = Node::start(options)
+        node = WorkloadNode::start(options)
             .await
             .unwrap_or_else(|error| panic!("{kind}: {error:#}"));
         steady
@@ -62,12 +62,12 @@ async fn a_torn_tail_of_any_kind_is_cut_and_nothing_acknowledged_is_lost() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn damage_below_the_durable_mark_is_refused_and_named() {
     let folder = tempfile::tempdir().unwrap();
-    let options = NodeOptions::new(folder.path().join("data")).unwrap();
-    let node = Node::start(options).await.unwrap();
+    let options = TestNodeOptions::new(folder.path().join("data")).unwrap();
+    let node = WorkloadNode::start(options).await.unwrap();
     let mut steady = Steady::start(&node).await.unwrap();
     steady.send(&node, 20).await.unwrap();
     // The restart writes down how far the log was good.
-    let node = Node::start(node.kill().await.unwrap()).await.unwrap();
+    let node = WorkloadNode::start(node.kill().await.unwrap()).await.unwrap();
     steady.send(&node, 20).await.unwrap();
     let options = node.kill().await.unwrap();
     let segment = newest_segment(&options.data_dir);
@@ -76,7 +76,7 @@ async fn damage_below_the_durable_mark_is_refused_and_named() {
         let mut bad = good.clone();
         *bad.get_mut(position).unwrap() ^= 0x40;
         fs::write(&segment, &bad).unwrap();
-        let refusal = options.start_refused().await.unwrap();
+        let refusal = options.start_expecting_failure().await.unwrap();
         assert_eq!(refusal.status.code(), DATA_DIRECTORY, "{}", refusal.message);
         assert!(refusal.message.contains("segment"), "{}", refusal.message);
         assert_eq!(
@@ -86,7 +86,7 @@ async fn damage_below_the_durable_mark_is_refused_and_named() {
         );
     }
     fs::write(&segment, &good).unwrap();
-    let node = Node::start(options).await.unwrap();
+    let node = WorkloadNode::start(options).await.unwrap();
     steady.check(&node).await.unwrap();
     node.terminate().await.unwrap();
 }
@@ -94,7 +94,7 @@ async fn damage_below_the_durable_mark_is_refused_and_named() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_log_without_its_segments_is_refused() {
     let folder = tempfile::tempdir().unwrap();
-    let node = Node::start(NodeOptions::new(folder.path().join("data")).unwrap())
+    let node = WorkloadNode::start(TestNodeOptions::new(folder.path().join("data")).unwrap())
         .await
         .unwrap();
     let mut steady = Steady::start(&node).await.unwrap();
@@ -102,7 +102,7 @@ async fn a_log_without_its_segments_is_refused() {
     // The drain leaves a checkpoint that knows of log entries.
     let options = node.terminate().await.unwrap();
     fs::remove_file(newest_segment(&options.data_dir)).unwrap();
-    let refusal = options.start_refused().await.unwrap();
+    let refusal = options.start_expecting_failure().await.unwrap();
     assert_eq!(refusal.status.code(), DATA_DIRECTORY, "{}", refusal.message);
 }
 

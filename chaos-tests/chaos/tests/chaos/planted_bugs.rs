@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use ringtail_chaos::run::{Report, RunOptions, run_in};
-use ringtail_harness::{checkers::Violation, process::NodeOptions};
+use ringtail_harness::{checkers::Violation, process::TestNodeOptions};
 
 async fn run_with_bug(seed: u64, bug: &str) -> Report {
     let folder = tempfile::tempdir().unwrap();
-    let mut node = NodeOptions::new(folder.path()).unwrap();
+    let mut node = TestNodeOptions::new(folder.path()).unwrap();
     node.environment
         .push(("RINGTAIL_PLANTED_BUG".to_owned(), bug.to_owned()));
     let options = RunOptions {

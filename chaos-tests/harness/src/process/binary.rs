@@ -76,8 +76,8 @@ fn build(profile_folder: &Path) -> anyhow::Result<()> {
 /// # Errors
 /// Fails if the path of the running program is unknown.
 pub fn profile_folder() -> anyhow::Result<PathBuf> {
-    let own = std::env::current_exe()?;
-    let folder = own.parent().context("a program lies in a folder")?;
+    let current_exe = std::env::current_exe()?;
+    let folder = current_exe.parent().context("the current executable has no parent folder")?;
     let is_test = folder.ends_with("deps");
     let profile = if is_test {
         folder.parent()
@@ -85,6 +85,6 @@ pub fn profile_folder() -> anyhow::Result<PathBuf> {
         Some(folder)
     };
     Ok(profile
-        .context("cargo builds into a folder of the profile")?
+        .context("the current executable is not in a cargo profile folder")?
         .to_owned())
 }

@@ -57,7 +57,7 @@ impl ReadyLine {
             .with_context(|| format!("the node printed {line:?} instead of its addresses"))?;
         let address = |name: &str| {
             let address = ready.get(name).and_then(Value::as_str).map(str::to_owned);
-            address.with_context(|| format!("no {name} in the line of readiness: {line}"))
+            address.with_context(|| format!("no {name} in the readiness line: {line}"))
         };
         Ok(Self {
             http: address("http")?,
@@ -144,7 +144,7 @@ impl ServerProcess {
     /// # Errors
     /// Fails once the exit has been observed, because another process may then have the id.
     pub fn id(&self) -> anyhow::Result<u32> {
-        ensure!(!self.has_exited, "the node has ended");
+        ensure!(!self.has_exited, "the node has exited");
         Ok(self.child.id())
     }
 

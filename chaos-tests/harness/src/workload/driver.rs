@@ -1,4 +1,4 @@
-//! Sends a plan at its own pace, whatever the node does: open loop.
+//! An open-loop driver that sends a plan at a fixed rate, regardless of how the nodes respond.
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
@@ -10,74 +10,74 @@ use tokio::{
     time::{Instant, MissedTickBehavior, interval, sleep, timeout},
 };
 
-use super::{Batch, Generator, GeneratorOptions, Ledger, grpc};
-use crate::client::Client;
+use super::{WorkloadBatch, WorkloadGenerator, WorkloadOptions, EventLedger, grpc};
+use crate::client::TestClient;
 
-/// Requests that may wait for an answer at the same time.
+/// The maximum number of requests in flight.
 const IN_FLIGHT_MAX: usize = 256;
-/// Between two attempts of one batch.
-const RETRY_AFTER: Duration = Duration::from_millis(50);
-/// A batch that is retried must be answered when the node has been up for so long.
-const SETTLED_AFTER_MAX: Duration = Duration::from_secs(60);
+/// The delay between two attempts of one batch.
+const RETRY_INTERVAL: Duration = Duration::from_millis(50);
+/// The maximum time for a retried batch to be acknowledged while a node is up.
+const ACK_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Where a node answers now, and in which life; lives are counted over all nodes.
+/// The addresses and incarnation of a running node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Endpoint {
-    /// Address of HTTP.
+pub struct NodeEndpoint {
+    /// The HTTP address.
     pub http: String,
-    /// Address of gRPC.
+    /// The gRPC address.
     pub grpc: String,
-    /// Counts the starts.
-    pub life: u32,
+    /// The number of this start, counted across all nodes.
+    pub incarnation: u32,
 }
 
-/// How to send.
+/// Options for sending a workload.
 #[derive(Clone, Debug)]
-pub struct DriverOptions {
-    /// The plan.
-    pub plan: GeneratorOptions,
+pub struct WorkloadDriverOptions {
+    /// The options of the batch generator.
+    pub plan: WorkloadOptions,
     /// A write key for each domain.
     pub keys: HashMap<String, String>,
-    /// Batches started each second.
+    /// The number of batches started per second.
     pub batches_per_second: u32,
-    /// The batches of this domain go over the gRPC stream, which has one key.
+    /// The domain whose batches are sent over the gRPC stream, which uses a single key.
     pub grpc_domain: String,
 }
 
-/// Clients at work.
+/// The running clients of a workload.
 #[derive(Debug)]
-pub struct Driver {
-    ledger: Arc<Mutex<Ledger>>,
+pub struct WorkloadDriver {
+    ledger: Arc<Mutex<EventLedger>>,
     stop: watch::Sender<bool>,
     progress: watch::Receiver<u64>,
     task: JoinHandle<anyhow::Result<()>>,
 }
 
-/// What each client task needs.
+/// The state that all client tasks share.
 #[derive(Clone)]
-pub(super) struct Shared {
-    pub(super) ledger: Arc<Mutex<Ledger>>,
-    pub(super) endpoints: watch::Receiver<Vec<Endpoint>>,
+pub(super) struct DriverContext {
+    pub(super) ledger: Arc<Mutex<EventLedger>>,
+    pub(super) endpoints: watch::Receiver<Vec<NodeEndpoint>>,
     pub(super) keys: Arc<HashMap<String, String>>,
     progress: Arc<watch::Sender<u64>>,
 }
 
-impl Shared {
-    /// A node that is up, as soon as there is one; with each turn another one, if there are several.
-    pub(super) async fn endpoint(&self, turn: u64) -> anyhow::Result<Endpoint> {
+impl DriverContext {
+    /// Waits for a running node and returns it. Successive values of `attempt` rotate through the nodes.
+    pub(super) async fn endpoint(&self, attempt: u64) -> anyhow::Result<NodeEndpoint> {
         let mut endpoints = self.endpoints.clone();
         let up = endpoints
             .wait_for(|up| !up.is_empty())
             .await
             .context("the run has ended")?;
-        let place = usize::try_from(turn)? % up.len();
-        up.get(place).cloned().context("the place is one of them")
+        let index = usize::try_from(attempt)? % up.len();
+        up.get(index).cloned().context("the index is out of range")
     }
 
-    /// Waits for a later life of any node.
-    async fn life_after(&self, life: u32) -> anyhow::Result<()> {
+    /// Waits until any node starts with a later incarnation.
+    async fn wait_for_restart_after(&self, incarnation: u32) -> anyhow::Result<()> {
         let mut endpoints = self.endpoints.clone();
-        let is_later = |up: &Vec<Endpoint>| up.iter().any(|now| now.life > life);
+        let is_later = |up: &Vec<NodeEndpoint>| up.iter().any(|now| now.incarnation > incarnation);
         endpoints
             .wait_for(is_later)
             .await
@@ -85,39 +85,39 @@ impl Shared {
             .context("the run has ended")
     }
 
-    pub(super) fn key(&self, batch: &Batch) -> anyhow::Result<&str> {
+    pub(super) fn key(&self, batch: &WorkloadBatch) -> anyhow::Result<&str> {
         let key = self.keys.get(&batch.domain);
         key.map(String::as_str)
             .with_context(|| format!("no key for {}", batch.domain))
     }
 
-    pub(super) fn answered(&self, batch: &Batch, answer: &crate::client::Answer) {
+    pub(super) fn record_response(&self, batch: &WorkloadBatch, response: &crate::client::BatchResponse) {
         let mut ledger = self.ledger.lock();
-        ledger.answered(batch, answer);
+        ledger.record_response(batch, response);
         self.progress.send_replace(ledger.acknowledged_batches());
     }
 }
 
-impl Driver {
-    /// Starts to send to the nodes that are up.
+impl WorkloadDriver {
+    /// Starts sending to the running nodes.
     ///
     /// # Errors
-    /// When no client can be made.
+    /// Fails if the HTTP client cannot be created.
     pub fn start(
-        options: DriverOptions,
-        endpoints: watch::Receiver<Vec<Endpoint>>,
+        options: WorkloadDriverOptions,
+        endpoints: watch::Receiver<Vec<NodeEndpoint>>,
     ) -> anyhow::Result<Self> {
-        let client = Client::new()?;
-        let ledger = Arc::new(Mutex::new(Ledger::default()));
+        let client = TestClient::new()?;
+        let ledger = Arc::new(Mutex::new(EventLedger::default()));
         let (stop, stopped) = watch::channel(false);
         let (progress, progress_seen) = watch::channel(0);
-        let shared = Shared {
+        let context = DriverContext {
             ledger: ledger.clone(),
             endpoints,
             keys: Arc::new(options.keys.clone()),
             progress: Arc::new(progress),
         };
-        let task = tokio::spawn(send_all(options, client, shared, stopped));
+        let task = tokio::spawn(send_all(options, client, context, stopped));
         Ok(Self {
             ledger,
             stop,
@@ -126,55 +126,55 @@ impl Driver {
         })
     }
 
-    /// What the clients know so far.
+    /// Returns the clients' ledger.
     #[must_use]
-    pub fn ledger(&self) -> &Arc<Mutex<Ledger>> {
+    pub fn ledger(&self) -> &Arc<Mutex<EventLedger>> {
         &self.ledger
     }
 
-    /// Waits until so many more batches are acknowledged.
+    /// Waits until `batches` more batches are acknowledged.
     ///
     /// # Errors
-    /// When that takes a minute.
-    pub async fn acknowledged_more(&mut self, batches: u64) -> anyhow::Result<()> {
+    /// Fails after one minute.
+    pub async fn wait_for_acknowledgements(&mut self, batches: u64) -> anyhow::Result<()> {
         let goal = *self.progress.borrow() + batches;
         timeout(
-            SETTLED_AFTER_MAX,
+            ACK_TIMEOUT,
             self.progress.wait_for(|now| *now >= goal),
         )
         .await
-        .context("no batch is acknowledged any more")?
+        .context("batches are no longer being acknowledged")?
         .context("the clients have ended")?;
         Ok(())
     }
 
-    /// No new batches; waits until every batch that is retried has its answer. The node must be up.
+    /// Stops sending new batches and waits until every retried batch has a response. A node must be up.
     ///
     /// # Errors
-    /// When a batch that is retried is never answered.
-    pub async fn settle(self) -> anyhow::Result<Arc<Mutex<Ledger>>> {
+    /// Fails if a retried batch gets no response in time.
+    pub async fn finish(self) -> anyhow::Result<Arc<Mutex<EventLedger>>> {
         self.stop.send_replace(true);
-        timeout(SETTLED_AFTER_MAX, self.task)
+        timeout(ACK_TIMEOUT, self.task)
             .await
-            .context("a batch that is sent again and again is never answered")???;
+            .context("a retried batch got no response")???;
         Ok(self.ledger)
     }
 }
 
 async fn send_all(
-    options: DriverOptions,
-    client: Client,
-    shared: Shared,
+    options: WorkloadDriverOptions,
+    client: TestClient,
+    context: DriverContext,
     mut stopped: watch::Receiver<bool>,
 ) -> anyhow::Result<()> {
     let slots = Arc::new(Semaphore::new(IN_FLIGHT_MAX));
-    let (to_stream, of_stream) = mpsc::channel(IN_FLIGHT_MAX);
-    let stream = tokio::spawn(grpc::send_all(shared.clone(), of_stream));
+    let (to_stream, stream_batches) = mpsc::channel(IN_FLIGHT_MAX);
+    let stream = tokio::spawn(grpc::send_all(context.clone(), stream_batches));
     let mut requests = tokio::task::JoinSet::new();
     let mut ticks = interval(Duration::from_secs(1) / options.batches_per_second);
-    // Open loop: a slow node does not slow its visitors down.
+    // Open loop: a slow node does not reduce the request rate.
     ticks.set_missed_tick_behavior(MissedTickBehavior::Burst);
-    for batch in Generator::new(options.plan) {
+    for batch in WorkloadGenerator::new(options.plan) {
         tokio::select! {
             _ = ticks.tick() => {}
             _ = stopped.wait_for(|stop| *stop) => break,
@@ -187,9 +187,9 @@ async fn send_all(
             continue;
         }
         let slot = slots.clone().acquire_owned().await?;
-        let (client, shared, stopped) = (client.clone(), shared.clone(), stopped.clone());
+        let (client, context, stopped) = (client.clone(), context.clone(), stopped.clone());
         requests.spawn(async move {
-            let sent = send(&client, &shared, &batch, stopped).await;
+            let sent = send(&client, &context, &batch, stopped).await;
             drop(slot);
             sent
         });
@@ -201,51 +201,51 @@ async fn send_all(
     stream.await?
 }
 
-/// One client with one batch, until it has an answer or gives up.
+/// Sends one batch until it gets a response or the client gives up.
 async fn send(
-    client: &Client,
-    shared: &Shared,
-    batch: &Batch,
+    client: &TestClient,
+    context: &DriverContext,
+    batch: &WorkloadBatch,
     mut stopped: watch::Receiver<bool>,
 ) -> anyhow::Result<()> {
-    let key = shared.key(batch)?;
-    let Some(life) = attempt_until_answered(client, shared, batch, key).await? else {
+    let key = context.key(batch)?;
+    let Some(incarnation) = send_with_retries(client, context, batch, key).await? else {
         return Ok(());
     };
-    if batch.is_forgotten {
-        // A client that lost the receipt asks again, in a later life of the node if there is one.
+    if batch.loses_response {
+        // A client that lost the response sends the batch again, after a restart if one happens.
         tokio::select! {
-            later = shared.life_after(life) => later?,
+            later = context.wait_for_restart_after(incarnation) => later?,
             _ = stopped.wait_for(|stop| *stop) => {}
         }
-        attempt_until_answered(client, shared, batch, key).await?;
+        send_with_retries(client, context, batch, key).await?;
     }
     Ok(())
 }
 
-/// The life of the node that answered; none when the client gave up.
-async fn attempt_until_answered(
-    client: &Client,
-    shared: &Shared,
-    batch: &Batch,
+/// Returns the incarnation of the node that responded, or `None` if the client gave up.
+async fn send_with_retries(
+    client: &TestClient,
+    context: &DriverContext,
+    batch: &WorkloadBatch,
     key: &str,
 ) -> anyhow::Result<Option<u32>> {
     let started = Instant::now();
-    let mut turn = batch.number;
+    let mut attempt = batch.number;
     loop {
-        let endpoint = shared.endpoint(turn).await?;
-        turn += 1;
-        shared.ledger.lock().sending(batch);
+        let endpoint = context.endpoint(attempt).await?;
+        attempt += 1;
+        context.ledger.lock().record_attempt(batch);
         match client.send(&endpoint.http, key, batch).await {
-            Ok(answer) => {
-                shared.answered(batch, &answer);
-                return Ok(Some(endpoint.life));
+            Ok(response) => {
+                context.record_response(batch, &response);
+                return Ok(Some(endpoint.incarnation));
             }
             Err(_) if !batch.is_retried => return Ok(None),
-            Err(error) if started.elapsed() > 2 * SETTLED_AFTER_MAX => {
-                return Err(error.context(format!("batch {} is never answered", batch.number)));
+            Err(error) if started.elapsed() > 2 * ACK_TIMEOUT => {
+                return Err(error.context(format!("batch {} got no response", batch.number)));
             }
-            Err(_) => sleep(RETRY_AFTER).await,
+            Err(_) => sleep(RETRY_INTERVAL).await,
         }
     }
 }

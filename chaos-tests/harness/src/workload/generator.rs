@@ -1,63 +1,63 @@
-//! The plan: an endless, seeded sequence of batches.
+//! The workload plan: an endless, seeded sequence of batches.
 
-use super::{Batch, EventName, PlannedEvent, Site};
+use super::{WorkloadBatch, PlannedEventName, PlannedEvent, WorkloadSite};
 use jiff::{SignedDuration, Timestamp};
 use rand::{Rng, RngCore, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 /// The shape of the workload.
 #[derive(Clone, Debug)]
-pub struct GeneratorOptions {
-    /// Decides everything.
+pub struct WorkloadOptions {
+    /// The seed that determines the whole plan.
     pub seed: u64,
-    /// The sites.
-    pub sites: Vec<Site>,
-    /// Distinct visitors of a site; at most 256 keep the product's counts exact.
+    /// The sites that receive events.
+    pub sites: Vec<WorkloadSite>,
+    /// The number of distinct visitors per site. The product's counts are exact up to 256.
     pub visitors_per_site: u32,
-    /// Events of one batch.
+    /// The maximum number of events per batch.
     pub events_per_batch_max: usize,
-    /// The latest time of an event; the plan lies in the 48 hours before.
+    /// The latest event time. The plan covers the 48 hours before it.
     pub until: Timestamp,
-    /// How many hours before `until` are recent. In the last one nothing is late.
+    /// The number of hours before `until` that count as recent. No event in the last hour is late.
     pub recent_hours: i64,
-    /// Percent of the batches that lie in the recent hours, the rest comes late.
+    /// The percentage of batches in the recent hours. The rest are late.
     pub recent_percent: u32,
-    /// Percent of the batches that are sent again until they are answered.
+    /// The percentage of batches that are retried until they get a response.
     pub retried_percent: u32,
-    /// Percent of the batches whose answer the client loses.
-    pub forgotten_percent: u32,
+    /// The percentage of batches whose response the client loses.
+    pub lost_response_percent: u32,
 }
 
-impl GeneratorOptions {
-    /// Three sites, 200 visitors each, six of ten batches recent.
+impl WorkloadOptions {
+    /// Creates options for three sites with 200 visitors each and 60% recent batches.
     #[must_use]
     pub fn new(seed: u64, until: Timestamp) -> Self {
         Self {
             seed,
-            sites: Site::three(),
+            sites: WorkloadSite::standard_sites(),
             visitors_per_site: 200,
             events_per_batch_max: 12,
             until,
             recent_hours: 2,
             recent_percent: 60,
             retried_percent: 60,
-            forgotten_percent: 8,
+            lost_response_percent: 8,
         }
     }
 }
 
-/// Yields the batches of a plan; equal options yield equal plans.
+/// Yields the batches of a plan. Equal options yield equal plans.
 #[derive(Clone, Debug)]
-pub struct Generator {
-    options: GeneratorOptions,
+pub struct WorkloadGenerator {
+    options: WorkloadOptions,
     random: ChaCha8Rng,
     number: u64,
 }
 
-impl Generator {
-    /// The plan of these options.
+impl WorkloadGenerator {
+    /// Creates the generator for these options.
     #[must_use]
-    pub fn new(options: GeneratorOptions) -> Self {
+    pub fn new(options: WorkloadOptions) -> Self {
         let random = ChaCha8Rng::seed_from_u64(options.seed);
         Self {
             options,
@@ -70,7 +70,7 @@ impl Generator {
         self.random.random_range(0..100) < percent
     }
 
-    /// The hour of a batch, as hours before the end of the plan.
+    /// Chooses the hour of a batch, in hours before the end of the plan.
     fn hours_back(&mut self) -> i64 {
         if self.percent(self.options.recent_percent) {
             self.random.random_range(0..self.options.recent_hours)
@@ -88,19 +88,19 @@ impl Generator {
             id: uuid::Builder::from_random_bytes(id).into_uuid(),
             visitor: self.random.random_range(0..self.options.visitors_per_site),
             name: if is_custom {
-                EventName::Custom
+                PlannedEventName::Custom
             } else {
-                EventName::Pageview
+                PlannedEventName::Pageview
             },
             time: self.options.until - SignedDuration::from_millis(milliseconds),
         }
     }
 }
 
-impl Iterator for Generator {
-    type Item = Batch;
+impl Iterator for WorkloadGenerator {
+    type Item = WorkloadBatch;
 
-    fn next(&mut self) -> Option<Batch> {
+    fn next(&mut self) -> Option<WorkloadBatch> {
         let site = self.random.random_range(0..self.options.sites.len());
         let domain = self.options.sites.get(site)?.domain.clone();
         let size = self
@@ -110,12 +110,12 @@ impl Iterator for Generator {
         let events = (0..size).map(|_| self.event(hours_back)).collect();
         let number = self.number;
         self.number += 1;
-        Some(Batch {
+        Some(WorkloadBatch {
             number,
             domain,
             events,
             is_retried: self.percent(self.options.retried_percent),
-            is_forgotten: self.percent(self.options.forgotten_percent),
+            loses_response: self.percent(self.options.lost_response_percent),
         })
     }
 }
@@ -126,15 +126,15 @@ mod tests {
 
     use super::*;
 
-    fn plan(seed: u64) -> Vec<Batch> {
+    fn plan(seed: u64) -> Vec<WorkloadBatch> {
         let until = Timestamp::from_second(1_750_000_000).unwrap();
-        Generator::new(GeneratorOptions::new(seed, until))
+        WorkloadGenerator::new(WorkloadOptions::new(seed, until))
             .take(200)
             .collect()
     }
 
     #[test]
-    fn equal_seeds_give_equal_plans_and_others_give_others() {
+    fn plan_is_determined_by_its_seed() {
         let ids = |seed| -> Vec<Uuid> {
             plan(seed)
                 .iter()
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn events_of_a_batch_lie_in_one_hour_before_the_end_of_the_plan() {
+    fn events_of_a_batch_are_within_one_hour_and_before_the_plans_end() {
         let until = Timestamp::from_second(1_750_000_000).unwrap();
         for batch in plan(3) {
             let ages: Vec<i64> = batch

@@ -1,4 +1,4 @@
-//! A client of the gRPC stream: sends batches without waiting, matches acknowledgements by sequence.
+//! A client of the gRPC stream that sends batches without waiting and matches acknowledgements by sequence number.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -12,19 +12,19 @@ use tokio::{
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Streaming, transport::Channel};
 
-use super::{Batch, EventName, driver::Shared};
-use crate::client::{Answer, USER_AGENT};
+use super::{WorkloadBatch, PlannedEventName, driver::DriverContext};
+use crate::client::{BatchResponse, USER_AGENT};
 
-/// Batches that may wait for their acknowledgement on one stream.
+/// The maximum number of unacknowledged batches on one stream.
 const PENDING_MAX: usize = 64;
-/// Between two attempts to open the stream.
-const RETRY_AFTER: Duration = Duration::from_millis(50);
+/// The delay between two attempts to open the stream.
+const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Sends until the channel is closed and everything that is retried is acknowledged.
-pub(super) async fn send_all(shared: Shared, mut batches: Receiver<Batch>) -> anyhow::Result<()> {
+/// Sends until the channel is closed and all retried batches are acknowledged.
+pub(super) async fn send_all(context: DriverContext, mut batches: Receiver<WorkloadBatch>) -> anyhow::Result<()> {
     let mut waiting = BTreeMap::new();
     let mut is_open = true;
-    let mut turn = 0;
+    let mut attempt = 0;
     while is_open || !waiting.is_empty() {
         if waiting.is_empty() {
             match batches.recv().await {
@@ -32,58 +32,59 @@ pub(super) async fn send_all(shared: Shared, mut batches: Receiver<Batch>) -> an
                 None => break,
             };
         }
-        // Whatever ends the stream, what waits is in doubt; a client that doesn't ask again leaves it so.
+        // However the stream ends, the outcome of pending batches is unknown. It stays so for those that are not
+        // retried.
         if let Err(error) =
-            one_stream(&shared, turn, &mut batches, &mut waiting, &mut is_open).await
+            run_stream(&context, attempt, &mut batches, &mut waiting, &mut is_open).await
         {
-            if error.is::<NoKey>() {
+            if error.is::<MissingKeyError>() {
                 return Err(error);
             }
-            sleep(RETRY_AFTER).await;
+            sleep(RETRY_INTERVAL).await;
         }
-        turn += 1;
+        attempt += 1;
         waiting.retain(|_, batch| batch.is_retried);
     }
     Ok(())
 }
 
-/// The plan names a site that has no key: a fault of the test.
+/// The plan names a site that has no key, which is a bug in the test.
 #[derive(Debug)]
-struct NoKey(String);
+struct MissingKeyError(String);
 
-impl std::fmt::Display for NoKey {
+impl std::fmt::Display for MissingKeyError {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         formatter.write_str(&self.0)
     }
 }
 
-impl std::error::Error for NoKey {}
+impl std::error::Error for MissingKeyError {}
 
-async fn one_stream(
-    shared: &Shared,
-    turn: u64,
-    batches: &mut Receiver<Batch>,
-    waiting: &mut BTreeMap<u64, Batch>,
+async fn run_stream(
+    context: &DriverContext,
+    attempt: u64,
+    batches: &mut Receiver<WorkloadBatch>,
+    waiting: &mut BTreeMap<u64, WorkloadBatch>,
     is_open: &mut bool,
 ) -> anyhow::Result<()> {
-    let endpoint = shared.endpoint(turn).await?;
+    let endpoint = context.endpoint(attempt).await?;
     let Some(first) = waiting.values().next() else {
         return Ok(());
     };
-    let key = shared
+    let key = context
         .key(first)
-        .map_err(|error| NoKey(error.to_string()))?;
+        .map_err(|error| MissingKeyError(error.to_string()))?;
     let (requests, acknowledgements) = open(&endpoint.grpc, key).await?;
     let mut acknowledgements = acknowledgements;
     for batch in waiting.values() {
-        shared.ledger.lock().sending(batch);
+        context.ledger.lock().record_attempt(batch);
         requests.send(request(batch)).await?;
     }
     loop {
         tokio::select! {
             batch = batches.recv(), if *is_open && waiting.len() < PENDING_MAX => match batch {
                 Some(batch) => {
-                    shared.ledger.lock().sending(&batch);
+                    context.ledger.lock().record_attempt(&batch);
                     let message = request(&batch);
                     waiting.insert(batch.number, batch);
                     requests.send(message).await?;
@@ -91,7 +92,7 @@ async fn one_stream(
                 None => *is_open = false,
             },
             ack = acknowledgements.message() => match ack? {
-                Some(ack) => acknowledged(shared, waiting, &ack)?,
+                Some(ack) => handle_ack(context, waiting, &ack)?,
                 None => anyhow::bail!("the node closed the stream"),
             },
         }
@@ -119,9 +120,9 @@ async fn open(
     Ok((requests, acknowledgements.into_inner()))
 }
 
-fn acknowledged(
-    shared: &Shared,
-    waiting: &mut BTreeMap<u64, Batch>,
+fn handle_ack(
+    context: &DriverContext,
+    waiting: &mut BTreeMap<u64, WorkloadBatch>,
     ack: &CollectAck,
 ) -> anyhow::Result<()> {
     if let Some(failure) = &ack.failure {
@@ -129,7 +130,7 @@ fn acknowledged(
     }
     let Some(batch) = waiting.remove(&ack.sequence) else {
         anyhow::bail!(
-            "an acknowledgement of batch {}, which does not wait",
+            "unexpected acknowledgement of batch {}",
             ack.sequence
         );
     };
@@ -137,22 +138,22 @@ fn acknowledged(
         .dropped
         .iter()
         .map(|dropped| (dropped.position as usize, dropped.reason.clone()));
-    let answer = Answer {
+    let response = BatchResponse {
         accepted: u64::from(ack.durable),
         duplicate: 0,
         dropped: dropped.collect(),
     };
-    shared.answered(&batch, &answer);
+    context.record_response(&batch, &response);
     Ok(())
 }
 
-/// The message of a batch.
-pub(super) fn request(batch: &Batch) -> CollectRequest {
+/// Builds the request message for a batch.
+pub(super) fn request(batch: &WorkloadBatch) -> CollectRequest {
     let events = batch.events.iter().map(|event| Event {
         id: event.id.as_bytes().to_vec(),
         name: match event.name {
-            EventName::Pageview => "pageview".to_owned(),
-            EventName::Custom => "signup".to_owned(),
+            PlannedEventName::Pageview => "pageview".to_owned(),
+            PlannedEventName::Custom => "signup".to_owned(),
         },
         url: batch.url(),
         time_unix_ms: event.time.as_millisecond(),

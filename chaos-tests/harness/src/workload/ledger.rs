@@ -1,98 +1,98 @@
-//! What the clients know about each event they sent.
+//! The clients' record of each event that they sent and its outcome.
 
 use std::collections::{BTreeMap, HashMap};
 
 use uuid::Uuid;
 
-use super::Batch;
-use crate::client::Answer;
+use super::WorkloadBatch;
+use crate::client::BatchResponse;
 
-/// What the client knows.
+/// The outcome of an event, as known to the client.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Outcome {
-    /// No answer came. The event may be counted or not.
+pub enum EventOutcome {
+    /// No response arrived. The event may or may not be counted.
     Unknown,
-    /// The answer was a receipt.
+    /// The node acknowledged the event.
     Acknowledged,
-    /// The answer was this reason for not counting it.
-    Refused(String),
+    /// The node dropped the event for this reason.
+    Rejected(String),
 }
 
 /// A batch that was sent at least once.
 #[derive(Clone, Debug)]
-pub struct Entry {
-    /// The batch.
-    pub batch: Batch,
-    /// How often it was sent.
+pub struct LedgerEntry {
+    /// The batch that was sent.
+    pub batch: WorkloadBatch,
+    /// The number of times it was sent.
     pub attempts: u32,
 }
 
-/// Every batch that was sent and what is known of each event.
+/// Every batch that was sent, and the outcome of each event.
 #[derive(Debug, Default)]
-pub struct Ledger {
-    entries: BTreeMap<u64, Entry>,
-    outcomes: HashMap<Uuid, Outcome>,
+pub struct EventLedger {
+    entries: BTreeMap<u64, LedgerEntry>,
+    outcomes: HashMap<Uuid, EventOutcome>,
     acknowledged_batches: u64,
     duplicates: u64,
 }
 
-impl Ledger {
-    /// Notes an attempt before it is made: from now on the events are unknown, not absent.
-    pub fn sending(&mut self, batch: &Batch) {
-        let entry = self.entries.entry(batch.number).or_insert_with(|| Entry {
+impl EventLedger {
+    /// Records an attempt before it is made. From then on its events are unknown rather than absent.
+    pub fn record_attempt(&mut self, batch: &WorkloadBatch) {
+        let entry = self.entries.entry(batch.number).or_insert_with(|| LedgerEntry {
             batch: batch.clone(),
             attempts: 0,
         });
         entry.attempts += 1;
         for event in &batch.events {
-            self.outcomes.entry(event.id).or_insert(Outcome::Unknown);
+            self.outcomes.entry(event.id).or_insert(EventOutcome::Unknown);
         }
     }
 
-    /// Notes the answer. What was acknowledged once stays so.
-    pub fn answered(&mut self, batch: &Batch, answer: &Answer) {
+    /// Records a response. An event that was acknowledged once stays acknowledged.
+    pub fn record_response(&mut self, batch: &WorkloadBatch, response: &BatchResponse) {
         self.acknowledged_batches += 1;
-        self.duplicates += answer.duplicate;
+        self.duplicates += response.duplicate;
         for (position, event) in batch.events.iter().enumerate() {
-            let refused = answer
+            let rejected = response
                 .dropped
                 .iter()
                 .find(|(dropped, _)| *dropped == position);
-            let outcome = self.outcomes.entry(event.id).or_insert(Outcome::Unknown);
-            match refused {
-                _ if *outcome == Outcome::Acknowledged => {}
-                Some((_, reason)) => *outcome = Outcome::Refused(reason.clone()),
-                None => *outcome = Outcome::Acknowledged,
+            let outcome = self.outcomes.entry(event.id).or_insert(EventOutcome::Unknown);
+            match rejected {
+                _ if *outcome == EventOutcome::Acknowledged => {}
+                Some((_, reason)) => *outcome = EventOutcome::Rejected(reason.clone()),
+                None => *outcome = EventOutcome::Acknowledged,
             }
         }
     }
 
-    /// All batches, in the order of the plan.
-    pub fn entries(&self) -> impl Iterator<Item = &Entry> {
+    /// Returns all batches in plan order.
+    pub fn entries(&self) -> impl Iterator<Item = &LedgerEntry> {
         self.entries.values()
     }
 
-    /// What is known of an event; unknown when it was never sent.
+    /// Returns the outcome of an event, which is unknown if it was never sent.
     #[must_use]
-    pub fn outcome(&self, id: Uuid) -> &Outcome {
-        self.outcomes.get(&id).unwrap_or(&Outcome::Unknown)
+    pub fn outcome(&self, id: Uuid) -> &EventOutcome {
+        self.outcomes.get(&id).unwrap_or(&EventOutcome::Unknown)
     }
 
-    /// Answers so far.
+    /// Returns the number of responses so far.
     #[must_use]
     pub fn acknowledged_batches(&self) -> u64 {
         self.acknowledged_batches
     }
 
-    /// Events that the node said it had counted before: how much the retries tested.
+    /// Returns the number of events that a node reported as duplicates, which shows how much the retries tested.
     #[must_use]
     pub fn duplicates(&self) -> u64 {
         self.duplicates
     }
 
-    /// Events with this outcome.
+    /// Returns the number of events with this outcome.
     #[must_use]
-    pub fn count(&self, outcome: &Outcome) -> usize {
+    pub fn count(&self, outcome: &EventOutcome) -> usize {
         self.outcomes
             .values()
             .filter(|known| *known == outcome)

@@ -24,7 +24,7 @@ use crate::{
     visitors::{Visitors, spawn_reader},
     watch::Logs,
 };
-use ringtail_harness::workload::Site;
+use ringtail_harness::workload::WorkloadSite;
 
 /// Virtual time that the ring may take to become whole at the beginning.
 const WHOLE_WITHIN: Duration = Duration::from_secs(60);
@@ -121,7 +121,7 @@ impl Scenario {
             sleep(LOOK_INTERVAL).await;
         };
         let mut sites = BTreeMap::new();
-        for site in Site::three() {
+        for site in WorkloadSite::standard_sites() {
             let added = first
                 .metadata
                 .add_site(&site.domain, site.timezone, &by, "")

@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 
 use super::{Fault, Ring};
 use crate::ring::cluster::LOOK;
-use ringtail_harness::{process::Node, ring_client::SETTLED_AFTER_MAX};
+use ringtail_harness::{process::WorkloadNode, ring_client::CONVERGENCE_TIMEOUT};
 
 /// Every request is answered 503, or 403 as after a change of its keys.
 pub(super) struct Refuses(S3ErrorCode);
@@ -45,7 +45,7 @@ impl Fault for Refuses {
 }
 
 /// Waits until each group that the node has is archived further than it is now. Probes go to all of them.
-async fn until_sealed(ring: &Ring, node: &Node) -> anyhow::Result<()> {
+async fn until_sealed(ring: &Ring, node: &WorkloadNode) -> anyhow::Result<()> {
     let started = Instant::now();
     let before = sealed(ring, node).await?;
     loop {
@@ -57,7 +57,7 @@ async fn until_sealed(ring: &Ring, node: &Node) -> anyhow::Result<()> {
             return Ok(());
         }
         ensure!(
-            started.elapsed() < SETTLED_AFTER_MAX,
+            started.elapsed() < CONVERGENCE_TIMEOUT,
             "the node at {} archives nothing: {before:?}, {now:?}",
             node.http
         );
@@ -66,7 +66,7 @@ async fn until_sealed(ring: &Ring, node: &Node) -> anyhow::Result<()> {
 }
 
 /// By group, up to which entry of its log the archive goes.
-async fn sealed(ring: &Ring, node: &Node) -> anyhow::Result<BTreeMap<u64, u64>> {
+async fn sealed(ring: &Ring, node: &WorkloadNode) -> anyhow::Result<BTreeMap<u64, u64>> {
     let archive = ring
         .ask(node, Method::GET, "/api/v1/archive", Value::Null)
         .await?;

@@ -156,7 +156,7 @@ impl Fault for OldCopy {
         until_spools_empty(ring).await?;
         ring.kill(victim).await?;
         ring.volume(victim)?.put_copy_back()?;
-        let end = ring.member(victim)?.options.start_refused().await?;
+        let end = ring.member(victim)?.options.start_expecting_failure().await?;
         ensure!(
             end.status.code() == Some(DATA_DIRECTORY) && end.message.contains("is an old copy"),
             "node {id} started from an old copy and ended with {end}"

@@ -1,41 +1,41 @@
-//! What a visit is, said a second time: sort a visitor's events by time, start a new visit at each gap.
+//! An independent implementation of visits: sorts a visitor's events by time and starts a new visit at each gap.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use jiff::{SignedDuration, Timestamp, tz::TimeZone};
 
-use crate::workload::{Batch, EventName, PlannedEvent, Site};
+use crate::workload::{WorkloadBatch, PlannedEventName, PlannedEvent, WorkloadSite};
 
 /// A gap of more than this ends a visit.
 const GAP_MAX: SignedDuration = SignedDuration::from_mins(30);
-/// A visit spans at most so many local hours, counted from the hour of its first event.
+/// The maximum number of local hours that a visit spans, counted from the hour of its first event.
 const VISIT_HOURS_MAX: i64 = 24;
 
-/// Numbers of one bucket of time.
+/// The counts of one time bucket.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct HourCounts {
-    /// Events.
+    /// The number of events.
     pub events: u64,
-    /// Page views.
+    /// The number of page views.
     pub pageviews: u64,
-    /// Visits that start in it.
+    /// The number of visits that start in the bucket.
     pub visits: u64,
-    /// Distinct visitors with an event in it.
+    /// The number of distinct visitors with an event in the bucket.
     pub visitors: u64,
 }
 
-/// Numbers of a site.
+/// The counts of a site.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SiteCounts {
-    /// Over all time.
+    /// The counts over all time.
     pub total: HourCounts,
-    /// By local hour, named as the reports name it: `2024-01-01 13:00:00`.
+    /// The counts by local hour, labelled as in reports: `2024-01-01 13:00:00`.
     pub hours: BTreeMap<String, HourCounts>,
 }
 
-/// The numbers of a site when exactly these batches are counted.
+/// Predicts the counts of a site if exactly these batches are counted.
 #[must_use]
-pub fn sessionise<'a>(site: &Site, batches: impl Iterator<Item = &'a Batch>) -> SiteCounts {
+pub fn predict_counts<'a>(site: &WorkloadSite, batches: impl Iterator<Item = &'a WorkloadBatch>) -> SiteCounts {
     let mut counts = SiteCounts::default();
     let mut visitors_of_hour: BTreeMap<String, BTreeSet<u32>> = BTreeMap::new();
     let mut by_visitor: HashMap<u32, Vec<&PlannedEvent>> = HashMap::new();
@@ -47,7 +47,7 @@ pub fn sessionise<'a>(site: &Site, batches: impl Iterator<Item = &'a Batch>) -> 
         let bucket = counts.hours.entry(hour.clone()).or_default();
         for numbers in [bucket, &mut counts.total] {
             numbers.events += 1;
-            numbers.pageviews += u64::from(event.name == EventName::Pageview);
+            numbers.pageviews += u64::from(event.name == PlannedEventName::Pageview);
         }
         visitors_of_hour
             .entry(hour)
@@ -73,8 +73,8 @@ pub fn sessionise<'a>(site: &Site, batches: impl Iterator<Item = &'a Batch>) -> 
     counts
 }
 
-/// Times of the first event of each visit; `events` are one visitor's, in order.
-fn visit_starts(site: &Site, events: &[&PlannedEvent]) -> Vec<Timestamp> {
+/// Returns the start time of each visit. `events` must belong to one visitor and be sorted by time.
+fn visit_starts(site: &WorkloadSite, events: &[&PlannedEvent]) -> Vec<Timestamp> {
     let mut starts: Vec<Timestamp> = Vec::new();
     let mut last: Option<Timestamp> = None;
     for event in events {
@@ -93,11 +93,11 @@ fn visit_starts(site: &Site, events: &[&PlannedEvent]) -> Vec<Timestamp> {
     starts
 }
 
-fn hour_number(site: &Site, time: Timestamp) -> i64 {
+fn hour_number(site: &WorkloadSite, time: Timestamp) -> i64 {
     (time.as_second() + 60 * site.offset_minutes).div_euclid(3600)
 }
 
-fn local_hour(site: &Site, time: Timestamp) -> String {
+fn local_hour(site: &WorkloadSite, time: Timestamp) -> String {
     let local = time + SignedDuration::from_mins(site.offset_minutes);
     local
         .to_zoned(TimeZone::UTC)
@@ -114,14 +114,14 @@ mod tests {
     fn check(minutes: &[i64], starts: &[i64]) {
         // Twenty past the hour in UTC.
         let base = Timestamp::from_second(1_749_997_200).unwrap();
-        let site = Site::three().swap_remove(0);
+        let site = WorkloadSite::standard_sites().swap_remove(0);
         let at = |minutes: i64| base + SignedDuration::from_mins(minutes);
         let events: Vec<PlannedEvent> = minutes
             .iter()
             .map(|&minutes| PlannedEvent {
                 id: Uuid::nil(),
                 visitor: 0,
-                name: EventName::Pageview,
+                name: PlannedEventName::Pageview,
                 time: at(minutes),
             })
             .collect();
@@ -148,7 +148,7 @@ mod tests {
 
     #[test]
     fn hours_are_local_hours() {
-        let [utc, kolkata, kathmandu] = &Site::three()[..] else {
+        let [utc, kolkata, kathmandu] = &WorkloadSite::standard_sites()[..] else {
             panic!("three sites");
         };
         let time: Timestamp = "2025-06-15T18:20:00Z".parse().unwrap();

@@ -1,4 +1,4 @@
-//! Questions about a site's numbers and what their answers say: the same through a node's HTTP and inside the simulator.
+//! Builds report queries and parses their responses, for both a node's HTTP API and the simulator.
 
 use std::collections::BTreeMap;
 
@@ -7,19 +7,19 @@ use serde_json::{Value, json};
 
 use crate::{
     checkers::{HourCounts, PageCounts, SiteCounts},
-    workload::Site,
+    workload::WorkloadSite,
 };
 
-/// What is asked of each hour and of all of them together.
-pub const NUMBERS: [&str; 4] = ["events", "pageviews", "visits", "visitors"];
-/// What is asked of each page.
-pub const PAGE_NUMBERS: [&str; 2] = ["events", "pageviews"];
+/// The metrics that are queried per hour and in total.
+pub const SITE_METRICS: [&str; 4] = ["events", "pageviews", "visits", "visitors"];
+/// The metrics that are queried per page.
+pub const PAGE_METRICS: [&str; 2] = ["events", "pageviews"];
 
-/// More rows than this are not answered at once.
+/// The maximum number of rows in one response.
 const ROWS_MAX: usize = 10_000;
 
-/// A question about a site.
-pub fn question(site: &Site, days: &[String; 2], metrics: &[&str], dimensions: &[&str]) -> Value {
+/// Builds a report query for a site.
+pub fn report_query(site: &WorkloadSite, days: &[String; 2], metrics: &[&str], dimensions: &[&str]) -> Value {
     json!({
         "site_id": site.domain,
         "date_range": days,
@@ -29,21 +29,21 @@ pub fn question(site: &Site, days: &[String; 2], metrics: &[&str], dimensions: &
     })
 }
 
-/// The one number of an answer without dimensions.
-pub fn total(answer: &Value) -> anyhow::Result<u64> {
-    let rows = rows(answer, 0, 1)?.into_iter();
+/// Returns the single metric of a response without dimensions.
+pub fn parse_total(response: &Value) -> anyhow::Result<u64> {
+    let rows = rows(response, 0, 1)?.into_iter();
     Ok(rows.flat_map(|(_, numbers)| numbers).sum())
 }
 
-/// Counts of each page of a site.
-pub fn pages(
-    site: &Site,
-    answer: &Value,
+/// Returns the counts of each page of a site.
+pub fn parse_pages(
+    site: &WorkloadSite,
+    response: &Value,
 ) -> anyhow::Result<BTreeMap<(String, String), PageCounts>> {
-    let rows = rows(answer, 1, PAGE_NUMBERS.len())?;
+    let rows = rows(response, 1, PAGE_METRICS.len())?;
     ensure!(
         rows.len() < ROWS_MAX,
-        "{} has too many pages for one answer",
+        "{} has too many pages for one response",
         site.domain
     );
     let counts = rows.into_iter().filter_map(|(page, numbers)| {
@@ -56,11 +56,11 @@ pub fn pages(
     Ok(counts.collect())
 }
 
-/// A site's numbers in total and by hour.
-pub fn numbers(total: &Value, hours: &Value) -> anyhow::Result<SiteCounts> {
-    let total = rows(total, 0, NUMBERS.len())?;
+/// Returns a site's counts in total and by hour.
+pub fn parse_site_counts(total: &Value, hours: &Value) -> anyhow::Result<SiteCounts> {
+    let total = rows(total, 0, SITE_METRICS.len())?;
     let total = total.iter().find_map(|(_, numbers)| counts(numbers));
-    let hours = rows(hours, 1, NUMBERS.len())?.into_iter();
+    let hours = rows(hours, 1, SITE_METRICS.len())?.into_iter();
     let hours = hours
         .filter_map(|(hour, numbers)| Some((hour, counts(&numbers)?)))
         .filter(|(_, counts)| *counts != HourCounts::default());
@@ -82,14 +82,14 @@ fn counts(numbers: &[u64]) -> Option<HourCounts> {
     })
 }
 
-/// The rows of an answer: the first dimension, if there is one, and the metrics as whole numbers.
+/// Returns the rows of a response: the first dimension, if there is one, and the metrics as integers.
 fn rows(
-    answer: &Value,
+    response: &Value,
     dimensions: usize,
     metrics: usize,
 ) -> anyhow::Result<Vec<(String, Vec<u64>)>> {
-    let results = answer.get("results").and_then(Value::as_array);
-    let results = results.with_context(|| format!("no results in {answer}"))?;
+    let results = response.get("results").and_then(Value::as_array);
+    let results = results.with_context(|| format!("no results in {response}"))?;
     results
         .iter()
         .map(|row| {
@@ -98,7 +98,7 @@ fn rows(
             let names = list(row, "dimensions");
             ensure!(
                 numbers.len() == metrics && names.len() == dimensions,
-                "odd row {row}"
+                "malformed row {row}"
             );
             let name = names.first().and_then(Value::as_str).unwrap_or_default();
             Ok((name.to_owned(), numbers))
@@ -117,11 +117,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_row_with_a_number_too_few_is_no_answer() {
-        let answer = |metrics: Value| json!({"results": [{"dimensions": [], "metrics": metrics}]});
-        assert_eq!(total(&answer(json!([7]))).ok(), Some(7));
-        assert!(total(&answer(json!([]))).is_err());
-        assert!(total(&answer(json!(["7"]))).is_err());
-        assert!(total(&json!({"error": "gone"})).is_err());
+    fn row_with_a_missing_metric_is_an_error() {
+        let response = |metrics: Value| json!({"results": [{"dimensions": [], "metrics": metrics}]});
+        assert_eq!(parse_total(&response(json!([7]))).ok(), Some(7));
+        assert!(parse_total(&response(json!([]))).is_err());
+        assert!(parse_total(&response(json!(["7"]))).is_err());
+        assert!(parse_total(&json!({"error": "gone"})).is_err());
     }
 }
