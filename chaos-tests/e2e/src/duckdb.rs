@@ -1,4 +1,4 @@
-//! DuckDB, which knows nothing of us.
+//! Runs DuckDB as an independent reference implementation.
 
 use std::{
     io::Write as _,
@@ -8,7 +8,7 @@ use std::{
 
 use serde_json::Value;
 
-/// Runs a file of SQL in a folder; the rows of these queries by their names.
+/// Runs a SQL file in a folder and then the given queries. Returns their rows, keyed by query name.
 pub fn duckdb(folder: &Path, file: &Path, queries: &Value) -> Value {
     let script = concat!(
         env!("CARGO_MANIFEST_DIR"),

@@ -1,4 +1,4 @@
-//! A real node in a temporary folder, and words to talk to it.
+//! Runs a real node in a temporary folder, with helpers for its API and CLI.
 
 #![allow(
     missing_docs,
@@ -9,7 +9,7 @@
 
 pub mod duckdb;
 pub mod ring;
-pub mod traces;
+pub mod data_search;
 
 use std::{
     path::{Path, PathBuf},
@@ -25,8 +25,8 @@ use serde_json::Value;
 /// The environment of a node that keeps its log instead of archiving it.
 pub const WITHOUT_ARCHIVE: &[(&str, &str)] = &[("RINGTAIL_ARCHIVE", "none")];
 
-/// Partitions of new rings: fewer than the default, whose elections and heartbeats cost several nodes on one machine much of
-/// their time.
+/// The number of partitions of test rings. It is below the default because elections and heartbeats are expensive with
+/// several nodes on one machine.
 pub const PARTITIONS: u32 = 4;
 
 /// The longest start, including a join or a restore on a busy machine.
@@ -37,7 +37,7 @@ pub fn binary() -> PathBuf {
     process::binary().unwrap()
 }
 
-/// `ringtail serve`, on any ports where it is told none.
+/// Builds a `ringtail serve` command. Addresses that are not in `arguments` get a free port.
 pub fn serve(data: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(binary());
     add_serve_arguments(&mut command, data, arguments);
@@ -51,27 +51,27 @@ pub fn serve(data: &Path, arguments: &[&str]) -> Command {
     command
 }
 
-/// Runs a command line that asks no node.
+/// Runs a CLI command without pointing it at a node.
 pub fn ringtail(arguments: &[&str], environment: &[(&str, &str)]) -> Output {
     let mut command = Command::new(binary());
     command.args(arguments).envs(environment.iter().copied());
     command.output().unwrap()
 }
 
-/// Starts a node that must not start; what it says on stderr.
-pub fn refused_start(arguments: &[&str]) -> String {
-    refused_start_in(&tempfile::tempdir().unwrap(), arguments)
+/// Starts a node that must fail to start, and returns its stderr.
+pub fn failed_start(arguments: &[&str]) -> String {
+    failed_start_in(&tempfile::tempdir().unwrap(), arguments)
 }
 
-/// The same, in this directory.
-pub fn refused_start_in(data: &tempfile::TempDir, arguments: &[&str]) -> String {
+/// Like [`failed_start`], with the given data directory.
+pub fn failed_start_in(data: &tempfile::TempDir, arguments: &[&str]) -> String {
     let output = serve(data.path(), arguments).output().unwrap();
     assert!(!output.status.success(), "{arguments:?}");
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
-/// Starts a node and kills it as soon as its directory holds a file.
-pub fn killed_once_it_is(
+/// Starts a node and kills it as soon as `file` exists in its data directory.
+pub fn kill_when_file_exists(
     data: tempfile::TempDir,
     arguments: &[&str],
     file: &str,
@@ -81,7 +81,7 @@ pub fn killed_once_it_is(
         .spawn()
         .unwrap();
     while !data.path().join(file).exists() {
-        assert!(child.try_wait().unwrap().is_none(), "it ended by itself");
+        assert!(child.try_wait().unwrap().is_none(), "the node exited unexpectedly");
         std::thread::sleep(std::time::Duration::from_millis(1));
     }
     child.kill().unwrap();
@@ -89,13 +89,13 @@ pub fn killed_once_it_is(
     data
 }
 
-/// A running node; it ends with this value.
+/// A running node process. It is killed on drop.
 pub struct TestNode {
     child: ServerProcess,
     pub data: tempfile::TempDir,
     pub http: String,
     pub grpc: String,
-    /// Empty where the node has not told it.
+    /// The Postgres address, or empty if the node reported none.
     pub postgres: String,
     pub peer: String,
     client: reqwest::Client,
@@ -112,30 +112,30 @@ impl TestNode {
         self.start_joining_with(&[])
     }
 
-    /// The same, with an environment of its own.
+    /// Like [`Self::start_joining`], with extra environment variables.
     pub fn start_joining_with(&self, environment: &[(&str, &str)]) -> Self {
         self.start_joining_in(tempfile::tempdir().unwrap(), environment)
     }
 
-    /// The same, on this directory.
+    /// Like [`Self::start_joining_with`], with the given data directory.
     pub fn start_joining_in(&self, data: tempfile::TempDir, environment: &[(&str, &str)]) -> Self {
-        let made = self.cli(&["token", "create"]);
-        let token = String::from_utf8(made.stdout).unwrap();
+        let created = self.cli(&["token", "create"]);
+        let token = String::from_utf8(created.stdout).unwrap();
         assert!(
-            made.status.success(),
+            created.status.success(),
             "{}",
-            String::from_utf8_lossy(&made.stderr)
+            String::from_utf8_lossy(&created.stderr)
         );
         let join = ["--join", &self.peer, "--token", token.trim()];
         Self::start_with(data, &join, environment)
     }
 
-    /// Starts a node on this directory; what else it is told comes last.
+    /// Starts a node with the given data directory and extra arguments.
     pub fn start_in(data: tempfile::TempDir, arguments: &[&str]) -> Self {
         Self::start_with(data, arguments, &[])
     }
 
-    /// Starts a node on this directory, with arguments and environment of its own.
+    /// Starts a node with the given data directory, extra arguments and environment variables.
     pub fn start_with(
         data: tempfile::TempDir,
         arguments: &[&str],
@@ -151,7 +151,7 @@ impl TestNode {
         Self::start_logged_at("warn")
     }
 
-    /// The same, with everything from this level on.
+    /// Like [`Self::start_logged`], with the given log level.
     pub fn start_logged_at(level: &str) -> (Self, tempfile::NamedTempFile) {
         let data = tempfile::tempdir().unwrap();
         let file = tempfile::NamedTempFile::new().unwrap();
@@ -161,7 +161,7 @@ impl TestNode {
         (Self::run(command, data), file)
     }
 
-    /// Starts a node whose stdout and stderr are these.
+    /// Starts a node whose stdout and stderr are created by `output`.
     pub async fn start_mute(output: impl Fn() -> Stdio) -> Self {
         let data = tempfile::tempdir().unwrap();
         let mut command = serve(data.path(), &[]);
@@ -169,14 +169,14 @@ impl TestNode {
         let mut child = command.stdout(output()).stderr(output()).spawn().unwrap();
         let addresses = data.path().join("addresses.json");
         while !addresses.exists() {
-            assert_eq!(child.try_wait().unwrap(), None, "it ended by itself");
+            assert_eq!(child.try_wait().unwrap(), None, "the node exited unexpectedly");
             tokio::time::sleep(std::time::Duration::from_millis(10)).await;
         }
         let addresses = std::fs::read_to_string(addresses).unwrap();
         Self::of(child, data, &addresses)
     }
 
-    /// Runs what [`serve`] made, and waits until the node is ready.
+    /// Runs a command built by [`serve`] and waits until the node is ready.
     pub fn run(mut command: Command, data: tempfile::TempDir) -> Self {
         let child = ServerProcess::spawn(&mut command).unwrap();
         let line = child
@@ -186,7 +186,7 @@ impl TestNode {
         Self::of(child, data, &line)
     }
 
-    /// A node that serves at these addresses, as it has told them.
+    /// Wraps a running process, given the JSON document with its addresses.
     pub fn of(child: impl Into<ServerProcess>, data: tempfile::TempDir, addresses: &str) -> Self {
         let child = child.into();
         let ready = ReadyLine::parse(addresses).unwrap();
@@ -201,27 +201,27 @@ impl TestNode {
         }
     }
 
-    /// The process stands still until [`Self::go_on`].
+    /// Stops the process with SIGSTOP until [`Self::thaw`] is called.
     pub fn freeze(&self) {
         self.signal(Signal::STOP);
     }
 
-    /// The process goes on.
+    /// Resumes a frozen process.
     pub fn go_on(&self) {
         self.signal(Signal::CONT);
     }
 
-    /// The process is asked to end; see [`Self::terminate`] for one that is waited for.
-    pub fn ask_to_end(&self) {
+    /// Sends SIGTERM without waiting. [`Self::terminate`] also waits for the exit.
+    pub fn request_shutdown(&self) {
         self.signal(Signal::TERM);
     }
 
-    /// True until the process has ended.
+    /// Returns whether the process is still running.
     pub fn is_running(&mut self) -> bool {
         self.child.try_wait().unwrap().is_none()
     }
 
-    /// The process is told that its configuration or certificate has changed.
+    /// Sends SIGHUP, which reloads the configuration and the certificate.
     pub fn hang_up(&self) {
         self.signal(Signal::HUP);
     }
@@ -230,33 +230,33 @@ impl TestNode {
         self.child.signal(signal).unwrap();
     }
 
-    /// The process ends without a word; its directory stays.
+    /// Kills the process with SIGKILL and returns its data directory.
     pub fn kill(mut self) -> tempfile::TempDir {
         self.child.kill().unwrap();
         std::mem::replace(&mut self.data, tempfile::tempdir().unwrap())
     }
 
-    /// The process is asked to end, and does so in order; its directory stays.
+    /// Shuts the process down gracefully and returns its data directory.
     pub async fn terminate(self) -> tempfile::TempDir {
-        self.ask_to_end();
+        self.request_shutdown();
         let (status, data) = self.ended().await;
         assert!(status.success(), "{status}");
         data
     }
 
-    /// The process has ended by itself or will; its directory stays.
+    /// Waits for the process to exit, and returns its status and data directory.
     pub async fn ended(mut self) -> (ExitStatus, tempfile::TempDir) {
         let status = self.child.wait().await.unwrap();
         let data = std::mem::replace(&mut self.data, tempfile::tempdir().unwrap());
         (status, data)
     }
 
-    /// The admin token.
+    /// Returns the admin token.
     pub fn token(&self) -> String {
         std::fs::read_to_string(self.data.path().join("admin.token")).unwrap()
     }
 
-    /// A request; the answer's status and its JSON (or its text).
+    /// Sends a request and returns the status and the body, parsed as JSON if possible.
     pub async fn send(
         &self,
         method: Method,
@@ -281,23 +281,23 @@ impl TestNode {
         )
     }
 
-    /// A request of the administrator that succeeds.
+    /// Sends a request with the admin token and panics unless it succeeds.
     pub async fn admin(&self, method: Method, path: &str, body: Value) -> Value {
         let token = self.token();
-        let (status, answer) = self
+        let (status, response) = self
             .send(method, path, Some(&token), body.to_string())
             .await;
-        assert!(status.is_success(), "{path}: {status} {answer}");
-        answer
+        assert!(status.is_success(), "{path}: {status} {response}");
+        response
     }
 
-    /// The first row's metrics of a report.
+    /// Runs a query and returns the metrics of its first row.
     pub async fn metrics(&self, query: Value) -> Value {
         let report = self.admin(Method::POST, "/api/v2/query", query).await;
         report["results"][0]["metrics"].clone()
     }
 
-    /// Runs the command line against this node.
+    /// Runs a CLI command against this node.
     pub fn cli(&self, arguments: &[&str]) -> Output {
         Command::new(binary())
             .args(arguments)
@@ -307,7 +307,7 @@ impl TestNode {
             .unwrap()
     }
 
-    /// Runs the command line against this node with a token of another one.
+    /// Runs a CLI command against this node with the given token.
     pub fn cli_as(&self, token: &str, arguments: &[&str]) -> Output {
         Command::new(binary())
             .args(arguments)
@@ -317,7 +317,7 @@ impl TestNode {
             .unwrap()
     }
 
-    /// The first word of a line of what the system says of the process.
+    /// Returns the first value of a field in `/proc/PID/status`.
     pub fn status_of_process(&self, name: &str) -> String {
         let status =
             std::fs::read_to_string(format!("/proc/{}/status", self.child.id().unwrap())).unwrap();
@@ -325,13 +325,14 @@ impl TestNode {
         line.split_whitespace().nth(1).unwrap().to_owned()
     }
 
-    /// A path in the node's data directory.
+    /// Returns a path in the node's data directory.
     pub fn path(&self, name: &str) -> PathBuf {
         self.data.path().join(name)
     }
 }
 
-/// Connections are given up sooner than nodes do: a test that waits for a command does not see that they are closed.
+/// Builds a client that drops idle connections before the node does. A test that is blocked on a command would not
+/// notice that the node closed them.
 fn client() -> reqwest::Client {
     let client = reqwest::Client::builder().no_proxy();
     let client = client.pool_idle_timeout(std::time::Duration::from_secs(2));

@@ -1,4 +1,4 @@
-//! Several real nodes as one ring, and one site that they count.
+//! Helpers for rings of real nodes and for the site that they count.
 
 use std::time::Duration;
 
@@ -10,41 +10,41 @@ use super::{PARTITIONS, TestNode};
 
 pub const SITE: &str = "ring.test";
 pub const BROWSER: &str = "Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/142.0.0.0 Safari/537.36";
-/// Nothing here takes longer, or something is wrong.
-pub const PATIENCE: Duration = Duration::from_secs(60);
-/// Between two looks at something that takes its time.
-pub const LOOK: Duration = Duration::from_millis(50);
+/// The maximum time that a test waits for a condition.
+pub const TIMEOUT: Duration = Duration::from_secs(60);
+/// The interval between two polls.
+pub const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Waits until the ring, as this node knows it, is as described.
-pub async fn until_ring(
+/// Waits until the ring status on this node satisfies `predicate`, and returns it.
+pub async fn wait_for_ring(
     node: &TestNode,
     token: &str,
-    what: &str,
-    is_so: impl Fn(&Value) -> bool,
+    description: &str,
+    predicate: impl Fn(&Value) -> bool,
 ) -> Value {
-    let begin = Instant::now();
+    let started_at = Instant::now();
     loop {
         let (status, ring) = node
             .send(Method::GET, "/api/v1/ring", Some(token), "")
             .await;
-        if status.is_success() && is_so(&ring) {
+        if status.is_success() && predicate(&ring) {
             return ring;
         }
-        assert!(begin.elapsed() < PATIENCE, "not {what}: {ring:#}");
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "the ring is not {description}: {ring:#}");
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-/// A ring takes a moment to use all that its nodes know.
-pub async fn until_all_is_used(node: &TestNode) {
-    until_ring(node, &node.token(), "all known is used", |ring| {
+/// Waits until the ring has enabled all features that its nodes support.
+pub async fn wait_for_latest_features(node: &TestNode) {
+    wait_for_ring(node, &node.token(), "using the latest features", |ring| {
         ring["feature_gate"] == ring["feature_level"]
     })
     .await;
 }
 
-/// Every group has so many voters and a leader, and nothing is on its way.
-pub fn is_settled(ring: &Value, voters: usize) -> bool {
+/// Returns whether every group has a leader and `voters` voters, and no move is in progress.
+pub fn is_converged(ring: &Value, voters: usize) -> bool {
     let groups = ring["groups"].as_array().unwrap();
     ring["plan"]["done"] == json!(true)
         && groups.len() == 1 + PARTITIONS as usize
@@ -55,12 +55,12 @@ pub fn is_settled(ring: &Value, voters: usize) -> bool {
         })
 }
 
-/// A ring of three: the first node, the two that joined it, and the admin token.
+/// Starts a ring of three nodes. Returns the nodes, bootstrap node first, and the admin token.
 pub async fn ring_of_three() -> (Vec<TestNode>, String) {
     ring_of_three_with(&[]).await
 }
 
-/// The same, with an environment for all three.
+/// Like [`ring_of_three`], with extra environment variables for all nodes.
 pub async fn ring_of_three_with(environment: &[(&str, &str)]) -> (Vec<TestNode>, String) {
     let first = TestNode::start_with(tempfile::tempdir().unwrap(), &[], environment);
     let token = first.token();
@@ -73,33 +73,33 @@ pub async fn ring_of_three_with(environment: &[(&str, &str)]) -> (Vec<TestNode>,
     );
     let nodes = vec![first, second, third];
     for node in &nodes {
-        until_ring(node, &token, "settled on three", |ring| is_settled(ring, 3)).await;
+        wait_for_ring(node, &token, "converged on three nodes", |ring| is_converged(ring, 3)).await;
     }
     (nodes, token)
 }
 
-/// Sends a page view with an id of its own; repeats it, as trackers do, until it is taken.
+/// Sends a page view whose id is derived from `number`, and retries like a tracker until it is accepted.
 pub async fn send(node: &TestNode, token: &str, number: u64) {
     send_to(node, token, SITE, number).await;
 }
 
-/// The same, to another site.
+/// Like [`send`], for the given site.
 pub async fn send_to(node: &TestNode, token: &str, site: &str, number: u64) {
-    let begin = Instant::now();
+    let started_at = Instant::now();
     loop {
-        let (status, answer) = try_to_send_to(node, token, site, number).await;
+        let (status, response) = try_to_send_to(node, token, site, number).await;
         if status == StatusCode::OK || status == StatusCode::ACCEPTED {
             return;
         }
         assert!(
-            begin.elapsed() < PATIENCE,
-            "event {number}: {status} {answer}"
+            started_at.elapsed() < TIMEOUT,
+            "event {number}: {status} {response}"
         );
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-/// Sends it once.
+/// Sends the page view once, without retrying.
 pub async fn try_to_send_to(
     node: &TestNode,
     token: &str,
@@ -122,22 +122,21 @@ pub async fn try_to_send_to(
         .await
 }
 
-/// The number that stands for the visitor of an event, wherever our files hold one. To be asked for before the event has
-/// left the log.
+/// Returns the visitor id of an event as it is stored in files. Must be called while the event is still in the log.
 pub async fn visitor_of(node: &TestNode, token: &str, site: &str, event: uuid::Uuid) -> u64 {
-    let begin = Instant::now();
+    let started_at = Instant::now();
     let path = format!("/api/v1/events/{event}?site={site}");
     loop {
         let (status, found) = node.send(Method::GET, &path, Some(token), "").await;
         if let Some(visitor) = found["visit"]["visitor"].as_str() {
             return u64::from_str_radix(visitor, 16).unwrap();
         }
-        assert!(begin.elapsed() < PATIENCE, "{status} {found}");
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "{status} {found}");
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-/// A page view as a browser sends it; the path makes it another event.
+/// Sends a page view as a browser would. `page` selects the path.
 pub async fn beacon(node: &TestNode, user_agent: &str, page: u64) {
     let event = json!({
         "domain": SITE,
@@ -154,7 +153,7 @@ pub async fn beacon(node: &TestNode, user_agent: &str, page: u64) {
     assert_eq!(sent.status(), StatusCode::ACCEPTED);
 }
 
-/// The page views of a node's report; none while it has none to give.
+/// Returns the site's page views on a node, or `None` if the query fails.
 pub async fn count(node: &TestNode, token: &str) -> Option<u64> {
     let query = json!({"site_id": SITE, "metrics": ["pageviews"], "date_range": "all"});
     let query = query.to_string();
@@ -164,19 +163,19 @@ pub async fn count(node: &TestNode, token: &str) -> Option<u64> {
     report["results"][0]["metrics"][0].as_u64()
 }
 
-/// Waits until a node's report counts so many page views, and never more.
-pub async fn until_counted(node: &TestNode, token: &str, expect: u64) {
-    let begin = Instant::now();
+/// Waits until a node counts exactly `expected` page views, and panics if it counts more.
+pub async fn wait_for_count(node: &TestNode, token: &str, expected: u64) {
+    let started_at = Instant::now();
     loop {
         let counted = count(node, token).await;
-        if counted == Some(expect) {
+        if counted == Some(expected) {
             return;
         }
-        let is_possible = counted.is_none_or(|counted| counted < expect);
+        let is_possible = counted.is_none_or(|counted| counted < expected);
         assert!(
-            is_possible && begin.elapsed() < PATIENCE,
-            "{expect} expected: {counted:?}"
+            is_possible && started_at.elapsed() < TIMEOUT,
+            "expected {expected} page views, counted {counted:?}"
         );
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
 }

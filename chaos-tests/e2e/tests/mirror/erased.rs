@@ -1,5 +1,5 @@
-//! What is left of somebody who was erased, and of a deleted site, in the mirror: nothing that CQL gives, and nothing in the
-//! servers' files once they are compacted.
+//! Tests that an erased visitor and a deleted site leave nothing in the mirror, neither in CQL results nor in
+//! Cassandra's files after compaction.
 
 use std::{collections::BTreeSet, path::Path, thread, time::Instant};
 
@@ -11,11 +11,11 @@ use uuid::Uuid;
 
 use crate::{
     load::Load,
-    shared::{LOOK, PATIENCE, Shared, assert_success, start, store_init},
+    fixture::{POLL_INTERVAL, TIMEOUT, MirrorFixture, assert_success, start, store_init},
     support::{
         TestNode,
-        ring::{BROWSER, until_ring, visitor_of},
-        traces::Traces,
+        ring::{BROWSER, wait_for_ring, visitor_of},
+        data_search::DataSearch,
     },
 };
 
@@ -23,62 +23,62 @@ const KEYSPACE: &str = "erased";
 const SITE: &str = "site0.test";
 pub(crate) const JANES_PAGE: &str = "/only-jane-read-this";
 
-pub(crate) fn nothing_is_left(shared: &mut Shared) {
-    let environment = shared.environment(KEYSPACE);
+pub(crate) fn leaves_no_data(fixture: &mut MirrorFixture) {
+    let environment = fixture.environment(KEYSPACE);
     let node = start(&environment);
     assert_success(&store_init(&node, &environment));
-    let session = session(shared);
-    without_grace(shared, &session);
+    let session = session(fixture);
+    compact_eagerly(fixture, &session);
     let token = node.token();
-    let newest = until_ring(&node, &token, "the newest features are used", |ring| {
+    let newest = wait_for_ring(&node, &token, "the newest features are enabled", |ring| {
         ring["feature_gate"] == ring["feature_level"]
     });
-    shared.runtime.block_on(newest);
-    let mut load = Load::new(shared, &node, 1);
-    load.send(shared, &node, 1_000);
-    let visitor = jane_comes(shared, &node, &token);
-    let jane = Traces::of(&[JANES_PAGE], &[visitor]);
-    load.until_equal(shared, std::slice::from_ref(&node), KEYSPACE);
-    let files = shared.cassandra.node(0).data_folder().join(KEYSPACE);
-    until_files_hold(&jane, &files, jane.count);
-    assert_eq!(generations(shared, &session), [0].into());
+    fixture.runtime.block_on(newest);
+    let mut load = Load::new(fixture, &node, 1);
+    load.send(fixture, &node, 1_000);
+    let visitor = send_janes_visit(fixture, &node, &token);
+    let jane = DataSearch::new(&[JANES_PAGE], &[visitor]);
+    load.wait_until_mirrored(fixture, std::slice::from_ref(&node), KEYSPACE);
+    let files = fixture.cassandra.node(0).data_folder().join(KEYSPACE);
+    wait_for_matches_in_files(&jane, &files, jane.count);
+    assert_eq!(generations(fixture, &session), [0].into());
 
-    // Nothing is sealed yet: the log has all of its past.
-    let report = done(&node, &["erase", "--site", SITE, "--visitor", "jane"]);
-    assert_eq!(generations(shared, &session), [1].into());
+    // Nothing is archived yet, so the log holds the site's whole history.
+    let report = run_until_done(&node, &["erase", "--site", SITE, "--visitor", "jane"]);
+    assert_eq!(generations(fixture, &session), [1].into());
     let left = report["left_to_you"].as_array().unwrap().iter();
     let mut left = left.filter_map(Value::as_str);
     assert!(
         left.any(|left| left.contains("mirror") && left.contains("gc_grace_seconds")),
         "{report:#}"
     );
-    until_files_hold(&jane, &files, 0);
-    load.until_equal(shared, std::slice::from_ref(&node), KEYSPACE);
+    wait_for_matches_in_files(&jane, &files, 0);
+    load.wait_until_mirrored(fixture, std::slice::from_ref(&node), KEYSPACE);
 
-    done(&node, &["site", "delete", "--site", SITE, "--yes"]);
-    assert_eq!(generations(shared, &session), BTreeSet::new());
+    run_until_done(&node, &["site", "delete", "--site", SITE, "--yes"]);
+    assert_eq!(generations(fixture, &session), BTreeSet::new());
 }
 
-fn session(shared: &Shared) -> Session {
-    let address = shared.cassandra.addresses()[0];
+fn session(fixture: &MirrorFixture) -> Session {
+    let address = fixture.cassandra.addresses()[0];
     let builder = SessionBuilder::new().known_node_addr(address);
-    shared.runtime.block_on(builder.build()).unwrap()
+    fixture.runtime.block_on(builder.build()).unwrap()
 }
 
-/// What takes ten days and a compaction takes seconds: every second all that is new becomes a file, and files are compacted as
-/// soon as there are two. They are not packed, so that one sees what they hold.
-fn without_grace(shared: &Shared, session: &Session) {
+/// Makes tombstones take effect in seconds instead of ten days: Cassandra flushes every second and compacts as soon as
+/// there are two files. Compression is off so that the files can be searched.
+fn compact_eagerly(fixture: &MirrorFixture, session: &Session) {
     let text = format!(
         "ALTER TABLE {KEYSPACE}.checkpoints WITH gc_grace_seconds = 0 AND memtable_flush_period_in_ms = 1000 \
          AND compaction = {{'class': 'SizeTieredCompactionStrategy', 'min_threshold': 2}} \
          AND compression = {{'enabled': false}}"
     );
     let altered = session.query_unpaged(text, ());
-    shared.runtime.block_on(altered).unwrap();
+    fixture.runtime.block_on(altered).unwrap();
 }
 
-/// A visitor with a page of her own; her number.
-pub(crate) fn jane_comes(shared: &Shared, node: &TestNode, token: &str) -> u64 {
+/// Sends a page view of a page that only Jane visits, and returns her visitor id.
+pub(crate) fn send_janes_visit(fixture: &MirrorFixture, node: &TestNode, token: &str) -> u64 {
     let id = Uuid::from_u128(1 << 91);
     let event = json!({
         "id": id,
@@ -88,14 +88,14 @@ pub(crate) fn jane_comes(shared: &Shared, node: &TestNode, token: &str) -> u64 {
         "visitor": "jane",
     });
     let sent = json!({"site": SITE, "events": [event]});
-    shared.runtime.block_on(async {
+    fixture.runtime.block_on(async {
         node.admin(Method::POST, "/api/v1/events", sent).await;
         visitor_of(node, token, SITE, id).await
     })
 }
 
-/// Runs the command line until what it asks for is done; the report.
-pub(crate) fn done(node: &TestNode, arguments: &[&str]) -> Value {
+/// Runs a CLI command that waits for its operation to finish, and returns its report.
+pub(crate) fn run_until_done(node: &TestNode, arguments: &[&str]) -> Value {
     let output = node.cli(&[arguments, &["--json"]].concat());
     assert_success(&output);
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
@@ -103,8 +103,8 @@ pub(crate) fn done(node: &TestNode, arguments: &[&str]) -> Value {
     report
 }
 
-/// The generations of the only site that have rows.
-fn generations(shared: &Shared, session: &Session) -> BTreeSet<i32> {
+/// Returns the generations of the only site that have rows in the mirror.
+fn generations(fixture: &MirrorFixture, session: &Session) -> BTreeSet<i32> {
     let text =
         format!("SELECT generation FROM {KEYSPACE}.checkpoints WHERE site = 1 ALLOW FILTERING");
     let rows = async {
@@ -112,19 +112,19 @@ fn generations(shared: &Shared, session: &Session) -> BTreeSet<i32> {
         let rows = rows.rows_stream::<(i32,)>().unwrap();
         rows.map_ok(|(generation,)| generation).try_collect().await
     };
-    shared.runtime.block_on(rows).unwrap()
+    fixture.runtime.block_on(rows).unwrap()
 }
 
-/// Waits until the servers' files hold so many of the things that are looked for.
-fn until_files_hold(traces: &Traces, files: &Path, count: usize) {
-    let begin = Instant::now();
+/// Waits until Cassandra's files contain exactly `count` of the searched values.
+fn wait_for_matches_in_files(search: &DataSearch, files: &Path, count: usize) {
+    let started_at = Instant::now();
     loop {
-        let found = traces.find(files);
-        let things = found.iter().flat_map(|(_, things)| things);
-        if things.collect::<BTreeSet<_>>().len() == count {
+        let found = search.find(files);
+        let matches = found.iter().flat_map(|(_, matches)| matches);
+        if matches.collect::<BTreeSet<_>>().len() == count {
             return;
         }
-        assert!(begin.elapsed() < PATIENCE, "not {count}: {found:#?}");
-        thread::sleep(LOOK);
+        assert!(started_at.elapsed() < TIMEOUT, "expected {count} matches: {found:#?}");
+        thread::sleep(POLL_INTERVAL);
     }
 }

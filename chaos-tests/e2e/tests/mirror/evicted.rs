@@ -1,4 +1,4 @@
-//! A node of the released version, whose old pages rested in the mirror alone.
+//! Tests the upgrade of a node from the released version, which kept old rollups only in the mirror.
 
 use std::{ops::ControlFlow, path::Path, thread, time::Instant};
 
@@ -12,23 +12,23 @@ use serde_json::{Value, json};
 
 use crate::{
     load::Load,
-    shared::{LOOK, PATIENCE, Shared, plain, start},
+    fixture::{POLL_INTERVAL, TIMEOUT, MirrorFixture, borrow_environment, start},
     support::{TestNode, serve},
 };
 
 const KEYSPACE: &str = "evicted";
 
-/// The new mirror has all pages, reports are what they were, and nothing is left of the old tables.
-pub(crate) fn taken_over(shared: &mut Shared) {
-    let environment = shared.environment(KEYSPACE);
-    let alone = vec![("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1".to_owned())];
-    let node = start(&alone);
-    let mut load = Load::new(shared, &node, 2);
-    load.send(shared, &node, 3_000);
-    let before = until_counted(shared, &node, load.sent / 2);
-    let cluster = shared.cluster(&node);
-    let data = shared.runtime.block_on(node.terminate());
-    assert!(give_up_pages(data.path()) > 20);
+/// Checks that the new mirror has all rollups, that reports are unchanged and that the old tables are dropped.
+pub(crate) fn upgrades_old_mirror(fixture: &mut MirrorFixture) {
+    let environment = fixture.environment(KEYSPACE);
+    let without_mirror = vec![("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1".to_owned())];
+    let node = start(&without_mirror);
+    let mut load = Load::new(fixture, &node, 2);
+    load.send(fixture, &node, 3_000);
+    let before = wait_for_count(fixture, &node, load.sent / 2);
+    let cluster = fixture.cluster(&node);
+    let data = fixture.runtime.block_on(node.terminate());
+    assert!(evict_rollups(data.path()) > 20);
     for text in [
         format!(
             "CREATE KEYSPACE {KEYSPACE} WITH replication = {{'class': 'SimpleStrategy', 'replication_factor': 1}}"
@@ -46,32 +46,32 @@ pub(crate) fn taken_over(shared: &mut Shared) {
             "INSERT INTO {KEYSPACE}.row_versions (incarnation, site, value) VALUES ({cluster}, 1, 0x01)"
         ),
     ] {
-        shared.run(&text);
+        fixture.execute_cql(&text);
     }
 
     let log = tempfile::NamedTempFile::new().unwrap();
     let mut command = serve(data.path(), &[]);
-    command.envs(plain(&environment));
+    command.envs(borrow_environment(&environment));
     command.env("RINGTAIL_MIRROR_LOCAL_DAYS", "1");
     command.stderr(log.reopen().unwrap());
     let node = TestNode::run(command, data);
-    assert_eq!(until_counted(shared, &node, load.sent / 2), before);
-    shared.until_mirror(&node, "renewed", |mirror| mirror["state"] == "up");
-    load.until_equal(shared, std::slice::from_ref(&node), KEYSPACE);
-    let begin = Instant::now();
-    while shared.tables(KEYSPACE) != ["checkpoints", "clusters"] {
-        assert!(begin.elapsed() < PATIENCE, "{:?}", shared.tables(KEYSPACE));
-        thread::sleep(LOOK);
+    assert_eq!(wait_for_count(fixture, &node, load.sent / 2), before);
+    fixture.wait_for_mirror(&node, "renewed", |mirror| mirror["state"] == "up");
+    load.wait_until_mirrored(fixture, std::slice::from_ref(&node), KEYSPACE);
+    let started_at = Instant::now();
+    while fixture.tables(KEYSPACE) != ["checkpoints", "clusters"] {
+        assert!(started_at.elapsed() < TIMEOUT, "{:?}", fixture.tables(KEYSPACE));
+        thread::sleep(POLL_INTERVAL);
     }
-    let said = std::fs::read_to_string(log.path()).unwrap();
-    let is_told = |line: &str| line.contains("no meaning") && line.contains("mirror_local_days");
-    assert!(said.lines().any(is_told), "{said}");
+    let printed = std::fs::read_to_string(log.path()).unwrap();
+    let is_warning = |line: &str| line.contains("no meaning") && line.contains("mirror_local_days");
+    assert!(printed.lines().any(is_warning), "{printed}");
 }
 
-/// Puts in the place of all hour pages what the released version left there; how many there were.
-fn give_up_pages(data: &Path) -> usize {
+/// Replaces all hourly rollups with the eviction marker of the released version, and returns their number.
+fn evict_rollups(data: &Path) -> usize {
     let store = EmbeddedStore::open(&data.join("store"), EmbeddedOptions::default()).unwrap();
-    let mut given_up = 0;
+    let mut evicted = 0;
     for group in (1..=16).map(GroupId) {
         let rows = store.group(group).unwrap();
         let mut batch = GroupBatch::new();
@@ -85,15 +85,15 @@ fn give_up_pages(data: &Path) -> usize {
             ControlFlow::Continue(())
         });
         read.unwrap();
-        given_up += batch.len();
+        evicted += batch.len();
         rows.commit(batch).unwrap();
     }
     store.persist().unwrap();
-    given_up
+    evicted
 }
 
-/// Page views by hour over all days of the load.
-fn hours(shared: &Shared, node: &TestNode) -> (StatusCode, Value) {
+/// Queries page views by hour over all days of the load.
+fn pageviews_by_hour(fixture: &MirrorFixture, node: &TestNode) -> (StatusCode, Value) {
     let day = |hours: i64| {
         let at = jiff::Timestamp::now() - jiff::SignedDuration::from_hours(hours);
         at.strftime("%Y-%m-%d").to_string()
@@ -104,39 +104,39 @@ fn hours(shared: &Shared, node: &TestNode) -> (StatusCode, Value) {
         "dimensions": ["time:hour"],
         "date_range": [day(48), day(0)],
     });
-    ask(shared, node, &query)
+    run_query(fixture, node, &query)
 }
 
-pub(crate) fn ask(shared: &Shared, node: &TestNode, query: &Value) -> (StatusCode, Value) {
+pub(crate) fn run_query(fixture: &MirrorFixture, node: &TestNode, query: &Value) -> (StatusCode, Value) {
     let (token, query) = (node.token(), query.to_string());
-    let asked = node.send(Method::POST, "/api/v2/query", Some(&token), query);
-    shared.runtime.block_on(asked)
+    let request = node.send(Method::POST, "/api/v2/query", Some(&token), query);
+    fixture.runtime.block_on(request)
 }
 
-/// Waits until the hours hold so many page views; gives them.
-pub(crate) fn until_counted(shared: &Shared, node: &TestNode, expect: u64) -> Value {
-    let begin = Instant::now();
+/// Waits until the hourly page views add up to `expected`, and returns the rows.
+pub(crate) fn wait_for_count(fixture: &MirrorFixture, node: &TestNode, expected: u64) -> Value {
+    let started_at = Instant::now();
     loop {
-        let (status, answer) = hours(shared, node);
-        let rows = answer["results"].as_array();
+        let (status, response) = pageviews_by_hour(fixture, node);
+        let rows = response["results"].as_array();
         let counts = rows
             .into_iter()
             .flatten()
             .map(|row| row["metrics"][0].as_u64().unwrap());
-        if status == StatusCode::OK && counts.sum::<u64>() == expect {
-            return answer["results"].clone();
+        if status == StatusCode::OK && counts.sum::<u64>() == expected {
+            return response["results"].clone();
         }
         assert!(
-            begin.elapsed() < PATIENCE,
-            "{expect} expected: {status} {answer}"
+            started_at.elapsed() < TIMEOUT,
+            "{expected} expected: {status} {response}"
         );
-        thread::sleep(LOOK);
+        thread::sleep(POLL_INTERVAL);
     }
 }
 
-pub(crate) fn metric(shared: &Shared, node: &TestNode, name: &str) -> u64 {
-    let asked = node.send(Method::GET, "/metrics", None, "");
-    let (_, text) = shared.runtime.block_on(asked);
+pub(crate) fn metric(fixture: &MirrorFixture, node: &TestNode, name: &str) -> u64 {
+    let request = node.send(Method::GET, "/metrics", None, "");
+    let (_, text) = fixture.runtime.block_on(request);
     let text = text.as_str().unwrap().to_owned();
     let lines = text.lines().filter(|line| line.starts_with(name));
     let values = lines.filter_map(|line| line.rsplit(' ').next()?.parse::<u64>().ok());

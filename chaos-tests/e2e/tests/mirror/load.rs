@@ -1,4 +1,4 @@
-//! Sites, their events, and what nodes and mirror hold of them.
+//! Generates sites and events, and compares their state on the nodes and in the mirror.
 
 use std::{
     collections::BTreeMap,
@@ -16,51 +16,51 @@ use ringtail_proto::{GroupId, SiteGeneration, SiteId};
 use serde_json::{Value, json};
 
 use crate::{
-    shared::{LOOK, PATIENCE, Shared},
+    fixture::{POLL_INTERVAL, TIMEOUT, MirrorFixture},
     support::{TestNode, ring::BROWSER},
 };
 
-/// Events in one request.
+/// The number of events per request.
 const REQUEST_EVENTS: u64 = 50;
 
-/// Hashes of sites, by the names that nodes give them.
+/// State hashes, keyed by the site generation's name as nodes report it.
 pub(crate) type Hashes = BTreeMap<String, String>;
 
-/// Some sites, and how many events they got.
+/// A set of sites and the number of events sent to them.
 pub(crate) struct Load {
     pub(crate) sites: u64,
     pub(crate) token: String,
     pub(crate) sent: u64,
-    /// Requests that had to be made again.
-    pub(crate) refused: u64,
+    /// The number of requests that had to be retried.
+    pub(crate) retries: u64,
     first_ms: i64,
 }
 
 impl Load {
-    /// Adds so many sites to the ring of a node.
-    pub(crate) fn new(shared: &Shared, node: &TestNode, sites: u64) -> Self {
+    /// Adds `sites` sites to the node's ring.
+    pub(crate) fn new(fixture: &MirrorFixture, node: &TestNode, sites: u64) -> Self {
         for site in 0..sites {
             let site = json!({"domain": domain(site)});
             let added = node.admin(Method::POST, "/api/v1/sites", site);
-            shared.runtime.block_on(added);
+            fixture.runtime.block_on(added);
         }
         let now = SystemTime::UNIX_EPOCH.elapsed().unwrap();
         Self {
             sites,
             token: node.token(),
             sent: 0,
-            refused: 0,
+            retries: 0,
             first_ms: now.as_millis() as i64 - 40 * 3_600_000,
         }
     }
 
-    /// Sends events over the last 40 hours, each until it is taken.
-    pub(crate) fn send(&mut self, shared: &Shared, node: &TestNode, events: u64) {
+    /// Sends events spread over the last 40 hours, retrying each request until it is accepted.
+    pub(crate) fn send(&mut self, fixture: &MirrorFixture, node: &TestNode, events: u64) {
         let end = self.sent + events;
         while self.sent < end {
             let numbers = self.sent..end.min(self.sent + REQUEST_EVENTS);
             let body = self.request(numbers.clone());
-            let begin = Instant::now();
+            let started_at = Instant::now();
             loop {
                 let sent = node.send(
                     Method::POST,
@@ -68,23 +68,23 @@ impl Load {
                     Some(&self.token),
                     body.clone(),
                 );
-                let (status, answer) = shared.runtime.block_on(sent);
+                let (status, response) = fixture.runtime.block_on(sent);
                 if status == StatusCode::OK || status == StatusCode::ACCEPTED {
                     break;
                 }
-                assert!(begin.elapsed() < PATIENCE, "{status} {answer}");
-                self.refused += 1;
-                thread::sleep(LOOK);
+                assert!(started_at.elapsed() < TIMEOUT, "{status} {response}");
+                self.retries += 1;
+                thread::sleep(POLL_INTERVAL);
             }
             self.sent = numbers.end;
         }
     }
 
-    /// One request for one site.
+    /// Builds the body of one request for one site.
     fn request(&self, numbers: std::ops::Range<u64>) -> String {
         let site = domain(numbers.start / REQUEST_EVENTS % self.sites);
         let events = numbers.map(|number| {
-            // Most are new, some come late.
+            // Most events are recent; some are late.
             let age_ms = match number % 4 {
                 0 => (number * 7_919_000 % (39 * 3_600_000)) as i64,
                 _ => 39 * 3_600_000 + 1_800_000,
@@ -102,36 +102,36 @@ impl Load {
         json!({"site": site, "events": events.collect::<Vec<_>>()}).to_string()
     }
 
-    /// Waits until nodes and mirror hold the same state of all sites.
-    pub(crate) fn until_equal(&self, shared: &Shared, nodes: &[TestNode], keyspace: &str) {
-        let mirror = shared.mirror(&nodes[0], keyspace);
-        let begin = Instant::now();
+    /// Waits until the nodes and the mirror hold the same state for all sites.
+    pub(crate) fn wait_until_mirrored(&self, fixture: &MirrorFixture, nodes: &[TestNode], keyspace: &str) {
+        let mirror = fixture.mirror(&nodes[0], keyspace);
+        let started_at = Instant::now();
         loop {
-            let held: Vec<Hashes> = nodes.iter().map(|node| self.held(shared, node)).collect();
-            let mirrored = shared.runtime.block_on(mirrored(&mirror, self.sites));
+            let node_hashes: Vec<Hashes> = nodes.iter().map(|node| self.node_hashes(fixture, node)).collect();
+            let mirrored = fixture.runtime.block_on(mirrored_hashes(&mirror, self.sites));
             let mirrored = mirrored.unwrap();
-            let is_equal = held.iter().all(|held| *held == mirrored);
+            let is_equal = node_hashes.iter().all(|node_hashes| *node_hashes == mirrored);
             if is_equal && mirrored.len() as u64 == self.sites {
                 return;
             }
             assert!(
-                begin.elapsed() < PATIENCE,
-                "{held:#?}\n{mirrored:#?}\n{:#}",
-                shared.status(&nodes[0])["mirror"]
+                started_at.elapsed() < TIMEOUT,
+                "{node_hashes:#?}\n{mirrored:#?}\n{:#}",
+                fixture.status(&nodes[0])["mirror"]
             );
             thread::sleep(Duration::from_secs(1));
         }
     }
 
-    /// What a node has of its sites.
-    pub(crate) fn held(&self, shared: &Shared, node: &TestNode) -> Hashes {
+    /// Returns the state hashes of a node's sites.
+    pub(crate) fn node_hashes(&self, fixture: &MirrorFixture, node: &TestNode) -> Hashes {
         let path = "/api/v1/ring/hashes";
-        let asked = node.send(Method::GET, path, Some(&self.token), "");
-        let (status, answer) = shared.runtime.block_on(asked);
+        let request = node.send(Method::GET, path, Some(&self.token), "");
+        let (status, response) = fixture.runtime.block_on(request);
         if !status.is_success() {
             return Hashes::new();
         }
-        let groups = answer["groups"].as_array().unwrap().iter();
+        let groups = response["groups"].as_array().unwrap().iter();
         let sites = groups.flat_map(|group| group["sites"].as_object().unwrap());
         let text = |hash: &Value| hash.as_str().unwrap().to_owned();
         sites
@@ -144,8 +144,8 @@ fn domain(site: u64) -> String {
     format!("site{site}.test")
 }
 
-/// What the mirror has of sites, as a node would load it.
-async fn mirrored(mirror: &Mirror, sites: u64) -> Result<Hashes, MirrorError> {
+/// Returns the state hashes of the sites, loaded from the mirror as a node would load them.
+async fn mirrored_hashes(mirror: &Mirror, sites: u64) -> Result<Hashes, MirrorError> {
     let mut hashes = Hashes::new();
     for site in (1..=sites).map(SiteId) {
         for generation in mirror.reader().generations(site).await? {
@@ -158,7 +158,7 @@ async fn mirrored(mirror: &Mirror, sites: u64) -> Result<Hashes, MirrorError> {
     Ok(hashes)
 }
 
-/// None while it is being written.
+/// Returns a site's state hash, or `None` while the site is being written.
 async fn hash_of(mirror: &Mirror, site: SiteGeneration) -> Result<Option<String>, MirrorError> {
     let rows: Vec<MirroredRow> = mirror.reader().site(site).try_collect().await?;
     let store = MemoryStore::default().group(GroupId(1)).unwrap();

@@ -1,4 +1,4 @@
-//! The mirror of real nodes in a real Cassandra.
+//! Tests of the mirror with real nodes and a real Cassandra.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::print_stdout)]
 
 mod equal;
@@ -10,28 +10,28 @@ mod outage;
 mod replaced;
 mod restored;
 mod rows;
-mod shared;
-mod starts;
+mod fixture;
+mod startup;
 
 use std::process::ExitCode;
 
 use ringtail_e2e as support;
 use ringtail_testkit::shared_server::{self, SharedTest, TestGroup};
-use shared::Shared;
+use fixture::MirrorFixture;
 
-const SMOKE_TESTS: &[SharedTest<Shared>] = &[(
+const SMOKE_TESTS: &[SharedTest<MirrorFixture>] = &[(
     "a_node_serves_before_the_keyspace_is_made_and_mirrors_afterwards",
-    starts::before_init,
+    startup::before_init,
 )];
 
-const TRIALS: &[SharedTest<Shared>] = &[
+const TRIALS: &[SharedTest<MirrorFixture>] = &[
     (
         "a_keyspace_of_another_ring_is_refused_and_the_node_serves",
-        starts::other_ring,
+        startup::other_ring,
     ),
     (
         "a_configuration_that_cannot_be_is_refused_at_the_start",
-        starts::bad_configuration,
+        startup::bad_configuration,
     ),
     (
         "the_mirror_of_three_nodes_holds_the_state_of_every_site",
@@ -59,18 +59,18 @@ const TRIALS: &[SharedTest<Shared>] = &[
     ),
     (
         "what_the_released_version_mirrored_is_taken_over",
-        evicted::taken_over,
+        evicted::upgrades_old_mirror,
     ),
     (
         "the_mirror_has_nothing_that_knew_an_erased_visitor_or_a_deleted_site",
-        erased::nothing_is_left,
+        erased::leaves_no_data,
     ),
 ];
 
 fn main() -> ExitCode {
     shared_server::run(&[TestGroup {
         name: "mirror",
-        start: Shared::start,
+        start: MirrorFixture::start,
         smoke: SMOKE_TESTS,
         slow: TRIALS,
     }])

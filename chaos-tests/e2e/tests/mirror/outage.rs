@@ -1,4 +1,4 @@
-//! Servers that are frozen or killed under load, and leaders that are.
+//! Tests with Cassandra servers and Raft leaders that are frozen or killed under load.
 
 use std::time::{Duration, Instant};
 
@@ -8,127 +8,128 @@ use serde_json::{Value, json};
 use crate::{
     evicted::metric,
     load::Load,
-    shared::{PATIENCE, Shared, assert_success, plain, start, start_joining, store_init},
+    fixture::{TIMEOUT, MirrorFixture, assert_success, borrow_environment, start, start_joining, store_init},
     support::{
         TestNode,
-        ring::{is_settled, until_ring},
+        ring::{is_converged, wait_for_ring},
     },
 };
 
-/// Requests without an answer that says what became of them.
-const TIMEOUTS: &str = "ringtail_mirror_errors_total{error=\"no_answer\"}";
-/// After so long a request to the servers is given up: a report that asked them would take longer.
+/// The metric that counts requests with an unknown outcome.
+const TIMEOUTS_METRIC: &str = "ringtail_mirror_errors_total{error=\"no_answer\"}";
+/// The timeout of a request to Cassandra. A report that queried Cassandra would take longer than this.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
-pub(crate) fn under_load(shared: &mut Shared) {
+pub(crate) fn under_load(fixture: &mut MirrorFixture) {
     const KEYSPACE: &str = "outage";
-    let environment = shared.environment(KEYSPACE);
+    let environment = fixture.environment(KEYSPACE);
     let first = start(&environment);
     assert_success(&store_init(&first, &environment));
-    let mut load = Load::new(shared, &first, 3);
+    let mut load = Load::new(fixture, &first, 3);
     let (second, third) = (
         start_joining(&first, &environment),
         start_joining(&first, &environment),
     );
     let mut nodes = vec![first, second, third];
-    settle(shared, &nodes);
-    load.send(shared, &nodes[0], 1_000);
-    load.until_equal(shared, &nodes, KEYSPACE);
-    let before = reports(shared, &nodes);
+    wait_until_converged(fixture, &nodes);
+    load.send(fixture, &nodes[0], 1_000);
+    load.wait_until_mirrored(fixture, &nodes, KEYSPACE);
+    let before = reports(fixture, &nodes);
 
-    shared.cassandra.node(0).freeze().unwrap();
-    assert_eq!(reports(shared, &nodes), before);
-    send_without_an_error(shared, &mut load, &nodes, 600);
-    until_lagging(shared, &nodes);
-    reports(shared, &nodes);
-    // Whoever leads writes nothing, whoever comes next finds the same notes.
+    fixture.cassandra.node(0).freeze().unwrap();
+    assert_eq!(reports(fixture, &nodes), before);
+    send_without_an_error(fixture, &mut load, &nodes, 600);
+    wait_until_lagging(fixture, &nodes);
+    reports(fixture, &nodes);
+    // The current leader cannot write, so the next leader finds the same change records.
     let killed = nodes.remove(1).kill();
-    load.send(shared, &nodes[0], 500);
-    nodes.push(TestNode::start_with(killed, &[], &plain(&environment)));
-    settle(shared, &nodes);
-    shared.cassandra.node(0).thaw().unwrap();
-    load.send(shared, &nodes[2], 500);
-    load.until_equal(shared, &nodes, KEYSPACE);
+    load.send(fixture, &nodes[0], 500);
+    nodes.push(TestNode::start_with(killed, &[], &borrow_environment(&environment)));
+    wait_until_converged(fixture, &nodes);
+    fixture.cassandra.node(0).thaw().unwrap();
+    load.send(fixture, &nodes[2], 500);
+    load.wait_until_mirrored(fixture, &nodes, KEYSPACE);
 
-    shared.cassandra.node(0).kill();
-    shared.until_mirror(&nodes[0], "missed while idle", |mirror| {
+    fixture.cassandra.node(0).kill();
+    fixture.wait_for_mirror(&nodes[0], "paused while idle", |mirror| {
         mirror["state"] == "paused"
     });
-    send_without_an_error(shared, &mut load, &nodes, 900);
-    until_lagging(shared, &nodes);
-    reports(shared, &nodes);
-    timeouts(shared, &mut load, &nodes);
-    load.until_equal(shared, &nodes, KEYSPACE);
+    send_without_an_error(fixture, &mut load, &nodes, 900);
+    wait_until_lagging(fixture, &nodes);
+    reports(fixture, &nodes);
+    provoke_write_timeouts(fixture, &mut load, &nodes);
+    load.wait_until_mirrored(fixture, &nodes, KEYSPACE);
 
-    // A leader that stands still in the middle of its work goes on when others lead.
-    load.send(shared, &nodes[1], 500);
+    // A leader that is frozen mid-write resumes after other nodes have taken over.
+    load.send(fixture, &nodes[1], 500);
     nodes[0].freeze();
     let rest = &nodes[1..];
-    load.send(shared, &rest[0], 500);
+    load.send(fixture, &rest[0], 500);
     std::thread::sleep(Duration::from_secs(3));
     nodes[0].go_on();
-    load.send(shared, &nodes[0], 500);
-    load.until_equal(shared, &nodes, KEYSPACE);
+    load.send(fixture, &nodes[0], 500);
+    load.wait_until_mirrored(fixture, &nodes, KEYSPACE);
 }
 
 /// Waits until all groups are on three nodes.
-pub(crate) fn settle(shared: &Shared, nodes: &[TestNode]) {
+pub(crate) fn wait_until_converged(fixture: &MirrorFixture, nodes: &[TestNode]) {
     let token = token(nodes);
     for node in nodes {
-        let settled = until_ring(node, &token, "settled on three", |ring| is_settled(ring, 3));
-        shared.runtime.block_on(settled);
+        let converged = wait_for_ring(node, &token, "converged on three nodes", |ring| is_converged(ring, 3));
+        fixture.runtime.block_on(converged);
     }
 }
 
-/// The ring's administrator is known where the ring began.
+/// Returns the admin token, which is stored on the bootstrap node.
 fn token(nodes: &[TestNode]) -> String {
     nodes[0].token()
 }
 
-/// All nodes take events, each at the first attempt.
-fn send_without_an_error(shared: &Shared, load: &mut Load, nodes: &[TestNode], events: u64) {
-    let refused = load.refused;
+/// Sends events to all nodes and checks that no request needs a retry.
+fn send_without_an_error(fixture: &MirrorFixture, load: &mut Load, nodes: &[TestNode], events: u64) {
+    let rejected = load.retries;
     for part in 0..events / 100 {
-        load.send(shared, &nodes[part as usize % nodes.len()], 100);
+        load.send(fixture, &nodes[part as usize % nodes.len()], 100);
     }
-    assert_eq!(load.refused, refused, "no request is refused");
+    assert_eq!(load.retries, rejected, "no request should be rejected");
 }
 
-/// Some leader's mirror falls behind and says so.
-fn until_lagging(shared: &Shared, nodes: &[TestNode]) {
-    let begin = Instant::now();
+/// Waits until some leader reports that its mirror is lagging.
+fn wait_until_lagging(fixture: &MirrorFixture, nodes: &[TestNode]) {
+    let started_at = Instant::now();
     let token = token(nodes);
     let is_lagging = |node: &TestNode| {
-        let asked = node.send(Method::GET, "/api/v1/status", Some(&token), "");
-        let (_, status) = shared.runtime.block_on(asked);
+        let request = node.send(Method::GET, "/api/v1/status", Some(&token), "");
+        let (_, status) = fixture.runtime.block_on(request);
         let mirror = &status["mirror"];
         let groups = mirror["groups"].as_array().unwrap();
         mirror["state"] != json!("up") && groups.iter().any(|group| group["lag"] != json!(0))
     };
     while !nodes.iter().any(is_lagging) {
-        assert!(begin.elapsed() < PATIENCE, "nobody lags");
-        std::thread::sleep(crate::shared::LOOK);
+        assert!(started_at.elapsed() < TIMEOUT, "no node reports mirror lag");
+        std::thread::sleep(crate::fixture::POLL_INTERVAL);
     }
 }
 
-/// The distinct reports of today that the nodes give, each at the first attempt and without waiting for the servers.
-fn reports(shared: &Shared, nodes: &[TestNode]) -> Vec<Value> {
+/// Returns the distinct reports for today across the nodes. Each query must succeed at the first attempt without
+/// waiting for Cassandra.
+fn reports(fixture: &MirrorFixture, nodes: &[TestNode]) -> Vec<Value> {
     let token = token(nodes);
     let query = json!({"site_id": "site0.test", "metrics": ["pageviews"], "date_range": "day"});
     let (mut reports, mut times) = (Vec::new(), Vec::new());
     for node in nodes.iter().cycle().take(9) {
-        let begin = Instant::now();
-        let asked = node.send(
+        let started_at = Instant::now();
+        let request = node.send(
             Method::POST,
             "/api/v2/query",
             Some(&token),
             query.to_string(),
         );
-        let (status, answer) = shared.runtime.block_on(asked);
-        times.push(begin.elapsed());
-        assert_eq!(status, StatusCode::OK, "{answer}");
-        if !reports.contains(&answer["results"]) {
-            reports.push(answer["results"].clone());
+        let (status, response) = fixture.runtime.block_on(request);
+        times.push(started_at.elapsed());
+        assert_eq!(status, StatusCode::OK, "{response}");
+        if !reports.contains(&response["results"]) {
+            reports.push(response["results"].clone());
         }
     }
     times.sort_unstable();
@@ -136,25 +137,25 @@ fn reports(shared: &Shared, nodes: &[TestNode]) -> Vec<Value> {
     reports
 }
 
-/// The servers apply what they are given, and say that they did not: they give up after 10 ms, and stand still for longer
-/// now and then.
-fn timeouts(shared: &mut Shared, load: &mut Load, nodes: &[TestNode]) {
-    let server = shared.cassandra.node(0);
+/// Provokes writes that Cassandra applies but reports as failed, by setting its write timeout to 10 ms and repeatedly
+/// freezing it for longer.
+fn provoke_write_timeouts(fixture: &mut MirrorFixture, load: &mut Load, nodes: &[TestNode]) {
+    let server = fixture.cassandra.node(0);
     server.set("write_request_timeout", Some("10ms"));
     server.start().unwrap();
-    let failures = |shared: &Shared| {
-        let failures = nodes.iter().map(|node| metric(shared, node, TIMEOUTS));
+    let failures = |fixture: &MirrorFixture| {
+        let failures = nodes.iter().map(|node| metric(fixture, node, TIMEOUTS_METRIC));
         failures.sum::<u64>()
     };
-    let (before, begin) = (failures(shared), Instant::now());
-    while failures(shared) < before + 10 {
-        assert!(begin.elapsed() < PATIENCE, "no timeout was provoked");
-        shared.cassandra.node(0).freeze().unwrap();
-        send_without_an_error(shared, load, nodes, 200);
-        shared.cassandra.node(0).thaw().unwrap();
-        send_without_an_error(shared, load, nodes, 200);
+    let (before, started_at) = (failures(fixture), Instant::now());
+    while failures(fixture) < before + 10 {
+        assert!(started_at.elapsed() < TIMEOUT, "no timeout was provoked");
+        fixture.cassandra.node(0).freeze().unwrap();
+        send_without_an_error(fixture, load, nodes, 200);
+        fixture.cassandra.node(0).thaw().unwrap();
+        send_without_an_error(fixture, load, nodes, 200);
     }
-    let server = shared.cassandra.node(0);
+    let server = fixture.cassandra.node(0);
     server.kill();
     server.set("write_request_timeout", None);
     server.start().unwrap();

@@ -1,22 +1,22 @@
-//! A machine that lost its disk, and gets its rows from the mirror.
+//! Tests that a node that lost its disk gets its rows from the mirror.
 
 use std::time::{Duration, Instant};
 
 use crate::{
     evicted::metric,
     load::Load,
-    outage::settle,
-    shared::{Environment, Shared, assert_success, plain, start, start_joining, store_init},
+    outage::wait_until_converged,
+    fixture::{Environment, MirrorFixture, assert_success, borrow_environment, start, start_joining, store_init},
     support::TestNode,
 };
 
-const SENT: &str = "ringtail_replicate_snapshot_sent_bytes_total";
-const READ: &str = "ringtail_replicate_snapshot_elsewhere_bytes_total";
+const SENT_BYTES_METRIC: &str = "ringtail_replicate_snapshot_sent_bytes_total";
+const MIRROR_BYTES_METRIC: &str = "ringtail_replicate_snapshot_elsewhere_bytes_total";
 
-pub(crate) fn from_the_mirror(shared: &mut Shared) {
+pub(crate) fn from_the_mirror(fixture: &mut MirrorFixture) {
     const KEYSPACE: &str = "replaced";
-    let mut environment = shared.environment(KEYSPACE);
-    // What is archived keeps its log for a while, which a new replica would get.
+    let mut environment = fixture.environment(KEYSPACE);
+    // With an archive the log is retained for a while, and a new replica would catch up from it.
     environment.push(("RINGTAIL_ARCHIVE", "none".to_owned()));
     let first = start(&environment);
     assert_success(&store_init(&first, &environment));
@@ -25,45 +25,45 @@ pub(crate) fn from_the_mirror(shared: &mut Shared) {
         start_joining(&first, &environment),
     );
     let mut nodes = vec![first, second, third];
-    settle(shared, &nodes);
-    let mut load = Load::new(shared, &nodes[0], 8);
-    load.send(shared, &nodes[0], 8_000);
-    load.until_equal(shared, &nodes, KEYSPACE);
-    // Who ends in order gives up the log behind its checkpoints: else a new replica would get that.
-    for place in 0..2 {
-        let data = shared.runtime.block_on(nodes.remove(place).terminate());
-        let node = TestNode::start_with(data, &[], &plain(&environment));
-        nodes.insert(place, node);
-        settle(shared, &nodes);
+    wait_until_converged(fixture, &nodes);
+    let mut load = Load::new(fixture, &nodes[0], 8);
+    load.send(fixture, &nodes[0], 8_000);
+    load.wait_until_mirrored(fixture, &nodes, KEYSPACE);
+    // A graceful shutdown truncates the log up to the checkpoints. Otherwise a new replica would catch up from the log.
+    for position in 0..2 {
+        let data = fixture.runtime.block_on(nodes.remove(position).terminate());
+        let node = TestNode::start_with(data, &[], &borrow_environment(&environment));
+        nodes.insert(position, node);
+        wait_until_converged(fixture, &nodes);
     }
 
-    let (took, sent, read) = replace(shared, &mut nodes, &environment);
-    load.until_equal(shared, &nodes, KEYSPACE);
+    let (took, sent, read) = replace(fixture, &mut nodes, &environment);
+    load.wait_until_mirrored(fixture, &nodes, KEYSPACE);
     println!("{sent} bytes came from peers, {read} from the mirror, in {took:.1?}");
     assert!(read > 0, "nothing came from the mirror");
     let sent_beside_mirror = sent;
 
-    // While the servers answer nothing, peers send all of it, and nobody waits long for that.
-    shared.cassandra.node(0).freeze().unwrap();
-    let (took, sent, read) = replace(shared, &mut nodes, &environment);
+    // While Cassandra is unresponsive, peers send everything, without a long delay.
+    fixture.cassandra.node(0).freeze().unwrap();
+    let (took, sent, read) = replace(fixture, &mut nodes, &environment);
     println!("{sent} bytes came from peers, none from frozen servers, in {took:.1?}");
     assert!(
         sent > sent_beside_mirror && read == 0,
         "{sent} bytes came from peers, {read} from frozen servers"
     );
-    shared.cassandra.node(0).thaw().unwrap();
-    load.until_equal(shared, &nodes, KEYSPACE);
+    fixture.cassandra.node(0).thaw().unwrap();
+    load.wait_until_mirrored(fixture, &nodes, KEYSPACE);
 
-    // Who does not want it has it from peers, too.
+    // With the setting off, the rows also come from peers.
     environment.push(("RINGTAIL_MIRROR_FILLS_REPLICAS", "false".to_owned()));
-    let (_, sent, read) = replace(shared, &mut nodes, &environment);
+    let (_, sent, read) = replace(fixture, &mut nodes, &environment);
     assert!(sent > 0 && read == 0, "{read} bytes came from the mirror");
 }
 
-/// Takes the last node's disk away and starts it anew; how long that took, what the others sent, and what the new one read
+/// Restarts the last node with an empty disk. Returns the time taken, the bytes sent by its peers and the bytes it read
 /// from the mirror.
 fn replace(
-    shared: &Shared,
+    fixture: &MirrorFixture,
     nodes: &mut Vec<TestNode>,
     environment: &Environment,
 ) -> (Duration, u64, u64) {
@@ -71,7 +71,7 @@ fn replace(
     let address = lost.peer.clone();
     drop(lost.kill());
     let sent = |nodes: &[TestNode]| {
-        let sent = nodes.iter().map(|node| metric(shared, node, SENT));
+        let sent = nodes.iter().map(|node| metric(fixture, node, SENT_BYTES_METRIC));
         sent.sum::<u64>()
     };
     let before = sent(nodes);
@@ -85,12 +85,12 @@ fn replace(
         "--token",
         token.trim(),
     ];
-    let begin = Instant::now();
+    let started_at = Instant::now();
     let data = tempfile::tempdir().unwrap();
-    let back = TestNode::start_with(data, &arguments, &plain(environment));
-    nodes.push(back);
-    settle(shared, nodes);
-    let took = begin.elapsed();
-    let (back, others) = nodes.split_last().unwrap();
-    (took, sent(others) - before, metric(shared, back, READ))
+    let replacement = TestNode::start_with(data, &arguments, &borrow_environment(environment));
+    nodes.push(replacement);
+    wait_until_converged(fixture, nodes);
+    let took = started_at.elapsed();
+    let (replacement, others) = nodes.split_last().unwrap();
+    (took, sent(others) - before, metric(fixture, replacement, MIRROR_BYTES_METRIC))
 }

@@ -1,4 +1,4 @@
-//! What a node's store and the mirror hold, row by row.
+//! Compares a node's store with the mirror row by row.
 
 use std::{
     collections::BTreeMap,
@@ -14,44 +14,44 @@ use ringtail_cassandra::{Mirror, MirrorError, MirroredRow};
 use ringtail_checkpoint::{CheckpointStore as _, EmbeddedOptions, EmbeddedStore, GroupKey};
 use ringtail_proto::{GroupId, HourStart, SiteGeneration, SiteId, SiteRow};
 
-use crate::shared::{PATIENCE, Shared};
+use crate::fixture::{TIMEOUT, MirrorFixture};
 
 type Rows = BTreeMap<Bytes, Bytes>;
 
-/// Waits until the mirror has the rows that are alike on all replicas as a node has them that has ended; how many these are.
-pub(crate) fn until_same(shared: &Shared, data: &Path, mirror: &Mirror, sites: u64) -> usize {
-    let (ours, begin) = (stored(data), Instant::now());
+/// Waits until the mirror has the same deterministic rows as a stopped node, and returns their number.
+pub(crate) fn wait_until_rows_match(fixture: &MirrorFixture, data: &Path, mirror: &Mirror, sites: u64) -> usize {
+    let (ours, started_at) = (stored_rows(data), Instant::now());
     loop {
-        let theirs = shared.runtime.block_on(mirrored(mirror, sites)).unwrap();
+        let theirs = fixture.runtime.block_on(mirrored_rows(mirror, sites)).unwrap();
         match compare(&ours, &theirs) {
             Ok(()) => return ours.len(),
-            Err(different) => assert!(begin.elapsed() < PATIENCE, "{different}"),
+            Err(different) => assert!(started_at.elapsed() < TIMEOUT, "{different}"),
         }
         thread::sleep(Duration::from_secs(1));
     }
 }
 
 fn compare(ours: &Rows, theirs: &Rows) -> Result<(), String> {
-    let alone = |these: &Rows, others: &Rows| {
-        let alone = these.keys().find(|key| !others.contains_key(*key));
-        alone.map(|key| GroupKey::decode(key))
+    let unmatched = |these: &Rows, others: &Rows| {
+        let unmatched = these.keys().find(|key| !others.contains_key(*key));
+        unmatched.map(|key| GroupKey::decode(key))
     };
-    let (here, there) = (alone(ours, theirs), alone(theirs, ours));
+    let (here, there) = (unmatched(ours, theirs), unmatched(theirs, ours));
     if here.is_some() || there.is_some() {
-        return Err(format!("only here: {here:?}, only there: {there:?}"));
+        return Err(format!("only in the store: {here:?}, only in the mirror: {there:?}"));
     }
     let different = ours.iter().find(|(key, value)| theirs[*key] != **value);
     different.map_or(Ok(()), |(key, _)| {
-        Err(format!("{:?} is another there", GroupKey::decode(key)))
+        Err(format!("row {:?} differs in the mirror", GroupKey::decode(key)))
     })
 }
 
-/// Those that follow from the log alone. The others each replica lays out in its own way.
-fn is_alike(key: &GroupKey) -> bool {
+/// Returns whether the row depends on the log alone. The layout of other rows differs between replicas.
+fn is_deterministic(key: &GroupKey) -> bool {
     matches!(key, GroupKey::Site(_, SiteRow::Rows(_) | SiteRow::HourRollup(_)))
 }
 
-fn stored(data: &Path) -> Rows {
+fn stored_rows(data: &Path) -> Rows {
     let store = EmbeddedStore::open(&data.join("store"), EmbeddedOptions::default()).unwrap();
     let mut rows = Rows::new();
     for group in (1..=16).map(GroupId) {
@@ -59,7 +59,7 @@ fn stored(data: &Path) -> Rows {
         let first = GroupKey::Group(Bytes::new());
         let last = GroupKey::Site(SiteGeneration::MAX, SiteRow::IdFilter(HourStart(i64::MAX)));
         let read = snapshot.range(&first, &last, &mut |key, value| {
-            if is_alike(&key) {
+            if is_deterministic(&key) {
                 rows.insert(key.encode(), value);
             }
             ControlFlow::Continue(())
@@ -69,7 +69,7 @@ fn stored(data: &Path) -> Rows {
     rows
 }
 
-async fn mirrored(mirror: &Mirror, sites: u64) -> Result<Rows, MirrorError> {
+async fn mirrored_rows(mirror: &Mirror, sites: u64) -> Result<Rows, MirrorError> {
     let (mut rows, reader) = (Rows::new(), mirror.reader());
     for site in (1..=sites).map(SiteId::from) {
         for generation in reader.generations(site).await? {
@@ -77,7 +77,7 @@ async fn mirrored(mirror: &Mirror, sites: u64) -> Result<Rows, MirrorError> {
             let found: Vec<MirroredRow> = reader.site(site).try_collect().await?;
             for found in found {
                 let key = GroupKey::Site(site, found.row);
-                if is_alike(&key) {
+                if is_deterministic(&key) {
                     rows.insert(key.encode(), found.value.unwrap_or_default());
                 }
             }

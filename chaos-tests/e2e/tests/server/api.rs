@@ -1,4 +1,4 @@
-//! The HTTP and gRPC surface of a real node: what it grants, what it refuses, and how it says so.
+//! Tests of a real node's HTTP and gRPC APIs: authorization, rejections and error responses.
 
 use reqwest::{Method, StatusCode};
 use ringtail_proto::wire::v1::{
@@ -12,9 +12,9 @@ use tonic_reflection::pb::v1alpha::{
     server_reflection_request::MessageRequest, server_reflection_response::MessageResponse,
 };
 
-use crate::support::{PARTITIONS, TestNode, ring::until_all_is_used};
+use crate::support::{PARTITIONS, TestNode, ring::wait_for_latest_features};
 
-fn day(site: &str, metrics: &[&str]) -> Value {
+fn day_query(site: &str, metrics: &[&str]) -> Value {
     json!({"site_id": site, "metrics": metrics, "date_range": "day"})
 }
 
@@ -36,20 +36,20 @@ fn ids(keys: &Value) -> Vec<Value> {
 }
 
 #[tokio::test]
-async fn keys_open_their_scope_at_their_site_and_nothing_else() {
+async fn keys_grant_only_their_scope_on_their_site() {
     let node = TestNode::start();
     add_site(&node, "one.test").await;
     add_site(&node, "two.test").await;
     let (id, read) = add_key(&node, "one.test", "read").await;
     let (_, write) = add_key(&node, "one.test", "write").await;
-    let query = |site: &str| day(site, &["visitors"]).to_string();
-    let check = async |key: Option<&str>, site: &str, expect: StatusCode| {
-        let (status, answer) = node
+    let query = |site: &str| day_query(site, &["visitors"]).to_string();
+    let check = async |key: Option<&str>, site: &str, expected: StatusCode| {
+        let (status, response) = node
             .send(Method::POST, "/api/v2/query", key, query(site))
             .await;
-        assert_eq!(status, expect, "{site} {answer}");
+        assert_eq!(status, expected, "{site} {response}");
         if !status.is_success() {
-            assert!(answer["error"].is_string(), "{answer}");
+            assert!(response["error"].is_string(), "{response}");
         }
     };
     check(None, "one.test", StatusCode::UNAUTHORIZED).await;
@@ -68,7 +68,7 @@ async fn keys_open_their_scope_at_their_site_and_nothing_else() {
     node.admin(Method::DELETE, &format!("/api/v1/keys/{id}"), json!({}))
         .await;
     check(Some(&read), "one.test", StatusCode::UNAUTHORIZED).await;
-    // One at a time they are the same.
+    // Paging one key at a time yields the same list.
     let mut path = "/api/v1/keys?limit=1".to_owned();
     let mut one_by_one = Vec::new();
     loop {
@@ -90,13 +90,13 @@ async fn keys_open_their_scope_at_their_site_and_nothing_else() {
         .unwrap();
     assert_eq!(revoked["revoked"], true);
     assert!(revoked["last_used"].is_string(), "{revoked}");
-    assert!(!keys.to_string().contains(&read), "a secret is shown once");
+    assert!(!keys.to_string().contains(&read), "a secret must be shown only once");
 }
 
 #[tokio::test]
-async fn what_is_set_for_a_site_can_be_read_back() {
+async fn site_settings_can_be_read_back() {
     let node = TestNode::start();
-    until_all_is_used(&node).await;
+    wait_for_latest_features(&node).await;
     let settings = [
         ("visit_timeout_minutes", "45", json!(45)),
         ("property_keys", "plan,size", json!(["plan", "size"])),
@@ -143,7 +143,7 @@ async fn bad_requests_get_a_reason() {
     let large = json!({"site_id": "x".repeat(70_000)}).to_string();
     let larger = json!({"site_id": "x".repeat(2_000_000)}).to_string();
     let deep = format!("{{\"filters\": [{}", "[\"not\",".repeat(1_000));
-    for (method, path, body, expect) in [
+    for (method, path, body, expected) in [
         (Method::POST, "/api/v2/query", "{", StatusCode::BAD_REQUEST),
         (
             Method::POST,
@@ -274,11 +274,11 @@ async fn bad_requests_get_a_reason() {
         (Method::GET, "/api/v1/nothing", "", StatusCode::NOT_FOUND),
         (Method::DELETE, "/api/v1/nothing", "", StatusCode::NOT_FOUND),
     ] {
-        let (status, answer) = node.send(method, path, Some(&token), body.to_owned()).await;
-        assert_eq!(status, expect, "{path} {answer}");
-        let error = answer["error"].as_str().expect(path);
-        assert!(!error.contains("recursion"), "{path} {answer}");
-        assert!(answer["kind"].is_string(), "{path} {answer}");
+        let (status, response) = node.send(method, path, Some(&token), body.to_owned()).await;
+        assert_eq!(status, expect, "{path} {response}");
+        let error = response["error"].as_str().expect(path);
+        assert!(!error.contains("recursion"), "{path} {response}");
+        assert!(response["kind"].is_string(), "{path} {response}");
     }
 }
 
@@ -286,14 +286,14 @@ async fn bad_requests_get_a_reason() {
 async fn health_metrics_and_files_need_no_key() {
     let node = TestNode::start();
     add_site(&node, "secret-name.test").await;
-    for (path, expect) in [
+    for (path, expected) in [
         ("/health/live", "live"),
         ("/health/ready", "ready"),
         ("/api/health", "ready"),
     ] {
-        let (status, answer) = node.send(Method::GET, path, None, "").await;
+        let (status, response) = node.send(Method::GET, path, None, "").await;
         assert_eq!(status, StatusCode::OK, "{path}");
-        assert_eq!(answer["status"], expect, "{path}");
+        assert_eq!(response["status"], expected, "{path}");
     }
     let beacon =
         json!({"n": "pageview", "d": "secret-name.test", "u": "https://secret-name.test/"});
@@ -308,7 +308,7 @@ async fn health_metrics_and_files_need_no_key() {
         metrics.contains("ringtail_enrich_dropped_total"),
         "{metrics}"
     );
-    assert!(!metrics.contains("secret-name"), "no series names a site");
+    assert!(!metrics.contains("secret-name"), "no metric may name a site");
     for path in ["/", "/secret-name.test", "/js/ringtail.js"] {
         let (status, _) = node.send(Method::GET, path, None, "").await;
         assert_eq!(status, StatusCode::OK, "{path}");
@@ -342,7 +342,7 @@ async fn an_event_can_be_followed_from_beacon_to_visit() {
         event(purchase, "purchase", browser),
         event(robot, "pageview", "Googlebot/2.1"),
     ]});
-    let (status, answer) = node
+    let (status, response) = node
         .send(
             Method::POST,
             "/api/v1/events",
@@ -350,18 +350,18 @@ async fn an_event_can_be_followed_from_beacon_to_visit() {
             events.to_string(),
         )
         .await;
-    assert_eq!(status, StatusCode::OK, "{answer}");
-    assert_eq!(answer["accepted"], 2, "{answer}");
-    assert_eq!(answer["duplicate"], 1, "{answer}");
-    assert_eq!(answer["dropped"][0]["reason"], "bot", "{answer}");
+    assert_eq!(status, StatusCode::OK, "{response}");
+    assert_eq!(response["accepted"], 2, "{response}");
+    assert_eq!(response["duplicate"], 1, "{response}");
+    assert_eq!(response["dropped"][0]["reason"], "bot", "{response}");
     let metrics = node
-        .metrics(day(
+        .metrics(day_query(
             "site.test",
             &["visitors", "visits", "pageviews", "events"],
         ))
         .await;
     assert_eq!(metrics, json!([1, 1, 1, 2]));
-    let mut by_goal = day("site.test", &["visitors", "events", "total_revenue"]);
+    let mut by_goal = day_query("site.test", &["visitors", "events", "total_revenue"]);
     by_goal["dimensions"] = json!(["event:goal"]);
     let goal = node.metrics(by_goal).await;
     assert_eq!(goal[0], 1);
@@ -402,7 +402,7 @@ async fn a_renamed_site_keeps_its_numbers_and_a_paused_one_counts_nothing() {
         "the former name stays an alias"
     );
     assert_eq!(
-        node.metrics(day("new.test", &["pageviews"])).await,
+        node.metrics(day_query("new.test", &["pageviews"])).await,
         json!([2])
     );
     assert!(node.cli(&["site", "pause", "new.test"]).status.success());
@@ -415,23 +415,23 @@ async fn a_renamed_site_keeps_its_numbers_and_a_paused_one_counts_nothing() {
     assert_eq!(send("new.test").await["accepted"], 1);
 }
 
-/// evans, Postman and Kreya know the older of the two reflection services alone.
+/// evans, Postman and Kreya support only the older of the two reflection services.
 #[tokio::test]
-async fn grpc_tells_its_services_to_older_clients() {
+async fn grpc_reflection_supports_older_clients() {
     let node = TestNode::start();
     let address = Endpoint::new(node.grpc.clone()).unwrap();
     let mut client = ServerReflectionClient::new(address.connect().await.unwrap());
-    let asked = [
+    let request = [
         MessageRequest::ListServices(String::new()),
         MessageRequest::FileContainingSymbol("ringtail.v1.Collector".to_owned()),
     ];
-    let asked = asked.map(|message| ServerReflectionRequest {
+    let request = request.map(|message| ServerReflectionRequest {
         host: String::new(),
         message_request: Some(message),
     });
-    let answers = client.server_reflection_info(tokio_stream::iter(asked));
-    let mut answers = answers.await.unwrap().into_inner();
-    let mut next = async || answers.message().await.unwrap().unwrap().message_response;
+    let responses = client.server_reflection_info(tokio_stream::iter(request));
+    let mut responses = responses.await.unwrap().into_inner();
+    let mut next = async || responses.message().await.unwrap().unwrap().message_response;
     let Some(MessageResponse::ListServicesResponse(services)) = next().await else {
         panic!("no list of services");
     };
@@ -462,8 +462,8 @@ async fn grpc_collects_reports_and_administers() {
     }
     let key = || with_key(Request::new(()));
     let mut admin = AdminClient::connect(node.grpc.clone()).await.unwrap();
-    let refused = admin.list_sites(v1::ListSitesRequest {}).await.unwrap_err();
-    assert_eq!(refused.code(), tonic::Code::Unauthenticated);
+    let rejected = admin.list_sites(v1::ListSitesRequest {}).await.unwrap_err();
+    assert_eq!(rejected.code(), tonic::Code::Unauthenticated);
     let site = v1::AddSiteRequest {
         domain: "grpc.test".to_owned(),
         timezone: "Asia/Kolkata".to_owned(),
@@ -512,7 +512,7 @@ async fn grpc_collects_reports_and_administers() {
     // A durable batch is applied at once, but not necessarily before its acknowledgement.
     while last["results"][0]["metrics"] != json!([9]) {
         let query = v1::QueryRequest {
-            json: day("grpc.test", &["pageviews"]).to_string(),
+            json: day_query("grpc.test", &["pageviews"]).to_string(),
         };
         let report = reports
             .query(keyed(query, key()))

@@ -1,4 +1,4 @@
-//! The archive of real nodes: what was acknowledged is sealed, copied to the others, and checked.
+//! Tests that real nodes archive acknowledged events, copy the objects to their peers and verify them.
 
 use std::{collections::BTreeSet, fs, path::Path};
 
@@ -7,26 +7,26 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use crate::support::{
-    TestNode, WITHOUT_ARCHIVE, refused_start_in,
-    ring::{LOOK, PATIENCE, SITE, ring_of_three_with, send, until_counted},
+    TestNode, WITHOUT_ARCHIVE, failed_start_in,
+    ring::{POLL_INTERVAL, TIMEOUT, SITE, ring_of_three_with, send, wait_for_count},
 };
 use ringtail_testkit::s3::{BUCKET, S3Server, SECRET};
 use ringtail_testkit::wire::{FaultProxy, LinkBehavior};
 
-/// Each node archives into its own directory, and is soon ready to.
-const OWN: &[(&str, &str)] = &[
+/// Gives each node its own archive directory and frequent checkpoints.
+const LOCAL_ARCHIVE: &[(&str, &str)] = &[
     ("RINGTAIL_ARCHIVE", "own"),
     ("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1"),
 ];
 
 fn start() -> TestNode {
-    TestNode::start_with(tempfile::tempdir().unwrap(), &[], OWN)
+    TestNode::start_with(tempfile::tempdir().unwrap(), &[], LOCAL_ARCHIVE)
 }
 
-async fn ask(node: &TestNode, token: &str, method: Method, path: &str) -> Value {
-    let (status, answer) = node.send(method, path, Some(token), "{}").await;
-    assert!(status.is_success(), "{path}: {status} {answer}");
-    answer
+async fn call_api(node: &TestNode, token: &str, method: Method, path: &str) -> Value {
+    let (status, response) = node.send(method, path, Some(token), "{}").await;
+    assert!(status.is_success(), "{path}: {status} {response}");
+    response
 }
 
 fn objects(archive: &Value) -> Vec<&Value> {
@@ -45,34 +45,34 @@ fn rows_of(archive: &Value, table: &str) -> u64 {
         .sum()
 }
 
-/// Seals until the archive, as this node knows it, holds so many events.
-async fn until_sealed(nodes: &[TestNode], token: &str, events: u64) -> Value {
-    let begin = Instant::now();
+/// Triggers archiving until the first node sees `events` events in the archive.
+async fn wait_until_archived(nodes: &[TestNode], token: &str, events: u64) -> Value {
+    let started_at = Instant::now();
     loop {
         for node in nodes {
-            ask(node, token, Method::POST, "/api/v1/archive/seal").await;
+            call_api(node, token, Method::POST, "/api/v1/archive/seal").await;
         }
-        let archive = ask(&nodes[0], token, Method::GET, "/api/v1/archive").await;
+        let archive = call_api(&nodes[0], token, Method::GET, "/api/v1/archive").await;
         let found = rows_of(&archive, "events");
         if found == events {
             return archive;
         }
-        assert!(found < events && begin.elapsed() < PATIENCE, "{archive:#}");
-        sleep(LOOK).await;
+        assert!(found < events && started_at.elapsed() < TIMEOUT, "{archive:#}");
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-/// A ring of three whose archive holds 30 events.
-async fn sealed_ring_of_three(environment: &[(&str, &str)]) -> (Vec<TestNode>, String) {
+/// Starts a ring of three nodes whose archive holds 30 events.
+async fn archived_ring_of_three(environment: &[(&str, &str)]) -> (Vec<TestNode>, String) {
     let (nodes, token) = ring_of_three_with(environment).await;
     for number in 0..30 {
         send(&nodes[number as usize % 3], &token, number).await;
     }
-    until_sealed(&nodes, &token, 30).await;
+    wait_until_archived(&nodes, &token, 30).await;
     (nodes, token)
 }
 
-/// The objects that lie below a directory.
+/// Returns the paths of the Parquet objects under a directory.
 fn files(directory: &Path) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     let mut folders = vec![directory.to_owned()];
@@ -91,7 +91,7 @@ fn files(directory: &Path) -> BTreeSet<String> {
 }
 
 #[tokio::test]
-async fn what_was_acknowledged_is_sealed_and_damage_is_found() {
+async fn acknowledged_events_are_archived_and_damage_is_detected() {
     let node = start();
     let token = node.token();
     let site = json!({"domain": SITE});
@@ -100,7 +100,7 @@ async fn what_was_acknowledged_is_sealed_and_damage_is_found() {
         send(&node, &token, number).await;
     }
     let nodes = [node];
-    let archive = until_sealed(&nodes, &token, 25).await;
+    let archive = wait_until_archived(&nodes, &token, 25).await;
     assert!(rows_of(&archive, "changes") > 0, "the site's settings");
     let [node] = nodes;
     let verified = node.cli(&["archive", "verify"]);
@@ -123,7 +123,7 @@ async fn what_was_acknowledged_is_sealed_and_damage_is_found() {
     let middle = altered.len() / 2;
     altered[middle] ^= 1;
     for bytes in [Some(&altered[..]), Some(&good[..middle]), None] {
-        let said = loop {
+        let printed = loop {
             match bytes {
                 Some(bytes) => fs::write(&file, bytes).unwrap(),
                 None => fs::remove_file(&file).unwrap(),
@@ -132,17 +132,17 @@ async fn what_was_acknowledged_is_sealed_and_damage_is_found() {
             if !verified.status.success() {
                 break String::from_utf8(verified.stdout).unwrap();
             }
-            // The node had found it first, and made the object again.
+            // The node detected the damage first and rebuilt the object.
             assert_eq!(fs::read(&file).unwrap(), good);
         };
-        assert!(said.contains(damaged), "{said}");
+        assert!(printed.contains(damaged), "{printed}");
     }
     fs::write(&file, &good).unwrap();
     assert!(node.cli(&["archive", "verify"]).status.success());
 }
 
 #[tokio::test]
-async fn a_restart_keeps_the_archive_and_goes_on_with_it() {
+async fn archiving_continues_after_a_restart() {
     let node = start();
     let token = node.token();
     let site = json!({"domain": SITE});
@@ -150,13 +150,13 @@ async fn a_restart_keeps_the_archive_and_goes_on_with_it() {
     for number in 0..10 {
         send(&node, &token, number).await;
     }
-    until_sealed(std::slice::from_ref(&node), &token, 10).await;
+    wait_until_archived(std::slice::from_ref(&node), &token, 10).await;
     for number in 10..15 {
         send(&node, &token, number).await;
     }
-    let node = TestNode::start_with(node.kill(), &[], OWN);
-    until_counted(&node, &token, 15).await;
-    let archive = until_sealed(std::slice::from_ref(&node), &token, 15).await;
+    let node = TestNode::start_with(node.kill(), &[], LOCAL_ARCHIVE);
+    wait_for_count(&node, &token, 15).await;
+    let archive = wait_until_archived(std::slice::from_ref(&node), &token, 15).await;
     let group = archive["groups"].as_array().unwrap().iter();
     let mut ends: Vec<(u64, u64)> = group
         .flat_map(|group| group["objects"].as_array().unwrap())
@@ -167,17 +167,17 @@ async fn a_restart_keeps_the_archive_and_goes_on_with_it() {
         })
         .collect();
     ends.sort_unstable();
-    let is_apart = |pair: &[(u64, u64)]| pair[0].1 < pair[1].0;
-    assert!(ends.len() >= 2 && ends.windows(2).all(is_apart), "{ends:?}");
+    let is_disjoint = |pair: &[(u64, u64)]| pair[0].1 < pair[1].0;
+    assert!(ends.len() >= 2 && ends.windows(2).all(is_disjoint), "{ends:?}");
 }
 
 #[tokio::test]
-async fn every_node_of_a_ring_gets_what_a_leader_sealed() {
-    let (nodes, token) = sealed_ring_of_three(OWN).await;
+async fn archived_objects_are_copied_to_every_node() {
+    let (nodes, token) = archived_ring_of_three(LOCAL_ARCHIVE).await;
     for node in &nodes {
-        let begin = Instant::now();
+        let started_at = Instant::now();
         loop {
-            let archive = ask(node, &token, Method::GET, "/api/v1/archive").await;
+            let archive = call_api(node, &token, Method::GET, "/api/v1/archive").await;
             let named = objects(&archive).into_iter();
             let named = named.map(|object| object["path"].as_str().unwrap().to_owned());
             let named: BTreeSet<String> = named.collect();
@@ -185,34 +185,34 @@ async fn every_node_of_a_ring_gets_what_a_leader_sealed() {
             if rows_of(&archive, "events") == 30 && held.is_superset(&named) {
                 break;
             }
-            assert!(begin.elapsed() < PATIENCE, "{held:?} of {named:?}");
-            sleep(LOOK).await;
+            assert!(started_at.elapsed() < TIMEOUT, "{held:?} of {named:?}");
+            sleep(POLL_INTERVAL).await;
         }
-        let verified = ask(node, &token, Method::POST, "/api/v1/archive/verify").await;
+        let verified = call_api(node, &token, Method::POST, "/api/v1/archive/verify").await;
         assert_eq!(verified["wrong"], json!(0), "{verified:#}");
     }
-    what_is_damaged_is_got_from_another_node(&nodes[1], &token).await;
+    assert_damaged_object_is_fetched_from_peer(&nodes[1], &token).await;
 }
 
-async fn what_is_damaged_is_got_from_another_node(node: &TestNode, token: &str) {
+async fn assert_damaged_object_is_fetched_from_peer(node: &TestNode, token: &str) {
     let named = files(&node.path("archive")).into_iter().next().unwrap();
     fs::write(node.path("archive").join(named), "something else").unwrap();
     let verify = "/api/v1/archive/verify";
-    let verified = ask(node, token, Method::POST, verify).await;
+    let verified = call_api(node, token, Method::POST, verify).await;
     assert_eq!(verified["wrong"], json!(1), "{verified:#}");
-    let begin = Instant::now();
+    let started_at = Instant::now();
     loop {
-        let verified = ask(node, token, Method::POST, verify).await;
+        let verified = call_api(node, token, Method::POST, verify).await;
         if verified["wrong"] == json!(0) {
             return;
         }
-        assert!(begin.elapsed() < PATIENCE, "{verified:#}");
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "{verified:#}");
+        sleep(POLL_INTERVAL).await;
     }
 }
 
 #[tokio::test]
-async fn an_archive_of_another_ring_is_refused() {
+async fn archive_of_another_ring_is_rejected() {
     let theirs = start();
     let (data, folder) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let config = folder.path().join("ringtail.toml");
@@ -222,17 +222,17 @@ async fn an_archive_of_another_ring_is_refused() {
         format!("archive = \"file://{}\"\n", archive.display()),
     )
     .unwrap();
-    let said = refused_start_in(&data, &["--config", config.to_str().unwrap()]);
-    assert!(said.contains("cluster"), "{said}");
+    let printed = failed_start_in(&data, &["--config", config.to_str().unwrap()]);
+    assert!(printed.contains("cluster"), "{printed}");
     fs::write(&config, "archive = \"ftp://elsewhere\"\n").unwrap();
-    let said = refused_start_in(&data, &["--config", config.to_str().unwrap()]);
-    assert!(said.contains("file: nor with s3:"), "{said}");
+    let printed = failed_start_in(&data, &["--config", config.to_str().unwrap()]);
+    assert!(printed.contains("file: nor with s3:"), "{printed}");
 }
 
 #[tokio::test]
-async fn the_archive_of_a_directory_that_had_none_begins_with_the_next_start() {
-    let soon = ("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1");
-    let without = [WITHOUT_ARCHIVE, &[soon]].concat();
+async fn archiving_can_be_enabled_on_an_existing_data_directory() {
+    let fast_checkpoints = ("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1");
+    let without = [WITHOUT_ARCHIVE, &[fast_checkpoints]].concat();
     let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &without);
     let token = node.token();
     let site = json!({"domain": SITE});
@@ -240,39 +240,39 @@ async fn the_archive_of_a_directory_that_had_none_begins_with_the_next_start() {
     for number in 0..10 {
         send(&node, &token, number).await;
     }
-    until_counted(&node, &token, 10).await;
-    // A stop in order gives up the log of everything that is in the rows.
-    let node = TestNode::start_with(node.terminate().await, &[], &[soon]);
-    until_counted(&node, &token, 10).await;
+    wait_for_count(&node, &token, 10).await;
+    // A graceful shutdown truncates all log entries that are checkpointed.
+    let node = TestNode::start_with(node.terminate().await, &[], &[fast_checkpoints]);
+    wait_for_count(&node, &token, 10).await;
     for number in 10..15 {
         send(&node, &token, number).await;
     }
-    until_counted(&node, &token, 15).await;
-    until_sealed(std::slice::from_ref(&node), &token, 5).await;
-    let refused = node.cli(&["reprocess", "--site", SITE]);
-    assert!(!refused.status.success());
-    let said = String::from_utf8(refused.stderr).unwrap();
-    assert!(said.contains("after the first events"), "{said}");
-    let node = TestNode::start_with(node.kill(), &[], &[soon]);
-    until_counted(&node, &token, 15).await;
+    wait_for_count(&node, &token, 15).await;
+    wait_until_archived(std::slice::from_ref(&node), &token, 5).await;
+    let rejected = node.cli(&["reprocess", "--site", SITE]);
+    assert!(!rejected.status.success());
+    let printed = String::from_utf8(rejected.stderr).unwrap();
+    assert!(printed.contains("after the first events"), "{printed}");
+    let node = TestNode::start_with(node.kill(), &[], &[fast_checkpoints]);
+    wait_for_count(&node, &token, 15).await;
 }
 
 #[tokio::test]
-async fn a_node_without_an_archive_says_so() {
+async fn node_without_an_archive_rejects_archive_commands() {
     let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], WITHOUT_ARCHIVE);
-    let said = node.cli(&["archive", "seal"]);
-    assert!(!said.status.success());
-    let said = String::from_utf8(said.stderr).unwrap();
-    assert!(said.contains("archives nothing"), "{said}");
+    let printed = node.cli(&["archive", "seal"]);
+    assert!(!printed.status.success());
+    let printed = String::from_utf8(printed.stderr).unwrap();
+    assert!(printed.contains("archives nothing"), "{printed}");
 }
 
-/// The archive in a bucket behind this port.
+/// Returns the URL of an archive in the bucket served on this port.
 fn bucket_at(port: u16) -> String {
     let endpoint = format!("http://127.0.0.1:{port}");
     format!("s3://{BUCKET}/ring?endpoint={endpoint}&region=us-east-1&allow_http=true")
 }
 
-fn in_bucket(bucket: &str) -> [(&str, &str); 4] {
+fn bucket_environment(bucket: &str) -> [(&str, &str); 4] {
     [
         ("RINGTAIL_ARCHIVE", bucket),
         ("AWS_ACCESS_KEY_ID", "key"),
@@ -282,13 +282,13 @@ fn in_bucket(bucket: &str) -> [(&str, &str); 4] {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_nodes_of_a_ring_may_share_a_bucket() {
+async fn nodes_of_a_ring_can_share_a_bucket() {
     let server = S3Server::start().await;
     let bucket = bucket_at(server.port);
-    let environment = in_bucket(&bucket);
-    let (nodes, token) = sealed_ring_of_three(&environment).await;
+    let environment = bucket_environment(&bucket);
+    let (nodes, token) = archived_ring_of_three(&environment).await;
     for node in &nodes {
-        let verified = ask(node, &token, Method::POST, "/api/v1/archive/verify").await;
+        let verified = call_api(node, &token, Method::POST, "/api/v1/archive/verify").await;
         assert_eq!(verified["wrong"], json!(0), "{verified:#}");
     }
     for arguments in [
@@ -303,16 +303,16 @@ async fn the_nodes_of_a_ring_may_share_a_bucket() {
         );
     }
     for node in &nodes {
-        until_counted(node, &token, 30).await;
+        wait_for_count(node, &token, 30).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_archive_that_goes_away_after_the_start_is_told_until_it_is_back() {
+async fn archive_outage_is_reported_until_it_ends() {
     let server = S3Server::start().await;
     let wire = FaultProxy::start(server.port).await;
     let bucket = bucket_at(wire.port);
-    let environment = in_bucket(&bucket);
+    let environment = bucket_environment(&bucket);
     let data = tempfile::tempdir().unwrap();
     let node = tokio::task::block_in_place(|| TestNode::start_with(data, &[], &environment));
     for (fault, is_reached) in [
@@ -321,25 +321,25 @@ async fn an_archive_that_goes_away_after_the_start_is_told_until_it_is_back() {
         (LinkBehavior::Healthy, true),
     ] {
         wire.always(fault);
-        until_archive(&node, is_reached).await;
+        wait_for_archive_health(&node, is_reached).await;
     }
 }
 
-/// Waits until status and metrics agree on whether the archive is reached.
-async fn until_archive(node: &TestNode, is_reached: bool) {
-    let begin = Instant::now();
+/// Waits until both the status and the metrics report the given archive reachability.
+async fn wait_for_archive_health(node: &TestNode, is_reached: bool) {
+    let started_at = Instant::now();
     let metric = format!("ringtail_archive_reached {}\n", u8::from(is_reached));
     loop {
         let status = node.admin(Method::GET, "/api/v1/status", json!({})).await;
         let archive = &status["archive"];
         let (_, metrics) = node.send(Method::GET, "/metrics", None, "").await;
-        let is_so = archive["is_reached"] == json!(is_reached)
+        let predicate = archive["is_reached"] == json!(is_reached)
             && archive["failure"].is_null() == is_reached
             && metrics.as_str().unwrap().contains(&metric);
-        if is_so {
+        if predicate {
             return;
         }
-        assert!(begin.elapsed() < PATIENCE, "not {is_reached}: {archive:#}");
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "expected is_reached = {is_reached}: {archive:#}");
+        sleep(POLL_INTERVAL).await;
     }
 }

@@ -1,4 +1,4 @@
-//! Backups of real rings, and the rings that are made of them.
+//! Tests of backing up real rings and restoring them.
 
 use std::{
     collections::BTreeMap,
@@ -20,20 +20,20 @@ use tokio::{
 use crate::support::{
     PARTITIONS, TestNode,
     ring::{
-        BROWSER, LOOK, PATIENCE, SITE, beacon, count, is_settled, send, until_all_is_used,
-        until_counted, until_ring,
+        BROWSER, POLL_INTERVAL, TIMEOUT, SITE, beacon, count, is_converged, send, wait_for_latest_features,
+        wait_for_count, wait_for_ring,
     },
     ringtail,
 };
 use ringtail_testkit::s3::{BUCKET, S3Server, SECRET};
 
-fn said(output: &Output) -> String {
+fn combined_output(output: &Output) -> String {
     let (out, error) = (&output.stdout, &output.stderr);
     String::from_utf8_lossy(&[out.as_slice(), error.as_slice()].concat()).into_owned()
 }
 
-fn document(output: &Output) -> Value {
-    assert!(output.status.success(), "{}", said(output));
+fn json_output(output: &Output) -> Value {
+    assert!(output.status.success(), "{}", combined_output(output));
     serde_json::from_slice(&output.stdout).unwrap()
 }
 
@@ -41,16 +41,16 @@ fn url(directory: &Path) -> String {
     format!("file://{}", directory.display())
 }
 
-/// Restores into a new directory; it has to succeed.
-fn restore(from: &str, more: &[&str]) -> (TempDir, Value) {
+/// Restores into a new directory and panics on failure.
+fn restore(from: &str, extra_arguments: &[&str]) -> (TempDir, Value) {
     let data = tempfile::tempdir().unwrap();
     let path = data.path().to_str().unwrap();
     let arguments = ["restore", "--from", from, "--data-dir", path, "--json"];
-    let restored = document(&ringtail(&[&arguments[..], more].concat(), &[]));
+    let restored = json_output(&ringtail(&[&arguments[..], extra_arguments].concat(), &[]));
     (data, restored)
 }
 
-/// The hashes of all sites on a node, by group.
+/// Returns the state hashes of all sites on a node, by group.
 async fn hashes(node: &TestNode, token: &str) -> BTreeMap<u64, Value> {
     let (status, found) = node
         .send(Method::GET, "/api/v1/ring/hashes", Some(token), "")
@@ -61,45 +61,45 @@ async fn hashes(node: &TestNode, token: &str) -> BTreeMap<u64, Value> {
     hashes.collect()
 }
 
-async fn with_site(node: &TestNode) -> String {
+async fn add_site_and_get_token(node: &TestNode) -> String {
     let site = json!({"domain": SITE, "timezone": "Europe/Berlin"});
     node.admin(Method::POST, "/api/v1/sites", site).await;
     node.token()
 }
 
 #[tokio::test]
-async fn a_node_alone_comes_back_as_it_was() {
+async fn single_node_is_restored_unchanged() {
     let node = TestNode::start();
-    let token = with_site(&node).await;
+    let token = add_site_and_get_token(&node).await;
     let goal = json!({"name": "Sign up", "event": "signup"});
     let path = format!("/api/v1/sites/{SITE}/goals");
     node.admin(Method::POST, &path, goal).await;
-    until_all_is_used(&node).await;
+    wait_for_latest_features(&node).await;
     let segment = json!({"name": "Buyers", "filters": [["is", "event:goal", ["Sign up"]]]});
     let segments = format!("/api/v1/sites/{SITE}/segments");
     let segment = node.admin(Method::POST, &segments, segment).await;
     for number in 0..40 {
         send(&node, &token, number).await;
     }
-    let place = tempfile::tempdir().unwrap();
-    let place = url(place.path());
-    let made = document(&node.cli(&["backup", "--to", &place, "--json"]));
-    let made = &made["backup"];
-    let groups = made["groups"].as_array().unwrap();
-    assert_eq!(groups.len(), 1 + PARTITIONS as usize, "{made:#}");
+    let store = tempfile::tempdir().unwrap();
+    let store = url(store.path());
+    let backup_report = json_output(&node.cli(&["backup", "--to", &store, "--json"]));
+    let backup_report = &backup_report["backup"];
+    let groups = backup_report["groups"].as_array().unwrap();
+    assert_eq!(groups.len(), 1 + PARTITIONS as usize, "{backup_report:#}");
     let before = hashes(&node, &token).await;
 
-    let (data, restored) = restore(&place, &[]);
-    assert_eq!(restored["groups"], made["groups"]);
+    let (data, restored) = restore(&store, &[]);
+    assert_eq!(restored["groups"], backup_report["groups"]);
     let other = TestNode::start_in(data, &[]);
-    let own = other.token();
-    assert_ne!(own, token);
-    until_counted(&other, &own, 40).await;
-    assert_eq!(hashes(&other, &own).await, before);
+    let new_token = other.token();
+    assert_ne!(new_token, token);
+    wait_for_count(&other, &new_token, 40).await;
+    assert_eq!(hashes(&other, &new_token).await, before);
     assert_eq!(
         count(&other, &token).await,
         Some(40),
-        "keys are those of the old ring"
+        "keys of the old ring must still work"
     );
     let goals = other.admin(Method::GET, &path, json!({})).await;
     assert!(goals.to_string().contains("Sign up"), "{goals}");
@@ -113,22 +113,22 @@ async fn a_node_alone_comes_back_as_it_was() {
     );
 
     for number in 35..45 {
-        send(&other, &own, number).await;
+        send(&other, &new_token, number).await;
     }
-    until_counted(&other, &own, 45).await;
+    wait_for_count(&other, &new_token, 45).await;
     let other = TestNode::start_in(other.kill(), &[]);
-    until_counted(&other, &own, 45).await;
-    until_counted(&node, &token, 40).await;
+    wait_for_count(&other, &new_token, 45).await;
+    wait_for_count(&node, &token, 40).await;
 }
 
-/// Where the backups of a test's ring are, on a real S3 server.
+/// A backup location on a real S3 server.
 struct Bucket {
     url: String,
     _server: S3Server,
 }
 
-/// The keys of that server.
-const KEYS: &[(&str, &str)] = &[
+/// The environment with the S3 server's credentials.
+const S3_ENVIRONMENT: &[(&str, &str)] = &[
     ("AWS_ACCESS_KEY_ID", "key"),
     ("AWS_SECRET_ACCESS_KEY", SECRET),
     ("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1"),
@@ -145,42 +145,42 @@ impl Bucket {
         }
     }
 
-    /// Runs a command line that asks the server.
+    /// Runs a CLI command with the server's credentials.
     fn run(&self, arguments: &[&str]) -> Output {
-        block_in_place(|| ringtail(arguments, KEYS))
+        block_in_place(|| ringtail(arguments, S3_ENVIRONMENT))
     }
 }
 
-/// Three nodes with keys for the bucket, each with an archive of its own.
+/// Starts three nodes that have the bucket's credentials, each with its own archive.
 async fn ring_of_three() -> (Vec<TestNode>, String) {
-    let first = TestNode::start_with(tempfile::tempdir().unwrap(), &[], KEYS);
-    let token = with_site(&first).await;
+    let first = TestNode::start_with(tempfile::tempdir().unwrap(), &[], S3_ENVIRONMENT);
+    let token = add_site_and_get_token(&first).await;
     let (second, third) = (
-        first.start_joining_with(KEYS),
-        first.start_joining_with(KEYS),
+        first.start_joining_with(S3_ENVIRONMENT),
+        first.start_joining_with(S3_ENVIRONMENT),
     );
     let nodes = vec![first, second, third];
-    until_settled(&nodes, &token).await;
+    wait_until_converged(&nodes, &token).await;
     (nodes, token)
 }
 
-async fn until_settled(nodes: &[TestNode], token: &str) {
+async fn wait_until_converged(nodes: &[TestNode], token: &str) {
     for node in nodes {
-        until_ring(node, token, "settled on three", |ring| is_settled(ring, 3)).await;
+        wait_for_ring(node, token, "converged on three nodes", |ring| is_converged(ring, 3)).await;
     }
 }
 
-async fn begin(node: &TestNode, token: &str, to: &str) -> Value {
-    let wanted = json!({"to": to}).to_string();
-    let (status, begun) = node
-        .send(Method::POST, "/api/v1/backups", Some(token), wanted)
+async fn start_backup(node: &TestNode, token: &str, to: &str) -> Value {
+    let body = json!({"to": to}).to_string();
+    let (status, response) = node
+        .send(Method::POST, "/api/v1/backups", Some(token), body)
         .await;
-    assert_eq!(status, StatusCode::ACCEPTED, "{begun}");
-    begun["backup"].clone()
+    assert_eq!(status, StatusCode::ACCEPTED, "{response}");
+    response["backup"].clone()
 }
 
-/// Waits until the backup that a node makes is over.
-async fn until_over(node: &TestNode, token: &str) -> Value {
+/// Waits until the node's current backup ends, and returns its report.
+async fn wait_for_backup(node: &TestNode, token: &str) -> Value {
     let started = Instant::now();
     loop {
         let (_, found) = node
@@ -189,19 +189,19 @@ async fn until_over(node: &TestNode, token: &str) -> Value {
         if found["backup"]["state"] != json!("running") {
             return found["backup"].clone();
         }
-        assert!(started.elapsed() < PATIENCE, "{found:#}");
-        sleep(LOOK).await;
+        assert!(started.elapsed() < TIMEOUT, "{found:#}");
+        sleep(POLL_INTERVAL).await;
     }
 }
 
 async fn back_up(node: &TestNode, token: &str, to: &str) -> Value {
-    begin(node, token, to).await;
-    let backup = until_over(node, token).await;
+    start_backup(node, token, to).await;
+    let backup = wait_for_backup(node, token).await;
     assert_eq!(backup["state"], json!("finished"), "{backup:#}");
     backup
 }
 
-/// The entry in which an event was accepted; none when it was not.
+/// Returns the index of the log entry that accepted the event, or `None` if it was not accepted.
 async fn entry_of(node: &TestNode, token: &str, number: u64) -> Option<u64> {
     let id = uuid::Uuid::from_u128(u128::from(number) + (1 << 90));
     let path = format!("/api/v1/events/{id}?site={SITE}");
@@ -214,7 +214,7 @@ async fn entry_of(node: &TestNode, token: &str, number: u64) -> Option<u64> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_ring_under_traffic_comes_back_at_the_named_entries_as_a_ring_of_another_size() {
+async fn backup_under_traffic_restores_to_its_recorded_indexes_in_a_ring_of_another_size() {
     let bucket = Bucket::start().await;
     let (nodes, token) = ring_of_three().await;
     let sent = AtomicU64::new(0);
@@ -228,7 +228,7 @@ async fn a_ring_under_traffic_comes_back_at_the_named_entries_as_a_ring_of_anoth
     };
     let backing_up = async {
         while sent.load(Ordering::Relaxed) < 200 {
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
         }
         let (before, backup) = (
             sent.load(Ordering::Relaxed),
@@ -244,14 +244,14 @@ async fn a_ring_under_traffic_comes_back_at_the_named_entries_as_a_ring_of_anoth
     let has_site = |sites: &Value| !sites.as_object().unwrap().is_empty();
     let (group, _) = of_site.iter().find(|(_, sites)| has_site(sites)).unwrap();
     let groups = backup["groups"].as_array().unwrap();
-    let named = groups.iter().find(|found| found["group"] == json!(group));
-    let named = named.unwrap()["index"].as_u64().unwrap();
-    let mut held = Vec::new();
+    let backup_index = groups.iter().find(|found| found["group"] == json!(group));
+    let backup_index = backup_index.unwrap()["index"].as_u64().unwrap();
+    let mut is_included = Vec::new();
     for number in 0..sent {
         let entry = entry_of(&nodes[0], &token, number).await.unwrap();
-        held.push(entry <= named);
+        is_included.push(entry <= backup_index);
     }
-    let expected = held.iter().filter(|held| **held).count() as u64;
+    let expected = is_included.iter().filter(|is_included| **is_included).count() as u64;
     assert!(
         before <= expected && expected < sent,
         "{before} {expected} {sent}"
@@ -267,69 +267,69 @@ async fn a_ring_under_traffic_comes_back_at_the_named_entries_as_a_ring_of_anoth
         path,
         "--json",
     ]);
-    assert_eq!(document(&restored)["groups"], backup["groups"]);
-    let other = TestNode::start_with(data, &[], KEYS);
-    until_counted(&other, &token, expected).await;
-    for (number, held) in (0..).zip(&held) {
+    assert_eq!(json_output(&restored)["groups"], backup["groups"]);
+    let other = TestNode::start_with(data, &[], S3_ENVIRONMENT);
+    wait_for_count(&other, &token, expected).await;
+    for (number, is_included) in (0..).zip(&is_included) {
         assert_eq!(
             entry_of(&other, &token, number).await.is_some(),
-            *held,
+            *is_included,
             "{number}"
         );
     }
     for number in 0..sent + 5 {
         send(&other, &token, number).await;
     }
-    until_counted(&other, &token, sent + 5).await;
+    wait_for_count(&other, &token, sent + 5).await;
 
     let (second, third) = (
-        other.start_joining_with(KEYS),
-        other.start_joining_with(KEYS),
+        other.start_joining_with(S3_ENVIRONMENT),
+        other.start_joining_with(S3_ENVIRONMENT),
     );
     let others = [other, second, third];
-    until_settled(&others, &token).await;
+    wait_until_converged(&others, &token).await;
     for node in &others {
-        until_counted(node, &token, sent + 5).await;
+        wait_for_count(node, &token, sent + 5).await;
     }
-    until_counted(&nodes[2], &token, sent).await;
+    wait_for_count(&nodes[2], &token, sent).await;
 }
 
-/// A directory with a backup of a node with some events, and that node's salts.
+/// Backs up a node with a few events, and returns the backup's directory and name.
 async fn small_backup() -> (TempDir, String) {
-    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], KEYS);
-    let token = with_site(&node).await;
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], S3_ENVIRONMENT);
+    let token = add_site_and_get_token(&node).await;
     for number in 0..5 {
         send(&node, &token, number).await;
     }
-    until_sealed(&node, &token, 5).await;
+    wait_until_archived(&node, &token, 5).await;
     send(&node, &token, 5).await;
-    let place = tempfile::tempdir().unwrap();
-    let at = url(place.path());
+    let store = tempfile::tempdir().unwrap();
+    let at = url(store.path());
     let backup = back_up(&node, &token, &at).await;
-    (place, backup["name"].as_str().unwrap().to_owned())
+    (store, backup["name"].as_str().unwrap().to_owned())
 }
 
-/// Restoring fails with a reason and an exit code, and leaves nothing that could be started.
-fn refused(from: &str, more: &[&str], why: &str, exit: i32) {
+/// Asserts that the restore fails with this reason and exit code, and leaves no usable data directory.
+fn assert_restore_fails(from: &str, extra_arguments: &[&str], reason: &str, exit: i32) {
     let data = tempfile::tempdir().unwrap();
     let path = data.path().to_str().unwrap();
     let arguments = ["restore", "--from", from, "--data-dir", path];
-    let output = ringtail(&[&arguments[..], more].concat(), &[]);
-    let text = said(&output);
-    assert!(text.contains(why), "{why}: {text}");
+    let output = ringtail(&[&arguments[..], extra_arguments].concat(), &[]);
+    let text = combined_output(&output);
+    assert!(text.contains(reason), "{reason}: {text}");
     assert_eq!(output.status.code(), Some(exit), "{text}");
     let left: Vec<_> = fs::read_dir(data.path()).unwrap().collect();
-    assert!(left.len() <= 1, "only the lock: {left:?}");
+    assert!(left.len() <= 1, "only the lock file may remain: {left:?}");
 }
 
-/// Parts of a backup: a list, rows of the metadata and of a partition, log, and an object of the archive.
-async fn one_of_each_kind(place: &Path, name: &str) -> Vec<BackupPart> {
-    let place = BackupStore::open(StoreLocation::Local(place.to_owned())).await;
-    let place = place.unwrap();
-    let groups = place.manifest(name).await.unwrap().groups;
-    let metadata = place.listing(&groups[0]).await.unwrap();
+/// Returns one backup part of each kind: metadata rows, partition rows, a listing, log entries and an archive object.
+async fn one_of_each_kind(store: &Path, name: &str) -> Vec<BackupPart> {
+    let store = BackupStore::open(StoreLocation::Local(store.to_owned())).await;
+    let store = store.unwrap();
+    let groups = store.manifest(name).await.unwrap().groups;
+    let metadata = store.listing(&groups[0]).await.unwrap();
     for group in &groups {
-        let listing = place.listing(group).await.unwrap();
+        let listing = store.listing(group).await.unwrap();
         if let (Some(log), Some(object)) = (listing.log.first(), listing.objects.first()) {
             let rows = [metadata.rows[0], listing.rows[0]];
             return [&rows[..], &[group.listing, *log, object.part]].concat();
@@ -339,37 +339,37 @@ async fn one_of_each_kind(place: &Path, name: &str) -> Vec<BackupPart> {
 }
 
 #[tokio::test]
-async fn what_cannot_be_restored_is_refused_and_leaves_nothing() {
-    let (place, name) = small_backup().await;
-    let from = url(place.path());
-    let nowhere = url(&place.path().join("nowhere"));
-    refused("ftp://somewhere", &[], "neither with file: nor with s3:", 2);
-    refused(&nowhere, &[], "there are no backups", 8);
-    assert!(!place.path().join("nowhere").exists());
-    refused(&from, &["--backup", "yesterday"], "yesterday is missing", 8);
+async fn invalid_restore_is_rejected_and_leaves_no_data() {
+    let (store, name) = small_backup().await;
+    let from = url(store.path());
+    let nowhere = url(&store.path().join("nowhere"));
+    assert_restore_fails("ftp://somewhere", &[], "neither with file: nor with s3:", 2);
+    assert_restore_fails(&nowhere, &[], "there are no backups", 8);
+    assert!(!store.path().join("nowhere").exists());
+    assert_restore_fails(&from, &["--backup", "yesterday"], "yesterday is missing", 8);
 
-    let catalogue = place.path().join("backups/v1/catalogues").join(&name);
-    let good = fs::read_to_string(&catalogue).unwrap();
-    for (text, why) in [
+    let manifest = store.path().join("backups/v1/catalogues").join(&name);
+    let good = fs::read_to_string(&manifest).unwrap();
+    for (text, reason) in [
         (good.replace("\"index\":", "\"index\":1"), "was altered"),
         (good.replace("\"format\":1", "\"format\":2"), "has format 2"),
         (good[..good.len() / 2].to_owned(), "has no end"),
     ] {
-        fs::write(&catalogue, text).unwrap();
-        refused(&from, &[], why, 8);
+        fs::write(&manifest, text).unwrap();
+        assert_restore_fails(&from, &[], reason, 8);
     }
-    fs::remove_file(&catalogue).unwrap();
-    refused(&from, &[], "there are no backups", 8);
-    fs::write(&catalogue, &good).unwrap();
+    fs::remove_file(&manifest).unwrap();
+    assert_restore_fails(&from, &[], "there are no backups", 8);
+    fs::write(&manifest, &good).unwrap();
 
-    for part in one_of_each_kind(place.path(), &name).await {
+    for part in one_of_each_kind(store.path(), &name).await {
         let name = part.path();
-        let file = place.path().join(&name);
+        let file = store.path().join(&name);
         let bytes = fs::read(&file).unwrap();
         fs::write(&file, vec![0; bytes.len()]).unwrap();
-        refused(&from, &[], &name, 8);
+        assert_restore_fails(&from, &[], &name, 8);
         fs::remove_file(&file).unwrap();
-        refused(&from, &[], &name, 8);
+        assert_restore_fails(&from, &[], &name, 8);
         fs::write(&file, &bytes).unwrap();
     }
 
@@ -377,29 +377,29 @@ async fn what_cannot_be_restored_is_refused_and_leaves_nothing() {
     fs::write(full.path().join("holiday.jpg"), "").unwrap();
     let path = full.path().to_str().unwrap();
     let output = ringtail(&["restore", "--from", &from, "--data-dir", path], &[]);
-    assert_eq!(output.status.code(), Some(5), "{}", said(&output));
-    assert!(said(&output).contains("is not empty"));
+    assert_eq!(output.status.code(), Some(5), "{}", combined_output(&output));
+    assert!(combined_output(&output).contains("is not empty"));
     assert!(full.path().join("holiday.jpg").exists());
     restore(&from, &[]);
 }
 
-/// The names of the backups in a place.
-fn names(from: &str) -> Vec<String> {
-    let listed = document(&ringtail(&["backup", "ls", "--from", from, "--json"], &[]));
+/// Returns the names of the backups at a location.
+fn backup_names(from: &str) -> Vec<String> {
+    let listed = json_output(&ringtail(&["backup", "ls", "--from", from, "--json"], &[]));
     let backups = listed["backups"].as_array().unwrap().iter();
     let names = backups.map(|backup| backup["name"].as_str().unwrap().to_owned());
     names.collect()
 }
 
 #[tokio::test]
-async fn the_next_backup_writes_what_changed_and_outlives_the_one_before() {
-    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], KEYS);
-    let token = with_site(&node).await;
+async fn second_backup_is_incremental_and_survives_deletion_of_the_first() {
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], S3_ENVIRONMENT);
+    let token = add_site_and_get_token(&node).await;
     for number in 0..20 {
         send(&node, &token, number).await;
     }
-    let place = tempfile::tempdir().unwrap();
-    let at = url(place.path());
+    let store = tempfile::tempdir().unwrap();
+    let at = url(store.path());
     let first = back_up(&node, &token, &at).await;
     for number in 20..25 {
         send(&node, &token, number).await;
@@ -410,57 +410,57 @@ async fn the_next_backup_writes_what_changed_and_outlives_the_one_before() {
     assert!(new > 0 && new < all / 2, "{new} of {all}");
     let name = |backup: &Value| backup["name"].as_str().unwrap().to_owned();
     let (first, second) = (name(&first), name(&second));
-    assert_eq!(names(&at), [first.clone(), second.clone()]);
+    assert_eq!(backup_names(&at), [first.clone(), second.clone()]);
 
-    let on = |deed: &str, name: &str| ringtail(&["backup", deed, "--from", &at, name], &[]);
+    let on = |subcommand: &str, name: &str| ringtail(&["backup", subcommand, "--from", &at, name], &[]);
     assert!(on("verify", &first).status.success());
     assert!(on("delete", &first).status.success());
     assert_eq!(on("delete", &first).status.code(), Some(8));
-    assert_eq!(names(&at), std::slice::from_ref(&second));
+    assert_eq!(backup_names(&at), std::slice::from_ref(&second));
     let verified = on("verify", &second);
-    assert!(verified.status.success(), "{}", said(&verified));
+    assert!(verified.status.success(), "{}", combined_output(&verified));
     let (data, _) = restore(&at, &[]);
-    let other = TestNode::start_with(data, &[], KEYS);
-    until_counted(&other, &token, 25).await;
+    let other = TestNode::start_with(data, &[], S3_ENVIRONMENT);
+    wait_for_count(&other, &token, 25).await;
 }
 
 #[tokio::test]
-async fn the_past_of_a_restored_ring_can_be_reprocessed_and_grows() {
-    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], KEYS);
-    let token = with_site(&node).await;
+async fn restored_archive_can_be_reprocessed_and_extended() {
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], S3_ENVIRONMENT);
+    let token = add_site_and_get_token(&node).await;
     for number in 0..20 {
         send(&node, &token, number).await;
     }
-    until_sealed(&node, &token, 20).await;
+    wait_until_archived(&node, &token, 20).await;
     for number in 20..25 {
         send(&node, &token, number).await;
     }
-    until_all_is_used(&node).await;
-    let place = tempfile::tempdir().unwrap();
-    let at = url(place.path());
+    wait_for_latest_features(&node).await;
+    let store = tempfile::tempdir().unwrap();
+    let at = url(store.path());
     back_up(&node, &token, &at).await;
     let audit = node.admin(Method::GET, "/api/v1/audit", json!({})).await;
     assert!(audit.to_string().contains("back up the ring to"), "{audit}");
-    refused(&at, &["--archive", "none"], "no archive is configured", 2);
+    assert_restore_fails(&at, &["--archive", "none"], "no archive is configured", 2);
 
     let (data, _) = restore(&at, &[]);
-    let other = TestNode::start_with(data, &[], KEYS);
-    until_counted(&other, &token, 25).await;
+    let other = TestNode::start_with(data, &[], S3_ENVIRONMENT);
+    wait_for_count(&other, &token, 25).await;
     let verified = other.cli(&["archive", "verify"]);
-    assert!(verified.status.success(), "{}", said(&verified));
-    for deed in [&[][..], &["switch"]] {
-        let arguments = [&["reprocess"][..], deed, &["--site", SITE]].concat();
+    assert!(verified.status.success(), "{}", combined_output(&verified));
+    for subcommand in [&[][..], &["switch"]] {
+        let arguments = [&["reprocess"][..], subcommand, &["--site", SITE]].concat();
         let done = other.cli(&arguments);
-        assert!(done.status.success(), "{}", said(&done));
+        assert!(done.status.success(), "{}", combined_output(&done));
     }
-    until_counted(&other, &token, 25).await;
+    wait_for_count(&other, &token, 25).await;
     send(&other, &token, 25).await;
-    until_sealed(&other, &token, 26).await;
-    until_counted(&other, &token, 26).await;
+    wait_until_archived(&other, &token, 26).await;
+    wait_for_count(&other, &token, 26).await;
 }
 
-/// Seals until the archive holds so many events.
-async fn until_sealed(node: &TestNode, token: &str, expect: u64) {
+/// Triggers archiving until the archive holds `expected` events.
+async fn wait_until_archived(node: &TestNode, token: &str, expected: u64) {
     let started = Instant::now();
     loop {
         let path = "/api/v1/archive/seal";
@@ -474,49 +474,49 @@ async fn until_sealed(node: &TestNode, token: &str, expect: u64) {
         let rows: u64 = of_events
             .map(|object| object["rows"].as_u64().unwrap())
             .sum();
-        if rows == expect {
+        if rows == expected {
             return;
         }
-        assert!(rows < expect && started.elapsed() < PATIENCE, "{archive:#}");
-        sleep(LOOK).await;
+        assert!(rows < expected && started.elapsed() < TIMEOUT, "{archive:#}");
+        sleep(POLL_INTERVAL).await;
     }
 }
 
 #[tokio::test]
-async fn a_backup_outlives_a_leader_and_ends_with_the_node_that_makes_it() {
+async fn backup_survives_a_leader_crash_but_not_a_crash_of_its_own_node() {
     let (mut nodes, token) = ring_of_three().await;
     for number in 0..50 {
         send(&nodes[0], &token, number).await;
     }
-    let place = tempfile::tempdir().unwrap();
-    let at = url(place.path());
-    begin(&nodes[0], &token, &at).await;
+    let store = tempfile::tempdir().unwrap();
+    let at = url(store.path());
+    start_backup(&nodes[0], &token, &at).await;
     let data = nodes.remove(0).kill();
-    nodes.push(TestNode::start_with(data, &[], KEYS));
+    nodes.push(TestNode::start_with(data, &[], S3_ENVIRONMENT));
     for node in &nodes {
-        until_ring(node, &token, "settled on three", |ring| is_settled(ring, 3)).await;
+        wait_for_ring(node, &token, "converged on three nodes", |ring| is_converged(ring, 3)).await;
     }
 
-    begin(&nodes[0], &token, &at).await;
+    start_backup(&nodes[0], &token, &at).await;
     let killed = nodes.remove(1).kill();
-    let backup = until_over(&nodes[0], &token).await;
+    let backup = wait_for_backup(&nodes[0], &token).await;
     assert_eq!(backup["state"], json!("finished"), "{backup:#}");
-    assert_eq!(names(&at), [backup["name"].as_str().unwrap()]);
+    assert_eq!(backup_names(&at), [backup["name"].as_str().unwrap()]);
     drop(killed);
     drop(nodes);
     let (data, _) = restore(&at, &[]);
-    until_counted(&TestNode::start_with(data, &[], KEYS), &token, 50).await;
+    wait_for_count(&TestNode::start_with(data, &[], S3_ENVIRONMENT), &token, 50).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_cannot_be_backed_up_says_why() {
+async fn failed_backup_reports_the_reason() {
     let bucket = Bucket::start().await;
-    let wrong = [KEYS, &[("AWS_SECRET_ACCESS_KEY", "guess")]].concat();
+    let wrong = [S3_ENVIRONMENT, &[("AWS_SECRET_ACCESS_KEY", "guess")]].concat();
     let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &wrong);
-    let failed = |to: &str, why: &str| {
+    let failed = |to: &str, reason: &str| {
         let output = block_in_place(|| node.cli(&["backup", "--to", to]));
         assert!(!output.status.success(), "{to}");
-        assert!(said(&output).contains(why), "{why}: {}", said(&output));
+        assert!(combined_output(&output).contains(reason), "{reason}: {}", combined_output(&output));
     };
     failed("ftp://somewhere", "neither with file: nor with s3:");
     failed(&bucket.url, "the object store refuses");
@@ -529,27 +529,27 @@ async fn what_cannot_be_backed_up_says_why() {
         .await;
     assert_eq!(status, StatusCode::UNAUTHORIZED);
     let key = node.cli(&["key", "add", "--scope", "read", "--json"]);
-    let key = document(&key);
+    let key = json_output(&key);
     let secret = key["secret"].as_str().unwrap();
     let path = "/api/v1/backups";
-    let (status, answer) = node.send(Method::POST, path, Some(secret), to).await;
-    assert_eq!(status, StatusCode::FORBIDDEN, "{answer}");
+    let (status, response) = node.send(Method::POST, path, Some(secret), to).await;
+    assert_eq!(status, StatusCode::FORBIDDEN, "{response}");
 }
 
 #[tokio::test]
-async fn with_the_old_salts_a_visitor_of_today_stays_one() {
+async fn restoring_the_salts_keeps_todays_visitor_ids() {
     let node = TestNode::start();
-    with_site(&node).await;
+    add_site_and_get_token(&node).await;
     beacon(&node, BROWSER, 1).await;
-    let place = tempfile::tempdir().unwrap();
-    let at = url(place.path());
+    let store = tempfile::tempdir().unwrap();
+    let at = url(store.path());
     back_up(&node, &node.token(), &at).await;
     let salts = node.path("salts");
     let with_salts = ["--salts", salts.to_str().unwrap()];
-    for (more, visitors) in [(&with_salts[..], 1), (&[][..], 2)] {
-        let other = TestNode::start_in(restore(&at, more).0, &[]);
+    for (extra_arguments, visitors) in [(&with_salts[..], 1), (&[][..], 2)] {
+        let other = TestNode::start_in(restore(&at, extra_arguments).0, &[]);
         beacon(&other, BROWSER, 2).await;
-        until_counted(&other, &other.token(), 2).await;
+        wait_for_count(&other, &other.token(), 2).await;
         let query = json!({"site_id": SITE, "metrics": ["visitors"], "date_range": "all"});
         assert_eq!(other.metrics(query).await, json!([visitors]));
     }

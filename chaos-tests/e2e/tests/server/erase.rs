@@ -1,4 +1,4 @@
-//! People who are erased and sites that are deleted, on real nodes, down to the bytes of their files.
+//! Tests that erasing people and deleting sites removes their data from the files of real nodes.
 
 mod erasures;
 mod events;
@@ -11,20 +11,20 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::time::Duration;
 
-use crate::support::{TestNode, ring::until_all_is_used};
+use crate::support::{TestNode, ring::wait_for_latest_features};
 
-const OWN: &[(&str, &str)] = &[
+const LOCAL_ARCHIVE: &[(&str, &str)] = &[
     ("RINGTAIL_ARCHIVE", "own"),
     ("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1"),
 ];
-/// An erasure waits for many rounds of other duties.
-const PATIENCE: Duration = Duration::from_secs(240);
+/// An erasure takes many rounds of other background jobs.
+const TIMEOUT: Duration = Duration::from_secs(240);
 
-/// A node whose ring uses the newest features, and its admin token.
+/// Starts a node whose ring uses the newest features, and returns it with its admin token.
 async fn start() -> (TestNode, String) {
-    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], OWN);
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], LOCAL_ARCHIVE);
     let token = node.token();
-    until_all_is_used(&node).await;
+    wait_for_latest_features(&node).await;
     (node, token)
 }
 

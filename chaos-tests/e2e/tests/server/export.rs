@@ -1,4 +1,4 @@
-//! The events of a range of time, as a table and as lines of JSON.
+//! Tests of exporting the events of a time range as CSV and JSON lines.
 
 use std::{collections::BTreeMap, process::Output};
 
@@ -7,13 +7,13 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
 use crate::{
-    subscribe::until_sealed,
+    subscribe::wait_until_archived,
     support::{TestNode, ring::BROWSER},
 };
 
 const SITE: &str = "shop.test";
 const EVENTS: &str = "/api/v1/sites/shop.test/events";
-/// Half an hour from UTC, where dates differ most.
+/// A zone with a half-hour offset from UTC, where date errors are most likely to show.
 const ZONE: &str = "Asia/Kolkata";
 
 async fn node_with_site() -> TestNode {
@@ -40,20 +40,20 @@ async fn send(node: &TestNode, name: &str, hours_ago: i64, more: Value) {
     node.admin(Method::POST, "/api/v1/events", events).await;
 }
 
-/// What the command printed.
+/// Returns the stdout of a command that must have succeeded.
 fn text(output: Output) -> String {
     assert!(output.status.success(), "{output:?}");
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// Rows by the names of their columns.
+/// Parses CSV into rows keyed by column name.
 fn rows(table: &str) -> Vec<BTreeMap<String, String>> {
     let mut reader = csv::Reader::from_reader(table.as_bytes());
     reader.deserialize().map(Result::unwrap).collect()
 }
 
 #[tokio::test]
-async fn the_events_of_a_day_are_a_table_out_of_log_and_archive() {
+async fn events_of_a_day_are_exported_as_csv_from_log_and_archive() {
     let node = node_with_site().await;
     let refund = json!({
         "url": "https://shop.test/a,b", "props": {"why": "=1+1"},
@@ -84,7 +84,7 @@ async fn the_events_of_a_day_are_a_table_out_of_log_and_archive() {
         );
     };
     check();
-    assert_eq!(rows(&export(&[])).len(), 3, "all of them");
+    assert_eq!(rows(&export(&[])).len(), 3, "all events");
     assert_eq!(rows(&export(&["--range", "day"])).len(), 1, "today");
     let lines = export(&["--range", &range, "--json"]);
     let lines: Vec<Value> = lines
@@ -94,9 +94,9 @@ async fn the_events_of_a_day_are_a_table_out_of_log_and_archive() {
     assert_eq!(lines.len(), 2, "no cursors: {lines:?}");
     assert_eq!(lines[1]["revenue"]["amount"], "-5.5");
     let token = node.token();
-    until_sealed(std::slice::from_ref(&node), &token, 3).await;
+    wait_until_archived(std::slice::from_ref(&node), &token, 3).await;
     check();
-    // A range that the archive has nothing of begins behind it.
+    // An export of a range that is not in the archive starts after the archived entries.
     send(
         &node,
         "pageview",
@@ -112,14 +112,14 @@ async fn the_events_of_a_day_are_a_table_out_of_log_and_archive() {
 }
 
 #[tokio::test]
-async fn an_export_is_for_keys_that_read_and_for_ranges_that_there_are() {
+async fn export_requires_a_read_key_and_a_valid_range() {
     let node = node_with_site().await;
     let token = node.token();
     let key = json!({"site": SITE, "scope": "write"});
     let key = node.admin(Method::POST, "/api/v1/keys", key).await;
     let write = key["secret"].as_str().unwrap();
     let bad = StatusCode::BAD_REQUEST;
-    for (key, path, expect) in [
+    for (key, path, expected) in [
         (None, EVENTS, StatusCode::UNAUTHORIZED),
         (Some(write), EVENTS, StatusCode::FORBIDDEN),
         (
@@ -135,18 +135,18 @@ async fn an_export_is_for_keys_that_read_and_for_ranges_that_there_are() {
         ),
         (Some(&*token), &format!("{EVENTS}?from=first"), bad),
     ] {
-        let (status, answer) = node.send(Method::GET, path, key, "").await;
-        assert_eq!(status, expect, "{path}: {answer}");
-        assert!(answer["error"].is_string(), "{answer}");
+        let (status, response) = node.send(Method::GET, path, key, "").await;
+        assert_eq!(status, expected, "{path}: {response}");
+        assert!(response["error"].is_string(), "{response}");
     }
-    let refused = node.cli(&["export", "--site", SITE, "--range", "yesterday"]);
-    assert_eq!(refused.status.code(), Some(4), "{refused:?}");
-    assert!(refused.stdout.is_empty(), "{refused:?}");
+    let rejected = node.cli(&["export", "--site", SITE, "--range", "yesterday"]);
+    assert_eq!(rejected.status.code(), Some(4), "{rejected:?}");
+    assert!(rejected.stdout.is_empty(), "{rejected:?}");
 }
 
-/// More than fits into the buffers between a node and a reader who does not read.
+/// The export is larger than the buffers between the node and a client that does not read.
 #[tokio::test]
-async fn a_table_that_is_not_whole_has_no_end() {
+async fn interrupted_export_fails_instead_of_ending_normally() {
     let node = node_with_site().await;
     let props: serde_json::Map<String, Value> = (0..30)
         .map(|number| (format!("property{number}"), json!("x".repeat(2_000))))
@@ -166,15 +166,15 @@ async fn a_table_that_is_not_whole_has_no_end() {
     let export = async || {
         let request = client.get(format!("{}{EVENTS}", node.http));
         let request = request.bearer_auth(key["secret"].as_str().unwrap());
-        let answer = request.header("accept", "text/csv").send().await.unwrap();
-        assert_eq!(answer.status(), StatusCode::OK);
-        answer
+        let response = request.header("accept", "text/csv").send().await.unwrap();
+        assert_eq!(response.status(), StatusCode::OK);
+        response
     };
-    let whole = export().await.text().await.unwrap();
-    assert_eq!(rows(&whole).len(), 300);
-    let answer = export().await;
+    let complete = export().await.text().await.unwrap();
+    assert_eq!(rows(&complete).len(), 300);
+    let response = export().await;
     let revoke = format!("/api/v1/keys/{}", key["id"].as_str().unwrap());
     node.admin(Method::DELETE, &revoke, json!({})).await;
-    let cut = answer.text().await;
-    assert!(cut.is_err(), "{} bytes", cut.unwrap().len());
+    let truncated = response.text().await;
+    assert!(truncated.is_err(), "{} bytes", truncated.unwrap().len());
 }

@@ -1,4 +1,4 @@
-//! A disk whose writes fail for another reason than room.
+//! Tests a disk whose writes fail for a reason other than lack of space.
 
 use std::process::Command;
 
@@ -7,17 +7,17 @@ use serde_json::json;
 
 use crate::support::{
     TestNode,
-    ring::{BROWSER, SITE, send, until_counted},
+    ring::{BROWSER, SITE, send, wait_for_count},
     serve,
 };
 
 #[tokio::test]
-async fn a_node_whose_writes_fail_ends_and_has_all_that_it_acknowledged() {
+async fn node_exits_on_write_errors_and_keeps_acknowledged_events() {
     let data = tempfile::tempdir().unwrap();
     let usual = serve(data.path(), &[]);
-    // Without this signal a write beyond the limit is an error.
-    let mut deaf = Command::new("env");
-    deaf.arg("--ignore-signal=XFSZ")
+    // With this signal ignored, a write beyond the file size limit returns an error.
+    let mut ignoring_xfsz = Command::new("env");
+    ignoring_xfsz.arg("--ignore-signal=XFSZ")
         .arg(usual.get_program())
         .args(usual.get_args())
         .envs(
@@ -25,7 +25,7 @@ async fn a_node_whose_writes_fail_ends_and_has_all_that_it_acknowledged() {
                 .get_envs()
                 .filter_map(|(name, value)| Some((name, value?))),
         );
-    let node = TestNode::run(deaf, data);
+    let node = TestNode::run(ignoring_xfsz, data);
     let token = node.token();
     let site = json!({"domain": SITE});
     node.admin(Method::POST, "/api/v1/sites", site).await;
@@ -43,12 +43,12 @@ async fn a_node_whose_writes_fail_ends_and_has_all_that_it_acknowledged() {
         .build()
         .unwrap()
         .post(format!("{}/api/event", node.http));
-    // The node may have met the limit, and ended, before.
-    if let Ok(answer) = request.body(event.to_string()).send().await {
-        assert!(answer.status().is_server_error(), "{answer:?}");
+    // The node may already have hit the limit and exited.
+    if let Ok(response) = request.body(event.to_string()).send().await {
+        assert!(response.status().is_server_error(), "{response:?}");
     }
     let (status, data) = node.ended().await;
     assert_eq!(status.code(), Some(7));
 
-    until_counted(&TestNode::start_in(data, &[]), &token, 10).await;
+    wait_for_count(&TestNode::start_in(data, &[]), &token, 10).await;
 }

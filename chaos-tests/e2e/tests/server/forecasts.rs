@@ -1,4 +1,4 @@
-//! Forecasts, alerts and mailed reports of real nodes, with real receivers.
+//! Tests of forecasts, alerts and email reports with real nodes and real receivers.
 
 mod alerts;
 mod backtest;
@@ -13,13 +13,13 @@ use tokio::time::{Instant, sleep};
 
 use crate::support::{
     TestNode,
-    ring::{LOOK, PATIENCE},
+    ring::{POLL_INTERVAL, TIMEOUT},
 };
 
 const ALERTS: &str = "/api/v1/sites/shop.test/alerts";
 const REPORTS: &str = "/api/v1/sites/shop.test/reports";
-/// A node that looks each second, and may post to this machine.
-const EAGER: [(&str, &str); 2] = [
+/// Makes a node check alerts every second and allows webhooks to localhost.
+const FAST_ALERTS: [(&str, &str); 2] = [
     ("RINGTAIL_ALERT_CHECK_SECONDS", "1"),
     ("RINGTAIL_WEBHOOK_NETWORKS", "[127.0.0.1/32]"),
 ];
@@ -28,43 +28,43 @@ fn start(environment: &[(&str, &str)]) -> TestNode {
     TestNode::start_with(tempfile::tempdir().unwrap(), &[], environment)
 }
 
-/// A document with some fields set.
-fn with(mut document: Value, fields: Value) -> Value {
+/// Returns the document with the given fields set.
+fn with_fields(mut document: Value, fields: Value) -> Value {
     let fields = fields.as_object().unwrap().clone();
     document.as_object_mut().unwrap().extend(fields);
     document
 }
 
 async fn forecast(node: &TestNode, request: Value) -> Value {
-    let request = with(
+    let request = with_fields(
         json!({"site_id": shop::SITE, "metric": "visitors"}),
         request,
     );
     node.admin(Method::POST, "/api/v1/forecast", request).await
 }
 
-/// Waits until the alert or report of this name is as described.
-async fn until(
+/// Waits until the alert or report with this name satisfies `predicate`.
+async fn wait_for_record(
     node: &TestNode,
     token: &str,
     path: &str,
     name: &str,
-    is_so: impl Fn(&Value) -> bool,
+    predicate: impl Fn(&Value) -> bool,
 ) -> Value {
-    let begin = Instant::now();
+    let started_at = Instant::now();
     loop {
         let (_, all) = node.send(Method::GET, path, Some(token), "").await;
         let records = all[path.rsplit('/').next().unwrap()].as_array();
         let mut records = records.into_iter().flatten();
-        if let Some(found) = records.find(|record| record["name"] == name && is_so(record)) {
+        if let Some(found) = records.find(|record| record["name"] == name && predicate(record)) {
             return found.clone();
         }
-        assert!(begin.elapsed() < PATIENCE, "{name}: {all:#}");
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "{name}: {all:#}");
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-/// The first delivery of the newest notice.
+/// Returns the first delivery of the newest notification.
 fn delivery(record: &Value) -> &Value {
     &record["notices"][0]["deliveries"][0]
 }
@@ -73,9 +73,9 @@ fn has_sent(record: &Value) -> bool {
     delivery(record)["state"] == "sent"
 }
 
-/// What a command prints that succeeds.
-fn cli(node: &TestNode, words: &[&str]) -> String {
-    let output = node.cli(&[words, &["--site", shop::SITE]].concat());
+/// Runs a CLI command that must succeed, and returns its stdout.
+fn cli(node: &TestNode, arguments: &[&str]) -> String {
+    let output = node.cli(&[arguments, &["--site", shop::SITE]].concat());
     assert!(output.status.success(), "{output:?}");
     String::from_utf8(output.stdout).unwrap()
 }

@@ -1,4 +1,4 @@
-//! Disks that are really full: nodes refuse and wait, and go on by themselves when there is room.
+//! Tests with full disks: nodes reject writes, wait, and resume by themselves when space is freed.
 
 use std::{cell::Cell, fs, path::PathBuf, time::Duration};
 
@@ -13,22 +13,22 @@ use tokio::{
 use crate::support::{
     TestNode,
     ring::{
-        BROWSER, LOOK, PATIENCE, SITE, count, is_settled, send, try_to_send_to, until_counted,
-        until_ring,
+        BROWSER, POLL_INTERVAL, TIMEOUT, SITE, count, is_converged, send, try_to_send_to, wait_for_count,
+        wait_for_ring,
     },
     serve,
 };
 use ringtail_testkit::SmallDisk;
 
-/// Less than the default, so that a small disk has room for more.
+/// A reserve below the default, so that a small disk has more usable space.
 const RESERVE: (&str, &str) = ("RINGTAIL_DISK_RESERVE_BYTES", "50000000");
-/// And every round of duties writes checkpoints.
+/// Also makes every maintenance round write checkpoints.
 const SETTINGS: &[(&str, &str)] = &[RESERVE, ("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")];
-/// Long enough for every duty of a node to meet the full disk.
+/// Long enough for every background job of a node to hit the full disk.
 const FULL_FOR: Duration = Duration::from_secs(5);
 
 #[tokio::test]
-async fn a_ring_whose_disks_are_full_to_the_last_byte_loses_no_node_and_no_event() {
+async fn completely_full_disks_lose_no_node_and_no_event() {
     let Some(disk) = SmallDisk::mount(1_000) else {
         return;
     };
@@ -41,49 +41,50 @@ async fn a_ring_whose_disks_are_full_to_the_last_byte_loses_no_node_and_no_event
     let third = first.start_joining_in(data(), SETTINGS);
     let mut nodes = vec![first, second, third];
     for node in &nodes {
-        until_ring(node, &token, "settled on three", |ring| is_settled(ring, 3)).await;
+        wait_for_ring(node, &token, "converged on three nodes", |ring| is_converged(ring, 3)).await;
     }
-    // The disk fills under traffic, so that checkpoints are due when its last byte goes.
+    // Fill the disk under traffic, so that checkpoints are due when it becomes full.
     for number in 0..30 {
         disk.fill((590 - 10 * number) << 20);
         send(&nodes[number as usize % 3], &token, number).await;
     }
     disk.fill(0);
     for (number, node) in (30..).zip(&nodes) {
-        until_refused(node, &token, number).await;
+        wait_until_rejected(node, &token, number).await;
     }
     sleep(FULL_FOR).await;
     for node in &mut nodes {
         assert!(node.is_running());
     }
-    // One that starts now waits for room, too; its end gave back what it had deleted.
+    // A node that starts now also waits for space. Killing it released the space of its deleted files, so fill the disk
+    // again.
     let data = nodes.remove(2).kill();
     disk.fill(0);
-    let back = spawn_blocking(move || TestNode::start_with(data, &[], SETTINGS));
+    let restarted = spawn_blocking(move || TestNode::start_with(data, &[], SETTINGS));
     sleep(FULL_FOR).await;
-    assert!(!back.is_finished());
+    assert!(!restarted.is_finished());
 
     disk.clear();
-    nodes.push(back.await.unwrap());
-    // The same events once more, as clients repeat what was refused.
+    nodes.push(restarted.await.unwrap());
+    // Send the same events again, as clients retry rejected requests.
     for (number, node) in (30..).zip(&nodes) {
         send(node, &token, number).await;
     }
     for node in &mut nodes {
-        until_counted(node, &token, 33).await;
+        wait_for_count(node, &token, 33).await;
         assert!(node.is_running());
     }
 }
 
-/// Page views with long addresses: each checkpoint writes them all, some megabytes.
+/// The number of page views with long URLs. Each checkpoint writes them all, which is several megabytes.
 const LONG_VIEWS: u64 = 2_000;
-/// A table with such a checkpoint has more when it is finished.
+/// A finished table that holds such a checkpoint is larger than this.
 const TABLE_BYTES_MIN: u64 = 1 << 20;
-/// The engine merges so many tables of a group: the first one, and four that have come on top.
+/// The number of tables of a group that triggers a compaction: the first one and four newer ones.
 const TABLES_MERGED: usize = 5;
 
 #[tokio::test]
-async fn a_ring_whose_disks_fill_during_a_flush_and_a_compaction_loses_no_node_and_no_event() {
+async fn disks_filling_during_flush_and_compaction_lose_no_node_and_no_event() {
     let Some(disk) = SmallDisk::mount(1_500) else {
         return;
     };
@@ -93,34 +94,34 @@ async fn a_ring_whose_disks_fill_during_a_flush_and_a_compaction_loses_no_node_a
     first.admin(Method::POST, "/api/v1/sites", site).await;
     let (mut nodes, mut logs) = (vec![first], vec![log]);
     for _ in 0..2 {
-        let made = String::from_utf8(nodes[0].cli(&["token", "create"]).stdout).unwrap();
-        let (node, log) = start_logged(&disk, &["--join", &nodes[0].peer, "--token", made.trim()]);
+        let join_token = String::from_utf8(nodes[0].cli(&["token", "create"]).stdout).unwrap();
+        let (node, log) = start_logged(&disk, &["--join", &nodes[0].peer, "--token", join_token.trim()]);
         nodes.push(node);
         logs.push(log);
     }
     for node in &nodes {
-        until_ring(node, &token, "settled on three", |ring| is_settled(ring, 3)).await;
+        wait_for_ring(node, &token, "converged on three nodes", |ring| is_converged(ring, 3)).await;
     }
     send_long_views(&nodes[0], &token).await;
 
-    // Two nodes stand still in the middle of a table, one of each kind, while the last byte goes.
+    // Freeze one node during a compaction and another during a flush, then fill the disk.
     let next = Cell::new(LONG_VIEWS);
     let merging = tokio::select! {
         node = freeze_in_table(&nodes, &[0, 1, 2], |tables| tables == TABLES_MERGED) => node,
-        never = go_on_sending(&nodes[0], &token, &next) => never,
+        never = keep_sending(&nodes[0], &token, &next) => never,
     };
     let others = [(merging + 1) % 3, (merging + 2) % 3];
     let flushing = tokio::select! {
         node = freeze_in_table(&nodes, &others, |tables| (1..TABLES_MERGED).contains(&tables)) => node,
-        never = go_on_sending(&nodes[others[0]], &token, &next) => never,
+        never = keep_sending(&nodes[others[0]], &token, &next) => never,
     };
     disk.fill(0);
     nodes.iter().for_each(TestNode::go_on);
-    until_logged(&logs[flushing], &["Flush error"]).await;
+    wait_until_logged(&logs[flushing], &["Flush error"]).await;
     let stopped = ["Compaction failed", "merging tables waits for room"];
-    until_logged(&logs[merging], &stopped).await;
+    wait_until_logged(&logs[merging], &stopped).await;
     for node in &nodes {
-        until_refused(node, &token, next.get()).await;
+        wait_until_rejected(node, &token, next.get()).await;
     }
     sleep(FULL_FOR).await;
     for node in &mut nodes {
@@ -128,48 +129,49 @@ async fn a_ring_whose_disks_fill_during_a_flush_and_a_compaction_loses_no_node_a
         assert!(count(node, &token).await >= Some(LONG_VIEWS));
     }
 
-    // The stores go on by themselves: each finishes a table that it had not before.
+    // The stores resume by themselves: each finishes a new table.
     disk.clear();
     let before: Vec<_> = nodes.iter().map(|node| tables(node).pop()).collect();
     let written = async {
-        let begin = Instant::now();
+        let started_at = Instant::now();
         for (node, before) in nodes.iter().zip(before) {
             let is_new = |table: &Table| {
                 table.is_finished() && before.as_ref().is_none_or(|it| it.number < table.number)
             };
             while !tables(node).iter().any(is_new) {
-                assert!(begin.elapsed() < 2 * PATIENCE, "no table is written");
-                sleep(LOOK).await;
+                assert!(started_at.elapsed() < 2 * TIMEOUT, "no table is written");
+                sleep(POLL_INTERVAL).await;
             }
         }
     };
     tokio::select! {
         () = written => {}
-        never = go_on_sending(&nodes[0], &token, &next) => never,
+        never = keep_sending(&nodes[0], &token, &next) => never,
     }
     send(&nodes[0], &token, next.get()).await;
     for node in &mut nodes {
-        until_counted(node, &token, next.get() + 1).await;
+        wait_for_count(node, &token, next.get() + 1).await;
         assert!(node.is_running());
     }
-    // What was half written is in nobody's way at the next start.
-    for place in [merging, flushing] {
-        let data = nodes.remove(place).kill();
-        nodes.insert(place, TestNode::start_with(data, &[], SETTINGS));
-        until_counted(&nodes[place], &token, next.get() + 1).await;
+    // Half-written tables do not prevent the next start.
+    for position in [merging, flushing] {
+        let data = nodes.remove(position).kill();
+        nodes.insert(position, TestNode::start_with(data, &[], SETTINGS));
+        wait_for_count(&nodes[position], &token, next.get() + 1).await;
     }
 }
 
-/// Sends one event after the other, so that each round of duties writes a checkpoint. The next one may have arrived or not.
-async fn go_on_sending(node: &TestNode, token: &str, next: &Cell<u64>) -> ! {
+/// Sends events continuously so that each maintenance round writes a checkpoint. When cancelled, event `next` may or
+/// may not have arrived.
+async fn keep_sending(node: &TestNode, token: &str, next: &Cell<u64>) -> ! {
     loop {
         send(node, token, next.get()).await;
         next.set(next.get() + 1);
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-/// Starts a node on the disk; its log goes elsewhere.
+/// Starts a node on the disk, with its log file on another disk.
 fn start_logged(disk: &SmallDisk, arguments: &[&str]) -> (TestNode, NamedTempFile) {
     let data = tempfile::tempdir_in(disk.path()).unwrap();
     let log = NamedTempFile::new().unwrap();
@@ -179,15 +181,15 @@ fn start_logged(disk: &SmallDisk, arguments: &[&str]) -> (TestNode, NamedTempFil
     (TestNode::run(command, data), log)
 }
 
-async fn until_logged(log: &NamedTempFile, any: &[&str]) {
-    let begin = Instant::now();
+async fn wait_until_logged(log: &NamedTempFile, any: &[&str]) {
+    let started_at = Instant::now();
     loop {
-        let said = fs::read_to_string(log.path()).unwrap();
-        if any.iter().any(|words| said.contains(words)) {
+        let printed = fs::read_to_string(log.path()).unwrap();
+        if any.iter().any(|words| printed.contains(words)) {
             return;
         }
-        assert!(begin.elapsed() < PATIENCE, "none of {any:?} in:\n{said}");
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "none of {any:?} in:\n{printed}");
+        sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -210,7 +212,7 @@ async fn send_long_views(node: &TestNode, token: &str) {
             })
         });
         let batch = json!({"site": SITE, "events": events.collect::<Vec<Value>>()});
-        let (status, answer) = node
+        let (status, response) = node
             .send(
                 Method::POST,
                 "/api/v1/events",
@@ -218,26 +220,26 @@ async fn send_long_views(node: &TestNode, token: &str) {
                 batch.to_string(),
             )
             .await;
-        assert!(status.is_success(), "{status} {answer}");
+        assert!(status.is_success(), "{status} {response}");
     }
 }
 
-/// A file of the store with sorted rows.
+/// A sorted table file of the store.
 struct Table {
     number: u64,
     bytes: u64,
 }
 
 impl Table {
-    /// Or nearly so.
+    /// Returns whether the table is finished or nearly finished.
     const fn is_finished(&self) -> bool {
         self.bytes >= TABLE_BYTES_MIN
     }
 }
 
-/// Those of the site's group, oldest first; none before the first one is finished.
+/// Returns the tables of the site's group, oldest first. Empty until the first table is finished.
 fn tables(node: &TestNode) -> Vec<Table> {
-    // Files come and go meanwhile.
+    // Files may be created and deleted during the listing.
     let entries = |folder: PathBuf| fs::read_dir(folder).into_iter().flatten().flatten();
     let mut groups = entries(node.path("store/engine/keyspaces")).map(|keyspace| {
         let tables = entries(keyspace.path().join("tables")).filter_map(|file| {
@@ -254,49 +256,49 @@ fn tables(node: &TestNode) -> Vec<Table> {
     tables
 }
 
-/// Stops the first of some nodes that has begun a table beside as many finished ones as are wanted.
+/// Freezes the first node in `among` that is writing a table while its number of finished tables satisfies `predicate`.
 async fn freeze_in_table(
     nodes: &[TestNode],
     among: &[usize],
-    is_wanted: fn(usize) -> bool,
+    predicate: fn(usize) -> bool,
 ) -> usize {
-    let has_begun = |node: &TestNode| {
+    let is_writing_table = |node: &TestNode| {
         let tables = tables(node);
         let newest = tables.split_last();
-        newest.is_some_and(|(newest, older)| !newest.is_finished() && is_wanted(older.len()))
+        newest.is_some_and(|(newest, older)| !newest.is_finished() && predicate(older.len()))
     };
-    let begin = Instant::now();
+    let started_at = Instant::now();
     loop {
-        for place in among.iter().filter(|place| has_begun(&nodes[**place])) {
-            let node = &nodes[*place];
+        for position in among.iter().filter(|position| is_writing_table(&nodes[**position])) {
+            let node = &nodes[*position];
             node.freeze();
             // A signal takes a moment to stop all threads.
-            sleep(LOOK).await;
-            if has_begun(node) {
-                return *place;
+            sleep(POLL_INTERVAL).await;
+            if is_writing_table(node) {
+                return *position;
             }
             node.go_on();
         }
-        assert!(begin.elapsed() < 4 * PATIENCE, "no such table is begun");
+        assert!(started_at.elapsed() < 4 * TIMEOUT, "no node started writing such a table");
         sleep(Duration::from_millis(1)).await;
     }
 }
 
-async fn until_refused(node: &TestNode, token: &str, number: u64) {
-    let begin = Instant::now();
+async fn wait_until_rejected(node: &TestNode, token: &str, number: u64) {
+    let started_at = Instant::now();
     loop {
-        let (status, answer) = try_to_send_to(node, token, SITE, number).await;
-        if status == StatusCode::SERVICE_UNAVAILABLE && answer.to_string().contains("storage_full")
+        let (status, response) = try_to_send_to(node, token, SITE, number).await;
+        if status == StatusCode::SERVICE_UNAVAILABLE && response.to_string().contains("storage_full")
         {
             return;
         }
-        assert!(begin.elapsed() < PATIENCE, "{status} {answer}");
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "{status} {response}");
+        sleep(POLL_INTERVAL).await;
     }
 }
 
 #[tokio::test]
-async fn erasing_waits_for_room_on_the_disk_and_says_so() {
+async fn erasure_waits_for_disk_space_and_reports_it() {
     let Some(disk) = SmallDisk::mount(700) else {
         return;
     };
@@ -308,23 +310,23 @@ async fn erasing_waits_for_room_on_the_disk_and_says_so() {
     for number in 0..5 {
         send(&node, &token, number).await;
     }
-    // Enough to serve, not enough to fill the engine's journal up.
+    // Enough space to serve, but not enough to pad the engine's journal.
     disk.fill(150 << 20);
     let path = format!("/api/v1/sites/{SITE}");
     let erasure = node.admin(Method::DELETE, &path, json!({})).await;
     let path = format!("/api/v1/erasures/{}", erasure["id"].as_str().unwrap());
-    let until = async |what: &str, is_so: fn(&Value) -> bool| {
-        let begin = Instant::now();
+    let wait_for = async |description: &str, predicate: fn(&Value) -> bool| {
+        let started_at = Instant::now();
         loop {
             let erasure = node.admin(Method::GET, &path, json!({})).await;
-            if is_so(&erasure) {
+            if predicate(&erasure) {
                 return;
             }
-            assert!(begin.elapsed() < 4 * PATIENCE, "not {what}: {erasure:#}");
-            sleep(LOOK).await;
+            assert!(started_at.elapsed() < 4 * TIMEOUT, "the erasure is not {description}: {erasure:#}");
+            sleep(POLL_INTERVAL).await;
         }
     };
-    until("waiting", |erasure| {
+    wait_for("waiting", |erasure| {
         erasure["nodes"][0]["waits_for_free_bytes"].as_u64() > Some(150 << 20)
     })
     .await;
@@ -333,5 +335,5 @@ async fn erasing_waits_for_room_on_the_disk_and_says_so() {
     let status = String::from_utf8(status).unwrap();
     assert!(status.contains("node 1 waits until "), "{status}");
     disk.clear();
-    until("done", |erasure| erasure["state"] == "done").await;
+    wait_for("done", |erasure| erasure["state"] == "done").await;
 }

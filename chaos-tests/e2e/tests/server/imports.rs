@@ -1,4 +1,4 @@
-//! Access logs as people have them, through the command line into a real node.
+//! Tests of importing realistic access logs into a real node through the CLI.
 
 use std::{io::Write as _, path::Path};
 
@@ -8,9 +8,9 @@ use serde_json::{Value, json};
 use crate::support::TestNode;
 
 const AGENT: &str = "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0";
-const REFUSED: Option<i32> = Some(4);
+const REJECTED_EXIT_CODE: Option<i32> = Some(4);
 
-/// A combined line; the minute counts from 9:00.
+/// Returns a line in the combined log format. `minute` counts from 9:00.
 fn line(day: u32, minute: u32, client: &str, path: &str) -> String {
     let (hour, minute) = (9 + minute / 60, minute % 60);
     format!(
@@ -18,20 +18,20 @@ fn line(day: u32, minute: u32, client: &str, path: &str) -> String {
     )
 }
 
-/// What a command said.
-struct Said {
+/// The result of an import command.
+struct ImportOutput {
     code: Option<i32>,
     counts: Value,
-    remarks: String,
+    stderr: String,
 }
 
 /// A node and the site of one test.
-struct Stand<'a> {
+struct ImportFixture<'a> {
     node: &'a TestNode,
     site: &'a str,
 }
 
-impl<'a> Stand<'a> {
+impl<'a> ImportFixture<'a> {
     async fn new(node: &'a TestNode, site: &'a str) -> Self {
         let body = json!({"domain": site, "timezone": "UTC"});
         node.admin(Method::POST, "/api/v1/sites", body).await;
@@ -44,67 +44,67 @@ impl<'a> Stand<'a> {
         path.to_str().unwrap().to_owned()
     }
 
-    fn run(&self, arguments: &[&str]) -> Said {
-        let begin = ["import", "access-log", "--json", "--site", self.site];
-        let output = self.node.cli(&[&begin, arguments].concat());
-        Said {
+    fn run(&self, arguments: &[&str]) -> ImportOutput {
+        let command = ["import", "access-log", "--json", "--site", self.site];
+        let output = self.node.cli(&[&command, arguments].concat());
+        ImportOutput {
             code: output.status.code(),
             counts: serde_json::from_slice(&output.stdout).unwrap_or_default(),
-            remarks: String::from_utf8(output.stderr).unwrap(),
+            stderr: String::from_utf8(output.stderr).unwrap(),
         }
     }
 
     #[track_caller]
     fn import(&self, arguments: &[&str]) -> Value {
-        let said = self.run(arguments);
-        assert_eq!(said.code, Some(0), "{}", said.remarks);
-        said.counts
+        let result = self.run(arguments);
+        assert_eq!(result.code, Some(0), "{}", result.stderr);
+        result.counts
     }
 
-    /// Visitors, visits and page views.
-    async fn numbers(&self) -> Value {
-        self.ask(json!(["visitors", "visits", "pageviews"])).await
+    /// Returns visitors, visits and page views.
+    async fn totals(&self) -> Value {
+        self.query_metrics(json!(["visitors", "visits", "pageviews"])).await
     }
 
-    async fn ask(&self, metrics: Value) -> Value {
+    async fn query_metrics(&self, metrics: Value) -> Value {
         let query = json!({"site_id": self.site, "metrics": metrics, "date_range": "all"});
         self.node.metrics(query).await
     }
 }
 
 #[tokio::test]
-async fn a_log_gives_the_same_numbers_however_it_comes() {
+async fn log_gives_the_same_numbers_however_it_is_split() {
     let node = TestNode::start();
     let reader = |day, minute| line(day, minute, "192.0.2.1", &format!("/{day}-{minute}"));
-    // One visit over midnight is the hardest to keep whole: the days are cut within it.
+    // A visit across midnight is the hardest case, because the daily files split it.
     let night = reader(10, 14 * 60 + 50) + &reader(10, 14 * 60 + 58);
     let morning = reader(10, 14 * 60 + 59).replace("10/Mar/2026:23:59:00", "11/Mar/2026:00:05:00")
         + &reader(11, 5)
         + &line(11, 6, "192.0.2.2", "/");
     let whole = format!("{night}{morning}");
-    let expect = json!([2, 3, 5]);
+    let expected = json!([2, 3, 5]);
 
-    let at_once = Stand::new(&node, "at-once.test").await;
+    let at_once = ImportFixture::new(&node, "at-once.test").await;
     at_once.import(&[&at_once.write("log", &whole)]);
-    assert_eq!(at_once.numbers().await, expect);
+    assert_eq!(at_once.totals().await, expected);
 
-    let growing = Stand::new(&node, "growing.test").await;
+    let growing = ImportFixture::new(&node, "growing.test").await;
     for (end, _) in whole.match_indices('\n') {
         let counts = growing.import(&[&growing.write("log", &whole[..=end])]);
         assert_eq!(counts["accepted"], 1, "{counts}");
     }
-    assert_eq!(growing.numbers().await, expect);
+    assert_eq!(growing.totals().await, expected);
 
     for (site, arguments) in [
         ("rotated.test", vec![]),
         ("named.test", vec!["--source", "web"]),
     ] {
-        let rotated = Stand::new(&node, site).await;
+        let rotated = ImportFixture::new(&node, site).await;
         for (name, day) in [("log.1", &night), ("log", &morning)] {
             rotated.import(&[&arguments[..], &[&rotated.write(name, day)]].concat());
         }
-        assert_eq!(rotated.numbers().await, expect, "{site}");
-        // Then the whole month, and a day again out of its middle.
+        assert_eq!(rotated.totals().await, expected, "{site}");
+        // Then import the whole month, and a part from its middle again.
         let month = rotated.import(&[&arguments[..], &[&rotated.write("month", &whole)]].concat());
         assert_eq!(
             (&month["accepted"], &month["lines"]),
@@ -117,47 +117,47 @@ async fn a_log_gives_the_same_numbers_however_it_comes() {
             .take(3)
             .collect::<String>();
         rotated.import(&[&rotated.write("part", part)]);
-        assert_eq!(rotated.numbers().await, expect, "{site}");
+        assert_eq!(rotated.totals().await, expected, "{site}");
     }
     assert_eq!(
-        at_once.ask(json!(["bounce_rate", "visit_duration"])).await,
-        growing.ask(json!(["bounce_rate", "visit_duration"])).await
+        at_once.query_metrics(json!(["bounce_rate", "visit_duration"])).await,
+        growing.query_metrics(json!(["bounce_rate", "visit_duration"])).await
     );
 }
 
 #[tokio::test]
-async fn a_half_written_line_waits_and_repeats_of_a_line_stay() {
+async fn half_written_line_is_deferred_and_repeated_lines_are_counted() {
     let node = TestNode::start();
-    let stand = Stand::new(&node, "half.test").await;
+    let fixture = ImportFixture::new(&node, "half.test").await;
     let whole: String = (0..5)
         .map(|minute| line(10, minute, "192.0.2.1", "/"))
         .collect();
-    let said = stand.run(&[&stand.write("log", &whole[..whole.len() - 60])]);
-    assert_eq!(said.counts["accepted"], 4, "{}", said.remarks);
-    assert_eq!(said.counts["unfinished"], 1, "{}", said.remarks);
-    assert_eq!(stand.import(&[&stand.write("log", &whole)])["accepted"], 1);
-    // The end of the last line may come later than the rest of it.
+    let result = fixture.run(&[&fixture.write("log", &whole[..whole.len() - 60])]);
+    assert_eq!(result.counts["accepted"], 4, "{}", result.stderr);
+    assert_eq!(result.counts["unfinished"], 1, "{}", result.stderr);
+    assert_eq!(fixture.import(&[&fixture.write("log", &whole)])["accepted"], 1);
+    // The newline of the last line may be written later than the line itself.
     let repeat = line(10, 5, "192.0.2.1", "/");
     assert_eq!(
-        stand.import(&[&stand.write("log", format!("{whole}{}", repeat.trim_end()))])["accepted"],
+        fixture.import(&[&fixture.write("log", format!("{whole}{}", repeat.trim_end()))])["accepted"],
         1
     );
     let log = format!("{whole}{repeat}{repeat}{repeat}");
-    assert_eq!(stand.import(&[&stand.write("log", &log)])["accepted"], 2);
+    assert_eq!(fixture.import(&[&fixture.write("log", &log)])["accepted"], 2);
     assert_eq!(
-        stand.import(&[&stand.write("copy", format!("{}{log}", line(9, 0, "192.0.2.1", "/")))])["accepted"],
+        fixture.import(&[&fixture.write("copy", format!("{}{log}", line(9, 0, "192.0.2.1", "/")))])["accepted"],
         1
     );
-    assert_eq!(stand.numbers().await, json!([1, 2, 9]));
+    assert_eq!(fixture.totals().await, json!([1, 2, 9]));
 }
 
 #[tokio::test]
-async fn an_import_goes_on_only_from_where_it_stands() {
+async fn import_resumes_only_from_its_recorded_position() {
     let node = TestNode::start();
-    let stand = Stand::new(&node, "log.test").await;
+    let fixture = ImportFixture::new(&node, "log.test").await;
     let page = |path: &str| line(17, 0, "192.0.2.1", path);
     let first = page("/a") + &page("/a");
-    let import = |content: &str| stand.import(&[&stand.write("log", content)]);
+    let import = |content: &str| fixture.import(&[&fixture.write("log", content)]);
     assert_eq!(
         import(&first)["accepted"],
         2,
@@ -174,13 +174,13 @@ async fn an_import_goes_on_only_from_where_it_stands() {
     );
     assert_eq!(counts["dropped"], json!({"malformed": 1}));
     assert_eq!(counts["first_unread"], json!({"line": 4, "text": "broken"}));
-    // Another log that begins with the same line: what is known of it counts no more.
+    // In another log that starts with the same line, the known line is not counted again.
     let counts = import(&(page("/a") + &page("/other") + &page("/c") + &page("/d") + &page("/e")));
     assert_eq!(
         (&counts["accepted"], &counts["duplicates"]),
         (&json!(4), &json!(1))
     );
-    assert_eq!(stand.ask(json!(["pageviews"])).await, json!([7]));
+    assert_eq!(fixture.query_metrics(json!(["pageviews"])).await, json!([7]));
     let path = "/api/v1/imports/lines?site=log.test&source=s&after_line=5&after_hash=";
     let path = format!("{path}{}", "0".repeat(64));
     let (status, _) = node
@@ -189,31 +189,31 @@ async fn an_import_goes_on_only_from_where_it_stands() {
     assert_eq!(status, StatusCode::CONFLICT);
 }
 
-/// The same log, as other programs save it.
-fn saved_again(log: &str) -> Vec<(&'static str, Vec<u8>)> {
+/// Returns the log in the encodings and compression formats that other programs produce.
+fn encoding_variants(log: &str) -> Vec<(&'static str, Vec<u8>)> {
     let utf_16 = |text: &str| {
         text.encode_utf16()
             .flat_map(u16::to_le_bytes)
             .collect::<Vec<u8>>()
     };
-    let packed = |write: &dyn Fn(&mut Vec<u8>)| {
+    let compressed = |write: &dyn Fn(&mut Vec<u8>)| {
         let mut bytes = Vec::new();
         write(&mut bytes);
         bytes
     };
     vec![
-        ("as it was", log.into()),
+        ("unchanged", log.into()),
         ("mark", format!("\u{feff}{log}").into()),
         ("UTF-16", utf_16(&format!("\u{feff}{log}"))),
-        ("UTF-16 without mark", utf_16(log)),
+        ("UTF-16 without BOM", utf_16(log)),
         ("CRLF", log.replace('\n', "\r\n").into()),
         ("old Mac", log.replace('\n', "\r").into()),
         ("blank lines", log.replace('\n', "\n\n").into()),
-        ("no last line end", log.trim_end().into()),
-        ("other blanks", log.replace(' ', "\u{a0}").into()),
+        ("no final newline", log.trim_end().into()),
+        ("non-breaking spaces", log.replace(' ', "\u{a0}").into()),
         (
             "gz",
-            packed(&|bytes| {
+            compressed(&|bytes| {
                 let mut writer = flate2::write::GzEncoder::new(bytes, flate2::Compression::fast());
                 writer.write_all(log.as_bytes()).unwrap();
                 writer.finish().unwrap();
@@ -221,7 +221,7 @@ fn saved_again(log: &str) -> Vec<(&'static str, Vec<u8>)> {
         ),
         (
             "bz2",
-            packed(&|bytes| {
+            compressed(&|bytes| {
                 let mut writer = bzip2::write::BzEncoder::new(bytes, bzip2::Compression::fast());
                 writer.write_all(log.as_bytes()).unwrap();
                 writer.finish().unwrap();
@@ -232,25 +232,25 @@ fn saved_again(log: &str) -> Vec<(&'static str, Vec<u8>)> {
     ]
 }
 
-/// [`LOG`] as `xz` packs it.
+/// [`LOG`] compressed with `xz`.
 const XZ: &[u8] = include_bytes!("import.log.xz");
 const LOG: &str = include_str!("import.log");
 
 #[tokio::test]
-async fn a_log_that_was_saved_again_says_the_same() {
+async fn encoding_and_compression_do_not_change_the_numbers() {
     let node = TestNode::start();
-    for (number, (name, bytes)) in saved_again(LOG).into_iter().enumerate() {
+    for (number, (name, bytes)) in encoding_variants(LOG).into_iter().enumerate() {
         let site = format!("s{number}.test");
-        let stand = Stand::new(&node, &site).await;
-        stand.import(&[&stand.write("log", bytes)]);
-        assert_eq!(stand.numbers().await, json!([2, 2, 3]), "{name}");
+        let fixture = ImportFixture::new(&node, &site).await;
+        fixture.import(&[&fixture.write("log", bytes)]);
+        assert_eq!(fixture.totals().await, json!([2, 2, 3]), "{name}");
     }
 }
 
 #[tokio::test]
-async fn days_whose_logs_begin_alike_are_told_apart() {
+async fn daily_logs_with_the_same_header_are_distinguished() {
     let node = TestNode::start();
-    let stand = Stand::new(&node, "iis.test").await;
+    let fixture = ImportFixture::new(&node, "iis.test").await;
     let day = |day: u32, pages: u32| -> String {
         let head = format!(
             "#Software: Microsoft Internet Information Services 10.0\r\n#Version: 1.0\r\n#Date: 2026-03-{day} 09:00:00\r\n\
@@ -263,18 +263,18 @@ async fn days_whose_logs_begin_alike_are_told_apart() {
     };
     let days = [(10, 5), (11, 2)].map(|(number, pages)| {
         let log = day(number, pages);
-        stand.import(&[&stand.write(&format!("{number}.log"), log)])["accepted"].clone()
+        fixture.import(&[&fixture.write(&format!("{number}.log"), log)])["accepted"].clone()
     });
     assert_eq!(days, [json!(5), json!(2)]);
-    assert_eq!(stand.numbers().await[2], 7);
+    assert_eq!(fixture.totals().await[2], 7);
 }
 
 #[tokio::test]
-async fn lines_of_other_hosts_are_left_out_and_told() {
+async fn lines_of_other_hosts_are_skipped_and_reported() {
     let node = TestNode::start();
     let (shop, blog) = (
-        Stand::new(&node, "shop.test").await,
-        Stand::new(&node, "blog.test").await,
+        ImportFixture::new(&node, "shop.test").await,
+        ImportFixture::new(&node, "blog.test").await,
     );
     let log: String = [
         "shop.test:443",
@@ -285,83 +285,83 @@ async fn lines_of_other_hosts_are_left_out_and_told() {
     .map(|host| format!("{host} {}", line(10, 0, "192.0.2.1", "/")))
     .concat();
     let file = shop.write("log", &log);
-    let Said {
+    let ImportOutput {
         code,
         counts,
-        remarks,
+        stderr,
     } = shop.run(&[&file]);
-    assert_eq!(code, Some(0), "{remarks}");
-    assert!(remarks.contains("--all-hosts"), "{remarks}");
+    assert_eq!(code, Some(0), "{stderr}");
+    assert!(stderr.contains("--all-hosts"), "{stderr}");
     assert_eq!(counts["form"], "combined with host");
     assert_eq!(counts["dropped"], json!({"other_host": 2}));
     assert_eq!(
         counts["other_hosts"],
         json!({"alien.test": 1, "www.blog.test": 1})
     );
-    assert_eq!(shop.numbers().await[2], 2);
-    // Beacons may count that site already.
-    assert_eq!(blog.numbers().await[2], 0);
+    assert_eq!(shop.totals().await[2], 2);
+    // The other site is not imported into, because beacons may already count its traffic.
+    assert_eq!(blog.totals().await[2], 0);
     assert_eq!(blog.import(&[&file])["accepted"], 1);
-    let empty = Stand::new(&node, "empty.test").await;
-    let said = empty.run(&[&file]);
-    assert_eq!(said.code, REFUSED);
+    let empty = ImportFixture::new(&node, "empty.test").await;
+    let result = empty.run(&[&file]);
+    assert_eq!(result.code, REJECTED_EXIT_CODE);
     assert!(
-        said.remarks.contains("no page is of empty.test"),
+        result.stderr.contains("no page is of empty.test"),
         "{}",
-        said.remarks
+        result.stderr
     );
     assert_eq!(empty.import(&["--all-hosts", &file])["accepted"], 4);
 }
 
 #[tokio::test]
-async fn a_log_that_is_not_understood_fails_and_can_be_told_how_to_be_read() {
+async fn unrecognized_log_fails_and_can_be_imported_with_a_custom_format() {
     let node = TestNode::start();
-    let stand = Stand::new(&node, "own.test").await;
+    let fixture = ImportFixture::new(&node, "own.test").await;
     let log: String = (0..3)
         .map(|minute| format!("GET|/page{minute}|192.0.2.1|2026-03-10T10:0{minute}:00Z|{AGENT}\n"))
         .collect();
-    let file = stand.write("log", log);
-    let said = stand.run(&[&file]);
-    assert_eq!(said.code, REFUSED);
+    let file = fixture.write("log", log);
+    let result = fixture.run(&[&file]);
+    assert_eq!(result.code, REJECTED_EXIT_CODE);
     assert!(
-        said.remarks.contains("line 1: `GET|/page0|"),
+        result.stderr.contains("line 1: `GET|/page0|"),
         "{}",
-        said.remarks
+        result.stderr
     );
-    assert!(said.remarks.contains("--format"), "{}", said.remarks);
-    let said = stand.run(&["--format", "%h", &file]);
+    assert!(result.stderr.contains("--format"), "{}", result.stderr);
+    let result = fixture.run(&["--format", "%h", &file]);
     assert!(
-        said.remarks.contains("the format has no time"),
+        result.stderr.contains("the format has no time"),
         "{}",
-        said.remarks
+        result.stderr
     );
     let format = "%m|%U|%a|%{%FT%TZ}t|%{User-Agent}i";
-    let trial = stand.import(&["--dry-run", "--format", format, &file]);
+    let trial = fixture.import(&["--dry-run", "--format", format, &file]);
     assert_eq!(
         (&trial["accepted"], &trial["form"]),
         (&json!(3), &json!("own format"))
     );
-    assert_eq!(stand.numbers().await, json!([0, 0, 0]), "nothing is stored");
-    assert_eq!(stand.import(&["--format", format, &file])["accepted"], 3);
-    assert_eq!(stand.numbers().await, json!([1, 1, 3]));
+    assert_eq!(fixture.totals().await, json!([0, 0, 0]), "nothing is stored");
+    assert_eq!(fixture.import(&["--format", format, &file])["accepted"], 3);
+    assert_eq!(fixture.totals().await, json!([1, 1, 3]));
 }
 
 #[tokio::test]
-async fn limits_have_an_answer() {
+async fn overlong_lines_and_unreadable_files_are_reported() {
     let node = TestNode::start();
-    let stand = Stand::new(&node, "limits.test").await;
+    let fixture = ImportFixture::new(&node, "limits.test").await;
     let long = line(10, 0, "192.0.2.1", &format!("/{}", "x".repeat(40_000)));
     let log = format!(
         "{}{long}{}",
         line(10, 0, "192.0.2.1", "/"),
         line(10, 1, "192.0.2.1", "/")
     );
-    let counts = stand.import(&[&stand.write("long", log)]);
+    let counts = fixture.import(&[&fixture.write("long", log)]);
     assert_eq!(
         (&counts["accepted"], &counts["dropped"]),
         (&json!(2), &json!({"too_long": 1}))
     );
-    for (name, bytes, expect) in [
+    for (name, bytes, expected) in [
         ("zip", b"PK\x03\x04".as_slice(), "zip archive"),
         (
             "broken.gz",
@@ -370,10 +370,10 @@ async fn limits_have_an_answer() {
         ),
         ("broken.xz", b"\xfd7zXZ\x00 this is none", "cannot be read"),
     ] {
-        let said = stand.run(&[&stand.write(name, bytes)]);
-        assert_eq!(said.code, Some(8), "{name}: {}", said.remarks);
-        assert!(said.remarks.contains(expect), "{name}: {}", said.remarks);
+        let result = fixture.run(&[&fixture.write(name, bytes)]);
+        assert_eq!(result.code, Some(8), "{name}: {}", result.stderr);
+        assert!(result.stderr.contains(expected), "{name}: {}", result.stderr);
     }
-    assert!(Path::new(&stand.write("empty", "")).exists());
-    assert_eq!(stand.import(&[&stand.write("empty", "")])["lines"], 0);
+    assert!(Path::new(&fixture.write("empty", "")).exists());
+    assert_eq!(fixture.import(&[&fixture.write("empty", "")])["lines"], 0);
 }

@@ -1,4 +1,4 @@
-//! What a node says, to whom, and what comes of it when nobody can hear it.
+//! Tests of a node's log output and service manager notifications, including unwritable outputs.
 
 use std::{
     fs::{self, File},
@@ -12,12 +12,12 @@ use tokio::time::{Instant, sleep};
 
 use crate::support::{
     TestNode,
-    ring::{BROWSER, LOOK, PATIENCE, SITE, beacon, until_counted},
+    ring::{BROWSER, POLL_INTERVAL, TIMEOUT, SITE, beacon, wait_for_count},
     serve,
 };
 
 #[tokio::test]
-async fn a_log_that_cannot_be_written_costs_its_lines_and_nothing_else() {
+async fn unwritable_log_output_does_not_affect_the_node() {
     let full = || Stdio::from(File::options().write(true).open("/dev/full").unwrap());
     let closed = || Stdio::from(std::io::pipe().unwrap().1);
     let outputs: [&dyn Fn() -> Stdio; 2] = [&full, &closed];
@@ -26,40 +26,40 @@ async fn a_log_that_cannot_be_written_costs_its_lines_and_nothing_else() {
         let site = json!({"domain": SITE});
         node.admin(Method::POST, "/api/v1/sites", site).await;
         beacon(&node, BROWSER, 1).await;
-        until_counted(&node, &node.token(), 1).await;
+        wait_for_count(&node, &node.token(), 1).await;
         assert!(node.is_running());
         node.terminate().await;
     }
 }
 
 #[tokio::test]
-async fn a_start_says_in_three_lines_where_it_serves_where_the_token_is_and_that_it_is_ready() {
+async fn startup_logs_three_lines_with_address_token_path_and_readiness() {
     let (node, log) = TestNode::start_logged_at("info");
-    let said = fs::read_to_string(log.path()).unwrap();
-    let lines: Vec<&str> = said.lines().collect();
+    let printed = fs::read_to_string(log.path()).unwrap();
+    let lines: Vec<&str> = printed.lines().collect();
     let token = node.path("admin.token");
-    let expect = [&node.peer, token.to_str().unwrap(), "ready"];
-    assert_eq!(lines.len(), expect.len(), "{said}");
-    for (line, expect) in lines.iter().zip(expect) {
-        assert!(line.contains(expect), "{expect}: {said}");
+    let expected = [&node.peer, token.to_str().unwrap(), "ready"];
+    assert_eq!(lines.len(), expected.len(), "{printed}");
+    for (line, expected) in lines.iter().zip(expected) {
+        assert!(line.contains(expect), "{expected}: {printed}");
     }
 }
 
-/// Waits until a log holds a text.
-async fn until_said(log: &tempfile::NamedTempFile, text: &str) -> String {
-    let begin = Instant::now();
+/// Waits until the log contains `text`, and returns the log.
+async fn wait_for_log_text(log: &tempfile::NamedTempFile, text: &str) -> String {
+    let started_at = Instant::now();
     loop {
-        let said = fs::read_to_string(log.path()).unwrap();
-        if said.contains(text) {
-            return said;
+        let printed = fs::read_to_string(log.path()).unwrap();
+        if printed.contains(text) {
+            return printed;
         }
-        assert!(begin.elapsed() < PATIENCE, "{text}: {said}");
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "{text}: {printed}");
+        sleep(POLL_INTERVAL).await;
     }
 }
 
 #[tokio::test]
-async fn a_hangup_reads_the_levels_again_and_ends_no_node() {
+async fn sighup_reloads_log_levels_without_stopping_the_node() {
     let (data, folder) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let config = folder.path().join("ringtail.toml");
     fs::write(&config, "log = \"warn\"\nlog_format = \"json\"\n").unwrap();
@@ -72,25 +72,25 @@ async fn a_hangup_reads_the_levels_again_and_ends_no_node() {
 
     fs::write(&config, "log = \"loud=louder\"\n").unwrap();
     node.hang_up();
-    until_said(&log, "stays as it was").await;
+    wait_for_log_text(&log, "stays as it was").await;
     let text = "log = \"info\"\nlog_format = \"json\"\nzone = \"rack-2\"\n";
     fs::write(&config, text).unwrap();
     node.hang_up();
-    let said = until_said(&log, "reloaded").await;
-    let lines = said.lines().map(serde_json::from_str::<Value>);
+    let printed = wait_for_log_text(&log, "reloaded").await;
+    let lines = printed.lines().map(serde_json::from_str::<Value>);
     let last = lines.map(Result::unwrap).next_back().unwrap();
-    assert_eq!(last["waiting"], json!("zone"), "{said}");
+    assert_eq!(last["waiting"], json!("zone"), "{printed}");
     assert!(node.is_running());
     node.admin(Method::GET, "/api/v1/keys", "".into()).await;
 }
 
 #[tokio::test]
-async fn the_service_manager_hears_when_commands_find_the_node_and_when_it_stops() {
+async fn service_manager_is_notified_of_readiness_and_shutdown() {
     let (data, folder) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let socket = folder.path().join("notify");
     let manager = UnixDatagram::bind(&socket).unwrap();
-    manager.set_read_timeout(Some(PATIENCE)).unwrap();
-    let hear = || {
+    manager.set_read_timeout(Some(TIMEOUT)).unwrap();
+    let receive = || {
         let mut state = [0; 64];
         let length = manager.recv(&mut state).unwrap();
         String::from_utf8_lossy(&state[..length]).into_owned()
@@ -98,11 +98,11 @@ async fn the_service_manager_hears_when_commands_find_the_node_and_when_it_stops
     let mut command = serve(data.path(), &[]);
     let child = command.env("NOTIFY_SOCKET", &socket).stdout(Stdio::null());
     let child = child.spawn().unwrap();
-    assert_eq!(hear(), "READY=1");
+    assert_eq!(receive(), "READY=1");
     let addresses = fs::read_to_string(data.path().join("addresses.json")).unwrap();
     let node = TestNode::of(child, data, &addresses);
     let added = node.cli(&["site", "add", SITE]);
     assert!(added.status.success(), "{added:?}");
     node.terminate().await;
-    assert_eq!(hear(), "STOPPING=1");
+    assert_eq!(receive(), "STOPPING=1");
 }

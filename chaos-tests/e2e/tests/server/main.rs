@@ -1,4 +1,4 @@
-//! Real nodes, alone and in rings.
+//! Integration tests with real nodes, alone and in rings.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::print_stderr)]
 
@@ -6,7 +6,7 @@ mod api;
 mod api_contract;
 mod archive;
 mod backup;
-mod collecting;
+mod ingest;
 mod erase;
 mod export;
 mod failing_disk;
@@ -17,24 +17,24 @@ mod logs;
 mod names;
 mod numbers;
 mod oracle;
-mod questions;
-mod reading;
+mod cli_queries;
+mod read_path;
 mod records;
 mod reference;
 mod released;
 mod reprocess;
 mod ring;
-mod ring_copies;
-mod ring_hostile;
+mod ring_replicas;
+mod ring_bad_input;
 mod ring_lost;
-mod ring_refusals;
-mod ring_standing;
+mod ring_rejections;
+mod ring_membership_guard;
 mod ring_stop;
 mod session;
 mod shared_links;
 mod sign_in;
 mod sql;
-mod starts;
+mod startup;
 mod subscribe;
 mod tls;
 mod visits;

@@ -1,12 +1,12 @@
-//! Names of sites, pages and sources, from a beacon to a report.
+//! Tests of how the names of sites, pages and sources are normalized between a beacon and a report.
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
 use crate::support::{TestNode, ring::BROWSER};
 
-/// Sends page views, one visitor for each, and returns the answer.
-async fn views(node: &TestNode, site: &str, views: &[(&str, &str)]) -> Value {
+/// Sends page views, each from a different visitor, and returns the response.
+async fn send_views(node: &TestNode, site: &str, views: &[(&str, &str)]) -> Value {
     let event = |(number, (url, referrer)): (usize, &(&str, &str))| {
         json!({
             "name": "pageview", "url": url, "referrer": referrer, "visitor": number.to_string(), "user_agent": BROWSER,
@@ -34,7 +34,7 @@ async fn add_site(node: &TestNode, domain: &str) {
 }
 
 #[tokio::test]
-async fn a_site_is_found_by_all_names_that_people_give_it() {
+async fn site_is_found_by_its_aliases_and_spellings() {
     let node = TestNode::start();
     for domain in ["shop.test", "www.bare.test", "other.test", "münchen.test"] {
         add_site(&node, domain).await;
@@ -61,8 +61,8 @@ async fn a_site_is_found_by_all_names_that_people_give_it() {
         let before =
             node.metrics(json!({"site_id": site, "metrics": ["pageviews"], "date_range": "all"}));
         let before = before.await[0].as_u64().unwrap();
-        let answer = views(&node, name, &page).await;
-        assert_eq!(answer["accepted"], 1, "{name}: {answer}");
+        let response = send_views(&node, name, &page).await;
+        assert_eq!(response["accepted"], 1, "{name}: {response}");
         let after =
             node.metrics(json!({"site_id": name, "metrics": ["pageviews"], "date_range": "all"}));
         assert_eq!(after.await[0].as_u64(), Some(before + 1), "{name}");
@@ -83,15 +83,15 @@ async fn a_site_is_found_by_all_names_that_people_give_it() {
         Some(&token),
         body,
     );
-    let (status, answer) = taken.await;
+    let (status, response) = taken.await;
     assert_eq!(
-        (status, &answer["kind"]),
+        (status, &response["kind"]),
         (StatusCode::CONFLICT, &json!("conflict")),
-        "{answer}"
+        "{response}"
     );
-    // A site may be called as the twin of another one; it then has its own events.
+    // A site may be named as the `www.` variant of another site. It then has its own events.
     add_site(&node, "www.shop.test").await;
-    views(&node, "www.shop.test", &page).await;
+    send_views(&node, "www.shop.test", &page).await;
     assert_eq!(
         table(&node, "shop.test", "event:hostname", "pageviews").await,
         one_host
@@ -99,19 +99,19 @@ async fn a_site_is_found_by_all_names_that_people_give_it() {
 }
 
 #[tokio::test]
-async fn who_deletes_a_twin_does_not_delete_the_site() {
+async fn deleting_the_www_variant_does_not_delete_the_site() {
     let node = TestNode::start();
     add_site(&node, "shop.test").await;
     let token = node.token();
     let path = "/api/v1/sites/www.shop.test";
-    let (status, answer) = node.send(Method::DELETE, path, Some(&token), "").await;
-    assert_eq!(status, StatusCode::NOT_FOUND, "{answer}");
+    let (status, response) = node.send(Method::DELETE, path, Some(&token), "").await;
+    assert_eq!(status, StatusCode::NOT_FOUND, "{response}");
     let site = node.admin(Method::GET, path, json!({})).await;
     assert_eq!(site["domain"], "shop.test");
 }
 
 #[tokio::test]
-async fn a_page_is_one_row_and_meets_its_goal_in_every_spelling() {
+async fn all_spellings_of_a_page_share_one_row_and_match_its_goal() {
     let node = TestNode::start();
     add_site(&node, "shop.test").await;
     for (name, page) in [("read", "/über-uns"), ("escaped", "/%C3%9Cbersicht/*")] {
@@ -131,9 +131,9 @@ async fn a_page_is_one_row_and_meets_its_goal_in_every_spelling() {
     ];
     let urls = pages.map(|page| format!("https://shop.test{page}"));
     let sent = urls.each_ref().map(|url| (url.as_str(), ""));
-    let answer = views(&node, "shop.test", &sent).await;
-    assert_eq!(answer["accepted"], 8, "{answer}");
-    let expect = json!([
+    let response = send_views(&node, "shop.test", &sent).await;
+    assert_eq!(response["accepted"], 8, "{response}");
+    let expected = json!([
         ["/a%2Fb", 1],
         ["/caf%E9", 1],
         ["/~joe", 2],
@@ -142,17 +142,17 @@ async fn a_page_is_one_row_and_meets_its_goal_in_every_spelling() {
     ]);
     assert_eq!(
         table(&node, "shop.test", "event:page", "pageviews").await,
-        expect
+        expected
     );
     let met = json!([["escaped", 1], ["read", 3]]);
     assert_eq!(table(&node, "shop.test", "event:goal", "events").await, met);
 }
 
 #[tokio::test]
-async fn visits_come_from_where_people_say() {
+async fn visit_source_comes_from_parameters_or_referrer() {
     let node = TestNode::start();
     add_site(&node, "shop.test").await;
-    let answer = views(
+    let response = send_views(
         &node,
         "shop.test",
         &[
@@ -168,11 +168,11 @@ async fn visits_come_from_where_people_say() {
     )
     .await;
     assert_eq!(
-        answer["dropped_by_reason"],
+        response["dropped_by_reason"],
         json!({"spam_referrer": 1}),
-        "{answer}"
+        "{response}"
     );
-    let expect = json!([
+    let expected = json!([
         ["Copilot", 1],
         ["Direct / None", 1],
         ["Spring", 1],
@@ -183,12 +183,12 @@ async fn visits_come_from_where_people_say() {
     ]);
     assert_eq!(
         table(&node, "shop.test", "visit:source", "visitors").await,
-        expect
+        expected
     );
 }
 
 #[tokio::test]
-async fn the_status_tells_how_old_the_lists_are() {
+async fn status_shows_the_publication_dates_of_the_lists() {
     let node = TestNode::start();
     let status = node.admin(Method::GET, "/api/v1/status", json!({})).await;
     let lists = status["lists"].as_array().unwrap();

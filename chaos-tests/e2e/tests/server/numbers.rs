@@ -1,4 +1,4 @@
-//! The numbers that a new node gives, from its first event on, to readers of every kind.
+//! Tests of the metrics that a new node reports from its first event on, through each read API.
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
@@ -6,12 +6,12 @@ use tokio::time::{Instant, sleep};
 
 use crate::support::{
     TestNode,
-    ring::{LOOK, PATIENCE},
+    ring::{POLL_INTERVAL, TIMEOUT},
 };
 
 const FIREFOX: &str = "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0";
 
-/// A node with a site; nothing is waited for in between.
+/// Starts a node and adds a site, without waiting in between.
 async fn node_with_site(timezone: &str, environment: &[(&str, &str)]) -> TestNode {
     let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], environment);
     let site = json!({"domain": "shop.test", "timezone": timezone});
@@ -19,7 +19,7 @@ async fn node_with_site(timezone: &str, environment: &[(&str, &str)]) -> TestNod
     node
 }
 
-/// Events of one visitor, with what is special about each.
+/// Sends events of one visitor. Each value lists the fields that override the defaults.
 async fn send(node: &TestNode, events: &[Value]) {
     let events: Vec<Value> = events
         .iter()
@@ -34,10 +34,10 @@ async fn send(node: &TestNode, events: &[Value]) {
         })
         .collect();
     let body = json!({"site": "shop.test", "events": events});
-    let answer = node.admin(Method::POST, "/api/v1/events", body).await;
-    // Late ones wait for a checkpoint.
-    let taken = ["accepted", "pending"].map(|state| answer[state].as_u64().unwrap());
-    assert_eq!(taken.iter().sum::<u64>(), events.len() as u64, "{answer}");
+    let response = node.admin(Method::POST, "/api/v1/events", body).await;
+    // Late events are pending until a checkpoint.
+    let taken = ["accepted", "pending"].map(|state| response[state].as_u64().unwrap());
+    assert_eq!(taken.iter().sum::<u64>(), events.len() as u64, "{response}");
 }
 
 async fn results(node: &TestNode, dimension: &str, metrics: &[&str]) -> Value {
@@ -49,7 +49,7 @@ async fn results(node: &TestNode, dimension: &str, metrics: &[&str]) -> Value {
 }
 
 #[tokio::test]
-async fn a_zone_that_the_system_does_not_know_has_reports() {
+async fn time_zone_missing_from_the_system_database_still_works() {
     let empty = tempfile::tempdir().unwrap();
     let system = [("TZDIR", empty.path().to_str().unwrap())];
     let node = node_with_site("Asia/Calcutta", &system).await;
@@ -63,7 +63,7 @@ async fn a_zone_that_the_system_does_not_know_has_reports() {
 }
 
 #[tokio::test]
-async fn the_first_sales_have_their_average_and_their_properties() {
+async fn first_sales_report_their_average_and_properties() {
     let node = node_with_site("UTC", &[]).await;
     let goal = json!({"name": "Purchase", "event": "Purchase"});
     node.admin(Method::POST, "/api/v1/sites/shop.test/goals", goal)
@@ -96,7 +96,7 @@ async fn the_first_sales_have_their_average_and_their_properties() {
             {"dimensions": ["lamp"], "metrics": [2]}, {"dimensions": ["chair"], "metrics": [1]},
         ])
     );
-    // Whoever declares the key later finds the same.
+    // Declaring the property key later gives the same result.
     let keys = json!({"property_keys": ["size", "product"]});
     node.admin(Method::PATCH, "/api/v1/sites/shop.test", keys)
         .await;
@@ -113,12 +113,12 @@ async fn a_sale_that_is_confirmed_late_has_the_source_of_the_last_visit() {
     assert!(set.status.success(), "{set:?}");
     let visited = jiff::Timestamp::now() - jiff::SignedDuration::from_hours(40);
     let revenue = json!({"amount": "12.50", "currency": "EUR"});
-    let letter = "https://shop.test/?utm_source=Letter&utm_medium=email&utm_campaign=may";
-    // The sale comes first: what a shop's server sends may overtake a browser.
+    let newsletter_url = "https://shop.test/?utm_source=Letter&utm_medium=email&utm_campaign=may";
+    // The sale is sent first, because a shop's server may be faster than a browser.
     send(&node, &[json!({"name": "Purchase", "revenue": revenue})]).await;
     send(
         &node,
-        &[json!({"url": letter, "time": visited.to_string()})],
+        &[json!({"url": newsletter_url, "time": visited.to_string()})],
     )
     .await;
     for (dimension, value) in [
@@ -126,7 +126,7 @@ async fn a_sale_that_is_confirmed_late_has_the_source_of_the_last_visit() {
         ("visit:channel", "Email"),
         ("visit:utm_campaign", "may"),
     ] {
-        let begin = Instant::now();
+        let started_at = Instant::now();
         let query = json!({
             "site_id": "shop.test", "date_range": "all", "metrics": ["visits", "total_revenue"],
             "dimensions": [dimension],
@@ -143,25 +143,25 @@ async fn a_sale_that_is_confirmed_late_has_the_source_of_the_last_visit() {
                 assert_eq!(row["metrics"][1]["long"], "€12.50");
                 break;
             }
-            assert!(begin.elapsed() < PATIENCE, "{report:#}");
-            sleep(LOOK).await;
+            assert!(started_at.elapsed() < TIMEOUT, "{report:#}");
+            sleep(POLL_INTERVAL).await;
         }
     }
 }
 
 #[tokio::test]
-async fn readers_of_the_first_stats_api_are_answered_from_any_page() {
+async fn stats_api_v1_works_from_any_origin() {
     let node = node_with_site("UTC", &[]).await;
     send(&node, &[json!({}), json!({"url": "https://shop.test/a"})]).await;
     let token = node.token();
-    let ask = async |path: &str, key: Option<&str>| {
+    let get_stats = async |path: &str, key: Option<&str>| {
         let path = format!("/api/v1/stats/{path}");
         node.send(Method::GET, &path, key, "").await
     };
     let key = Some(token.trim());
-    let (_, now) = ask("realtime/visitors?site_id=shop.test", key).await;
+    let (_, now) = get_stats("realtime/visitors?site_id=shop.test", key).await;
     assert_eq!(now, json!(1));
-    let (_, totals) = ask(
+    let (_, totals) = get_stats(
         "aggregate?site_id=shop.test&period=day&metrics=visitors,pageviews",
         key,
     )
@@ -170,18 +170,18 @@ async fn readers_of_the_first_stats_api_are_answered_from_any_page() {
         totals,
         json!({"results": {"visitors": {"value": 1}, "pageviews": {"value": 2}}})
     );
-    let (_, pages) = ask(
+    let (_, pages) = get_stats(
         "breakdown?site_id=shop.test&period=day&property=event:page&limit=1",
         key,
     )
     .await;
     assert_eq!(pages, json!({"results": [{"page": "/", "visitors": 1}]}));
-    let (_, series) = ask("timeseries?site_id=shop.test&period=month", key).await;
+    let (_, series) = get_stats("timeseries?site_id=shop.test&period=month", key).await;
     assert!(
         series["results"].as_array().unwrap().len() >= 28,
         "{series}"
     );
-    for (path, key, expect) in [
+    for (path, key, expected) in [
         (
             "aggregate?site_id=shop.test",
             None,
@@ -195,24 +195,25 @@ async fn readers_of_the_first_stats_api_are_answered_from_any_page() {
         ),
         ("funnels?site_id=shop.test", key, StatusCode::NOT_FOUND),
     ] {
-        let (status, answer) = ask(path, key).await;
-        assert_eq!(status, expect, "{path} {answer}");
-        assert!(answer["error"].is_string(), "{path} {answer}");
+        let (status, response) = get_stats(path, key).await;
+        assert_eq!(status, expected, "{path} {response}");
+        assert!(response["error"].is_string(), "{path} {response}");
     }
-    // A browser asks before it sends a key, and hides answers that are not for its page, refusals too.
+    // A browser sends a preflight request before it sends a key, and hides responses without CORS headers, including
+    // errors.
     let browser = reqwest::Client::builder().no_proxy().build().unwrap();
     for path in ["/api/v2/query", "/api/v1/stats/aggregate"] {
         for method in [Method::OPTIONS, Method::GET, Method::POST] {
             let request = browser.request(method.clone(), format!("{}{path}", node.http));
             let request = request.header("origin", "https://widget.test");
-            let answer = request.send().await.unwrap();
-            let headers = answer.headers();
+            let response = request.send().await.unwrap();
+            let headers = response.headers();
             assert_eq!(
                 headers["access-control-allow-origin"], "*",
                 "{method} {path}"
             );
             if method == Method::OPTIONS {
-                assert_eq!(answer.status(), StatusCode::NO_CONTENT);
+                assert_eq!(response.status(), StatusCode::NO_CONTENT);
                 let allowed = headers["access-control-allow-headers"].to_str().unwrap();
                 assert!(allowed.contains("authorization"), "{allowed}");
             }
@@ -221,7 +222,7 @@ async fn readers_of_the_first_stats_api_are_answered_from_any_page() {
 }
 
 #[tokio::test]
-async fn the_command_line_compares_and_shows_visitors_texts_as_text() {
+async fn cli_compares_periods_and_escapes_control_characters() {
     let node = node_with_site("UTC", &[]).await;
     send(&node, &[json!({"name": "\u{1b}[2J\u{9b}31mred"})]).await;
     let print = |arguments: &[&str]| {
@@ -234,7 +235,7 @@ async fn the_command_line_compares_and_shows_visitors_texts_as_text() {
     assert_eq!(table.lines().nth(1), Some(r"\u{1b}[2J\u{9b}31mred  1"));
     let json = print(&["--by", "event:name", "--metrics", "events", "--json"]);
     assert!(
-        json.trim().chars().all(|sign| !sign.is_control()),
+        json.trim().chars().all(|character| !character.is_control()),
         "{json:?}"
     );
     let compared = print(&["--metrics", "events", "--compare", "previous_period"]);

@@ -4,7 +4,7 @@
 
 mod fields;
 mod filters;
-mod questions;
+mod queries;
 mod shop;
 
 use std::{
@@ -26,69 +26,69 @@ use tokio::time::{Instant, sleep};
 use crate::support::{
     TestNode,
     duckdb::duckdb,
-    ring::{LOOK, PATIENCE, ring_of_three_with, until_ring},
+    ring::{POLL_INTERVAL, TIMEOUT, ring_of_three_with, wait_for_ring},
 };
-use fields::Site;
-use questions::Question;
+use fields::OracleSite;
+use queries::OracleQuery;
 use shop::GOALS;
 
-const OWN: &[(&str, &str)] = &[
+const LOCAL_ARCHIVE: &[(&str, &str)] = &[
     ("RINGTAIL_ARCHIVE", "own"),
     ("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1"),
 ];
 const SHOP: &str = "shop.test";
 const SAMPLE: &str = "semicomplete.com";
 const HOUR_MS: i64 = 3_600_000;
-/// Questions of one run whose filters are made up.
-const MADE_UP: usize = 240;
-/// So many of the goals are set before the events, the others after them.
+/// The number of queries with random filters per run.
+const RANDOM_QUERIES: usize = 240;
+/// The number of goals that are added before the events. The others are added afterwards.
 const EARLY_GOALS: usize = 3;
-/// The hour of the day at which the shop's days end, so that each run has the same hours.
+/// The local hour at which the shop's events end, so that every run covers the same hours.
 const LAST_HOUR: i64 = 20;
-/// Whole numbers are rounded, others have two decimals, and so has money but yen.
-const HALF_A_WHOLE: f64 = 0.5 + 1e-6;
-const HALF_A_CENT: f64 = 0.005 + 1e-6;
+/// Integer metrics and yen are rounded to whole numbers, other values to two decimals.
+const INTEGER_TOLERANCE: f64 = 0.5 + 1e-6;
+const DECIMAL_TOLERANCE: f64 = 0.005 + 1e-6;
 
 #[tokio::test]
-async fn answers_are_those_that_sql_finds_in_the_events() {
+async fn query_results_match_sql_over_the_raw_events() {
     let seed = env::var("RINGTAIL_SEED").map(|text| text.parse::<u64>().unwrap());
     let seed = seed.unwrap_or_else(|_| rand::random_range(0..1_000_000));
     println!("RINGTAIL_SEED={seed}");
     let mut random = ChaCha8Rng::seed_from_u64(seed);
 
-    let (mut nodes, token) = ring_of_three_with(OWN).await;
+    let (mut nodes, token) = ring_of_three_with(LOCAL_ARCHIVE).await;
     for node in &nodes {
-        until_ring(node, &token, "the newest features are used", |ring| {
+        wait_for_ring(node, &token, "the newest features are enabled", |ring| {
             ring["feature_gate"] == ring["feature_level"]
         })
         .await;
     }
-    let shop = open_shop(&nodes, &mut random).await;
+    let shop = create_shop(&nodes, &mut random).await;
     let sample = import_sample(&nodes[0]).await;
     for site in [SHOP, SAMPLE] {
         add_goals(&nodes[0], site, &GOALS[EARLY_GOALS..]).await;
     }
     for node in &nodes {
-        until_merged(node, &token).await;
+        wait_until_merged(node, &token).await;
     }
-    let mut questions = Question::any(&shop, MADE_UP * 3 / 4, &mut random);
-    questions.extend(Question::any(&sample, MADE_UP / 4, &mut random));
-    for (number, question) in questions.iter_mut().enumerate().step_by(4) {
-        question.save_filters(&nodes[0], number.to_string()).await;
+    let mut oracle_queries = OracleQuery::generate(&shop, RANDOM_QUERIES * 3 / 4, &mut random);
+    oracle_queries.extend(OracleQuery::generate(&sample, RANDOM_QUERIES / 4, &mut random));
+    for (number, oracle_query) in oracle_queries.iter_mut().enumerate().step_by(4) {
+        oracle_query.save_filters(&nodes[0], number.to_string()).await;
     }
-    until_segments_are_known(&nodes, &token).await;
-    questions.extend(Question::with_every_metric(&shop));
-    questions.shuffle(&mut random);
-    let expected = expected(&[&shop, &sample], &questions);
-    let all: Vec<(&Question<'_>, &Rows)> = questions.iter().zip(&expected).collect();
-    // Each stage is asked a quarter, in each run another one.
+    wait_for_segments(&nodes, &token).await;
+    oracle_queries.extend(OracleQuery::with_every_metric(&shop));
+    oracle_queries.shuffle(&mut random);
+    let expected = expected_rows(&[&shop, &sample], &oracle_queries);
+    let all: Vec<(&OracleQuery<'_>, &Rows)> = oracle_queries.iter().zip(&expected).collect();
+    // Each stage runs a quarter of the queries, a different one in each run.
     let quarters: Vec<_> = all.chunks(all.len().div_ceil(4)).collect();
     check("a node", &nodes[0], &token, quarters[0]).await;
     check("another node", &nodes[1], &token, quarters[1]).await;
 
-    let back = nodes.remove(2).kill();
-    nodes.push(TestNode::start_with(back, &[], OWN));
-    until_merged(&nodes[2], &token).await;
+    let data = nodes.remove(2).kill();
+    nodes.push(TestNode::start_with(data, &[], LOCAL_ARCHIVE));
+    wait_until_merged(&nodes[2], &token).await;
     check("a node that was killed", &nodes[2], &token, quarters[2]).await;
 
     for site in [SHOP, SAMPLE] {
@@ -100,17 +100,17 @@ async fn answers_are_those_that_sql_finds_in_the_events() {
     check("a reprocessed site", &nodes[0], &token, quarters[3]).await;
 }
 
-/// A site with goals, in a zone in which it is [`LAST_HOUR`], with the events of some days.
-async fn open_shop(nodes: &[TestNode], random: &mut ChaCha8Rng) -> Site {
+/// Creates a site with goals and several days of events, in a time zone where the current hour is [`LAST_HOUR`].
+async fn create_shop(nodes: &[TestNode], random: &mut ChaCha8Rng) -> OracleSite {
     let now = Timestamp::now().as_millisecond();
     let end_ms = now - now % HOUR_MS;
-    let east = LAST_HOUR - end_ms / HOUR_MS % 24;
-    let east = if east > 12 { east - 24 } else { east };
-    // In these names the west is positive.
-    add_site(&nodes[0], SHOP, &format!("Etc/GMT{:+}", -east)).await;
+    let offset_hours = LAST_HOUR - end_ms / HOUR_MS % 24;
+    let offset_hours = if offset_hours > 12 { offset_hours - 24 } else { offset_hours };
+    // In `Etc/GMT` names, positive offsets are west of UTC.
+    add_site(&nodes[0], SHOP, &format!("Etc/GMT{:+}", -offset_hours)).await;
     let events = shop::events(SHOP, end_ms, random);
     let mut sent: Vec<&Value> = events.iter().map(|event| &event.sent).collect();
-    // Some come twice, and some long after others.
+    // Some events are sent twice, and some out of order.
     for _ in 0..sent.len() / 30 {
         sent.push(sent[random.random_range(0..sent.len())]);
     }
@@ -120,7 +120,7 @@ async fn open_shop(nodes: &[TestNode], random: &mut ChaCha8Rng) -> Site {
     for (number, events) in sent.chunks(500).enumerate() {
         let body = json!({"site": SHOP, "events": events});
         let token = nodes[0].token();
-        let (status, answer) = nodes[number % 3]
+        let (status, response) = nodes[number % 3]
             .send(
                 Method::POST,
                 "/api/v1/events",
@@ -129,29 +129,29 @@ async fn open_shop(nodes: &[TestNode], random: &mut ChaCha8Rng) -> Site {
             )
             .await;
         assert!(
-            status.is_success() && answer["left_out"].is_null(),
-            "{answer}"
+            status.is_success() && response["left_out"].is_null(),
+            "{response}"
         );
-        assert_eq!(answer["dropped"], json!([]));
-        counted += answer["accepted"].as_u64().unwrap() + answer["pending"].as_u64().unwrap();
+        assert_eq!(response["dropped"], json!([]));
+        counted += response["accepted"].as_u64().unwrap() + response["pending"].as_u64().unwrap();
     }
-    assert_eq!(counted, events.len() as u64, "each counts once");
-    let offset_ms = east * HOUR_MS;
+    assert_eq!(counted, events.len() as u64, "each event must count once");
+    let offset_ms = offset_hours * HOUR_MS;
     let last = Timestamp::from_millisecond(end_ms + offset_ms).unwrap();
-    let said = events.into_iter().map(|event| event.said).collect();
+    let event_fields = events.into_iter().map(|event| event.counted).collect();
     let goals = GOALS.map(|(name, ..)| name);
-    Site::new(
+    OracleSite::new(
         SHOP,
         offset_ms,
         last.to_zoned(TimeZone::UTC).date(),
-        said,
+        event_fields,
         &goals,
     )
 }
 
-/// The sample log, in a zone whose hours are not those of others. Its times are seconds: of a visitor's requests within one
-/// nobody knows which was first, so one is left.
-async fn import_sample(node: &TestNode) -> Site {
+/// Imports the sample log in a time zone with a half-hour offset. Its timestamps have a resolution of one second, so
+/// the order of a visitor's requests within a second is unknown and only one of them is kept.
+async fn import_sample(node: &TestNode) -> OracleSite {
     add_site(node, SAMPLE, "Asia/Kolkata").await;
     let root = Path::new(env!("CARGO_MANIFEST_DIR"))
         .ancestors()
@@ -175,7 +175,7 @@ async fn import_sample(node: &TestNode) -> Site {
     let accepted = imported["accepted"].as_u64().unwrap() as usize;
     let events = counted_events(node, SAMPLE, accepted).await;
     let goals = GOALS.map(|(name, ..)| name);
-    Site::new(SAMPLE, 11 * HOUR_MS / 2, date(2015, 5, 20), events, &goals)
+    OracleSite::new(SAMPLE, 11 * HOUR_MS / 2, date(2015, 5, 20), events, &goals)
 }
 
 async fn add_site(node: &TestNode, domain: &str, timezone: &str) {
@@ -195,14 +195,14 @@ async fn add_goals(node: &TestNode, domain: &str, goals: &[(&str, &str, &str, &s
     }
 }
 
-/// So many events of a site, as whoever follows them gets them.
+/// Reads `count` events of a site from a subscription.
 async fn counted_events(node: &TestNode, site: &str, count: usize) -> Vec<Value> {
     let client = reqwest::Client::builder().no_proxy().build().unwrap();
     let request = client.get(format!("{}/api/v1/subscribe?site={site}", node.http));
-    let mut answer = request.bearer_auth(node.token()).send().await.unwrap();
+    let mut response = request.bearer_auth(node.token()).send().await.unwrap();
     let (mut events, mut rest) = (Vec::new(), Vec::<u8>::new());
     while events.len() < count {
-        rest.extend(answer.chunk().await.unwrap().unwrap());
+        rest.extend(response.chunk().await.unwrap().unwrap());
         while let Some(end) = rest.iter().position(|byte| *byte == b'\n') {
             let line: Vec<u8> = rest.drain(..=end).collect();
             let event: Value = serde_json::from_slice(&line).unwrap();
@@ -212,10 +212,10 @@ async fn counted_events(node: &TestNode, site: &str, count: usize) -> Vec<Value>
     events
 }
 
-/// Waits until late events and goals count, too.
-async fn until_merged(node: &TestNode, token: &str) {
+/// Waits until late events and late goals are counted too.
+async fn wait_until_merged(node: &TestNode, token: &str) {
     for site in [SHOP, SAMPLE] {
-        let begin = Instant::now();
+        let started_at = Instant::now();
         let query =
             json!({"site_id": site, "date_range": "all", "metrics": ["events"], "dimensions": ["event:goal"]}).to_string();
         loop {
@@ -227,35 +227,35 @@ async fn until_merged(node: &TestNode, token: &str) {
             if report["meta"]["pending_late"] == json!(0) && goals == GOALS.len() {
                 break;
             }
-            assert!(begin.elapsed() < PATIENCE, "{report}");
-            sleep(LOOK).await;
+            assert!(started_at.elapsed() < TIMEOUT, "{report}");
+            sleep(POLL_INTERVAL).await;
         }
     }
 }
 
 /// Waits until all nodes have the segments of the first.
-async fn until_segments_are_known(nodes: &[TestNode], token: &str) {
-    let begin = Instant::now();
+async fn wait_for_segments(nodes: &[TestNode], token: &str) {
+    let started_at = Instant::now();
     for site in [SHOP, SAMPLE] {
         let path = format!("/api/v1/sites/{site}/segments");
         let known = async |node: &TestNode| node.send(Method::GET, &path, Some(token), "").await;
         for node in nodes {
             while known(node).await != known(&nodes[0]).await {
-                assert!(begin.elapsed() < PATIENCE, "segments stay unknown");
-                sleep(LOOK).await;
+                assert!(started_at.elapsed() < TIMEOUT, "the segments were not replicated");
+                sleep(POLL_INTERVAL).await;
             }
         }
     }
 }
 
-/// What SQL says: for each question rows of values and metrics.
-fn expected(sites: &[&Site], questions: &[Question<'_>]) -> Vec<Rows> {
+/// Computes the expected rows of each query with SQL.
+fn expected_rows(sites: &[&OracleSite], oracle_queries: &[OracleQuery<'_>]) -> Vec<Rows> {
     let folder = tempfile::tempdir().unwrap();
     let write = |name: &str, lines: &mut dyn Iterator<Item = Value>| {
         let lines: String = lines.map(|line| format!("{line}\n")).collect();
         fs::write(folder.path().join(name), lines).unwrap();
     };
-    let offsets = |site: &&Site| json!({"site": site.domain, "offset_ms": site.offset_ms});
+    let offsets = |site: &&OracleSite| json!({"site": site.domain, "offset_ms": site.offset_ms});
     write("sites.json", &mut sites.iter().map(offsets));
     write(
         "events.json",
@@ -265,18 +265,18 @@ fn expected(sites: &[&Site], questions: &[Question<'_>]) -> Vec<Rows> {
         .iter()
         .map(|(name, event, _, page)| json!({"goal": name, "event": event, "page": page}));
     write("goals.json", &mut goals);
-    let queries = questions.iter().enumerate();
-    let queries = queries.map(|(number, question)| (number.to_string(), json!(question.sql())));
+    let queries = oracle_queries.iter().enumerate();
+    let queries = queries.map(|(number, oracle_query)| (number.to_string(), json!(oracle_query.sql())));
     let found = duckdb(
         folder.path(),
         &Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/server/oracle/visits.sql"),
         &queries.collect(),
     );
-    let rows = questions.iter().enumerate().map(|(number, question)| {
+    let rows = oracle_queries.iter().enumerate().map(|(number, oracle_query)| {
         let rows = found[number.to_string()].as_array().unwrap().iter();
         let rows = rows.map(|row| {
             let row = row.as_array().unwrap();
-            let (values, metrics) = row.split_at(row.len() - question.metrics.len());
+            let (values, metrics) = row.split_at(row.len() - oracle_query.metrics.len());
             (values.to_vec(), metrics.to_vec())
         });
         by_values(rows)
@@ -284,7 +284,7 @@ fn expected(sites: &[&Site], questions: &[Question<'_>]) -> Vec<Rows> {
     rows.collect()
 }
 
-/// Metrics by the values of the dimensions.
+/// Metrics, keyed by dimension values.
 type Rows = BTreeMap<String, Vec<Value>>;
 
 fn by_values(rows: impl Iterator<Item = (Vec<Value>, Vec<Value>)>) -> Rows {
@@ -293,30 +293,30 @@ fn by_values(rows: impl Iterator<Item = (Vec<Value>, Vec<Value>)>) -> Rows {
         let key = json!(values).to_string();
         assert!(
             found.insert(key.clone(), metrics).is_none(),
-            "{key} comes twice"
+            "duplicate row {key}"
         );
     }
     found
 }
 
-/// Asks a node.
-async fn check(what: &str, node: &TestNode, token: &str, questions: &[(&Question<'_>, &Rows)]) {
-    let asked = questions.iter().map(|(question, expected)| async move {
-        let body = question.body();
-        let (status, answer) = node
+/// Runs the queries on a node and compares the responses with the expected rows.
+async fn check(stage: &str, node: &TestNode, token: &str, oracle_queries: &[(&OracleQuery<'_>, &Rows)]) {
+    let checks = oracle_queries.iter().map(|(oracle_query, expected)| async move {
+        let body = oracle_query.body();
+        let (status, response) = node
             .send(Method::POST, "/api/v2/query", Some(token), body.to_string())
             .await;
         if !status.is_success() {
-            return Some(format!("{body}\n    {answer}"));
+            return Some(format!("{body}\n    {response}"));
         }
-        let rows = answer["results"].as_array().unwrap().iter().map(|row| {
+        let rows = response["results"].as_array().unwrap().iter().map(|row| {
             let of = |name: &str| row[name].as_array().unwrap().clone();
             (of("dimensions"), of("metrics"))
         });
-        let differences = differences(&question.metrics, &by_values(rows), expected);
+        let differences = differences(&oracle_query.metrics, &by_values(rows), expected);
         (!differences.is_empty()).then(|| format!("{body}\n    {}", differences.join("\n    ")))
     });
-    let wrong: Vec<String> = stream::iter(asked)
+    let wrong: Vec<String> = stream::iter(checks)
         .buffered(4)
         .filter_map(|wrong| async move { wrong })
         .collect()
@@ -329,12 +329,12 @@ async fn check(what: &str, node: &TestNode, token: &str, questions: &[(&Question
         .join("\n");
     assert!(
         wrong.is_empty(),
-        "{what}: {} answers differ:\n{shown}",
+        "{stage}: {} responses differ:\n{shown}",
         wrong.len()
     );
 }
 
-/// What differs between two answers: the first rows.
+/// Describes the first few differences between two results.
 fn differences(metrics: &[&str], found: &Rows, expected: &Rows) -> Vec<String> {
     let nothing = vec![Value::Null; metrics.len()];
     let mut differences = Vec::new();
@@ -342,7 +342,7 @@ fn differences(metrics: &[&str], found: &Rows, expected: &Rows) -> Vec<String> {
         .keys()
         .chain(found.keys().filter(|key| !expected.contains_key(*key)));
     for key in keys {
-        // Rows in which nothing happened may be there or not.
+        // Empty rows may be present or absent.
         let [found, expected] = [found, expected].map(|rows| rows.get(key).unwrap_or(&nothing));
         for (metric, (found, expected)) in metrics.iter().zip(found.iter().zip(expected)) {
             if !is_equal(metric, found, expected) {
@@ -356,7 +356,7 @@ fn differences(metrics: &[&str], found: &Rows, expected: &Rows) -> Vec<String> {
     differences
 }
 
-/// True when a number is the rounded other one.
+/// Returns whether `found` equals `expected` after rounding.
 fn is_equal(metric: &str, found: &Value, expected: &Value) -> bool {
     let near = |found: Option<f64>, expected: &Value, distance: f64| {
         (found.unwrap_or(0.0) - expected.as_f64().unwrap_or(0.0)).abs() <= distance
@@ -372,9 +372,9 @@ fn is_equal(metric: &str, found: &Value, expected: &Value) -> bool {
                 let mut amounts = amounts.iter();
                 let found = amounts.find(|amount| amount["currency"] == *currency);
                 let half = if *currency == "EUR" {
-                    HALF_A_CENT
+                    DECIMAL_TOLERANCE
                 } else {
-                    HALF_A_WHOLE
+                    INTEGER_TOLERANCE
                 };
                 found.is_some() == expected[currency].is_number()
                     && near(
@@ -385,10 +385,10 @@ fn is_equal(metric: &str, found: &Value, expected: &Value) -> bool {
             })
         }
         "bounce_rate" | "visit_duration" | "scroll_depth" | "time_on_page" => {
-            near(found.as_f64(), expected, HALF_A_WHOLE)
+            near(found.as_f64(), expected, INTEGER_TOLERANCE)
         }
         "views_per_visit" | "percentage" | "conversion_rate" | "group_conversion_rate" => {
-            near(found.as_f64(), expected, HALF_A_CENT)
+            near(found.as_f64(), expected, DECIMAL_TOLERANCE)
         }
         _ => near(found.as_f64(), expected, 0.0),
     }

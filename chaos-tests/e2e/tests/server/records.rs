@@ -1,4 +1,4 @@
-//! What people keep for a site: segments and annotations, over HTTP and gRPC.
+//! Tests of a site's segments and annotations over HTTP and gRPC.
 
 use reqwest::{Method, StatusCode};
 use ringtail_proto::wire::v1::{self, admin_client::AdminClient, reports_client::ReportsClient};
@@ -7,21 +7,21 @@ use tonic::{Request, transport::Endpoint};
 
 use crate::support::{
     TestNode,
-    ring::{BROWSER, until_all_is_used},
+    ring::{BROWSER, wait_for_latest_features},
 };
 
 const GOALS: &str = "/api/v1/sites/one.test/goals";
 const SEGMENTS: &str = "/api/v1/sites/one.test/segments";
 const ANNOTATIONS: &str = "/api/v1/sites/one.test/annotations";
 
-/// A node with two sites that takes records; the first has the goal `Purchase`.
-async fn with_sites() -> TestNode {
+/// Starts a node that accepts records and has two sites. The first has the goal `Purchase`.
+async fn node_with_sites() -> TestNode {
     let node = TestNode::start();
     for domain in ["one.test", "two.test"] {
         node.admin(Method::POST, "/api/v1/sites", json!({"domain": domain}))
             .await;
     }
-    until_all_is_used(&node).await;
+    wait_for_latest_features(&node).await;
     let goal = json!({"name": "Purchase", "event": "Purchase"});
     node.admin(Method::POST, GOALS, goal).await;
     node
@@ -33,7 +33,7 @@ async fn key(node: &TestNode, site: &str, scope: &str) -> String {
     key["secret"].as_str().unwrap().to_owned()
 }
 
-fn with<T>(bearer: &str, message: T) -> Request<T> {
+fn authorized_request<T>(bearer: &str, message: T) -> Request<T> {
     let mut request = Request::new(message);
     let header = bearer.parse().unwrap();
     request.metadata_mut().insert("authorization", header);
@@ -45,8 +45,8 @@ fn buyers() -> Value {
 }
 
 #[tokio::test]
-async fn segments_and_goals_are_kept_with_who_made_them() {
-    let node = with_sites().await;
+async fn segments_and_goals_record_their_creator() {
+    let node = node_with_sites().await;
     let (owner, reader) = (
         key(&node, "one.test", "admin").await,
         key(&node, "one.test", "read").await,
@@ -55,21 +55,21 @@ async fn segments_and_goals_are_kept_with_who_made_them() {
     let send = async |key: &str, method: Method, path: &str, body: Value| {
         node.send(method, path, Some(key), body.to_string()).await
     };
-    let (status, made) = send(&owner, Method::POST, SEGMENTS, buyers()).await;
-    assert_eq!(status, StatusCode::CREATED, "{made}");
-    let (id, by) = (made["id"].as_u64().unwrap(), made["made_by"].as_str());
-    assert!(by.unwrap().ends_with("(team)"), "{made}");
-    assert!(made["made_at"].as_str().unwrap().ends_with('Z'), "{made}");
+    let (status, created) = send(&owner, Method::POST, SEGMENTS, buyers()).await;
+    assert_eq!(status, StatusCode::CREATED, "{created}");
+    let (id, by) = (created["id"].as_u64().unwrap(), created["made_by"].as_str());
+    assert!(by.unwrap().ends_with("(team)"), "{created}");
+    assert!(created["made_at"].as_str().unwrap().ends_with('Z'), "{created}");
     let one = format!("{SEGMENTS}/{id}");
     let (_, listed) = send(&reader, Method::GET, SEGMENTS, json!({})).await;
-    assert_eq!(listed, json!({"segments": [made]}));
+    assert_eq!(listed, json!({"segments": [created]}));
     let goal = json!({"name": "Thanks", "page": "/thanks"});
     let (_, goal) = send(&owner, Method::POST, GOALS, goal).await;
-    assert_eq!(goal["made_by"], made["made_by"], "{goal}");
+    assert_eq!(goal["made_by"], created["made_by"], "{goal}");
     let (_, listed) = send(&reader, Method::GET, GOALS, json!({})).await;
     assert_eq!(listed["goals"][1], goal);
 
-    for (key, expect) in [
+    for (key, expected) in [
         (&reader, StatusCode::FORBIDDEN),
         (&other, StatusCode::NOT_FOUND),
     ] {
@@ -78,8 +78,8 @@ async fn segments_and_goals_are_kept_with_who_made_them() {
             (Method::PUT, &*one),
             (Method::DELETE, &*one),
         ] {
-            let (status, answer) = send(key, method.clone(), path, buyers()).await;
-            assert_eq!(status, expect, "{method} {path}: {answer}");
+            let (status, response) = send(key, method.clone(), path, buyers()).await;
+            assert_eq!(status, expected, "{method} {path}: {response}");
         }
     }
     let renamed = json!({"name": "Customers", "filters": buyers()["filters"]});
@@ -88,7 +88,7 @@ async fn segments_and_goals_are_kept_with_who_made_them() {
     assert_eq!(changed["name"], "Customers");
     assert_eq!(
         (&changed["made_by"], &changed["made_at"]),
-        (&made["made_by"], &made["made_at"])
+        (&created["made_by"], &created["made_at"])
     );
     let (status, _) = send(&owner, Method::DELETE, &one, json!({})).await;
     assert_eq!(status, StatusCode::OK);
@@ -100,14 +100,14 @@ async fn segments_and_goals_are_kept_with_who_made_them() {
 }
 
 #[tokio::test]
-async fn what_is_no_record_gets_a_reason() {
-    let node = with_sites().await;
+async fn invalid_records_are_rejected_with_a_reason() {
+    let node = node_with_sites().await;
     node.admin(Method::POST, SEGMENTS, buyers()).await;
     let deep = "[".repeat(20_000);
     let nested = format!("{}1{}", "[".repeat(60), "]".repeat(60));
     let long = json!([["is", "visit:source", ["x".repeat(9_000)]]]);
     let bad = StatusCode::BAD_REQUEST;
-    for (path, body, expect) in [
+    for (path, body, expected) in [
         (SEGMENTS, buyers().to_string(), StatusCode::CONFLICT),
         (SEGMENTS, r#"{"name": "x"}"#.into(), bad),
         (SEGMENTS, r#"{"name": "x", "filters": []}"#.into(), bad),
@@ -151,37 +151,37 @@ async fn what_is_no_record_gets_a_reason() {
         ),
     ] {
         let token = node.token();
-        let (status, answer) = node
+        let (status, response) = node
             .send(Method::POST, path, Some(&token), body.clone())
             .await;
-        assert_eq!(status, expect, "{body:.100}: {answer}");
-        assert!(answer["error"].is_string(), "{answer}");
+        assert_eq!(status, expected, "{body:.100}: {response}");
+        assert!(response["error"].is_string(), "{response}");
     }
     let token = node.token();
-    for (path, expect) in [("x", bad), ("99", StatusCode::NOT_FOUND)] {
+    for (path, expected) in [("x", bad), ("99", StatusCode::NOT_FOUND)] {
         let path = format!("{SEGMENTS}/{path}");
-        let (status, answer) = node.send(Method::DELETE, &path, Some(&token), "").await;
-        assert_eq!(status, expect, "{path}: {answer}");
+        let (status, response) = node.send(Method::DELETE, &path, Some(&token), "").await;
+        assert_eq!(status, expect, "{path}: {response}");
     }
 }
 
 #[tokio::test]
-async fn a_segment_that_no_report_could_use_is_refused() {
-    let node = with_sites().await;
+async fn segment_with_invalid_filters_is_rejected() {
+    let node = node_with_sites().await;
     let token = node.token();
     let send = async |method: Method, path: &str, filter: Value| {
         let name = format!("{method} {path} {filter}");
         let body = json!({"name": name, "filters": [filter]}).to_string();
         node.send(method, path, Some(&token), body).await
     };
-    let refused = async |method: Method, path: &str, filter: Value, expect: &str| {
-        let (status, answer) = send(method, path, filter).await;
-        assert_eq!(status, StatusCode::BAD_REQUEST, "{answer}");
-        let error = answer["error"].as_str().unwrap();
-        assert!(error.contains(expect), "{error}");
+    let rejection = async |method: Method, path: &str, filter: Value, expected: &str| {
+        let (status, response) = send(method, path, filter).await;
+        assert_eq!(status, StatusCode::BAD_REQUEST, "{response}");
+        let error = response["error"].as_str().unwrap();
+        assert!(error.contains(expected), "{error}");
     };
-    let add = async |filter: Value, expect: &str| {
-        refused(Method::POST, SEGMENTS, filter, expect).await;
+    let add = async |filter: Value, expected: &str| {
+        rejection(Method::POST, SEGMENTS, filter, expected).await;
     };
     add(
         json!(["not", ["is", "visit:color", ["red"]]]),
@@ -201,9 +201,9 @@ async fn a_segment_that_no_report_could_use_is_refused() {
     let (status, second) = send(Method::POST, SEGMENTS, named(&first)).await;
     assert_eq!(status, StatusCode::CREATED, "{second}");
     let one = format!("{SEGMENTS}/{}", first["id"]);
-    refused(Method::PUT, &one, named(&second), "stands within itself").await;
+    rejection(Method::PUT, &one, named(&second), "stands within itself").await;
 
-    // One that was right when it was kept stays there to be read and mended.
+    // A segment that was valid when saved is kept, so that it can be read and corrected.
     node.admin(Method::DELETE, &format!("{GOALS}/1"), json!({}))
         .await;
     let listed = node.admin(Method::GET, SEGMENTS, json!({})).await;
@@ -211,34 +211,34 @@ async fn a_segment_that_no_report_could_use_is_refused() {
     let query = json!({
         "site_id": "one.test", "metrics": ["visitors"], "date_range": "day", "filters": [named(&second)],
     });
-    let asked = node.send(
+    let request = node.send(
         Method::POST,
         "/api/v2/query",
         Some(&token),
         query.to_string(),
     );
-    let (status, answer) = asked.await;
-    assert_eq!(status, StatusCode::BAD_REQUEST, "{answer}");
-    assert_eq!(answer["error"], "there is no goal \"Purchase\"");
+    let (status, response) = request.await;
+    assert_eq!(status, StatusCode::BAD_REQUEST, "{response}");
+    assert_eq!(response["error"], "there is no goal \"Purchase\"");
 }
 
 #[tokio::test]
-async fn both_protocols_know_the_same_records() {
-    let node = with_sites().await;
+async fn http_and_grpc_share_the_same_records() {
+    let node = node_with_sites().await;
     let text = "<img src=x onerror=alert(1)> =1+1";
-    let note =
+    let annotation =
         json!({"at": "2026-12-21T10:00:00+01:00", "text": text, "link": "https://one.test/"});
-    let made = node.admin(Method::POST, ANNOTATIONS, note).await;
+    let created = node.admin(Method::POST, ANNOTATIONS, annotation).await;
     assert_eq!(
-        (&made["text"], &made["at"]),
+        (&created["text"], &created["at"]),
         (&json!(text), &json!("2026-12-21T09:00:00Z"))
     );
     let channel = Endpoint::from_shared(node.grpc.clone()).unwrap();
     let mut client = AdminClient::new(channel.connect().await.unwrap());
     let bearer = format!("Bearer {}", node.token().trim());
     let domain = || "one.test".to_owned();
-    let asked = v1::ListAnnotationsRequest { domain: domain() };
-    let found = client.list_annotations(with(&bearer, asked)).await.unwrap();
+    let request = v1::ListAnnotationsRequest { domain: domain() };
+    let found = client.list_annotations(authorized_request(&bearer, request)).await.unwrap();
     let found = &found.into_inner().annotations[0];
     assert_eq!((&*found.text, &*found.link), (text, "https://one.test/"));
     let segment = v1::AddSegmentRequest {
@@ -246,13 +246,13 @@ async fn both_protocols_know_the_same_records() {
         name: "Buyers".into(),
         filters_json: buyers()["filters"].to_string(),
     };
-    let added = client.add_segment(with(&bearer, segment.clone())).await;
+    let added = client.add_segment(authorized_request(&bearer, segment.clone())).await;
     let added = added.unwrap().into_inner();
     let listed = node.admin(Method::GET, SEGMENTS, json!({})).await;
     assert_eq!(listed["segments"][0]["id"], added.id);
     assert_eq!(listed["segments"][0]["filters"], buyers()["filters"]);
     let again = client
-        .add_segment(with(&bearer, segment))
+        .add_segment(authorized_request(&bearer, segment))
         .await
         .unwrap_err();
     assert_eq!(again.code(), tonic::Code::AlreadyExists, "{again}");
@@ -262,18 +262,18 @@ async fn both_protocols_know_the_same_records() {
         id: goals["goals"][0]["id"].as_str().unwrap().parse().unwrap(),
     };
     client
-        .remove_goal(with(&bearer, goal.clone()))
+        .remove_goal(authorized_request(&bearer, goal.clone()))
         .await
         .unwrap();
     let goals = node.admin(Method::GET, GOALS, json!({})).await;
     assert_eq!(goals, json!({"goals": []}));
-    let again = client.remove_goal(with(&bearer, goal)).await.unwrap_err();
+    let again = client.remove_goal(authorized_request(&bearer, goal)).await.unwrap_err();
     assert_eq!(again.code(), tonic::Code::NotFound, "{again}");
 }
 
 #[tokio::test]
-async fn reports_of_both_protocols_take_segments_and_filters() {
-    let node = with_sites().await;
+async fn http_and_grpc_reports_accept_segments_and_filters() {
+    let node = node_with_sites().await;
     let view = |visitor: &str, referrer: &str| json!({"name": "pageview", "url": "https://one.test/", "referrer": referrer, "visitor": visitor, "user_agent": BROWSER});
     let google = "https://www.google.com/";
     let events = [view("a", google), view("b", google), view("c", "")];
@@ -296,7 +296,7 @@ async fn reports_of_both_protocols_take_segments_and_filters() {
             "dimensions": ["visit:source", "event:page"], "filters": [filter],
         });
         let json = query.to_string();
-        let report = client.query(with(&bearer, v1::QueryRequest { json })).await;
+        let report = client.query(authorized_request(&bearer, v1::QueryRequest { json })).await;
         report.map(|report| {
             let report: Value = serde_json::from_str(&report.get_ref().json).unwrap();
             report["results"].clone()
@@ -313,9 +313,9 @@ async fn reports_of_both_protocols_take_segments_and_filters() {
         let expected = json!([{"dimensions": [source, "/"], "metrics": [visitors]}]);
         assert_eq!(rows(filter).await.unwrap(), expected);
     }
-    let refused = rows(json!(["is", "visit:color", ["red"]]))
+    let rejection = rows(json!(["is", "visit:color", ["red"]]))
         .await
         .unwrap_err();
-    assert_eq!(refused.code(), tonic::Code::InvalidArgument, "{refused}");
-    assert!(refused.message().contains("visit:color"), "{refused}");
+    assert_eq!(rejection.code(), tonic::Code::InvalidArgument, "{rejection}");
+    assert!(rejection.message().contains("visit:color"), "{rejection}");
 }

@@ -1,5 +1,5 @@
-//! The sixteen example queries of Plausible's Stats API reference, as it has them, on events whose answers are counted by
-//! hand.
+//! Runs the sixteen example queries of Plausible's Stats API reference, unchanged, on a small set of events with known
+//! results.
 
 use jiff::{Timestamp, ToSpan as _, civil::Date, tz::TimeZone};
 use reqwest::Method;
@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::support::{
     TestNode,
-    ring::{LOOK, PATIENCE, until_all_is_used},
+    ring::{POLL_INTERVAL, TIMEOUT, wait_for_latest_features},
 };
 
 const SITE: &str = "dummy.site";
@@ -17,7 +17,7 @@ const MAC: &str =
     "Mozilla/5.0 (Macintosh; Intel Mac OS X 10.15; rv:140.0) Gecko/20100101 Firefox/140.0";
 const WINDOWS: &str =
     "Mozilla/5.0 (Windows NT 10.0; Win64; x64; rv:140.0) Gecko/20100101 Firefox/140.0";
-/// With addresses in Estonia, the United States, the Netherlands, and nowhere.
+/// Visitors with addresses in Estonia, the United States, the Netherlands and a private network.
 const VISITORS: [(&str, &str, &str); 10] = [
     ("ada", "193.40.5.162", LINUX),
     ("bo", "8.8.8.8", MAC),
@@ -31,18 +31,18 @@ const VISITORS: [(&str, &str, &str); 10] = [
     ("nell", "10.0.0.2", LINUX),
 ];
 
-/// A zone in which it is noon: no test meets midnight, and the morning has passed.
-struct Noon {
+/// A time zone in which it is noon, so that no test crosses midnight and the morning hours are in the past.
+struct NoonZone {
     zone: TimeZone,
     name: String,
     today: Date,
 }
 
-impl Noon {
+impl NoonZone {
     fn new() -> Self {
         let now = Timestamp::now();
         let hours = 12 - now.to_zoned(TimeZone::UTC).hour();
-        // These names have the sign of the sun's way.
+        // In `Etc/GMT` names, positive offsets are west of UTC.
         let name = match hours {
             0 => "Etc/GMT".to_owned(),
             hours => format!("Etc/GMT{:+}", -hours),
@@ -56,16 +56,16 @@ impl Noon {
         self.today - days_ago.days()
     }
 
-    async fn site(&self) -> TestNode {
-        let soon = [("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")];
-        let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &soon);
+    async fn start_node_with_site(&self) -> TestNode {
+        let fast_checkpoints = [("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")];
+        let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &fast_checkpoints);
         let site = json!({"domain": SITE, "timezone": self.name});
         node.admin(Method::POST, "/api/v1/sites", site).await;
-        until_all_is_used(&node).await;
+        wait_for_latest_features(&node).await;
         node
     }
 
-    /// One event a line: days ago, local time, visitor, name, page, and a property or an amount.
+    /// Sends one event per line: days ago, local time, visitor, name, page, and optionally a property or an amount.
     async fn send(&self, node: &TestNode, lines: &str) {
         let events = lines.trim().lines().map(|line| {
             let words: Vec<&str> = line.split_whitespace().collect();
@@ -97,23 +97,23 @@ impl Noon {
     }
 }
 
-/// Waits until all events count, late ones too.
-async fn until_counted(node: &TestNode, events: u64) {
-    let begin = Instant::now();
+/// Waits until all events are counted, including late ones.
+async fn wait_for_count(node: &TestNode, events: u64) {
+    let started_at = Instant::now();
     let total = json!({"site_id": SITE, "metrics": ["events"], "date_range": "all"});
     loop {
         let counted = node.metrics(total.clone()).await;
         if counted == json!([events]) {
             return;
         }
-        assert!(begin.elapsed() < PATIENCE, "{counted} of {events}");
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "{counted} of {events}");
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-/// Six visitors within the last seven days, two of today, three of 2024.
-async fn visited(noon: &Noon) -> TestNode {
-    let node = noon.site().await;
+/// Starts a node with six visitors in the last seven days, two today and three in 2024.
+async fn node_with_visits(noon: &NoonZone) -> TestNode {
+    let node = noon.start_node_with_site().await;
     for (name, condition, value) in [
         ("Signup", "event", "Signup"),
         ("PurchaseUSD", "event", "PurchaseUSD"),
@@ -154,21 +154,21 @@ async fn visited(noon: &Noon) -> TestNode {
     let log = log.to_str().unwrap();
     let imported = node.cli(&["import", "access-log", "--site", SITE, log]);
     assert!(imported.status.success(), "{imported:?}");
-    until_counted(&node, 12 + 3).await;
+    wait_for_count(&node, 12 + 3).await;
     node
 }
 
-/// Asks, holds the shape of the answer against the reference, and gives its rows.
-async fn ask(node: &TestNode, body: &Value) -> Value {
-    let answer = node
+/// Runs a query, checks that the response has the shape given in the reference, and returns it.
+async fn query_and_check_shape(node: &TestNode, body: &Value) -> Value {
+    let response = node
         .admin(Method::POST, "/api/v2/query", body.clone())
         .await;
     let keys = |value: &Value| {
         let fields = value.as_object().unwrap().keys();
         fields.cloned().collect::<Vec<_>>()
     };
-    assert_eq!(keys(&answer), ["meta", "query", "results"], "{answer}");
-    let query = &answer["query"];
+    assert_eq!(keys(&response), ["meta", "query", "results"], "{response}");
+    let query = &response["query"];
     assert_eq!(
         keys(query),
         [
@@ -187,7 +187,7 @@ async fn ask(node: &TestNode, body: &Value) -> Value {
         (&json!(SITE), &body["metrics"])
     );
     let length = |list: &Value| list.as_array().map_or(0, Vec::len);
-    for row in answer["results"].as_array().unwrap() {
+    for row in response["results"].as_array().unwrap() {
         assert_eq!(keys(row), ["dimensions", "metrics"], "{row}");
         assert_eq!(length(&row["metrics"]), length(&body["metrics"]), "{row}");
         assert_eq!(
@@ -197,21 +197,21 @@ async fn ask(node: &TestNode, body: &Value) -> Value {
         );
     }
     let include = &body["include"];
-    let meta = &answer["meta"];
+    let meta = &response["meta"];
     assert_eq!(meta["total_rows"].is_u64(), include["total_rows"] == true);
     assert_eq!(
         meta["time_labels"].is_array(),
         include["time_labels"] == true
     );
-    // Imported events are events like all others.
+    // Imported events are treated like all other events.
     assert_eq!(meta["imports_included"], include["imports"] == true);
-    answer
+    response
 }
 
 #[tokio::test]
-async fn the_examples_of_the_reference_have_their_answers() {
-    let noon = Noon::new();
-    let node = visited(&noon).await;
+async fn reference_examples_return_the_expected_results() {
+    let noon = NoonZone::new();
+    let node = node_with_visits(&noon).await;
     let rows = |rows: &[(Value, &[&str])]| {
         let rows = rows.iter();
         let rows =
@@ -274,11 +274,11 @@ async fn the_examples_of_the_reference_have_their_answers() {
                     ]],
                 ],
             }),
-            // Ada by her country, Bo without a campaign; not Cy.
+            // Ada matches by country and Bo by having no campaign. Cy does not match.
             rows(&[(json!([2]), &[])]),
         ),
         (
-            "small and capital letters",
+            "case-insensitive filter",
             json!({
                 "site_id": SITE, "metrics": ["visitors"], "date_range": "7d",
                 "filters": [["contains", "event:page", ["blog"], {"case_sensitive": false}]],
@@ -372,7 +372,7 @@ async fn the_examples_of_the_reference_have_their_answers() {
                 "site_id": SITE, "metrics": ["total_revenue"], "date_range": "all",
                 "filters": [["is", "event:goal", ["PurchaseUSD", "PurchaseEUR"]]],
             }),
-            // A list in place of the reference's null.
+            // Ringtail returns a list where the reference has null.
             rows(&[(json!([[euros, dollars]]), &[])]),
         ),
         (
@@ -385,38 +385,38 @@ async fn the_examples_of_the_reference_have_their_answers() {
         ),
     ];
     let mut wrong = Vec::new();
-    for (name, body, expect) in examples {
-        let answer = ask(&node, &body).await;
-        if answer["results"] != expect {
+    for (name, body, expected) in examples {
+        let response = query_and_check_shape(&node, &body).await;
+        if response["results"] != expected {
             wrong.push(format!(
-                "{name}: {}\ninstead of {expect}",
-                answer["results"]
+                "{name}: {}\ninstead of {expected}",
+                response["results"]
             ));
         }
         match name {
             "hours with labels" => {
-                let labels = answer["meta"]["time_labels"].as_array().unwrap();
+                let labels = response["meta"]["time_labels"].as_array().unwrap();
                 assert_eq!((labels.len(), &labels[1]), (24, &json!(one)));
             }
-            "pages of rows" => assert_eq!(answer["meta"]["total_rows"], 5),
+            "pages of rows" => assert_eq!(response["meta"]["total_rows"], 5),
             _ => {}
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-/// In the reference an empty text stands for a visit without a country.
+/// In the reference, an empty string stands for a visit without a country.
 #[tokio::test]
-async fn an_empty_value_stands_for_none() {
-    let noon = Noon::new();
-    let node = noon.site().await;
+async fn empty_filter_value_matches_missing_values() {
+    let noon = NoonZone::new();
+    let node = noon.start_node_with_site().await;
     let visits = "
         0 01:00 ada  pageview /
         0 01:00 ned  pageview /
         0 01:00 nell pageview /";
     noon.send(&node, visits).await;
-    until_counted(&node, 3).await;
-    for (operator, expect) in [("is", 2), ("is_not", 1)] {
+    wait_for_count(&node, 3).await;
+    for (operator, expected) in [("is", 2), ("is_not", 1)] {
         let query = json!({
             "site_id": SITE, "metrics": ["visitors"], "date_range": "day",
             "filters": [[operator, "visit:country_name", [""]]],

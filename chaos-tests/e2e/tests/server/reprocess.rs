@@ -1,4 +1,4 @@
-//! History under other rules, on real nodes.
+//! Tests of reprocessing history under new rules on real nodes.
 
 use std::{collections::BTreeMap, fs, process::Output};
 
@@ -11,27 +11,27 @@ use tokio::time::{Instant, sleep};
 use crate::support::{
     PARTITIONS, TestNode, WITHOUT_ARCHIVE,
     ring::{
-        BROWSER, LOOK, PATIENCE, SITE, beacon, count, is_settled, send, until_all_is_used,
-        until_counted, until_ring,
+        BROWSER, POLL_INTERVAL, TIMEOUT, SITE, beacon, count, is_converged, send, wait_for_latest_features,
+        wait_for_count, wait_for_ring,
     },
 };
 
-const OWN: &[(&str, &str)] = &[
+const LOCAL_ARCHIVE: &[(&str, &str)] = &[
     ("RINGTAIL_ARCHIVE", "own"),
     ("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1"),
 ];
-/// Taken for a robot because of what it calls itself beside.
+/// A user agent that is classified as a bot because it also names Googlebot.
 const KIOSK: &str = "Mozilla/5.0 (compatible; Googlebot/2.1; KioskBrowser/2.1)";
 const KIOSKS_ARE_PEOPLE: &str = "[bots]\nare_not = \"KioskBrowser\"\n";
 
 fn start() -> TestNode {
-    TestNode::start_with(tempfile::tempdir().unwrap(), &[], OWN)
+    TestNode::start_with(tempfile::tempdir().unwrap(), &[], LOCAL_ARCHIVE)
 }
 
-/// A node alone, as soon as it is sure that it uses all that it knows.
-async fn start_alone() -> TestNode {
+/// Starts a single node and waits until it uses the newest features.
+async fn start_single_node() -> TestNode {
     let node = start();
-    until_all_is_used(&node).await;
+    wait_for_latest_features(&node).await;
     node
 }
 
@@ -40,20 +40,20 @@ async fn add_site(node: &TestNode, domain: &str) {
     node.admin(Method::POST, "/api/v1/sites", site).await;
 }
 
-fn path_of(domain: &str) -> String {
+fn reprocess_path(domain: &str) -> String {
     format!("/api/v1/sites/{domain}/reprocess")
 }
 
 async fn state(node: &TestNode, token: &str, domain: &str) -> Value {
     let (status, state) = node
-        .send(Method::GET, &path_of(domain), Some(token), "")
+        .send(Method::GET, &reprocess_path(domain), Some(token), "")
         .await;
     assert_eq!(status, StatusCode::OK, "{state}");
     state
 }
 
-/// Events in the archive, as a node knows it.
-async fn sealed(node: &TestNode, token: &str) -> u64 {
+/// Returns the number of events in the archive, as seen by this node.
+async fn archived_events(node: &TestNode, token: &str) -> u64 {
     let path = "/api/v1/archive";
     let (status, archive) = node.send(Method::GET, path, Some(token), "").await;
     assert_eq!(status, StatusCode::OK, "{archive}");
@@ -65,23 +65,24 @@ async fn sealed(node: &TestNode, token: &str) -> u64 {
         .sum()
 }
 
-/// Seals until the archive holds so many events, stored drops among them.
-async fn until_sealed(node: &TestNode, token: &str, expect: u64) {
-    let begin = Instant::now();
+/// Triggers archiving until the archive holds `expected` events, including stored drops.
+async fn wait_until_archived(node: &TestNode, token: &str, expected: u64) {
+    let start = Instant::now();
     loop {
         post(node, token, "/api/v1/archive/seal").await;
-        let found = sealed(node, token).await;
-        if found == expect {
+        let found = archived_events(node, token).await;
+        if found == expected {
             return;
         }
-        assert!(found < expect && begin.elapsed() < PATIENCE, "{found}");
-        sleep(LOOK).await;
+        assert!(found < expected && start.elapsed() < TIMEOUT, "{found}");
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-/// Begins the next generation of a site and pauses it; its number. One that was built before that is given up.
-async fn begin_paused(node: &TestNode, token: &str, domain: &str) -> u64 {
-    let path = path_of(domain);
+/// Starts the next generation of a site, pauses it and returns its number. If the build finishes before the pause, it
+/// is cancelled and retried.
+async fn start_paused_build(node: &TestNode, token: &str, domain: &str) -> u64 {
+    let path = reprocess_path(domain);
     loop {
         post(node, token, &path).await;
         let paused = post(node, token, &format!("{path}/pause")).await;
@@ -93,41 +94,41 @@ async fn begin_paused(node: &TestNode, token: &str, domain: &str) -> u64 {
 }
 
 /// Waits until all replicas hold the next generation.
-async fn until_built(node: &TestNode, token: &str, domain: &str) -> Value {
-    let begin = Instant::now();
+async fn wait_until_built(node: &TestNode, token: &str, domain: &str) -> Value {
+    let start = Instant::now();
     loop {
         let state = state(node, token, domain).await;
         if state["next"]["is_complete"] == json!(true) {
             return state;
         }
-        assert!(begin.elapsed() < PATIENCE, "{state:#}");
-        sleep(LOOK).await;
+        assert!(start.elapsed() < TIMEOUT, "{state:#}");
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-fn said(output: &Output) -> String {
+fn combined_output(output: &Output) -> String {
     let (out, error) = (&output.stdout, &output.stderr);
     String::from_utf8_lossy(&[out.as_slice(), error.as_slice()].concat()).into_owned()
 }
 
-/// Runs the command line; it has to succeed.
+/// Runs a CLI command that must succeed, and returns its output.
 fn cli(node: &TestNode, arguments: &[&str]) -> String {
     let output = node.cli(arguments);
-    assert!(output.status.success(), "{arguments:?}: {}", said(&output));
-    said(&output)
+    assert!(output.status.success(), "{arguments:?}: {}", combined_output(&output));
+    combined_output(&output)
 }
 
-/// Runs the command line; it has to fail and to say why.
-fn refused(node: &TestNode, arguments: &[&str], why: &str) {
+/// Runs a CLI command that must fail with the given reason.
+fn assert_command_fails(node: &TestNode, arguments: &[&str], reason: &str) {
     let output = node.cli(arguments);
-    let said = said(&output);
-    assert!(!output.status.success(), "{arguments:?}: {said}");
-    assert!(said.contains(why), "{arguments:?}: {said}");
+    let printed = combined_output(&output);
+    assert!(!output.status.success(), "{arguments:?}: {printed}");
+    assert!(printed.contains(reason), "{arguments:?}: {printed}");
 }
 
 #[tokio::test]
-async fn a_rule_that_dropped_real_visitors_is_repaired_compared_switched_and_undone() {
-    let node = start_alone().await;
+async fn wrong_bot_rule_is_fixed_compared_switched_and_undone() {
+    let node = start_single_node().await;
     let token = node.token();
     add_site(&node, SITE).await;
     for page in 0..3 {
@@ -136,12 +137,12 @@ async fn a_rule_that_dropped_real_visitors_is_repaired_compared_switched_and_und
     for page in 0..4 {
         beacon(&node, KIOSK, page).await;
     }
-    until_counted(&node, &token, 3).await;
-    until_sealed(&node, &token, 7).await;
-    // These are in the log alone when the generation begins.
+    wait_for_count(&node, &token, 3).await;
+    wait_until_archived(&node, &token, 7).await;
+    // These events are only in the log when the build starts.
     beacon(&node, KIOSK, 4).await;
     beacon(&node, BROWSER, 5).await;
-    until_counted(&node, &token, 4).await;
+    wait_for_count(&node, &token, 4).await;
 
     let folder = tempfile::tempdir().unwrap();
     let rules = folder.path().join("kiosks.toml");
@@ -149,18 +150,18 @@ async fn a_rule_that_dropped_real_visitors_is_repaired_compared_switched_and_und
     let rules = rules.to_str().unwrap();
     let built = cli(&node, &["reprocess", "--site", SITE, "--rules", rules]);
     assert!(built.contains("kiosks.toml"), "{built}");
-    assert_eq!(count(&node, &token).await, Some(4), "the old one serves");
+    assert_eq!(count(&node, &token).await, Some(4), "the old generation must still serve");
 
     let diff = cli(&node, &["reprocess", "diff", "--site", SITE, "--json"]);
     let diff: Value = serde_json::from_str(&diff).unwrap();
     let metrics = diff["metrics"].as_array().unwrap();
-    let of = |name: &str| {
-        let place = metrics.iter().position(|metric| metric == name).unwrap();
+    let value_of = |name: &str| {
+        let position = metrics.iter().position(|metric| metric == name).unwrap();
         let row = &diff["rows"][0];
-        (row["before"][place].clone(), row["after"][place].clone())
+        (row["before"][position].clone(), row["after"][position].clone())
     };
-    assert_eq!(of("pageviews"), (json!(4), json!(9)), "{diff:#}");
-    assert_eq!(of("visitors"), (json!(1), json!(2)), "{diff:#}");
+    assert_eq!(value_of("pageviews"), (json!(4), json!(9)), "{diff:#}");
+    assert_eq!(value_of("visitors"), (json!(1), json!(2)), "{diff:#}");
     assert_eq!(metrics.len(), 9, "{metrics:?}");
     let by = ["reprocess", "diff", "--site", SITE, "--by", "event:page"];
     let by_page = cli(&node, &by);
@@ -168,30 +169,30 @@ async fn a_rule_that_dropped_real_visitors_is_repaired_compared_switched_and_und
 
     cli(&node, &["reprocess", "switch", "--site", SITE]);
     assert_eq!(count(&node, &token).await, Some(9));
-    // Both are fed: the new one under its rules, the former one as ever.
+    // Both generations are active: the new one under its rules, the former one under the old rules.
     beacon(&node, KIOSK, 6).await;
-    until_counted(&node, &token, 10).await;
+    wait_for_count(&node, &token, 10).await;
     cli(&node, &["reprocess", "undo", "--site", SITE]);
     assert_eq!(count(&node, &token).await, Some(4));
     cli(&node, &["reprocess", "switch", "--site", SITE]);
     assert_eq!(count(&node, &token).await, Some(10));
     cli(&node, &["reprocess", "accept", "--site", SITE]);
     let undo = ["reprocess", "undo", "--site", SITE];
-    refused(&node, &undo, "no former generation");
+    assert_command_fails(&node, &undo, "no former generation");
 
-    let node = TestNode::start_with(node.kill(), &[], OWN);
-    until_counted(&node, &token, 10).await;
+    let node = TestNode::start_with(node.kill(), &[], LOCAL_ARCHIVE);
+    wait_for_count(&node, &token, 10).await;
     beacon(&node, KIOSK, 7).await;
-    until_counted(&node, &token, 11).await;
-    // What the site's own rules count is no drop to whoever sent it.
+    wait_for_count(&node, &token, 11).await;
+    // An event that the site's own rules count is not reported to the sender as dropped.
     let event = json!({"domain": SITE, "name": "pageview", "url": format!("https://{SITE}/8")});
     let sent = reqwest::Client::new()
         .post(format!("{}/api/event", node.http))
         .header("user-agent", KIOSK)
         .body(event.to_string());
-    let answer = sent.send().await.unwrap();
-    assert_eq!(answer.headers().get("x-plausible-dropped"), None);
-    until_counted(&node, &token, 12).await;
+    let response = sent.send().await.unwrap();
+    assert_eq!(response.headers().get("x-plausible-dropped"), None);
+    wait_for_count(&node, &token, 12).await;
     let status = cli(&node, &["reprocess", "status", "--site", SITE]);
     assert!(
         status.contains("serving") && !status.contains("former"),
@@ -200,11 +201,11 @@ async fn a_rule_that_dropped_real_visitors_is_repaired_compared_switched_and_und
 }
 
 /// Page views in the sample log whose user agent names Googlebot, counted by the rules of `ops/sample/recompute.py`.
-const OF_GOOGLEBOT: i64 = 479;
+const GOOGLEBOT_PAGE_VIEWS: i64 = 479;
 
 #[tokio::test]
-async fn robots_of_an_import_are_kept_whole_and_what_was_not_kept_of_others_is_told() {
-    let node = start_alone().await;
+async fn imported_bot_events_are_all_kept_and_discarded_live_drops_are_reported() {
+    let node = start_single_node().await;
     let token = node.token();
     add_site(&node, SITE).await;
     let root = concat!(env!("CARGO_MANIFEST_DIR"), "/../../");
@@ -220,40 +221,40 @@ async fn robots_of_an_import_are_kept_whole_and_what_was_not_kept_of_others_is_t
     let json: Value = serde_json::from_str(&json).unwrap();
     let mut metrics = json["metrics"].as_array().unwrap().iter();
     let pageviews = metrics.position(|metric| metric == "pageviews").unwrap();
-    let of = |side: &str| json["rows"][0][side][pageviews].as_i64().unwrap();
-    assert_eq!(of("after") - of("before"), OF_GOOGLEBOT, "{json:#}");
+    let value_of = |side: &str| json["rows"][0][side][pageviews].as_i64().unwrap();
+    assert_eq!(value_of("after") - value_of("before"), GOOGLEBOT_PAGE_VIEWS, "{json:#}");
     assert_eq!(json["drops_not_kept"], json!(0));
 
     let robot =
         json!({"name": "pageview", "url": format!("https://{SITE}/"), "user_agent": "bingbot/2.0"});
     let events = json!({"site": SITE, "events": vec![robot; 1_000]}).to_string();
     let path = "/api/v1/events";
-    let (status, answer) = node.send(Method::POST, path, Some(&token), events).await;
-    assert!(status.is_success(), "{answer}");
-    // A minute's 600 are kept.
+    let (status, response) = node.send(Method::POST, path, Some(&token), events).await;
+    assert!(status.is_success(), "{response}");
+    // Only 600 drops per minute are kept.
     let not_kept = "400 dropped events came too fast to be kept";
-    let said = cli(&node, &diff);
-    assert!(said.contains(not_kept), "{said}");
-    let said = cli(&node, &["status"]);
-    assert!(said.contains(not_kept), "{said}");
+    let printed = cli(&node, &diff);
+    assert!(printed.contains(not_kept), "{printed}");
+    let printed = cli(&node, &["status"]);
+    assert!(printed.contains(not_kept), "{printed}");
 }
 
 #[tokio::test]
-async fn what_cannot_be_reprocessed_is_refused_with_its_reason() {
+async fn invalid_reprocessing_is_rejected_with_a_reason() {
     let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], WITHOUT_ARCHIVE);
     add_site(&node, SITE).await;
-    let begin = ["reprocess", "--site", SITE];
-    refused(&node, &begin, "archives nothing");
-    refused(&node, &["reprocess", "--site", "no.test"], "no site");
-    refused(&node, &["reprocess"], "--site");
+    let start = ["reprocess", "--site", SITE];
+    assert_command_fails(&node, &start, "archives nothing");
+    assert_command_fails(&node, &["reprocess", "--site", "no.test"], "no site");
+    assert_command_fails(&node, &["reprocess"], "--site");
 
-    let node = start_alone().await;
+    let node = start_single_node().await;
     add_site(&node, SITE).await;
     let folder = tempfile::tempdir().unwrap();
     let rules = folder.path().join("rules.toml");
     let rules = rules.to_str().unwrap();
-    let under = ["reprocess", "--site", SITE, "--rules", rules];
-    for (text, why) in [
+    let with_rules = ["reprocess", "--site", SITE, "--rules", rules];
+    for (text, reason) in [
         ("[bots]\nare = 7\n", "line 2"),
         ("[robots]\n", "robots"),
         ("[bots]\nare = '/(/'\n", "bots.are"),
@@ -261,18 +262,18 @@ async fn what_cannot_be_reprocessed_is_refused_with_its_reason() {
         ("[settings]\nvisit_timeout_minutes = 900\n", "1 to 240"),
     ] {
         fs::write(rules, text).unwrap();
-        refused(&node, &under, why);
+        assert_command_fails(&node, &with_rules, reason);
     }
     fs::write(rules, KIOSKS_ARE_PEOPLE).unwrap();
     let from = ["--from", "yesterday"];
-    let yesterday = [under.as_slice(), from.as_slice()].concat();
-    refused(&node, &yesterday, "neither a date");
-    refused(&node, &["reprocess", "undo", "--site", SITE], "no former");
+    let yesterday = [with_rules.as_slice(), from.as_slice()].concat();
+    assert_command_fails(&node, &yesterday, "neither a date");
+    assert_command_fails(&node, &["reprocess", "undo", "--site", SITE], "no former");
     for step in ["switch", "cancel", "pause", "resume"] {
         let command = ["reprocess", step, "--site", SITE];
-        refused(&node, &command, "not being reprocessed");
+        assert_command_fails(&node, &command, "not being reprocessed");
     }
-    refused(
+    assert_command_fails(
         &node,
         &["reprocess", "diff", "--site", SITE],
         "one generation only",
@@ -280,19 +281,20 @@ async fn what_cannot_be_reprocessed_is_refused_with_its_reason() {
 }
 
 #[tokio::test]
-async fn a_build_is_paused_goes_on_and_is_given_up() {
-    let node = start_alone().await;
+async fn build_can_be_paused_resumed_and_cancelled() {
+    let node = start_single_node().await;
     let token = node.token();
-    // Builders go from group to group: once the first site's is built, the turn of the other one has come, too.
+    // Builders process the groups in turn, so once the first site is built, the other site's group has been visited
+    // too.
     add_site(&node, "first.test").await;
     add_site(&node, SITE).await;
     for number in 0..10 {
         send(&node, &token, number).await;
     }
-    until_sealed(&node, &token, 10).await;
-    let generation = begin_paused(&node, &token, SITE).await;
+    wait_until_archived(&node, &token, 10).await;
+    let generation = start_paused_build(&node, &token, SITE).await;
     let again = ["reprocess", "--site", SITE, "--detach"];
-    refused(&node, &again, "already");
+    assert_command_fails(&node, &again, "already");
     cli(&node, &["reprocess", "--site", "first.test"]);
     cli(&node, &["reprocess", "pause", "--site", SITE]);
     let next = state(&node, &token, SITE).await["next"].take();
@@ -301,23 +303,23 @@ async fn a_build_is_paused_goes_on_and_is_given_up() {
         (&next["events"], &next["is_complete"]),
         (&json!(0), &json!(false))
     );
-    let ring = until_ring(&node, &token, "told", |_| true).await;
-    let told = ring["reprocessing"].as_array().unwrap().iter();
-    let told: Vec<_> = told
+    let ring = wait_for_ring(&node, &token, "told", |_| true).await;
+    let reported = ring["reprocessing"].as_array().unwrap().iter();
+    let reported: Vec<_> = reported
         .map(|one| (&one["site"], &one["why"], &one["is_paused"]))
         .collect();
     let (first, second, rules) = (json!("first.test"), json!(SITE), json!("rules"));
     let (no, yes) = (json!(false), json!(true));
-    assert_eq!(told, [(&first, &rules, &no), (&second, &rules, &yes)]);
+    assert_eq!(reported, [(&first, &rules, &no), (&second, &rules, &yes)]);
     let switch = ["reprocess", "switch", "--site", SITE];
-    let lacks = format!("does not hold generation {generation} of site 2 yet");
-    refused(&node, &switch, &lacks);
+    let missing_generation = format!("does not hold generation {generation} of site 2 yet");
+    assert_command_fails(&node, &switch, &missing_generation);
     cli(&node, &["reprocess", "resume", "--site", SITE]);
-    let state_now = until_built(&node, &token, SITE).await;
+    let state_now = wait_until_built(&node, &token, SITE).await;
     assert_eq!(state_now["next"]["progress"], json!(1.0));
     cli(&node, &["reprocess", "cancel", "--site", SITE]);
-    refused(&node, &switch, "not being reprocessed");
-    // A number is never used again.
+    assert_command_fails(&node, &switch, "not being reprocessed");
+    // Generation numbers are never reused.
     cli(&node, &["reprocess", "--site", SITE]);
     let state_now = state(&node, &token, SITE).await;
     assert_eq!(state_now["next"]["generation"], json!(generation + 1));
@@ -325,22 +327,22 @@ async fn a_build_is_paused_goes_on_and_is_given_up() {
 }
 
 #[tokio::test]
-async fn rules_may_spare_what_came_before_a_date() {
-    let node = start_alone().await;
+async fn rules_can_apply_from_a_date_on() {
+    let node = start_single_node().await;
     let token = node.token();
     add_site(&node, SITE).await;
     beacon(&node, BROWSER, 1).await;
     beacon(&node, KIOSK, 2).await;
-    until_counted(&node, &token, 1).await;
+    wait_for_count(&node, &token, 1).await;
     let folder = tempfile::tempdir().unwrap();
     let rules = folder.path().join("kiosks.toml");
     fs::write(&rules, KIOSKS_ARE_PEOPLE).unwrap();
     let rules = rules.to_str().unwrap();
-    for (from, expect) in [
+    for (from, expected) in [
         ("2999-01-01", "nothing differs"),
         ("2000-01-01T00:00:00Z", "pageviews"),
     ] {
-        let begin = [
+        let start = [
             "reprocess",
             "--site",
             SITE,
@@ -349,14 +351,14 @@ async fn rules_may_spare_what_came_before_a_date() {
             "--from",
             from,
         ];
-        cli(&node, &begin);
+        cli(&node, &start);
         let diff = cli(&node, &["reprocess", "diff", "--site", SITE]);
         assert!(diff.contains(expect), "from {from}: {diff}");
         cli(&node, &["reprocess", "cancel", "--site", SITE]);
     }
 }
 
-/// A rule of each kind but that about bots.
+/// One rule of each kind, except for bot rules.
 const RULES: &str = r#"
 [[channels]]
 channel = "Newsletter"
@@ -370,7 +372,7 @@ timezone = "Europe/Berlin"
 goals = [{ name = "Thanks", page = "/thanks" }]
 "#;
 
-/// A report for each rule, changed by it alone: dimension, metric, and what it says before and after.
+/// One report per rule that only this rule changes: dimension, metric, and the result before and after.
 const CHANGED: [(&str, &str, &str, &str); 5] = [
     (
         "event:page",
@@ -384,7 +386,7 @@ const CHANGED: [(&str, &str, &str, &str); 5] = [
         "Direct 2, Referral 1",
         "Direct 2, Newsletter 1",
     ),
-    // Who read on after 40 minutes came back before and has stayed after.
+    // The page view after 40 minutes starts a new visit under the old timeout, but not under the new one.
     ("time:month", "visits", "2025-05-01 4", "2025-05-01 3"),
     ("event:goal", "visitors", "", "Thanks 1"),
     (
@@ -395,7 +397,7 @@ const CHANGED: [(&str, &str, &str, &str); 5] = [
     ),
 ];
 
-/// All values of a dimension with their numbers, in the order of the values.
+/// Formats all values of a dimension with their metric, sorted by value.
 async fn report(node: &TestNode, dimension: &str, metric: &str) -> String {
     let query = json!({
         "site_id": SITE,
@@ -415,14 +417,14 @@ async fn report(node: &TestNode, dimension: &str, metric: &str) -> String {
 }
 
 #[tokio::test]
-async fn imported_history_is_archived_and_each_rule_changes_its_report_of_it() {
-    let node = start_alone().await;
+async fn imported_history_is_archived_and_each_rule_changes_its_report() {
+    let node = start_single_node().await;
     let token = node.token();
     add_site(&node, SITE).await;
     let log = node.path("access.log");
-    let letter = "https://spring.mailer.example/";
+    let newsletter_url = "https://spring.mailer.example/";
     let lines = [
-        (1, "10:00", "/a?q=1", letter),
+        (1, "10:00", "/a?q=1", newsletter_url),
         (2, "10:00", "/a?q=2", "-"),
         (2, "10:40", "/b", "-"),
         // Half past midnight in Berlin.
@@ -442,52 +444,52 @@ async fn imported_history_is_archived_and_each_rule_changes_its_report_of_it() {
         log.to_str().unwrap(),
     ];
     cli(&node, &import);
-    until_counted(&node, &token, 4).await;
-    until_sealed(&node, &token, 4).await;
+    wait_for_count(&node, &token, 4).await;
+    wait_until_archived(&node, &token, 4).await;
     for (dimension, metric, before, _) in CHANGED {
         assert_eq!(report(&node, dimension, metric).await, before);
     }
     let folder = tempfile::tempdir().unwrap();
     let rules = folder.path().join("rules.toml");
     fs::write(&rules, RULES).unwrap();
-    let begin = [
+    let start = [
         "reprocess",
         "--site",
         SITE,
         "--rules",
         rules.to_str().unwrap(),
     ];
-    cli(&node, &begin);
+    cli(&node, &start);
     cli(&node, &["reprocess", "switch", "--site", SITE]);
     for (dimension, metric, _, after) in CHANGED {
         assert_eq!(report(&node, dimension, metric).await, after);
     }
-    // The import goes on where it was: its position is part of every generation.
+    // The import resumes where it stopped, because its position is part of every generation.
     cli(&node, &import);
     assert_eq!(count(&node, &token).await, Some(4));
 }
 
 #[tokio::test]
-async fn nobody_switches_before_every_replica_has_said_that_it_is_ready() {
+async fn switch_requires_every_replica_to_be_ready() {
     let first = start();
     let token = first.token();
     add_site(&first, SITE).await;
-    let second = first.start_joining_with(OWN);
-    let third = first.start_joining_with(OWN);
+    let second = first.start_joining_with(LOCAL_ARCHIVE);
+    let third = first.start_joining_with(LOCAL_ARCHIVE);
     for node in [&first, &second, &third] {
-        until_ring(node, &token, "settled on three", |ring| is_settled(ring, 3)).await;
+        wait_for_ring(node, &token, "converged on three nodes", |ring| is_converged(ring, 3)).await;
     }
     send(&first, &token, 1).await;
-    post(&second, &token, &path_of(SITE)).await;
-    until_built(&second, &token, SITE).await;
+    post(&second, &token, &reprocess_path(SITE)).await;
+    wait_until_built(&second, &token, SITE).await;
     third.freeze();
-    let path = format!("{}/switch", path_of(SITE));
-    let (status, answer) = first.send(Method::POST, &path, Some(&token), "{}").await;
-    assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE, "{answer}");
-    assert!(answer.to_string().contains("does not answer"), "{answer}");
+    let path = format!("{}/switch", reprocess_path(SITE));
+    let (status, response) = first.send(Method::POST, &path, Some(&token), "{}").await;
+    assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE, "{response}");
+    assert!(response.to_string().contains("does not answer"), "{response}");
     third.go_on();
     post(&first, &token, &path).await;
-    // Who has seen the new generation sees no other one again, whichever node answers.
+    // A client that has seen the new generation never sees the old one again, on any node.
     let mut query = json!({"site_id": SITE, "metrics": ["pageviews"], "date_range": "all"});
     for node in [&first, &second, &third, &first] {
         let begin = Instant::now();
@@ -499,8 +501,8 @@ async fn nobody_switches_before_every_replica_has_said_that_it_is_ready() {
             if status.is_success() {
                 break report;
             }
-            assert!(begin.elapsed() < PATIENCE, "{status} {report}");
-            sleep(LOOK).await;
+            assert!(begin.elapsed() < TIMEOUT, "{status} {report}");
+            sleep(POLL_INTERVAL).await;
         };
         assert_eq!(report["meta"]["generation"], json!(1), "{report:#}");
         assert_eq!(report["results"][0]["metrics"][0], json!(1));
@@ -508,37 +510,37 @@ async fn nobody_switches_before_every_replica_has_said_that_it_is_ready() {
     }
 }
 
-/// A request that succeeds, perhaps not at once: a busy node may be late to say that it is there.
+/// Sends a POST request and retries on 503, because a busy node may report its state late.
 async fn post(node: &TestNode, token: &str, path: &str) -> Value {
-    let begin = Instant::now();
+    let start = Instant::now();
     loop {
-        let (status, answer) = node.send(Method::POST, path, Some(token), "{}").await;
+        let (status, response) = node.send(Method::POST, path, Some(token), "{}").await;
         if status.is_success() {
-            return answer;
+            return response;
         }
         let is_possible = status == StatusCode::SERVICE_UNAVAILABLE;
         assert!(
-            is_possible && begin.elapsed() < PATIENCE,
-            "{path}: {status} {answer}"
+            is_possible && start.elapsed() < TIMEOUT,
+            "{path}: {status} {response}"
         );
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-/// The hashes of all sites' generations on a node.
+/// Returns the state hashes of all site generations on a node.
 async fn hashes(node: &TestNode, token: &str) -> Vec<(String, String)> {
-    let (status, answer) = node
+    let (status, response) = node
         .send(Method::GET, "/api/v1/ring/hashes", Some(token), "")
         .await;
-    assert_eq!(status, StatusCode::OK, "{answer}");
-    let groups = answer["groups"].as_array().unwrap().iter();
+    assert_eq!(status, StatusCode::OK, "{response}");
+    let groups = response["groups"].as_array().unwrap().iter();
     groups
         .flat_map(|group| group["sites"].as_object().unwrap())
         .map(|(site, hash)| (site.clone(), hash.as_str().unwrap().to_owned()))
         .collect()
 }
 
-/// Sends an event to each of many sites in one request.
+/// Sends one event to each of the sites, one request per site.
 async fn send_to_sites(node: &TestNode, token: &str, sites: usize, number: u64) {
     for site in 0..sites {
         let id = uuid::Uuid::from_u128((u128::from(number) << 64) + site as u128 + 1);
@@ -553,69 +555,69 @@ async fn send_to_sites(node: &TestNode, token: &str, sites: usize, number: u64) 
                 "visitor": visitor,
             }],
         });
-        let begin = Instant::now();
+        let start = Instant::now();
         loop {
             let path = "/api/v1/events";
-            let (status, answer) = node
+            let (status, response) = node
                 .send(Method::POST, path, Some(token), event.to_string())
                 .await;
             if status.is_success() {
                 break;
             }
-            assert!(begin.elapsed() < PATIENCE, "{site}: {status} {answer}");
-            sleep(LOOK).await;
+            assert!(start.elapsed() < TIMEOUT, "{site}: {status} {response}");
+            sleep(POLL_INTERVAL).await;
         }
     }
 }
 
-/// Who leads a group, as a node knows it; none while nobody is known to.
+/// Returns the leader of a group in a ring status, if one is known.
 fn leader(ring: &Value, group: GroupId) -> Option<u64> {
     let mut groups = ring["groups"].as_array().unwrap().iter();
     let found = groups.find(|found| found["group"] == json!(group.0));
     found.unwrap()["leader"].as_u64()
 }
 
-/// How many replicas hold the next generation of a site.
-async fn built(node: &TestNode, token: &str, domain: &str) -> usize {
+/// Returns the number of replicas that have built the site's next generation.
+async fn complete_replicas(node: &TestNode, token: &str, domain: &str) -> usize {
     let state = state(node, token, domain).await;
     let replicas = state["next"]["replicas"].as_array().unwrap().iter();
     let built = replicas.filter(|replica| replica["is_complete"] == json!(true));
     built.count()
 }
 
-/// The leader of a site's group is killed before the site's next generation is built. The others build it under their next
-/// leader.
-async fn one_dies_while_a_site_is_not_built(
+/// Kills the leader of a site's group before its next generation is built, and checks that the other replicas build it
+/// under a new leader.
+async fn kill_leader_during_build(
     nodes: &mut Vec<TestNode>,
     token: &str,
     domain: &str,
     site: SiteId,
 ) {
-    begin_paused(&nodes[0], token, domain).await;
+    start_paused_build(&nodes[0], token, domain).await;
     let group = SlotTable::even(PARTITIONS).unwrap().group_of(site);
     let is_led = |ring: &Value| leader(ring, group).is_some();
-    let ring = until_ring(&nodes[0], token, "led", is_led).await;
+    let ring = wait_for_ring(&nodes[0], token, "led", is_led).await;
     let dying = leader(&ring, group).unwrap();
-    // Nodes are numbered as they joined.
+    // Nodes are numbered in the order in which they joined.
     let dead = nodes.remove(dying as usize - 1).kill();
     let is_led = |ring: &Value| leader(ring, group).is_some_and(|leader| leader != dying);
-    until_ring(&nodes[0], token, "led by another one", is_led).await;
-    let built_by = built(&nodes[0], token, domain).await;
-    assert!(built_by < nodes.len(), "nothing is left to be built");
+    wait_for_ring(&nodes[0], token, "led by another node", is_led).await;
+    let built_by = complete_replicas(&nodes[0], token, domain).await;
+    assert!(built_by < nodes.len(), "the build finished before the leader was killed");
 
-    let path = path_of(domain);
+    let path = reprocess_path(domain);
     post(&nodes[0], token, &format!("{path}/resume")).await;
-    let begin = Instant::now();
-    while built(&nodes[0], token, domain).await < nodes.len() {
-        assert!(begin.elapsed() < PATIENCE, "it is not built");
-        sleep(LOOK).await;
+    let start = Instant::now();
+    while complete_replicas(&nodes[0], token, domain).await < nodes.len() {
+        assert!(start.elapsed() < TIMEOUT, "the generation was not built");
+        sleep(POLL_INTERVAL).await;
     }
-    nodes.push(TestNode::start_with(dead, &[], OWN));
+    nodes.push(TestNode::start_with(dead, &[], LOCAL_ARCHIVE));
 }
 
 #[tokio::test]
-async fn under_unchanged_rules_every_replica_has_the_same_state_again() {
-    // Each is built on three nodes that share the machine with other tests.
+async fn unchanged_rules_reproduce_the_same_state_on_every_replica() {
+    // The default is small because each site is built on three nodes that share the machine with other tests.
     let sites: usize =
         std::env::var("RINGTAIL_REPROCESSED_SITES").map_or(100, |sites| sites.parse().unwrap());
     let first = start();
@@ -623,42 +625,43 @@ async fn under_unchanged_rules_every_replica_has_the_same_state_again() {
     for site in 0..sites {
         add_site(&first, &format!("site-{site}.test")).await;
     }
-    let second = first.start_joining_with(OWN);
-    let third = first.start_joining_with(OWN);
+    let second = first.start_joining_with(LOCAL_ARCHIVE);
+    let third = first.start_joining_with(LOCAL_ARCHIVE);
     let mut nodes = vec![first, second, third];
     for node in &nodes {
-        until_ring(node, &token, "settled on three", |ring| is_settled(ring, 3)).await;
+        wait_for_ring(node, &token, "converged on three nodes", |ring| is_converged(ring, 3)).await;
     }
     for number in 0..4 {
         send_to_sites(&nodes[number as usize % 3], &token, sites, number).await;
     }
-    // Seals of whoever leads what, until most of it is in the archive.
+    // Trigger archiving on all leaders until most events are in the archive.
     let begin = Instant::now();
-    while sealed(&nodes[0], &token).await < 3 * sites as u64 {
+    while archived_events(&nodes[0], &token).await < 3 * sites as u64 {
         for node in &nodes {
             post(node, &token, "/api/v1/archive/seal").await;
         }
-        assert!(begin.elapsed() < PATIENCE, "nothing is sealed");
-        sleep(LOOK).await;
+        assert!(begin.elapsed() < TIMEOUT, "too few events were archived");
+        sleep(POLL_INTERVAL).await;
     }
     for site in 1..sites {
-        let path = path_of(&format!("site-{site}.test"));
+        let path = reprocess_path(&format!("site-{site}.test"));
         post(&nodes[site % 3], &token, &path).await;
     }
-    one_dies_while_a_site_is_not_built(&mut nodes, &token, "site-0.test", SiteId(1)).await;
+    kill_leader_during_build(&mut nodes, &token, "site-0.test", SiteId(1)).await;
     send_to_sites(&nodes[0], &token, sites, 4).await;
-    // In the order in which they were asked for: each wait is for one more.
+    // Wait in the order of the requests, so that each wait covers only one build.
     for site in (1..sites).chain([0]) {
-        until_built(&nodes[1], &token, &format!("site-{site}.test")).await;
+        wait_until_built(&nodes[1], &token, &format!("site-{site}.test")).await;
     }
     send_to_sites(&nodes[0], &token, sites, 5).await;
     for node in &nodes {
         let begin = Instant::now();
         loop {
             let hashes = hashes(node, &token).await;
-            // What was fed last may not be applied on this replica yet, but it is applied to both generations at once.
+            // The latest events may not be applied on this replica yet, but they are applied to both generations at
+            // once.
             let pairs = (1..=sites).map(|site| {
-                let of = |generation: u32| {
+                let value_of = |generation: u32| {
                     let name = match generation {
                         0 => site.to_string(),
                         later => format!("{site}#{later}"),
@@ -666,7 +669,7 @@ async fn under_unchanged_rules_every_replica_has_the_same_state_again() {
                     let found = hashes.iter().find(|(site, _)| *site == name);
                     found.map(|(_, hash)| hash.clone())
                 };
-                (site, of(0), of(1))
+                (site, value_of(0), value_of(1))
             });
             let differing: Vec<_> = pairs
                 .filter(|(_, before, after)| before.is_none() || before != after)
@@ -678,11 +681,11 @@ async fn under_unchanged_rules_every_replica_has_the_same_state_again() {
                 .iter()
                 .all(|(_, before, after)| before.is_none() || after.is_none());
             assert!(
-                is_missing && begin.elapsed() < PATIENCE,
+                is_missing && begin.elapsed() < TIMEOUT,
                 "{}: {differing:?}",
                 node.http
             );
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 }

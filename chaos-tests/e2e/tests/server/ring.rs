@@ -1,4 +1,4 @@
-//! Three real nodes as one ring: joining, writing and reading anywhere, and the death of a node.
+//! Tests of a ring of three real nodes: joining, reading and writing on any node, and node failure.
 
 use std::collections::BTreeSet;
 
@@ -24,12 +24,12 @@ async fn events_sent_to_any_node_are_counted_once_on_every_node() {
         send(&nodes[(number as usize + 1) % 3], &token, number).await;
     }
     for node in &nodes {
-        until_counted(node, &token, 60).await;
+        wait_for_count(node, &token, 60).await;
     }
 }
 
 #[tokio::test]
-async fn a_node_dies_and_the_others_go_on_and_it_comes_back() {
+async fn ring_survives_a_node_crash_and_the_node_catches_up() {
     let (mut nodes, token) = ring_of_three().await;
     for number in 0..30 {
         send(&nodes[number as usize % 3], &token, number).await;
@@ -39,8 +39,8 @@ async fn a_node_dies_and_the_others_go_on_and_it_comes_back() {
         send(&nodes[number as usize % 2], &token, number).await;
     }
     for node in &nodes {
-        until_counted(node, &token, 60).await;
-        until_ring(node, &token, "led by the two", |ring| {
+        wait_for_count(node, &token, 60).await;
+        wait_for_ring(node, &token, "led by the two survivors", |ring| {
             let groups = ring["groups"].as_array().unwrap();
             let led = groups.iter().map(|group| group["leader"].as_u64());
             led.collect::<BTreeSet<_>>()
@@ -48,26 +48,26 @@ async fn a_node_dies_and_the_others_go_on_and_it_comes_back() {
         })
         .await;
     }
-    let back = TestNode::start_in(data, &[]);
-    until_counted(&back, &token, 60).await;
-    send(&back, &token, 60).await;
-    for node in nodes.iter().chain([&back]) {
-        until_counted(node, &token, 61).await;
+    let restarted = TestNode::start_in(data, &[]);
+    wait_for_count(&restarted, &token, 60).await;
+    send(&restarted, &token, 60).await;
+    for node in nodes.iter().chain([&restarted]) {
+        wait_for_count(node, &token, 61).await;
     }
 }
 
 #[tokio::test]
-async fn changes_through_any_node_are_known_on_every_node() {
+async fn changes_through_any_node_reach_every_node() {
     let (nodes, token) = ring_of_three().await;
     for (number, node) in nodes.iter().enumerate() {
         let body = json!({"domain": format!("site{number}.test")}).to_string();
-        let (status, answer) = node
+        let (status, response) = node
             .send(Method::POST, "/api/v1/sites", Some(&token), body)
             .await;
-        assert_eq!(status, StatusCode::CREATED, "{answer}");
+        assert_eq!(status, StatusCode::CREATED, "{response}");
     }
     for node in &nodes {
-        let begin = Instant::now();
+        let started_at = Instant::now();
         loop {
             let (_, sites) = node
                 .send(Method::GET, "/api/v1/sites", Some(&token), "")
@@ -75,14 +75,14 @@ async fn changes_through_any_node_are_known_on_every_node() {
             if sites["sites"].as_array().unwrap().len() == 4 {
                 break;
             }
-            assert!(begin.elapsed() < PATIENCE, "{sites}");
-            sleep(LOOK).await;
+            assert!(started_at.elapsed() < TIMEOUT, "{sites}");
+            sleep(POLL_INTERVAL).await;
         }
     }
 }
 
-/// What a command prints on a node.
-fn said(node: &TestNode, token: &str, arguments: &[&str]) -> String {
+/// Runs a CLI command that must succeed, and returns its output.
+fn cli_output(node: &TestNode, token: &str, arguments: &[&str]) -> String {
     let output = node.cli_as(token, arguments);
     let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     assert!(output.status.success(), "{arguments:?}: {text}");
@@ -95,13 +95,13 @@ async fn a_drained_node_holds_nothing_and_can_be_removed() {
     for number in 0..30 {
         send(&nodes[number as usize % 3], &token, number).await;
     }
-    let plan = said(&nodes[1], &token, &["rebalance", "--dry-run"]);
+    let plan = cli_output(&nodes[1], &token, &["rebalance", "--dry-run"]);
     assert!(plan.contains("on their way:"), "{plan}");
-    let status = said(&nodes[1], &token, &["status"]);
+    let status = cli_output(&nodes[1], &token, &["status"]);
     assert!(status.contains(&nodes[2].peer), "{status}");
-    // Taken back at once, it keeps what it has.
-    said(&nodes[1], &token, &["drain", "3", "--force", "--no-wait"]);
-    assert!(said(&nodes[1], &token, &["activate", "3"]).contains("node 3: active"));
+    // A node that is reactivated at once keeps its replicas.
+    cli_output(&nodes[1], &token, &["drain", "3", "--force", "--no-wait"]);
+    assert!(cli_output(&nodes[1], &token, &["activate", "3"]).contains("node 3: active"));
     let drained = nodes[0].cli(&["drain", "3", "--force", "--json"]);
     assert!(
         drained.status.success(),
@@ -111,23 +111,23 @@ async fn a_drained_node_holds_nothing_and_can_be_removed() {
     let node: Value = serde_json::from_slice(&drained.stdout).unwrap();
     assert_eq!((&node["replicas"], &node["leads"]), (&json!(0), &json!(0)));
     drop(nodes.pop());
-    assert!(said(&nodes[0], &token, &["remove", "3"]).contains("node 3 does not answer"));
-    let audit = said(&nodes[1], &token, &["audit", "--limit", "20"]);
-    for expect in ["draining", "active", "left", "asked through the API"] {
-        assert!(audit.contains(expect), "{expect} is missing in {audit}");
+    assert!(cli_output(&nodes[0], &token, &["remove", "3"]).contains("node 3 does not answer"));
+    let audit = cli_output(&nodes[1], &token, &["audit", "--limit", "20"]);
+    for expected in ["draining", "active", "left", "asked through the API"] {
+        assert!(audit.contains(expected), "{expected} is missing in {audit}");
     }
     for number in 30..40 {
         send(&nodes[number as usize % 2], &token, number).await;
     }
     for node in &nodes {
-        until_counted(node, &token, 40).await;
+        wait_for_count(node, &token, 40).await;
     }
 }
 
 #[test]
-fn tokens_are_good_once_and_only_as_they_were_made() {
+fn join_tokens_are_single_use_and_must_be_unaltered() {
     let first = TestNode::start();
-    let refused = |arguments: &[&str], expect: &str| {
+    let assert_rejected = |arguments: &[&str], expected: &str| {
         let data = tempfile::tempdir().unwrap();
         let output = std::process::Command::new(crate::support::binary())
             .args(["serve", "--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0"])
@@ -140,49 +140,49 @@ fn tokens_are_good_once_and_only_as_they_were_made() {
             .unwrap();
         let text = String::from_utf8_lossy(&output.stderr).into_owned();
         assert!(!output.status.success(), "{arguments:?}");
-        assert!(text.contains(expect), "{arguments:?}: {text}");
+        assert!(text.contains(expected), "{arguments:?}: {text}");
     };
-    refused(&["--token", "junk"], "id.secret.fingerprint");
-    let strange = format!("1.{}.{}", "a".repeat(64), "b".repeat(64));
-    refused(&["--token", &strange], "UnknownIssuer");
-    let made = first.cli(&["token", "create"]);
-    let token = String::from_utf8(made.stdout).unwrap();
+    assert_rejected(&["--token", "junk"], "id.secret.fingerprint");
+    let foreign = format!("1.{}.{}", "a".repeat(64), "b".repeat(64));
+    assert_rejected(&["--token", &foreign], "UnknownIssuer");
+    let created = first.cli(&["token", "create"]);
+    let token = String::from_utf8(created.stdout).unwrap();
     let token = token.trim();
     let (_, fingerprint) = token.rsplit_once('.').unwrap();
     let wrong = format!("1.{}.{fingerprint}", "a".repeat(64));
-    refused(&["--token", &wrong], "refuses to let this node join");
+    assert_rejected(&["--token", &wrong], "refuses to let this node join");
     let join = ["--join", &first.peer, "--token", token];
     let _second = TestNode::start_in(tempfile::tempdir().unwrap(), &join);
-    refused(&["--token", token], "refuses to let this node join");
+    assert_rejected(&["--token", token], "refuses to let this node join");
 }
 
 #[tokio::test]
-async fn callers_without_a_certificate_reach_no_service_but_the_one_that_admits() {
+async fn callers_without_a_certificate_can_only_reach_the_join_service() {
     let first = TestNode::start();
-    let made = first.cli(&["token", "create"]);
-    let token = String::from_utf8(made.stdout).unwrap();
+    let created = first.cli(&["token", "create"]);
+    let token = String::from_utf8(created.stdout).unwrap();
     let (_, digits) = token.trim().rsplit_once('.').unwrap();
     let mut fingerprint = [0; 32];
     hex::decode_to_slice(digits, &mut fingerprint).unwrap();
     let channel = admission_channel(&first.peer, fingerprint).await.unwrap();
-    let is_refused = |status: Status| assert_eq!(status.code(), Code::Unauthenticated, "{status}");
+    let assert_unauthenticated = |status: Status| assert_eq!(status.code(), Code::Unauthenticated, "{status}");
     let mut raft = RaftClient::new(channel.clone());
     let vote = raft.vote(peer::VoteRequest::default()).await;
-    is_refused(vote.unwrap_err());
+    assert_unauthenticated(vote.unwrap_err());
     let appends = tokio_stream::iter([peer::AppendFrames::default()]);
-    is_refused(raft.replicate(appends).await.unwrap_err());
+    assert_unauthenticated(raft.replicate(appends).await.unwrap_err());
     let rows = tokio_stream::iter([peer::SnapshotChunk::default()]);
-    is_refused(raft.install_snapshot(rows).await.unwrap_err());
+    assert_unauthenticated(raft.install_snapshot(rows).await.unwrap_err());
     let mut ring = RingClient::new(channel.clone());
     let salts = ring.fetch_salts(peer::FetchSaltsRequest {}).await;
-    is_refused(salts.unwrap_err());
+    assert_unauthenticated(salts.unwrap_err());
     let entry = ring.propose(peer::ProposeRequest::default()).await;
-    is_refused(entry.unwrap_err());
+    assert_unauthenticated(entry.unwrap_err());
     let mut events = EventsClient::new(channel.clone());
     let kept = events
         .keep_spooled(peer::KeepSpooledRequest::default())
         .await;
-    is_refused(kept.unwrap_err());
+    assert_unauthenticated(kept.unwrap_err());
     let mut joining = JoiningClient::new(channel);
     let join = joining.join(peer::JoinRequest::default()).await;
     assert_eq!(join.unwrap_err().code(), Code::InvalidArgument);

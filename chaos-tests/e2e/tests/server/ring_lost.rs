@@ -1,4 +1,4 @@
-//! A machine that lost its disk, and comes back at its address with nothing but a token.
+//! Tests a machine that lost its disk and rejoins at its old address with only a join token.
 
 use ringtail_peers::admission_channel;
 use ringtail_proto::wire::peer::{self, joining_client::JoiningClient};
@@ -7,13 +7,13 @@ use tonic::{Code, Status};
 
 use crate::support::{
     TestNode,
-    ring::{is_settled, ring_of_three, send, until_counted, until_ring},
+    ring::{is_converged, ring_of_three, send, wait_for_count, wait_for_ring},
 };
 
 fn new_token(node: &TestNode) -> String {
-    let made = node.cli(&["token", "create"]);
-    assert!(made.status.success());
-    String::from_utf8(made.stdout).unwrap().trim().to_owned()
+    let created = node.cli(&["token", "create"]);
+    assert!(created.status.success());
+    String::from_utf8(created.stdout).unwrap().trim().to_owned()
 }
 
 fn state_of(ring: &Value, node: u64) -> &Value {
@@ -23,7 +23,7 @@ fn state_of(ring: &Value, node: u64) -> &Value {
 }
 
 #[tokio::test]
-async fn a_machine_without_its_disk_joins_at_its_old_address_and_takes_over_from_its_old_self() {
+async fn node_without_its_disk_rejoins_at_its_old_address_and_replaces_its_old_id() {
     let (mut nodes, token) = ring_of_three().await;
     for number in 0..30 {
         send(&nodes[number as usize % 3], &token, number).await;
@@ -40,24 +40,24 @@ async fn a_machine_without_its_disk_joins_at_its_old_address_and_takes_over_from
         "--token",
         &join_token,
     ];
-    let back = TestNode::start_in(tempfile::tempdir().unwrap(), &arguments);
-    assert_eq!(back.peer, address);
-    nodes.push(back);
+    let replacement = TestNode::start_in(tempfile::tempdir().unwrap(), &arguments);
+    assert_eq!(replacement.peer, address);
+    nodes.push(replacement);
     for node in &nodes {
-        until_ring(node, &token, "settled on the new three", |ring| {
-            is_settled(ring, 3) && *state_of(ring, 3) == json!("left")
+        wait_for_ring(node, &token, "converged on the new three nodes", |ring| {
+            is_converged(ring, 3) && *state_of(ring, 3) == json!("left")
         })
         .await;
     }
-    // Three whole replicas: any two carry on without the third.
+    // All three replicas are initialized, so any two can continue without the third.
     drop(nodes.remove(1).kill());
     send(&nodes[1], &token, 30).await;
     for node in &nodes {
-        until_counted(node, &token, 31).await;
+        wait_for_count(node, &token, 31).await;
     }
 }
 
-/// What a joiner at an address is told.
+/// Requests to join at the given peer address, and returns the response.
 async fn join_at(node: &TestNode, token: &str, address: &str) -> Result<peer::JoinReply, Status> {
     let (secret, digits) = token.rsplit_once('.').unwrap();
     let mut fingerprint = [0; 32];
@@ -78,29 +78,29 @@ async fn join_at(node: &TestNode, token: &str, address: &str) -> Result<peer::Jo
 }
 
 #[tokio::test]
-async fn nobody_takes_the_address_of_a_node_that_is_well_or_cannot_be_missed() {
+async fn address_of_a_healthy_or_recently_seen_node_cannot_be_taken() {
     let (mut nodes, _token) = ring_of_three().await;
     let join_token = new_token(&nodes[0]);
-    let refusal = loop {
-        let well = join_at(&nodes[0], &join_token, &nodes[1].peer).await;
-        let refusal = well.unwrap_err();
-        // It may take a moment to answer.
-        if refusal.code() != Code::Unavailable {
-            break refusal;
+    let rejection = loop {
+        let attempt = join_at(&nodes[0], &join_token, &nodes[1].peer).await;
+        let rejection = attempt.unwrap_err();
+        // The address's owner may take a moment to respond.
+        if rejection.code() != Code::Unavailable {
+            break rejection;
         }
     };
-    assert_eq!(refusal.code(), Code::PermissionDenied);
-    assert!(refusal.message().contains("node 2 is well"), "{refusal}");
-    // Nor does the node that is asked give its own away.
+    assert_eq!(rejection.code(), Code::PermissionDenied);
+    assert!(rejection.message().contains("node 2 is well"), "{rejection}");
+    // The node that handles the request does not give up its own address either.
     let own = join_at(&nodes[0], &join_token, &nodes[0].peer).await;
     assert!(own.unwrap_err().message().contains("node 1 is well"));
-    // One that was killed has its time first, so that a restart is no loss.
+    // A killed node gets a grace period, so that a restart is not treated as a loss.
     let address = nodes[2].peer.clone();
     drop(nodes.pop().unwrap().kill());
     let early = join_at(&nodes[0], &join_token, &address).await.unwrap_err();
     assert_eq!(early.code(), Code::Unavailable, "{early}");
     assert!(early.message().contains("to answer"), "{early}");
-    // Who only guesses learns nothing of all that.
+    // A caller with an invalid token learns nothing about the nodes.
     let (_, digits) = join_token.rsplit_once('.').unwrap();
     let guess = format!("99.{}.{digits}", "a".repeat(64));
     let guessed = join_at(&nodes[0], &guess, &address).await.unwrap_err();
@@ -108,10 +108,10 @@ async fn nobody_takes_the_address_of_a_node_that_is_well_or_cannot_be_missed() {
 }
 
 #[tokio::test]
-async fn a_node_that_alone_holds_a_group_is_not_given_up() {
+async fn only_holder_of_a_group_is_not_replaced() {
     let first = TestNode::start();
     let token = new_token(&first);
-    let refusal = join_at(&first, &token, &first.peer).await.unwrap_err();
-    assert_eq!(refusal.code(), Code::PermissionDenied, "{refusal}");
-    assert!(refusal.message().contains("belongs to node 1"), "{refusal}");
+    let rejection = join_at(&first, &token, &first.peer).await.unwrap_err();
+    assert_eq!(rejection.code(), Code::PermissionDenied, "{rejection}");
+    assert!(rejection.message().contains("belongs to node 1"), "{rejection}");
 }

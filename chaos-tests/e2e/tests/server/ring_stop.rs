@@ -1,4 +1,4 @@
-//! Nodes of a ring that are stopped in order: nobody notices.
+//! Tests that the graceful shutdown of a node is invisible to clients.
 
 use std::sync::{
     Arc,
@@ -14,11 +14,11 @@ use tonic::Request;
 
 use crate::support::{
     TestNode,
-    ring::{BROWSER, PATIENCE, SITE, is_settled, ring_of_three, until_counted, until_ring},
+    ring::{BROWSER, TIMEOUT, SITE, is_converged, ring_of_three, wait_for_count, wait_for_ring},
 };
 
 #[tokio::test]
-async fn a_node_that_stops_has_handed_over_what_it_led_and_ends_open_streams() {
+async fn stopping_node_transfers_leadership_and_ends_open_streams() {
     let (mut nodes, token) = ring_of_three().await;
     let (requests, outgoing) = mpsc::channel(4);
     let batch = CollectRequest {
@@ -39,9 +39,9 @@ async fn a_node_that_stops_has_handed_over_what_it_led_and_ends_open_streams() {
     let mut client = CollectorClient::connect(nodes[0].grpc.clone())
         .await
         .unwrap();
-    let answers = client.collect_stream(stream).await.unwrap();
-    let mut answers = answers.into_inner();
-    let ack = answers.message().await.unwrap().unwrap();
+    let responses = client.collect_stream(stream).await.unwrap();
+    let mut responses = responses.into_inner();
+    let ack = responses.message().await.unwrap().unwrap();
     assert_eq!((ack.sequence, ack.durable, ack.failure), (1, 1, None));
 
     let mut visitors = reqwest::Client::new()
@@ -51,21 +51,21 @@ async fn a_node_that_stops_has_handed_over_what_it_led_and_ends_open_streams() {
         .await
         .unwrap();
     assert!(visitors.status().is_success(), "{visitors:?}");
-    let first = timeout(PATIENCE, visitors.chunk()).await.unwrap();
+    let first = timeout(TIMEOUT, visitors.chunk()).await.unwrap();
     let first = first.unwrap().unwrap();
     assert!(first.starts_with(b"event: realtime"), "{first:?}");
     let visitors = tokio::spawn(visitors.text());
 
-    let _data = timeout(PATIENCE, nodes.remove(0).terminate())
+    let _data = timeout(TIMEOUT, nodes.remove(0).terminate())
         .await
         .unwrap();
-    // The client's side was open all the time.
-    assert_eq!(answers.message().await.unwrap(), None);
-    // It came to its own end: one that was cut off has none.
-    let rest = timeout(PATIENCE, visitors).await.unwrap().unwrap();
+    // The server ended the stream: the client's side stayed open throughout.
+    assert_eq!(responses.message().await.unwrap(), None);
+    // The stream ended cleanly. A truncated one would be an error.
+    let rest = timeout(TIMEOUT, visitors).await.unwrap().unwrap();
     assert!(rest.is_ok(), "{rest:?}");
     drop(requests);
-    // No election has had to find out that the node is gone: its last word was that others lead.
+    // No election timeout was needed, because the node transferred leadership before it exited.
     let (_, ring) = nodes[0]
         .send(Method::GET, "/api/v1/ring", Some(&token), "")
         .await;
@@ -74,10 +74,10 @@ async fn a_node_that_stops_has_handed_over_what_it_led_and_ends_open_streams() {
         let leader = group["leader"].as_u64();
         assert!(leader == Some(2) || leader == Some(3), "{group}");
     }
-    until_counted(&nodes[0], &token, 1).await;
+    wait_for_count(&nodes[0], &token, 1).await;
 }
 
-/// A request whose body never comes whole: a node that stops waits for it as long as it may.
+/// Opens a request whose body is never completed. A stopping node waits for it until the drain timeout.
 async fn unfinished_request(node: &TestNode) -> TcpStream {
     let address = node.http.trim_start_matches("http://");
     let mut stream = TcpStream::connect(address).await.unwrap();
@@ -89,16 +89,16 @@ async fn unfinished_request(node: &TestNode) -> TcpStream {
 }
 
 #[tokio::test]
-async fn a_node_that_drains_leads_nothing_even_when_leaders_are_lost() {
+async fn draining_node_does_not_lead_even_when_leaders_fail() {
     let (mut nodes, token) = ring_of_three().await;
     let data = nodes.remove(0).terminate().await;
     let slow = [("RINGTAIL_DRAIN_SECONDS_MAX", "600")];
     nodes.insert(0, TestNode::start_with(data, &[], &slow));
     for node in &nodes {
-        until_ring(node, &token, "settled again", |ring| is_settled(ring, 3)).await;
+        wait_for_ring(node, &token, "converged again", |ring| is_converged(ring, 3)).await;
     }
     let request = unfinished_request(&nodes[0]).await;
-    nodes[0].ask_to_end();
+    nodes[0].request_shutdown();
     let is_led_by = |ring: &Value, leaders: &[u64]| {
         let mut groups = ring["groups"].as_array().unwrap().iter();
         groups.all(|group| {
@@ -106,14 +106,14 @@ async fn a_node_that_drains_leads_nothing_even_when_leaders_are_lost() {
             leader.is_some_and(|leader| leaders.contains(&leader))
         })
     };
-    until_ring(&nodes[1], &token, "handed over", |ring| {
+    wait_for_ring(&nodes[1], &token, "handed over", |ring| {
         is_led_by(ring, &[2, 3])
     })
     .await;
-    // It votes to its end, and never for itself.
+    // The draining node keeps voting until it exits, but never for itself.
     let survivor = nodes.pop().unwrap();
     drop(nodes.pop().unwrap().kill());
-    until_ring(&survivor, &token, "led by the third", |ring| {
+    wait_for_ring(&survivor, &token, "led by the third", |ring| {
         is_led_by(ring, &[3])
     })
     .await;
@@ -122,20 +122,20 @@ async fn a_node_that_drains_leads_nothing_even_when_leaders_are_lost() {
 }
 
 #[tokio::test]
-async fn the_router_is_flushed_before_the_duties_end() {
+async fn router_is_flushed_before_background_jobs_end() {
     let (node, log) = TestNode::start_logged_at("debug");
-    drop(timeout(PATIENCE, node.terminate()).await.unwrap());
+    drop(timeout(TIMEOUT, node.terminate()).await.unwrap());
     let log = std::fs::read_to_string(log.path()).unwrap();
-    let position = |what: &str| log.find(what).unwrap_or_else(|| panic!("no {what}: {log}"));
+    let position = |text: &str| log.find(text).unwrap_or_else(|| panic!("no {text}: {log}"));
     assert!(position("nothing is on its way") < position("duties ended"));
 }
 
-/// Sends numbered page views until told to stop, each to whichever node takes its connection first, as a load balancer
-/// does; returns how many were taken.
-async fn visit(nodes: mpsc::Receiver<Vec<String>>, token: String, is_over: Arc<AtomicBool>) -> u64 {
+/// Sends numbered page views until `is_over` is set, each to the first node that accepts the connection, like a load
+/// balancer. Returns the number of accepted events.
+async fn send_through_balancer(nodes: mpsc::Receiver<Vec<String>>, token: String, is_over: Arc<AtomicBool>) -> u64 {
     let mut nodes = nodes;
     let mut addresses = nodes.recv().await.unwrap();
-    // A connection for each request: whether one that is kept is closed in time is the balancer's affair.
+    // Use one connection per request. Closing kept-alive connections in time is the load balancer's job.
     let client = Client::builder()
         .no_proxy()
         .pool_max_idle_per_host(0)
@@ -156,53 +156,53 @@ async fn visit(nodes: mpsc::Receiver<Vec<String>>, token: String, is_over: Arc<A
                 "visitor": format!("visitor {}", number % 7),
             }],
         });
-        let mut is_taken = false;
-        for turn in 0..addresses.len() {
-            let address = &addresses[(number as usize + turn) % addresses.len()];
+        let mut is_accepted = false;
+        for attempt in 0..addresses.len() {
+            let address = &addresses[(number as usize + attempt) % addresses.len()];
             let request = client
                 .post(format!("{address}/api/v1/events"))
                 .bearer_auth(&token)
                 .json(&event);
             match request.send().await {
-                Ok(answer) => {
-                    let status = answer.status();
-                    let text = answer.text().await.unwrap_or_default();
+                Ok(response) => {
+                    let status = response.status();
+                    let text = response.text().await.unwrap_or_default();
                     assert!(status.is_success(), "event {number}: {status} {text}");
-                    is_taken = true;
+                    is_accepted = true;
                     break;
                 }
-                // Nobody is there any more: the next node gets it, with the same id.
+                // The node is gone, so send the event to the next node with the same id.
                 Err(error) => assert!(error.is_connect() || error.is_request(), "{error:?}"),
             }
         }
-        assert!(is_taken, "no node takes event {number}");
+        assert!(is_accepted, "no node accepted event {number}");
         number += 1;
     }
     number
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_rolling_restart_refuses_no_event_and_loses_none() {
+async fn rolling_restart_rejects_and_loses_no_event() {
     let (mut nodes, token) = ring_of_three().await;
     let is_over = Arc::new(AtomicBool::new(false));
-    let (tell, told) = mpsc::channel(16);
+    let (address_sender, address_receiver) = mpsc::channel(16);
     let addresses = |nodes: &[TestNode]| nodes.iter().map(|node| node.http.clone()).collect();
-    tell.send(addresses(&nodes)).await.unwrap();
-    let visitor = tokio::spawn(visit(told, token.clone(), Arc::clone(&is_over)));
+    address_sender.send(addresses(&nodes)).await.unwrap();
+    let visitor = tokio::spawn(send_through_balancer(address_receiver, token.clone(), Arc::clone(&is_over)));
     for _ in 0..3 {
-        let data = timeout(PATIENCE, nodes.remove(0).terminate())
+        let data = timeout(TIMEOUT, nodes.remove(0).terminate())
             .await
             .unwrap();
         nodes.push(TestNode::start_in(data, &[]));
-        tell.send(addresses(&nodes)).await.unwrap();
+        address_sender.send(addresses(&nodes)).await.unwrap();
         for node in &nodes {
-            until_ring(node, &token, "settled again", |ring| is_settled(ring, 3)).await;
+            wait_for_ring(node, &token, "converged again", |ring| is_converged(ring, 3)).await;
         }
     }
     is_over.store(true, Ordering::Relaxed);
-    let taken = visitor.await.unwrap();
-    assert!(taken > 0);
+    let accepted = visitor.await.unwrap();
+    assert!(accepted > 0);
     for node in &nodes {
-        until_counted(node, &token, taken).await;
+        wait_for_count(node, &token, accepted).await;
     }
 }

@@ -1,4 +1,4 @@
-//! Browsers that are signed in: what the cookie opens, for whom, and until when.
+//! Tests of browser sessions: the permissions, origin checks and lifetime of the cookie.
 
 use reqwest::{
     Method, StatusCode,
@@ -6,14 +6,14 @@ use reqwest::{
 };
 use serde_json::{Value, json};
 
-use crate::support::{TestNode, ring::until_all_is_used};
+use crate::support::{TestNode, ring::wait_for_latest_features};
 
 const SIGN_IN: &str = "/api/v1/sign-in";
 const SESSION: &str = "/api/v1/session";
 const SITES: &str = "/api/v1/sites";
 
-/// A request with these headers alone.
-pub(crate) async fn ask(
+/// Sends a request with only the given headers.
+pub(crate) async fn send_with_headers(
     node: &TestNode,
     method: Method,
     path: &str,
@@ -27,17 +27,17 @@ pub(crate) async fn ask(
         .fold(request.json(&body), |request, (name, value)| {
             request.header(*name, *value)
         });
-    let answer = request.send().await.unwrap();
-    let (status, headers) = (answer.status(), answer.headers().clone());
-    let text = answer.text().await.unwrap();
+    let response = request.send().await.unwrap();
+    let (status, headers) = (response.status(), response.headers().clone());
+    let text = response.text().await.unwrap();
     let document = serde_json::from_str(&text).unwrap_or(Value::String(text));
     (status, headers, document)
 }
 
-/// Signs a browser in and returns what it sends from then on, and the whole cookie.
-pub(crate) async fn sign_in(node: &TestNode, how: Value) -> (String, String) {
-    let (status, headers, answer) = ask(node, Method::POST, SIGN_IN, &[], how).await;
-    assert_eq!(status, StatusCode::OK, "{answer}");
+/// Signs in, and returns the cookie's `name=value` pair and the full `Set-Cookie` value.
+pub(crate) async fn sign_in(node: &TestNode, credentials: Value) -> (String, String) {
+    let (status, headers, response) = send_with_headers(node, Method::POST, SIGN_IN, &[], credentials).await;
+    assert_eq!(status, StatusCode::OK, "{response}");
     let cookie = headers[SET_COOKIE].to_str().unwrap().to_owned();
     (cookie.split(';').next().unwrap().to_owned(), cookie)
 }
@@ -49,50 +49,50 @@ async fn status(
     headers: &[(&str, &str)],
 ) -> StatusCode {
     let site = json!({"domain": "new.test"});
-    let (status, _, _) = ask(node, method, path, headers, site).await;
+    let (status, _, _) = send_with_headers(node, method, path, headers, site).await;
     status
 }
 
 #[tokio::test]
-async fn a_browser_stays_signed_in_until_its_key_ends() {
+async fn browser_stays_signed_in_until_its_key_is_revoked() {
     let node = TestNode::start();
     let key = json!({"scope": "admin", "name": "Ada"});
     let key = node.admin(Method::POST, "/api/v1/keys", key).await;
     let secret = key["secret"].as_str().unwrap();
-    let (cookie, whole) = sign_in(&node, json!({"key": secret})).await;
+    let (cookie, set_cookie) = sign_in(&node, json!({"key": secret})).await;
     for part in ["Path=/", "HttpOnly", "SameSite=Lax", "Max-Age=7776000"] {
-        assert!(whole.contains(part), "{whole}");
+        assert!(set_cookie.contains(part), "{set_cookie}");
     }
     assert!(
-        !whole.contains("Secure") && !whole.contains(secret),
-        "{whole}"
+        !set_cookie.contains("Secure") && !set_cookie.contains(secret),
+        "{set_cookie}"
     );
-    let own = [("cookie", &*cookie), ("sec-fetch-site", "same-origin")];
-    let (status_now, headers, session) = ask(&node, Method::GET, SESSION, &own, json!({})).await;
+    let own_headers = [("cookie", &*cookie), ("sec-fetch-site", "same-origin")];
+    let (status_now, headers, session) = send_with_headers(&node, Method::GET, SESSION, &own_headers, json!({})).await;
     assert_eq!(status_now, StatusCode::OK, "{session}");
     assert_eq!(
         (&session["scope"], &session["site"]),
         (&json!("admin"), &Value::Null)
     );
     assert!(session["name"].as_str().unwrap().contains("Ada"));
-    assert_eq!(headers[SET_COOKIE], whole, "it lasts from now on");
+    assert_eq!(headers[SET_COOKIE], set_cookie, "the cookie's lifetime must be renewed");
 
-    // The node forgets nothing, for it knows nothing.
+    // Sessions survive a restart because the node stores no session state.
     let node = TestNode::start_in(node.kill(), &[]);
     assert_eq!(
-        status(&node, Method::GET, SITES, &own).await,
+        status(&node, Method::GET, SITES, &own_headers).await,
         StatusCode::OK
     );
     let other = node.start_joining();
     assert_eq!(
-        status(&other, Method::GET, SITES, &own).await,
+        status(&other, Method::GET, SITES, &own_headers).await,
         StatusCode::OK
     );
 
-    // A header goes first, whatever the cookie says.
+    // An `Authorization` header takes precedence over the cookie.
     let wrong = [
-        own[0],
-        own[1],
+        own_headers[0],
+        own_headers[1],
         ("authorization", "Bearer rt_read_unknown_key"),
     ];
     assert_eq!(
@@ -102,18 +102,18 @@ async fn a_browser_stays_signed_in_until_its_key_ends() {
     let path = format!("/api/v1/keys/{}", key["id"].as_str().unwrap());
     node.admin(Method::DELETE, &path, json!({})).await;
     assert_eq!(
-        status(&node, Method::GET, SITES, &own).await,
+        status(&node, Method::GET, SITES, &own_headers).await,
         StatusCode::UNAUTHORIZED
     );
 }
 
 #[tokio::test]
-async fn only_the_node_s_own_pages_act_for_who_is_signed_in() {
+async fn cookie_is_accepted_only_from_the_same_origin() {
     let node = TestNode::start();
     let (cookie, _) = sign_in(&node, json!({"key": node.token()})).await;
     let cookie = ("cookie", &*cookie);
     let origin = ("origin", &*node.http);
-    for (header, expect) in [
+    for (header, expected) in [
         (("sec-fetch-site", "cross-site"), StatusCode::FORBIDDEN),
         (("sec-fetch-site", "same-site"), StatusCode::FORBIDDEN),
         (("origin", "http://shop.test"), StatusCode::FORBIDDEN),
@@ -122,7 +122,7 @@ async fn only_the_node_s_own_pages_act_for_who_is_signed_in() {
         (origin, StatusCode::CREATED),
     ] {
         let found = status(&node, Method::POST, SITES, &[cookie, header]).await;
-        assert_eq!(found, expect, "{header:?}");
+        assert_eq!(found, expected, "{header:?}");
     }
     let foreign = [cookie, ("sec-fetch-site", "cross-site")];
     for path in [SITES, SESSION, "/api/v1/stats/aggregate?site_id=new.test"] {
@@ -137,11 +137,11 @@ async fn only_the_node_s_own_pages_act_for_who_is_signed_in() {
 }
 
 #[tokio::test]
-async fn signing_out_takes_the_cookie_away_and_leaves_the_key() {
+async fn signing_out_clears_the_cookie_and_keeps_the_key() {
     let node = TestNode::start();
     let (cookie, _) = sign_in(&node, json!({"key": node.token()})).await;
-    let own = [("cookie", &*cookie), ("origin", &*node.http)];
-    let (status, headers, _) = ask(&node, Method::DELETE, SESSION, &own, json!({})).await;
+    let own_headers = [("cookie", &*cookie), ("origin", &*node.http)];
+    let (status, headers, _) = send_with_headers(&node, Method::DELETE, SESSION, &own_headers, json!({})).await;
     assert_eq!(status, StatusCode::NO_CONTENT);
     let gone = headers[SET_COOKIE].to_str().unwrap();
     let (name, _) = cookie.split_once('=').unwrap();
@@ -150,25 +150,25 @@ async fn signing_out_takes_the_cookie_away_and_leaves_the_key() {
         "{gone}"
     );
     node.admin(Method::GET, SITES, json!({})).await;
-    for how in [
-        json!({"key": "nobody's key, but long enough"}),
+    for credentials in [
+        json!({"key": "an unknown key, but long enough"}),
         json!({"key": ""}),
     ] {
-        let (status, headers, _) = ask(&node, Method::POST, SIGN_IN, &[], how).await;
+        let (status, headers, _) = send_with_headers(&node, Method::POST, SIGN_IN, &[], credentials).await;
         assert_eq!(status, StatusCode::UNAUTHORIZED);
         assert!(!headers.contains_key(SET_COOKIE));
     }
 }
 
 #[tokio::test]
-async fn behind_tls_the_cookie_stays_there() {
+async fn cookie_is_secure_behind_tls() {
     let node = TestNode::start();
-    until_all_is_used(&node).await;
-    let how = json!({"key": node.token()});
+    wait_for_latest_features(&node).await;
+    let credentials = json!({"key": node.token()});
     let host = node.http.strip_prefix("http://").unwrap();
     let origin = format!("https://{host}");
     for header in [("origin", &*origin), ("x-forwarded-proto", "https")] {
-        let (_, headers, _) = ask(&node, Method::POST, SIGN_IN, &[header], how.clone()).await;
+        let (_, headers, _) = send_with_headers(&node, Method::POST, SIGN_IN, &[header], credentials.clone()).await;
         let cookie = headers[SET_COOKIE].to_str().unwrap();
         assert!(cookie.ends_with("; Secure"), "{header:?}: {cookie}");
     }

@@ -1,47 +1,47 @@
-//! Links that show a site's page to others: that page, as long as they last, and nothing else.
+//! Tests that a shared link grants access to one site's dashboard, only while it is valid, and to nothing else.
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
 use crate::{
-    session::{ask, sign_in},
-    support::{TestNode, ring::until_all_is_used},
+    session::{send_with_headers, sign_in},
+    support::{TestNode, ring::wait_for_latest_features},
 };
 
 const LINKS: &str = "/api/v1/sites/one.test/links";
 
-/// A node with two sites and a link to the first, whose secret comes last.
-async fn with_link(link: Value) -> (TestNode, Value, String) {
+/// Starts a node with two sites and a link to the first. Returns the node, the link and its secret.
+async fn node_with_link(link: Value) -> (TestNode, Value, String) {
     let node = TestNode::start();
     for domain in ["one.test", "two.test"] {
         node.admin(Method::POST, "/api/v1/sites", json!({"domain": domain}))
             .await;
     }
-    until_all_is_used(&node).await;
+    wait_for_latest_features(&node).await;
     let goal = json!({"name": "Purchase", "event": "Purchase"});
     node.admin(Method::POST, "/api/v1/sites/one.test/goals", goal)
         .await;
     let segment = json!({"name": "Buyers", "filters": [["is", "event:goal", ["Purchase"]]]});
     node.admin(Method::POST, "/api/v1/sites/one.test/segments", segment)
         .await;
-    let made = node.admin(Method::POST, LINKS, link).await;
-    let url = made["url"].as_str().unwrap();
+    let created = node.admin(Method::POST, LINKS, link).await;
+    let url = created["url"].as_str().unwrap();
     let page = format!("{}/one.test#token=", node.http);
     let secret = url.strip_prefix(&page).expect(url).to_owned();
-    (node, made, secret)
+    (node, created, secret)
 }
 
 #[tokio::test]
-async fn a_link_shows_one_page_and_opens_nothing_else() {
-    let (node, made, secret) = with_link(json!({"name": "Investors"})).await;
+async fn link_grants_one_dashboard_and_nothing_else() {
+    let (node, created, secret) = node_with_link(json!({"name": "Investors"})).await;
     let (ok, unknown, forbidden) = (StatusCode::OK, StatusCode::NOT_FOUND, StatusCode::FORBIDDEN);
     let report =
         |site: &str| json!({"site_id": site, "metrics": ["visitors"], "date_range": "day"});
     let with_generation = json!({"site_id": "one.test", "metrics": ["visitors"], "date_range": "day", "generation": 0});
     let none = json!({});
-    let one = format!("{LINKS}/{}", made["id"]);
+    let one = format!("{LINKS}/{}", created["id"]);
     let event = "/api/v1/events/0197f9a0-7b5e-7cc1-8a5e-2f1d3c4b5a69?site=one.test";
-    for (method, path, body, expect) in [
+    for (method, path, body, expected) in [
         (Method::GET, "/api/v1/sites", &none, ok),
         (Method::GET, "/api/v1/sites/one.test", &none, ok),
         (Method::GET, "/api/v1/sites/one.test/goals", &none, ok),
@@ -109,46 +109,46 @@ async fn a_link_shows_one_page_and_opens_nothing_else() {
         (Method::GET, "/api/v1/backups", &none, forbidden),
         (Method::GET, "/api/v1/archive", &none, forbidden),
     ] {
-        let answer = node.send(method.clone(), path, Some(&secret), body.to_string());
-        let (status, answer) = answer.await;
-        assert_eq!(status, expect, "{method} {path} {body}: {answer}");
-        let answer = answer.to_string();
-        assert!(!answer.contains("key ") || status != ok, "{path}: {answer}");
+        let response = node.send(method.clone(), path, Some(&secret), body.to_string());
+        let (status, response) = response.await;
+        assert_eq!(status, expected, "{method} {path} {body}: {response}");
+        let response = response.to_string();
+        assert!(!response.contains("key ") || status != ok, "{path}: {response}");
         assert!(
-            !answer.contains("two.test") || status == unknown,
-            "{path}: {answer}"
+            !response.contains("two.test") || status == unknown,
+            "{path}: {response}"
         );
     }
     let listed = node.admin(Method::GET, LINKS, json!({})).await;
     assert_eq!(listed["links"][0]["name"], "Investors");
     assert!(!listed.to_string().contains(&secret));
     node.admin(Method::DELETE, &one, json!({})).await;
-    let (status, answer) = node
+    let (status, response) = node
         .send(Method::GET, "/api/v1/sites", Some(&secret), "")
         .await;
-    assert_eq!(status, StatusCode::UNAUTHORIZED, "{answer}");
-    assert!(answer["error"].as_str().unwrap().contains("withdrawn"));
+    assert_eq!(status, StatusCode::UNAUTHORIZED, "{response}");
+    assert!(response["error"].as_str().unwrap().contains("withdrawn"));
 }
 
 #[tokio::test]
-async fn who_opens_a_link_stays_signed_in_to_their_own() {
-    let (node, made, secret) = with_link(json!({"name": "Ada", "expires_days": 7})).await;
-    assert!(made["expires"].is_string(), "{made}");
+async fn opening_a_link_does_not_replace_a_key_session() {
+    let (node, created, secret) = node_with_link(json!({"name": "Ada", "expires_days": 7})).await;
+    assert!(created["expires"].is_string(), "{created}");
     let origin = ("origin", &*node.http);
     let (cookie, _) = sign_in(&node, json!({"key": secret})).await;
     let browser = [("cookie", &*cookie), origin];
     let (status, _, session) =
-        ask(&node, Method::GET, "/api/v1/session", &browser, json!({})).await;
+        send_with_headers(&node, Method::GET, "/api/v1/session", &browser, json!({})).await;
     assert_eq!(status, StatusCode::OK);
     assert_eq!(
         (&session["scope"], &session["site"]),
         (&json!("link"), &json!("one.test"))
     );
-    // The next link takes its place, a key does too, and no link that of a key.
+    // Another link or a key replaces a link's session, but a link never replaces a key's session.
     let sign_in_again = async |cookie: &str, key: &str| {
         let headers = [("cookie", cookie), origin];
-        let how = json!({"key": key});
-        let (status, ..) = ask(&node, Method::POST, "/api/v1/sign-in", &headers, how).await;
+        let credentials = json!({"key": key});
+        let (status, ..) = send_with_headers(&node, Method::POST, "/api/v1/sign-in", &headers, credentials).await;
         status
     };
     assert_eq!(sign_in_again(&cookie, &secret).await, StatusCode::OK);

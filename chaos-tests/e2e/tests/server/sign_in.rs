@@ -1,4 +1,4 @@
-//! Links that open the dashboard signed in. How long and how many: see the tests beside `SignInLinks`.
+//! Tests of sign-in links for the dashboard. Their lifetime and maximum number are tested next to `SignInLinks`.
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
@@ -26,7 +26,7 @@ fn code(link: &Value) -> String {
 }
 
 #[tokio::test]
-async fn a_link_hands_its_makers_own_right_on_once() {
+async fn link_grants_its_creators_permissions_once() {
     let (node, log) = TestNode::start_logged_at("trace");
     for domain in ["one.test", "two.test"] {
         node.admin(Method::POST, "/api/v1/sites", json!({"domain": domain}))
@@ -36,21 +36,21 @@ async fn a_link_hands_its_makers_own_right_on_once() {
     let key = node.admin(Method::POST, "/api/v1/keys", key).await;
     let key = key["secret"].as_str().unwrap();
 
-    let (status, made) = link(&node, key, r#"{"site": "one.test"}"#).await;
-    assert_eq!(status, StatusCode::CREATED, "{made}");
-    assert_eq!(made["expires_seconds"], 300);
-    let code = code(&made);
+    let (status, created) = link(&node, key, r#"{"site": "one.test"}"#).await;
+    assert_eq!(status, StatusCode::CREATED, "{created}");
+    assert_eq!(created["expires_seconds"], 300);
+    let code = code(&created);
     assert_eq!(
-        made["url"],
+        created["url"],
         format!("{}/one.test#sign-in={code}", node.http)
     );
 
     let (status, signed_in) = exchange(&node, json!({"code": code})).await;
     assert_eq!(status, StatusCode::OK, "{signed_in}");
     assert_eq!(signed_in["token"], key);
-    let (status, refusal) = exchange(&node, json!({"code": code})).await;
+    let (status, rejection) = exchange(&node, json!({"code": code})).await;
     assert_eq!(status, StatusCode::UNAUTHORIZED);
-    assert!(refusal["error"].as_str().unwrap().contains("used already"));
+    assert!(rejection["error"].as_str().unwrap().contains("used already"));
 
     let log = std::fs::read_to_string(log.path()).unwrap();
     assert!(!log.contains(&code) && !log.contains(key), "{log}");
@@ -59,16 +59,16 @@ async fn a_link_hands_its_makers_own_right_on_once() {
 }
 
 #[tokio::test]
-async fn who_may_not_read_a_site_gets_no_link_to_it() {
+async fn link_requires_read_access_to_the_site() {
     let node = TestNode::start();
     node.admin(Method::POST, "/api/v1/sites", json!({"domain": "one.test"}))
         .await;
     let admin = node.token();
-    let (status, made) = link(&node, &admin, "").await;
-    assert_eq!(status, StatusCode::CREATED, "{made}");
-    for (token, body, expect) in [
+    let (status, created) = link(&node, &admin, "").await;
+    assert_eq!(status, StatusCode::CREATED, "{created}");
+    for (token, body, expected) in [
         (
-            "nobody's token, but long enough",
+            "an unknown token, but long enough",
             "",
             StatusCode::UNAUTHORIZED,
         ),
@@ -76,10 +76,10 @@ async fn who_may_not_read_a_site_gets_no_link_to_it() {
         (&*admin, r#"{"page": "one.test"}"#, StatusCode::BAD_REQUEST),
         (&*admin, "one.test", StatusCode::BAD_REQUEST),
     ] {
-        let (status, answer) = link(&node, token, body).await;
-        assert_eq!(status, expect, "{body}: {answer}");
+        let (status, response) = link(&node, token, body).await;
+        assert_eq!(status, expected, "{body}: {response}");
     }
-    for (body, expect) in [
+    for (body, expected) in [
         (
             json!({"code": "0123456789abcdef"}),
             StatusCode::UNAUTHORIZED,
@@ -88,8 +88,8 @@ async fn who_may_not_read_a_site_gets_no_link_to_it() {
         (json!({"code": 7}), StatusCode::BAD_REQUEST),
         (json!({}), StatusCode::BAD_REQUEST),
     ] {
-        let (status, answer) = exchange(&node, body.clone()).await;
-        assert_eq!(status, expect, "{body}: {answer}");
+        let (status, response) = exchange(&node, body.clone()).await;
+        assert_eq!(status, expect, "{body}: {response}");
     }
 }
 
@@ -103,8 +103,8 @@ async fn the_command_prints_the_link() {
     let printed = String::from_utf8(printed.stdout).unwrap();
     assert!(printed.starts_with(&format!("{}/one.test#sign-in=", node.http)));
     assert_eq!(printed.lines().count(), 1, "{printed}");
-    let made: Value = serde_json::from_slice(&node.cli(&["dashboard", "--json"]).stdout).unwrap();
-    let (status, signed_in) = exchange(&node, json!({"code": code(&made)})).await;
+    let created: Value = serde_json::from_slice(&node.cli(&["dashboard", "--json"]).stdout).unwrap();
+    let (status, signed_in) = exchange(&node, json!({"code": code(&created)})).await;
     assert_eq!(status, StatusCode::OK);
     assert_eq!(signed_in["token"], node.token().trim());
 }

@@ -1,4 +1,4 @@
-//! SQL at real nodes: its numbers, its limits, a ring, and the clients that people use.
+//! Tests of SQL on real nodes: results, limits, distributed execution and common clients.
 
 mod clients;
 mod dialect;
@@ -17,14 +17,14 @@ use tokio_postgres::{Client, Error, NoTls, SimpleQueryMessage};
 
 use crate::support::{
     TestNode,
-    ring::{BROWSER, LOOK, PATIENCE},
+    ring::{BROWSER, POLL_INTERVAL, TIMEOUT},
 };
 
 const SAMPLE: &str = "semicomplete.com";
 const SHOP: &str = "shop.test";
-/// Late events reach the numbers at once.
-const EAGER: &[(&str, &str)] = &[("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")];
-/// Neither ends before its time.
+/// Frequent checkpoints, so that late events are counted quickly.
+const FAST_CHECKPOINTS: &[(&str, &str)] = &[("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")];
+/// Statements that run until they are cancelled or time out.
 const ENDLESS_ROWS: &str =
     "SELECT value, repeat('x', 1000 + value % 2) FROM generate_series(1, 1000000000000)";
 const ENDLESS_SUM: &str = "SELECT sum(value % 7) FROM generate_series(1, 1000000000000)";
@@ -39,8 +39,8 @@ async fn try_to_connect(node: &TestNode, key: &str) -> Result<Client, Error> {
         key.trim(),
         node.postgres
     );
-    let (client, conversation) = tokio_postgres::connect(&address, NoTls).await?;
-    tokio::spawn(conversation);
+    let (client, connection) = tokio_postgres::connect(&address, NoTls).await?;
+    tokio::spawn(connection);
     Ok(client)
 }
 
@@ -48,7 +48,7 @@ async fn connect(node: &TestNode, key: &str) -> Client {
     try_to_connect(node, key).await.unwrap()
 }
 
-/// The rows of an answer, each with a blank between its values.
+/// Runs a statement and returns its rows, with the values separated by spaces.
 async fn rows(client: &Client, sql: &str) -> Vec<String> {
     let messages = client.simple_query(sql).await;
     let messages = messages.unwrap_or_else(|error| panic!("{sql}: {error:?}"));
@@ -63,24 +63,24 @@ async fn rows(client: &Client, sql: &str) -> Vec<String> {
     rows.map(values).collect()
 }
 
-/// An error's SQLSTATE and message.
-fn told(error: &Error) -> String {
+/// Formats an error's SQLSTATE and message.
+fn error_text(error: &Error) -> String {
     let error = error.as_db_error().unwrap_or_else(|| panic!("{error:?}"));
     format!("{} {}", error.code().code(), error.message())
 }
 
-/// Expects an error with these words, and a connection that goes on.
-async fn refused(client: &Client, sql: &str, words: &str) {
+/// Asserts that the statement fails with the given text and that the connection remains usable.
+async fn assert_sql_error(client: &Client, sql: &str, expected_text: &str) {
     let short: String = sql.chars().take(200).collect();
     let Err(error) = client.simple_query(sql).await else {
-        panic!("answered: {short}");
+        panic!("the statement succeeded: {short}");
     };
-    assert!(told(&error).contains(words), "{short}: {}", told(&error));
+    assert!(error_text(&error).contains(expected_text), "{short}: {}", error_text(&error));
     assert_eq!(rows(client, "SELECT 1").await, ["1"]);
 }
 
-/// A report over all of a site's time, as [`rows`] gives them, in the order of its values.
-async fn reported(
+/// Returns a report over a site's whole history, formatted like [`rows`] and sorted.
+async fn report_rows(
     node: &TestNode,
     key: &str,
     site: &str,
@@ -88,7 +88,7 @@ async fn reported(
     metrics: &[&str],
 ) -> Vec<String> {
     let query = json!({"site_id": site, "date_range": "all", "metrics": metrics, "dimensions": [dimension]});
-    let begin = Instant::now();
+    let started_at = Instant::now();
     let report = loop {
         let (_, report) = node
             .send(Method::POST, "/api/v2/query", Some(key), query.to_string())
@@ -96,8 +96,8 @@ async fn reported(
         if report["meta"]["pending_late"] == json!(0) {
             break report;
         }
-        assert!(begin.elapsed() < PATIENCE, "{report}");
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "{report}");
+        sleep(POLL_INTERVAL).await;
     };
     let rows = report["results"].as_array().unwrap().iter().map(|row| {
         let numbers = row["metrics"]
@@ -112,7 +112,7 @@ async fn reported(
     rows
 }
 
-/// The value of a metric without labels.
+/// Returns the value of a metric without labels.
 async fn metric(node: &TestNode, name: &str) -> f64 {
     let (_, text) = node.send(Method::GET, "/metrics", None, "").await;
     let mut lines = text.as_str().unwrap().lines();
@@ -120,11 +120,11 @@ async fn metric(node: &TestNode, name: &str) -> f64 {
     value.map_or(0.0, |value| value.parse().unwrap())
 }
 
-async fn until_running(node: &TestNode, statements: f64) {
-    let begin = Instant::now();
+async fn wait_for_running_statements(node: &TestNode, statements: f64) {
+    let started_at = Instant::now();
     while metric(node, "ringtail_sql_statements_running").await != statements {
-        assert!(begin.elapsed() < PATIENCE, "not {statements} statements");
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "expected {statements} running statements");
+        sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -134,7 +134,7 @@ fn command(node: &TestNode, arguments: &[&str]) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// In a zone whose days and hours are not UTC's.
+/// Imports the sample log in a time zone whose days and hours differ from UTC's.
 fn import_sample(node: &TestNode) {
     command(node, &["site", "add", SAMPLE, "--timezone", "Asia/Kolkata"]);
     let log = concat!(
@@ -144,7 +144,7 @@ fn import_sample(node: &TestNode) {
     command(node, &["import", "access-log", "--site", SAMPLE, log]);
 }
 
-/// An event of so many minutes ago, a new one each time.
+/// Returns an event with a new id, dated `minutes` ago.
 fn event(site: &str, visitor: &str, minutes: i64, name: &str, page: &str) -> Value {
     let time = Timestamp::now() - SignedDuration::from_mins(minutes);
     json!({
@@ -157,7 +157,8 @@ fn event(site: &str, visitor: &str, minutes: i64, name: &str, page: &str) -> Val
     })
 }
 
-/// Visits of two days, the last one under way. Each has a copy of an event, engagement and a robot; every third one a sale.
+/// Sends two days of visits, the last of which is still open. Each has a duplicate event, an engagement and a bot
+/// event, and every third has a sale.
 async fn send_visits(node: &TestNode, key: &str, site: &str, people: &str) {
     let mut events = Vec::new();
     for visit in (0..24_i64).rev() {
@@ -183,14 +184,14 @@ async fn send_visits(node: &TestNode, key: &str, site: &str, people: &str) {
         }
     }
     let body = json!({"site": site, "events": events}).to_string();
-    let (status, answer) = node
+    let (status, response) = node
         .send(Method::POST, "/api/v1/events", Some(key), body)
         .await;
-    assert!(status.is_success(), "{answer}");
+    assert!(status.is_success(), "{response}");
 }
 
-/// A node with the sample log and the shop, and its administrator's connection.
-async fn with_data(environment: &[(&str, &str)]) -> (TestNode, Client) {
+/// Starts a node with the sample log and the shop, and returns it with an admin connection.
+async fn node_with_data(environment: &[(&str, &str)]) -> (TestNode, Client) {
     let node = start(environment);
     import_sample(&node);
     command(

@@ -1,4 +1,4 @@
-//! Who follows events gets each once, from whichever node, whatever happens to nodes meanwhile.
+//! Tests that a subscriber gets each event exactly once from any node, even when nodes fail.
 
 use std::{
     io::{BufRead as _, BufReader},
@@ -21,16 +21,16 @@ use tonic::{Code, Request, Status, Streaming};
 
 use crate::support::{
     PARTITIONS, TestNode,
-    ring::{BROWSER, LOOK, PATIENCE, SITE, is_settled, send, send_to, until_counted, until_ring},
+    ring::{BROWSER, POLL_INTERVAL, TIMEOUT, SITE, is_converged, send, send_to, wait_for_count, wait_for_ring},
 };
 
-/// Each node archives into its own directory, and is soon ready to.
-const OWN: &[(&str, &str)] = &[
+/// Gives each node its own archive directory and frequent checkpoints.
+const LOCAL_ARCHIVE: &[(&str, &str)] = &[
     ("RINGTAIL_ARCHIVE", "own"),
     ("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1"),
 ];
 
-/// Of another group than [`SITE`].
+/// A site in a different group than [`SITE`].
 const OTHER: &str = "other.test";
 
 async fn subscribe(
@@ -45,7 +45,7 @@ async fn subscribe(
     Ok(client.subscribe(request).await?.into_inner())
 }
 
-fn of_site(from: Option<From>) -> SubscribeRequest {
+fn site_request(from: Option<From>) -> SubscribeRequest {
     SubscribeRequest {
         site: SITE.to_owned(),
         from,
@@ -53,32 +53,32 @@ fn of_site(from: Option<From>) -> SubscribeRequest {
     }
 }
 
-/// Takes at least so many events, then goes away; the cursor behind them.
-async fn take(
+/// Reads at least `count_min` events and disconnects. Returns them with the cursor that follows them.
+async fn read_events(
     node: &TestNode,
     token: &str,
     request: SubscribeRequest,
-    least: usize,
+    count_min: usize,
 ) -> (Vec<SubscribedEvent>, Vec<u8>) {
     let mut stream = subscribe(node, token, request).await.unwrap();
     let (mut events, mut cursor) = (Vec::new(), Vec::new());
-    while events.len() < least {
-        let response = timeout(PATIENCE, stream.message()).await;
-        let response = response.expect("events come").unwrap().expect("no end");
+    while events.len() < count_min {
+        let response = timeout(TIMEOUT, stream.message()).await;
+        let response = response.expect("events should arrive").unwrap().expect("the stream should stay open");
         events.extend(response.events);
         cursor = response.cursor;
     }
     (events, cursor)
 }
 
-/// The number that [`send`] made the event's id of.
+/// Returns the number from which [`send`] derived the event's id.
 fn number(event: &SubscribedEvent) -> u64 {
     let id: [u8; 16] = event.id[..].try_into().unwrap();
     (u128::from_be_bytes(id) - (1 << 90)) as u64
 }
 
-/// Site, number and verdict of each; those of a site keep their order, sites have none.
-fn told(events: &mut [SubscribedEvent]) -> Vec<(&str, u64, &str)> {
+/// Returns the site, number and verdict of each event, sorted by site. Order is defined only within a site.
+fn summarize(events: &mut [SubscribedEvent]) -> Vec<(&str, u64, &str)> {
     events.sort_by(|one, other| one.site.cmp(&other.site));
     let events = events.iter();
     events
@@ -90,20 +90,20 @@ fn numbers(events: &[SubscribedEvent]) -> Vec<u64> {
     events.iter().map(number).collect()
 }
 
-async fn seal(node: &TestNode, token: &str) {
+async fn trigger_archiving(node: &TestNode, token: &str) {
     let path = "/api/v1/archive/seal";
-    let (status, answer) = node.send(Method::POST, path, Some(token), "{}").await;
-    assert!(status.is_success(), "{answer}");
+    let (status, reply) = node.send(Method::POST, path, Some(token), "{}").await;
+    assert!(status.is_success(), "{reply}");
 }
 
-/// Seals until nothing of the site is left to be sealed.
-pub(crate) async fn until_sealed(nodes: &[TestNode], token: &str, least: u64) {
-    let begin = Instant::now();
+/// Triggers archiving until at least `count_min` events are archived.
+pub(crate) async fn wait_until_archived(nodes: &[TestNode], token: &str, count_min: u64) {
+    let started_at = Instant::now();
     loop {
         for node in nodes {
-            seal(node, token).await;
+            trigger_archiving(node, token).await;
         }
-        let mut sealed = 0;
+        let mut archived = 0;
         for node in nodes {
             let path = "/api/v1/archive";
             let (_, archive) = node.send(Method::GET, path, Some(token), "").await;
@@ -111,47 +111,47 @@ pub(crate) async fn until_sealed(nodes: &[TestNode], token: &str, least: u64) {
             let objects = groups.flat_map(|group| group["objects"].as_array().unwrap());
             let events = objects.filter(|object| object["table"] == json!("events"));
             let rows: u64 = events.map(|object| object["rows"].as_u64().unwrap()).sum();
-            sealed = sealed.max(rows);
+            archived = archived.max(rows);
         }
-        if sealed >= least {
+        if archived >= count_min {
             return;
         }
-        assert!(begin.elapsed() < PATIENCE, "{sealed} of {least} are sealed");
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "only {archived} of {count_min} events are archived");
+        sleep(POLL_INTERVAL).await;
     }
 }
 
 #[tokio::test]
-async fn each_event_comes_once_out_of_archive_and_log_and_from_every_node_while_one_dies() {
-    let first = TestNode::start_with(tempfile::tempdir().unwrap(), &[], OWN);
+async fn each_event_arrives_once_from_archive_and_log_on_any_node_despite_a_crash() {
+    let first = TestNode::start_with(tempfile::tempdir().unwrap(), &[], LOCAL_ARCHIVE);
     let token = first.token();
     let site = json!({"domain": SITE});
     first.admin(Method::POST, "/api/v1/sites", site).await;
     let mut nodes = vec![first];
     for _ in 0..3 {
-        let node = nodes[0].start_joining_with(OWN);
+        let node = nodes[0].start_joining_with(LOCAL_ARCHIVE);
         nodes.push(node);
     }
-    // Of four nodes one does not have the site.
+    // With four nodes, one does not hold the site.
     for node in &nodes {
-        until_ring(node, &token, "settled on three", |ring| is_settled(ring, 3)).await;
+        wait_for_ring(node, &token, "converged on three replicas", |ring| is_converged(ring, 3)).await;
     }
     for event in (0..20).chain(5..10) {
         send(&nodes[event as usize % 4], &token, event).await;
     }
     let mut seen = Vec::new();
-    let (events, mut cursor) = take(&nodes[0], &token, of_site(None), 7).await;
+    let (events, mut cursor) = read_events(&nodes[0], &token, site_request(None), 7).await;
     assert_eq!(events[0].site, SITE);
     assert_eq!(events[0].verdict, "accepted");
     seen.extend(events);
-    until_sealed(&nodes, &token, 25).await;
-    // However many one of them gives at once, there is something left for the next one.
+    wait_until_archived(&nodes, &token, 25).await;
+    // Send new events for each node, so that it has some to return however many the previous node returned.
     for (node, first) in nodes.iter().zip([20, 25, 30, 35]) {
         for event in first..first + 5 {
             send(&nodes[event as usize % 4], &token, event).await;
         }
         let from = Some(From::Cursor(cursor));
-        let (events, next) = take(node, &token, of_site(from), 1).await;
+        let (events, next) = read_events(node, &token, site_request(from), 1).await;
         seen.extend(events);
         cursor = next;
     }
@@ -159,21 +159,21 @@ async fn each_event_comes_once_out_of_archive_and_log_and_from_every_node_while_
     for event in 40..50 {
         send(&nodes[event as usize % 3], &token, event).await;
     }
-    until_counted(&nodes[0], &token, 50).await;
+    wait_for_count(&nodes[0], &token, 50).await;
     while seen.len() < 50 {
         let node = &nodes[seen.len() % 3];
-        let least = (50 - seen.len()).min(4);
+        let count_min = (50 - seen.len()).min(4);
         let from = Some(From::Cursor(cursor));
-        let (events, next) = take(node, &token, of_site(from), least).await;
+        let (events, next) = read_events(node, &token, site_request(from), count_min).await;
         seen.extend(events);
         cursor = next;
     }
     let mut sorted = numbers(&seen);
-    let (whole, _) = take(&nodes[1], &token, of_site(None), 50).await;
-    assert_eq!(sorted, numbers(&whole), "the same order for everybody");
+    let (all_events, _) = read_events(&nodes[1], &token, site_request(None), 50).await;
+    assert_eq!(sorted, numbers(&all_events), "all subscribers must see the same order");
     sorted.sort_unstable();
     assert_eq!(sorted, (0..50).collect::<Vec<_>>());
-    // What has an end ends, also at the node that does not have the site.
+    // A bounded stream ends, even on the node that does not hold the site.
     for node in &nodes {
         let export = ["export", "--site", SITE, "--range", "day", "--json"];
         let export = node.cli_as(&token, &export);
@@ -184,8 +184,8 @@ async fn each_event_comes_once_out_of_archive_and_log_and_from_every_node_while_
 }
 
 #[tokio::test]
-async fn who_follows_from_now_on_gets_what_comes_and_verdicts_if_wanted() {
-    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], OWN);
+async fn subscription_from_now_gets_new_events_and_optional_verdicts() {
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], LOCAL_ARCHIVE);
     let token = node.token();
     for site in [SITE, OTHER] {
         let site = json!({"domain": site});
@@ -193,7 +193,7 @@ async fn who_follows_from_now_on_gets_what_comes_and_verdicts_if_wanted() {
     }
     let slots = SlotTable::even(PARTITIONS).unwrap();
     let [group, other] = [1, 2].map(|site| slots.group_of(SiteId(site)));
-    assert_ne!(group, other, "each has a log of its own");
+    assert_ne!(group, other, "the sites must be in different groups");
     for event in 0..3 {
         send(&node, &token, event).await;
     }
@@ -203,94 +203,94 @@ async fn who_follows_from_now_on_gets_what_comes_and_verdicts_if_wanted() {
         every_verdict: true,
     };
     let mut stream = subscribe(&node, &token, all).await.unwrap();
-    // The first response says where "now" was.
-    let begun = timeout(PATIENCE, stream.message()).await.unwrap();
-    let begun = begun.unwrap().unwrap();
-    assert_eq!(begun.events, []);
+    // The first response carries the cursor for "now".
+    let first_response = timeout(TIMEOUT, stream.message()).await.unwrap();
+    let first_response = first_response.unwrap().unwrap();
+    assert_eq!(first_response.events, []);
     for (site, event) in [(SITE, 3), (OTHER, 7), (SITE, 1), (OTHER, 8), (SITE, 4)] {
         send_to(&node, &token, site, event).await;
     }
     let mut events = Vec::new();
     while events.len() < 5 {
-        let response = timeout(PATIENCE, stream.message()).await.unwrap();
+        let response = timeout(TIMEOUT, stream.message()).await.unwrap();
         events.extend(response.unwrap().unwrap().events);
     }
-    let expect = [
+    let expected = [
         (OTHER, 7, "accepted"),
         (OTHER, 8, "accepted"),
         (SITE, 3, "accepted"),
         (SITE, 1, "duplicate"),
         (SITE, 4, "accepted"),
     ];
-    assert_eq!(told(&mut events), expect);
+    assert_eq!(summarize(&mut events), expected);
 
-    // The same again, from the cursor, once all of it is in the archive.
-    until_sealed(std::slice::from_ref(&node), &token, 8).await;
+    // The cursor yields the same events once they are archived.
+    wait_until_archived(std::slice::from_ref(&node), &token, 8).await;
     let again = SubscribeRequest {
         site: String::new(),
-        from: Some(From::Cursor(begun.cursor.clone())),
+        from: Some(From::Cursor(first_response.cursor.clone())),
         every_verdict: true,
     };
-    let (mut again, _) = take(&node, &token, again, 5).await;
-    assert_eq!(told(&mut again), expect);
+    let (mut again, _) = read_events(&node, &token, again, 5).await;
+    assert_eq!(summarize(&mut again), expected);
     assert_eq!(again, events);
-    // Who follows one site is told of no other one.
-    for (site, expect) in [(SITE, [0, 1, 2, 3, 4].as_slice()), (OTHER, &[7, 8])] {
+    // A subscription to one site gets no events of other sites.
+    for (site, expected) in [(SITE, [0, 1, 2, 3, 4].as_slice()), (OTHER, &[7, 8])] {
         let request = SubscribeRequest {
             site: site.to_owned(),
             ..SubscribeRequest::default()
         };
-        let (events, _) = take(&node, &token, request, expect.len()).await;
-        assert_eq!(numbers(&events), expect, "{site}");
+        let (events, _) = read_events(&node, &token, request, expected.len()).await;
+        assert_eq!(numbers(&events), expected, "{site}");
         assert!(events.iter().all(|event| event.site == site), "{events:?}");
     }
-    let of_site = of_site(Some(From::Cursor(begun.cursor)));
-    let refused = subscribe(&node, &token, of_site).await.unwrap_err();
-    assert_eq!(refused.code(), Code::InvalidArgument, "{refused}");
+    let site_request = site_request(Some(From::Cursor(first_response.cursor)));
+    let rejected = subscribe(&node, &token, site_request).await.unwrap_err();
+    assert_eq!(rejected.code(), Code::InvalidArgument, "{rejected}");
 }
 
 #[tokio::test]
-async fn keys_reach_what_they_may_and_subscriptions_are_limited() {
-    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], OWN);
+async fn subscriptions_are_authorized_and_limited_per_key() {
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], LOCAL_ARCHIVE);
     let token = node.token();
     let site = json!({"domain": SITE});
     node.admin(Method::POST, "/api/v1/sites", site).await;
-    let made = node.cli(&[
+    let created = node.cli(&[
         "key", "add", "--name", "reader", "--scope", "read", "--site", SITE,
     ]);
-    let said = String::from_utf8(made.stdout).unwrap();
+    let printed = String::from_utf8(created.stdout).unwrap();
     assert!(
-        made.status.success(),
+        created.status.success(),
         "{}",
-        String::from_utf8_lossy(&made.stderr)
+        String::from_utf8_lossy(&created.stderr)
     );
-    let reader = said
+    let reader = printed
         .split_whitespace()
         .max_by_key(|word| word.len())
         .unwrap();
     let all = SubscribeRequest::default();
-    let refused = subscribe(&node, reader, all).await.unwrap_err();
-    assert_eq!(refused.code(), Code::PermissionDenied, "{refused}");
+    let rejected = subscribe(&node, reader, all).await.unwrap_err();
+    assert_eq!(rejected.code(), Code::PermissionDenied, "{rejected}");
     let mut open = Vec::new();
     for _ in 0..8 {
-        open.push(subscribe(&node, reader, of_site(None)).await.unwrap());
+        open.push(subscribe(&node, reader, site_request(None)).await.unwrap());
     }
-    let refused = subscribe(&node, reader, of_site(None)).await.unwrap_err();
-    assert_eq!(refused.code(), Code::ResourceExhausted, "{refused}");
-    let other = subscribe(&node, &token, of_site(None)).await;
-    assert!(other.is_ok(), "another key is not held up");
-    until_open(&node, 9).await;
+    let rejected = subscribe(&node, reader, site_request(None)).await.unwrap_err();
+    assert_eq!(rejected.code(), Code::ResourceExhausted, "{rejected}");
+    let other = subscribe(&node, &token, site_request(None)).await;
+    assert!(other.is_ok(), "the limit must not affect another key");
+    wait_for_subscriptions(&node, 9).await;
     drop((open, other));
-    until_open(&node, 0).await;
-    let begin = Instant::now();
+    wait_for_subscriptions(&node, 0).await;
+    let started_at = Instant::now();
     let mut stream = loop {
-        match subscribe(&node, reader, of_site(None)).await {
+        match subscribe(&node, reader, site_request(None)).await {
             Ok(stream) => break stream,
-            Err(_) => assert!(begin.elapsed() < PATIENCE),
+            Err(_) => assert!(started_at.elapsed() < TIMEOUT),
         }
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     };
-    // What was open when the key was revoked ends, though nothing comes.
+    // An open subscription ends when its key is revoked, even if no events arrive.
     let keys = node
         .send(Method::GET, "/api/v1/keys", Some(&token), "")
         .await
@@ -301,73 +301,73 @@ async fn keys_reach_what_they_may_and_subscriptions_are_limited() {
         .find(|key| key["name"] == json!("reader"))
         .unwrap();
     let path = format!("/api/v1/keys/{}", key["id"].as_str().unwrap());
-    let (status, answer) = node.send(Method::DELETE, &path, Some(&token), "").await;
-    assert!(status.is_success(), "{answer}");
-    let ended = timeout(PATIENCE, async {
+    let (status, reply) = node.send(Method::DELETE, &path, Some(&token), "").await;
+    assert!(status.is_success(), "{reply}");
+    let ended = timeout(TIMEOUT, async {
         loop {
             match stream.message().await {
-                Ok(response) => assert!(response.is_some(), "it does not end in silence"),
+                Ok(response) => assert!(response.is_some(), "the stream must end with an error"),
                 Err(error) => return error,
             }
         }
     });
-    let ended = ended.await.expect("it ends");
+    let ended = ended.await.expect("the stream should end");
     assert_eq!(ended.code(), Code::Unauthenticated, "{ended}");
 }
 
-/// Waits until the node's gauge shows so many subscriptions.
-async fn until_open(node: &TestNode, expect: usize) {
-    let begin = Instant::now();
+/// Waits until the node's gauge shows `expected` subscriptions.
+async fn wait_for_subscriptions(node: &TestNode, expected: usize) {
+    let started_at = Instant::now();
     loop {
         let (_, metrics) = node.send(Method::GET, "/metrics", None, "").await;
         let metrics = metrics.as_str().unwrap_or_default();
         let mut lines = metrics.lines();
         let shown = lines.find_map(|line| line.strip_prefix("ringtail_subscriptions "));
-        if shown == Some(&expect.to_string()) {
+        if shown == Some(&expected.to_string()) {
             return;
         }
-        assert!(begin.elapsed() < PATIENCE, "{shown:?} instead of {expect}");
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "{shown:?} instead of {expected}");
+        sleep(POLL_INTERVAL).await;
     }
 }
 
 #[tokio::test]
-async fn a_group_that_nobody_can_tell_of_ends_the_subscription_after_a_minute() {
+async fn unavailable_group_ends_the_subscription_after_a_minute() {
     let first = TestNode::start();
     let token = first.token();
     let second = first.start_joining();
-    // Each group has one replica: those of the second are gone with it.
-    until_ring(&first, &token, "settled on one", |ring| {
+    // Each group has one replica, so the second node's groups are lost with it.
+    wait_for_ring(&first, &token, "converged on one replica", |ring| {
         let groups = ring["groups"].as_array().unwrap();
         let has_some = groups.iter().any(|group| group["voters"] == json!([2]));
-        has_some && is_settled(ring, 1)
+        has_some && is_converged(ring, 1)
     })
     .await;
     let mut stream = subscribe(&first, &token, SubscribeRequest::default())
         .await
         .unwrap();
     drop(second.kill());
-    let begin = Instant::now();
+    let started_at = Instant::now();
     let ended = loop {
-        match timeout(PATIENCE, stream.message()).await.unwrap() {
-            Ok(response) => assert!(response.is_some(), "it does not end in silence"),
+        match timeout(TIMEOUT, stream.message()).await.unwrap() {
+            Ok(response) => assert!(response.is_some(), "the stream must end with an error"),
             Err(error) => break error,
         }
     };
     assert_eq!(ended.code(), Code::Unavailable, "{ended}");
     assert!(ended.message().contains("does not go on"), "{ended}");
-    let took = begin.elapsed().as_secs();
+    let took = started_at.elapsed().as_secs();
     assert!((50..110).contains(&took), "{took} s");
 }
 
 #[tokio::test]
-async fn events_of_much_text_come_in_responses_of_bounded_size() {
-    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], OWN);
+async fn large_events_arrive_in_responses_of_bounded_size() {
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], LOCAL_ARCHIVE);
     let token = node.token();
     let site = json!({"domain": SITE});
     node.admin(Method::POST, "/api/v1/sites", site).await;
-    // Who never reads holds up neither the node nor who does.
-    let _still = subscribe(&node, &token, of_site(None)).await.unwrap();
+    // A subscriber that never reads blocks neither the node nor other subscribers.
+    let _stalled = subscribe(&node, &token, site_request(None)).await.unwrap();
     let text = "x".repeat(2_000);
     let props: serde_json::Map<String, Value> = (0..30)
         .map(|number| (format!("property{number}"), json!(text)))
@@ -382,20 +382,20 @@ async fn events_of_much_text_come_in_responses_of_bounded_size() {
             "props": props,
         })
     };
-    // More than a client takes in one message by default.
+    // In total these exceed a client's default message size limit.
     for request in 0..20 {
         let events: Vec<Value> = (4 * request..4 * request + 4).map(event).collect();
         let body = json!({"site": SITE, "events": events}).to_string();
-        let (status, answer) = node
+        let (status, reply) = node
             .send(Method::POST, "/api/v1/events", Some(&token), body)
             .await;
-        assert!(status.is_success(), "{answer}");
+        assert!(status.is_success(), "{reply}");
     }
-    let mut stream = subscribe(&node, &token, of_site(None)).await.unwrap();
+    let mut stream = subscribe(&node, &token, site_request(None)).await.unwrap();
     let mut seen = Vec::new();
     while seen.len() < 80 {
-        let response = timeout(PATIENCE, stream.message()).await;
-        let response = response.expect("events come").unwrap().expect("no end");
+        let response = timeout(TIMEOUT, stream.message()).await;
+        let response = response.expect("events should arrive").unwrap().expect("the stream should stay open");
         let bytes = response.encoded_len();
         assert!(bytes < 1_200_000, "{bytes}");
         seen.extend(numbers(&response.events));
@@ -405,7 +405,7 @@ async fn events_of_much_text_come_in_responses_of_bounded_size() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_command_line_prints_lines_of_json_and_goes_on_from_a_cursor() {
+async fn cli_prints_json_lines_and_resumes_from_a_cursor() {
     let node = TestNode::start();
     let token = node.token();
     let site = json!({"domain": SITE});
@@ -413,7 +413,7 @@ async fn the_command_line_prints_lines_of_json_and_goes_on_from_a_cursor() {
     for event in 0..4 {
         send(&node, &token, event).await;
     }
-    let lines = |from: &str, wanted: usize| {
+    let lines = |from: &str, count: usize| {
         let mut child = Command::new(crate::support::binary())
             .args(["subscribe", "--site", SITE, "--from", from, "--data-dir"])
             .arg(node.data.path())
@@ -421,22 +421,22 @@ async fn the_command_line_prints_lines_of_json_and_goes_on_from_a_cursor() {
             .spawn()
             .unwrap();
         let stdout = BufReader::new(child.stdout.take().unwrap());
-        let (said, heard) = std::sync::mpsc::channel();
+        let (printed, lines_read) = std::sync::mpsc::channel();
         let reader = std::thread::spawn(move || {
             for line in stdout.lines() {
-                let _ = said.send(line.unwrap());
+                let _ = printed.send(line.unwrap());
             }
         });
         let (mut events, mut last) = (Vec::new(), String::new());
         loop {
-            let line = heard.recv_timeout(PATIENCE).expect("another line comes");
+            let line = lines_read.recv_timeout(TIMEOUT).expect("another line should arrive");
             let line: Value = serde_json::from_str(&line).unwrap();
             match line["cursor"].as_str() {
                 Some(cursor) => last = cursor.to_owned(),
                 None => events.push(line.clone()),
             }
-            // The cursor stands behind its events.
-            if events.len() >= wanted && line["cursor"].is_string() {
+            // A cursor line follows its events.
+            if events.len() >= count && line["cursor"].is_string() {
                 break;
             }
         }
@@ -452,9 +452,9 @@ async fn the_command_line_prints_lines_of_json_and_goes_on_from_a_cursor() {
     send(&node, &token, 4).await;
     let (events, _) = tokio::task::block_in_place(|| lines(&cursor, 1));
     assert_eq!(events.len(), 1);
-    let refused = node.cli(&["subscribe", "--site", "elsewhere.test"]);
-    assert!(!refused.status.success());
-    let refused = node.cli(&["subscribe", "--site", SITE, "--from", "yesterday"]);
-    let said = String::from_utf8(refused.stderr).unwrap();
-    assert!(said.contains("cursor"), "{said}");
+    let rejected = node.cli(&["subscribe", "--site", "elsewhere.test"]);
+    assert!(!rejected.status.success());
+    let rejected = node.cli(&["subscribe", "--site", SITE, "--from", "yesterday"]);
+    let printed = String::from_utf8(rejected.stderr).unwrap();
+    assert!(printed.contains("cursor"), "{printed}");
 }

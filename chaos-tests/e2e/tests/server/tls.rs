@@ -1,4 +1,4 @@
-//! Clients of a node that has a certificate of its own.
+//! Tests of clients of a node that serves TLS.
 
 use std::{fs, path::Path};
 
@@ -17,25 +17,25 @@ use tonic_health::pb::{HealthCheckRequest, health_client::HealthClient};
 use tower::service_fn;
 
 use crate::support::{
-    TestNode, refused_start,
-    ring::{LOOK, PATIENCE},
+    TestNode, failed_start,
+    ring::{POLL_INTERVAL, TIMEOUT},
     ringtail,
 };
 
-/// Writes a new certificate for this machine, and its key; returns the certificate as DER.
+/// Writes a new certificate for localhost and its key, and returns the certificate as DER.
 pub(crate) fn issue(certificate: &Path, key: &Path) -> Vec<u8> {
-    let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
+    let generated = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
     let pem = |kind: &str, der: &[u8]| {
         let text = BASE64_STANDARD.encode(der);
         format!("-----BEGIN {kind}-----\n{text}\n-----END {kind}-----\n")
     };
-    fs::write(key, pem("PRIVATE KEY", &made.signing_key.serialize_der())).unwrap();
-    fs::write(certificate, pem("CERTIFICATE", made.cert.der())).unwrap();
-    made.cert.der().to_vec()
+    fs::write(key, pem("PRIVATE KEY", &generated.signing_key.serialize_der())).unwrap();
+    fs::write(certificate, pem("CERTIFICATE", generated.cert.der())).unwrap();
+    generated.cert.der().to_vec()
 }
 
-/// A browser that trusts this certificate alone.
-fn client_of(certificate: &[u8]) -> reqwest::Client {
+/// Builds a client that trusts only this certificate.
+fn client_trusting(certificate: &[u8]) -> reqwest::Client {
     reqwest::Client::builder()
         .no_proxy()
         .tls_built_in_root_certs(false)
@@ -45,7 +45,7 @@ fn client_of(certificate: &[u8]) -> reqwest::Client {
 }
 
 #[tokio::test]
-async fn http_grpc_and_commands_use_tls_and_a_renewed_certificate_ends_no_connection() {
+async fn http_grpc_and_cli_use_tls_and_connections_survive_a_certificate_reload() {
     let folder = tempfile::tempdir().unwrap();
     let [certificate, key] = ["chain.pem", "key.pem"].map(|name| folder.path().join(name));
     let first = issue(&certificate, &key);
@@ -54,13 +54,13 @@ async fn http_grpc_and_commands_use_tls_and_a_renewed_certificate_ends_no_connec
     let node = TestNode::start_in(tempfile::tempdir().unwrap(), &flags);
     let https = node.http.replace("http:", "https:");
     let health = format!("{https}/health/ready");
-    let old = client_of(&first);
+    let old = client_trusting(&first);
     assert_eq!(
         old.get(&health).send().await.unwrap().status(),
         StatusCode::OK
     );
     assert!(is_serving(&node.grpc.replace("http://", ""), &first).await);
-    // From the same machine it goes without, too: links name what was used.
+    // Plain HTTP also works from localhost. Links use the scheme of the request.
     let plain = node
         .admin(Method::POST, "/api/v1/sign-in-links", json!({}))
         .await;
@@ -69,10 +69,10 @@ async fn http_grpc_and_commands_use_tls_and_a_renewed_certificate_ends_no_connec
         "{plain}"
     );
     let token = node.token();
-    let asked = old
+    let request = old
         .post(format!("{https}/api/v1/sign-in-links"))
         .bearer_auth(&token);
-    let encrypted = asked.send().await.unwrap().text().await.unwrap();
+    let encrypted = request.send().await.unwrap().text().await.unwrap();
     assert!(encrypted.contains("\"https://"), "{encrypted}");
 
     let list = ["site", "list", "--server", &https];
@@ -80,32 +80,32 @@ async fn http_grpc_and_commands_use_tls_and_a_renewed_certificate_ends_no_connec
     let trusting = [list.as_slice(), &["--ca", certificate_file]].concat();
     let listed = ringtail(&trusting, &right);
     assert!(listed.status.success(), "{listed:?}");
-    let refused = ringtail(&list, &right);
-    assert_eq!(refused.status.code(), Some(3));
-    let why = String::from_utf8_lossy(&refused.stderr).into_owned();
+    let rejected = ringtail(&list, &right);
+    assert_eq!(rejected.status.code(), Some(3));
+    let stderr = String::from_utf8_lossy(&rejected.stderr).into_owned();
     assert!(
-        why.contains("certificate") && why.contains("--ca FILE"),
-        "{why}"
+        stderr.contains("certificate") && stderr.contains("--ca FILE"),
+        "{stderr}"
     );
 
     let second = issue(&certificate, &key);
     node.hang_up();
-    let (new, begin) = (client_of(&second), Instant::now());
+    let (new, started_at) = (client_trusting(&second), Instant::now());
     while let Err(error) = new.get(&health).send().await {
-        assert!(begin.elapsed() < PATIENCE, "{error}");
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "{error}");
+        sleep(POLL_INTERVAL).await;
     }
-    // It would be refused if it had to connect again.
+    // The old connection is still open: a new one would fail certificate validation.
     assert_eq!(
         old.get(&health).send().await.unwrap().status(),
         StatusCode::OK
     );
-    assert!(client_of(&first).get(&health).send().await.is_err());
-    // A half-written pair changes nothing.
+    assert!(client_trusting(&first).get(&health).send().await.is_err());
+    // A half-written certificate is ignored.
     fs::write(&certificate, "-----BEGIN").unwrap();
     node.hang_up();
     assert_eq!(
-        client_of(&second)
+        client_trusting(&second)
             .get(&health)
             .send()
             .await
@@ -115,7 +115,7 @@ async fn http_grpc_and_commands_use_tls_and_a_renewed_certificate_ends_no_connec
     );
 }
 
-/// Asks the health service of gRPC at an address.
+/// Calls the gRPC health service over TLS.
 async fn is_serving(address: &str, certificate: &[u8]) -> bool {
     let mut roots = RootCertStore::empty();
     roots.add(certificate.to_vec().into()).unwrap();
@@ -136,17 +136,17 @@ async fn is_serving(address: &str, certificate: &[u8]) -> bool {
     let endpoint = Endpoint::from_static("http://127.0.0.1");
     let channel = endpoint.connect_with_connector(connect).await.unwrap();
     let mut health = HealthClient::new(channel);
-    let answer = health.check(HealthCheckRequest::default()).await;
-    answer.unwrap().into_inner().status == 1
+    let response = health.check(HealthCheckRequest::default()).await;
+    response.unwrap().into_inner().status == 1
 }
 
 #[test]
-fn a_key_of_another_certificate_ends_the_start() {
+fn mismatched_key_and_certificate_prevent_startup() {
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name);
     issue(&path("one.pem"), &path("one.key"));
     issue(&path("other.pem"), &path("other.key"));
     let [certificate, key] = ["one.pem", "other.key"].map(|name| path(name).display().to_string());
-    let said = refused_start(&["--tls-cert", &certificate, "--tls-key", &key]);
-    assert!(said.contains("one.pem and"), "{said}");
+    let printed = failed_start(&["--tls-cert", &certificate, "--tls-key", &key]);
+    assert!(printed.contains("one.pem and"), "{printed}");
 }

@@ -1,4 +1,4 @@
-//! What SQL finds in the archive of a node that was only started is what the node reports.
+//! Tests that SQL over the archive of a node with default settings matches the node's reports.
 
 use std::{collections::BTreeMap, fs, path::Path};
 
@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep};
 use crate::support::{
     TestNode,
     duckdb::duckdb,
-    ring::{LOOK, PATIENCE},
+    ring::{POLL_INTERVAL, TIMEOUT},
 };
 
 const SITE: &str = "semicomplete.com";
@@ -21,7 +21,7 @@ fn root() -> &'static Path {
         .unwrap()
 }
 
-/// Rows of queries over the archive as this node knows it now.
+/// Runs DuckDB queries over the node's current archive.
 fn sql(node: &TestNode, queries: &Value) -> Value {
     let folder = tempfile::tempdir().unwrap();
     let paths = node.cli(&["archive", "ls", "--paths"]).stdout;
@@ -33,7 +33,7 @@ fn sql(node: &TestNode, queries: &Value) -> Value {
     )
 }
 
-/// A report's rows by their dimension.
+/// Returns a report's non-empty rows, keyed by dimension value.
 async fn report(node: &TestNode, dimension: &str, metrics: &[&str]) -> BTreeMap<String, Vec<f64>> {
     let query = json!({
         "site_id": SITE,
@@ -54,10 +54,10 @@ async fn report(node: &TestNode, dimension: &str, metrics: &[&str]) -> BTreeMap<
         )
     });
     let rows: BTreeMap<String, Vec<f64>> = rows.collect();
-    let happened = rows
+    let non_empty = rows
         .into_iter()
         .filter(|(_, row)| row.iter().any(|number| *number > 0.0));
-    happened.collect()
+    non_empty.collect()
 }
 
 fn by_name(rows: &Value) -> BTreeMap<String, Vec<f64>> {
@@ -72,7 +72,7 @@ fn by_name(rows: &Value) -> BTreeMap<String, Vec<f64>> {
     rows.collect()
 }
 
-/// Page views by the browser of their visit, those alone of which this is true.
+/// Returns SQL that counts the page views matching `condition` by the browser of their visit.
 fn browsers_where(condition: &str) -> String {
     format!(
         "SELECT if(visits.browser = '', '(not set)', visits.browser), count(*) FROM events JOIN visits \
@@ -82,47 +82,47 @@ fn browsers_where(condition: &str) -> String {
     )
 }
 
-/// Columns that the archive has, and the table that stands for an empty one has not.
-fn columns_without(table: &str) -> String {
+/// Returns SQL for the columns that the archive has but the placeholder table for an empty archive lacks.
+fn columns_missing_from_placeholder(table: &str) -> String {
     let columns =
         |table: String| format!("SELECT column_name, column_type FROM (DESCRIBE {table})");
     let stored = columns(format!("stored_{table}"));
     format!("({stored} EXCEPT {})", columns(format!("no_{table}")))
 }
 
-/// Seals until everything is in the archive.
-async fn until_archived(node: &TestNode, token: &str) {
-    let begin = Instant::now();
+/// Triggers archiving until everything is in the archive.
+async fn wait_until_fully_archived(node: &TestNode, token: &str) {
+    let started_at = Instant::now();
     loop {
-        let (_, sealed) = node
+        let (_, archived) = node
             .send(Method::POST, "/api/v1/archive/seal", Some(token), "{}")
             .await;
         let (_, archive) = node
             .send(Method::GET, "/api/v1/archive", Some(token), "")
             .await;
-        let is_sealed = archive["groups"]
+        let is_archived = archive["groups"]
             .as_array()
             .unwrap()
             .iter()
             .all(|group| group["unsealed"].is_null());
-        if is_sealed && sealed["visits"] == json!(0) {
+        if is_archived && archived["visits"] == json!(0) {
             return;
         }
-        assert!(begin.elapsed() < PATIENCE, "{sealed} {archive:#}");
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "{archived} {archive:#}");
+        sleep(POLL_INTERVAL).await;
     }
 }
 
 #[tokio::test]
-async fn sql_over_the_archive_of_a_node_says_what_its_reports_say() {
-    let soon = [("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")];
-    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &soon);
+async fn sql_over_the_archive_matches_the_reports() {
+    let fast_checkpoints = [("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")];
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &fast_checkpoints);
     let token = node.token();
     node.admin(Method::POST, "/api/v1/sites", json!({"domain": SITE}))
         .await;
     let joined = "SELECT count(*) FROM events JOIN visits USING (site, visitor)";
-    let young = sql(&node, &json!({"joined": joined}));
-    assert_eq!(young["joined"], json!([[0]]), "a young archive has tables");
+    let empty = sql(&node, &json!({"joined": joined}));
+    assert_eq!(empty["joined"], json!([[0]]), "an empty archive must have tables");
     let log = root().join("ops/sample/access.log.gz");
     let imported = node.cli(&[
         "import",
@@ -136,7 +136,7 @@ async fn sql_over_the_archive_of_a_node_says_what_its_reports_say() {
         "{}",
         String::from_utf8_lossy(&imported.stderr)
     );
-    until_archived(&node, &token).await;
+    wait_until_fully_archived(&node, &token).await;
     let found = sql(
         &node,
         &json!({
@@ -148,22 +148,22 @@ async fn sql_over_the_archive_of_a_node_says_what_its_reports_say() {
                        ON events.site = visits.site AND events.visitor = visits.visitor \
                        AND time_ms BETWEEN first_ms AND last_ms \
                        WHERE events.name = 'pageview' GROUP BY day",
-            "unknown_to_young_archives": columns_without("events") + " UNION ALL " + &columns_without("visits"),
+            "unknown_to_young_archives": columns_missing_from_placeholder("events") + " UNION ALL " + &columns_missing_from_placeholder("visits"),
             "browsers_in_blog": browsers_where("page LIKE '/blog/%'"),
             "browsers_elsewhere": browsers_where("page NOT LIKE '/blog/%'"),
         }),
     );
     assert_eq!(found["unknown_to_young_archives"], json!([]));
     let days = report(&node, "time:day", &["visits", "bounce_rate", "pageviews"]).await;
-    let of_sql = by_name(&found["days"]);
-    assert_eq!(of_sql.len(), days.len(), "{of_sql:?} {days:?}");
-    for (day, expect) in &days {
-        let found = &of_sql[day];
-        assert_eq!((found[0], found[2]), (expect[0], expect[2]), "{day}");
+    let sql_rows = by_name(&found["days"]);
+    assert_eq!(sql_rows.len(), days.len(), "{sql_rows:?} {days:?}");
+    for (day, expected) in &days {
+        let found = &sql_rows[day];
+        assert_eq!((found[0], found[2]), (expected[0], expected[2]), "{day}");
         // The report rounds.
         assert!(
-            (found[1] - expect[1]).abs() <= 0.5,
-            "{day}: {found:?} {expect:?}"
+            (found[1] - expected[1]).abs() <= 0.5,
+            "{day}: {found:?} {expected:?}"
         );
     }
     let pageviews = report(&node, "time:day", &["pageviews"]).await;
@@ -174,39 +174,39 @@ async fn sql_over_the_archive_of_a_node_says_what_its_reports_say() {
     );
     let entries = report(&node, "visit:entry_page", &["visits"]).await;
     assert_eq!(by_name(&found["entry_pages"]), entries);
-    // No report tells of browsers on some pages only, but of those on all pages.
+    // Compare the sum over both sets of pages with the report of browsers on all pages.
     let mut browsers = by_name(&found["browsers_in_blog"]);
     assert!(browsers["Firefox"][0] > 100.0, "{browsers:?}");
     for (browser, pageviews) in by_name(&found["browsers_elsewhere"]) {
         browsers.entry(browser).or_insert(vec![0.0])[0] += pageviews[0];
     }
-    let expect = report(&node, "visit:browser", &["pageviews"]).await;
-    assert_eq!(browsers, expect);
+    let expected = report(&node, "visit:browser", &["pageviews"]).await;
+    assert_eq!(browsers, expected);
     let bytes = bytes_by_table(&node, &token).await;
     assert!(bytes["visits"] < bytes["events"], "{bytes:?}");
-    the_archive_forgets_and_reports_do_not(&node, &token).await;
+    assert_retention_keeps_reports(&node, &token).await;
 }
 
-/// All of the log is of 2015.
-async fn the_archive_forgets_and_reports_do_not(node: &TestNode, token: &str) {
+/// Checks that retention deletes archived events but leaves reports unchanged. The whole log is from 2015.
+async fn assert_retention_keeps_reports(node: &TestNode, token: &str) {
     let before = report(node, "time:day", &["visits", "pageviews"]).await;
     let set = node.cli(&["site", "set", SITE, "--archive-days", "400"]);
     assert!(set.status.success());
-    let begin = Instant::now();
+    let started_at = Instant::now();
     loop {
         let bytes = bytes_by_table(node, token).await;
         if !bytes.contains_key("events") && !bytes.contains_key("visits") {
             assert!(bytes.contains_key("changes"), "settings stay: {bytes:?}");
             break;
         }
-        assert!(begin.elapsed() < PATIENCE, "{bytes:?}");
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "{bytes:?}");
+        sleep(POLL_INTERVAL).await;
     }
     let after = report(node, "time:day", &["visits", "pageviews"]).await;
     assert_eq!(after, before);
-    let refused = node.cli(&["reprocess", "--site", SITE]);
-    let said = String::from_utf8(refused.stderr).unwrap();
-    assert!(said.contains("given up the oldest events"), "{said}");
+    let rejected = node.cli(&["reprocess", "--site", SITE]);
+    let printed = String::from_utf8(rejected.stderr).unwrap();
+    assert!(printed.contains("given up the oldest events"), "{printed}");
 }
 
 async fn bytes_by_table(node: &TestNode, token: &str) -> BTreeMap<String, u64> {

@@ -1,4 +1,4 @@
-//! The dashboard's files and the tracker's scripts, as browsers, monitors and other clients ask for them.
+//! Tests of how the dashboard's files and the tracker scripts are served to browsers, monitors and other clients.
 
 use std::io::Read as _;
 
@@ -11,7 +11,7 @@ use serde_json::json;
 
 use crate::support::TestNode;
 
-/// Takes what the node sends as it is, and asks for no encoding by itself.
+/// A client that neither requests nor decodes any content encoding by itself.
 struct Browser {
     client: reqwest::Client,
     node: TestNode,
@@ -26,7 +26,7 @@ impl Browser {
         }
     }
 
-    async fn ask(&self, method: Method, path: &str, headers: &[(HeaderName, &str)]) -> Response {
+    async fn send(&self, method: Method, path: &str, headers: &[(HeaderName, &str)]) -> Response {
         let mut request = self
             .client
             .request(method, format!("{}{path}", self.node.http));
@@ -38,14 +38,14 @@ impl Browser {
 
     async fn get(&self, path: &str, encoding: &str) -> Response {
         let accept = [(header::ACCEPT_ENCODING, encoding)];
-        let answer = self.ask(Method::GET, path, &accept).await;
-        assert_eq!(answer.status(), StatusCode::OK, "{path} {encoding}");
-        answer
+        let response = self.send(Method::GET, path, &accept).await;
+        assert_eq!(response.status(), StatusCode::OK, "{path} {encoding}");
+        response
     }
 }
 
-fn field(answer: &Response, name: HeaderName) -> &str {
-    let value = answer.headers().get(name);
+fn field(response: &Response, name: HeaderName) -> &str {
+    let value = response.headers().get(name);
     value.map_or("", |value| value.to_str().unwrap())
 }
 
@@ -57,7 +57,7 @@ fn unzipped(bytes: &[u8]) -> String {
 }
 
 #[tokio::test]
-async fn text_comes_in_the_encoding_that_the_client_takes() {
+async fn text_is_sent_in_an_accepted_encoding() {
     let browser = Browser::new(TestNode::start());
     for path in ["/", "/some.test", "/js/ringtail.js", "/js/script.js"] {
         let plain = browser.get(path, "identity").await;
@@ -77,20 +77,20 @@ async fn text_comes_in_the_encoding_that_the_client_takes() {
         assert_eq!(field(&brotli, header::CONTENT_ENCODING), "br");
         assert!(brotli.bytes().await.unwrap().len() < text.len());
 
-        let refused = browser.get(path, "br;q=0, gzip;q=0").await;
-        assert_eq!(field(&refused, header::CONTENT_ENCODING), "");
-        assert_eq!(refused.text().await.unwrap(), text);
+        let rejected = browser.get(path, "br;q=0, gzip;q=0").await;
+        assert_eq!(field(&rejected, header::CONTENT_ENCODING), "");
+        assert_eq!(rejected.text().await.unwrap(), text);
     }
 }
 
 #[tokio::test]
-async fn a_known_variant_is_not_sent_again() {
+async fn cached_variant_is_not_sent_again() {
     let browser = Browser::new(TestNode::start());
     let path = "/js/ringtail.js";
     let zipped = browser.get(path, "gzip").await;
     let tag = field(&zipped, header::ETAG).to_owned();
     let weak = format!("\"other\", W/{tag}");
-    for (encoding, tag, expect) in [
+    for (encoding, tag, expected) in [
         ("gzip", &tag, StatusCode::NOT_MODIFIED),
         ("gzip", &weak, StatusCode::NOT_MODIFIED),
         ("gzip", &"*".to_owned(), StatusCode::NOT_MODIFIED),
@@ -100,18 +100,18 @@ async fn a_known_variant_is_not_sent_again() {
             (header::ACCEPT_ENCODING, encoding),
             (header::IF_NONE_MATCH, tag),
         ];
-        let answer = browser.ask(Method::GET, path, &known).await;
-        assert_eq!(answer.status(), expect, "{encoding} {tag}");
-        assert_eq!(field(&answer, header::VARY), "accept-encoding");
+        let response = browser.send(Method::GET, path, &known).await;
+        assert_eq!(response.status(), expect, "{encoding} {tag}");
+        assert_eq!(field(&response, header::VARY), "accept-encoding");
     }
 }
 
 #[tokio::test]
-async fn head_tells_what_get_would_send() {
+async fn head_returns_the_headers_of_get() {
     let browser = Browser::new(TestNode::start());
     for path in ["/", "/some.test", "/js/ringtail.js"] {
         let accept = [(header::ACCEPT_ENCODING, "br")];
-        let head = browser.ask(Method::HEAD, path, &accept).await;
+        let head = browser.send(Method::HEAD, path, &accept).await;
         let got = browser.get(path, "br").await;
         assert_eq!(head.status(), StatusCode::OK);
         for name in [
@@ -133,7 +133,7 @@ async fn head_tells_what_get_would_send() {
 }
 
 #[tokio::test]
-async fn the_script_has_plausibles_names_and_knows_what_they_stand_for() {
+async fn plausible_script_names_select_the_matching_options() {
     let browser = Browser::new(TestNode::start());
     for (path, option) in [
         ("/js/script.js", "JSON.parse"),
@@ -171,23 +171,23 @@ async fn the_script_has_plausibles_names_and_knows_what_they_stand_for() {
             (header::ACCEPT_ENCODING, "gzip"),
             (header::IF_NONE_MATCH, &tag),
         ];
-        let again = browser.ask(Method::GET, path, &known).await;
+        let again = browser.send(Method::GET, path, &known).await;
         assert_eq!(again.status(), StatusCode::NOT_MODIFIED, "{path}");
     }
 }
 
 #[tokio::test]
-async fn a_path_that_is_no_page_is_not_found() {
-    const PERSON: &str = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8";
+async fn path_that_is_not_a_page_is_not_found() {
+    const BROWSER_ACCEPT: &str = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8";
     let browser = Browser::new(TestNode::start());
-    let check = async |path: &str, accept: &str, expect: StatusCode| {
+    let check = async |path: &str, accept: &str, expected: StatusCode| {
         for method in [Method::GET, Method::HEAD] {
             let accept = [(header::ACCEPT, accept)];
-            let answer = browser.ask(method.clone(), path, &accept).await;
-            assert_eq!(answer.status(), expect, "{method} {path} {accept:?}");
+            let response = browser.send(method.clone(), path, &accept).await;
+            assert_eq!(response.status(), expected, "{method} {path} {accept:?}");
         }
     };
-    for accept in [PERSON, "*/*"] {
+    for accept in [BROWSER_ACCEPT, "*/*"] {
         for path in [
             "/assets/none.js",
             "/api/v1/none",
@@ -208,11 +208,11 @@ async fn a_path_that_is_no_page_is_not_found() {
     for beacon in ["/i?e=pv", "/count?p=/", "/collect?v=1&t=pageview"] {
         check(beacon, "*/*", StatusCode::NOT_FOUND).await;
     }
-    check("/localhost", PERSON, StatusCode::OK).await;
+    check("/localhost", BROWSER_ACCEPT, StatusCode::OK).await;
 }
 
 #[tokio::test]
-async fn browsers_and_robots_find_what_they_look_for() {
+async fn robots_txt_and_favicon_are_served() {
     let browser = Browser::new(TestNode::start());
     let robots = browser.get("/robots.txt", "identity").await;
     assert_eq!(robots.text().await.unwrap(), "User-agent: *\nDisallow: /\n");
@@ -222,7 +222,7 @@ async fn browsers_and_robots_find_what_they_look_for() {
 }
 
 #[tokio::test]
-async fn head_works_wherever_get_does_and_is_no_event() {
+async fn head_works_wherever_get_does_and_counts_no_event() {
     let browser = Browser::new(TestNode::start());
     let site = json!({"domain": "monitored.test", "timezone": "UTC"});
     browser
@@ -246,7 +246,7 @@ async fn head_works_wherever_get_does_and_is_no_event() {
         "/api/v1/realtime?site=monitored.test",
         "/pixel.gif?d=monitored.test&u=https://monitored.test/",
     ] {
-        let head = browser.ask(Method::HEAD, path, &headers).await;
+        let head = browser.send(Method::HEAD, path, &headers).await;
         assert_eq!(head.status(), StatusCode::OK, "{path}");
         assert_ne!(field(&head, header::CONTENT_TYPE), "", "{path}");
         assert!(head.bytes().await.unwrap().is_empty(), "{path}");
@@ -256,7 +256,7 @@ async fn head_works_wherever_get_does_and_is_no_event() {
 }
 
 #[tokio::test]
-async fn long_answers_are_compressed_for_who_takes_it() {
+async fn long_responses_are_compressed_if_the_client_accepts_it() {
     let browser = Browser::new(TestNode::start());
     let plain = browser.get("/metrics", "identity").await;
     assert_eq!(field(&plain, header::CONTENT_ENCODING), "");

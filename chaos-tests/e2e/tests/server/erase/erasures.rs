@@ -1,4 +1,4 @@
-//! Erasures as their command line and their reports show them.
+//! Helpers to start erasures from the CLI and to read their reports.
 
 use std::process::Output;
 
@@ -6,8 +6,8 @@ use reqwest::Method;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
-use super::PATIENCE;
-use crate::support::{TestNode, ring::LOOK};
+use super::TIMEOUT;
+use crate::support::{TestNode, ring::POLL_INTERVAL};
 
 pub(crate) async fn erasure(node: &TestNode, token: &str, id: &str) -> Value {
     let path = format!("/api/v1/erasures/{id}");
@@ -15,35 +15,35 @@ pub(crate) async fn erasure(node: &TestNode, token: &str, id: &str) -> Value {
     erasure
 }
 
-/// Waits until an erasure is so far; its report.
-pub(crate) async fn until_state(node: &TestNode, token: &str, id: &str, states: &[&str]) -> Value {
-    let begin = Instant::now();
+/// Waits until an erasure is in one of `states`, and returns its report.
+pub(crate) async fn wait_for_state(node: &TestNode, token: &str, id: &str, states: &[&str]) -> Value {
+    let started_at = Instant::now();
     loop {
         let erasure = erasure(node, token, id).await;
         let state = erasure["state"].as_str().unwrap_or_default();
         if states.contains(&state) {
             return erasure;
         }
-        assert!(begin.elapsed() < PATIENCE, "not {states:?}: {erasure:#}");
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "expected one of {states:?}: {erasure:#}");
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-/// Runs the command line; it has to succeed and to print JSON.
+/// Runs a CLI command that must succeed, and returns its JSON output.
 pub(crate) fn cli(node: &TestNode, arguments: &[&str]) -> Value {
     let output = node.cli(&[arguments, &["--json"]].concat());
-    assert!(output.status.success(), "{arguments:?}: {}", said(&output));
+    assert!(output.status.success(), "{arguments:?}: {}", combined_output(&output));
     serde_json::from_slice(&output.stdout).unwrap()
 }
 
-pub(crate) fn refused(node: &TestNode, arguments: &[&str], why: &str) {
+pub(crate) fn assert_command_fails(node: &TestNode, arguments: &[&str], reason: &str) {
     let output = node.cli(arguments);
-    let said = said(&output);
-    assert!(!output.status.success(), "{arguments:?}: {said}");
-    assert!(said.contains(why), "{arguments:?}: {said}");
+    let printed = combined_output(&output);
+    assert!(!output.status.success(), "{arguments:?}: {printed}");
+    assert!(printed.contains(reason), "{arguments:?}: {printed}");
 }
 
-fn said(output: &Output) -> String {
+fn combined_output(output: &Output) -> String {
     let (out, error) = (&output.stdout, &output.stderr);
     String::from_utf8_lossy(&[out.as_slice(), error.as_slice()].concat()).into_owned()
 }

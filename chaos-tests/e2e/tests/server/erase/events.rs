@@ -1,22 +1,22 @@
-//! Page views of somebody.
+//! Page views for the erasure tests.
 
 use reqwest::{Method, StatusCode};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
-use super::PATIENCE;
+use super::TIMEOUT;
 use crate::support::{
     TestNode,
-    ring::{BROWSER, LOOK, SITE},
+    ring::{BROWSER, POLL_INTERVAL, SITE},
 };
 
-/// The user id that Jane has where she is logged in.
+/// Jane's user id when she is signed in.
 pub(crate) const JANE: &str = "jane.doe.4711";
 
-/// A page view; the number makes its id.
+/// A page view. Its event id is derived from `number`.
 #[derive(Clone)]
-pub(crate) struct View {
+pub(crate) struct PageView {
     pub(crate) site: &'static str,
     pub(crate) number: u64,
     pub(crate) page: String,
@@ -25,8 +25,8 @@ pub(crate) struct View {
     pub(crate) time: Option<String>,
 }
 
-pub(crate) fn view(number: u64, page: &str, visitor: &str, user: &'static str) -> View {
-    View {
+pub(crate) fn view(number: u64, page: &str, visitor: &str, user: &'static str) -> PageView {
+    PageView {
         site: SITE,
         number,
         page: page.to_owned(),
@@ -36,21 +36,21 @@ pub(crate) fn view(number: u64, page: &str, visitor: &str, user: &'static str) -
     }
 }
 
-/// One of those who stay.
-pub(crate) fn other(number: u64) -> View {
+/// Returns a page view of a visitor who is not erased.
+pub(crate) fn unrelated_view(number: u64) -> PageView {
     let page = format!("/page-{}", number % 3);
     view(number, &page, &format!("visitor {}", number % 5), "")
 }
 
-impl View {
+impl PageView {
     pub(crate) fn id(&self) -> Uuid {
         Uuid::from_u128(u128::from(self.number) + (1 << 90))
     }
 }
 
-/// Sends until it is taken; says whether it is counted or waits in a spool.
-pub(crate) async fn send(node: &TestNode, token: &str, view: &View) -> StatusCode {
-    let begin = Instant::now();
+/// Retries until the event is accepted. The returned status shows whether it was counted or spooled.
+pub(crate) async fn send(node: &TestNode, token: &str, view: &PageView) -> StatusCode {
+    let started_at = Instant::now();
     let mut event = json!({
         "id": view.id(),
         "name": "pageview",
@@ -65,13 +65,13 @@ pub(crate) async fn send(node: &TestNode, token: &str, view: &View) -> StatusCod
     let body = json!({"site": view.site, "events": [event]}).to_string();
     loop {
         let path = "/api/v1/events";
-        let (status, answer) = node
+        let (status, response) = node
             .send(Method::POST, path, Some(token), body.clone())
             .await;
         if status == StatusCode::OK || status == StatusCode::ACCEPTED {
             return status;
         }
-        assert!(begin.elapsed() < PATIENCE, "{status} {answer}");
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "{status} {response}");
+        sleep(POLL_INTERVAL).await;
     }
 }

@@ -1,4 +1,4 @@
-//! What a node's files hold of somebody.
+//! Searches a node's files for a person's data.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,50 +10,51 @@ use ringtail_checkpoint::{
 use ringtail_proto::GroupId;
 use tokio::time::{Instant, sleep};
 
-use super::PATIENCE;
-use crate::support::{TestNode, ring::LOOK, traces::Traces};
+use super::TIMEOUT;
+use crate::support::{TestNode, ring::POLL_INTERVAL, data_search::DataSearch};
 
-/// What was found, by the folder of the node's directory.
-pub(crate) fn places(traces: &Traces, node: &TestNode) -> BTreeMap<String, BTreeSet<usize>> {
+/// Returns the matches, grouped by top-level folder of the data directory.
+pub(crate) fn matches_by_folder(search: &DataSearch, node: &TestNode) -> BTreeMap<String, BTreeSet<usize>> {
     let root = node.data.path();
-    let mut places: BTreeMap<String, BTreeSet<usize>> = BTreeMap::new();
-    for (path, found) in traces.find(root) {
-        let place = path.strip_prefix(root).unwrap().iter().next().unwrap();
-        let place = place.to_string_lossy().into_owned();
-        places.entry(place).or_default().extend(found);
+    let mut folders: BTreeMap<String, BTreeSet<usize>> = BTreeMap::new();
+    for (path, found) in search.find(root) {
+        let folder = path.strip_prefix(root).unwrap().iter().next().unwrap();
+        let folder = folder.to_string_lossy().into_owned();
+        folders.entry(folder).or_default().extend(found);
     }
-    places
+    folders
 }
 
-pub(crate) fn assert_clean(traces: &Traces, node: &TestNode) {
-    let found = traces.find(node.data.path());
+pub(crate) fn assert_clean(search: &DataSearch, node: &TestNode) {
+    let found = search.find(node.data.path());
     assert!(found.is_empty(), "{found:#?}");
 }
 
-/// Waits until archive, log and store of all nodes hold all of it: only leaders seal.
-pub(crate) async fn until_found(traces: &Traces, nodes: &[&TestNode], token: &str) {
-    let begin = Instant::now();
+/// Waits until the archive, log and store of every node contain all searched values. Archiving is triggered on all
+/// nodes because only leaders archive.
+pub(crate) async fn wait_until_stored(search: &DataSearch, nodes: &[&TestNode], token: &str) {
+    let started_at = Instant::now();
     loop {
         for node in nodes {
             let path = "/api/v1/archive/seal";
             node.send(Method::POST, path, Some(token), "{}").await;
         }
-        let found: Vec<_> = nodes.iter().map(|node| places(traces, node)).collect();
-        let is_whole = |things: &BTreeSet<usize>| things.len() == traces.count;
+        let found: Vec<_> = nodes.iter().map(|node| matches_by_folder(search, node)).collect();
+        let is_complete = |matches: &BTreeSet<usize>| matches.len() == search.count;
         let is_everywhere = found.iter().all(|found| {
-            let mut places = ["archive", "log", "store"].into_iter();
-            places.all(|place| found.get(place).is_some_and(is_whole))
+            let mut folders = ["archive", "log", "store"].into_iter();
+            folders.all(|folder| found.get(folder).is_some_and(is_complete))
         });
         if is_everywhere {
             return;
         }
-        assert!(begin.elapsed() < PATIENCE, "{found:?}");
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "{found:?}");
+        sleep(POLL_INTERVAL).await;
     }
 }
 
 #[test]
-fn nothing_hides_in_a_store_that_was_compacted() {
+fn search_finds_all_values_in_a_compacted_store() {
     let directory = tempfile::tempdir().unwrap();
     let store = EmbeddedStore::open(directory.path(), EmbeddedOptions::default()).unwrap();
     let pages: Vec<String> = (0..9).map(|number| format!("/secret/{number}")).collect();
@@ -70,8 +71,8 @@ fn nothing_hides_in_a_store_that_was_compacted() {
     rows.commit(batch).unwrap();
     assert!(store.purge_removed().unwrap());
     let pages: Vec<&str> = pages.iter().map(String::as_str).collect();
-    let traces = Traces::of(&pages, &visitors);
-    let found = traces.find(directory.path()).into_iter();
+    let search = DataSearch::new(&pages, &visitors);
+    let found = search.find(directory.path()).into_iter();
     let found: BTreeSet<usize> = found.flat_map(|(_, found)| found).collect();
-    assert_eq!(found.len(), traces.count, "{found:?}");
+    assert_eq!(found.len(), search.count, "{found:?}");
 }

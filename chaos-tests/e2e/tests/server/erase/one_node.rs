@@ -1,4 +1,4 @@
-//! A ring of one node, which is enough for all that does not depend on others.
+//! Erasure tests that need only one node.
 
 use std::collections::BTreeSet;
 
@@ -8,34 +8,34 @@ use tokio::time::{Duration, sleep};
 
 use super::{
     add_site,
-    erasures::{cli, refused, until_state},
-    events::{JANE, View, other, send, view},
-    files::{assert_clean, places, until_found},
-    reports::{numbers, query, until_equal, until_numbers},
+    erasures::{cli, assert_command_fails, wait_for_state},
+    events::{JANE, PageView, unrelated_view, send, view},
+    files::{assert_clean, matches_by_folder, wait_until_stored},
+    reports::{site_metrics, query, wait_for_expected_metrics, wait_for_metrics},
     start,
 };
 use crate::support::{
     TestNode,
     ring::{BROWSER, SITE, visitor_of},
-    traces::Traces,
+    data_search::DataSearch,
 };
 
 const OTHER: &str = "other.test";
 
 #[tokio::test]
-async fn people_are_gone_from_a_node_and_its_files_and_so_is_a_deleted_site() {
+async fn erased_people_and_a_deleted_site_leave_no_data_in_files() {
     let (node, token) = start().await;
     add_site(&node, SITE).await;
     let before = add_site(&node, OTHER).await;
     for count in 0..10 {
-        send(&node, &token, &other(count)).await;
+        send(&node, &token, &unrelated_view(count)).await;
     }
-    let expect = until_numbers(&node, &token).await;
+    let expected = wait_for_metrics(&node, &token).await;
     let people = [
         view(900, "/only-bob-was-here", "phone of bob", ""),
         view(901, "/only-carol-was-here", "phone of carol", ""),
         view(902, "/only-jane-was-here", "phone of jane", JANE),
-        View {
+        PageView {
             site: OTHER,
             ..view(903, "/nobody-may-know-of-this", "phone of bob", "")
         },
@@ -46,120 +46,121 @@ async fn people_are_gone_from_a_node_and_its_files_and_so_is_a_deleted_site() {
         visitors.push(visitor_of(&node, &token, view.site, view.id()).await);
     }
     let [bob, carol, jane, of_other] =
-        [0, 1, 2, 3].map(|person| Traces::of(&[&people[person].page], &[visitors[person]]));
-    for traces in [&bob, &carol, &jane, &of_other] {
-        until_found(traces, &[&node], &token).await;
+        [0, 1, 2, 3].map(|person| DataSearch::new(&[&people[person].page], &[visitors[person]]));
+    for search in [&bob, &carol, &jane, &of_other] {
+        wait_until_stored(search, &[&node], &token).await;
     }
 
-    // Bob is named as his client named him, Carol as answers show her, Jane by her login; all at once.
+    // Erase all three at once: Bob by his client-supplied id, Carol by the visitor id shown in responses, and Jane by
+    // her user id.
     let visited = jiff::Timestamp::now().to_string();
-    let erase = |by: &str, whom: &str| {
-        let begun = cli(&node, &["erase", "--site", SITE, by, whom, "--detach"]);
-        begun["id"].as_str().unwrap().to_owned()
+    let erase = |by: &str, identity: &str| {
+        let started = cli(&node, &["erase", "--site", SITE, by, identity, "--detach"]);
+        started["id"].as_str().unwrap().to_owned()
     };
-    let begun = [
+    let started = [
         erase("--visitor", "phone of bob"),
         erase("--visitor", &format!("{:016x}", visitors[1])),
         erase("--user", JANE),
     ];
-    for id in &begun {
-        until_state(&node, &token, id, &["done"]).await;
+    for id in &started {
+        wait_for_state(&node, &token, id, &["done"]).await;
     }
-    let names = Traces::of(&[JANE, "phone of"], &[]);
-    for traces in [&bob, &carol, &jane, &names] {
-        assert_clean(traces, &node);
+    let names = DataSearch::new(&[JANE, "phone of"], &[]);
+    for search in [&bob, &carol, &jane, &names] {
+        assert_clean(search, &node);
     }
-    until_equal(&node, &token, &expect).await;
+    wait_for_expected_metrics(&node, &token, &expected).await;
 
-    // A copy that comes late is in the log for a while, and nowhere else.
-    let late = View {
+    // A late copy of an erased event stays in the log for a while, but is stored nowhere else.
+    let late = PageView {
         time: Some(visited),
         ..people[0].clone()
     };
     send(&node, &token, &late).await;
-    assert_eq!(numbers(&node, &token, SITE).await.unwrap(), expect);
+    assert_eq!(site_metrics(&node, &token, SITE).await.unwrap(), expected);
     sleep(Duration::from_secs(4)).await;
     node.admin(Method::POST, "/api/v1/archive/seal", json!({}))
         .await;
-    assert_eq!(numbers(&node, &token, SITE).await.unwrap(), expect);
-    let found: BTreeSet<String> = places(&bob, &node).into_keys().collect();
+    assert_eq!(site_metrics(&node, &token, SITE).await.unwrap(), expected);
+    let found: BTreeSet<String> = matches_by_folder(&bob, &node).into_keys().collect();
     assert!(
         found.is_subset(&BTreeSet::from(["log".to_owned()])),
         "{found:?}"
     );
 
-    // No event tells any more whose phone it was, and yet it is known when it comes back.
+    // No remaining event links the phone to Jane, but the link is still recognized when the phone returns.
     let back = view(904, "/jane-is-back", "phone of jane", "");
     send(&node, &token, &back).await;
-    let back = Traces::of(&["/jane-is-back"], &[visitors[2]]);
-    until_found(&back, &[&node], &token).await;
-    assert_ne!(numbers(&node, &token, SITE).await, Some(expect.clone()));
+    let back = DataSearch::new(&["/jane-is-back"], &[visitors[2]]);
+    wait_until_stored(&back, &[&node], &token).await;
+    assert_ne!(site_metrics(&node, &token, SITE).await, Some(expected.clone()));
     let again = erase("--user", JANE);
-    // That takes a minute.
-    a_site_is_deleted(&node, &token, &before["id"], &of_other).await;
-    let report = until_state(&node, &token, &again, &["done"]).await;
+    // The erasure takes a minute, so test site deletion in the meantime.
+    assert_site_deletion(&node, &token, &before["id"], &of_other).await;
+    let report = wait_for_state(&node, &token, &again, &["done"]).await;
     assert_eq!(report["linked_visitors"], json!(1), "{report:#}");
-    for traces in [&back, &bob] {
-        assert_clean(traces, &node);
+    for search in [&back, &bob] {
+        assert_clean(search, &node);
     }
-    until_equal(&node, &token, &expect).await;
+    wait_for_expected_metrics(&node, &token, &expected).await;
 }
 
-async fn a_site_is_deleted(node: &TestNode, token: &str, id: &Value, traces: &Traces) {
+async fn assert_site_deletion(node: &TestNode, token: &str, id: &Value, search: &DataSearch) {
     let key = json!({"site": OTHER, "scope": "read", "name": "reader"});
     let key = node.admin(Method::POST, "/api/v1/keys", key).await;
     let reader = key["secret"].as_str().unwrap();
-    assert!(numbers(node, reader, OTHER).await.is_some());
+    assert!(site_metrics(node, reader, OTHER).await.is_some());
     let report = cli(node, &["site", "delete", "--site", OTHER, "--yes"]);
     assert_eq!(report["state"], json!("done"), "{report:#}");
-    assert_clean(traces, node);
-    let asked = query(OTHER, None).to_string();
-    for (token, expect) in [
+    assert_clean(search, node);
+    let request = query(OTHER, None).to_string();
+    for (token, expected) in [
         (token, StatusCode::NOT_FOUND),
         (reader, StatusCode::UNAUTHORIZED),
     ] {
         let path = "/api/v2/query";
-        let (status, answer) = node
-            .send(Method::POST, path, Some(token), asked.clone())
+        let (status, response) = node
+            .send(Method::POST, path, Some(token), request.clone())
             .await;
-        assert_eq!(status, expect, "{answer}");
+        assert_eq!(status, expected, "{response}");
     }
     assert_eq!(beacon(node, OTHER).await, beacon(node, "never.test").await);
     let again = add_site(node, OTHER).await;
     assert_ne!(again["id"], *id);
-    let (total, _) = numbers(node, token, OTHER).await.unwrap();
+    let (total, _) = site_metrics(node, token, OTHER).await.unwrap();
     assert!(
         total == json!([]) || total[0]["metrics"][2] == json!(0),
         "{total}"
     );
 }
 
-/// How a browser's event for a site is answered, whatever the site is called.
+/// Returns the response to a browser event for a site, with the domain removed from the body.
 async fn beacon(node: &TestNode, domain: &str) -> (StatusCode, String) {
     let event = json!({"domain": domain, "name": "pageview", "url": "https://other.test/"});
     let sent = reqwest::Client::new()
         .post(format!("{}/api/event", node.http))
         .header("user-agent", BROWSER)
         .body(event.to_string());
-    let answer = sent.send().await.unwrap();
-    let (status, said) = (answer.status(), answer.text().await.unwrap());
-    (status, said.replace(domain, ""))
+    let response = sent.send().await.unwrap();
+    let (status, printed) = (response.status(), response.text().await.unwrap());
+    (status, printed.replace(domain, ""))
 }
 
 #[tokio::test]
-async fn what_cannot_be_erased_is_refused_with_its_reason() {
+async fn invalid_erasure_is_rejected_with_a_reason() {
     let none = [("RINGTAIL_ARCHIVE", "none")];
     let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &none);
     add_site(&node, SITE).await;
     let user = ["--user", JANE];
     let of = |site| [&["erase", "--site", site][..], &user].concat();
-    refused(&node, &of(SITE), "archives nothing");
-    refused(&node, &of("no.test"), "no site");
-    refused(
+    assert_command_fails(&node, &of(SITE), "archives nothing");
+    assert_command_fails(&node, &of("no.test"), "no site");
+    assert_command_fails(
         &node,
         &["erase", "--site", SITE],
         "either `visitor` or `user`",
     );
-    refused(&node, &["erase", "status", "7"], "no erasure");
-    refused(&node, &["site", "delete", "--site", SITE], "--yes");
+    assert_command_fails(&node, &["erase", "status", "7"], "no erasure");
+    assert_command_fails(&node, &["site", "delete", "--site", SITE], "--yes");
 }

@@ -1,13 +1,13 @@
-//! What a site's reports say.
+//! Helpers that query and compare a site's reports.
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use super::PATIENCE;
+use super::TIMEOUT;
 use crate::support::{
     TestNode,
-    ring::{LOOK, SITE},
+    ring::{POLL_INTERVAL, SITE},
 };
 
 pub(crate) fn query(site: &str, dimension: Option<&str>) -> Value {
@@ -19,8 +19,8 @@ pub(crate) fn query(site: &str, dimension: Option<&str>) -> Value {
     })
 }
 
-/// All numbers of a site, in total and by page; none while the node has none to give.
-pub(crate) async fn numbers(node: &TestNode, token: &str, site: &str) -> Option<(Value, Value)> {
+/// Returns a site's metrics in total and by page, or `None` if the query fails.
+pub(crate) async fn site_metrics(node: &TestNode, token: &str, site: &str) -> Option<(Value, Value)> {
     let mut reports = Vec::new();
     for dimension in [None, Some("event:page")] {
         let query = query(site, dimension).to_string();
@@ -35,40 +35,40 @@ pub(crate) async fn numbers(node: &TestNode, token: &str, site: &str) -> Option<
     Some((reports.pop()?, by_page))
 }
 
-pub(crate) async fn until_numbers(node: &TestNode, token: &str) -> (Value, Value) {
-    let begin = Instant::now();
+pub(crate) async fn wait_for_metrics(node: &TestNode, token: &str) -> (Value, Value) {
+    let started_at = Instant::now();
     loop {
-        if let Some(numbers) = numbers(node, token, SITE).await {
+        if let Some(numbers) = site_metrics(node, token, SITE).await {
             return numbers;
         }
-        assert!(begin.elapsed() < PATIENCE);
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT);
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-/// Waits until two sites count so many page views, and have all numbers alike.
-pub(crate) async fn until_alike(node: &TestNode, token: &str, sites: [&str; 2], views: u64) {
-    let begin = Instant::now();
+/// Waits until both sites have `views` page views and identical metrics.
+pub(crate) async fn wait_until_sites_match(node: &TestNode, token: &str, sites: [&str; 2], views: u64) {
+    let started_at = Instant::now();
     loop {
-        let one = numbers(node, token, sites[0]).await;
-        let other = numbers(node, token, sites[1]).await;
+        let one = site_metrics(node, token, sites[0]).await;
+        let other = site_metrics(node, token, sites[1]).await;
         let counted = one.as_ref().map(|(total, _)| &total[0]["metrics"][2]);
         if one == other && counted == Some(&json!(views)) {
             return;
         }
-        assert!(begin.elapsed() < PATIENCE, "{views}: {one:#?} {other:#?}");
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "{views}: {one:#?} {other:#?}");
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-pub(crate) async fn until_equal(node: &TestNode, token: &str, expect: &(Value, Value)) {
-    let begin = Instant::now();
+pub(crate) async fn wait_for_expected_metrics(node: &TestNode, token: &str, expected: &(Value, Value)) {
+    let started_at = Instant::now();
     loop {
-        let found = numbers(node, token, SITE).await;
-        if found.as_ref() == Some(expect) {
+        let found = site_metrics(node, token, SITE).await;
+        if found.as_ref() == Some(expected) {
             return;
         }
-        assert!(begin.elapsed() < PATIENCE, "{expect:#?} {found:#?}");
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "{expected:#?} {found:#?}");
+        sleep(POLL_INTERVAL).await;
     }
 }

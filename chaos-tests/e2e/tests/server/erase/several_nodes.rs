@@ -1,101 +1,101 @@
-//! A ring of three.
+//! Erasure tests on a ring of three nodes.
 
 use reqwest::StatusCode;
 use serde_json::json;
 use tokio::time::{Duration, sleep};
 
 use super::{
-    OWN, add_site,
-    erasures::{cli, erasure, until_state},
-    events::{JANE, View, other, send, view},
-    files::{assert_clean, places, until_found},
-    reports::until_alike,
+    LOCAL_ARCHIVE, add_site,
+    erasures::{cli, erasure, wait_for_state},
+    events::{JANE, PageView, unrelated_view, send, view},
+    files::{assert_clean, matches_by_folder, wait_until_stored},
+    reports::wait_until_sites_match,
     start,
 };
 use crate::support::{
     TestNode,
-    ring::{SITE, is_settled, until_ring, visitor_of},
-    traces::Traces,
+    ring::{SITE, is_converged, wait_for_ring, visitor_of},
+    data_search::DataSearch,
 };
 
-/// Where Jane never was, and everybody else as on the other site.
-const NEVER: &str = "never.test";
+/// A control site that gets the same traffic except for Jane's events.
+const CONTROL_SITE: &str = "never.test";
 const JANES_PAGES: [&str; 3] = [
     "/only-jane-read-this",
     "/jane-without-a-name",
     "/jane-at-work",
 ];
 
-async fn until_settled(nodes: &[&TestNode], token: &str) {
+async fn wait_until_converged(nodes: &[&TestNode], token: &str) {
     for node in nodes {
-        until_ring(node, token, "settled on three", |ring| is_settled(ring, 3)).await;
+        wait_for_ring(node, token, "converged on three nodes", |ring| is_converged(ring, 3)).await;
     }
 }
 
 #[tokio::test]
-async fn a_user_is_gone_from_every_disk_of_a_ring_while_traffic_goes_on_and_a_node_dies() {
+async fn user_is_erased_from_every_disk_despite_traffic_and_a_node_crash() {
     let (first, token) = start().await;
     add_site(&first, SITE).await;
-    add_site(&first, NEVER).await;
-    let (second, third) = (first.start_joining_with(OWN), first.start_joining_with(OWN));
-    until_settled(&[&first, &second, &third], &token).await;
+    add_site(&first, CONTROL_SITE).await;
+    let (second, third) = (first.start_joining_with(LOCAL_ARCHIVE), first.start_joining_with(LOCAL_ARCHIVE));
+    wait_until_converged(&[&first, &second, &third], &token).await;
     let janes = [
         view(900, JANES_PAGES[0], "phone of jane", JANE),
         view(901, JANES_PAGES[1], "phone of jane", ""),
         view(902, JANES_PAGES[2], "laptop of jane", JANE),
     ];
     let mut count = 0;
-    let mut go_on = async |nodes: &[&TestNode], events: u64| {
+    let mut send_traffic = async |nodes: &[&TestNode], events: u64| {
         for _ in 0..events {
             count += 1;
             let node = nodes[count as usize % nodes.len()];
-            for site in [SITE, NEVER] {
-                let view = other(count);
-                send(node, &token, &View { site, ..view }).await;
+            for site in [SITE, CONTROL_SITE] {
+                let view = unrelated_view(count);
+                send(node, &token, &PageView { site, ..view }).await;
             }
         }
     };
-    go_on(&[&first, &second, &third], 10).await;
+    send_traffic(&[&first, &second, &third], 10).await;
     for view in &janes[..2] {
         send(&second, &token, view).await;
     }
     let phone = visitor_of(&second, &token, SITE, janes[0].id()).await;
-    let archived = Traces::of(&JANES_PAGES[..2], &[phone]);
-    until_found(&archived, &[&first, &second, &third], &token).await;
+    let archived = DataSearch::new(&JANES_PAGES[..2], &[phone]);
+    wait_until_stored(&archived, &[&first, &second, &third], &token).await;
 
-    // The rest comes while nobody else is there: it waits in a spool, and then is in the log alone.
+    // The last event arrives while the other nodes are down. It is spooled first, and later exists only in the log.
     let others = [second.kill(), third.kill()];
-    let taken = send(&first, &token, &janes[2]).await;
-    assert_eq!(taken, StatusCode::ACCEPTED, "nobody can have counted it");
-    let found = places(&Traces::of(&JANES_PAGES[2..], &[]), &first);
+    let status = send(&first, &token, &janes[2]).await;
+    assert_eq!(status, StatusCode::ACCEPTED, "the event cannot be counted without a quorum");
+    let found = matches_by_folder(&DataSearch::new(&JANES_PAGES[2..], &[]), &first);
     assert!(found.contains_key("spool"), "{found:?}");
-    let [second, mut third] = others.map(|data| TestNode::start_with(data, &[], OWN));
+    let [second, mut third] = others.map(|data| TestNode::start_with(data, &[], LOCAL_ARCHIVE));
     let laptop = visitor_of(&first, &token, SITE, janes[2].id()).await;
-    until_settled(&[&first, &second, &third], &token).await;
+    wait_until_converged(&[&first, &second, &third], &token).await;
 
     let erase = ["erase", "--site", SITE, "--user", JANE, "--detach"];
-    let begun = cli(&first, &erase);
-    let id = begun["id"].as_str().unwrap();
-    assert_eq!(cli(&first, &erase)["id"], begun["id"], "asked twice");
+    let started = cli(&first, &erase);
+    let id = started["id"].as_str().unwrap();
+    assert_eq!(cli(&first, &erase)["id"], started["id"], "a repeated request must return the same erasure");
     for state in ["looking", "clearing"] {
-        until_state(&first, &token, id, &[state]).await;
+        wait_for_state(&first, &token, id, &[state]).await;
         let data = third.kill();
-        go_on(&[&first, &second], 10).await;
+        send_traffic(&[&first, &second], 10).await;
         sleep(Duration::from_secs(3)).await;
         let report = erasure(&first, &token, id).await;
-        assert_ne!(report["state"], json!("done"), "a node is away: {report:#}");
-        third = TestNode::start_with(data, &[], OWN);
-        go_on(&[&first, &second, &third], 10).await;
+        assert_ne!(report["state"], json!("done"), "the erasure must wait for the stopped node: {report:#}");
+        third = TestNode::start_with(data, &[], LOCAL_ARCHIVE);
+        send_traffic(&[&first, &second, &third], 10).await;
     }
-    let report = until_state(&second, &token, id, &["done"]).await;
+    let report = wait_for_state(&second, &token, id, &["done"]).await;
     assert_eq!(report["linked_visitors"], json!(2), "{report:#}");
     assert_eq!(report["nodes"].as_array().unwrap().len(), 3, "{report:#}");
     let texts = [&JANES_PAGES[..], &[JANE]].concat();
-    let jane = Traces::of(&texts, &[phone, laptop]);
+    let jane = DataSearch::new(&texts, &[phone, laptop]);
     for node in [&first, &second, &third] {
         assert_clean(&jane, node);
     }
     for node in [&first, &second, &third] {
-        until_alike(node, &token, [SITE, NEVER], count).await;
+        wait_until_sites_match(node, &token, [SITE, CONTROL_SITE], count).await;
     }
 }

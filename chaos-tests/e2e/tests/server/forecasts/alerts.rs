@@ -1,51 +1,52 @@
-//! Alerts, as a webhook sees them.
+//! Tests of alerts delivered to a webhook.
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
 use super::{
-    ALERTS, EAGER, cli, delivery, has_sent,
-    receivers::Hook,
+    ALERTS, FAST_ALERTS, cli, delivery, has_sent,
+    receivers::WebhookServer,
     shop::{SITE, Shop},
-    start, until, with,
+    start, wait_for_record, with_fields,
 };
 use crate::support::{
     TestNode,
-    ring::{PATIENCE, is_settled, send_to, until_ring},
+    ring::{TIMEOUT, is_converged, send_to, wait_for_ring},
 };
 
-/// The shop's last event was yesterday, so this one fires at once.
+/// Returns a silence alert. It fires at once because the shop's last event was yesterday.
 fn silence(name: &str, webhook: &str) -> Value {
     json!({"name": name, "on": "silence", "silence_minutes": 30, "webhook": webhook})
 }
 
-/// Waits for a whole round that begins after this call: a new alert has to get through, and it is looked at last.
-async fn a_round_later(node: &TestNode, token: &str, name: &str) {
-    let witness = Hook::start(200).await;
-    let alert = with(
+/// Waits for a full round of alert checks that starts after this call. It adds a new alert, which is checked last, and
+/// waits for its delivery.
+async fn wait_for_next_round(node: &TestNode, token: &str, name: &str) {
+    let witness = WebhookServer::start(200).await;
+    let alert = with_fields(
         silence(name, &witness.url()),
         json!({"filters": [["is", "event:page", ["/shoes"]]]}),
     );
-    let begin = tokio::time::Instant::now();
+    let started_at = tokio::time::Instant::now();
     loop {
-        let (status, answer) = node
+        let (status, response) = node
             .send(Method::POST, ALERTS, Some(token), alert.to_string())
             .await;
-        // A ring that elects may take it and not say so.
+        // During an election the alert may be stored although the request fails.
         if status.is_success() || status == StatusCode::CONFLICT {
             break;
         }
-        assert!(begin.elapsed() < PATIENCE, "{answer}");
+        assert!(started_at.elapsed() < TIMEOUT, "{response}");
     }
-    until(node, token, ALERTS, name, has_sent).await;
+    wait_for_record(node, token, ALERTS, name, has_sent).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_drop_names_its_reason_once_and_others_stay_quiet() {
-    let (node, mut hook) = (start(&EAGER), Hook::start(200).await);
+async fn drop_alert_fires_once_with_its_reason_and_other_alerts_stay_quiet() {
+    let (node, mut hook) = (start(&FAST_ALERTS), WebhookServer::start(200).await);
     let mut shop = Shop::recent(29, 120.0);
     shop.without_google = Some(shop.days_ago(1));
-    shop.open(&node).await;
+    shop.import_into(&node).await;
     let (token, url) = (node.token(), hook.url());
     for (name, fields) in [
         ("Spike", json!({"on": "spike"})),
@@ -60,7 +61,7 @@ async fn a_drop_names_its_reason_once_and_others_stay_quiet() {
             json!({"filters": [["is", "visit:source", ["Nobody"]]]}),
         ),
     ] {
-        let alert = with(json!({"name": name, "on": "drop", "webhook": url}), fields);
+        let alert = with_fields(json!({"name": name, "on": "drop", "webhook": url}), fields);
         node.admin(Method::POST, ALERTS, alert).await;
     }
     cli(
@@ -94,13 +95,13 @@ async fn a_drop_names_its_reason_once_and_others_stay_quiet() {
             .unwrap()
             .contains("&lt;!channel&gt; Fewer: Visitors on")
     );
-    let fired = until(&node, &token, ALERTS, "<!channel> Fewer", has_sent).await;
+    let fired = wait_for_record(&node, &token, ALERTS, "<!channel> Fewer", has_sent).await;
     assert_eq!(
         (&fired["state"], &fired["notices"][0]["id"]),
         (&json!("firing"), &post["id"])
     );
     assert!(cli(&node, &["alert", "log", &fired["id"].to_string()]).contains("webhook  sent   1"));
-    let young = until(&node, &token, ALERTS, "Young", |_| true).await;
+    let young = wait_for_record(&node, &token, ALERTS, "Young", |_| true).await;
     assert!(
         young["problem"]
             .as_str()
@@ -108,17 +109,17 @@ async fn a_drop_names_its_reason_once_and_others_stay_quiet() {
             .starts_with("too little history")
     );
 
-    let node = TestNode::start_with(node.kill(), &[], &EAGER);
-    a_round_later(&node, &token, "Witness").await;
-    assert_eq!(hook.inbox.rest(), Vec::<Value>::new());
+    let node = TestNode::start_with(node.kill(), &[], &FAST_ALERTS);
+    wait_for_next_round(&node, &token, "Witness").await;
+    assert_eq!(hook.inbox.drain(), Vec::<Value>::new());
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_spike_is_told_and_its_end_too() {
-    let (node, mut hook) = (start(&EAGER), Hook::start(200).await);
+async fn spike_alert_reports_start_and_end() {
+    let (node, mut hook) = (start(&FAST_ALERTS), WebhookServer::start(200).await);
     let mut shop = Shop::recent(29, 120.0);
-    shop.in_forum = Some(shop.days_ago(1));
-    shop.open(&node).await;
+    shop.forum_spike = Some(shop.days_ago(1));
+    shop.import_into(&node).await;
     let alert = json!({"name": "More", "on": "spike", "webhook": hook.url()});
     let made = node.admin(Method::POST, ALERTS, alert.clone()).await;
     let post = hook.inbox.next().await;
@@ -126,9 +127,9 @@ async fn a_spike_is_told_and_its_end_too() {
         (&post["on"], &post["odd"]["rows"][0]["name"]),
         (&json!("spike"), &json!("forum.example"))
     );
-    until(&node, &node.token(), ALERTS, "More", has_sent).await;
-    // The next day cannot be waited for, but the hours of this one are there, and they are no spike.
-    let hourly = with(alert, json!({"interval": "hour"}));
+    wait_for_record(&node, &node.token(), ALERTS, "More", has_sent).await;
+    // The test cannot wait for the next day, so it switches to today's hours, which have no spike.
+    let hourly = with_fields(alert, json!({"interval": "hour"}));
     node.admin(Method::PUT, &format!("{ALERTS}/{}", made["id"]), hourly)
         .await;
     let end = hook.inbox.next().await;
@@ -141,9 +142,9 @@ async fn a_spike_is_told_and_its_end_too() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn silence_is_told_until_it_arrives_can_be_muted_and_ends_with_an_event() {
-    let (node, mut hook) = (start(&EAGER), Hook::start(503).await);
-    Shop::recent(1, 60.0).open(&node).await;
+async fn silence_alert_is_retried_can_be_muted_and_ends_with_an_event() {
+    let (node, mut hook) = (start(&FAST_ALERTS), WebhookServer::start(503).await);
+    Shop::recent(1, 60.0).import_into(&node).await;
     let token = node.token();
     let id = node
         .admin(Method::POST, ALERTS, silence("Quiet", &hook.url()))
@@ -160,9 +161,9 @@ async fn silence_is_told_until_it_arrives_can_be_muted_and_ends_with_an_event() 
     assert_eq!(
         hook.inbox.next().await,
         first,
-        "an attempt is like the one before"
+        "a retry must send the same body"
     );
-    let failing = until(&node, &token, ALERTS, "Quiet", |alert| {
+    let failing = wait_for_record(&node, &token, ALERTS, "Quiet", |alert| {
         delivery(alert)["error"].is_string()
     })
     .await;
@@ -175,16 +176,16 @@ async fn silence_is_told_until_it_arrives_can_be_muted_and_ends_with_an_event() 
         cli(&node, &["alert", "mute", &id, "--hours", "2"]),
         format!("alert {id} is muted\n")
     );
-    until(&node, &token, ALERTS, "Quiet", |alert| {
+    wait_for_record(&node, &token, ALERTS, "Quiet", |alert| {
         delivery(alert)["state"] == "cancelled"
     })
     .await;
-    hook.answer(200);
-    hook.inbox.rest();
-    a_round_later(&node, &token, "Witness").await;
-    assert_eq!(hook.inbox.rest(), Vec::<Value>::new());
+    hook.respond_with(200);
+    hook.inbox.drain();
+    wait_for_next_round(&node, &token, "Witness").await;
+    assert_eq!(hook.inbox.drain(), Vec::<Value>::new());
 
-    // A mute that has run out is none.
+    // An expired mute has no effect.
     let over = json!({"muted": "2020-01-01T00:00:00Z"});
     node.admin(Method::PATCH, &format!("{ALERTS}/{id}"), over)
         .await;
@@ -207,39 +208,39 @@ async fn silence_is_told_until_it_arrives_can_be_muted_and_ends_with_an_event() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_node_of_a_ring_sends_and_another_goes_on_where_it_died() {
-    let (first, mut hook) = (start(&EAGER), Hook::start(503).await);
-    Shop::recent(1, 60.0).open(&first).await;
+async fn another_node_continues_delivery_after_the_sender_dies() {
+    let (first, mut hook) = (start(&FAST_ALERTS), WebhookServer::start(503).await);
+    Shop::recent(1, 60.0).import_into(&first).await;
     let token = first.token();
     let mut nodes = vec![
-        first.start_joining_with(&EAGER),
-        first.start_joining_with(&EAGER),
+        first.start_joining_with(&FAST_ALERTS),
+        first.start_joining_with(&FAST_ALERTS),
     ];
     nodes.insert(0, first);
-    until_ring(&nodes[0], &token, "settled", |ring| is_settled(ring, 3)).await;
+    wait_for_ring(&nodes[0], &token, "settled", |ring| is_converged(ring, 3)).await;
     nodes[0]
         .admin(Method::POST, ALERTS, silence("Quiet", &hook.url()))
         .await;
     let id = hook.inbox.next().await["id"].clone();
-    until(&nodes[0], &token, ALERTS, "Quiet", |alert| {
+    wait_for_record(&nodes[0], &token, ALERTS, "Quiet", |alert| {
         delivery(alert)["error"].is_string()
     })
     .await;
-    let ring = until_ring(&nodes[0], &token, "settled", |ring| is_settled(ring, 3)).await;
+    let ring = wait_for_ring(&nodes[0], &token, "settled", |ring| is_converged(ring, 3)).await;
     let leader = ring["groups"][0]["leader"].as_u64().unwrap();
     nodes.remove(leader as usize - 1).kill();
 
-    // The next attempt that is recorded as failed is another node's; then the receiver is back.
-    let before = until(&nodes[0], &token, ALERTS, "Quiet", |_| true).await;
+    // Wait until another node records a failed attempt, then let the receiver recover.
+    let before = wait_for_record(&nodes[0], &token, ALERTS, "Quiet", |_| true).await;
     let attempts = |alert: &Value| delivery(alert)["attempts"].as_u64().unwrap();
-    until(&nodes[0], &token, ALERTS, "Quiet", |alert| {
+    wait_for_record(&nodes[0], &token, ALERTS, "Quiet", |alert| {
         attempts(alert) > attempts(&before)
     })
     .await;
-    hook.answer(200);
-    let sent = until(&nodes[1], &token, ALERTS, "Quiet", has_sent).await;
-    a_round_later(&nodes[0], &token, "Witness").await;
-    let posts = hook.inbox.rest();
+    hook.respond_with(200);
+    let sent = wait_for_record(&nodes[1], &token, ALERTS, "Quiet", has_sent).await;
+    wait_for_next_round(&nodes[0], &token, "Witness").await;
+    let posts = hook.inbox.drain();
     assert!(posts.iter().all(|post| post["id"] == id), "{posts:?}");
     assert!((posts.len() as u64) < attempts(&sent), "{posts:?} {sent}");
     assert_eq!(
@@ -250,11 +251,11 @@ async fn one_node_of_a_ring_sends_and_another_goes_on_where_it_died() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_redirect_is_not_followed() {
-    let (node, mut hook) = (start(&EAGER), Hook::start(307).await);
-    Shop::recent(1, 60.0).open(&node).await;
+    let (node, mut hook) = (start(&FAST_ALERTS), WebhookServer::start(307).await);
+    Shop::recent(1, 60.0).import_into(&node).await;
     node.admin(Method::POST, ALERTS, silence("Moved", &hook.url()))
         .await;
-    let failed = until(&node, &node.token(), ALERTS, "Moved", |alert| {
+    let failed = wait_for_record(&node, &node.token(), ALERTS, "Moved", |alert| {
         delivery(alert)["state"] == "failed"
     })
     .await;
@@ -264,7 +265,7 @@ async fn a_redirect_is_not_followed() {
     );
     let paths: Vec<Value> = hook
         .inbox
-        .rest()
+        .drain()
         .iter()
         .map(|post| post["path"].clone())
         .collect();
@@ -272,13 +273,13 @@ async fn a_redirect_is_not_followed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_cannot_be_sent_or_counted_is_refused() {
-    let (node, mut hook) = (start(&EAGER[..1]), Hook::start(200).await);
-    Shop::recent(1, 60.0).open(&node).await;
+async fn invalid_or_undeliverable_alerts_are_rejected() {
+    let (node, mut hook) = (start(&FAST_ALERTS[..1]), WebhookServer::start(200).await);
+    Shop::recent(1, 60.0).import_into(&node).await;
     let token = node.token();
-    // This name is judged when it is resolved; it leads to the receiver above.
+    // This host name is checked when it is resolved. It points to the receiver above.
     let named = silence("Named", &format!("http://localhost:{}/hook", hook.port));
-    for (fields, status, expect) in [
+    for (fields, status, expected) in [
         (
             json!({"webhook": hook.url()}),
             400,
@@ -318,27 +319,27 @@ async fn what_cannot_be_sent_or_counted_is_refused() {
             "muted is true, false, or the instant",
         ),
     ] {
-        let alert = with(named.clone(), fields).to_string();
-        let (answered, answer) = node.send(Method::POST, ALERTS, Some(&token), alert).await;
-        assert_eq!(answered.as_u16(), status, "{answer}");
+        let alert = with_fields(named.clone(), fields).to_string();
+        let (actual_status, response) = node.send(Method::POST, ALERTS, Some(&token), alert).await;
+        assert_eq!(actual_status.as_u16(), status, "{response}");
         assert!(
-            answer["error"].as_str().unwrap().contains(expect),
-            "{answer}"
+            response["error"].as_str().unwrap().contains(expected),
+            "{response}"
         );
     }
     node.admin(Method::POST, ALERTS, named).await;
-    let refused = until(&node, &token, ALERTS, "Named", |alert| {
+    let rejected = wait_for_record(&node, &token, ALERTS, "Named", |alert| {
         delivery(alert)["error"].is_string()
     })
     .await;
-    let error = delivery(&refused)["error"].as_str().unwrap();
+    let error = delivery(&rejected)["error"].as_str().unwrap();
     assert!(
         error.starts_with("the host is not of the public internet"),
         "{error}"
     );
-    assert_eq!(hook.inbox.rest(), Vec::<Value>::new());
+    assert_eq!(hook.inbox.drain(), Vec::<Value>::new());
 
-    // One whose segment has gone says so.
+    // An alert whose segment was deleted reports a problem.
     cli(
         &node,
         &[
@@ -384,5 +385,5 @@ async fn what_cannot_be_sent_or_counted_is_refused() {
             .as_str()
             .is_some_and(|problem| problem.starts_with("there is no segment"))
     };
-    until(&node, &token, ALERTS, "Ducks", is_broken).await;
+    wait_for_record(&node, &token, ALERTS, "Ducks", is_broken).await;
 }

@@ -1,6 +1,6 @@
-//! Forecasts of the API against what came, beside the naive one: the value one season earlier.
+//! Compares the API's forecasts with the actual values and with the naive forecast (the value one season earlier).
 //!
-//! A range that ends in the past is forecast from its history alone. The figures stand in `ops/docs/forecasts.md`.
+//! A range that ends in the past is forecast from its history alone. The results are listed in `ops/docs/forecasts.md`.
 
 use std::collections::BTreeMap;
 
@@ -16,20 +16,20 @@ use super::{
     shop::{SITE, Shop},
     start,
 };
-use crate::support::{TestNode, ring::until_all_is_used};
+use crate::support::{TestNode, ring::wait_for_latest_features};
 
-/// Forecasts from `origins` moments, one `horizon` after the other.
-struct Trial {
+/// A series of forecasts from `origins` starting points, each one `horizon` after the previous one.
+struct Backtest {
     metric: &'static str,
     interval: &'static str,
     first_origin: DateTime,
     origins: i64,
     horizon: i64,
-    /// Buckets back to the value of the naive forecast.
+    /// The season length in buckets, used by the naive forecast.
     season: i64,
 }
 
-/// Absolute errors in percent of the values, and the buckets within the band in percent.
+/// Absolute errors as a percentage of the values, and the percentage of buckets within the band.
 #[derive(Debug)]
 struct Score {
     error: f64,
@@ -37,7 +37,7 @@ struct Score {
     coverage: f64,
 }
 
-impl Trial {
+impl Backtest {
     async fn score(&self, node: &TestNode, data: &str) -> Score {
         let Self {
             metric,
@@ -51,7 +51,7 @@ impl Trial {
         let report = node.admin(Method::POST, "/api/v2/query", query).await;
         let time = |text: &Value| text.as_str().unwrap().parse::<DateTime>().unwrap();
         let rows = report["results"].as_array().unwrap().iter();
-        let came: BTreeMap<_, _> = rows
+        let actual: BTreeMap<_, _> = rows
             .map(|row| {
                 (
                     time(&row["dimensions"][0]),
@@ -59,14 +59,14 @@ impl Trial {
                 )
             })
             .collect();
-        let came = |time: DateTime| came.get(&time).copied().unwrap_or_default();
-        let (mut own, mut naive, mut total, mut held) = (0.0, 0.0, 0.0, 0.0);
+        let actual = |time: DateTime| actual.get(&time).copied().unwrap_or_default();
+        let (mut model, mut naive, mut total, mut covered) = (0.0, 0.0, 0.0, 0.0);
         for origin in 0..self.origins {
             let origin = self.first_origin + (origin * horizon * hours).hours();
             let range = [origin - 24.hours(), origin].map(|time| format!("{time}Z"));
             let request = json!({"metric": metric, "interval": interval, "date_range": range, "horizon": horizon});
-            let answer = forecast(node, request).await;
-            let buckets = answer["forecast"].as_array().unwrap();
+            let response = forecast(node, request).await;
+            let buckets = response["forecast"].as_array().unwrap();
             assert_eq!(
                 (buckets.len() as i64, time(&buckets[0]["time"])),
                 (horizon, origin)
@@ -74,16 +74,16 @@ impl Trial {
             for bucket in buckets {
                 let [expected, lower, upper] =
                     ["expected", "lower", "upper"].map(|name| bucket[name].as_f64().unwrap());
-                let (time, value) = (time(&bucket["time"]), came(time(&bucket["time"])));
-                own += (value - expected).abs();
-                naive += (value - came(time - (self.season * hours).hours())).abs();
+                let (time, value) = (time(&bucket["time"]), actual(time(&bucket["time"])));
+                model += (value - expected).abs();
+                naive += (value - actual(time - (self.season * hours).hours())).abs();
                 total += value;
-                held += f64::from((lower..=upper).contains(&value));
+                covered += f64::from((lower..=upper).contains(&value));
             }
         }
         let buckets = self.origins * horizon;
         let [error, naive_error, coverage] =
-            [own / total, naive / total, held / buckets as f64].map(|share| share * 100.0);
+            [model / total, naive / total, covered / buckets as f64].map(|share| share * 100.0);
         eprintln!(
             "| {data} | `{metric}` | {horizon} {interval}s | {buckets} | {error:.1}% | {naive_error:.1}% | {coverage:.0}% |"
         );
@@ -105,7 +105,7 @@ async fn the_sample_log_is_forecast_better_than_naively() {
     let node = start(&[]);
     node.admin(Method::POST, "/api/v1/sites", json!({"domain": SITE}))
         .await;
-    until_all_is_used(&node).await;
+    wait_for_latest_features(&node).await;
     let log = concat!(
         env!("CARGO_MANIFEST_DIR"),
         "/../../ops/sample/access.log.gz"
@@ -113,9 +113,9 @@ async fn the_sample_log_is_forecast_better_than_naively() {
     cli(&node, &["import", "access-log", log]);
     let mut scores = Vec::new();
     for metric in ["visitors", "pageviews"] {
-        // From the first hour with two days behind it, to the last.
+        // From the first hour that has two days of history to the last hour.
         let first_origin = date(2015, 5, 19).at(10, 0, 0, 0);
-        let trial = Trial {
+        let backtest = Backtest {
             metric,
             interval: "hour",
             first_origin,
@@ -123,7 +123,7 @@ async fn the_sample_log_is_forecast_better_than_naively() {
             horizon: 6,
             season: 24,
         };
-        scores.push(trial.score(&node, "sample log").await);
+        scores.push(backtest.score(&node, "sample log").await);
     }
     check(&scores);
 }
@@ -136,7 +136,7 @@ async fn a_generated_shop_is_forecast_better_than_naively() {
         end: date(2025, 6, 2),
         ..Shop::recent(112, 150.0)
     };
-    shop.open(&node).await;
+    shop.import_into(&node).await;
     let mut scores = Vec::new();
     for (metric, interval, days, horizon, season) in [
         ("visitors", "day", 84, 7, 7),
@@ -145,7 +145,7 @@ async fn a_generated_shop_is_forecast_better_than_naively() {
         ("visitors", "hour", 7, 24, 168),
     ] {
         let origins = i64::from(if interval == "day" { days / 7 } else { days });
-        let trial = Trial {
+        let backtest = Backtest {
             metric,
             interval,
             first_origin: shop.days_ago(days).into(),
@@ -153,7 +153,7 @@ async fn a_generated_shop_is_forecast_better_than_naively() {
             horizon,
             season,
         };
-        scores.push(trial.score(&node, "generated shop").await);
+        scores.push(backtest.score(&node, "generated shop").await);
     }
     check(&scores);
 }

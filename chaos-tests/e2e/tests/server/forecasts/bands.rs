@@ -1,4 +1,4 @@
-//! `POST /api/v1/forecast`.
+//! Tests of `POST /api/v1/forecast`.
 
 use jiff::{Timestamp, ToSpan as _, civil::date};
 use reqwest::{Method, StatusCode};
@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 use super::{
     ALERTS, cli, forecast,
     shop::{SITE, Shop},
-    start, with,
+    start, with_fields,
 };
-use crate::support::ring::{BROWSER, LOOK, PATIENCE};
+use crate::support::ring::{BROWSER, POLL_INTERVAL, TIMEOUT};
 
 fn times(buckets: &Value) -> Vec<&str> {
     let buckets = buckets.as_array().unwrap().iter();
@@ -19,47 +19,47 @@ fn times(buckets: &Value) -> Vec<&str> {
 }
 
 #[tokio::test]
-async fn odd_days_are_found_and_explained_for_any_metric_and_segment() {
+async fn anomalies_are_found_and_explained_for_any_metric_and_segment() {
     let node = start(&[]);
     let shop = Shop {
         zone: "Europe/Berlin".to_owned(),
         end: date(2025, 11, 3),
         without_google: Some(date(2025, 10, 28)),
-        in_forum: Some(date(2025, 10, 31)),
+        forum_spike: Some(date(2025, 10, 31)),
         ..Shop::recent(35, 120.0)
     };
-    shop.open(&node).await;
+    shop.import_into(&node).await;
     let range = json!({"date_range": ["2025-10-20", "2025-11-02"]});
-    let ask = |fields| forecast(&node, with(range.clone(), fields));
-    let answer = ask(json!({"explain": true})).await;
+    let forecast_with = |fields| forecast(&node, with_fields(range.clone(), fields));
+    let response = forecast_with(json!({"explain": true})).await;
     assert_eq!(
-        times(&answer["odd"]),
+        times(&response["odd"]),
         ["2025-10-28", "2025-10-31"],
-        "{answer:#}"
+        "{response:#}"
     );
-    for (odd, direction, source) in [(0, "drop", "Google"), (1, "spike", "forum.example")] {
-        let (odd, rows) = (
-            &answer["odd"][odd],
-            answer["odd"][odd]["rows"].as_array().unwrap(),
+    for (anomaly, direction, source) in [(0, "drop", "Google"), (1, "spike", "forum.example")] {
+        let (anomaly, rows) = (
+            &response["odd"][anomaly],
+            response["odd"][anomaly]["rows"].as_array().unwrap(),
         );
         assert_eq!(
-            (&odd["direction"], rows.len()),
+            (&anomaly["direction"], rows.len()),
             (&json!(direction), 1),
-            "{odd:#}"
+            "{anomaly:#}"
         );
         assert_eq!(
             (&rows[0]["dimension"], &rows[0]["name"]),
             (&json!("visit:source"), &json!(source))
         );
-        assert!(rows[0]["share"].as_f64().unwrap() > 0.8, "{odd:#}");
+        assert!(rows[0]["share"].as_f64().unwrap() > 0.8, "{anomaly:#}");
     }
-    let ahead = times(&answer["forecast"]);
+    let ahead = times(&response["forecast"]);
     assert_eq!((ahead.len(), ahead[0]), (7, "2025-11-03"));
 
-    // The values are those of reports.
+    // The past values match those of reports.
     let query = json!({"site_id": SITE, "metrics": ["visitors"], "dimensions": ["time:day"]});
     let report = node
-        .admin(Method::POST, "/api/v2/query", with(range.clone(), query))
+        .admin(Method::POST, "/api/v2/query", with_fields(range.clone(), query))
         .await;
     let values = |rows: &Value, pointer| -> Vec<f64> {
         let rows = rows.as_array().unwrap().iter();
@@ -67,7 +67,7 @@ async fn odd_days_are_found_and_explained_for_any_metric_and_segment() {
             .collect()
     };
     assert_eq!(
-        values(&answer["past"], "/value"),
+        values(&response["past"], "/value"),
         values(&report["results"], "/metrics/0")
     );
 
@@ -81,7 +81,7 @@ async fn odd_days_are_found_and_explained_for_any_metric_and_segment() {
             "visit:source is DuckDuckGo",
         ],
     );
-    let ducks = ask(json!({"filters": [["is", "segment", [1]]]})).await;
+    let ducks = forecast_with(json!({"filters": [["is", "segment", [1]]]})).await;
     assert_eq!(
         (times(&ducks["past"]).len(), times(&ducks["odd"]).len()),
         (14, 0),
@@ -96,25 +96,25 @@ async fn odd_days_are_found_and_explained_for_any_metric_and_segment() {
         ("visit_duration", json!([]), 8.0..15.0),
         ("conversion_rate", goal, 28.0..48.0),
     ] {
-        let answer = ask(json!({"metric": metric, "filters": filters, "explain": true})).await;
+        let response = forecast_with(json!({"metric": metric, "filters": filters, "explain": true})).await;
         assert!(
-            usual.contains(&values(&answer["forecast"], "/expected")[0]),
-            "{answer:#}"
+            usual.contains(&values(&response["forecast"], "/expected")[0]),
+            "{response:#}"
         );
     }
 
-    // Clocks show 2 o'clock twice on this day: that hour is not judged, and the others stay in their places.
-    let hours = ask(json!({"date_range": ["2025-10-26", "2025-10-26"], "interval": "hour"})).await;
+    // On this day 02:00 occurs twice. That hour is not evaluated, and the other hours keep their positions.
+    let hours = forecast_with(json!({"date_range": ["2025-10-26", "2025-10-26"], "interval": "hour"})).await;
     assert_eq!(
         (times(&hours["past"]).len(), times(&hours["forecast"])[0]),
         (24, "2025-10-27 00:00:00")
     );
     assert!(hours["past"][2]["value"].is_null() && hours["past"][3]["value"].is_number());
 
-    let young = ask(json!({"date_range": ["2025-09-29", "2025-10-03"]})).await;
+    let short_history = forecast_with(json!({"date_range": ["2025-09-29", "2025-10-03"]})).await;
     let message = "too little history: 5 of the 14 finished days that it takes";
     assert_eq!(
-        (&young["unavailable"]["message"], &young["forecast"]),
+        (&short_history["unavailable"]["message"], &short_history["forecast"]),
         (&json!(message), &json!([]))
     );
     let printed = cli(
@@ -132,15 +132,15 @@ async fn odd_days_are_found_and_explained_for_any_metric_and_segment() {
 }
 
 #[tokio::test]
-async fn money_is_of_one_currency_and_a_mean_is_explained_too() {
+async fn revenue_is_forecast_per_currency_and_averages_are_explained() {
     let node = start(&[("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")]);
-    Shop::recent(1, 1.0).open(&node).await;
+    Shop::recent(1, 1.0).import_into(&node).await;
     let (now, mut events) = (Timestamp::now().as_second() / 3_600 * 3_600, Vec::new());
     let hour = |ago: i64| Timestamp::from_second(now).unwrap() - ago.hours();
     for ago in 1..=60 {
         for buyer in 0..12 {
-            let is_odd = ago == 2 && buyer % 2 == 0;
-            let amount = if is_odd { 200 } else { 20 + (ago + buyer) % 5 };
+            let is_anomaly = ago == 2 && buyer % 2 == 0;
+            let amount = if is_anomaly { 200 } else { 20 + (ago + buyer) % 5 };
             events.push(json!({
                 "name": "Purchase",
                 "url": format!("https://{SITE}/thanks"),
@@ -162,14 +162,14 @@ async fn money_is_of_one_currency_and_a_mean_is_explained_too() {
     let filters = json!([["is", "event:goal", ["Purchase"]]]);
     let count =
         json!({"site_id": SITE, "metrics": ["events"], "date_range": "all", "filters": filters});
-    let begin = tokio::time::Instant::now();
+    let started_at = tokio::time::Instant::now();
     while node.metrics(count.clone()).await[0] != events.len() {
-        assert!(begin.elapsed() < PATIENCE, "late events are not merged");
-        tokio::time::sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "late events are not merged");
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
     let request = json!({"date_range": [hour(24), hour(0)], "interval": "hour", "filters": filters, "explain": true});
     for metric in ["total_revenue", "average_revenue"] {
-        let euros = forecast(&node, with(request.clone(), json!({"metric": metric}))).await;
+        let euros = forecast(&node, with_fields(request.clone(), json!({"metric": metric}))).await;
         assert_eq!(
             (&euros["currency"], times(&euros["odd"]).len()),
             (&json!("EUR"), 1),
@@ -183,7 +183,7 @@ async fn money_is_of_one_currency_and_a_mean_is_explained_too() {
     }
     let dollars = forecast(
         &node,
-        with(
+        with_fields(
             request,
             json!({"metric": "total_revenue", "currency": "usd"}),
         ),
@@ -196,9 +196,9 @@ async fn money_is_of_one_currency_and_a_mean_is_explained_too() {
 }
 
 #[tokio::test]
-async fn rights_are_those_of_reports_and_wrong_questions_are_refused() {
+async fn forecasts_use_report_permissions_and_reject_invalid_queries() {
     let node = start(&[]);
-    Shop::recent(1, 5.0).open(&node).await;
+    Shop::recent(1, 5.0).import_into(&node).await;
     node.admin(
         Method::POST,
         "/api/v1/sites",
@@ -240,7 +240,7 @@ async fn rights_are_those_of_reports_and_wrong_questions_are_refused() {
             "{secret}"
         );
     }
-    for (fields, expect) in [
+    for (fields, expected) in [
         (json!({"metric": "luck"}), "metric \"luck\" is not known"),
         (json!({"metric": "*"}), "has no forecast"),
         (json!({"interval": "week"}), "expected `hour` or `day`"),
@@ -257,14 +257,14 @@ async fn rights_are_those_of_reports_and_wrong_questions_are_refused() {
         (json!({"explain": 1}), "explain is true, false, or the time"),
         (json!({"generation": 1}), "unknown field"),
     ] {
-        let body = with(request.clone(), fields).to_string();
-        let (status, answer) = node
+        let body = with_fields(request.clone(), fields).to_string();
+        let (status, response) = node
             .send(Method::POST, "/api/v1/forecast", Some(&node.token()), body)
             .await;
-        assert_eq!(status, StatusCode::BAD_REQUEST, "{answer}");
+        assert_eq!(status, StatusCode::BAD_REQUEST, "{response}");
         assert!(
-            answer["error"].as_str().unwrap().contains(expect),
-            "{answer}"
+            response["error"].as_str().unwrap().contains(expect),
+            "{response}"
         );
     }
 }

@@ -1,4 +1,4 @@
-//! Mail, as a real SMTP server gets it.
+//! Tests of email delivered to a real SMTP server.
 
 use jiff::ToSpan as _;
 use reqwest::Method;
@@ -6,16 +6,16 @@ use serde_json::{Value, json};
 
 use super::{
     ALERTS, REPORTS, cli, delivery, has_sent,
-    receivers::Smtp,
+    receivers::SmtpServer,
     shop::{HOSTILE_PAGE, SITE, Shop},
-    start, until,
+    start, wait_for_record,
 };
 use crate::{
     support::{TestNode, serve},
     tls::issue,
 };
 
-/// Text and HTML of a mail; both are left in the build folder, to be looked at.
+/// Returns the text and HTML bodies of an email, and saves both in the build folder for inspection.
 fn bodies<'a>(mail: &'a Value, name: &str) -> [&'a str; 2] {
     ["text", "html"].map(|kind| {
         let body = mail[kind].as_str().unwrap();
@@ -29,13 +29,13 @@ fn bodies<'a>(mail: &'a Value, name: &str) -> [&'a str; 2] {
 }
 
 #[tokio::test]
-async fn a_weekly_and_a_monthly_report_come_once_with_the_numbers_of_reports() {
-    let mut smtp = Smtp::start("starttls");
+async fn weekly_and_monthly_reports_are_sent_once_and_match_queries() {
+    let mut smtp = SmtpServer::start("starttls");
     let node = start(&smtp.environment());
     let mut shop = Shop::recent(63, 70.0);
     let monday = shop.days_ago(7 + i32::from(shop.end.weekday().to_monday_zero_offset()));
-    shop.in_forum = Some(monday + 1.day());
-    shop.open(&node).await;
+    shop.forum_spike = Some(monday + 1.day());
+    shop.import_into(&node).await;
     let token = node.token();
     let visitors = async |first, last| {
         let query = json!({"site_id": SITE, "metrics": ["visitors"], "date_range": [first, last]});
@@ -82,7 +82,7 @@ async fn a_weekly_and_a_monthly_report_come_once_with_the_numbers_of_reports() {
         "{html}"
     );
     assert!(!html.contains("<b>") && !html.contains("<i>"), "{html}");
-    until(&node, &token, REPORTS, "Für <i>alle</i>", has_sent).await;
+    wait_for_record(&node, &token, REPORTS, "Für <i>alle</i>", has_sent).await;
 
     let last = shop.end.first_of_month() - 1.day();
     let filters = json!([["is", "visit:source", ["DuckDuckGo"]]]);
@@ -96,7 +96,7 @@ async fn a_weekly_and_a_monthly_report_come_once_with_the_numbers_of_reports() {
     let report =
         json!({"name": "Ducks", "every": "month", "filters": filters, "mail": ["owner@shop.test"]});
     node.admin(Method::POST, REPORTS, report).await;
-    // The weekly one is looked at first: were it sent again, it would be the next.
+    // The weekly report is checked first, so a duplicate of it would be the next email.
     let mail = smtp.inbox.next().await;
     assert!(
         mail["headers"]["Subject"]
@@ -113,12 +113,12 @@ async fn a_weekly_and_a_monthly_report_come_once_with_the_numbers_of_reports() {
 }
 
 #[tokio::test]
-async fn each_recipient_of_an_alert_has_a_fate_of_its_own() {
-    let mut smtp = Smtp::start("tls");
+async fn alert_delivery_is_tracked_per_recipient() {
+    let mut smtp = SmtpServer::start("tls");
     let node = start(&smtp.environment());
     let mut shop = Shop::recent(29, 120.0);
     shop.without_google = Some(shop.days_ago(1));
-    shop.open(&node).await;
+    shop.import_into(&node).await;
     let mail = ["later@shop.test", "nobody@shop.test", "owner@shop.test"];
     node.admin(
         Method::POST,
@@ -126,13 +126,13 @@ async fn each_recipient_of_an_alert_has_a_fate_of_its_own() {
         json!({"name": "Fewer visitors", "on": "drop", "mail": mail}),
     )
     .await;
-    let alert = until(&node, &node.token(), ALERTS, "Fewer visitors", has_sent).await;
+    let alert = wait_for_record(&node, &node.token(), ALERTS, "Fewer visitors", has_sent).await;
     let deliveries = alert["notices"][0]["deliveries"].as_array().unwrap();
-    let fates = deliveries
+    let outcomes = deliveries
         .iter()
         .map(|delivery| json!([delivery["state"], delivery["attempts"]]));
     assert_eq!(
-        Value::from_iter(fates),
+        Value::from_iter(outcomes),
         json!([["sent", 2], ["failed", 1], ["sent", 1]])
     );
     assert!(
@@ -162,18 +162,18 @@ async fn each_recipient_of_an_alert_has_a_fate_of_its_own() {
 }
 
 #[tokio::test]
-async fn a_strange_certificate_and_a_wrong_password_send_nothing_and_say_why() {
-    let mut smtp = Smtp::start("starttls");
+async fn untrusted_certificate_or_wrong_password_fails_delivery_with_a_reason() {
+    let mut smtp = SmtpServer::start("starttls");
     let [other, key] = ["other.pem", "other.key"].map(|name| smtp.folder.path().join(name));
     issue(&other, &key);
     let wrong = smtp.folder.path().join("wrong");
     std::fs::write(&wrong, "sesame").unwrap();
-    for (setting, file, expect) in [
+    for (setting, file, expected) in [
         ("RINGTAIL_SMTP_CA_FILE", other, "certificate"),
         ("RINGTAIL_SMTP_PASSWORD_FILE", wrong, "535"),
     ] {
         let node = start(&[smtp.environment(), vec![(setting, file.to_str().unwrap())]].concat());
-        Shop::recent(1, 60.0).open(&node).await;
+        Shop::recent(1, 60.0).import_into(&node).await;
         cli(
             &node,
             &[
@@ -186,24 +186,24 @@ async fn a_strange_certificate_and_a_wrong_password_send_nothing_and_say_why() {
                 "owner@shop.test",
             ],
         );
-        let alert = until(&node, &node.token(), ALERTS, "Quiet", |alert| {
+        let alert = wait_for_record(&node, &node.token(), ALERTS, "Quiet", |alert| {
             delivery(alert)["error"].is_string()
         })
         .await;
         let delivery = delivery(&alert);
         assert!(
-            delivery["state"] == "waiting" && delivery["error"].as_str().unwrap().contains(expect),
+            delivery["state"] == "waiting" && delivery["error"].as_str().unwrap().contains(expected),
             "{delivery}"
         );
     }
-    assert_eq!(smtp.inbox.rest(), Vec::<Value>::new());
+    assert_eq!(smtp.inbox.drain(), Vec::<Value>::new());
 }
 
 #[test]
-fn settings_that_cannot_be_meant_end_the_start() {
-    let smtp = Smtp::start("starttls");
+fn invalid_mail_settings_prevent_startup() {
+    let smtp = SmtpServer::start("starttls");
     let password = smtp.folder.path().join("password");
-    for (name, value, expect) in [
+    for (name, value, expected) in [
         ("RINGTAIL_SMTP_SERVER", "127.0.0.1", "HOST:PORT"),
         ("RINGTAIL_SMTP_SECURITY", "ssl", "starttls, tls or none"),
         (
@@ -231,10 +231,10 @@ fn settings_that_cannot_be_meant_end_the_start() {
             .env(name, value)
             .output()
             .unwrap();
-        let said = String::from_utf8_lossy(&output.stderr);
+        let printed = String::from_utf8_lossy(&output.stderr);
         assert!(
-            output.status.code() == Some(2) && said.contains(expect),
-            "{name}: {said}"
+            output.status.code() == Some(2) && printed.contains(expected),
+            "{name}: {printed}"
         );
     }
 }

@@ -1,4 +1,4 @@
-//! Servers on loopback that take what a node sends.
+//! Loopback servers that receive a node's webhooks and email.
 
 use std::{
     io::{BufRead as _, BufReader},
@@ -17,49 +17,49 @@ use tokio::{
     time::timeout,
 };
 
-use crate::{support::ring::PATIENCE, tls::issue};
+use crate::{support::ring::TIMEOUT, tls::issue};
 
-/// What a server got, in order.
+/// The messages that a server received, in order.
 pub(super) struct Inbox(UnboundedReceiver<Value>);
 
 impl Inbox {
     pub(super) async fn next(&mut self) -> Value {
-        timeout(PATIENCE, self.0.recv()).await.unwrap().unwrap()
+        timeout(TIMEOUT, self.0.recv()).await.unwrap().unwrap()
     }
 
-    /// All that has come and was not taken yet.
-    pub(super) fn rest(&mut self) -> Vec<Value> {
+    /// Returns all messages received but not yet read.
+    pub(super) fn drain(&mut self) -> Vec<Value> {
         std::iter::from_fn(|| self.0.try_recv().ok()).collect()
     }
 }
 
-/// An HTTP server. To each body that it gets it adds the `path` and the status that it `answered`.
-pub(super) struct Hook {
+/// An HTTP server that records each request body, adding the request's `path` and the response status (`answered`).
+pub(super) struct WebhookServer {
     pub(super) port: u16,
     pub(super) inbox: Inbox,
     status: Arc<AtomicU16>,
 }
 
-impl Hook {
+impl WebhookServer {
     pub(super) async fn start(status: u16) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let (port, status) = (
             listener.local_addr().unwrap().port(),
             Arc::new(AtomicU16::new(status)),
         );
-        let ((posts, inbox), shared) = (unbounded_channel(), Arc::clone(&status));
+        let ((posts, inbox), shared_status) = (unbounded_channel(), Arc::clone(&status));
         tokio::spawn(async move {
             while let Ok((mut stream, _)) = listener.accept().await {
                 let Some(mut body) = read_post(&mut stream).await else {
                     continue;
                 };
-                let status = shared.load(Ordering::SeqCst);
+                let status = shared_status.load(Ordering::SeqCst);
                 body["answered"] = status.into();
                 drop(posts.send(body));
-                let answer = format!(
+                let response = format!(
                     "HTTP/1.1 {status} X\r\nlocation: /elsewhere\r\ncontent-length: 6\r\n\r\nsecret"
                 );
-                drop(stream.write_all(answer.as_bytes()).await);
+                drop(stream.write_all(response.as_bytes()).await);
             }
         });
         Self {
@@ -73,12 +73,12 @@ impl Hook {
         format!("http://127.0.0.1:{}/hook", self.port)
     }
 
-    pub(super) fn answer(&self, status: u16) {
+    pub(super) fn respond_with(&self, status: u16) {
         self.status.store(status, Ordering::SeqCst);
     }
 }
 
-/// None when the sender has died meanwhile.
+/// Reads one POST request. Returns `None` if the sender has disconnected.
 async fn read_post(stream: &mut TcpStream) -> Option<Value> {
     let (mut reader, mut head) = (tokio::io::BufReader::new(stream), String::new());
     while !head.ends_with("\r\n\r\n") {
@@ -99,15 +99,15 @@ async fn read_post(stream: &mut TcpStream) -> Option<Value> {
 }
 
 /// See `smtp_server.py`.
-pub(super) struct Smtp {
+pub(super) struct SmtpServer {
     pub(super) inbox: Inbox,
-    /// What a node has to be told to use it.
+    /// The environment that makes a node use this server.
     settings: Vec<(&'static str, String)>,
     child: Child,
     pub(super) folder: tempfile::TempDir,
 }
 
-impl Smtp {
+impl SmtpServer {
     pub(super) fn start(security: &str) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let [certificate, key, password] =
@@ -156,17 +156,17 @@ impl Smtp {
         }
     }
 
-    /// The environment of an eager node that mails here.
+    /// Returns the environment of a node that checks alerts frequently and sends email to this server.
     pub(super) fn environment(&self) -> Vec<(&str, &str)> {
         let settings = self
             .settings
             .iter()
             .map(|(name, value)| (*name, value.as_str()));
-        settings.chain(super::EAGER).collect()
+        settings.chain(super::FAST_ALERTS).collect()
     }
 }
 
-impl Drop for Smtp {
+impl Drop for SmtpServer {
     fn drop(&mut self) {
         drop(self.child.kill());
         drop(self.child.wait());

@@ -1,4 +1,4 @@
-//! The access log of a shop that is made up: a week's and a day's rhythm, growth, and good and bad spells.
+//! Generates the access log of a fictional shop, with weekly and daily seasonality, growth and random drift.
 
 use jiff::{Timestamp, ToSpan as _, civil::Date, tz::TimeZone};
 use rand::{Rng as _, SeedableRng as _, seq::IndexedRandom as _};
@@ -9,11 +9,11 @@ use serde_json::json;
 use super::cli;
 use crate::support::{
     TestNode,
-    ring::{BROWSER, until_all_is_used},
+    ring::{BROWSER, wait_for_latest_features},
 };
 
 pub(super) const SITE: &str = "shop.test";
-/// A page's name is a stranger's text.
+/// Page names are untrusted input.
 pub(super) const HOSTILE_PAGE: &str = "/<b>sale</b>";
 const SEED: u64 = 18;
 const WEEK: [f64; 7] = [1.15, 1.1, 1.05, 1.05, 0.95, 0.65, 1.05];
@@ -24,19 +24,20 @@ const PAGES: [&str; 4] = ["/", "/shoes", "/scarves", "/%3Cb%3Esale%3C/b%3E"];
 
 pub(super) struct Shop {
     pub(super) zone: String,
-    /// The day after its last.
+    /// The day after the last day of the log.
     pub(super) end: Date,
     pub(super) days: i32,
-    /// On an average first day.
+    /// The average number of visitors on the first day.
     pub(super) visitors: f64,
-    /// A day on which nobody comes from Google.
+    /// A day without visitors from Google.
     pub(super) without_google: Option<Date>,
-    /// One on which a forum sends twice as many again.
-    pub(super) in_forum: Option<Date>,
+    /// A day on which a forum triples the number of visitors.
+    pub(super) forum_spike: Option<Date>,
 }
 
 impl Shop {
-    /// It ended yesterday, in a zone where it is about noon: no test sees midnight.
+    /// Creates a shop whose log ended yesterday, in a time zone where it is about noon so that no test crosses
+    /// midnight.
     pub(super) fn recent(days: i32, visitors: f64) -> Self {
         let now = Timestamp::now();
         let zone = format!("Etc/GMT{:+}", now.to_zoned(TimeZone::UTC).hour() - 12);
@@ -47,7 +48,7 @@ impl Shop {
             days,
             visitors,
             without_google: None,
-            in_forum: None,
+            forum_spike: None,
         }
     }
 
@@ -55,10 +56,10 @@ impl Shop {
         self.end - days.days()
     }
 
-    pub(super) async fn open(&self, node: &TestNode) {
+    pub(super) async fn import_into(&self, node: &TestNode) {
         let site = json!({"domain": SITE, "timezone": self.zone});
         node.admin(Method::POST, "/api/v1/sites", site).await;
-        until_all_is_used(node).await;
+        wait_for_latest_features(node).await;
         let log = node.path("shop.log");
         std::fs::write(&log, self.log()).unwrap();
         cli(node, &["import", "access-log", log.to_str().unwrap()]);
@@ -67,28 +68,29 @@ impl Shop {
     fn log(&self) -> String {
         eprintln!("seed {SEED}");
         let mut random = ChaCha8Rng::seed_from_u64(SEED);
-        let (mut lines, mut spell) = (Vec::new(), 0.0);
+        let (mut lines, mut drift) = (Vec::new(), 0.0);
         for day in 0..self.days {
             let date = self.days_ago(self.days - day);
-            spell = 0.7 * spell + random.random_range(-0.07..0.07);
-            // By the day's number and not its name: the same numbers whenever a test runs.
-            let of_day =
-                self.visitors * WEEK[day as usize % 7] * 1.002_f64.powi(day) * (1.0 + spell);
+            drift = 0.7 * drift + random.random_range(-0.07..0.07);
+            // The weekly factor depends on the day's index and not on the weekday, so the numbers are the same on every
+            // run.
+            let daily_visitors =
+                self.visitors * WEEK[day as usize % 7] * 1.002_f64.powi(day) * (1.0 + drift);
             let mut visitor = 0;
             for hour in 0..24 {
                 let rhythm =
                     1.0 - 0.85 * (f64::from(hour - 3) * std::f64::consts::TAU / 24.0).cos();
                 let mut minute = 0.0;
                 loop {
-                    minute -= random.random::<f64>().ln() * 60.0 * 24.0 / (of_day * rhythm);
+                    minute -= random.random::<f64>().ln() * 60.0 * 24.0 / (daily_visitors * rhythm);
                     if minute >= 60.0 {
                         break;
                     }
                     let start = date.at(hour, minute as i8, 0, 0).in_tz(&self.zone).unwrap();
-                    let own = *REFERRERS.choose(&mut random).unwrap();
-                    let own = (own != GOOGLE || self.without_google != Some(date)).then_some(own);
-                    let forum = (self.in_forum == Some(date)).then_some("https://forum.example/");
-                    for referrer in own.into_iter().chain(forum).chain(forum) {
+                    let usual_referrer = *REFERRERS.choose(&mut random).unwrap();
+                    let usual_referrer = (usual_referrer != GOOGLE || self.without_google != Some(date)).then_some(usual_referrer);
+                    let forum = (self.forum_spike == Some(date)).then_some("https://forum.example/");
+                    for referrer in usual_referrer.into_iter().chain(forum).chain(forum) {
                         visitor += 1;
                         let (address, agent) = (
                             format!(

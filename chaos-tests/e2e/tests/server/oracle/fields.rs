@@ -1,39 +1,39 @@
-//! What can be asked about a site: names of the API beside columns of `visits.sql`.
+//! The queryable dimensions of a site: their API names and their columns in `visits.sql`.
 
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::filters::{Page, quoted};
+use super::filters::{PageScope, quoted};
 
-/// A site, and what its events say.
-pub(super) struct Site {
+/// A site with its events and the dimension values that occur in them.
+pub(super) struct OracleSite {
     pub(super) domain: &'static str,
-    /// Of its zone, which has no summer time.
+    /// The UTC offset of the site's time zone, which has no daylight saving time.
     pub(super) offset_ms: i64,
-    /// Its last local day with events.
+    /// The last local day with events.
     pub(super) last: jiff::civil::Date,
-    /// As they were counted, in the shape of `ringtail subscribe`.
+    /// The counted events, in the format of `ringtail subscribe`.
     pub(super) events: Vec<Value>,
     pub(super) fields: Vec<Field>,
 }
 
-/// A dimension beside time.
+/// A dimension other than time.
 pub(super) struct Field {
     pub(super) name: String,
     column: &'static str,
-    pub(super) is_of_events: bool,
-    /// Values that some event has, as reports show them.
+    pub(super) is_event_dimension: bool,
+    /// The values that occur in events, as reports show them.
     pub(super) values: Vec<String>,
 }
 
-/// Dimensions of events, then those of visits: name, column, and the key that events have it under.
-const OF_EVENTS: &[(&str, &str, &str)] = &[
+/// The dimensions of events, followed by those of visits: API name, SQL column and key in the event.
+const EVENT_DIMENSIONS: &[(&str, &str, &str)] = &[
     ("event:page", "page", "page"),
     ("event:hostname", "hostname", "hostname"),
     ("event:name", "name", "name"),
 ];
-const OF_VISITS: &[(&str, &str, &str)] = &[
+const VISIT_DIMENSIONS: &[(&str, &str, &str)] = &[
     ("visit:entry_page", "entry_page", "page"),
     ("visit:exit_page", "exit_page", "page"),
     ("visit:entry_page_hostname", "entry_hostname", "hostname"),
@@ -65,7 +65,7 @@ const OF_VISITS: &[(&str, &str, &str)] = &[
     ("visit:language", "language", "language"),
 ];
 
-impl Site {
+impl OracleSite {
     pub(super) fn new(
         domain: &'static str,
         offset_ms: i64,
@@ -73,7 +73,7 @@ impl Site {
         mut events: Vec<Value>,
         goals: &[&str],
     ) -> Self {
-        // Reports name a version with what it is one of.
+        // Reports prefix a version with the name of the browser or operating system.
         for event in &mut events {
             for (name, version) in [("browser", "browser_version"), ("os", "os_version")] {
                 let parts = [name, version].map(|key| event[key].as_str().unwrap_or_default());
@@ -83,39 +83,39 @@ impl Site {
                 }
             }
         }
-        let texts = |key: &str, nothing: &str| {
+        let texts = |key: &str, missing_label: &str| {
             let texts = events
                 .iter()
-                .map(|event| event[key].as_str().unwrap_or(nothing));
+                .map(|event| event[key].as_str().unwrap_or(missing_label));
             let texts: BTreeSet<String> = texts.map(str::to_owned).collect();
             texts.into_iter().collect::<Vec<_>>()
         };
         let field = |(name, column, key): &(&str, &'static str, &str), is_of_events| Field {
             name: (*name).to_owned(),
             column,
-            is_of_events,
-            values: texts(key, nothing(column)),
+            is_event_dimension: is_of_events,
+            values: texts(key, missing_value_label(column)),
         };
-        let of_events = OF_EVENTS.iter().map(|named| field(named, true));
-        let of_visits = OF_VISITS.iter().map(|named| field(named, false));
-        // Of all countries nobody but the product knows the names.
-        let of_visits =
-            of_visits.filter(|field| field.column != "country_name" || field.values.len() > 1);
+        let event_fields = EVENT_DIMENSIONS.iter().map(|named| field(named, true));
+        let visit_fields = VISIT_DIMENSIONS.iter().map(|named| field(named, false));
+        // Only the product knows all country names, so skip that dimension if the events carry none.
+        let visit_fields =
+            visit_fields.filter(|field| field.column != "country_name" || field.values.len() > 1);
         let goals = Field {
             name: "event:goal".to_owned(),
             column: "goals",
-            is_of_events: true,
+            is_event_dimension: true,
             values: goals.iter().map(|goal| (*goal).to_owned()).collect(),
         };
-        let said = events.iter().filter_map(|event| event["props"].as_object());
-        let keys: BTreeSet<&String> = said.flat_map(|props| props.keys()).collect();
+        let all_props = events.iter().filter_map(|event| event["props"].as_object());
+        let keys: BTreeSet<&String> = all_props.flat_map(|props| props.keys()).collect();
         let properties = keys.into_iter().map(|key| {
             let values = events.iter().map(|event| event["props"][key].as_str());
             let values: BTreeSet<&str> = values.map(|value| value.unwrap_or("(none)")).collect();
             Field {
                 name: format!("event:props:{key}"),
                 column: "props",
-                is_of_events: true,
+                is_event_dimension: true,
                 values: values.into_iter().map(str::to_owned).collect(),
             }
         });
@@ -123,12 +123,12 @@ impl Site {
         let money = money.map(|(name, column)| {
             let values = events.iter().map(|event| event["revenue"][column].as_str());
             let values: BTreeSet<&str> = values
-                .map(|value| value.map_or("(none)", shortest))
+                .map(|value| value.map_or("(none)", trim_trailing_zeros))
                 .collect();
             Field {
                 name: name.to_owned(),
                 column,
-                is_of_events: true,
+                is_event_dimension: true,
                 values: values.into_iter().map(str::to_owned).collect(),
             }
         });
@@ -136,8 +136,8 @@ impl Site {
             domain,
             offset_ms,
             last,
-            fields: of_events
-                .chain(of_visits)
+            fields: event_fields
+                .chain(visit_fields)
                 .chain([goals])
                 .chain(properties)
                 .chain(money)
@@ -151,16 +151,16 @@ impl Site {
     }
 }
 
-/// An amount without zeros at its end.
-fn shortest(text: &str) -> &str {
+/// Removes trailing zeros from a decimal amount.
+fn trim_trailing_zeros(text: &str) -> &str {
     match text.contains('.') {
         true => text.trim_end_matches('0').trim_end_matches('.'),
         false => text,
     }
 }
 
-/// How reports show that there is no value.
-fn nothing(column: &str) -> &'static str {
+/// Returns the label that reports show for a missing value.
+fn missing_value_label(column: &str) -> &'static str {
     match column {
         "source" | "referrer" => "Direct / None",
         "channel" => "Direct",
@@ -169,14 +169,14 @@ fn nothing(column: &str) -> &'static str {
 }
 
 impl Field {
-    /// The value as reports show it, in SQL. Of goals each event has a list.
-    pub(super) fn sql(&self, page: Page) -> String {
+    /// Returns the SQL expression for the value as reports show it. For goals it is a list per event.
+    pub(super) fn sql(&self, page: PageScope) -> String {
         match (self.column, page) {
             ("props" | "amount" | "currency", _) => {
                 format!("coalesce({}, '(none)')", self.property().unwrap())
             }
-            ("page", Page::Entry) => "entry_page".to_owned(),
-            ("hostname", Page::Entry) => "entry_hostname".to_owned(),
+            ("page", PageScope::Entry) => "entry_page".to_owned(),
+            ("hostname", PageScope::Entry) => "entry_hostname".to_owned(),
             ("entry_page" | "exit_page" | "entry_hostname" | "exit_hostname", _) => {
                 format!("coalesce({}, '(not set)')", self.column)
             }
@@ -184,7 +184,8 @@ impl Field {
         }
     }
 
-    /// A property or money in SQL, null where the event has none; nothing for other fields.
+    /// Returns the SQL expression for a property or revenue field, which is null for events without it. Returns `None`
+    /// for other fields.
     pub(super) fn property(&self) -> Option<String> {
         Some(match self.column {
             "amount" => "rtrim(rtrim(printf('%.6f', amount), '0'), '.')".to_owned(),
@@ -200,13 +201,13 @@ impl Field {
         self.column == "goals"
     }
 
-    /// Goals, properties and money say who converted, not who might have.
-    pub(super) fn is_of_conversions(&self) -> bool {
+    /// Goals, properties and revenue select the visitors who converted, not those who could have converted.
+    pub(super) fn is_conversion_dimension(&self) -> bool {
         matches!(self.column, "goals" | "props" | "amount" | "currency")
     }
 
-    /// Whole visits have these by the page that they enter by.
-    pub(super) fn is_of_pages(&self) -> bool {
+    /// For metrics of whole visits, these dimensions refer to the entry page.
+    pub(super) fn is_page_dimension(&self) -> bool {
         matches!(self.column, "page" | "hostname")
     }
 }

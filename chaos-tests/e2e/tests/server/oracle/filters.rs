@@ -1,25 +1,25 @@
-//! Filters of the Stats API v2: made up, and told in SQL.
+//! Generates random Stats API v2 filters and translates them to SQL.
 
 use rand::{Rng as _, seq::IndexedRandom as _};
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
 
-use super::fields::{Field, Site};
+use super::fields::{Field, OracleSite};
 
-/// The page that conditions on pages look at.
+/// The page to which page conditions apply.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Page {
-    /// That of the event.
-    Own,
-    /// That which the visit enters by.
+pub(super) enum PageScope {
+    /// The event's page.
+    Event,
+    /// The visit's entry page.
     Entry,
 }
 
-/// A condition that somebody might set.
-pub(super) fn any_filter(site: &Site, random: &mut ChaCha8Rng, depth: u32) -> Value {
+/// Generates a random filter.
+pub(super) fn random_filter(site: &OracleSite, random: &mut ChaCha8Rng, depth: u32) -> Value {
     if depth > 0 && random.random_ratio(1, 4) {
         let count = random.random_range(1..=3);
-        let parts = (0..count).map(|_| any_filter(site, random, depth - 1));
+        let parts = (0..count).map(|_| random_filter(site, random, depth - 1));
         let parts: Vec<Value> = parts.collect();
         return match count {
             1 => json!(["not", parts[0]]),
@@ -28,16 +28,16 @@ pub(super) fn any_filter(site: &Site, random: &mut ChaCha8Rng, depth: u32) -> Va
         };
     }
     if depth > 0 && random.random_ratio(1, 6) {
-        let of_events = site.fields.iter().filter(|field| field.is_of_events);
+        let of_events = site.fields.iter().filter(|field| field.is_event_dimension);
         let of_events: Vec<&Field> = of_events.collect();
-        let inner = any_test(of_events.choose(random).unwrap(), random);
+        let inner = random_comparison(of_events.choose(random).unwrap(), random);
         let operator = ["has_done", "has_not_done"].choose(random).unwrap();
         return json!([operator, inner]);
     }
-    any_test(site.fields.choose(random).unwrap(), random)
+    random_comparison(site.fields.choose(random).unwrap(), random)
 }
 
-fn any_test(field: &Field, random: &mut ChaCha8Rng) -> Value {
+fn random_comparison(field: &Field, random: &mut ChaCha8Rng) -> Value {
     let operators = [
         "is",
         "is",
@@ -54,13 +54,13 @@ fn any_test(field: &Field, random: &mut ChaCha8Rng) -> Value {
         let chars: Vec<char> = value.chars().collect();
         let from = random.random_range(0..chars.len());
         let to = (from + 4).min(chars.len());
-        let piece = || chars[from..to].iter().collect::<String>();
+        let substring = || chars[from..to].iter().collect::<String>();
         match operator {
             "is" | "is_not" => value.clone(),
-            "contains" | "contains_not" => piece(),
-            _ if from == 0 => format!("^{}", escaped(&piece())),
-            _ if to == chars.len() => format!("{}$", escaped(&piece())),
-            _ => format!("{}.*[a-m/]", escaped(&piece())),
+            "contains" | "contains_not" => substring(),
+            _ if from == 0 => format!("^{}", escaped(&substring())),
+            _ if to == chars.len() => format!("{}$", escaped(&substring())),
+            _ => format!("{}.*[a-m/]", escaped(&substring())),
         }
     });
     let values: Vec<String> = values.collect();
@@ -80,75 +80,75 @@ fn any_test(field: &Field, random: &mut ChaCha8Rng) -> Value {
     }
 }
 
-/// A text as a pattern that matches it alone.
+/// Escapes a text so that the pattern matches it literally.
 fn escaped(text: &str) -> String {
     let escaped = text
         .chars()
-        .map(|sign| match sign.is_alphanumeric() || sign == ' ' {
-            true => sign.to_string(),
-            false => format!("[{sign}]"),
+        .map(|character| match character.is_alphanumeric() || character == ' ' {
+            true => character.to_string(),
+            false => format!("[{character}]"),
         });
     escaped.collect()
 }
 
-/// True for the events that pass all of the filters.
-pub(super) fn condition(site: &Site, filters: &[Value], page: Page) -> String {
-    let parts = filters.iter().map(|filter| of_filter(site, filter, page));
+/// Returns a SQL condition that holds for the events that pass all filters.
+pub(super) fn condition(site: &OracleSite, filters: &[Value], page: PageScope) -> String {
+    let parts = filters.iter().map(|filter| filter_sql(site, filter, page));
     joined(parts, " AND ", "true")
 }
 
-fn joined(parts: impl Iterator<Item = String>, operator: &str, nothing: &str) -> String {
+fn joined(parts: impl Iterator<Item = String>, operator: &str, if_empty: &str) -> String {
     let parts: Vec<String> = parts.map(|part| format!("({part})")).collect();
     match parts.is_empty() {
-        true => nothing.to_owned(),
+        true => if_empty.to_owned(),
         false => parts.join(operator),
     }
 }
 
-fn of_filter(site: &Site, filter: &Value, page: Page) -> String {
-    let of = |filter: &Value| of_filter(site, filter, page);
+fn filter_sql(site: &OracleSite, filter: &Value, page: PageScope) -> String {
+    let recurse = |filter: &Value| filter_sql(site, filter, page);
     let done = |filter: &Value| {
-        let inner = of_filter(site, filter, Page::Own);
+        let inner = filter_sql(site, filter, PageScope::Event);
         format!("visit IN (SELECT visit FROM seen WHERE NOT is_engagement AND ({inner}))")
     };
     match filter[0].as_str().unwrap() {
         "and" => joined(
-            filter[1].as_array().unwrap().iter().map(of),
+            filter[1].as_array().unwrap().iter().map(recurse),
             " AND ",
             "true",
         ),
         "or" => joined(
-            filter[1].as_array().unwrap().iter().map(of),
+            filter[1].as_array().unwrap().iter().map(recurse),
             " OR ",
             "false",
         ),
-        "not" => format!("NOT ({})", of(&filter[1])),
+        "not" => format!("NOT ({})", recurse(&filter[1])),
         "has_done" => done(&filter[1]),
         "has_not_done" => format!("NOT ({})", done(&filter[1])),
-        operator => of_test(site, operator, filter, page),
+        operator => comparison_sql(site, operator, filter, page),
     }
 }
 
-fn of_test(site: &Site, operator: &str, filter: &Value, page: Page) -> String {
+fn comparison_sql(site: &OracleSite, operator: &str, filter: &Value, page: PageScope) -> String {
     let field = site.field(filter[1].as_str().unwrap());
-    let is_folded = filter[3]["case_sensitive"] == json!(false);
+    let ignores_case = filter[3]["case_sensitive"] == json!(false);
     let (comparison, is_negated) = match operator.strip_suffix("_not") {
         Some(comparison) => (comparison, true),
         None => (operator, false),
     };
-    let folded = |sql: String| match is_folded {
+    let folded = |sql: String| match ignores_case {
         true => format!("lower({sql})"),
         false => sql,
     };
     let test = |value: &str| {
-        let tests = filter[2].as_array().unwrap().iter().map(|wanted| {
-            let wanted = quoted(wanted.as_str().unwrap());
+        let tests = filter[2].as_array().unwrap().iter().map(|operand| {
+            let operand = quoted(operand.as_str().unwrap());
             match comparison {
-                "is" => format!("{} = {}", folded(value.to_owned()), folded(wanted)),
-                "contains" => format!("contains({}, {})", folded(value.to_owned()), folded(wanted)),
+                "is" => format!("{} = {}", folded(value.to_owned()), folded(operand)),
+                "contains" => format!("contains({}, {})", folded(value.to_owned()), folded(operand)),
                 _ => {
-                    let options = if is_folded { "i" } else { "c" };
-                    format!("regexp_matches({value}, {wanted}, '{options}')")
+                    let options = if ignores_case { "i" } else { "c" };
+                    format!("regexp_matches({value}, {operand}, '{options}')")
                 }
             }
         });
@@ -163,33 +163,34 @@ fn of_test(site: &Site, operator: &str, filter: &Value, page: Page) -> String {
         true => format!("NOT ({holds})"),
         false => holds,
     };
-    // Texts are looked for where there is one.
+    // Substring and pattern tests apply only to events that have the property.
     match field.property() {
         Some(property) if comparison != "is" => format!("{property} IS NOT NULL AND ({holds})"),
         _ => holds,
     }
 }
 
-/// The filters without what they say of goals and properties: who might have converted.
-pub(super) fn without_conversions(site: &Site, filters: &[Value]) -> Vec<Value> {
+/// Returns the filters without their conditions on goals and properties. The result selects the visitors who could have
+/// converted.
+pub(super) fn without_conversions(site: &OracleSite, filters: &[Value]) -> Vec<Value> {
     let kept = filters
         .iter()
         .flat_map(|filter| match filter[0] == json!("and") {
             true => without_conversions(site, filter[1].as_array().unwrap()),
-            false if tests(site, filter, &|field| field.is_of_conversions()) => Vec::new(),
+            false if refers_to(site, filter, &|field| field.is_conversion_dimension()) => Vec::new(),
             false => vec![filter.clone()],
         });
     kept.collect()
 }
 
-/// True when some condition on events, outside of `has_done`, is on such a field.
-pub(super) fn tests(site: &Site, filter: &Value, is_wanted: &dyn Fn(&Field) -> bool) -> bool {
-    let of = |filter: &Value| tests(site, filter, is_wanted);
+/// Returns whether a condition outside `has_done` refers to a field that satisfies `predicate`.
+pub(super) fn refers_to(site: &OracleSite, filter: &Value, predicate: &dyn Fn(&Field) -> bool) -> bool {
+    let recurse = |filter: &Value| refers_to(site, filter, predicate);
     match filter[0].as_str().unwrap() {
-        "and" | "or" => filter[1].as_array().unwrap().iter().any(of),
-        "not" => of(&filter[1]),
+        "and" | "or" => filter[1].as_array().unwrap().iter().any(recurse),
+        "not" => recurse(&filter[1]),
         "has_done" | "has_not_done" => false,
-        _ => is_wanted(site.field(filter[1].as_str().unwrap())),
+        _ => predicate(site.field(filter[1].as_str().unwrap())),
     }
 }
 

@@ -1,4 +1,4 @@
-//! Some days of a shop that is made up: what is sent, and what it says.
+//! Generates several days of events for a fictional shop, both as sent and as they should be counted.
 
 use std::collections::HashSet;
 
@@ -10,13 +10,13 @@ const MINUTE_MS: i64 = 60_000;
 const HOUR_MS: i64 = 60 * MINUTE_MS;
 const VISITORS: u32 = 120;
 
-/// An event as it is sent, and in the shape of `ringtail subscribe`.
-pub(super) struct Event {
+/// An event as it is sent, and as `ringtail subscribe` should return it.
+pub(super) struct GeneratedEvent {
     pub(super) sent: Value,
-    pub(super) said: Value,
+    pub(super) counted: Value,
 }
 
-/// User agent, browser, version, system, version, device.
+/// User agent, browser, browser version, operating system, its version, and device.
 const AGENTS: [[&str; 6]; 5] = [
     [
         "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0",
@@ -60,8 +60,8 @@ const AGENTS: [[&str; 6]; 5] = [
     ],
 ];
 
-/// Beginning of an address, country, its name.
-const PLACES: [[&str; 3]; 3] = [
+/// Address prefix, country code and country name.
+const LOCATIONS: [[&str; 3]; 3] = [
     ["8.8.8.", "US", "United States"],
     ["193.0.6.", "NL", "Netherlands"],
     ["10.1.2.", "", ""],
@@ -75,9 +75,9 @@ const SCREENS: [(u32, &str, &str); 4] = [
     (0, "", ""),
 ];
 
-/// Referrer and query of the first page; what they say: referrer, source, channel, then source, medium, campaign, content
-/// and term of the campaign.
-const WAYS: [([&str; 2], [&str; 8]); 7] = [
+/// The referrer and query string of the first page, and the values derived from them: referrer, source, channel, and
+/// UTM source, medium, campaign, content and term.
+const TRAFFIC_SOURCES: [([&str; 2], [&str; 8]); 7] = [
     (["", ""], ["", "", "Direct", "", "", "", "", ""]),
     (
         ["https://www.google.com/", ""],
@@ -165,7 +165,7 @@ const PAGES: [&str; 12] = [
     "/pricing",
 ];
 const HOSTS: [&str; 4] = ["shop.test", "shop.test", "shop.test", "blog.shop.test"];
-/// Name, share of a hundred events, properties that it may have.
+/// Event name, percentage of all events, and possible property keys.
 const NAMES: [(&str, u32, &[&str]); 6] = [
     ("pageview", 62, &["plan", "theme"]),
     ("Add to cart", 12, &["product", "size"]),
@@ -184,13 +184,13 @@ pub(super) const GOALS: [(&str, &str, &str, &str); 5] = [
     ("Reads news", "", "/blog/*", "/blog/[^/]*"),
 ];
 
-/// Events of some days, the last of which ends at this instant, in their order.
-pub(super) fn events(site: &str, end_ms: i64, random: &mut ChaCha8Rng) -> Vec<Event> {
-    let mut events: Vec<(i64, Event)> = Vec::new();
+/// Generates several days of events that end at `end_ms`, in time order.
+pub(super) fn events(site: &str, end_ms: i64, random: &mut ChaCha8Rng) -> Vec<GeneratedEvent> {
+    let mut events: Vec<(i64, GeneratedEvent)> = Vec::new();
     for number in 0..VISITORS {
         let mut visitor = Visitor::new(site, number, random);
         for _ in 0..random.random_range(1..5) {
-            // Less than 72 hours: what is older is too late.
+            // Stay within 72 hours, because older events are dropped as too late.
             let hours = random.random_range(1..70);
             let near_an_hour = random.random_range(-90_000..90_000);
             let start_ms = end_ms - hours * HOUR_MS
@@ -202,7 +202,7 @@ pub(super) fn events(site: &str, end_ms: i64, random: &mut ChaCha8Rng) -> Vec<Ev
         }
         events.append(&mut visitor.events);
     }
-    // Who never goes away: after 24 hours another visit begins.
+    // A visitor who never leaves: a new visit starts after 24 hours.
     let mut monitor = Visitor::new(site, VISITORS, random);
     for number in 0..120 {
         let at_ms = end_ms - 69 * HOUR_MS + number * 29 * MINUTE_MS;
@@ -216,15 +216,15 @@ pub(super) fn events(site: &str, end_ms: i64, random: &mut ChaCha8Rng) -> Vec<Ev
 struct Visitor<'a> {
     site: &'a str,
     number: u32,
-    /// Known by an id of the shop's own; others by address and browser.
+    /// Whether the shop sends its own visitor id. Other visitors are identified by address and user agent.
     has_id: bool,
     agent: usize,
-    place: usize,
+    location: usize,
     screen: usize,
-    way: usize,
-    /// What happened in the same instant has no order.
+    traffic_source: usize,
+    /// The times already used, because simultaneous events have no defined order.
     times: HashSet<i64>,
-    events: Vec<(i64, Event)>,
+    events: Vec<(i64, GeneratedEvent)>,
 }
 
 impl<'a> Visitor<'a> {
@@ -234,9 +234,9 @@ impl<'a> Visitor<'a> {
             number,
             has_id: random.random_ratio(1, 2),
             agent: random.random_range(0..AGENTS.len()),
-            place: random.random_range(0..PLACES.len()),
+            location: random.random_range(0..LOCATIONS.len()),
             screen: random.random_range(0..SCREENS.len()),
-            way: 0,
+            traffic_source: 0,
             times: HashSet::new(),
             events: Vec::new(),
         }
@@ -244,10 +244,10 @@ impl<'a> Visitor<'a> {
 
     fn visit(&mut self, start_ms: i64, end_ms: i64, random: &mut ChaCha8Rng) {
         self.screen = random.random_range(0..SCREENS.len());
-        self.way = random.random_range(0..WAYS.len());
+        self.traffic_source = random.random_range(0..TRAFFIC_SOURCES.len());
         if self.has_id {
             self.agent = random.random_range(0..AGENTS.len());
-            self.place = random.random_range(0..PLACES.len());
+            self.location = random.random_range(0..LOCATIONS.len());
         }
         let mut at_ms = start_ms;
         let mut page = "/";
@@ -255,16 +255,16 @@ impl<'a> Visitor<'a> {
             let mut share = random.random_range(0..100);
             let mut names = NAMES.iter();
             let name = names.find(|(_, part, _)| {
-                let is_it = share < *part;
+                let is_chosen = share < *part;
                 share = share.saturating_sub(*part);
-                is_it
+                is_chosen
             });
             let (name, ..) = name.unwrap();
             if *name == "pageview" {
                 page = PAGES.choose(random).unwrap();
             }
             self.event(at_ms, end_ms, name, page, random);
-            // Up to the longest gap within a visit, and one beyond it.
+            // Include the longest gap within a visit, and a gap 1 ms longer.
             let gap_ms = match random.random_range(0..20) {
                 0 => 30 * MINUTE_MS,
                 1 => 30 * MINUTE_MS + 1,
@@ -272,7 +272,7 @@ impl<'a> Visitor<'a> {
                 _ => random.random_range(100..3 * MINUTE_MS),
             };
             if random.random_ratio(2, 5) {
-                // Told when the page is left, or when its tab is closed long after.
+                // Engagement is reported when the page is left, or much later when its tab is closed.
                 let (read_ms, lasted_ms) = match random.random_range(0..12) {
                     0 => (gap_ms + random.random_range(0..2 * HOUR_MS), 8_000),
                     _ => (gap_ms - 1, random.random_range(0..gap_ms)),
@@ -288,17 +288,17 @@ impl<'a> Visitor<'a> {
     }
 
     fn event(&mut self, at_ms: i64, end_ms: i64, name: &str, page: &str, random: &mut ChaCha8Rng) {
-        let mut more = json!({"interactive": name != "seen"});
+        let mut extra_fields = json!({"interactive": name != "seen"});
         let keys = NAMES.iter().find(|(known, ..)| *known == name).unwrap().2;
         for key in keys {
             if random.random_ratio(1, 2) {
-                more["props"][key] = json!(VALUES.choose(random).unwrap());
+                extra_fields["props"][key] = json!(VALUES.choose(random).unwrap());
             }
         }
-        // More keys than reports have columns for.
+        // Use more property keys than reports have columns for.
         if random.random_ratio(1, 10) {
             let key = format!("test {}", random.random_range(0..20));
-            more["props"][key] = json!(VALUES.choose(random).unwrap());
+            extra_fields["props"][key] = json!(VALUES.choose(random).unwrap());
         }
         if matches!(name, "Purchase" | "Refund") && random.random_ratio(5, 6) {
             let sign = if name == "Refund" { "-" } else { "" };
@@ -312,9 +312,9 @@ impl<'a> Visitor<'a> {
                 false => format!("{sign}{}", random.random_range(100..30_000)),
             };
             let currency = if euros { "EUR" } else { "JPY" };
-            more["revenue"] = json!({"amount": amount, "currency": currency});
+            extra_fields["revenue"] = json!({"amount": amount, "currency": currency});
         }
-        self.add(at_ms, end_ms, name, page, more, random);
+        self.add(at_ms, end_ms, name, page, extra_fields, random);
     }
 
     fn engagement(
@@ -325,11 +325,11 @@ impl<'a> Visitor<'a> {
         page: &str,
         random: &mut ChaCha8Rng,
     ) {
-        let mut more = json!({"interactive": true, "engaged_ms": lasted_ms});
+        let mut extra_fields = json!({"interactive": true, "engaged_ms": lasted_ms});
         if random.random_ratio(4, 5) {
-            more["scroll_depth"] = json!(random.random_range(0..=100));
+            extra_fields["scroll_depth"] = json!(random.random_range(0..=100));
         }
-        self.add(at_ms, end_ms, "engagement", page, more, random);
+        self.add(at_ms, end_ms, "engagement", page, extra_fields, random);
     }
 
     fn add(
@@ -338,7 +338,7 @@ impl<'a> Visitor<'a> {
         end_ms: i64,
         name: &str,
         page: &str,
-        more: Value,
+        extra_fields: Value,
         random: &mut ChaCha8Rng,
     ) {
         if at_ms >= end_ms || !self.times.insert(at_ms) {
@@ -348,19 +348,19 @@ impl<'a> Visitor<'a> {
             .unwrap()
             .to_string();
         let [user_agent, browser, browser_version, os, os_version, device] = AGENTS[self.agent];
-        let [address, country, country_name] = PLACES[self.place];
+        let [address, country, country_name] = LOCATIONS[self.location];
         let (width, screen, language) = SCREENS[self.screen];
         let host = HOSTS.choose(random).unwrap();
-        // Within a visit people come from the shop itself, or by another advertisement.
-        let way = match self.events.last() {
+        // Within a visit, events usually have no external referrer but sometimes come from another campaign.
+        let traffic_source = match self.events.last() {
             Some((last_ms, _)) if at_ms - last_ms < HOUR_MS && random.random_ratio(9, 10) => 0,
-            _ => self.way,
+            _ => self.traffic_source,
         };
-        let ([referrer, query], [shown, source, channel, utm @ ..]) = WAYS[way];
+        let ([referrer, query], [shown, source, channel, utm @ ..]) = TRAFFIC_SOURCES[traffic_source];
         let ip = format!("{address}{}", self.number + 1);
         let id = format!("shop's {}", self.number);
-        let mut sent = more.clone();
-        let mut said = more;
+        let mut sent = extra_fields.clone();
+        let mut counted = extra_fields;
         for (key, value) in [
             ("id", json!(uuid::Uuid::from_u128(random.random()))),
             ("name", json!(name)),
@@ -403,11 +403,11 @@ impl<'a> Visitor<'a> {
             ("screen", screen),
             ("language", language),
         ] {
-            // What is not known is left out.
+            // Unknown values are omitted.
             if !value.is_empty() {
-                said[key] = json!(value);
+                counted[key] = json!(value);
             }
         }
-        self.events.push((at_ms, Event { sent, said }));
+        self.events.push((at_ms, GeneratedEvent { sent, counted }));
     }
 }

@@ -1,18 +1,18 @@
-//! The real drivers, and what tools ask through them when they connect and list tables.
+//! Tests with real drivers, and with the queries that BI tools send when they connect and list tables.
 
 use std::{path::Path, process::Command};
 
 use serde_json::{Value, json};
 
-use super::{EAGER, SAMPLE, SHOP, connect, reported, rows, start, with_data};
+use super::{FAST_CHECKPOINTS, SAMPLE, SHOP, connect, report_rows, rows, start, node_with_data};
 use crate::{support::TestNode, tls::issue};
 
-const HERE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/server/sql");
+const SCRIPT_DIRECTORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/server/sql");
 const TOOLS: &str = env!("CARGO_TARGET_TMPDIR");
 const PGJDBC: &str = "42.7.7";
 const TABLES: [&str; 4] = ["events", "metrics", "sites", "visits"];
 
-/// What a client prints.
+/// Runs a client against the node and returns its stdout.
 fn run(node: &TestNode, client: &mut Command) -> String {
     let (host, port) = node.postgres.split_once(':').unwrap();
     let key = node.token();
@@ -35,18 +35,18 @@ fn python(node: &TestNode, client: &str) -> Value {
     let mut python = Command::new("python3");
     python.args([
         "-B",
-        &format!("{HERE}/clients.py"),
+        &format!("{SCRIPT_DIRECTORY}/clients.py"),
         &format!("{TOOLS}/sql-clients"),
         client,
     ]);
     serde_json::from_str(&run(node, &mut python)).unwrap()
 }
 
-/// A node, and what every client has to see there: a series, a count, and the first sale.
-async fn expecting() -> (TestNode, Value) {
-    let (node, client) = with_data(EAGER).await;
-    reported(&node, &node.token(), SHOP, "time:day", &["events"]).await;
-    let days = reported(&node, &node.token(), SAMPLE, "time:day", &["visitors"]).await;
+/// Starts a node and returns the results that every client must see: a series, a count and the first sale.
+async fn node_with_expectations() -> (TestNode, Value) {
+    let (node, client) = node_with_data(FAST_CHECKPOINTS).await;
+    report_rows(&node, &node.token(), SHOP, "time:day", &["events"]).await;
+    let days = report_rows(&node, &node.token(), SAMPLE, "time:day", &["visitors"]).await;
     let series = days[1..].iter().map(|row| {
         let (day, visitors) = row.split_once(' ').unwrap();
         json!([day, visitors.parse::<u64>().unwrap()])
@@ -66,10 +66,10 @@ async fn expecting() -> (TestNode, Value) {
     )
 }
 
-/// One test, so that no other one waits for the packages.
+/// These clients share one test so that no other test waits for the package installation.
 #[tokio::test]
 async fn psycopg_sqlalchemy_and_adbc_see_the_numbers() {
-    let (node, mut expected) = expecting().await;
+    let (node, mut expected) = node_with_expectations().await;
     assert_eq!(python(&node, "psycopg"), expected);
     expected["tables"] = json!(TABLES);
     assert_eq!(python(&node, "adbc"), expected);
@@ -101,7 +101,7 @@ async fn pgjdbc_lists_the_tables_and_sees_the_numbers() {
             .output();
         assert!(fetched.as_ref().unwrap().status.success(), "{fetched:?}");
     }
-    let (node, mut expected) = expecting().await;
+    let (node, mut expected) = node_with_expectations().await;
     expected["tables"] = json!(TABLES.map(|table| [table]));
     expected["sites"] = json!([
         ["site", "text"],
@@ -116,7 +116,7 @@ async fn pgjdbc_lists_the_tables_and_sees_the_numbers() {
         "-Duser.timezone=Europe/Berlin",
         "-cp",
         &jar,
-        &format!("{HERE}/Jdbc.java"),
+        &format!("{SCRIPT_DIRECTORY}/Jdbc.java"),
     ]);
     assert_eq!(
         serde_json::from_str::<Value>(&run(&node, &mut java)).unwrap(),
@@ -164,7 +164,7 @@ fn psql_describes_tables_over_tls() {
     );
 }
 
-/// The forms in which each tool asks, and a row of the answer; none where there is no row.
+/// Catalog queries as each tool sends them, with one expected row, or `None` for an empty result.
 const CATALOG: [(&str, &str, Option<&str>); 15] = [
     (
         "Grafana",
@@ -264,7 +264,7 @@ const CATALOG: [(&str, &str, Option<&str>); 15] = [
 ];
 
 #[tokio::test]
-async fn the_catalog_answers_what_tools_ask() {
+async fn catalog_supports_the_queries_of_bi_tools() {
     let node = start(&[]);
     let client = connect(&node, &node.token()).await;
     for (tool, sql, expected) in CATALOG {

@@ -1,22 +1,22 @@
-//! Statements mean what they do in Postgres.
+//! Tests that statements have the same semantics as in Postgres.
 
-use super::{EAGER, SAMPLE, SHOP, connect, refused, reported, rows, start, with_data};
+use super::{FAST_CHECKPOINTS, SAMPLE, SHOP, connect, assert_sql_error, report_rows, rows, start, node_with_data};
 
-/// The first instant is of another day in New York than in UTC, the second in summer time.
+/// The first instant falls on a different day in New York than in UTC. The second is in daylight saving time.
 const ROWS: &str = "(VALUES (timestamptz '2026-03-08 03:07:58Z', date '2026-03-08', '/blog/a', 3::bigint, 17.0::float8), \
     (timestamptz '2026-07-01 22:59:01Z', date '2026-07-01', '/', 8::bigint, 5.0::float8)) AS t(time, day, page, events, duration)";
 
 #[tokio::test]
-async fn expressions_of_charts_have_the_values_that_postgres_gives() {
+async fn chart_expressions_have_the_same_values_as_in_postgres() {
     let node = start(&[]);
     let client = connect(&node, &node.token()).await;
     rows(&client, "SET TIME ZONE 'America/New_York'").await;
     let lines = include_str!("dialect.txt").lines();
     for line in lines.filter(|line| !line.is_empty() && !line.starts_with('#')) {
-        let (expression, expect) = line.split_once(" => ").unwrap();
+        let (expression, expected) = line.split_once(" => ").unwrap();
         let sql = format!("SELECT {expression} AS x FROM {ROWS} ORDER BY events");
         let values = rows(&client, &sql).await;
-        // Postgres writes no zeros behind the point.
+        // Postgres omits trailing zeros after the decimal point.
         let values = values.iter().map(|value| value.replace(".000000", ""));
         let values = values.map(|value| value.trim_end_matches(".0").to_owned());
         assert_eq!(
@@ -28,9 +28,9 @@ async fn expressions_of_charts_have_the_values_that_postgres_gives() {
 }
 
 #[tokio::test]
-async fn statements_mean_what_they_do_in_postgres() {
-    let (node, client) = with_data(EAGER).await;
-    reported(&node, &node.token(), SHOP, "time:day", &["events"]).await;
+async fn statements_have_postgres_semantics() {
+    let (node, client) = node_with_data(FAST_CHECKPOINTS).await;
+    report_rows(&node, &node.token(), SHOP, "time:day", &["events"]).await;
     for (sql, expected) in [
         (
             "SELECT currency, sum(revenue), min(props ->> 'note') FROM events WHERE revenue > 0 GROUP BY 1",
@@ -41,7 +41,7 @@ async fn statements_mean_what_they_do_in_postgres() {
              'event:props:plan,event:currency', '[[\"is\", \"event:name\", [\"Purchase\"]]]')",
             "pro 100 t",
         ),
-        // A subquery that depends on its row is worked out, and not left NULL as for the catalog.
+        // A correlated subquery is evaluated, not replaced by NULL as in catalog queries.
         (
             "SELECT (SELECT count(*) FROM visits v WHERE v.site = s.site) FROM sites s WHERE site = 'shop.test'",
             "24",
@@ -75,7 +75,7 @@ async fn statements_mean_what_they_do_in_postgres() {
             "SELECT sum(count(*)) OVER (ORDER BY site) FROM visits WHERE site = 'shop.test' GROUP BY site",
             "24",
         ),
-        // As Metabase, Tableau and Grafana write.
+        // Statements in the style of Metabase, Tableau and Grafana.
         (
             "SELECT CAST(\"public\".\"events\".\"time\" AS date) AS \"time\" FROM \"public\".\"events\" \
              GROUP BY CAST(\"public\".\"events\".\"time\" AS date) ORDER BY CAST(\"public\".\"events\".\"time\" AS date) ASC LIMIT 1",
@@ -102,34 +102,34 @@ async fn statements_mean_what_they_do_in_postgres() {
     ] {
         assert_eq!(rows(&client, sql).await, [expected], "{sql}");
     }
-    refused(
+    assert_sql_error(
         &client,
         "SELECT * FROM report('shop.test', 'all', 'total_revenue')",
         "never summed",
     )
     .await;
-    refused(
+    assert_sql_error(
         &client,
         "SELECT * FROM report('shop.test', 'all', 'sales')",
         "sales",
     )
     .await;
-    refused(&client, "SET TIME ZONE 'Mars/Olympus'", "Europe/Berlin").await;
-    refused(
+    assert_sql_error(&client, "SET TIME ZONE 'Mars/Olympus'", "Europe/Berlin").await;
+    assert_sql_error(
         &client,
         "SELECT to_char(day, 'YYYY-WW') FROM events",
         "to_char does not know",
     )
     .await;
-    refused(
+    assert_sql_error(
         &client,
         "SELECT now() AT TIME ZONE 'Mars/Olympus'",
         "Europe/Berlin",
     )
     .await;
-    refused(&client, "SELECT to_timestamp(1772939278000)", "too large").await;
-    refused(&client, "SELECT 'abc' SIMILAR TO 'b'", "no SIMILAR TO").await;
-    // However a day is written, it is that of the connection's zone.
+    assert_sql_error(&client, "SELECT to_timestamp(1772939278000)", "too large").await;
+    assert_sql_error(&client, "SELECT 'abc' SIMILAR TO 'b'", "no SIMILAR TO").await;
+    // However a day is written, it is interpreted in the connection's time zone.
     let day = rows(
         &client,
         "SET TIME ZONE 'Asia/Kolkata'; SELECT events FROM metrics WHERE day = '2015-05-18'",
@@ -152,10 +152,10 @@ async fn statements_mean_what_they_do_in_postgres() {
         .await;
         assert_eq!(counted, day, "{condition}");
     }
-    // A driver that asks for the types first.
+    // The extended protocol, in which the driver requests the parameter types first.
     let typed = "SELECT day::text, visitors FROM metrics WHERE site = $1 AND visitors > $2 ORDER BY 1 LIMIT 1";
     let row = client.query_one(typed, &[&SAMPLE, &1_i64]).await.unwrap();
-    let first = &reported(&node, &node.token(), SAMPLE, "time:day", &["visitors"]).await[0];
+    let first = &report_rows(&node, &node.token(), SAMPLE, "time:day", &["visitors"]).await[0];
     assert_eq!(
         format!("{} {}", row.get::<_, &str>(0), row.get::<_, i64>(1)),
         *first

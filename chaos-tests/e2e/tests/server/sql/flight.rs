@@ -1,10 +1,10 @@
-//! Clients of Arrow Flight SQL that stall, leave or guess.
+//! Tests with Arrow Flight SQL clients that stall, disconnect or send wrong passwords.
 
 use arrow_flight::{decode::FlightRecordBatchStream, sql::client::FlightSqlServiceClient};
 use futures::TryStreamExt as _;
 use tonic::transport::{Channel, Endpoint};
 
-use super::{ENDLESS_ROWS, ENDLESS_SUM, metric, start, until_running};
+use super::{ENDLESS_ROWS, ENDLESS_SUM, metric, start, wait_for_running_statements};
 use crate::support::TestNode;
 
 type Client = FlightSqlServiceClient<Channel>;
@@ -16,52 +16,52 @@ async fn connect(node: &TestNode) -> Client {
     client
 }
 
-async fn ask(client: &mut Client, sql: &str) -> FlightRecordBatchStream {
+async fn execute(client: &mut Client, sql: &str) -> FlightRecordBatchStream {
     let info = client.execute(sql.to_owned(), None).await.unwrap();
     let ticket = info.endpoint[0].ticket.clone().unwrap();
     client.do_get(ticket).await.unwrap()
 }
 
-/// How many rows come, or what ends them.
-async fn count(answer: FlightRecordBatchStream) -> Result<usize, String> {
-    let rows = answer.try_fold(0, async |rows, batch| Ok(rows + batch.num_rows()));
+/// Returns the number of rows in the stream, or its error.
+async fn count(response: FlightRecordBatchStream) -> Result<usize, String> {
+    let rows = response.try_fold(0, async |rows, batch| Ok(rows + batch.num_rows()));
     rows.await.map_err(|error| error.to_string())
 }
 
 #[tokio::test]
-async fn a_client_that_stops_reading_holds_nothing_beyond_its_time() {
+async fn stalled_client_releases_its_resources_at_the_timeout() {
     let node = start(&[("RINGTAIL_SQL_SECONDS_MAX", "5")]);
-    let stalled = ask(&mut connect(&node).await, ENDLESS_ROWS).await;
-    until_running(&node, 0.0).await;
-    let said = count(stalled).await.unwrap_err();
-    assert!(said.contains("not answered and read within 5s"), "{said}");
+    let stalled = execute(&mut connect(&node).await, ENDLESS_ROWS).await;
+    wait_for_running_statements(&node, 0.0).await;
+    let printed = count(stalled).await.unwrap_err();
+    assert!(printed.contains("not answered and read within 5s"), "{printed}");
 }
 
 #[tokio::test]
-async fn a_statement_ends_when_its_client_leaves() {
+async fn statement_ends_when_its_client_disconnects() {
     let node = start(&[("RINGTAIL_SQL_SECONDS_MAX", "3600")]);
     let mut client = connect(&node).await;
     for sql in [ENDLESS_ROWS, ENDLESS_SUM] {
-        let answer = ask(&mut client, sql).await;
-        until_running(&node, 1.0).await;
-        drop(answer);
-        until_running(&node, 0.0).await;
+        let response = execute(&mut client, sql).await;
+        wait_for_running_statements(&node, 1.0).await;
+        drop(response);
+        wait_for_running_statements(&node, 0.0).await;
     }
 }
 
 #[tokio::test]
-async fn each_wrong_password_is_refused_and_counted_and_locks_nobody_out() {
+async fn wrong_passwords_are_rejected_and_counted_without_a_lockout() {
     let node = start(&[]);
     let mut client = connect(&node).await;
     client.clear_token();
     for guess in 0..1_000 {
-        let refused = client.handshake("anyone", &format!("guess-{guess}")).await;
-        let said = refused.unwrap_err().to_string();
-        assert!(said.contains("authentication"), "{said}");
+        let rejected = client.handshake("anyone", &format!("guess-{guess}")).await;
+        let printed = rejected.unwrap_err().to_string();
+        assert!(printed.contains("authentication"), "{printed}");
     }
-    let refusals = "ringtail_sql_errors_total{kind=\"unauthenticated\"}";
-    assert_eq!(metric(&node, refusals).await, 1_000.0);
+    let rejections_metric = "ringtail_sql_errors_total{kind=\"unauthenticated\"}";
+    assert_eq!(metric(&node, rejections_metric).await, 1_000.0);
     let key = node.token();
     client.handshake("anyone", key.trim()).await.unwrap();
-    assert_eq!(count(ask(&mut client, "SELECT 1").await).await, Ok(1));
+    assert_eq!(count(execute(&mut client, "SELECT 1").await).await, Ok(1));
 }

@@ -1,4 +1,4 @@
-//! What SQL refuses, and that the node goes on.
+//! Tests that SQL enforces its limits and that the node keeps working.
 
 use std::{fs, net::TcpListener, process::Command};
 
@@ -12,10 +12,10 @@ use tokio::{
 use tokio_postgres::NoTls;
 
 use super::{
-    ENDLESS_ROWS, ENDLESS_SUM, SHOP, command, connect, metric, refused, rows, send_visits, start,
-    told, try_to_connect, until_running,
+    ENDLESS_ROWS, ENDLESS_SUM, SHOP, command, connect, metric, assert_sql_error, rows, send_visits, start,
+    error_text, try_to_connect, wait_for_running_statements,
 };
-use crate::support::{TestNode, refused_start, ring::PATIENCE};
+use crate::support::{TestNode, failed_start, ring::TIMEOUT};
 
 fn key(node: &TestNode, scope: &str, site: &str) -> String {
     command(node, &["key", "add", "--scope", scope, "--site", site])
@@ -27,8 +27,8 @@ fn message(kind: &[u8], body: &[u8]) -> Vec<u8> {
     [kind, &(body.len() as u32 + 4).to_be_bytes(), body].concat()
 }
 
-/// A connection that has said its password, for what no driver would do.
-async fn raw(node: &TestNode) -> TcpStream {
+/// Opens an authenticated raw connection, for messages that no driver would send.
+async fn connect_raw(node: &TestNode) -> TcpStream {
     let mut socket = TcpStream::connect(&node.postgres).await.unwrap();
     let startup = message(b"", b"\0\x03\0\0user\0anyone\0\0");
     let password = message(b"p", format!("{}\0", node.token().trim()).as_bytes());
@@ -39,8 +39,8 @@ async fn raw(node: &TestNode) -> TcpStream {
     socket
 }
 
-async fn ask_raw(node: &TestNode, sql: &str) -> TcpStream {
-    let mut socket = raw(node).await;
+async fn send_raw_query(node: &TestNode, sql: &str) -> TcpStream {
+    let mut socket = connect_raw(node).await;
     socket
         .write_all(&message(b"Q", format!("{sql}\0").as_bytes()))
         .await
@@ -48,12 +48,12 @@ async fn ask_raw(node: &TestNode, sql: &str) -> TcpStream {
     socket
 }
 
-/// All that comes until the node ends the connection.
-async fn rest(mut socket: TcpStream) -> String {
+/// Reads until the node closes the connection.
+async fn read_until_closed(mut socket: TcpStream) -> String {
     let mut bytes = Vec::new();
-    // A connection that is reset has ended, too.
+    // A connection reset also counts as closed.
     drop(
-        timeout(PATIENCE, socket.read_to_end(&mut bytes))
+        timeout(TIMEOUT, socket.read_to_end(&mut bytes))
             .await
             .unwrap(),
     );
@@ -61,24 +61,24 @@ async fn rest(mut socket: TcpStream) -> String {
 }
 
 #[tokio::test]
-async fn nothing_is_written_and_neither_files_nor_servers_are_read() {
+async fn sql_cannot_write_or_read_files_and_urls() {
     let node = start(&[]);
     let client = connect(&node, &node.token()).await;
     let (secret, written) = (node.path("secret.csv"), node.path("written.csv"));
     fs::write(&secret, "a\n1\n").unwrap();
     let server = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}/a.csv", server.local_addr().unwrap());
-    for place in [secret.to_str().unwrap(), &url] {
-        refused(&client, &format!("SELECT * FROM '{place}'"), "not found").await;
-        refused(
+    for location in [secret.to_str().unwrap(), &url] {
+        assert_sql_error(&client, &format!("SELECT * FROM '{location}'"), "not found").await;
+        assert_sql_error(
             &client,
-            &format!("SELECT * FROM read_csv('{place}')"),
+            &format!("SELECT * FROM read_csv('{location}')"),
             "not found",
         )
         .await;
         let external =
-            format!("CREATE EXTERNAL TABLE t (a int) STORED AS TEXTFILE LOCATION '{place}'");
-        refused(&client, &external, "25006").await;
+            format!("CREATE EXTERNAL TABLE t (a int) STORED AS TEXTFILE LOCATION '{location}'");
+        assert_sql_error(&client, &external, "25006").await;
     }
     for sql in [
         &format!("COPY (SELECT 1) TO '{}'", written.display()),
@@ -87,7 +87,7 @@ async fn nothing_is_written_and_neither_files_nor_servers_are_read() {
         "EXPLAIN ANALYZE DELETE FROM events",
         "DROP TABLE events",
     ] {
-        refused(&client, sql, "25006 SQL only reads").await;
+        assert_sql_error(&client, sql, "25006 SQL only reads").await;
     }
     assert!(!written.exists());
     server.set_nonblocking(true).unwrap();
@@ -95,14 +95,14 @@ async fn nothing_is_written_and_neither_files_nor_servers_are_read() {
 }
 
 #[tokio::test]
-async fn a_key_reads_its_own_site_and_only_while_it_holds() {
+async fn key_reads_only_its_own_site_until_it_is_revoked() {
     const OTHER: &str = "other.test";
-    // Their rows are in the same entries and objects.
-    let node = start(&[("RINGTAIL_PARTITIONS", "1"), super::EAGER[0]]);
+    // With one partition, both sites' rows are in the same entries and objects.
+    let node = start(&[("RINGTAIL_PARTITIONS", "1"), super::FAST_CHECKPOINTS[0]]);
     for site in [SHOP, OTHER] {
         command(&node, &["site", "add", site]);
         send_visits(&node, &node.token(), site, site).await;
-        super::reported(&node, &node.token(), site, "time:day", &["events"]).await;
+        super::report_rows(&node, &node.token(), site, "time:day", &["events"]).await;
     }
     let client = connect(&node, &key(&node, "read", SHOP)).await;
     for _stage in ["log", "archive"] {
@@ -130,7 +130,7 @@ async fn a_key_reads_its_own_site_and_only_while_it_holds() {
         assert_eq!(rows(&client, "SELECT count(*) FROM visits").await, ["24"]);
         command(&node, &["archive", "seal"]);
     }
-    refused(
+    assert_sql_error(
         &client,
         "SELECT * FROM report('other.test', 'all', 'visitors')",
         "there is no site",
@@ -147,7 +147,7 @@ async fn a_key_reads_its_own_site_and_only_while_it_holds() {
         .simple_query("SELECT * FROM sites")
         .await
         .unwrap_err();
-    assert!(told(&error).starts_with("28P01"), "{error:?}");
+    assert!(error_text(&error).starts_with("28P01"), "{error:?}");
 
     let link = node
         .admin(
@@ -159,16 +159,16 @@ async fn a_key_reads_its_own_site_and_only_while_it_holds() {
     let link = link.to_string();
     let link: String = link[link.find("rt_link_").unwrap()..]
         .chars()
-        .take_while(|sign| *sign != '"')
+        .take_while(|character| *character != '"')
         .collect();
     for secret in [key(&node, "write", SHOP), link] {
         let error = try_to_connect(&node, &secret).await.unwrap_err();
-        assert!(told(&error).contains("a key that may read"), "{error:?}");
+        assert!(error_text(&error).contains("a key that may read"), "{error:?}");
     }
 }
 
 #[tokio::test]
-async fn what_wants_ten_gibibytes_gets_none_of_them() {
+async fn statements_over_the_memory_limit_fail_without_allocating() {
     let node = start(&[
         ("RINGTAIL_SQL_MEMORY_BYTES_MAX", "16777216"),
         ("RINGTAIL_SQL_ROWS_MAX", "1000"),
@@ -181,7 +181,7 @@ async fn what_wants_ten_gibibytes_gets_none_of_them() {
         format!("SELECT value, count(*) OVER () {series}"),
         format!("SELECT cardinality(array_agg(value)) {series}"),
     ] {
-        refused(&client, &sql, "53200 the statement needs more memory").await;
+        assert_sql_error(&client, &sql, "53200 the statement needs more memory").await;
     }
     let doubled = |step: &str| {
         let from = |inner: String, _| format!("(SELECT {step} AS a FROM {inner} t)");
@@ -202,15 +202,15 @@ async fn what_wants_ten_gibibytes_gets_none_of_them() {
         doubled("encode(a::bytea, 'hex')"),
         format!("SELECT '{}'", "x".repeat(40_000)),
     ] {
-        refused(&client, &sql, "54000 a text or an array would be longer").await;
+        assert_sql_error(&client, &sql, "54000 a text or an array would be longer").await;
     }
-    refused(
+    assert_sql_error(
         &client,
         "SELECT array_repeat(1, 2000000000)",
         "Invalid function",
     )
     .await;
-    refused(
+    assert_sql_error(
         &client,
         "SELECT * FROM generate_series(1, 1001)",
         "54000 the answer has more than 1000 rows",
@@ -230,7 +230,7 @@ async fn what_wants_ten_gibibytes_gets_none_of_them() {
 }
 
 #[tokio::test]
-async fn statements_that_could_not_be_planned_are_refused() {
+async fn statements_too_complex_to_plan_are_rejected() {
     let node = start(&[]);
     let client = connect(&node, &node.token()).await;
     let twice = (1..40).map(|level| {
@@ -248,7 +248,7 @@ async fn statements_that_could_not_be_planned_are_refused() {
         (0..levels).fold("a".to_owned(), from)
     };
     let from = "FROM (SELECT 1 AS a) a";
-    for (sql, words) in [
+    for (sql, expected_text) in [
         (
             format!("SELECT 1 {from} GROUP BY CUBE(a{})", ", a".repeat(30)),
             "10 terms in CUBE",
@@ -269,7 +269,7 @@ async fn statements_that_could_not_be_planned_are_refused() {
             "written out",
         ),
         (format!("SELECT {}", nested(22, "(SELECT _)")), "6 deep"),
-        // The parser would try millions of readings of each.
+        // The parser would try millions of interpretations of each of these.
         (
             format!("SELECT {}", nested(40, "abs(_)")),
             "nested too deeply",
@@ -309,54 +309,54 @@ async fn statements_that_could_not_be_planned_are_refused() {
         ),
         ("SELEC 1".to_owned(), "42601"),
     ] {
-        refused(&client, &sql, words).await;
+        assert_sql_error(&client, &sql, expected_text).await;
     }
 }
 
 #[tokio::test]
-async fn a_client_that_stops_reading_holds_nothing_beyond_its_time() {
+async fn stalled_client_releases_its_resources_at_the_timeout() {
     let node = start(&[("RINGTAIL_SQL_SECONDS_MAX", "5")]);
-    let stalled = ask_raw(&node, ENDLESS_ROWS).await;
-    until_running(&node, 1.0).await;
-    until_running(&node, 0.0).await;
-    let begin = std::time::Instant::now();
+    let stalled = send_raw_query(&node, ENDLESS_ROWS).await;
+    wait_for_running_statements(&node, 1.0).await;
+    wait_for_running_statements(&node, 0.0).await;
+    let started_at = std::time::Instant::now();
     while metric(&node, "ringtail_sql_connections").await > 0.0 {
-        assert!(begin.elapsed() < PATIENCE, "the connection stays");
-        tokio::time::sleep(crate::support::ring::LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "the connection was not closed");
+        tokio::time::sleep(crate::support::ring::POLL_INTERVAL).await;
     }
     assert!(
-        !rest(stalled).await.contains("SELECT "),
-        "the answer looks complete"
+        !read_until_closed(stalled).await.contains("SELECT "),
+        "the response looks complete"
     );
 }
 
 #[tokio::test]
-async fn a_statement_ends_when_its_client_leaves_cancels_or_has_set_a_time() {
+async fn statement_ends_on_disconnect_cancel_or_timeout() {
     let node = start(&[("RINGTAIL_SQL_SECONDS_MAX", "3600")]);
-    let leaving = ask_raw(&node, ENDLESS_SUM).await;
-    until_running(&node, 1.0).await;
-    drop(leaving);
-    until_running(&node, 0.0).await;
+    let disconnecting = send_raw_query(&node, ENDLESS_SUM).await;
+    wait_for_running_statements(&node, 1.0).await;
+    drop(disconnecting);
+    wait_for_running_statements(&node, 0.0).await;
 
     let client = connect(&node, &node.token()).await;
     let cancelling = async {
-        until_running(&node, 1.0).await;
+        wait_for_running_statements(&node, 1.0).await;
         client.cancel_token().cancel_query(NoTls).await.unwrap();
     };
     tokio::join!(
-        refused(&client, ENDLESS_SUM, "57014 the client has cancelled"),
+        assert_sql_error(&client, ENDLESS_SUM, "57014 the client has cancelled"),
         cancelling
     );
-    until_running(&node, 0.0).await;
+    wait_for_running_statements(&node, 0.0).await;
 
     rows(&client, "SET statement_timeout = '100ms'").await;
     let error = client.simple_query(ENDLESS_SUM).await.unwrap_err();
-    assert!(told(&error).contains("within 100ms"), "{error:?}");
-    until_running(&node, 0.0).await;
+    assert!(error_text(&error).contains("within 100ms"), "{error:?}");
+    wait_for_running_statements(&node, 0.0).await;
 }
 
 #[tokio::test]
-async fn joins_that_explode_stop_nobody_and_end_with_their_clients() {
+async fn huge_joins_do_not_block_others_and_end_with_their_clients() {
     let node = start(&[
         ("RINGTAIL_SQL_SECONDS_MAX", "3600"),
         ("RINGTAIL_THREADS", "1"),
@@ -372,35 +372,35 @@ async fn joins_that_explode_stop_nobody_and_end_with_their_clients() {
     let joins = conditions.map(|condition| {
         format!("SELECT max(a.value + b.value) FROM {side} a JOIN {side} b ON {condition}")
     });
-    // Values that may be null make a join of its own kind.
+    // Nullable values use a different kind of join.
     let nullable = format!("SELECT nullif(half, 7) AS half FROM {side} s");
     let not_in = format!("SELECT count(*) FROM ({nullable}) a WHERE half NOT IN ({nullable})");
     for sql in joins.into_iter().chain([not_in]) {
         rows(&client, "SET statement_timeout = '2s'").await;
-        let error = timeout(PATIENCE, client.simple_query(&sql))
+        let error = timeout(TIMEOUT, client.simple_query(&sql))
             .await
             .unwrap()
             .unwrap_err();
-        assert!(told(&error).contains("within 2s"), "{sql}: {error:?}");
+        assert!(error_text(&error).contains("within 2s"), "{sql}: {error:?}");
 
         rows(&client, "RESET ALL").await;
-        until_running(&node, 0.0).await;
-        let leaving = ask_raw(&node, &sql).await;
-        until_running(&node, 1.0).await;
+        wait_for_running_statements(&node, 0.0).await;
+        let disconnecting = send_raw_query(&node, &sql).await;
+        wait_for_running_statements(&node, 1.0).await;
         assert_eq!(
-            timeout(PATIENCE, rows(&client, "SELECT 1")).await.unwrap(),
+            timeout(TIMEOUT, rows(&client, "SELECT 1")).await.unwrap(),
             ["1"]
         );
-        drop(leaving);
-        until_running(&node, 0.0).await;
+        drop(disconnecting);
+        wait_for_running_statements(&node, 0.0).await;
     }
 }
 
 #[tokio::test]
-async fn a_join_that_can_be_interrupted_keeps_the_rules_of_null() {
+async fn interruptible_join_keeps_null_semantics() {
     let node = start(&[]);
     let client = connect(&node, &node.token()).await;
-    for (others, expect) in [("(2), (5)", "1"), ("(2), (NULL)", "0")] {
+    for (others, expected) in [("(2), (5)", "1"), ("(2), (NULL)", "0")] {
         let sql = format!(
             "SELECT count(*) FROM (VALUES (1), (2), (NULL)) a(n) WHERE n NOT IN (SELECT m FROM (VALUES {others}) b(m))"
         );
@@ -409,9 +409,9 @@ async fn a_join_that_can_be_interrupted_keeps_the_rules_of_null() {
 }
 
 #[tokio::test]
-async fn of_ten_thousand_prepared_statements_a_thousand_are_kept() {
+async fn prepared_statements_are_limited_to_a_thousand() {
     let node = start(&[]);
-    let (mut reading, mut writing) = raw(&node).await.into_split();
+    let (mut reading, mut writing) = connect_raw(&node).await.into_split();
     let parse = |name: &str| message(b"P", format!("{name}\0SELECT 1\0\0\0").as_bytes());
     let sync = || message(b"S", b"");
     let mut sent: Vec<u8> = (0..10_000)
@@ -419,18 +419,18 @@ async fn of_ten_thousand_prepared_statements_a_thousand_are_kept() {
         .collect();
     sent.extend([message(b"Q", b"DEALLOCATE s0\0"), parse("again"), sync()].concat());
     let counting = async {
-        let (mut kept, mut refused, mut ready) = (0, 0, 0);
+        let (mut kept, mut rejected, mut ready) = (0, 0, 0);
         while ready < 10_003 {
             let kind = reading.read_u8().await.unwrap();
             let mut body = vec![0; reading.read_u32().await.unwrap() as usize - 4];
             reading.read_exact(&mut body).await.unwrap();
             kept += u32::from(kind == b'1');
             ready += u32::from(kind == b'Z');
-            refused += u32::from(
+            rejected += u32::from(
                 String::from_utf8_lossy(&body).contains("at most 1000 prepared statements"),
             );
         }
-        (kept, refused)
+        (kept, rejected)
     };
     let (written, counted) = tokio::join!(writing.write_all(&sent), counting);
     written.unwrap();
@@ -442,14 +442,14 @@ async fn cursors_connections_and_messages_are_bounded() {
     let node = start(&[]);
     let key = node.token();
     let client = connect(&node, &key).await;
-    // Cursors end with their transaction, and give their places back.
+    // Cursors end with their transaction and release their slots.
     for number in 0..10 {
         let first = format!(
             "BEGIN; DECLARE t{number} CURSOR FOR SELECT * FROM generate_series(7, 1000000); FETCH t{number}; COMMIT"
         );
         assert_eq!(rows(&client, &first).await, ["7"]);
     }
-    until_running(&node, 0.0).await;
+    wait_for_running_statements(&node, 0.0).await;
     for number in 0..8 {
         rows(
             &client,
@@ -457,7 +457,7 @@ async fn cursors_connections_and_messages_are_bounded() {
         )
         .await;
     }
-    refused(
+    assert_sql_error(
         &client,
         "DECLARE more CURSOR FOR SELECT 1",
         "at most 8 portals and cursors",
@@ -465,23 +465,23 @@ async fn cursors_connections_and_messages_are_bounded() {
     .await;
     assert_eq!(rows(&client, "FETCH ALL FROM c7").await, ["7"]);
 
-    for (bytes, words) in [
+    for (bytes, expected_text) in [
         (&b"Q\x7f\xff\xff\xff"[..], "at most 262144 bytes"),
         (b"!\0\0\0\x04", "08P01"),
     ] {
-        let mut socket = raw(&node).await;
+        let mut socket = connect_raw(&node).await;
         socket.write_all(bytes).await.unwrap();
-        assert!(rest(socket).await.contains(words), "{words}");
+        assert!(read_until_closed(socket).await.contains(expected_text), "{expected_text}");
     }
     let mut browser = TcpStream::connect(&node.postgres).await.unwrap();
     browser.write_all(b"GET / HTTP/1.1\r\n\r\n").await.unwrap();
-    assert!(rest(browser).await.contains("FATAL"));
+    assert!(read_until_closed(browser).await.contains("FATAL"));
 
     let mut open = Vec::new();
     let error = loop {
         match try_to_connect(&node, &key).await {
             Ok(client) => open.push(client),
-            Err(error) => break told(&error),
+            Err(error) => break error_text(&error),
         }
         assert!(open.len() < 64);
     };
@@ -489,11 +489,11 @@ async fn cursors_connections_and_messages_are_bounded() {
 }
 
 #[tokio::test]
-async fn after_ten_wrong_passwords_no_further_one_is_looked_at() {
+async fn login_is_blocked_after_ten_wrong_passwords() {
     let node = start(&[]);
     let client = connect(&node, &node.token()).await;
     for guess in 0..30 {
-        let error = told(
+        let error = error_text(
             &try_to_connect(&node, &format!("guess-{guess}"))
                 .await
                 .unwrap_err(),
@@ -514,8 +514,8 @@ async fn after_ten_wrong_passwords_no_further_one_is_looked_at() {
 }
 
 #[tokio::test]
-async fn the_usual_port_may_be_another_server_s_and_a_named_one_may_not() {
-    // Where this fails, a real Postgres has it.
+async fn busy_default_port_is_tolerated_but_a_busy_configured_port_is_not() {
+    // If this bind fails, a real Postgres has the port.
     let _usual = TcpListener::bind("127.0.0.1:5432");
     let (data, log) = (
         tempfile::tempdir().unwrap(),
@@ -531,15 +531,15 @@ async fn the_usual_port_may_be_another_server_s_and_a_named_one_may_not() {
     serve.stderr(log.reopen().unwrap());
     let node = TestNode::run(serve, data);
     assert_eq!(node.postgres, "");
-    let said = fs::read_to_string(log.path()).unwrap();
+    let printed = fs::read_to_string(log.path()).unwrap();
     assert_eq!(
-        said.matches("postgres address is taken").count(),
+        printed.matches("postgres address is taken").count(),
         1,
-        "{said}"
+        "{printed}"
     );
     command(&node, &["site", "add", SHOP]);
 
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
-    let said = refused_start(&["--postgres", &taken.local_addr().unwrap().to_string()]);
-    assert!(said.contains("postgres address 127.0.0.1"), "{said}");
+    let printed = failed_start(&["--postgres", &taken.local_addr().unwrap().to_string()]);
+    assert!(printed.contains("postgres address 127.0.0.1"), "{printed}");
 }

@@ -1,14 +1,14 @@
-//! SQL gives the numbers of the reports, wherever the rows lie.
+//! Tests that SQL returns the same numbers as reports, wherever the rows are stored.
 
 use tokio_postgres::Client;
 
 use super::{
-    EAGER, SAMPLE, SHOP, command, connect, metric, refused, reported, rows, send_visits, with_data,
+    FAST_CHECKPOINTS, SAMPLE, SHOP, command, connect, metric, assert_sql_error, report_rows, rows, send_visits, node_with_data,
 };
 use crate::support::{TestNode, WITHOUT_ARCHIVE};
 
-/// A dimension and metrics of the reports, and the same in SQL.
-const SAME: [(&str, &[&str], &str); 7] = [
+/// A report's dimension and metrics, and the equivalent SQL.
+const EQUIVALENT_QUERIES: [(&str, &[&str], &str); 7] = [
     (
         "time:day",
         &["events", "pageviews"],
@@ -43,8 +43,8 @@ const SAME: [(&str, &[&str], &str); 7] = [
     ),
 ];
 
-/// Holds each table that the ring has against the reports.
-pub(super) async fn agree(
+/// Compares each of the given tables with the reports.
+pub(super) async fn assert_matches_reports(
     stage: &str,
     node: &TestNode,
     key: &str,
@@ -52,9 +52,9 @@ pub(super) async fn agree(
     site: &str,
     tables: &[&str],
 ) {
-    for (dimension, metrics, sql) in SAME {
+    for (dimension, metrics, sql) in EQUIVALENT_QUERIES {
         if tables.iter().any(|table| sql.ends_with(table)) {
-            let expected = reported(node, key, site, dimension, metrics).await;
+            let expected = report_rows(node, key, site, dimension, metrics).await;
             let mut found = rows(
                 client,
                 &format!("SELECT {sql} WHERE site = '{site}' GROUP BY 1"),
@@ -67,13 +67,13 @@ pub(super) async fn agree(
     }
 }
 
-pub(super) const ALL: [&str; 3] = ["events", "visits", "metrics"];
+pub(super) const ALL_TABLES: [&str; 3] = ["events", "visits", "metrics"];
 
-async fn both_agree(stage: &str, node: &TestNode) {
+async fn assert_both_sites_match(stage: &str, node: &TestNode) {
     let (key, client) = (node.token(), connect(node, &node.token()).await);
     let mut all = Vec::new();
     for site in [SAMPLE, SHOP] {
-        agree(stage, node, &key, &client, site, &ALL).await;
+        assert_matches_reports(stage, node, &key, &client, site, &ALL_TABLES).await;
         let of_site =
             format!("SELECT '{site}', sum(events), sum(visits) FROM metrics WHERE site = '{site}'");
         all.extend(rows(&client, &of_site).await);
@@ -83,7 +83,7 @@ async fn both_agree(stage: &str, node: &TestNode) {
     assert_eq!(rows(&client, together).await, all, "{stage}");
 }
 
-/// The objects of a table in the archive.
+/// Returns the number of archive objects of a table.
 fn objects(node: &TestNode, table: &str) -> usize {
     command(node, &["archive", "ls", "--paths"])
         .matches(&format!("table={table}"))
@@ -92,29 +92,29 @@ fn objects(node: &TestNode, table: &str) -> usize {
 
 #[tokio::test]
 async fn the_tables_agree_with_the_reports_in_log_and_archive() {
-    // One group has both sites.
-    let environment = [EAGER, &[("RINGTAIL_PARTITIONS", "1")]].concat();
-    let (node, _) = with_data(&environment).await;
+    // With one partition, both sites are in the same group.
+    let environment = [FAST_CHECKPOINTS, &[("RINGTAIL_PARTITIONS", "1")]].concat();
+    let (node, _) = node_with_data(&environment).await;
     assert_eq!(objects(&node, "events"), 0);
-    both_agree("young", &node).await;
+    assert_both_sites_match("young", &node).await;
 
     command(&node, &["archive", "seal"]);
     assert!(objects(&node, "events") > 0 && objects(&node, "visits") > 0);
-    both_agree("sealed", &node).await;
+    assert_both_sites_match("sealed", &node).await;
 
     send_visits(&node, &node.token(), SHOP, "late").await;
-    both_agree("archived hours have changed", &node).await;
+    assert_both_sites_match("archived hours have changed", &node).await;
 
     command(&node, &["archive", "seal"]);
-    both_agree("hours are archived twice", &node).await;
+    assert_both_sites_match("hours are archived twice", &node).await;
 
     let node = TestNode::start_with(node.kill(), &[], &environment);
-    both_agree("killed", &node).await;
+    assert_both_sites_match("killed", &node).await;
 }
 
 #[tokio::test]
 async fn a_reprocessed_site_is_read_by_its_new_rules() {
-    let (node, client) = with_data(EAGER).await;
+    let (node, client) = node_with_data(FAST_CHECKPOINTS).await;
     let counts = "SELECT count(*), count(*) FILTER (WHERE page LIKE '/blog/%') FROM events WHERE site = 'semicomplete.com'";
     let before = rows(&client, counts).await;
     command(&node, &["archive", "seal"]);
@@ -135,20 +135,20 @@ async fn a_reprocessed_site_is_read_by_its_new_rules() {
         command(&node, &["reprocess", "switch", "--site", site]);
     }
     send_visits(&node, &node.token(), SHOP, "late").await;
-    both_agree("switched", &node).await;
+    assert_both_sites_match("switched", &node).await;
     assert!(rows(&client, counts).await[0].ends_with(" 0"));
 
     command(&node, &["archive", "seal"]);
-    both_agree("both generations are archived", &node).await;
+    assert_both_sites_match("both generations are archived", &node).await;
 
     command(&node, &["reprocess", "undo", "--site", SAMPLE]);
     assert_eq!(rows(&client, counts).await, before);
-    agree("undone", &node, &node.token(), &client, SAMPLE, &ALL).await;
+    assert_matches_reports("undone", &node, &node.token(), &client, SAMPLE, &ALL_TABLES).await;
 }
 
 #[tokio::test]
 async fn an_erased_visitor_is_in_no_table() {
-    let (node, client) = with_data(EAGER).await;
+    let (node, client) = node_with_data(FAST_CHECKPOINTS).await;
     let counts = "SELECT count(*), count(revenue) FROM events WHERE site = 'shop.test'";
     assert_eq!(rows(&client, counts).await, ["40 8"]);
     command(&node, &["archive", "seal"]);
@@ -156,13 +156,13 @@ async fn an_erased_visitor_is_in_no_table() {
     // Three visits, each with two pages and a sale.
     command(&node, &["erase", "--site", SHOP, "--visitor", "early 0"]);
     assert_eq!(rows(&client, counts).await, ["31 5"]);
-    both_agree("erased", &node).await;
+    assert_both_sites_match("erased", &node).await;
 }
 
 #[tokio::test]
 async fn without_an_archive_there_are_visits_and_metrics() {
-    let (node, client) = with_data(&[EAGER, WITHOUT_ARCHIVE].concat()).await;
-    agree(
+    let (node, client) = node_with_data(&[FAST_CHECKPOINTS, WITHOUT_ARCHIVE].concat()).await;
+    assert_matches_reports(
         "no archive",
         &node,
         &node.token(),
@@ -171,7 +171,7 @@ async fn without_an_archive_there_are_visits_and_metrics() {
         &["visits", "metrics"],
     )
     .await;
-    refused(
+    assert_sql_error(
         &client,
         "SELECT count(*) FROM events",
         "only by a ring with an archive",
@@ -180,9 +180,9 @@ async fn without_an_archive_there_are_visits_and_metrics() {
 }
 
 #[tokio::test]
-async fn site_and_time_spare_rows_and_lose_none() {
-    let (node, client) = with_data(EAGER).await;
-    reported(&node, &node.token(), SHOP, "time:day", &["events"]).await;
+async fn site_and_time_pruning_skips_rows_without_losing_any() {
+    let (node, client) = node_with_data(FAST_CHECKPOINTS).await;
+    report_rows(&node, &node.token(), SHOP, "time:day", &["events"]).await;
     command(&node, &["archive", "seal"]);
     let scanned = async |condition: &str| {
         let before = metric(&node, "ringtail_sql_scanned_rows_total").await;
@@ -206,7 +206,7 @@ async fn site_and_time_spare_rows_and_lose_none() {
     }
     for zone in ["Pacific/Kiritimati", "Pacific/Pago_Pago"] {
         rows(&client, &format!("SET TIME ZONE '{zone}'")).await;
-        for table in ALL {
+        for table in ALL_TABLES {
             let instants = [
                 "time < '2015-05-18 06:30'",
                 "CAST(time AS date) = '2015-05-19'",
@@ -225,14 +225,14 @@ async fn site_and_time_spare_rows_and_lose_none() {
                     &format!("SELECT count(*) FROM {table} WHERE {condition}"),
                 )
                 .await;
-                let whole = rows(
+                let unpruned = rows(
                     &client,
                     &format!("SELECT count(*) FILTER (WHERE {condition}) FROM {table}"),
                 )
                 .await;
                 assert!(
-                    pruned == whole && whole != ["0"],
-                    "{zone} {table} {condition}: {pruned:?} {whole:?}"
+                    pruned == unpruned && unpruned != ["0"],
+                    "{zone} {table} {condition}: {pruned:?} {unpruned:?}"
                 );
             }
         }

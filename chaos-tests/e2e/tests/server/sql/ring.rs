@@ -1,23 +1,23 @@
-//! Every node of a ring gives the same answers, with the others as its workers.
+//! Tests that every node of a ring returns the same results, using the other nodes as workers.
 
 use reqwest::Method;
 use serde_json::json;
 use tokio_postgres::Client;
 
 use super::{
-    EAGER, command, connect, metric,
-    numbers::{ALL, agree},
-    reported, rows, send_visits,
+    FAST_CHECKPOINTS, command, connect, metric,
+    numbers::{ALL_TABLES, assert_matches_reports},
+    report_rows, rows, send_visits,
 };
 use crate::support::{
     TestNode,
-    ring::{is_settled, ring_of_three_with, until_ring},
+    ring::{is_converged, ring_of_three_with, wait_for_ring},
 };
 
 const SITES: u32 = 8;
 
 /// Each site has the visits of `send_visits`: 24 entries, 8 carts and 8 sales.
-const ANSWERS: [(&str, &[&str]); 7] = [
+const EXPECTED_RESULTS: [(&str, &[&str]); 7] = [
     (
         "SELECT count(*) FROM events WHERE time AT TIME ZONE 'Asia/Tokyo' = time::timestamp + INTERVAL '9 hours'",
         &["320"],
@@ -54,42 +54,42 @@ fn site(number: u32) -> String {
 }
 
 async fn ring_with_sites() -> (Vec<TestNode>, String) {
-    let (nodes, key) = ring_of_three_with(EAGER).await;
+    let (nodes, key) = ring_of_three_with(FAST_CHECKPOINTS).await;
     for site in (0..SITES).map(site) {
         nodes[0]
             .admin(Method::POST, "/api/v1/sites", json!({"domain": site}))
             .await;
         send_visits(&nodes[0], &key, &site, "buyer").await;
     }
-    until_counted(&nodes, &key).await;
+    wait_for_count(&nodes, &key).await;
     (nodes, key)
 }
 
-async fn until_counted(nodes: &[TestNode], key: &str) {
+async fn wait_for_count(nodes: &[TestNode], key: &str) {
     for node in nodes {
         for site in (0..SITES).map(site) {
-            let begin = std::time::Instant::now();
-            while reported(node, key, &site, "event:name", &["events"]).await
+            let started_at = std::time::Instant::now();
+            while report_rows(node, key, &site, "event:name", &["events"]).await
                 != ["Purchase 8", "pageview 32"]
             {
-                assert!(begin.elapsed() < crate::support::ring::PATIENCE);
-                tokio::time::sleep(crate::support::ring::LOOK).await;
+                assert!(started_at.elapsed() < crate::support::ring::TIMEOUT);
+                tokio::time::sleep(crate::support::ring::POLL_INTERVAL).await;
             }
         }
     }
 }
 
-async fn answers_are_right(client: &Client) {
-    for (sql, expected) in ANSWERS {
+async fn assert_expected_results(client: &Client) {
+    for (sql, expected) in EXPECTED_RESULTS {
         assert_eq!(rows(client, sql).await, expected, "{sql}");
     }
 }
 
 #[tokio::test]
-async fn three_nodes_share_a_statement_and_two_do_without_the_third() {
+async fn statement_runs_on_three_nodes_and_still_works_on_two() {
     let (mut nodes, key) = ring_with_sites().await;
     let first = connect(&nodes[0], &key).await;
-    answers_are_right(&first).await;
+    assert_expected_results(&first).await;
     for node in &nodes {
         assert!(metric(node, "ringtail_sql_worker_tasks_total").await > 0.0);
         assert!(metric(node, "ringtail_sql_scanned_rows_total").await > 0.0);
@@ -100,35 +100,35 @@ async fn three_nodes_share_a_statement_and_two_do_without_the_third() {
         assert!(node.cli_as(&key, &["archive", "seal"]).status.success());
     }
     assert!(command(&nodes[0], &["archive", "ls"]).contains("table=events"));
-    answers_are_right(&connect(&nodes[1], &key).await).await;
+    assert_expected_results(&connect(&nodes[1], &key).await).await;
 
     nodes.remove(2).kill();
-    answers_are_right(&first).await;
+    assert_expected_results(&first).await;
 }
 
 #[tokio::test]
-async fn a_node_answers_for_sites_that_it_does_not_hold() {
+async fn node_serves_sites_that_it_does_not_hold() {
     let (mut nodes, key) = ring_with_sites().await;
-    nodes.push(nodes[0].start_joining_with(EAGER));
+    nodes.push(nodes[0].start_joining_with(FAST_CHECKPOINTS));
     let is_spread = |ring: &serde_json::Value| {
         let groups = ring["groups"].as_array().unwrap();
-        is_settled(ring, 3)
+        is_converged(ring, 3)
             && groups
                 .iter()
                 .any(|group| group["voters"].as_array().unwrap().contains(&json!(4)))
     };
     for node in &nodes {
-        until_ring(node, &key, "spread over four", is_spread).await;
+        wait_for_ring(node, &key, "spread over four", is_spread).await;
     }
-    until_counted(&nodes, &key).await;
+    wait_for_count(&nodes, &key).await;
     let client = connect(&nodes[3], &key).await;
-    answers_are_right(&client).await;
+    assert_expected_results(&client).await;
     for site in (0..SITES).map(site) {
         let counted = format!("SELECT count(*) FROM events WHERE site = '{site}'");
         let before = peer_scans(&nodes).await;
         assert_eq!(rows(&client, &counted).await, ["40"]);
         if peer_scans(&nodes).await > before {
-            return agree("at another node", &nodes[3], &key, &client, &site, &ALL).await;
+            return assert_matches_reports("at another node", &nodes[3], &key, &client, &site, &ALL_TABLES).await;
         }
     }
     panic!("the fourth node holds every site");

@@ -1,5 +1,4 @@
-//! What a ring refuses, and that it says why: nodes that nobody could call, tokens that are no good, nodes that left,
-//! changes that cannot be.
+//! Tests that a ring rejects, with a reason, unreachable nodes, invalid tokens, removed nodes and impossible changes.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -17,15 +16,15 @@ use tokio::time::{Instant, sleep, timeout};
 use tonic::Code;
 
 use crate::support::{
-    TestNode, refused_start, refused_start_in,
-    ring::{LOOK, PATIENCE, is_settled, ring_of_three, until_ring},
+    TestNode, failed_start, failed_start_in,
+    ring::{POLL_INTERVAL, TIMEOUT, is_converged, ring_of_three, wait_for_ring},
     serve,
 };
 
 fn new_token(node: &TestNode) -> String {
-    let made = node.cli(&["token", "create"]);
-    assert!(made.status.success(), "{}", text(&made.stderr));
-    text(&made.stdout).trim().to_owned()
+    let created = node.cli(&["token", "create"]);
+    assert!(created.status.success(), "{}", text(&created.stderr));
+    text(&created.stdout).trim().to_owned()
 }
 
 fn text(bytes: &[u8]) -> String {
@@ -33,37 +32,37 @@ fn text(bytes: &[u8]) -> String {
 }
 
 #[test]
-fn a_node_that_nobody_could_call_neither_joins_nor_is_joined() {
+fn node_without_a_reachable_address_cannot_join_or_be_joined() {
     let first = TestNode::start();
     let token = new_token(&first);
-    let everywhere = ["--peer", "0.0.0.0:0"];
+    let wildcard_address = ["--peer", "0.0.0.0:0"];
     let join = ["--join", &first.peer, "--token", &token];
-    let said = refused_start(&[&everywhere[..], &join[..]].concat());
-    assert!(said.contains("set peer_advertised"), "{said}");
+    let printed = failed_start(&[&wildcard_address[..], &join[..]].concat());
+    assert!(printed.contains("set peer_advertised"), "{printed}");
     let data = tempfile::tempdir().unwrap();
     let no_peer = first.http.trim_start_matches("http://");
-    let astray = serve(data.path(), &["--join", no_peer, "--token", &token])
+    let wrong_address = serve(data.path(), &["--join", no_peer, "--token", &token])
         .output()
         .unwrap();
-    let said = text(&astray.stderr);
-    assert_eq!(astray.status.code(), Some(6), "{said}");
-    assert!(said.contains("--join takes the peer address"), "{said}");
-    // The token was not spent on them.
+    let printed = text(&wrong_address.stderr);
+    assert_eq!(wrong_address.status.code(), Some(6), "{printed}");
+    assert!(printed.contains("--join takes the peer address"), "{printed}");
+    // The failed attempts did not use up the token.
     let second = TestNode::start_in(tempfile::tempdir().unwrap(), &join);
     drop(second);
 
-    let open = TestNode::start_in(tempfile::tempdir().unwrap(), &everywhere);
-    let made = open.cli(&["token", "create"]);
-    let said = text(&made.stderr);
-    assert!(!made.status.success());
+    let open = TestNode::start_in(tempfile::tempdir().unwrap(), &wildcard_address);
+    let created = open.cli(&["token", "create"]);
+    let printed = text(&created.stderr);
+    assert!(!created.status.success());
     assert!(
-        said.contains("start it with peer_advertised first"),
-        "{said}"
+        printed.contains("start it with peer_advertised first"),
+        "{printed}"
     );
 }
 
 #[tokio::test]
-async fn nodes_may_have_the_same_addresses_for_visitors_on_machines_of_their_own() {
+async fn nodes_on_different_machines_can_share_client_addresses() {
     let first = TestNode::start();
     let channel = admission_channel(&first.peer, fingerprint(&new_token(&first)))
         .await
@@ -84,11 +83,12 @@ async fn nodes_may_have_the_same_addresses_for_visitors_on_machines_of_their_own
     };
     let token = new_token(&first);
     let taken = joining.join(request(&token, &first.peer)).await;
-    let refusal = taken.unwrap_err();
-    assert!(refusal.message().contains("belongs to node 1"), "{refusal}");
-    let nobody_there = joining.join(request(&token, "127.0.0.1:9")).await;
-    assert_eq!(nobody_there.unwrap().into_inner().node, 2);
-    // Its answer was lost, it crashed, and came back elsewhere: the same node, at its new address.
+    let rejection = taken.unwrap_err();
+    assert!(rejection.message().contains("belongs to node 1"), "{rejection}");
+    let unused_address = joining.join(request(&token, "127.0.0.1:9")).await;
+    assert_eq!(unused_address.unwrap().into_inner().node, 2);
+    // The joiner lost the response, crashed and retried from another address. It keeps its node id and gets the new
+    // address.
     let again = joining.join(request(&token, "127.0.0.1:10")).await;
     assert_eq!(again.unwrap().into_inner().node, 2);
     let ring = first.admin(Method::GET, "/api/v1/ring", json!({})).await;
@@ -102,7 +102,7 @@ fn fingerprint(token: &str) -> [u8; 32] {
     fingerprint
 }
 
-/// The last entry of the metadata's log.
+/// Returns the index of the last entry in the metadata log.
 async fn last_metadata_entry(node: &TestNode) -> u64 {
     let ring = node.admin(Method::GET, "/api/v1/ring", json!({})).await;
     let group = &ring["groups"][0];
@@ -111,11 +111,11 @@ async fn last_metadata_entry(node: &TestNode) -> u64 {
 }
 
 #[tokio::test]
-async fn bad_tokens_cost_no_entry_and_whoever_goes_on_is_shut_out() {
+async fn invalid_tokens_write_no_log_entry_and_are_rate_limited() {
     let first = TestNode::start();
     let token = new_token(&first);
     let fingerprint = fingerprint(&token);
-    // Housekeeping of the start is over when nothing more is written.
+    // Startup maintenance is finished when no more entries are written.
     let mut before = last_metadata_entry(&first).await;
     loop {
         sleep(Duration::from_millis(1_500)).await;
@@ -137,8 +137,8 @@ async fn bad_tokens_cost_no_entry_and_whoever_goes_on_is_shut_out() {
         feature_level: 99,
         ..peer::JoinRequest::default()
     };
-    let begin = Instant::now();
-    let mut refused = 0;
+    let started_at = Instant::now();
+    let mut rejected = 0;
     loop {
         let status = joining.join(request.clone()).await.unwrap_err();
         match status.code() {
@@ -151,27 +151,27 @@ async fn bad_tokens_cost_no_entry_and_whoever_goes_on_is_shut_out() {
             Code::ResourceExhausted => break,
             _ => panic!("{status}"),
         }
-        refused += 1;
+        rejected += 1;
         assert!(
-            begin.elapsed() < PATIENCE && refused <= 1_000,
-            "{refused} were heard"
+            started_at.elapsed() < TIMEOUT && rejected <= 1_000,
+            "{rejected} attempts were not rate-limited"
         );
     }
-    // The node's own notes may come in between; one for each refusal would be more.
-    assert!(last_metadata_entry(&first).await < before + refused / 2);
+    // The node may write entries of its own in between, but far fewer than one per rejection.
+    assert!(last_metadata_entry(&first).await < before + rejected / 2);
     let (_, metrics) = first.send(Method::GET, "/metrics", None, "").await;
     let metrics = metrics.as_str().unwrap();
     let counted = metrics
         .lines()
         .find_map(|line| line.strip_prefix("ringtail_replicate_joins_refused_total "));
-    assert_eq!(counted, Some(&*(refused + 1).to_string()));
+    assert_eq!(counted, Some(&*(rejected + 1).to_string()));
 }
 
 #[tokio::test]
-async fn a_node_that_left_reaches_no_service_although_it_has_its_certificate() {
+async fn removed_node_is_denied_despite_its_certificate() {
     let (mut nodes, token) = ring_of_three().await;
     let gone = nodes.pop().unwrap().kill();
-    // What the node that left has: its certificate, and the others' addresses.
+    // The removed node still has its certificate and the other nodes' addresses.
     let (_, ring) = nodes[0]
         .send(Method::GET, "/api/v1/status", Some(&token), "")
         .await;
@@ -189,23 +189,23 @@ async fn a_node_that_left_reaches_no_service_although_it_has_its_certificate() {
         .set_addresses(&BTreeMap::from([(NodeId(1), address)]))
         .unwrap();
     let channel = peers.channel(NodeId(1)).unwrap();
-    let mut look = LookClient::new(channel.clone());
-    look.vitals(peer::VitalsRequest::default()).await.unwrap();
+    let mut status_client = LookClient::new(channel.clone());
+    status_client.vitals(peer::VitalsRequest::default()).await.unwrap();
 
     let removed = nodes[0].cli(&["remove", "3", "--force"]);
     assert!(removed.status.success(), "{}", text(&removed.stderr));
-    let said = text(&removed.stderr);
-    assert!(said.contains("warning: with 2 active nodes left"), "{said}");
+    let printed = text(&removed.stderr);
+    assert!(printed.contains("warning: with 2 active nodes left"), "{printed}");
 
-    let begin = Instant::now();
-    while look.vitals(peer::VitalsRequest::default()).await.is_ok() {
-        assert!(begin.elapsed() < PATIENCE, "node 3 is still heard");
-        sleep(LOOK).await;
+    let started_at = Instant::now();
+    while status_client.vitals(peer::VitalsRequest::default()).await.is_ok() {
+        assert!(started_at.elapsed() < TIMEOUT, "node 3 is still accepted");
+        sleep(POLL_INTERVAL).await;
     }
     let denied =
         |status: tonic::Status| assert_eq!(status.code(), Code::PermissionDenied, "{status}");
     denied(
-        look.vitals(peer::VitalsRequest::default())
+        status_client.vitals(peer::VitalsRequest::default())
             .await
             .unwrap_err(),
     );
@@ -214,8 +214,8 @@ async fn a_node_that_left_reaches_no_service_although_it_has_its_certificate() {
     let appends = tokio_stream::iter([peer::AppendFrames::default()]);
     denied(raft.replicate(appends).await.unwrap_err());
     let mut events = EventsClient::new(channel.clone());
-    let asked = events.ask_spooled(peer::AskSpooledRequest::default()).await;
-    denied(asked.unwrap_err());
+    let request = events.ask_spooled(peer::AskSpooledRequest::default()).await;
+    denied(request.unwrap_err());
     let mut ring = RingClient::new(channel);
     denied(
         ring.fetch_salts(peer::FetchSaltsRequest {})
@@ -225,32 +225,32 @@ async fn a_node_that_left_reaches_no_service_although_it_has_its_certificate() {
 }
 
 #[tokio::test]
-async fn changes_that_cannot_be_are_refused_with_the_reason() {
+async fn impossible_changes_are_rejected_with_a_reason() {
     let (mut nodes, token) = ring_of_three().await;
-    let refused = |node: &TestNode, arguments: &[&str], expect: &str| {
+    let rejected = |node: &TestNode, arguments: &[&str], expected: &str| {
         let output = node.cli(arguments);
-        let said = text(&output.stderr);
+        let printed = text(&output.stderr);
         assert!(!output.status.success(), "{arguments:?}");
-        assert!(said.contains(expect), "{arguments:?}: {said}");
+        assert!(printed.contains(expected), "{arguments:?}: {printed}");
     };
-    refused(&nodes[0], &["replicas", "2"], "2 is not 1, 3 or 5");
-    refused(
+    rejected(&nodes[0], &["replicas", "2"], "2 is not 1, 3 or 5");
+    rejected(
         &nodes[0],
         &["replicas", "5"],
-        "5 replicas need as many active nodes, there are 3",
+        "5 replicas require as many active nodes, but the ring has 3",
     );
-    refused(
+    rejected(
         &nodes[0],
         &["remove", "2"],
         "then drain node 2 and remove it",
     );
-    refused(&nodes[0], &["drain", "9"], "there is no node 9");
-    // Two of three votes are gone; with one more nobody could ever agree again.
+    rejected(&nodes[0], &["drain", "9"], "there is no node 9");
+    // Remove one of the three voters. Removing a second one would leave no quorum.
     drop(nodes.pop());
     let forced = nodes[0].cli(&["remove", "3", "--force"]);
     assert!(forced.status.success(), "{}", text(&forced.stderr));
-    until_ring(&nodes[0], &token, "settled on the two", |ring| {
-        is_settled(ring, 2)
+    wait_for_ring(&nodes[0], &token, "converged on two nodes", |ring| {
+        is_converged(ring, 2)
     })
     .await;
     let (_, ring) = nodes[0]
@@ -264,7 +264,7 @@ async fn changes_that_cannot_be_are_refused_with_the_reason() {
         voters.filter(|voter| **voter == json!(id)).count() > 0
     };
     assert!(holds_groups(2), "{ring:#}");
-    refused(
+    rejected(
         &nodes[0],
         &["remove", "2", "--force"],
         "would be left, fewer than a majority",
@@ -272,17 +272,17 @@ async fn changes_that_cannot_be_are_refused_with_the_reason() {
 }
 
 #[tokio::test]
-async fn what_an_older_binary_does_not_know_waits_for_it() {
+async fn new_features_wait_until_all_nodes_are_upgraded() {
     let older = [("RINGTAIL_FEATURE_LEVEL_MAX", "0")];
     let first = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &older);
     let token = first.token();
     let join = new_token(&first);
     let join = ["--join", &first.peer, "--token", &join];
     let second = TestNode::start_with(tempfile::tempdir().unwrap(), &join, &older);
-    // The first one is upgraded, the second is not yet.
-    let data = timeout(PATIENCE, first.terminate()).await.unwrap();
+    // The first node is upgraded, the second is not yet.
+    let data = timeout(TIMEOUT, first.terminate()).await.unwrap();
     let first = TestNode::start_in(data, &[]);
-    until_ring(&first, &token, "of two levels", |ring| {
+    wait_for_ring(&first, &token, "at two feature levels", |ring| {
         let nodes = ring["nodes"].as_array().unwrap();
         let levels = nodes
             .iter()
@@ -293,12 +293,12 @@ async fn what_an_older_binary_does_not_know_waits_for_it() {
     .await;
     let replicas = || first.cli(&["replicas", "1"]);
     let output = replicas();
-    let said = text(&output.stderr);
+    let printed = text(&output.stderr);
     assert!(!output.status.success());
-    assert!(said.contains("feature level 1 on all nodes"), "{said}");
-    let data = timeout(PATIENCE, second.terminate()).await.unwrap();
+    assert!(printed.contains("feature level 1 on all nodes"), "{printed}");
+    let data = timeout(TIMEOUT, second.terminate()).await.unwrap();
     let _second = TestNode::start_in(data, &[]);
-    until_ring(&first, &token, "at the newest level", |ring| {
+    wait_for_ring(&first, &token, "at the newest level", |ring| {
         ring["feature_gate"] != json!(0) && ring["feature_gate"] == ring["feature_level"]
     })
     .await;
@@ -307,44 +307,44 @@ async fn what_an_older_binary_does_not_know_waits_for_it() {
 }
 
 #[test]
-fn a_node_of_one_ring_does_not_go_on_as_if_it_had_joined_another() {
+fn node_of_one_ring_rejects_the_join_token_of_another() {
     let first = TestNode::start();
     let token = new_token(&first);
     let join = ["--join", &first.peer, "--token", &token];
     let data = TestNode::start().kill();
-    let said = refused_start_in(&data, &join);
-    assert!(said.contains("the join token is another ring's"), "{said}");
-    // It is as it was, and the token is not spent.
+    let printed = failed_start_in(&data, &join);
+    assert!(printed.contains("the join token is another ring's"), "{printed}");
+    // The node's data is unchanged and the token is still unused.
     let own = TestNode::start_in(data, &[]);
     let joined = TestNode::start_in(tempfile::tempdir().unwrap(), &join);
     drop((own, joined));
 }
 
 #[tokio::test]
-async fn a_joiner_that_crashed_before_it_learned_the_ring_is_found_elsewhere() {
+async fn joiner_that_crashed_early_resumes_at_another_address() {
     let first = TestNode::start();
     let token = first.token();
     let join = new_token(&first);
     let join = ["--join", &first.peer, "--token", &join];
-    let data = crate::support::killed_once_it_is(tempfile::tempdir().unwrap(), &join, "node.id");
-    // It will never lead with salts of its own.
+    let data = crate::support::kill_when_file_exists(tempfile::tempdir().unwrap(), &join, "node.id");
+    // The joiner already has the ring's salts, so it can never lead with salts of its own.
     let salts = |path: std::path::PathBuf| std::fs::read_to_string(path).unwrap();
     assert_eq!(salts(data.path().join("salts")), salts(first.path("salts")));
-    // Without the token, and at another port.
+    // Restart without the token and on another port.
     let second = TestNode::start_in(data, &[]);
-    let ring = until_ring(&first, &token, "of two active nodes", |ring| {
+    let ring = wait_for_ring(&first, &token, "showing two active nodes", |ring| {
         let nodes = ring["nodes"].as_array().unwrap();
         nodes.len() == 2 && nodes.iter().all(|node| node["state"] == json!("active"))
     })
     .await;
     assert_eq!(ring["nodes"][1]["peer"], json!(second.peer), "{ring:#}");
-    // A token that is named again is left alone, and the node stays who it is.
+    // A token that is passed again is ignored, and the node keeps its identity.
     let data = second.kill();
     let second = TestNode::start_in(data, &join);
-    let (status, answer) = second
+    let (status, response) = second
         .send(Method::GET, "/api/v1/status", Some(&token), "")
         .await;
-    assert_eq!((status, &answer["node"]["id"]), (StatusCode::OK, &json!(2)));
+    assert_eq!((status, &response["node"]["id"]), (StatusCode::OK, &json!(2)));
     let nodes: &Value = &first.admin(Method::GET, "/api/v1/ring", json!({})).await["nodes"];
     assert_eq!(nodes.as_array().unwrap().len(), 2);
 }

@@ -1,4 +1,4 @@
-//! Reports, events and imports through nodes that do not hold the site, and answers that never go back.
+//! Tests of reports, event lookups and imports through nodes that do not hold the site, and of monotonic reads.
 
 use std::{collections::BTreeSet, io::Write as _};
 
@@ -10,56 +10,56 @@ use tokio::time::{Instant, sleep};
 
 use crate::support::{PARTITIONS, TestNode, ring::*};
 
-/// The answer to the site's page views of today.
-async fn report(node: &TestNode, token: &str, session: Option<&Value>) -> (StatusCode, Value) {
+/// Queries the site's page views and visitors over all time, optionally with a consistency token.
+async fn report(node: &TestNode, token: &str, consistency_token: Option<&Value>) -> (StatusCode, Value) {
     let mut query =
         json!({"site_id": SITE, "metrics": ["pageviews", "visitors"], "date_range": "all"});
-    if let Some(session) = session {
-        query["session"] = session.clone();
+    if let Some(consistency_token) = consistency_token {
+        query["session"] = consistency_token.clone();
     }
     let query = query.to_string();
     node.send(Method::POST, "/api/v2/query", Some(token), query)
         .await
 }
 
-/// Waits for a report as it should be; a node that is behind may say so first.
-async fn until_report(
+/// Waits for a report that satisfies `predicate`. A lagging node may first respond with 503.
+async fn wait_for_report(
     node: &TestNode,
     token: &str,
-    session: Option<&Value>,
-    is_so: impl Fn(&Value) -> bool,
+    consistency_token: Option<&Value>,
+    predicate: impl Fn(&Value) -> bool,
 ) -> Value {
-    let begin = Instant::now();
+    let started_at = Instant::now();
     loop {
-        let (status, answer) = report(node, token, session).await;
-        if status == StatusCode::OK && is_so(&answer) {
-            return answer;
+        let (status, response) = report(node, token, consistency_token).await;
+        if status == StatusCode::OK && predicate(&response) {
+            return response;
         }
         let is_possible = status == StatusCode::OK || status == StatusCode::SERVICE_UNAVAILABLE;
         assert!(
-            is_possible && begin.elapsed() < PATIENCE,
-            "{status} {answer}"
+            is_possible && started_at.elapsed() < TIMEOUT,
+            "{status} {response}"
         );
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-/// Four nodes, so that each group is not on one of them.
+/// Starts four nodes, so that each group is absent from one of them.
 async fn ring_of_four() -> (Vec<TestNode>, String) {
     let (mut nodes, token) = ring_of_three().await;
     nodes.push(nodes[0].start_joining());
     for node in &nodes {
-        until_ring(node, &token, "settled on four", |ring| {
+        wait_for_ring(node, &token, "converged on four nodes", |ring| {
             let groups = ring["groups"].as_array().unwrap();
-            let is_settled = groups.iter().all(|group| group["settled"] == json!(true));
-            is_settled && ring["plan"]["done"] == json!(true) && voters(ring).len() == 4
+            let is_converged = groups.iter().all(|group| group["settled"] == json!(true));
+            is_converged && ring["plan"]["done"] == json!(true) && voters(ring).len() == 4
         })
         .await;
     }
     (nodes, token)
 }
 
-/// All nodes that vote in some partition.
+/// Returns the nodes that vote in at least one partition.
 fn voters(ring: &Value) -> BTreeSet<u64> {
     let groups = ring["groups"].as_array().unwrap().iter();
     let partitions = groups.filter(|group| group["group"] != json!(0));
@@ -70,18 +70,18 @@ fn voters(ring: &Value) -> BTreeSet<u64> {
 }
 
 #[tokio::test]
-async fn every_node_answers_for_every_site() {
+async fn every_node_serves_every_site() {
     let (nodes, token) = ring_of_four().await;
     for number in 0..40 {
         send(&nodes[number as usize % 4], &token, number).await;
     }
     for node in &nodes {
-        until_counted(node, &token, 40).await;
-        let answer = until_report(node, &token, None, |answer| {
-            answer["meta"]["is_fresh"] == json!(true)
+        wait_for_count(node, &token, 40).await;
+        let response = wait_for_report(node, &token, None, |response| {
+            response["meta"]["is_fresh"] == json!(true)
         })
         .await;
-        assert_eq!(answer["query"]["site_id"], json!(SITE));
+        assert_eq!(response["query"]["site_id"], json!(SITE));
         let id = uuid::Uuid::from_u128(7 + (1 << 90));
         let path = format!("/api/v1/events/{id}?site={SITE}");
         let (status, event) = node.send(Method::GET, &path, Some(&token), "").await;
@@ -90,10 +90,10 @@ async fn every_node_answers_for_every_site() {
         let path = format!("/api/v1/events/{}?site={SITE}", uuid::Uuid::nil());
         let (status, event) = node.send(Method::GET, &path, Some(&token), "").await;
         assert_eq!(status, StatusCode::NOT_FOUND, "{event}");
-        let begin = Instant::now();
+        let started_at = Instant::now();
         while current_visitors(node, &token).await != 7 {
-            assert!(begin.elapsed() < PATIENCE, "7 visitors expected");
-            sleep(LOOK).await;
+            assert!(started_at.elapsed() < TIMEOUT, "7 visitors expected");
+            sleep(POLL_INTERVAL).await;
         }
     }
 }
@@ -103,7 +103,7 @@ async fn current_visitors(node: &TestNode, token: &str) -> u64 {
     count["visitors"].as_u64().unwrap()
 }
 
-/// The first count that a node's stream of current visitors tells.
+/// Returns the first message of a node's realtime visitor stream.
 async fn current_count(node: &TestNode, token: &str) -> Value {
     let client = reqwest::Client::builder().no_proxy().build().unwrap();
     let url = format!("{}/api/v1/realtime?site={SITE}", node.http);
@@ -120,7 +120,7 @@ async fn current_count(node: &TestNode, token: &str) -> Value {
 }
 
 #[tokio::test]
-async fn an_import_goes_on_through_any_node() {
+async fn import_can_continue_through_any_node() {
     let (nodes, token) = ring_of_four().await;
     let mut log = tempfile::NamedTempFile::new().unwrap();
     let lines = 500;
@@ -143,11 +143,11 @@ async fn an_import_goes_on_through_any_node() {
             "{}",
             String::from_utf8_lossy(&imported.stderr)
         );
-        let expect = json!([(round + 1) * lines, 200]);
+        let expected = json!([(round + 1) * lines, 200]);
         for reader in &nodes {
-            // One key names the visitors, whichever node took their lines.
-            until_report(reader, &token, None, |answer| {
-                answer["results"][0]["metrics"] == expect
+            // Visitor ids are derived from the same import key, whichever node received the lines.
+            wait_for_report(reader, &token, None, |response| {
+                response["results"][0]["metrics"] == expected
             })
             .await;
         }
@@ -155,30 +155,30 @@ async fn an_import_goes_on_through_any_node() {
 }
 
 #[tokio::test]
-async fn a_session_never_sees_numbers_fall() {
+async fn counts_never_decrease_with_a_consistency_token() {
     let (nodes, token) = ring_of_three().await;
-    let mut session: Option<Value> = None;
+    let mut consistency_token: Option<Value> = None;
     let mut counted = 0;
     for number in 0..60_u64 {
         let writer = &nodes[number as usize % 3];
         send(writer, &token, number).await;
-        let answer = until_report(writer, &token, session.as_ref(), |_| true).await;
-        // Now the client knows it; the next node is asked.
+        let response = wait_for_report(writer, &token, consistency_token.as_ref(), |_| true).await;
+        // The client has now seen this count. Query the next node with its token.
         let reader = &nodes[(number as usize + 1) % 3];
-        let token_of = &answer["meta"]["session"];
-        let next = until_report(reader, &token, Some(token_of), |_| true).await;
-        for answer in [answer, next] {
-            let now = answer["results"][0]["metrics"][0].as_u64();
-            let now = now.unwrap_or_else(|| panic!("{answer}"));
-            assert!(now >= counted, "{now} after {counted}: {answer}");
+        let latest_token = &response["meta"]["session"];
+        let next = wait_for_report(reader, &token, Some(latest_token), |_| true).await;
+        for response in [response, next] {
+            let now = response["results"][0]["metrics"][0].as_u64();
+            let now = now.unwrap_or_else(|| panic!("{response}"));
+            assert!(now >= counted, "{now} after {counted}: {response}");
             counted = now;
-            session = Some(answer["meta"]["session"].clone());
+            consistency_token = Some(response["meta"]["session"].clone());
         }
     }
-    until_counted(&nodes[0], &token, 60).await;
+    wait_for_count(&nodes[0], &token, 60).await;
 }
 
-/// Sends a page view of five hours before an instant, and returns once it waits to be merged on all nodes.
+/// Sends a page view dated five hours before `before`, and waits until it is pending on all nodes.
 async fn send_late(nodes: &[TestNode], token: &str, before: &str, number: u128) {
     let before: jiff::Timestamp = before.parse().unwrap();
     let event = json!({
@@ -192,66 +192,66 @@ async fn send_late(nodes: &[TestNode], token: &str, before: &str, number: u128) 
             "time": (before - jiff::SignedDuration::from_hours(5)).to_string(),
         }],
     });
-    let (event, begin) = (event.to_string(), Instant::now());
+    let (event, started_at) = (event.to_string(), Instant::now());
     loop {
         let path = "/api/v1/events";
         let sent = nodes[0].send(Method::POST, path, Some(token), event.clone());
-        let (status, answer) = sent.await;
+        let (status, response) = sent.await;
         if status.is_success() {
             break;
         }
-        assert!(begin.elapsed() < PATIENCE, "{status} {answer}");
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "{status} {response}");
+        sleep(POLL_INTERVAL).await;
     }
     for node in nodes {
-        until_report(node, token, None, |answer| {
-            answer["meta"]["pending_late"].as_u64() > Some(0)
+        wait_for_report(node, token, None, |response| {
+            response["meta"]["pending_late"].as_u64() > Some(0)
         })
         .await;
     }
 }
 
-/// The token of a client for whom nothing was pending.
-fn with_nothing_pending(session: &Value) -> Value {
-    let session = session.as_str().unwrap();
-    let mut fields: Vec<String> = session.split('.').map(str::to_owned).collect();
+/// Returns the consistency token of a client that has seen no pending events.
+fn with_nothing_pending(consistency_token: &Value) -> Value {
+    let consistency_token = consistency_token.as_str().unwrap();
+    let mut fields: Vec<String> = consistency_token.split('.').map(str::to_owned).collect();
     fields[3] = fields[2].clone();
     json!(fields.join("."))
 }
 
-/// Asks each node with a session for which nothing is pending; the nodes that have merged for it.
-async fn merged_for(nodes: &[TestNode], token: &str, page_views: u64) -> usize {
-    let pending = until_report(&nodes[0], token, None, |_| true).await;
-    let mut session = with_nothing_pending(&pending["meta"]["session"]);
+/// Queries each node with a token that requires all late events to be merged, and returns how many nodes merged them.
+async fn count_merging_nodes(nodes: &[TestNode], token: &str, page_views: u64) -> usize {
+    let pending = wait_for_report(&nodes[0], token, None, |_| true).await;
+    let mut consistency_token = with_nothing_pending(&pending["meta"]["session"]);
     for node in nodes {
-        let answer = until_report(node, token, Some(&session), |_| true).await;
-        assert_eq!(answer["meta"]["pending_late"], json!(0), "{answer}");
-        assert_eq!(answer["results"][0]["metrics"][0], json!(page_views));
-        session = answer["meta"]["session"].clone();
+        let response = wait_for_report(node, token, Some(&consistency_token), |_| true).await;
+        assert_eq!(response["meta"]["pending_late"], json!(0), "{response}");
+        assert_eq!(response["results"][0]["metrics"][0], json!(page_views));
+        consistency_token = response["meta"]["session"].clone();
     }
     let mut merged = 0;
     for node in nodes {
-        let own = until_report(node, token, None, |_| true).await;
+        let own = wait_for_report(node, token, None, |_| true).await;
         merged += usize::from(own["meta"]["pending_late"] == json!(0));
     }
     merged
 }
 
 #[tokio::test]
-async fn who_has_merged_late_events_is_asked_before_anybody_else_merges() {
+async fn query_is_forwarded_to_a_merged_replica_instead_of_merging_again() {
     let (nodes, token) = ring_of_three().await;
     send(&nodes[0], &token, 1).await;
-    let answer = until_report(&nodes[0], &token, None, |answer| {
-        answer["results"][0]["metrics"][0] == json!(1)
+    let response = wait_for_report(&nodes[0], &token, None, |response| {
+        response["results"][0]["metrics"][0] == json!(1)
     })
     .await;
-    let begin = answer["meta"]["as_of"].as_str().unwrap();
+    let started_at = response["meta"]["as_of"].as_str().unwrap();
     // A replica that briefly loses contact with its leader cannot be used, and another one then has to merge. Such rounds are
     // rare, so the rounds with exactly one merge must clearly outnumber them.
     let mut margin = 0;
     for round in 1..=30 {
-        send_late(&nodes, &token, begin, round).await;
-        let merged = merged_for(&nodes, &token, 1 + round as u64).await;
+        send_late(&nodes, &token, started_at, round).await;
+        let merged = count_merging_nodes(&nodes, &token, 1 + round as u64).await;
         margin += if merged == 1 { 1 } else { -1 };
         if margin == 3 {
             return;
@@ -260,7 +260,7 @@ async fn who_has_merged_late_events_is_asked_before_anybody_else_merges() {
     panic!("several nodes merged in too many rounds");
 }
 
-/// The node of four that has no replica of the site's partition.
+/// Returns the position of the node that has no replica of the site's partition.
 async fn node_without_replica(nodes: &[TestNode], token: &str) -> usize {
     let (_, sites) = nodes[0]
         .send(Method::GET, "/api/v1/sites", Some(token), "")
@@ -273,53 +273,53 @@ async fn node_without_replica(nodes: &[TestNode], token: &str) -> usize {
     let mut groups = ring["groups"].as_array().unwrap().iter();
     let group = groups.find(|group| group["group"] == json!(partition.0));
     let voters = group.unwrap()["voters"].as_array().unwrap();
-    let is_without = |node: &usize| !voters.contains(&json!(node + 1));
-    (0..nodes.len()).find(is_without).unwrap()
+    let lacks_replica = |node: &usize| !voters.contains(&json!(node + 1));
+    (0..nodes.len()).find(lacks_replica).unwrap()
 }
 
 #[tokio::test]
-async fn only_so_many_reports_wait_for_other_nodes() {
+async fn number_of_forwarded_reports_is_bounded() {
     let (nodes, token) = ring_of_four().await;
-    let asked = node_without_replica(&nodes, &token).await;
-    until_report(&nodes[asked], &token, None, |_| true).await;
-    let others = || (0..nodes.len()).filter(|node| *node != asked);
+    let queried_node = node_without_replica(&nodes, &token).await;
+    wait_for_report(&nodes[queried_node], &token, None, |_| true).await;
+    let others = || (0..nodes.len()).filter(|node| *node != queried_node);
     others().for_each(|node| nodes[node].freeze());
-    let answers = (0..400).map(|_| report(&nodes[asked], &token, None));
-    let answers = futures::future::join_all(answers).await;
+    let responses = (0..400).map(|_| report(&nodes[queried_node], &token, None));
+    let responses = futures::future::join_all(responses).await;
     others().for_each(|node| nodes[node].go_on());
     let mut shed = 0;
-    for (status, answer) in answers {
-        assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE, "{answer}");
-        shed += u64::from(answer["kind"] == json!("overloaded"));
+    for (status, response) in responses {
+        assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE, "{response}");
+        shed += u64::from(response["kind"] == json!("overloaded"));
     }
-    assert!(shed > 0, "all four hundred waited");
-    let (_, metrics) = nodes[asked].send(Method::GET, "/metrics", None, "").await;
+    assert!(shed > 0, "none of the 400 reports was shed");
+    let (_, metrics) = nodes[queried_node].send(Method::GET, "/metrics", None, "").await;
     let counted = format!("\nringtail_query_forwards_refused_total {shed}\n");
     assert!(metrics.as_str().unwrap().contains(&counted), "{counted}");
-    // There is room again.
-    until_report(&nodes[asked], &token, None, |_| true).await;
+    // The node has capacity again.
+    wait_for_report(&nodes[queried_node], &token, None, |_| true).await;
 }
 
 #[tokio::test]
-async fn a_replica_without_its_group_says_so() {
+async fn isolated_replica_marks_its_results_as_stale() {
     let (nodes, token) = ring_of_three().await;
     for number in 0..10 {
         send(&nodes[0], &token, number).await;
     }
-    until_counted(&nodes[0], &token, 10).await;
+    wait_for_count(&nodes[0], &token, 10).await;
     let (_, seen) = report(&nodes[0], &token, None).await;
     nodes[1].freeze();
     nodes[2].freeze();
-    let begin = Instant::now();
+    let started_at = Instant::now();
     let stale = loop {
-        let (status, answer) = report(&nodes[0], &token, Some(&seen["meta"]["session"])).await;
-        assert_eq!(status, StatusCode::OK, "{answer}");
-        assert_eq!(answer["results"][0]["metrics"][0], json!(10), "{answer}");
-        if answer["meta"]["is_fresh"] == json!(false) {
-            break answer;
+        let (status, response) = report(&nodes[0], &token, Some(&seen["meta"]["session"])).await;
+        assert_eq!(status, StatusCode::OK, "{response}");
+        assert_eq!(response["results"][0]["metrics"][0], json!(10), "{response}");
+        if response["meta"]["is_fresh"] == json!(false) {
+            break response;
         }
-        assert!(begin.elapsed() < PATIENCE, "{answer}");
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "{response}");
+        sleep(POLL_INTERVAL).await;
     };
     let notes = stale["meta"]["notes"].as_array().unwrap();
     assert!(
@@ -327,50 +327,50 @@ async fn a_replica_without_its_group_says_so() {
             .iter()
             .any(|note| note.as_str().unwrap().contains("as_of"))
     );
-    let begin = Instant::now();
+    let started_at = Instant::now();
     while current_count(&nodes[0], &token).await["is_fresh"] != json!(false) {
         assert!(
-            begin.elapsed() < PATIENCE,
-            "the count is not said to be old"
+            started_at.elapsed() < TIMEOUT,
+            "the realtime count is not marked as stale"
         );
     }
-    // What nobody can include is refused, not left out.
-    let future = ahead(&seen["meta"]["session"]);
-    let (status, answer) = report(&nodes[0], &token, Some(&future)).await;
-    assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE, "{answer}");
+    // A token that no replica can satisfy is rejected, not ignored.
+    let future = future_token(&seen["meta"]["session"]);
+    let (status, response) = report(&nodes[0], &token, Some(&future)).await;
+    assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE, "{response}");
     nodes[1].go_on();
     nodes[2].go_on();
-    let begin = Instant::now();
+    let started_at = Instant::now();
     while report(&nodes[0], &token, None).await.1["meta"]["is_fresh"] != json!(true) {
-        assert!(begin.elapsed() < PATIENCE, "it stays alone");
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "the results did not become fresh again");
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-/// A token of a client that has seen a later entry.
-fn ahead(session: &Value) -> Value {
-    let session = session.as_str().unwrap();
-    let mut fields: Vec<String> = session.split('.').map(str::to_owned).collect();
+/// Returns the consistency token of a client that has seen a much later entry.
+fn future_token(consistency_token: &Value) -> Value {
+    let consistency_token = consistency_token.as_str().unwrap();
+    let mut fields: Vec<String> = consistency_token.split('.').map(str::to_owned).collect();
     let index = u64::from_str_radix(&fields[2], 16).unwrap();
     fields[2] = format!("{:x}", index + 1_000_000);
     json!(fields.join("."))
 }
 
 #[tokio::test]
-async fn tokens_that_are_none_are_refused() {
+async fn invalid_consistency_tokens_are_rejected() {
     let node = TestNode::start();
     let token = node.token();
     for domain in [SITE, "other.test"] {
         node.admin(Method::POST, "/api/v1/sites", json!({"domain": domain}))
             .await;
     }
-    let (_, answer) = report(&node, &token, None).await;
-    let good = answer["meta"]["session"].clone();
+    let (_, response) = report(&node, &token, None).await;
+    let good = response["meta"]["session"].clone();
     assert_eq!(report(&node, &token, Some(&good)).await.0, StatusCode::OK);
     let other = json!({
         "site_id": "other.test", "metrics": ["visits"], "date_range": "day", "session": good,
     });
-    let (status, answer) = node
+    let (status, response) = node
         .send(
             Method::POST,
             "/api/v2/query",
@@ -378,14 +378,14 @@ async fn tokens_that_are_none_are_refused() {
             other.to_string(),
         )
         .await;
-    assert_eq!(status, StatusCode::BAD_REQUEST, "{answer}");
+    assert_eq!(status, StatusCode::BAD_REQUEST, "{response}");
     for wrong in [
         json!("junk"),
         json!(7),
         json!("1.1.1.1"),
         json!("9".repeat(10_000)),
     ] {
-        let (status, answer) = report(&node, &token, Some(&wrong)).await;
-        assert_eq!(status, StatusCode::BAD_REQUEST, "{answer}");
+        let (status, response) = report(&node, &token, Some(&wrong)).await;
+        assert_eq!(status, StatusCode::BAD_REQUEST, "{response}");
     }
 }

@@ -1,4 +1,4 @@
-//! Bytes that no client and no node would send, on every port: refused, counted, and nobody else notices.
+//! Tests that invalid input on any port is rejected and counted without affecting other clients.
 
 use std::{collections::BTreeMap, fs, path::Path};
 
@@ -23,14 +23,14 @@ use tonic::{Code, transport::Channel};
 
 use crate::support::{
     TestNode,
-    ring::{LOOK, PATIENCE, SITE, send, until_counted},
+    ring::{POLL_INTERVAL, TIMEOUT, SITE, send, wait_for_count},
 };
 
-/// More than a message of any service may have.
-const TOO_MUCH_BYTES: usize = 72 << 20;
+/// A size above the message limit of every service.
+const OVERSIZED_BYTES: usize = 72 << 20;
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
-/// Bytes that follow from a number.
+/// Returns pseudorandom bytes derived from a seed.
 fn noise(seed: u64, length: usize) -> Vec<u8> {
     let mut bytes = vec![0; length];
     let mut hasher = blake3::Hasher::new();
@@ -39,27 +39,27 @@ fn noise(seed: u64, length: usize) -> Vec<u8> {
     bytes
 }
 
-/// Says something and waits until the other end hangs up.
-async fn say(mut to: impl AsyncRead + AsyncWrite + Unpin, bytes: &[u8], what: &str) {
-    let said = async {
-        // The other end may hang up in the middle of it.
+/// Writes the bytes and waits until the other end closes the connection.
+async fn send_until_closed(mut to: impl AsyncRead + AsyncWrite + Unpin, bytes: &[u8], description: &str) {
+    let exchange = async {
+        // The other end may close the connection during the write.
         drop(to.write_all(bytes).await);
         drop(to.shutdown().await);
         drop(to.read_to_end(&mut Vec::new()).await);
     };
-    let ended = timeout(PATIENCE, said).await;
-    assert!(ended.is_ok(), "{what}: the node listens for ever");
+    let ended = timeout(TIMEOUT, exchange).await;
+    assert!(ended.is_ok(), "{description}: the node did not close the connection");
 }
 
-/// The ring of one that a node is, as a second node of it would know it.
-struct Insider {
+/// The credentials and address that a second node would use to reach a single-node ring.
+struct FakePeer {
     cluster: u128,
     authority: RingAuthority,
     address: String,
 }
 
-impl Insider {
-    fn of(node: &TestNode) -> Self {
+impl FakePeer {
+    fn for_node(node: &TestNode) -> Self {
         let identity = fs::read(node.path("node.id")).unwrap();
         let identity: serde_json::Value = serde_json::from_slice(&identity).unwrap();
         let cluster: uuid::Uuid = identity["cluster"].as_str().unwrap().parse().unwrap();
@@ -70,7 +70,7 @@ impl Insider {
         }
     }
 
-    fn second(&self) -> PeerIdentity {
+    fn second_identity(&self) -> PeerIdentity {
         PeerIdentity {
             cluster: self.cluster,
             node: NodeId(2),
@@ -83,7 +83,7 @@ impl Insider {
     }
 
     fn credentials(&self) -> NodeCredentials {
-        NodeCredentials::issue(self.second(), self.authority()).unwrap()
+        NodeCredentials::issue(self.second_identity(), self.authority()).unwrap()
     }
 
     fn channel(&self, credentials: &NodeCredentials) -> Channel {
@@ -99,8 +99,8 @@ fn authority_in(tls: &Path) -> RingAuthority {
     RingAuthority::from_der(read("authority.der"), &read("authority.key")).unwrap()
 }
 
-/// What the node has counted under this name.
-async fn counted(node: &TestNode, name: &str) -> u64 {
+/// Returns the value of one of the node's metrics.
+async fn metric_value(node: &TestNode, name: &str) -> u64 {
     let (status, metrics) = node.send(Method::GET, "/metrics", None, "").await;
     assert_eq!(status, StatusCode::OK);
     let line = |line: &str| line.strip_prefix(name)?.trim().parse().ok();
@@ -112,27 +112,27 @@ async fn counted(node: &TestNode, name: &str) -> u64 {
         .unwrap_or(0)
 }
 
-async fn until_refused(node: &TestNode, connections: u64) {
-    let begin = Instant::now();
+async fn wait_until_rejected(node: &TestNode, connections: u64) {
+    let started_at = Instant::now();
     loop {
-        let refused = counted(node, "ringtail_replicate_connections_refused_total ").await;
-        if refused >= connections {
+        let rejected = metric_value(node, "ringtail_replicate_connections_refused_total ").await;
+        if rejected >= connections {
             return;
         }
-        assert!(begin.elapsed() < PATIENCE, "{refused} of {connections}");
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "{rejected} of {connections}");
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-async fn is_well(node: &TestNode, events: u64) {
+async fn assert_healthy(node: &TestNode, events: u64) {
     let token = node.token();
     let (status, _) = node.send(Method::GET, "/health/ready", None, "").await;
     assert_eq!(status, StatusCode::OK);
     send(node, &token, events - 1).await;
-    until_counted(node, &token, events).await;
+    wait_for_count(node, &token, events).await;
 }
 
-async fn started() -> TestNode {
+async fn node_with_site() -> TestNode {
     let node = TestNode::start();
     let site = json!({"domain": SITE});
     node.admin(Method::POST, "/api/v1/sites", site).await;
@@ -140,8 +140,8 @@ async fn started() -> TestNode {
 }
 
 #[tokio::test]
-async fn noise_on_every_port_is_refused_and_harms_nobody() {
-    let node = started().await;
+async fn random_bytes_on_every_port_are_rejected_without_harm() {
+    let node = node_with_site().await;
     let bare = |url: &str| url.trim_start_matches("http://").to_owned();
     let ports = [bare(&node.http), bare(&node.grpc), node.peer.clone()];
     for seed in 0..24 {
@@ -152,60 +152,60 @@ async fn noise_on_every_port_is_refused_and_harms_nobody() {
                 bytes = [PREFACE, &bytes].concat();
             }
             let connection = TcpStream::connect(address).await.unwrap();
-            say(connection, &bytes, &format!("port {port}, seed {seed}")).await;
+            send_until_closed(connection, &bytes, &format!("port {port}, seed {seed}")).await;
         }
     }
-    until_refused(&node, 24).await;
-    is_well(&node, 1).await;
+    wait_until_rejected(&node, 24).await;
+    assert_healthy(&node, 1).await;
 }
 
 #[tokio::test]
-async fn a_peer_that_talks_nonsense_is_hung_up_on() {
-    let node = started().await;
-    let insider = Insider::of(&node);
-    let credentials = insider.credentials();
+async fn peer_that_sends_garbage_is_disconnected() {
+    let node = node_with_site().await;
+    let fake_peer = FakePeer::for_node(&node);
+    let credentials = fake_peer.credentials();
     for seed in 0..24 {
         let bytes = noise(seed, 1 << (seed % 16));
         let bytes = match seed % 2 {
             0 => bytes,
             _ => [PREFACE, &bytes].concat(),
         };
-        let connection = connect_raw(&credentials, NodeId(1), &insider.address);
+        let connection = connect_raw(&credentials, NodeId(1), &fake_peer.address);
         let connection = connection.await.unwrap();
-        say(connection, &bytes, &format!("inside TLS, seed {seed}")).await;
+        send_until_closed(connection, &bytes, &format!("inside TLS, seed {seed}")).await;
     }
-    let channel = insider.channel(&credentials);
+    let channel = fake_peer.channel(&credentials);
     let mut ring = RingClient::new(channel.clone());
     ring.read_index(peer::ReadIndexRequest {}).await.unwrap();
     let junk = peer::ProposeRequest {
         entry: noise(1, 1_000).into(),
     };
-    let refused = ring.propose(junk).await.unwrap_err();
-    assert_eq!(refused.code(), Code::InvalidArgument, "{refused}");
-    is_well(&node, 1).await;
+    let rejected = ring.propose(junk).await.unwrap_err();
+    assert_eq!(rejected.code(), Code::InvalidArgument, "{rejected}");
+    assert_healthy(&node, 1).await;
 }
 
 #[tokio::test]
-async fn messages_over_their_limit_are_refused() {
-    let node = started().await;
-    let insider = Insider::of(&node);
-    let channel = insider.channel(&insider.credentials());
-    let too_much = bytes::Bytes::from(vec![0; TOO_MUCH_BYTES]);
-    let refused = |status: tonic::Status| {
+async fn oversized_messages_are_rejected() {
+    let node = node_with_site().await;
+    let fake_peer = FakePeer::for_node(&node);
+    let channel = fake_peer.channel(&fake_peer.credentials());
+    let oversized = bytes::Bytes::from(vec![0; OVERSIZED_BYTES]);
+    let rejected = |status: tonic::Status| {
         let code = status.code();
-        // The message says so, or the node hangs up in the middle of it.
-        let expect = [
+        // The node either reports the limit or closes the connection mid-message.
+        let expected = [
             Code::OutOfRange,
             Code::ResourceExhausted,
             Code::Unknown,
             Code::Internal,
             Code::Unavailable,
         ];
-        assert!(expect.contains(&code), "{status}");
+        assert!(expected.contains(&code), "{status}");
     };
     let mut ring = RingClient::new(channel.clone());
-    let entry = too_much.clone();
-    refused(
+    let entry = oversized.clone();
+    rejected(
         ring.propose(peer::ProposeRequest { entry })
             .await
             .unwrap_err(),
@@ -214,11 +214,11 @@ async fn messages_over_their_limit_are_refused() {
     let kept = peer::KeepSpooledRequest {
         owner: 2,
         file: 1,
-        content: too_much.clone(),
+        content: oversized.clone(),
     };
-    refused(events.keep_spooled(kept).await.unwrap_err());
+    rejected(events.keep_spooled(kept).await.unwrap_err());
     let entry = peer::LogEntry {
-        body: too_much,
+        body: oversized,
         ..peer::LogEntry::default()
     };
     let append = peer::Append {
@@ -235,79 +235,79 @@ async fn messages_over_their_limit_are_refused() {
         frames: vec![frame],
     };
     let mut raft = RaftClient::new(channel);
-    // The stream ends without an answer to it.
-    if let Ok(answers) = raft.replicate(tokio_stream::iter([frames])).await {
-        let answer = answers.into_inner().message().await;
-        assert!(matches!(answer, Ok(None) | Err(_)), "{answer:?}");
+    // The stream ends without a response to the oversized frame.
+    if let Ok(responses) = raft.replicate(tokio_stream::iter([frames])).await {
+        let response = responses.into_inner().message().await;
+        assert!(matches!(response, Ok(None) | Err(_)), "{response:?}");
     }
-    let fingerprint = insider.authority.fingerprint();
-    let stranger = admission_channel(&insider.address, fingerprint).await;
+    let fingerprint = fake_peer.authority.fingerprint();
+    let unauthenticated = admission_channel(&fake_peer.address, fingerprint).await;
     let long = peer::JoinRequest {
         zone: "z".repeat(9 << 10),
         ..peer::JoinRequest::default()
     };
-    let mut joining = JoiningClient::new(stranger.unwrap());
-    refused(joining.join(long).await.unwrap_err());
-    is_well(&node, 1).await;
+    let mut joining = JoiningClient::new(unauthenticated.unwrap());
+    rejected(joining.join(long).await.unwrap_err());
+    assert_healthy(&node, 1).await;
 }
 
 #[tokio::test]
-async fn certificates_that_are_no_good_are_refused_with_a_clear_line() {
+async fn invalid_certificates_are_rejected_and_logged() {
     let (node, stderr) = TestNode::start_logged();
-    let insider = Insider::of(&node);
+    let fake_peer = FakePeer::for_node(&node);
     let calls = async |credentials: &NodeCredentials| {
-        let mut ring = RingClient::new(insider.channel(credentials));
+        let mut ring = RingClient::new(fake_peer.channel(credentials));
         ring.read_index(peer::ReadIndexRequest {}).await
     };
-    calls(&insider.credentials()).await.unwrap();
-    let expired = NodeCredentials::issue_for(insider.second(), insider.authority(), -60);
+    calls(&fake_peer.credentials()).await.unwrap();
+    let expired = NodeCredentials::issue_for(fake_peer.second_identity(), fake_peer.authority(), -60);
     calls(&expired.unwrap()).await.unwrap_err();
 
-    // One that trusts the ring, with a certificate of another authority in the same name.
+    // A peer that trusts the ring but has a certificate with the same name from another authority.
     let mixed = tempfile::tempdir().unwrap();
-    let foreign = RingAuthority::create(insider.cluster).unwrap();
-    let foreign = NodeCredentials::issue(insider.second(), foreign).unwrap();
+    let foreign = RingAuthority::create(fake_peer.cluster).unwrap();
+    let foreign = NodeCredentials::issue(fake_peer.second_identity(), foreign).unwrap();
     foreign.save(mixed.path()).unwrap();
     for name in ["authority.der", "authority.key"] {
         fs::copy(node.path("tls").join(name), mixed.path().join(name)).unwrap();
     }
-    let mixed = NodeCredentials::load(mixed.path(), insider.second()).unwrap();
+    let mixed = NodeCredentials::load(mixed.path(), fake_peer.second_identity()).unwrap();
     calls(&mixed.unwrap()).await.unwrap_err();
 
-    // One of this authority, in the name of another ring.
+    // A certificate from this authority that names another ring.
     let elsewhere = PeerIdentity {
-        cluster: insider.cluster + 1,
+        cluster: fake_peer.cluster + 1,
         node: NodeId(2),
     };
-    let elsewhere = NodeCredentials::issue(elsewhere, insider.authority()).unwrap();
+    let elsewhere = NodeCredentials::issue(elsewhere, fake_peer.authority()).unwrap();
     calls(&elsewhere).await.unwrap_err();
 
-    until_refused(&node, 2).await;
-    let said = fs::read_to_string(stderr.path()).unwrap();
-    for expect in ["certificate expired", "BadSignature"] {
-        assert!(said.contains(expect), "{expect} is missing in: {said}");
+    wait_until_rejected(&node, 2).await;
+    let exchange = fs::read_to_string(stderr.path()).unwrap();
+    for expected in ["certificate expired", "BadSignature"] {
+        assert!(exchange.contains(expected), "{expected} is missing in: {exchange}");
     }
-    calls(&insider.credentials()).await.unwrap();
+    calls(&fake_peer.credentials()).await.unwrap();
 }
 
 #[tokio::test]
-async fn a_certificate_that_grows_old_is_renewed_by_a_restart() {
+async fn expiring_certificate_is_renewed_on_restart() {
     let node = TestNode::start();
-    let (tls, insider) = (node.path("tls"), Insider::of(&node));
+    let (tls, fake_peer) = (node.path("tls"), FakePeer::for_node(&node));
     let first = PeerIdentity {
         node: NodeId(1),
-        ..insider.second()
+        ..fake_peer.second_identity()
     };
     let data = node.kill();
     let tls = data.path().join(tls.file_name().unwrap());
-    let old = NodeCredentials::issue_for(first, insider.authority(), 3_600).unwrap();
+    let old = NodeCredentials::issue_for(first, fake_peer.authority(), 3_600).unwrap();
     old.save(&tls).unwrap();
     let before = fs::read(tls.join("node.der")).unwrap();
     let node = TestNode::start_in(data, &[]);
     assert_ne!(fs::read(tls.join("node.der")).unwrap(), before);
-    let expires = counted(&node, "ringtail_replicate_certificate_expires_seconds ").await;
+    let expires = metric_value(&node, "ringtail_replicate_certificate_expires_seconds ").await;
     assert!(expires as i64 > old.expires_unix_seconds() + 300 * 86_400);
-    let insider = Insider::of(&node);
-    let mut ring = RingClient::new(insider.channel(&insider.credentials()));
+    let fake_peer = FakePeer::for_node(&node);
+    let mut ring = RingClient::new(fake_peer.channel(&fake_peer.credentials()));
     ring.read_index(peer::ReadIndexRequest {}).await.unwrap();
 }

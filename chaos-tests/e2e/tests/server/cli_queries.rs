@@ -1,4 +1,4 @@
-//! What can be asked and kept on the command line: filters in words, segments, annotations and links.
+//! Tests of CLI queries with textual filters, and of the CLI commands for segments, annotations and links.
 
 use std::process::Output;
 
@@ -7,19 +7,20 @@ use serde_json::{Value, json};
 
 use crate::support::{
     TestNode,
-    ring::{BROWSER, until_all_is_used},
+    ring::{BROWSER, wait_for_latest_features},
 };
 
 const SITE: &str = "shop.test";
-const USAGE: Option<i32> = Some(2);
-const REFUSED: Option<i32> = Some(4);
+const USAGE_EXIT_CODE: Option<i32> = Some(2);
+const REJECTED_EXIT_CODE: Option<i32> = Some(4);
 
-/// Three visits: one from Google that buys, one from Bing, one from a campaign whose name has a comma.
-async fn shop() -> TestNode {
+/// Starts a node with three visits: one from Google with a purchase, one from Bing, and one from a campaign whose name
+/// has a comma.
+async fn node_with_visits() -> TestNode {
     let node = TestNode::start();
     node.admin(Method::POST, "/api/v1/sites", json!({"domain": SITE}))
         .await;
-    until_all_is_used(&node).await;
+    wait_for_latest_features(&node).await;
     let event = |visitor: &str, name: &str, page: &str, referrer: &str| {
         json!({
             "name": name, "url": format!("https://shop.test{page}"), "referrer": referrer,
@@ -37,7 +38,7 @@ async fn shop() -> TestNode {
     node
 }
 
-fn ask(node: &TestNode, arguments: &[&str]) -> Output {
+fn run_query(node: &TestNode, arguments: &[&str]) -> Output {
     let query = [
         "query",
         "--site",
@@ -50,31 +51,31 @@ fn ask(node: &TestNode, arguments: &[&str]) -> Output {
     node.cli(&[&query[..], arguments].concat())
 }
 
-/// What a command printed.
+/// Returns the stdout of a command that must have succeeded.
 #[track_caller]
-fn said(output: Output) -> String {
+fn stdout_of(output: Output) -> String {
     assert!(output.status.success(), "{output:?}");
     String::from_utf8(output.stdout).unwrap()
 }
 
 #[track_caller]
-fn refused(output: Output, code: Option<i32>, expect: &str) {
+fn assert_failure(output: Output, code: Option<i32>, expected: &str) {
     let error = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), code, "{error}");
-    assert!(error.contains(expect), "{error}");
+    assert!(error.contains(expected), "{error}");
     assert!(output.stdout.is_empty(), "{output:?}");
 }
 
 #[tokio::test]
-async fn filters_are_typed_in_words() {
-    let node = shop().await;
-    let check = |filters: &[&str], expect: u32| {
+async fn filters_can_be_written_as_text() {
+    let node = node_with_visits().await;
+    let check = |filters: &[&str], expected: u32| {
         let flags: Vec<&str> = filters
             .iter()
             .flat_map(|filter| ["--filter", *filter])
             .collect();
-        let table = said(ask(&node, &flags));
-        assert_eq!(table, format!("visitors\n{expect}\n"), "{filters:?}");
+        let table = stdout_of(run_query(&node, &flags));
+        assert_eq!(table, format!("visitors\n{expected}\n"), "{filters:?}");
     };
     check(&["visit:source is Google, Bing"], 2);
     check(&["visit:source is-not Google"], 2);
@@ -98,7 +99,7 @@ async fn filters_are_typed_in_words() {
     );
 
     let by_source = ["--by", "visit:source"];
-    let print = |more: &[&str]| said(ask(&node, &[&by_source[..], more].concat()));
+    let print = |more: &[&str]| stdout_of(run_query(&node, &[&by_source[..], more].concat()));
     assert_eq!(
         print(&[
             "--csv",
@@ -115,38 +116,38 @@ async fn filters_are_typed_in_words() {
         "site_id": SITE, "date_range": "day", "metrics": ["visitors"],
         "dimensions": ["event:name"], "order_by": [["visitors", "asc"]],
     });
-    let table = said(node.cli(&["query", "--csv", "--body", &body.to_string()]));
+    let table = stdout_of(node.cli(&["query", "--csv", "--body", &body.to_string()]));
     assert_eq!(table, "event:name,visitors\r\nPurchase,1\r\npageview,3\r\n");
 
     let form = "'visit:source is Google,Bing'";
-    refused(
-        ask(&node, &["--filter", "visit:source equals Google"]),
-        USAGE,
+    assert_failure(
+        run_query(&node, &["--filter", "visit:source equals Google"]),
+        USAGE_EXIT_CODE,
         form,
     );
-    refused(
-        ask(&node, &["--filter", "visit:color is red"]),
-        REFUSED,
+    assert_failure(
+        run_query(&node, &["--filter", "visit:color is red"]),
+        REJECTED_EXIT_CODE,
         "visit:color",
     );
-    refused(
-        ask(&node, &["--filter", "event:page matches ("]),
-        REFUSED,
+    assert_failure(
+        run_query(&node, &["--filter", "event:page matches ("]),
+        REJECTED_EXIT_CODE,
         "pattern",
     );
-    refused(
-        ask(&node, &["--order-by", "pageviews"]),
-        REFUSED,
+    assert_failure(
+        run_query(&node, &["--order-by", "pageviews"]),
+        REJECTED_EXIT_CODE,
         "pageviews",
     );
-    refused(ask(&node, &["--csv", "--json"]), USAGE, "--json");
+    assert_failure(run_query(&node, &["--csv", "--json"]), USAGE_EXIT_CODE, "--json");
     let soon = ["query", "--site", SITE, "--range", "soon", "--csv"];
-    refused(node.cli(&soon), REFUSED, "soon");
+    assert_failure(node.cli(&soon), REJECTED_EXIT_CODE, "soon");
 }
 
 #[tokio::test]
-async fn segments_are_kept_and_asked_for_by_name() {
-    let node = shop().await;
+async fn segments_are_stored_and_queried_by_name() {
+    let node = node_with_visits().await;
     let segment = |arguments: &[&str]| {
         let segment = ["segment", arguments[0], "--site", SITE];
         node.cli(&[&segment[..], &arguments[1..]].concat())
@@ -157,100 +158,100 @@ async fn segments_are_kept_and_asked_for_by_name() {
         "--filter",
         "visit:source is Google,Bing",
     ];
-    assert_eq!(said(segment(&searchers)), "added segment 1\n");
-    refused(segment(&searchers), REFUSED, "has this name already");
-    refused(segment(&["add", "All"]), REFUSED, "filters");
-    let list = said(segment(&["list"]));
+    assert_eq!(stdout_of(segment(&searchers)), "added segment 1\n");
+    assert_failure(segment(&searchers), REJECTED_EXIT_CODE, "has this name already");
+    assert_failure(segment(&["add", "All"]), REJECTED_EXIT_CODE, "filters");
+    let list = stdout_of(segment(&["list"]));
     let filters = r#"[["is","visit:source",["Google","Bing"]]]"#;
     assert!(list.contains(filters), "{list}");
-    for (flags, expect) in [
+    for (flags, expected) in [
         (&["--segment", "Searchers"][..], "2"),
         (
             &["--segment", "1", "--filter", "event:name is Purchase"],
             "1",
         ),
         (&["--filter", "segment is-not Searchers"], "1"),
-        // As the list shows it.
+        // The JSON form that the list prints.
         (&["--filter", filters], "2"),
     ] {
-        let table = said(ask(&node, flags));
-        assert_eq!(table, format!("visitors\n{expect}\n"), "{flags:?}");
+        let table = stdout_of(run_query(&node, flags));
+        assert_eq!(table, format!("visitors\n{expected}\n"), "{flags:?}");
     }
-    refused(
-        ask(&node, &["--segment", "Buyers"]),
-        USAGE,
+    assert_failure(
+        run_query(&node, &["--segment", "Buyers"]),
+        USAGE_EXIT_CODE,
         "no segment \"Buyers\"",
     );
-    assert_eq!(said(segment(&["remove", "1"])), "removed segment 1\n");
-    refused(segment(&["remove", "1"]), REFUSED, "404");
-    refused(segment(&["remove", "Searchers"]), USAGE, "Searchers");
+    assert_eq!(stdout_of(segment(&["remove", "1"])), "removed segment 1\n");
+    assert_failure(segment(&["remove", "1"]), REJECTED_EXIT_CODE, "404");
+    assert_failure(segment(&["remove", "Searchers"]), USAGE_EXIT_CODE, "Searchers");
 }
 
 #[tokio::test]
-async fn a_goal_counts_over_the_past_until_it_is_removed() {
-    let node = shop().await;
+async fn goal_applies_retroactively_until_it_is_removed() {
+    let node = node_with_visits().await;
     let goal = |arguments: &[&str]| {
         let goal = ["goal", arguments[0], "--site", SITE];
         node.cli(&[&goal[..], &arguments[1..]].concat())
     };
     let add = ["add", "Bought", "--event", "Purchase"];
-    assert_eq!(said(goal(&add)), "added goal Bought (1)\n");
+    assert_eq!(stdout_of(goal(&add)), "added goal Bought (1)\n");
     let buyers = ["--filter", "event:goal is Bought"];
-    assert_eq!(said(ask(&node, &buyers)), "visitors\n1\n");
-    assert_eq!(said(goal(&["remove", "1"])), "removed goal 1\n");
-    refused(ask(&node, &buyers), REFUSED, "there is no goal \"Bought\"");
-    refused(goal(&["remove", "1"]), REFUSED, "404");
+    assert_eq!(stdout_of(run_query(&node, &buyers)), "visitors\n1\n");
+    assert_eq!(stdout_of(goal(&["remove", "1"])), "removed goal 1\n");
+    assert_failure(run_query(&node, &buyers), REJECTED_EXIT_CODE, "there is no goal \"Bought\"");
+    assert_failure(goal(&["remove", "1"]), REJECTED_EXIT_CODE, "404");
 }
 
 #[tokio::test]
-async fn annotations_and_links_are_kept_like_segments() {
-    let node = shop().await;
+async fn annotations_and_links_can_be_added_listed_and_removed() {
+    let node = node_with_visits().await;
     let run = |arguments: &[&str]| {
         let site = ["--site", SITE];
         node.cli(&[arguments, &site[..]].concat())
     };
     let sale = ["annotation", "add", "Winter sale", "--at", "2026-12-21"];
-    assert_eq!(said(run(&sale)), "added annotation 1\n");
-    refused(
+    assert_eq!(stdout_of(run(&sale)), "added annotation 1\n");
+    assert_failure(
         run(&["annotation", "add", "Sale", "--at", "soon"]),
-        REFUSED,
+        REJECTED_EXIT_CODE,
         "date",
     );
     let linked = ["--at", "2026-12-21", "--link", "javascript:alert(1)"];
-    refused(
+    assert_failure(
         run(&[&["annotation", "add", "Sale"], &linked[..]].concat()),
-        REFUSED,
+        REJECTED_EXIT_CODE,
         "https://",
     );
-    let list = said(run(&["annotation", "list"]));
+    let list = stdout_of(run(&["annotation", "list"]));
     assert!(list.contains("2026-12-21  Winter sale"), "{list}");
     assert_eq!(
-        said(run(&["annotation", "remove", "1"])),
+        stdout_of(run(&["annotation", "remove", "1"])),
         "removed annotation 1\n"
     );
 
-    let url = said(run(&["link", "add", "Investors", "--expires-days", "30"]));
+    let url = stdout_of(run(&["link", "add", "Investors", "--expires-days", "30"]));
     let (page, secret) = url.trim().split_once("#token=").unwrap();
     assert_eq!(page, format!("{}/{SITE}", node.http));
     let session = async || {
-        let asked = node.send(Method::GET, "/api/v1/sites", Some(secret), "");
-        asked.await.0
+        let request = node.send(Method::GET, "/api/v1/sites", Some(secret), "");
+        request.await.0
     };
     assert_eq!(session().await, StatusCode::OK);
-    refused(
+    assert_failure(
         run(&["link", "add", "x", "--expires-days", "0"]),
-        REFUSED,
+        REJECTED_EXIT_CODE,
         "0",
     );
-    let list: Value = serde_json::from_str(&said(run(&["link", "list", "--json"]))).unwrap();
+    let list: Value = serde_json::from_str(&stdout_of(run(&["link", "list", "--json"]))).unwrap();
     assert_eq!(list["links"][0]["name"], "Investors");
     let id = list["links"][0]["id"].to_string();
-    said(run(&["link", "remove", &id]));
+    stdout_of(run(&["link", "remove", &id]));
     assert_eq!(session().await, StatusCode::UNAUTHORIZED);
 
     let key = json!({"site": SITE, "scope": "read"});
     let key = node.admin(Method::POST, "/api/v1/keys", key).await;
     let list = ["link", "list", "--site", SITE];
     let shown = node.cli_as(key["secret"].as_str().unwrap(), &list);
-    refused(shown, REFUSED, "admin");
+    assert_failure(shown, REJECTED_EXIT_CODE, "admin");
 }

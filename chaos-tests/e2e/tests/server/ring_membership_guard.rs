@@ -1,5 +1,5 @@
-//! Nodes on which the ring does not count any more, though they do not know it: one that was removed, and an old copy of a
-//! data directory. They find out and end; nobody else does, and no acknowledged event is lost.
+//! Tests nodes that are no longer members without knowing it: a removed node, and an old copy of a data directory. They
+//! detect this and exit, no other node exits, and no acknowledged event is lost.
 
 use std::{
     fs,
@@ -13,29 +13,29 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::support::{
     TestNode,
-    ring::{LOOK, PATIENCE, is_settled, ring_of_three, send, until_counted, until_ring},
+    ring::{POLL_INTERVAL, TIMEOUT, is_converged, ring_of_three, send, wait_for_count, wait_for_ring},
     serve,
 };
 
-/// Starts a node that has to end by itself; its exit code, and what it said.
-async fn end_of(data: &Path) -> (Option<i32>, String) {
-    let said = tempfile::NamedTempFile::new().unwrap();
+/// Starts a node that must exit by itself, and returns its exit code and stderr.
+async fn run_until_exit(data: &Path) -> (Option<i32>, String) {
+    let printed = tempfile::NamedTempFile::new().unwrap();
     let mut command = serve(data, &[]);
-    command.stdout(Stdio::null()).stderr(said.reopen().unwrap());
+    command.stdout(Stdio::null()).stderr(printed.reopen().unwrap());
     let mut child = command.spawn().unwrap();
-    let begin = Instant::now();
+    let started_at = Instant::now();
     let code = loop {
         if let Some(status) = child.try_wait().unwrap() {
             break status.code();
         }
-        if begin.elapsed() > PATIENCE {
+        if started_at.elapsed() > TIMEOUT {
             child.kill().unwrap();
             child.wait().unwrap();
             break None;
         }
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     };
-    (code, fs::read_to_string(said.path()).unwrap())
+    (code, fs::read_to_string(printed.path()).unwrap())
 }
 
 fn copy_of(data: &Path) -> TempDir {
@@ -47,61 +47,61 @@ fn copy_of(data: &Path) -> TempDir {
 }
 
 #[tokio::test]
-async fn an_old_copy_of_a_data_directory_ends_and_nobody_else() {
+async fn only_the_old_copy_of_a_data_directory_exits() {
     let (mut nodes, token) = ring_of_three().await;
     for number in 0..10 {
         send(&nodes[number as usize % 3], &token, number).await;
     }
     let data = nodes.remove(1).terminate().await;
     let copy = copy_of(data.path());
-    let age = |data: &Path| fs::read(data.join("ages.json")).ok();
+    let incarnation = |data: &Path| fs::read(data.join("ages.json")).ok();
     let second = TestNode::start_in(data, &[]);
-    let begin = Instant::now();
-    while age(second.data.path()) == age(copy.path()) {
-        assert!(begin.elapsed() < PATIENCE, "it grows no older");
-        sleep(LOOK).await;
+    let started_at = Instant::now();
+    while incarnation(second.data.path()) == incarnation(copy.path()) {
+        assert!(started_at.elapsed() < TIMEOUT, "the incarnation did not advance");
+        sleep(POLL_INTERVAL).await;
     }
     for number in 10..40 {
         send(&nodes[number as usize % 2], &token, number).await;
     }
-    until_counted(&second, &token, 40).await;
-    // A crash makes no copy of it.
+    wait_for_count(&second, &token, 40).await;
+    // A node that restarts after a crash is not mistaken for a copy.
     let second = TestNode::start_in(second.kill(), &[]);
-    until_counted(&second, &token, 40).await;
+    wait_for_count(&second, &token, 40).await;
     drop(second.kill());
-    // Nor does the copy come to pass for the node by trying again.
+    // The copy is also detected when it retries.
     for _ in 0..2 {
-        let (code, said) = end_of(copy.path()).await;
-        assert_eq!(code, Some(5), "{said}");
-        assert!(said.contains("is an old copy"), "{said}");
+        let (code, printed) = run_until_exit(copy.path()).await;
+        assert_eq!(code, Some(5), "{printed}");
+        assert!(printed.contains("is an old copy"), "{printed}");
     }
     send(&nodes[0], &token, 40).await;
     for node in &mut nodes {
         assert!(node.is_running());
-        until_counted(node, &token, 41).await;
+        wait_for_count(node, &token, 41).await;
     }
 }
 
 #[tokio::test]
-async fn a_node_that_was_removed_and_runs_on_finds_out_and_ends() {
+async fn removed_node_that_keeps_running_detects_it_and_exits() {
     let (mut nodes, token) = ring_of_three().await;
     let removed = nodes.pop().unwrap();
     for arguments in [["drain", "3", "--force"].as_slice(), &["remove", "3"]] {
         let output = nodes[0].cli(arguments);
-        let said = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success(), "{arguments:?}: {said}");
+        let printed = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success(), "{arguments:?}: {printed}");
     }
-    let (status, data) = timeout(PATIENCE, removed.ended()).await.unwrap();
+    let (status, data) = timeout(TIMEOUT, removed.ended()).await.unwrap();
     assert_eq!(status.code(), Some(9));
-    let (code, said) = end_of(data.path()).await;
-    assert_eq!(code, Some(9), "{said}");
-    assert!(said.contains("node 3 has left the ring"), "{said}");
-    assert!(said.contains("no events wait in its spool"), "{said}");
+    let (code, printed) = run_until_exit(data.path()).await;
+    assert_eq!(code, Some(9), "{printed}");
+    assert!(printed.contains("node 3 has left the ring"), "{printed}");
+    assert!(printed.contains("its spool is empty"), "{printed}");
     send(&nodes[1], &token, 0).await;
 }
 
 #[tokio::test]
-async fn events_in_the_spool_of_a_removed_node_are_brought_to_the_ring_by_hand() {
+async fn spooled_events_of_a_removed_node_can_be_recovered_manually() {
     let (mut nodes, token) = ring_of_three().await;
     let alone = nodes.pop().unwrap();
     let others: Vec<_> = nodes
@@ -112,46 +112,46 @@ async fn events_in_the_spool_of_a_removed_node_are_brought_to_the_ring_by_hand()
         send(&alone, &token, number).await;
     }
     let data = alone.kill();
-    // Together, and where they were: either has to find the other.
+    // Start both at once and at their old addresses, because each must find the other.
     let starting = others.into_iter().map(|(address, data)| {
         thread::spawn(move || TestNode::start_in(data, &["--peer", &address]))
     });
     let starting: Vec<_> = starting.collect();
     let started = starting.into_iter().map(|node| node.join().unwrap());
     let mut nodes: Vec<TestNode> = started.collect();
-    until_ring(&nodes[0], &token, "led again", |ring| {
+    wait_for_ring(&nodes[0], &token, "led again", |ring| {
         let groups = ring["groups"].as_array().unwrap();
         groups.iter().all(|group| group["leader"].is_number())
     })
     .await;
     let removed = nodes[0].cli(&["remove", "3", "--force"]);
-    let said = String::from_utf8_lossy(&removed.stderr);
-    assert!(removed.status.success(), "{said}");
+    let printed = String::from_utf8_lossy(&removed.stderr);
+    assert!(removed.status.success(), "{printed}");
 
-    let (code, said) = end_of(data.path()).await;
-    assert_eq!(code, Some(9), "{said}");
+    let (code, printed) = run_until_exit(data.path()).await;
+    assert_eq!(code, Some(9), "{printed}");
     let spool = data.path().join("spool");
     let advice = format!("copy {}/*.spool into its spool", spool.display());
-    assert!(said.contains(&advice), "{said}");
+    assert!(printed.contains(&advice), "{printed}");
 
-    until_ring(&nodes[0], &token, "settled without it", |ring| {
-        is_settled(ring, 2)
+    wait_for_ring(&nodes[0], &token, "converged without node 3", |ring| {
+        is_converged(ring, 2)
     })
     .await;
-    let keeper = nodes.remove(0).terminate().await;
+    let receiving_data = nodes.remove(0).terminate().await;
     for file in fs::read_dir(&spool).unwrap() {
         let file = file.unwrap();
         if file.file_type().unwrap().is_file() {
             fs::copy(
                 file.path(),
-                keeper.path().join("spool").join(file.file_name()),
+                receiving_data.path().join("spool").join(file.file_name()),
             )
             .unwrap();
         }
     }
-    nodes.push(TestNode::start_in(keeper, &[]));
-    // Each of the two may ask the other, which holds the site.
+    nodes.push(TestNode::start_in(receiving_data, &[]));
+    // Either node may forward the query to the one that holds the site.
     for node in &nodes {
-        until_counted(node, &token, 12).await;
+        wait_for_count(node, &token, 12).await;
     }
 }

@@ -1,4 +1,4 @@
-//! Questions for `POST /api/v2/query`, and what SQL over `visits.sql` says to them.
+//! Queries for `POST /api/v2/query`, and their equivalents in SQL over `visits.sql`.
 
 use jiff::{ToSpan as _, civil::Date, tz::TimeZone};
 use rand::{
@@ -10,13 +10,13 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::{
-    fields::{Field, Site},
-    filters::{Page, any_filter, condition, quoted, tests, without_conversions},
+    fields::{Field, OracleSite},
+    filters::{PageScope, random_filter, condition, quoted, refers_to, without_conversions},
 };
 use crate::support::TestNode;
 
 const HOUR_MS: i64 = 3_600_000;
-/// The server cuts a range into no more.
+/// The maximum number of time buckets that the server accepts.
 const BUCKETS_MAX: i64 = 10_000;
 const INTERVALS: [(&str, i64); 5] = [
     ("time:minute", HOUR_MS / 60),
@@ -26,63 +26,64 @@ const INTERVALS: [(&str, i64); 5] = [
     ("time:month", 28 * 24 * HOUR_MS),
 ];
 
-/// A question, and the span of time that it is about.
-pub(super) struct Question<'a> {
-    site: &'a Site,
+/// A query and the time range that it covers.
+pub(super) struct OracleQuery<'a> {
+    site: &'a OracleSite,
     date_range: Value,
-    /// Stands for today.
+    /// The date that the query treats as today.
     date: Option<Date>,
     range_ms: (i64, i64),
     dimensions: Vec<String>,
     filters: Vec<Value>,
-    /// Has the filters, and is asked for in their place.
+    /// The id of a segment that holds the filters and is sent in their place.
     segment: Option<Value>,
     pub(super) metrics: Vec<&'static str>,
 }
 
-impl<'a> Question<'a> {
-    /// Some pairs of dimension and period, with filters and more dimensions that are made up.
-    pub(super) fn any(site: &'a Site, count: usize, random: &mut ChaCha8Rng) -> Vec<Self> {
+impl<'a> OracleQuery<'a> {
+    /// Generates queries for random pairs of dimension and period, with random filters and extra dimensions.
+    pub(super) fn generate(site: &'a OracleSite, count: usize, random: &mut ChaCha8Rng) -> Vec<Self> {
         let names = dimensions(site);
         let mut pairs: Vec<_> = pairs(site).collect();
         pairs.shuffle(random);
-        let questions = pairs.into_iter().take(count).map(|(name, period)| {
+        let queries = pairs.into_iter().take(count).map(|(name, period)| {
             let mut dimensions = vec![name];
             for _ in 0..[0, 0, 1, 2].choose(random).copied().unwrap() {
                 dimensions.push(names.choose(random).unwrap());
             }
             let filters = random.random_range(0..4);
-            let filters = (0..filters).map(|_| any_filter(site, random, 2)).collect();
+            let filters = (0..filters).map(|_| random_filter(site, random, 2)).collect();
             Self::new(site, period, &dimensions, filters)
         });
-        questions.collect()
+        queries.collect()
     }
 
-    /// Each dimension with each period and every metric that can go with it: some need pages, some goals.
-    pub(super) fn with_every_metric(site: &'a Site) -> impl Iterator<Item = Self> {
+    /// Returns a query for each pair of dimension and period with every compatible metric. A page dimension and a goal
+    /// filter are added because some metrics need them.
+    pub(super) fn with_every_metric(site: &'a OracleSite) -> impl Iterator<Item = Self> {
         pairs(site).map(move |(name, period)| {
             let goals = json!(["is", "event:goal", site.field("event:goal").values]);
             Self::new(site, period, &[name, "event:page"], vec![goals])
         })
     }
 
-    fn new(site: &'a Site, period: Period, dimensions: &[&str], filters: Vec<Value>) -> Self {
+    fn new(site: &'a OracleSite, period: Period, dimensions: &[&str], filters: Vec<Value>) -> Self {
         let (date_range, date, range_ms) = period;
-        let mut question = Self {
+        let mut query = Self {
             site,
             date_range,
             date,
             range_ms,
-            dimensions: possible(dimensions, range_ms),
+            dimensions: valid_dimensions(dimensions, range_ms),
             filters,
             segment: None,
             metrics: Vec::new(),
         };
-        question.metrics = question.possible_metrics();
-        question
+        query.metrics = query.possible_metrics();
+        query
     }
 
-    /// Keeps its filters as a segment, if it has any.
+    /// Saves the query's filters as a segment, if it has any.
     pub(super) async fn save_filters(&mut self, node: &TestNode, name: String) {
         if !self.filters.is_empty() {
             let path = format!("/api/v1/sites/{}/segments", self.site.domain);
@@ -117,30 +118,30 @@ impl<'a> Question<'a> {
         dimensions.map(|name| site.field(name))
     }
 
-    /// Those that go with the dimensions and filters.
+    /// Returns the metrics that are compatible with the dimensions and filters.
     fn possible_metrics(&self) -> Vec<&'static str> {
-        let is_tested = |is_wanted: &dyn Fn(&Field) -> bool| {
+        let is_filtered = |predicate: &dyn Fn(&Field) -> bool| {
             let mut filters = self.filters.iter();
-            filters.any(|filter| tests(self.site, filter, is_wanted))
+            filters.any(|filter| refers_to(self.site, filter, predicate))
         };
         let is_page = |field: &Field| field.name == "event:page";
-        let is_asked = |is_wanted: &dyn Fn(&Field) -> bool| {
-            self.fields().any(is_wanted) || is_tested(is_wanted)
+        let is_requested = |predicate: &dyn Fn(&Field) -> bool| {
+            self.fields().any(predicate) || is_filtered(predicate)
         };
         let mut metrics = vec!["visitors", "visits", "pageviews", "events", "total_revenue"];
         if self
             .fields()
-            .all(|field| !field.is_of_events || field.is_of_pages())
+            .all(|field| !field.is_event_dimension || field.is_page_dimension())
         {
             metrics.extend(["bounce_rate", "visit_duration", "engaged_visits"]);
-            if !is_tested(&is_page) {
+            if !is_filtered(&is_page) {
                 metrics.push("views_per_visit");
             }
         }
-        if is_asked(&is_page) {
+        if is_requested(&is_page) {
             metrics.extend(["scroll_depth", "time_on_page"]);
         }
-        if is_asked(&Field::is_goal) {
+        if is_requested(&Field::is_goal) {
             metrics.extend([
                 "average_revenue",
                 "conversion_rate",
@@ -153,35 +154,35 @@ impl<'a> Question<'a> {
         metrics
     }
 
-    /// A row for each combination of values: these, then the metrics.
+    /// Returns SQL that yields one row per combination of dimension values: the values, then the metrics.
     pub(super) fn sql(&self) -> String {
         let time = self.dimensions.iter().find_map(|name| interval(name));
         let time_key = |time_ms: &str| match time {
             Some(interval) => format!("{} AS time,", self.label(interval, time_ms)),
             None => String::new(),
         };
-        let keys = |is_wanted: &dyn Fn(&Field) -> bool, page: Page| {
+        let keys = |predicate: &dyn Fn(&Field) -> bool, page: PageScope| {
             let fields = self
                 .fields()
                 .enumerate()
-                .filter(|(_, field)| is_wanted(field));
-            let keys = fields.map(|(place, field)| match field.is_goal() {
-                true => format!("unnest(goals) AS key{place},"),
-                false => format!("{} AS key{place},", field.sql(page)),
+                .filter(|(_, field)| predicate(field));
+            let keys = fields.map(|(position, field)| match field.is_goal() {
+                true => format!("unnest(goals) AS key{position},"),
+                false => format!("{} AS key{position},", field.sql(page)),
             });
             keys.collect::<String>()
         };
-        let names = |is_wanted: &dyn Fn(&Field) -> bool| {
+        let names = |predicate: &dyn Fn(&Field) -> bool| {
             let fields = self
                 .fields()
                 .enumerate()
-                .filter(|(_, field)| is_wanted(field));
+                .filter(|(_, field)| predicate(field));
             fields
-                .map(|(place, _)| format!("key{place},"))
+                .map(|(position, _)| format!("key{position},"))
                 .collect::<String>()
         };
-        let (all, others) = (|_: &Field| true, |field: &Field| !field.is_of_conversions());
-        let passing = |filters: &[Value], page: Page| {
+        let (all, others) = (|_: &Field| true, |field: &Field| !field.is_conversion_dimension());
+        let passing = |filters: &[Value], page: PageScope| {
             let site = quoted(self.site.domain);
             format!(
                 "site = {site} AND ({})",
@@ -197,23 +198,23 @@ impl<'a> Question<'a> {
             if !self.metrics.contains(&metric) {
                 return "0".to_owned();
             }
-            let (passing, within) = (passing(filters, Page::Own), within("time_ms"));
+            let (passing, within) = (passing(filters, PageScope::Event), within("time_ms"));
             format!(
                 "(SELECT count(DISTINCT visitor) FROM seen WHERE NOT is_engagement AND {passing} AND {within})"
             )
         };
-        let is_asked = |metric: &str| self.metrics.contains(&metric);
-        let is_of_pages = |field: &Field| field.is_of_pages();
-        let is_by_page = self.fields().any(is_of_pages);
+        let is_requested = |metric: &str| self.metrics.contains(&metric);
+        let is_page_field = |field: &Field| field.is_page_dimension();
+        let is_by_page = self.fields().any(is_page_field);
         let mut filters = self.filters.iter();
         let needs_entry =
-            is_by_page || filters.any(|filter| tests(self.site, filter, &is_of_pages));
-        // Those that start in the range and have an event that passes. Where the page counts that they enter by, those that
-        // pass with it, too.
-        let whole_visits = |page: Page, sums: &str| {
-            let passing = match (is_asked("bounce_rate"), page) {
+            is_by_page || filters.any(|filter| refers_to(self.site, filter, &is_page_field));
+        // Selects the visits that start in the range and have a matching event. Where the entry page applies, the
+        // filters must also match with the entry page.
+        let whole_visits = |page: PageScope, sums: &str| {
+            let passing = match (is_requested("bounce_rate"), page) {
                 (false, _) => "false".to_owned(),
-                (true, Page::Entry) if needs_entry => {
+                (true, PageScope::Entry) if needs_entry => {
                     format!(
                         "{} AND entry_page IS NOT NULL AND visit IN (SELECT visit FROM of_visit)",
                         passing(&self.filters, page)
@@ -226,8 +227,8 @@ impl<'a> Question<'a> {
                  WHERE part IN (SELECT min(part) FROM seen WHERE NOT is_engagement AND {passing} AND {} GROUP BY visit)
                  GROUP BY ALL HAVING count(*) > 0",
                 time_key("first_ms"),
-                match is_asked("bounce_rate") {
-                    true => keys(&all, Page::Entry),
+                match is_requested("bounce_rate") {
+                    true => keys(&all, PageScope::Entry),
                     false => names(&all).replace("key", "NULL AS key"),
                 },
                 within("first_ms"),
@@ -235,14 +236,14 @@ impl<'a> Question<'a> {
         };
         let group_keys = format!("{}{}", time.map_or("", |_| "time,"), names(&others));
         let groups = match group_keys.strip_suffix(',') {
-            _ if !is_asked("group_conversion_rate") => String::new(),
+            _ if !is_requested("group_conversion_rate") => String::new(),
             None => "CROSS JOIN might".to_owned(),
             Some(keys) => format!("LEFT JOIN might USING ({keys})"),
         };
-        let shown = |place: usize| match interval(&self.dimensions[place]) {
+        let shown = |position: usize| match interval(&self.dimensions[position]) {
             Some(_) => "time,".to_owned(),
             None => {
-                let before = self.dimensions[..place].iter();
+                let before = self.dimensions[..position].iter();
                 let before = before.filter(|name| interval(name).is_none()).count();
                 format!("key{before},")
             }
@@ -285,28 +286,28 @@ impl<'a> Question<'a> {
             SELECT {shown} {metrics}
             FROM summed {groups}
             CROSS JOIN (SELECT {visitors} AS all_visitors, {converting_visitors} AS converting_visitors)",
-            all_keys = keys(&all, Page::Own),
+            all_keys = keys(&all, PageScope::Event),
             all_names = names(&all),
-            passing = passing(&self.filters, Page::Own),
+            passing = passing(&self.filters, PageScope::Event),
             time = time_key("time_ms"),
             within = within("time_ms"),
             met = time_key("met_ms"),
             met_within = within("met_ms"),
             whole_visits = whole_visits(
-                if is_by_page { Page::Entry } else { Page::Own },
+                if is_by_page { PageScope::Entry } else { PageScope::Event },
                 "count(*) AS whole_visits, count_if(is_engaged) AS engaged_visits, sum(duration_ms) AS duration_ms,
                  sum(pageviews) AS visit_pageviews"
             ),
             entrances = whole_visits(
-                Page::Entry,
+                PageScope::Entry,
                 "count(*) AS entrances, count_if(is_bounce) AS bounces"
             ),
             read = time_key("read_ms"),
             read_within = within("read_ms"),
             viewed = time_key("viewed_ms"),
             viewed_within = within("viewed_ms"),
-            other_keys = keys(&others, Page::Own),
-            converting = passing(&converting, Page::Own),
+            other_keys = keys(&others, PageScope::Event),
+            converting = passing(&converting, PageScope::Event),
             time_name = time.map_or("", |_| "time,"),
             sums = SUMS,
             metrics = metrics.join(", "),
@@ -315,7 +316,7 @@ impl<'a> Question<'a> {
         )
     }
 
-    /// A bucket of time as reports name it.
+    /// Returns SQL for the label that reports give a time bucket.
     fn label(&self, interval: &str, time_ms: &str) -> String {
         let local = |time_ms: &str| format!("epoch_ms({time_ms} + {})", self.site.offset_ms);
         let (at, start) = (
@@ -326,7 +327,7 @@ impl<'a> Question<'a> {
             "time:minute" => format!("strftime({at}, '%Y-%m-%d %H:%M:00')"),
             "time:hour" => format!("strftime({at}, '%Y-%m-%d %H:00:00')"),
             "time:day" => format!("strftime({at}, '%Y-%m-%d')"),
-            // Its Monday, or the first day of a range that cuts it.
+            // A week is labelled with its Monday, or with the first day of the range if that is later.
             "time:week" => {
                 format!("strftime(greatest(date_trunc('week', {at}), {start}), '%Y-%m-%d')")
             }
@@ -344,7 +345,7 @@ const SUMS: &str = "
     sum(depths) AS depths, sum(scrolled) AS scrolled, sum(eur) AS eur, sum(eur_events) AS eur_events, sum(jpy) AS jpy,
     sum(jpy_events) AS jpy_events";
 
-/// A metric before it is rounded; null where there is nothing to divide by.
+/// Returns SQL for an unrounded metric, which is null if the divisor is zero.
 fn formula(metric: &str) -> &'static str {
     match metric {
         "visitors" => "visitors::DOUBLE",
@@ -373,14 +374,15 @@ fn interval(dimension: &str) -> Option<&'static str> {
         .map(|(name, _)| *name)
 }
 
-/// Each dimension once, one of time, and that one with buckets that are not too many.
-fn possible(names: &[&str], (start, end): (i64, i64)) -> Vec<String> {
+/// Removes duplicate dimensions, keeps at most one time dimension, and coarsens it until the bucket count is within the
+/// limit.
+fn valid_dimensions(names: &[&str], (start, end): (i64, i64)) -> Vec<String> {
     let mut dimensions: Vec<String> = Vec::new();
     for name in names.iter().filter(|name| !name.is_empty()) {
         let is_time = interval(name).is_some();
         let name = match INTERVALS.iter().position(|(known, _)| known == name) {
-            Some(place) => {
-                let mut intervals = INTERVALS[place..].iter();
+            Some(position) => {
+                let mut intervals = INTERVALS[position..].iter();
                 let fits = |(_, length): &&(&str, i64)| (end - start) / length < BUCKETS_MAX;
                 intervals.find(fits).unwrap().0
             }
@@ -394,15 +396,15 @@ fn possible(names: &[&str], (start, end): (i64, i64)) -> Vec<String> {
     dimensions
 }
 
-/// All that a site has; the empty name stands for totals.
-fn dimensions(site: &Site) -> Vec<&str> {
+/// Returns all dimensions of a site. The empty name stands for totals.
+fn dimensions(site: &OracleSite) -> Vec<&str> {
     let fields = site.fields.iter().map(|field| field.name.as_str());
     let times = INTERVALS.iter().map(|(name, _)| *name);
     [""].into_iter().chain(times).chain(fields).collect()
 }
 
-/// Each dimension with each period.
-fn pairs(site: &Site) -> impl Iterator<Item = (&str, Period)> {
+/// Returns every pair of dimension and period.
+fn pairs(site: &OracleSite) -> impl Iterator<Item = (&str, Period)> {
     periods(site).into_iter().flat_map(move |period| {
         let names = dimensions(site).into_iter();
         names.map(move |name| (name, period.clone()))
@@ -411,8 +413,8 @@ fn pairs(site: &Site) -> impl Iterator<Item = (&str, Period)> {
 
 type Period = (Value, Option<Date>, (i64, i64));
 
-/// Ranges of every kind but those that end now.
-fn periods(site: &Site) -> Vec<Period> {
+/// Returns date ranges of every kind, except those that end at the current time.
+fn periods(site: &OracleSite) -> Vec<Period> {
     let last = site.last;
     let zone =
         TimeZone::fixed(jiff::tz::Offset::from_seconds((site.offset_ms / 1000) as i32).unwrap());
@@ -437,8 +439,8 @@ fn periods(site: &Site) -> Vec<Period> {
     let first: jiff::Timestamp = first.unwrap().parse().unwrap();
     let first = first.to_zoned(zone.clone()).date();
     let today = jiff::Timestamp::now().to_zoned(zone.clone()).date();
-    // Neither begins nor ends on an hour.
-    let odd = (
+    // This range neither starts nor ends on a full hour.
+    let unaligned = (
         midnight(yesterday) + 617 * 60_000,
         midnight(last) + 523 * 60_000,
     );
@@ -455,7 +457,7 @@ fn periods(site: &Site) -> Vec<Period> {
             days(last - 3.days(), tomorrow),
         ),
         (json!("all"), None, days(first, today + 1.day())),
-        instants(odd),
+        instants(unaligned),
         named("day", yesterday, yesterday, last),
         named("7d", last, last - 7.days(), last),
         named("month", last, first_of_month, next_month),

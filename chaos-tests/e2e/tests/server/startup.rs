@@ -1,4 +1,4 @@
-//! What a start refuses, and what a node answers before it is ready.
+//! Tests of rejected startups, and of a node's responses before it is ready.
 
 use std::{fs, net::TcpListener, process::Child};
 
@@ -7,41 +7,41 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use crate::support::{
-    TestNode, killed_once_it_is, refused_start_in,
-    ring::{LOOK, PATIENCE},
+    TestNode, kill_when_file_exists, failed_start_in,
+    ring::{POLL_INTERVAL, TIMEOUT},
     ringtail, serve,
 };
 
-/// A node that may never be ready; it ends with this value.
-struct Starting(Child);
+/// A node process that may never become ready. It is killed on drop.
+struct StartingNode(Child);
 
-impl Drop for Starting {
+impl Drop for StartingNode {
     fn drop(&mut self) {
         self.0.kill().unwrap();
         self.0.wait().unwrap();
     }
 }
 
-/// Asks until the answer is as described.
-async fn until_answered(url: &str, is_so: impl Fn(StatusCode, &str) -> bool) {
+/// Polls the URL until the response satisfies `predicate`.
+async fn wait_for_response(url: &str, predicate: impl Fn(StatusCode, &str) -> bool) {
     let client = reqwest::Client::builder().no_proxy().build().unwrap();
-    let begin = Instant::now();
+    let started_at = Instant::now();
     loop {
-        let answer = client.get(url).send().await;
-        let said = match answer {
-            Ok(answer) => (answer.status(), answer.text().await.unwrap()),
+        let response = client.get(url).send().await;
+        let result = match response {
+            Ok(response) => (response.status(), response.text().await.unwrap()),
             Err(error) => (StatusCode::BAD_GATEWAY, error.to_string()),
         };
-        if is_so(said.0, &said.1) {
+        if predicate(result.0, &result.1) {
             return;
         }
-        assert!(begin.elapsed() < PATIENCE, "{url}: {said:?}");
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "{url}: {result:?}");
+        sleep(POLL_INTERVAL).await;
     }
 }
 
 #[tokio::test]
-async fn a_file_without_a_token_ends_the_start_and_is_no_key() {
+async fn invalid_token_file_prevents_startup_and_an_empty_key_is_rejected() {
     let node = TestNode::start();
     let (status, _) = node.send(Method::GET, "/api/v1/keys", Some(""), "").await;
     assert_eq!(status, StatusCode::UNAUTHORIZED);
@@ -49,38 +49,38 @@ async fn a_file_without_a_token_ends_the_start_and_is_no_key() {
     let file = data.path().join("admin.token");
     for text in ["", "\n", "too short"] {
         fs::write(&file, text).unwrap();
-        let said = refused_start_in(&data, &[]);
-        assert!(said.contains("admin.token holds no token"), "{said}");
+        let result = failed_start_in(&data, &[]);
+        assert!(result.contains("admin.token holds no token"), "{result}");
     }
-    // A lost one is replaced by hand.
-    fs::write(&file, "a long text that nobody knows").unwrap();
+    // A lost token can be replaced manually.
+    fs::write(&file, "a long replacement admin token").unwrap();
     let mut command = serve(data.path(), &[]);
     let log = tempfile::NamedTempFile::new().unwrap();
     command.stderr(log.reopen().unwrap());
     let node = TestNode::run(command, data);
     node.admin(Method::GET, "/api/v1/keys", "".into()).await;
-    let said = fs::read_to_string(log.path()).unwrap();
-    assert!(said.contains("`ringtail key revoke 1` ends it"), "{said}");
+    let result = fs::read_to_string(log.path()).unwrap();
+    assert!(result.contains("`ringtail key revoke 1` ends it"), "{result}");
 }
 
 #[tokio::test]
-async fn what_cannot_be_meant_makes_nothing_and_a_misspelt_guard_makes_no_ring() {
+async fn invalid_settings_create_nothing_and_a_misspelt_guard_creates_no_ring() {
     let folder = tempfile::tempdir().unwrap();
     let data = folder.path().join("data");
-    let refused = |variable: &str, value: &str, expect: &str| {
+    let assert_rejected = |variable: &str, value: &str, expected: &str| {
         let output = serve(&data, &[]).env(variable, value).output().unwrap();
-        let said = String::from_utf8_lossy(&output.stderr).into_owned();
-        assert_eq!(output.status.code(), Some(2), "{said}");
-        assert!(said.contains(expect), "{said}");
+        let result = String::from_utf8_lossy(&output.stderr).into_owned();
+        assert_eq!(output.status.code(), Some(2), "{result}");
+        assert!(result.contains(expected), "{result}");
         assert!(!data.exists(), "{variable}");
     };
-    refused("RINGTAIL_TRUSTED_PROXIES", "[10.0.0.1/33]", "10.0.0.1/33");
-    refused(
+    assert_rejected("RINGTAIL_TRUSTED_PROXIES", "[10.0.0.1/33]", "10.0.0.1/33");
+    assert_rejected(
         "RINGTAIL_REQUIRE_DATA",
         "true",
         "did you mean RINGTAIL_REQUIRES_DATA?",
     );
-    // Others may be somebody else's, and with data there is nothing to guard.
+    // Other unknown variables may belong to other software, and the guard is irrelevant once data exists.
     let data = TestNode::start().terminate().await;
     let log = tempfile::NamedTempFile::new().unwrap();
     let mut command = serve(data.path(), &[]);
@@ -89,10 +89,10 @@ async fn what_cannot_be_meant_makes_nothing_and_a_misspelt_guard_makes_no_ring()
         .env("RINGTAIL_PORT", "tcp://192.0.2.7:80");
     command.stderr(log.reopen().unwrap());
     let node = TestNode::run(command, data);
-    let said = fs::read_to_string(log.path()).unwrap();
+    let result = fs::read_to_string(log.path()).unwrap();
     assert!(
-        said.contains("RINGTAIL_PORT, RINGTAIL_REQUIRE_DATA (did you mean"),
-        "{said}"
+        result.contains("RINGTAIL_PORT, RINGTAIL_REQUIRE_DATA (did you mean"),
+        "{result}"
     );
 
     let older = node.terminate().await;
@@ -100,63 +100,63 @@ async fn what_cannot_be_meant_makes_nothing_and_a_misspelt_guard_makes_no_ring()
         .env("RINGTAIL_FEATURE_LEVEL_MAX", "3")
         .output()
         .unwrap();
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert_eq!(output.status.code(), Some(2), "{said}");
-    assert!(said.contains("leave feature_level_max out"), "{said}");
+    let result = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert_eq!(output.status.code(), Some(2), "{result}");
+    assert!(result.contains("leave feature_level_max out"), "{result}");
 }
 
 #[tokio::test]
-async fn commands_ask_the_node_whose_directory_the_environment_names() {
+async fn commands_use_the_node_named_by_the_data_directory_variable() {
     let node = TestNode::start();
     let directory = node.data.path().to_str().unwrap();
     let named = [("RINGTAIL_DATA_DIRECTORY", directory)];
     let list = ringtail(&["site", "list"], &named);
     assert!(list.status.success(), "{list:?}");
-    // Its token is for no other server.
-    let said = ringtail(&["site", "list", "--server", &node.http], &named);
-    let said = String::from_utf8_lossy(&said.stderr).into_owned();
-    assert!(said.contains("(401)"), "{said}");
+    // The directory's token is not sent to an explicitly named server.
+    let result = ringtail(&["site", "list", "--server", &node.http], &named);
+    let result = String::from_utf8_lossy(&result.stderr).into_owned();
+    assert!(result.contains("(401)"), "{result}");
     let missing = node.path("missing");
     let named = [("RINGTAIL_DATA_DIRECTORY", missing.to_str().unwrap())];
-    let said = ringtail(&["site", "list"], &named);
-    let said = String::from_utf8_lossy(&said.stderr).into_owned();
-    assert!(said.contains("no node has served from"), "{said}");
+    let result = ringtail(&["site", "list"], &named);
+    let result = String::from_utf8_lossy(&result.stderr).into_owned();
+    assert!(result.contains("no node has served from"), "{result}");
 }
 
 #[tokio::test]
-async fn commands_without_a_key_say_where_one_is_and_settings_say_where_they_come_from() {
+async fn missing_key_gives_a_hint_and_config_shows_the_source_of_settings() {
     let node = TestNode::start();
     let address = node.http.replace("http://", "");
-    let said = ringtail(&["status", "--server", &address], &[]);
-    let said = String::from_utf8_lossy(&said.stderr).into_owned();
-    assert!(said.contains("--token or RINGTAIL_TOKEN"), "{said}");
+    let result = ringtail(&["status", "--server", &address], &[]);
+    let result = String::from_utf8_lossy(&result.stderr).into_owned();
+    assert!(result.contains("--token or RINGTAIL_TOKEN"), "{result}");
 
-    let asked = ["config", "--http", "localhost:9"];
+    let arguments = ["config", "--http", "localhost:9"];
     let printed = ringtail(
-        &asked,
+        &arguments,
         &[("RINGTAIL_ZONE", "rack-1"), ("RINGTAIL_ZONES", "x")],
     );
     let text = String::from_utf8_lossy(&printed.stdout).into_owned();
-    for expect in [
+    for expected in [
         "# From RINGTAIL_ZONE.\nzone = \"rack-1\"\n",
         "# From --http.\nhttp_address = \"127.0.0.1:9\"\n",
         "\n#partitions = 16\n",
     ] {
-        assert!(text.contains(expect), "{expect}: {text}");
+        assert!(text.contains(expected), "{expected}: {text}");
     }
-    let remark = String::from_utf8_lossy(&printed.stderr).into_owned();
+    let stderr = String::from_utf8_lossy(&printed.stderr).into_owned();
     assert!(
-        remark.contains("RINGTAIL_ZONES (did you mean RINGTAIL_ZONE?)"),
-        "{remark}"
+        stderr.contains("RINGTAIL_ZONES (did you mean RINGTAIL_ZONE?)"),
+        "{stderr}"
     );
 }
 
 #[tokio::test]
-async fn a_node_whose_disk_is_not_mounted_takes_no_events_and_may_be_told_not_to_start() {
+async fn node_with_an_unmounted_disk_rejects_events_or_can_be_kept_from_starting() {
     let event = json!({"domain": "shop.test", "name": "pageview", "url": "https://shop.test/"});
     let events =
         json!({"site": "shop.test", "events": [{"name": "pageview", "url": "https://shop.test/"}]});
-    let answers = async |node: &TestNode| {
+    let responses = async |node: &TestNode| {
         let (beacon, _) = node
             .send(Method::POST, "/api/event", None, event.to_string())
             .await;
@@ -171,48 +171,48 @@ async fn a_node_whose_disk_is_not_mounted_takes_no_events_and_may_be_told_not_to
             health["ingest"].clone(),
         )
     };
-    // It looks like any new ring.
+    // With an empty directory the node looks like any new ring.
     let node = TestNode::start();
-    assert_eq!(answers(&node).await, (503, 503, 200, json!("no_site")));
+    assert_eq!(responses(&node).await, (503, 503, 200, json!("no_site")));
     let site = json!({"domain": "shop.test"});
     node.admin(Method::POST, "/api/v1/sites", site).await;
-    assert_eq!(answers(&node).await, (202, 200, 200, json!("open")));
+    assert_eq!(responses(&node).await, (202, 200, 200, json!("open")));
 
     let folder = tempfile::tempdir().unwrap();
     let config = folder.path().join("ringtail.toml");
     fs::write(&config, "requires_data = true\n").unwrap();
     let config = ["--config", config.to_str().unwrap()];
     let unmounted = tempfile::tempdir().unwrap();
-    let said = refused_start_in(&unmounted, &config);
-    assert!(said.contains("is its disk mounted?"), "{said}");
+    let result = failed_start_in(&unmounted, &config);
+    assert!(result.contains("is its disk mounted?"), "{result}");
     assert_eq!(fs::read_dir(unmounted.path()).unwrap().count(), 0);
     TestNode::start_in(node.terminate().await, &config);
 }
 
 #[tokio::test]
-async fn a_node_that_is_not_ready_yet_shows_that_it_lives_and_its_metrics() {
+async fn node_that_is_not_ready_serves_liveness_and_metrics() {
     let first = TestNode::start();
     let token = String::from_utf8(first.cli(&["token", "create"]).stdout).unwrap();
     let join = ["--join", &first.peer, "--token", token.trim()];
-    // It belongs to a ring of which it has heard nothing yet, and which is gone.
-    let data = killed_once_it_is(tempfile::tempdir().unwrap(), &join, "node.id");
+    // The node belongs to a ring that it has not synced with yet and that no longer exists.
+    let data = kill_when_file_exists(tempfile::tempdir().unwrap(), &join, "node.id");
     drop(first);
     let free = TcpListener::bind("127.0.0.1:0").unwrap();
     let http = free.local_addr().unwrap().to_string();
     drop(free);
-    let _starting = Starting(serve(data.path(), &["--http", &http]).spawn().unwrap());
+    let _starting = StartingNode(serve(data.path(), &["--http", &http]).spawn().unwrap());
     let is_ok = |status, _: &str| status == StatusCode::OK;
-    until_answered(&format!("http://{http}/health/live"), is_ok).await;
-    until_answered(&format!("http://{http}/metrics"), |status, text| {
+    wait_for_response(&format!("http://{http}/health/live"), is_ok).await;
+    wait_for_response(&format!("http://{http}/metrics"), |status, text| {
         is_ok(status, text) && text.contains("ringtail_replicate_certificate_expires_seconds")
     })
     .await;
-    for (path, expect) in [
+    for (path, expected) in [
         ("/health/ready", "replaying"),
         ("/api/v1/status", "replays"),
     ] {
-        until_answered(&format!("http://{http}{path}"), |status, text| {
-            status == StatusCode::SERVICE_UNAVAILABLE && text.contains(expect)
+        wait_for_response(&format!("http://{http}{path}"), |status, text| {
+            status == StatusCode::SERVICE_UNAVAILABLE && text.contains(expected)
         })
         .await;
     }

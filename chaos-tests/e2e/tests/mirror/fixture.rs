@@ -1,4 +1,4 @@
-//! The Cassandra that the tests share, and nodes that mirror in it.
+//! The Cassandra instance that the tests share, and helpers to start nodes that mirror to it.
 
 use std::{
     process::{Command, Output},
@@ -15,20 +15,20 @@ use uuid::Uuid;
 
 use crate::support::TestNode;
 
-/// Longer than anything here takes on a slow and busy machine.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(240);
-/// Between two looks at something that takes its time.
-pub(crate) const LOOK: Duration = Duration::from_millis(100);
+/// Longer than any step takes on a slow, busy machine.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(240);
+/// The interval between two polls.
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-pub(crate) struct Shared {
+pub(crate) struct MirrorFixture {
     pub(crate) cassandra: LocalCassandra,
     pub(crate) runtime: Runtime,
 }
 
-/// What a node is told.
+/// Environment variables for a node.
 pub(crate) type Environment = Vec<(&'static str, String)>;
 
-impl Shared {
+impl MirrorFixture {
     pub(crate) fn start() -> anyhow::Result<Self> {
         let options = LocalCassandraOptions::default().with("auto_snapshot", "false");
         Ok(Self {
@@ -37,7 +37,7 @@ impl Shared {
         })
     }
 
-    /// What nodes are told so that they mirror in a keyspace.
+    /// Returns the environment that makes a node mirror to `keyspace`.
     pub(crate) fn environment(&self, keyspace: &str) -> Environment {
         let nodes = self.cassandra.addresses();
         let nodes: Vec<String> = nodes.iter().map(ToString::to_string).collect();
@@ -48,7 +48,7 @@ impl Shared {
         ]
     }
 
-    /// A ring's mirror, as a reader of its own sees it.
+    /// Opens a separate connection to the mirror of the node's ring.
     pub(crate) fn mirror(&self, node: &TestNode, keyspace: &str) -> Mirror {
         let nodes = self.cassandra.addresses();
         let options = CassandraOptions {
@@ -62,14 +62,14 @@ impl Shared {
         self.runtime.block_on(opened).unwrap()
     }
 
-    /// The ring of a node.
+    /// Returns the id of the node's ring.
     pub(crate) fn cluster(&self, node: &TestNode) -> Uuid {
         let cluster = &self.status(node)["node"]["cluster"];
         cluster.as_str().unwrap().parse().unwrap()
     }
 
-    /// Does what CQL says.
-    pub(crate) fn run(&self, text: &str) -> QueryResult {
+    /// Executes a CQL statement.
+    pub(crate) fn execute_cql(&self, text: &str) -> QueryResult {
         let address = self.cassandra.addresses()[0];
         self.runtime.block_on(async {
             let builder = SessionBuilder::new().known_node_addr(address);
@@ -83,61 +83,61 @@ impl Shared {
         })
     }
 
-    /// The tables of a keyspace.
+    /// Returns the table names of a keyspace.
     pub(crate) fn tables(&self, keyspace: &str) -> Vec<String> {
         let text = format!(
             "SELECT table_name FROM system_schema.tables WHERE keyspace_name = '{keyspace}'"
         );
-        let rows = self.run(&text).into_rows_result().unwrap();
+        let rows = self.execute_cql(&text).into_rows_result().unwrap();
         let names = rows.rows::<(String,)>().unwrap();
         names.map(|name| name.unwrap().0).collect()
     }
 
     pub(crate) fn status(&self, node: &TestNode) -> Value {
-        let asked = node.admin(reqwest::Method::GET, "/api/v1/status", Value::Null);
-        self.runtime.block_on(asked)
+        let request = node.admin(reqwest::Method::GET, "/api/v1/status", Value::Null);
+        self.runtime.block_on(request)
     }
 
-    /// Waits until the mirror of a node, as its status tells, is so.
-    pub(crate) fn until_mirror(&self, node: &TestNode, what: &str, is_so: impl Fn(&Value) -> bool) {
-        let begin = Instant::now();
+    /// Waits until the mirror section of the node's status satisfies `predicate`.
+    pub(crate) fn wait_for_mirror(&self, node: &TestNode, description: &str, predicate: impl Fn(&Value) -> bool) {
+        let started_at = Instant::now();
         loop {
             let mirror = &self.status(node)["mirror"];
-            if is_so(mirror) {
+            if predicate(mirror) {
                 return;
             }
-            assert!(begin.elapsed() < PATIENCE, "not {what}: {mirror:#}");
-            thread::sleep(LOOK);
+            assert!(started_at.elapsed() < TIMEOUT, "timed out waiting for the mirror ({description}): {mirror:#}");
+            thread::sleep(POLL_INTERVAL);
         }
     }
 }
 
 /// Starts a node with this environment.
 pub(crate) fn start(environment: &Environment) -> TestNode {
-    TestNode::start_with(tempfile::tempdir().unwrap(), &[], &plain(environment))
+    TestNode::start_with(tempfile::tempdir().unwrap(), &[], &borrow_environment(environment))
 }
 
 /// Starts a node that joins another one's ring.
 pub(crate) fn start_joining(node: &TestNode, environment: &Environment) -> TestNode {
-    node.start_joining_with(&plain(environment))
+    node.start_joining_with(&borrow_environment(environment))
 }
 
-pub(crate) fn plain(environment: &Environment) -> Vec<(&'static str, &str)> {
+pub(crate) fn borrow_environment(environment: &Environment) -> Vec<(&'static str, &str)> {
     let plain = environment.iter();
     plain.map(|(name, value)| (*name, value.as_str())).collect()
 }
 
-/// `ringtail store init` for the ring of a node.
+/// Runs `ringtail store init` for the node's ring.
 pub(crate) fn store_init(node: &TestNode, environment: &Environment) -> Output {
     Command::new(crate::support::binary())
         .args(["store", "init", "--replication", "1", "--data-dir"])
         .arg(node.data.path())
-        .envs(plain(environment))
+        .envs(borrow_environment(environment))
         .output()
         .unwrap()
 }
 
 pub(crate) fn assert_success(output: &Output) {
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{said}");
+    let printed = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{printed}");
 }

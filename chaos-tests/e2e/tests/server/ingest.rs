@@ -1,4 +1,4 @@
-//! Beacons as real nodes take them: from whom, and what becomes of their parts.
+//! Tests of how real nodes identify the senders of beacons and handle their fields.
 
 use std::{
     io::{Read as _, Write as _},
@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::support::{
     TestNode,
-    ring::{LOOK, PATIENCE},
+    ring::{POLL_INTERVAL, TIMEOUT},
 };
 
 const BROWSER: &str = "Mozilla/5.0 (X11; Linux x86_64; rv:127.0) Gecko/20100101 Firefox/127.0";
@@ -21,7 +21,7 @@ async fn add_shop(node: &TestNode) {
     node.admin(Method::POST, "/api/v1/sites", site).await;
 }
 
-/// Sends a beacon with further headers; the status of its answer.
+/// Sends a beacon with extra headers and returns the response status.
 async fn beacon(node: &TestNode, body: &Value, headers: &[(&str, &str)]) -> u16 {
     let client = reqwest::Client::builder().no_proxy().build().unwrap();
     let mut request = client
@@ -34,19 +34,19 @@ async fn beacon(node: &TestNode, body: &Value, headers: &[(&str, &str)]) -> u16 
     request.send().await.unwrap().status().as_u16()
 }
 
-/// A beacon is answered when it is durable, a moment before it counts.
-async fn until_counted(node: &TestNode, name: &str, events: u64) {
+/// Waits until the events are counted. A beacon is acknowledged once it is durable, shortly before it is counted.
+async fn wait_for_count(node: &TestNode, name: &str, events: u64) {
     let query = json!({
         "site_id": "shop.test", "metrics": ["events"], "date_range": "day", "filters": [["is", "event:name", [name]]],
     });
-    let begin = Instant::now();
+    let started_at = Instant::now();
     while node.metrics(query.clone()).await[0].as_u64() < Some(events) {
-        assert!(begin.elapsed() < PATIENCE, "fewer than {events} of {name}");
-        sleep(LOOK).await;
+        assert!(started_at.elapsed() < TIMEOUT, "fewer than {events} events named {name}");
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-async fn day(node: &TestNode, metrics: &[&str]) -> Value {
+async fn metrics_of_today(node: &TestNode, metrics: &[&str]) -> Value {
     let query = json!({"site_id": "shop.test", "metrics": metrics, "date_range": "day"});
     node.metrics(query).await
 }
@@ -56,15 +56,15 @@ fn view() -> Value {
 }
 
 #[tokio::test]
-async fn administrators_learn_of_a_proxy_that_is_not_trusted() {
+async fn untrusted_proxy_is_reported_to_administrators() {
     let (node, log) = TestNode::start_logged();
     add_shop(&node).await;
     for visitor in ["8.8.8.8", "1.1.1.1"] {
         let headers = [("x-forwarded-for", visitor)];
         assert_eq!(beacon(&node, &view(), &headers).await, 202);
     }
-    until_counted(&node, "pageview", 2).await;
-    assert_eq!(day(&node, &["visitors", "pageviews"]).await, json!([1, 2]));
+    wait_for_count(&node, "pageview", 2).await;
+    assert_eq!(metrics_of_today(&node, &["visitors", "pageviews"]).await, json!([1, 2]));
     let log = std::fs::read_to_string(log.path()).unwrap();
     assert_eq!(log.matches("X-Forwarded-For").count(), 1, "{log}");
     let status = String::from_utf8(node.cli(&["status"]).stdout).unwrap();
@@ -83,7 +83,7 @@ async fn administrators_learn_of_a_proxy_that_is_not_trusted() {
 }
 
 #[tokio::test]
-async fn the_proxy_protocol_tells_visitors_apart() {
+async fn proxy_protocol_distinguishes_visitors() {
     let environment = [
         ("RINGTAIL_TRUSTED_PROXIES", "[127.0.0.0/8]"),
         ("RINGTAIL_PROXY_PROTOCOL", "true"),
@@ -108,16 +108,16 @@ async fn the_proxy_protocol_tells_visitors_apart() {
         proxy
             .write_all(&[header, request.as_bytes()].concat())
             .unwrap();
-        let mut answer = String::new();
-        proxy.read_to_string(&mut answer).unwrap();
-        assert!(answer.starts_with("HTTP/1.1 202"), "{answer}");
+        let mut response = String::new();
+        proxy.read_to_string(&mut response).unwrap();
+        assert!(response.starts_with("HTTP/1.1 202"), "{response}");
     }
-    until_counted(&node, "pageview", 3).await;
-    assert_eq!(day(&node, &["visitors", "pageviews"]).await, json!([3, 3]));
+    wait_for_count(&node, "pageview", 3).await;
+    assert_eq!(metrics_of_today(&node, &["visitors", "pageviews"]).await, json!([3, 3]));
 }
 
 #[tokio::test]
-async fn parts_that_are_not_understood_cost_no_event_and_are_shown() {
+async fn invalid_fields_are_reported_without_dropping_the_event() {
     let node = TestNode::start();
     add_shop(&node).await;
     for money in [
@@ -129,8 +129,8 @@ async fn parts_that_are_not_understood_cost_no_event_and_are_shown() {
         let purchase = json!({"n": "Purchase", "u": "https://shop.test/", "$": money});
         assert_eq!(beacon(&node, &purchase, &[]).await, 202);
     }
-    until_counted(&node, "Purchase", 4).await;
-    let totals = day(&node, &["events", "total_revenue"]).await;
+    wait_for_count(&node, "Purchase", 4).await;
+    let totals = metrics_of_today(&node, &["events", "total_revenue"]).await;
     assert_eq!(
         (&totals[0], &totals[1]["value"]),
         (&json!(4), &json!(1057.0))
@@ -140,20 +140,20 @@ async fn parts_that_are_not_understood_cost_no_event_and_are_shown() {
 }
 
 #[tokio::test]
-async fn an_order_counts_once_by_its_number_and_is_found_by_it() {
+async fn order_number_deduplicates_and_finds_an_event() {
     let node = TestNode::start();
     add_shop(&node).await;
     for name in ["Purchase", "Purchase", "Refund"] {
         let event = json!({"n": name, "u": "https://shop.test/", "id": 1001});
         assert_eq!(beacon(&node, &event, &[]).await, 202);
     }
-    until_counted(&node, "Refund", 1).await;
-    assert_eq!(day(&node, &["events"]).await, json!([2]));
+    wait_for_count(&node, "Refund", 1).await;
+    assert_eq!(metrics_of_today(&node, &["events"]).await, json!([2]));
     let look_up = ["event", "1001", "--site", "shop.test"];
     let found = node.cli(&[look_up.as_slice(), &["--name", "Purchase"]].concat());
     let found = String::from_utf8(found.stdout).unwrap();
     assert!(found.contains("accepted"), "{found}");
     let nameless = node.cli(&look_up);
-    let complaint = String::from_utf8(nameless.stderr).unwrap();
-    assert!(complaint.contains("name is needed"), "{complaint}");
+    let stderr = String::from_utf8(nameless.stderr).unwrap();
+    assert!(stderr.contains("name is needed"), "{stderr}");
 }

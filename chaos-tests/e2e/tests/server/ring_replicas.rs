@@ -1,0 +1,227 @@
+//! Tests of replica counts and status advice when nodes are drained, fail and return.
+
+use std::process::Output;
+
+use reqwest::{Method, StatusCode};
+use serde_json::{Value, json};
+use tokio::time::{Instant, sleep};
+
+use crate::support::{
+    TestNode,
+    ring::{POLL_INTERVAL, TIMEOUT, is_converged, ring_of_three, send, wait_for_count, wait_for_ring},
+};
+
+/// Exit codes of `ringtail status`.
+const AT_RISK: i32 = 11;
+const STOPPED: i32 = 12;
+
+fn text(bytes: &[u8]) -> String {
+    String::from_utf8_lossy(bytes).into_owned()
+}
+
+fn assert_command_fails(node: &TestNode, token: &str, arguments: &[&str], expected: &str) {
+    let output = node.cli_as(token, arguments);
+    let printed = text(&output.stderr);
+    assert_eq!(output.status.code(), Some(4), "{arguments:?}: {printed}");
+    assert!(printed.contains(expected), "{arguments:?}: {printed}");
+}
+
+fn assert_command_succeeds(node: &TestNode, token: &str, arguments: &[&str]) {
+    let output = node.cli_as(token, arguments);
+    assert!(
+        output.status.success(),
+        "{arguments:?}: {}",
+        text(&output.stderr)
+    );
+}
+
+/// Polls `ringtail status` until it exits with this code, and asserts that each call returns quickly.
+async fn wait_for_status_code(node: &TestNode, token: &str, code: i32) -> Output {
+    let started_at = Instant::now();
+    loop {
+        let requested_at = Instant::now();
+        let output = node.cli_as(token, &["status"]);
+        let took = requested_at.elapsed();
+        assert!(took.as_secs() < 5, "the status command took {took:?}");
+        if output.status.code() == Some(code) {
+            return output;
+        }
+        let printed = text(&[output.stdout, output.stderr].concat());
+        assert!(
+            started_at.elapsed() < TIMEOUT,
+            "{:?}, not {code}: {printed}",
+            output.status
+        );
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+async fn wait_until_converged(node: &TestNode, token: &str, voters: usize) {
+    let description = format!("converged on {voters} replicas");
+    wait_for_ring(node, token, &description, |ring| is_converged(ring, voters)).await;
+}
+
+#[tokio::test]
+async fn draining_one_of_three_requires_force_and_leaves_two_replicas() {
+    let (nodes, token) = ring_of_three().await;
+    let status = wait_for_status_code(&nodes[1], &token, 0).await;
+    let printed = text(&status.stdout);
+    let healthy = "All is well: 3 nodes, 3 replicas of each group.\n";
+    assert!(printed.starts_with(healthy), "{printed}");
+
+    let cost = "with 2 active nodes left each group keeps 2 replicas instead of 3";
+    assert_command_fails(&nodes[1], &token, &["drain", "3"], cost);
+    assert_command_fails(
+        &nodes[1],
+        &token,
+        &["drain", "3"],
+        "join another node first",
+    );
+    assert_command_fails(
+        &nodes[1],
+        &token,
+        &["remove", "3"],
+        "join another node first",
+    );
+    // API clients that do not send `force` are rejected too.
+    let path = "/api/v1/ring/nodes/3/drain";
+    let (status, response) = nodes[0].send(Method::POST, path, Some(&token), "").await;
+    assert_eq!(status, StatusCode::CONFLICT, "{response}");
+
+    assert_command_succeeds(&nodes[1], &token, &["drain", "3", "--force"]);
+    wait_until_converged(&nodes[0], &token, 2).await;
+    let status = wait_for_status_code(&nodes[0], &token, AT_RISK).await;
+    let printed = text(&status.stdout);
+    assert!(printed.contains("5 of 5 groups have fewer replicas"), "{printed}");
+    assert_command_succeeds(&nodes[1], &token, &["activate", "3"]);
+    wait_until_converged(&nodes[0], &token, 3).await;
+    wait_for_status_code(&nodes[0], &token, 0).await;
+}
+
+#[tokio::test]
+async fn dead_node_causes_no_loss_of_live_replicas_and_can_rejoin() {
+    let (mut nodes, token) = ring_of_three().await;
+    wait_for_ring(&nodes[1], &token, "reporting all nodes", |ring| {
+        let mut nodes = ring["nodes"].as_array().unwrap().iter();
+        nodes.all(|node| node["disk_free_bytes"].is_number())
+    })
+    .await;
+    let data = nodes.pop().unwrap().kill();
+    let status = wait_for_status_code(&nodes[1], &token, AT_RISK).await;
+    let advice =
+        "1 of 3 nodes does not answer: the next loss stops counting. Start node 3 or join another.";
+    let printed = text(&status.stdout);
+    assert_eq!(printed.lines().next(), Some(advice), "{printed}");
+    assert_eq!(text(&status.stderr), "");
+    let json = nodes[1].cli_as(&token, &["status", "--json"]);
+    let json: Value = serde_json::from_slice(&json.stdout).unwrap();
+    assert_eq!(json["summary"]["text"], json!(advice));
+    assert_eq!(json["summary"]["condition"], json!("at_risk"));
+    let finding = json!({
+        "kind": "silent", "nodes": [3], "nodes_all": 3, "groups_stopped": 0, "groups_all": 5, "can_spare_one": false,
+    });
+    assert_eq!(json["summary"]["findings"], json!([finding]));
+    let ring = &json["ring"];
+    for (node, is_heard) in [(0, true), (1, true), (2, false)] {
+        let node = &ring["nodes"][node];
+        assert_eq!(node["heard"], json!(is_heard), "{node}");
+        assert_eq!(node["disk_full"], json!(false), "{node}");
+        assert!(node["answered"].is_string(), "{node}");
+    }
+    for group in ring["groups"].as_array().unwrap() {
+        assert_eq!(group["lacks_replicas"], json!(true), "{group}");
+    }
+    assert_command_fails(
+        &nodes[0],
+        &token,
+        &["remove", "3"],
+        "join another node first",
+    );
+    assert_command_fails(
+        &nodes[0],
+        &token,
+        &["drain", "3"],
+        "join another node first",
+    );
+
+    assert_command_succeeds(&nodes[0], &token, &["drain", "3", "--force", "--no-wait"]);
+    wait_until_converged(&nodes[0], &token, 2).await;
+    // After reactivation the groups keep two voters, so nothing waits for the dead node.
+    assert_command_succeeds(&nodes[0], &token, &["activate", "3"]);
+    wait_until_converged(&nodes[0], &token, 2).await;
+    wait_for_metric(&nodes[0], "ringtail_replicate_underreplicated_groups 5").await;
+    wait_for_metric(
+        &nodes[0],
+        &format!("ringtail_replicate_ring_condition {AT_RISK}"),
+    )
+    .await;
+
+    // The node starts with its old replicas and learns during startup that they were removed.
+    assert_command_succeeds(&nodes[0], &token, &["drain", "3", "--force", "--no-wait"]);
+    nodes.push(TestNode::start_in(data, &[]));
+    assert_command_succeeds(&nodes[0], &token, &["activate", "3"]);
+    for node in &nodes {
+        wait_until_converged(node, &token, 3).await;
+    }
+    wait_for_metric(&nodes[0], "ringtail_replicate_underreplicated_groups 0").await;
+}
+
+async fn wait_for_metric(node: &TestNode, line: &str) {
+    let started_at = Instant::now();
+    loop {
+        let (_, metrics) = node.send(Method::GET, "/metrics", None, "").await;
+        let metrics = metrics.as_str().unwrap();
+        if metrics.lines().any(|found| found == line) {
+            return;
+        }
+        assert!(started_at.elapsed() < TIMEOUT, "no {line}: {metrics}");
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+#[tokio::test]
+async fn without_a_quorum_status_responds_quickly_and_results_are_marked_stale() {
+    let (mut nodes, token) = ring_of_three().await;
+    for number in 0..10 {
+        send(&nodes[0], &token, number).await;
+    }
+    wait_for_count(&nodes[0], &token, 10).await;
+    drop(nodes.pop().unwrap().kill());
+    drop(nodes.pop().unwrap().kill());
+    let status = wait_for_status_code(&nodes[0], &token, STOPPED).await;
+    let printed = text(&status.stdout);
+    let expected = "2 of 3 nodes do not answer: nothing new is counted, events wait on disk. Start node 2 or 3.";
+    assert_eq!(printed.lines().next(), Some(expected), "{printed}");
+    let query = "query --site ring.test --metrics pageviews --range all";
+    let query: Vec<&str> = query.split(' ').collect();
+    for arguments in [&query[..], &[&query[..], &["--csv"]].concat()] {
+        let started_at = Instant::now();
+        loop {
+            let output = nodes[0].cli(arguments);
+            assert!(text(&output.stdout).contains("10"), "{output:?}");
+            if text(&output.stderr).starts_with("warning: old numbers, they stand at 20") {
+                break;
+            }
+            assert!(started_at.elapsed() < TIMEOUT, "{output:?}");
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+    // Results become stale a few seconds before the node considers itself isolated.
+    let started_at = Instant::now();
+    loop {
+        let printed = text(&nodes[0].cli(&["site", "add", "late.test"]).stderr);
+        if printed.contains("most nodes of the ring do not answer") {
+            break;
+        }
+        assert!(started_at.elapsed() < TIMEOUT, "{printed}");
+    }
+}
+
+#[tokio::test]
+async fn status_reports_a_full_disk_first() {
+    let reserve = [("RINGTAIL_DISK_RESERVE_BYTES", "1000000000000000")];
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &reserve);
+    let status = wait_for_status_code(&node, &node.token(), STOPPED).await;
+    let printed = text(&status.stdout);
+    assert!(printed.starts_with("No disk has room for events"), "{printed}");
+}
