@@ -6,4 +6,4 @@
 pub mod ring;
 pub mod run;
 pub mod steady;
-mod watch;
+mod monotonic_reads;

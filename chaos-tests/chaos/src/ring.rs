@@ -1,14 +1,14 @@
-//! A ring of real processes under faults: its network, its disks, its clocks, and what has to hold all the same.
+//! A ring of real processes under network, disk and clock faults, and the checks of its guarantees.
 //!
-//! Nodes have slots, 1 and up: a place in the network with a fixed address and a disk. A node that lost its data comes
-//! back at the same slot under a new id.
+//! Each node occupies a slot, numbered from 1, that has a fixed network address and a disk. A node that lost its data
+//! returns in the same slot with a new node id.
 
 mod bucket;
 mod check;
 mod cluster;
 mod fault;
 mod history;
-mod lives;
+mod lifecycle;
 mod network;
 mod probe;
 mod proxies;
@@ -17,16 +17,16 @@ mod round;
 pub mod sandbox;
 mod volume;
 
-pub use cluster::{Ring, RingOptions};
-pub use fault::{Fault, FaultKind};
-pub use report::{FaultRow, Report};
-pub use round::{RoundOptions, run};
+pub use cluster::{TestRing, TestRingOptions};
+pub use fault::{RingFault, FaultKind};
+pub use report::{FaultStats, ChaosReport};
+pub use round::{ChaosRoundOptions, run};
 
-/// Every node's port of HTTP, at its own address.
+/// The HTTP port of every node, at its own address.
 const HTTP_PORT: u16 = 8080;
-/// Every node's port of gRPC.
+/// The gRPC port of every node.
 const GRPC_PORT: u16 = 7001;
-/// Every node's port for its peers.
+/// The peer port of every node.
 const PEER_PORT: u16 = 7000;
-/// The port of the proxy before it, where there is one.
+/// The port of the proxy in front of the peer port, if there is one.
 const PROXY_PORT: u16 = 7010;

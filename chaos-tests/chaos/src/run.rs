@@ -1,4 +1,4 @@
-//! One run: load, kills, restarts, then every promise is checked.
+//! One single-node run: sends load, kills and restarts the node, and checks every guarantee.
 
 mod check;
 mod read;
@@ -19,7 +19,7 @@ use tokio::{
     time::sleep,
 };
 
-use crate::watch::watch_counts;
+use crate::monotonic_reads::watch_counts;
 use ringtail_harness::{
     checkers::Violation,
     client::TestClient,
@@ -27,50 +27,50 @@ use ringtail_harness::{
     workload::{WorkloadDriver, WorkloadDriverOptions, NodeEndpoint, WorkloadOptions, EventLedger, EventOutcome, WorkloadSite},
 };
 
-pub use read::Reader;
+pub use read::CountReader;
 
-/// A node must be ready again after this.
+/// The maximum time for a node to become ready after a restart.
 pub const RESTART_MAX: Duration = Duration::from_secs(5);
-/// Batches that each life of the node must acknowledge before it is killed, so that each one matters.
+/// The number of batches that the node must acknowledge before each kill, so that every kill has data at stake.
 const ACKNOWLEDGED_MIN: u64 = 10;
 
-/// How a run is made.
+/// Options for a single-node run.
 #[derive(Clone, Debug)]
-pub struct RunOptions {
-    /// Decides the plan and the moments.
+pub struct KillRunOptions {
+    /// Determines the workload and the timing of the kills.
     pub seed: u64,
-    /// How often the node is killed at least.
+    /// The minimum number of kills.
     pub kills: u32,
-    /// The run goes on killing until so much time has passed.
-    pub lasting: Duration,
-    /// Batches started each second.
+    /// The minimum time for which the kills continue.
+    pub duration: Duration,
+    /// The number of batches started per second.
     pub batches_per_second: u32,
-    /// How to start the node.
+    /// The options for starting the node.
     pub node: TestNodeOptions,
 }
 
-/// What a run found.
+/// The results of a single-node run.
 #[derive(Debug)]
-pub struct Report {
-    /// The seed.
+pub struct KillRunReport {
+    /// The seed of the run.
     pub seed: u64,
-    /// How often the node was killed.
+    /// The number of kills.
     pub kills: u32,
-    /// Events by what the clients know, and answers that said "duplicate".
+    /// The number of acknowledged events.
     pub acknowledged: usize,
-    /// Events whose answer never came.
+    /// The number of events that got no response.
     pub unknown: usize,
-    /// Unknown events that are counted.
+    /// The number of unknown events that were counted.
     pub unknown_counted: usize,
-    /// Duplicates that the node found.
+    /// The number of duplicates that the node detected.
     pub duplicates: u64,
-    /// The slowest restart.
+    /// The duration of the slowest restart.
     pub restart_max: Duration,
-    /// Broken promises.
+    /// The violated guarantees.
     pub violations: Vec<Violation>,
 }
 
-impl fmt::Display for Report {
+impl fmt::Display for KillRunReport {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(
             formatter,
@@ -87,17 +87,17 @@ impl fmt::Display for Report {
             writeln!(formatter, "  {violation}")?;
         }
         if !self.violations.is_empty() {
-            writeln!(formatter, "  {} violations in all", self.violations.len())?;
+            writeln!(formatter, "  {} violations in total", self.violations.len())?;
         }
         Ok(())
     }
 }
 
-/// Loads, kills, restarts and checks.
+/// Sends load, kills and restarts the node, and checks the counts.
 ///
 /// # Errors
-/// When the node does something that no checker has a word for: it ends by itself, refuses to start, never answers.
-pub async fn run(options: RunOptions) -> anyhow::Result<Report> {
+/// Fails if the node misbehaves in a way that no checker covers: it exits by itself, fails to start or never responds.
+pub async fn run(options: KillRunOptions) -> anyhow::Result<KillRunReport> {
     let sites = WorkloadSite::standard_sites();
     let node = WorkloadNode::start(options.node.clone()).await?;
     let mut keys = HashMap::new();
@@ -107,7 +107,7 @@ pub async fn run(options: RunOptions) -> anyhow::Result<Report> {
             node.add_site(&site.domain, site.timezone).await?,
         );
     }
-    let reader = Reader::new(TestClient::new()?, node.admin_token()?);
+    let reader = CountReader::new(TestClient::new()?, node.admin_token()?);
     let (endpoint, endpoint_seen) = watch::channel(vec![endpoint_of(&node, 0)]);
     let mut driver = WorkloadDriver::start(
         WorkloadDriverOptions {
@@ -130,7 +130,7 @@ pub async fn run(options: RunOptions) -> anyhow::Result<Report> {
     let ledger = driver.finish().await?;
     drop(stop_watching);
     let mut violations = watcher.await?.violations;
-    // A drain writes everything down; what comes back is the checkpoint's word, not the memory's.
+    // A graceful restart checkpoints everything, so the checks read persisted state and not memory.
     let node = WorkloadNode::start(node.terminate().await?).await?;
     restarts.push(node.ready_after);
     let checked = reader.check(&node.http, &sites, &ledger).await?;
@@ -139,7 +139,7 @@ pub async fn run(options: RunOptions) -> anyhow::Result<Report> {
     let slow = restarts.iter().filter(|took| **took > RESTART_MAX);
     violations.extend(slow.map(|&took| Violation::SlowRestart { took }));
     let ledger = ledger.lock();
-    Ok(Report {
+    Ok(KillRunReport {
         seed: options.seed,
         kills,
         acknowledged: ledger.count(&EventOutcome::Acknowledged),
@@ -151,11 +151,11 @@ pub async fn run(options: RunOptions) -> anyhow::Result<Report> {
     })
 }
 
-/// A fresh run in a fresh folder, with the command that repeats it when it fails.
+/// Performs a run in a new subfolder. An error includes the command that repeats the run.
 ///
 /// # Errors
 /// See [`run`].
-pub async fn run_in(folder: &Path, mut options: RunOptions) -> anyhow::Result<Report> {
+pub async fn run_in(folder: &Path, mut options: KillRunOptions) -> anyhow::Result<KillRunReport> {
     options.node.data_dir = folder.join(format!("seed-{}", options.seed));
     let replay = options.replay_command();
     run(options)
@@ -163,51 +163,51 @@ pub async fn run_in(folder: &Path, mut options: RunOptions) -> anyhow::Result<Re
         .with_context(|| format!("repeat with `{replay}`"))
 }
 
-impl RunOptions {
-    /// The command that repeats a run: the same plan, for at least as long.
+impl KillRunOptions {
+    /// Returns the command that repeats this run with the same plan, for at least as long.
     #[must_use]
     pub fn replay_command(&self) -> String {
         format!(
             "cargo xtask chaos --nodes 1 --seed {} --minutes {} --batches-per-second {}",
             self.seed,
-            whole_minutes(self.lasting),
+            whole_minutes(self.duration),
             self.batches_per_second
         )
     }
 }
 
-/// Minutes that are long enough for this.
-pub(crate) fn whole_minutes(lasting: Duration) -> u64 {
-    lasting.as_millis().div_ceil(60_000).max(1) as u64
+/// Rounds a duration up to whole minutes, at least one.
+pub(crate) fn whole_minutes(duration: Duration) -> u64 {
+    duration.as_millis().div_ceil(60_000).max(1) as u64
 }
 
-fn endpoint_of(node: &WorkloadNode, life: u32) -> NodeEndpoint {
+fn endpoint_of(node: &WorkloadNode, incarnation: u32) -> NodeEndpoint {
     NodeEndpoint {
         http: node.http.clone(),
         grpc: node.grpc.clone(),
-        incarnation: life,
+        incarnation,
     }
 }
 
 async fn kill_and_restart(
-    options: &RunOptions,
+    options: &KillRunOptions,
     mut node: WorkloadNode,
     endpoint: &watch::Sender<Vec<NodeEndpoint>>,
     driver: &mut WorkloadDriver,
 ) -> anyhow::Result<(WorkloadNode, u32, Vec<Duration>)> {
-    // Another stream of randomness than the plan's.
+    // Use a different random stream than the workload plan.
     let mut random = ChaCha8Rng::seed_from_u64(options.seed.wrapping_add(1));
     let started = Instant::now();
     let mut restarts = Vec::new();
     let mut kills = 0;
-    while kills < options.kills || started.elapsed() < options.lasting {
+    while kills < options.kills || started.elapsed() < options.duration {
         driver.wait_for_acknowledgements(ACKNOWLEDGED_MIN).await?;
-        // The random moment itself; nothing is awaited here.
+        // This sleep only randomizes the moment of the kill.
         sleep(Duration::from_millis(random.random_range(0..800))).await;
-        let again = node.kill().await?;
+        let node_options = node.kill().await?;
         endpoint.send_replace(Vec::new());
         kills += 1;
-        node = WorkloadNode::start(again).await?;
+        node = WorkloadNode::start(node_options).await?;
         restarts.push(node.ready_after);
         endpoint.send_replace(vec![endpoint_of(&node, kills)]);
     }
@@ -215,7 +215,7 @@ async fn kill_and_restart(
     Ok((node, kills, restarts))
 }
 
-/// Events of counted batches whose answer never came.
+/// Returns the number of events that got no response but whose batch was counted.
 fn unknown_counted(ledger: &EventLedger, present: &BTreeSet<u64>) -> usize {
     let batches = ledger.entries().map(|entry| &entry.batch);
     let counted = batches.filter(|batch| present.contains(&batch.number));

@@ -1,11 +1,11 @@
-//! A site with a few batches, all acknowledged, none late: what must still be there after whatever a test does.
+//! A baseline site with a few acknowledged, non-late batches, which must survive any fault that a test injects.
 
 use std::collections::BTreeMap;
 
 use anyhow::ensure;
 use jiff::Timestamp;
 
-use crate::run::Reader;
+use crate::run::CountReader;
 use ringtail_harness::{
     checkers::{check_site_counts, check_pages, predict_counts},
     client::TestClient,
@@ -13,22 +13,22 @@ use ringtail_harness::{
     workload::{WorkloadGenerator, WorkloadOptions, EventLedger, WorkloadSite},
 };
 
-/// One site, one client that waits for each answer.
+/// One site with one client that waits for each response.
 #[derive(Debug)]
-pub struct Steady {
+pub struct BaselineSite {
     site: WorkloadSite,
     key: String,
     client: TestClient,
-    reader: Reader,
+    reader: CountReader,
     generator: WorkloadGenerator,
     ledger: EventLedger,
 }
 
-impl Steady {
+impl BaselineSite {
     /// Adds the site to a node.
     ///
     /// # Errors
-    /// When the node refuses.
+    /// Fails if the node rejects the request.
     pub async fn start(node: &WorkloadNode) -> anyhow::Result<Self> {
         let site = WorkloadSite {
             domain: "steady.example".to_owned(),
@@ -44,7 +44,7 @@ impl Steady {
         };
         Ok(Self {
             key: node.add_site(&site.domain, site.timezone).await?,
-            reader: Reader::new(client.clone(), node.admin_token()?),
+            reader: CountReader::new(client.clone(), node.admin_token()?),
             client,
             generator: WorkloadGenerator::new(plan),
             ledger: EventLedger::default(),
@@ -52,30 +52,30 @@ impl Steady {
         })
     }
 
-    /// Sends batches one after the other.
+    /// Sends batches one after another.
     ///
     /// # Errors
-    /// When one is not acknowledged; that one is unknown from now on.
+    /// Fails if a batch is not acknowledged. That batch's outcome is then unknown.
     pub async fn send(&mut self, node: &WorkloadNode, batches: usize) -> anyhow::Result<()> {
         for batch in self.generator.by_ref().take(batches) {
             self.ledger.record_attempt(&batch);
-            let answer = self.client.send(&node.http, &self.key, &batch).await?;
-            self.ledger.record_response(&batch, &answer);
+            let response = self.client.send(&node.http, &self.key, &batch).await?;
+            self.ledger.record_response(&batch, &response);
         }
         Ok(())
     }
 
-    /// Everything acknowledged is counted once, and the visits are those predicted.
+    /// Checks that every acknowledged event is counted once and that the visits match the prediction.
     ///
     /// # Errors
-    /// When a promise is broken, with all that was found.
+    /// Fails with all violations found, if there are any.
     pub async fn check(&self, node: &WorkloadNode) -> anyhow::Result<()> {
         let pages: BTreeMap<_, _> = self.reader.pages(&node.http, &self.site).await?;
         let (mut violations, present) = check_pages(&self.ledger, &pages);
         let batches = self.ledger.entries().map(|entry| &entry.batch);
         let counted = batches.filter(|batch| present.contains(&batch.number));
         let predicted = predict_counts(&self.site, counted);
-        let numbers = self.reader.numbers(&node.http, &self.site).await?;
+        let numbers = self.reader.site_counts(&node.http, &self.site).await?;
         violations.extend(check_site_counts(&self.site.domain, &predicted, &numbers));
         let found: Vec<String> = violations.iter().map(ToString::to_string).collect();
         ensure!(found.is_empty(), "{}", found.join("\n"));

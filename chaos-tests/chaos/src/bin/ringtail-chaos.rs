@@ -1,9 +1,9 @@
-//! The long form of the chaos tests: round after round, each with its own seed, until the time is over.
+//! The long-running chaos test: runs rounds, each with its own seed, until the time is up.
 
 #![allow(
     clippy::print_stdout,
     clippy::print_stderr,
-    reason = "a command line tool speaks to its terminal"
+    reason = "a command-line tool prints to its terminal"
 )]
 
 use std::{
@@ -15,66 +15,66 @@ use std::{
 use clap::Parser;
 use ringtail_chaos::{
     ring::{
-        self, FaultKind, Report, RingOptions, RoundOptions,
+        self, FaultKind, ChaosReport, TestRingOptions, ChaosRoundOptions,
         sandbox::{self, Sandbox},
     },
-    run::{RunOptions, random_seed, run_in},
+    run::{KillRunOptions, random_seed, run_in},
 };
 use ringtail_harness::process::{TestNodeOptions, binary};
 use tokio::signal::unix::{SignalKind, signal};
 
-/// One run kills for so long; a long command is many runs.
-const RUN_LASTING: Duration = Duration::from_secs(60);
-/// One ring lives for so long: its sites must stay small enough to be read page by page.
-const ROUND_LASTING: Duration = Duration::from_secs(240);
+/// The duration of one single-node run. A longer command performs several runs.
+const RUN_DURATION: Duration = Duration::from_secs(60);
+/// The lifetime of one ring. Its sites must stay small enough to be checked page by page.
+const ROUND_DURATION: Duration = Duration::from_secs(240);
 
 #[derive(Clone, Debug, PartialEq, Parser)]
 struct Arguments {
-    /// Seed of the first round; the next ones count up.
+    /// Seed of the first round. Later rounds increment it.
     #[arg(long)]
     seed: Option<u64>,
-    /// How long to go on.
+    /// Total duration in minutes.
     #[arg(long, default_value_t = 10)]
     minutes: u64,
-    /// So many rings, each with a seed of its own, which share the minutes; else as many as the minutes allow.
+    /// Number of rounds, each with its own ring and seed, that share the total duration. The default is as many as fit.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
     rounds: Option<u32>,
-    /// Nodes of the ring; 1 kills and restarts a single node.
+    /// Number of nodes in the ring. With 1, a single node is killed and restarted.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=9))]
     nodes: u8,
-    /// Only this fault; may be repeated.
+    /// Inject only this fault. Can be repeated.
     #[arg(long, value_name = "NAME", value_parser = fault)]
     fault: Vec<FaultKind>,
-    /// Each fault once a round, in the order given, however long it takes.
+    /// Inject each fault once per round, in the given order, however long that takes.
     #[arg(long)]
     once: bool,
-    /// No namespaces, also where they are permitted.
+    /// Do not use network namespaces, even if they are permitted.
     #[arg(long)]
     loopback: bool,
-    /// The report as JSON.
+    /// Print the report as JSON.
     #[arg(long)]
     json: bool,
-    /// Partition groups of the ring.
+    /// Number of partitions in the ring.
     #[arg(long, default_value_t = 16)]
     partitions: u32,
-    /// Batches started each second. Each has a page of its own, and the checks read fewer than 10,000 of a site.
+    /// Batches started per second. Each batch has its own page, and the checks read fewer than 10,000 pages per site.
     #[arg(long, default_value_t = 30)]
     batches_per_second: u32,
-    /// After a heal every partition must acknowledge by quorum within so many seconds.
+    /// Maximum time in seconds after a fault is healed until every partition acknowledges by quorum.
     #[arg(long, default_value_t = 15)]
     live_seconds_max: u64,
-    /// Lines of an access log that are imported before the first fault, so that snapshots have many parts.
+    /// Number of access log lines imported before the first fault, so that snapshots have many chunks.
     #[arg(long, default_value_t = 200_000)]
     history_lines: u64,
 }
 
 impl Arguments {
-    /// A round as it is told here, with its nodes in this folder.
-    fn round(&self, place: Sandbox, binary: PathBuf, folder: PathBuf) -> RoundOptions {
-        RoundOptions {
+    /// Returns the options of a round with these arguments, with its nodes in `folder`.
+    fn round(&self, sandbox_kind: Sandbox, binary: PathBuf, folder: PathBuf) -> ChaosRoundOptions {
+        ChaosRoundOptions {
             seed: self.seed.unwrap_or_default(),
-            ring: RingOptions {
-                sandbox: place,
+            ring: TestRingOptions {
+                sandbox: sandbox_kind,
                 nodes: self.nodes,
                 partitions: self.partitions,
                 binary,
@@ -82,7 +82,7 @@ impl Arguments {
                 folder,
             },
             faults: self.faults(),
-            lasting: None,
+            duration: None,
             batches_per_second: self.batches_per_second,
             live_after_max: Duration::from_secs(self.live_seconds_max),
             history_lines: self.history_lines,
@@ -100,12 +100,12 @@ impl Arguments {
 fn fault(name: &str) -> Result<FaultKind, String> {
     let names: Vec<&str> = FaultKind::ALL.iter().map(|kind| kind.name()).collect();
     let unknown = || format!("known faults: {}", names.join(", "));
-    FaultKind::named(name).ok_or_else(unknown)
+    FaultKind::from_name(name).ok_or_else(unknown)
 }
 
 fn main() -> anyhow::Result<ExitCode> {
     let arguments = Arguments::parse();
-    let place = if arguments.nodes == 1 {
+    let sandbox_kind = if arguments.nodes == 1 {
         Sandbox::Loopback
     } else {
         sandbox::enter(!arguments.loopback)?
@@ -118,11 +118,11 @@ fn main() -> anyhow::Result<ExitCode> {
         let mut terminate = signal(SignalKind::terminate())?;
         let run = async {
             match arguments.nodes {
-                1 => single(&arguments).await,
-                _ => rounds(&arguments, place).await,
+                1 => run_single_node(&arguments).await,
+                _ => run_rounds(&arguments, sandbox_kind).await,
             }
         };
-        // Whatever was started ends with the values that are dropped here.
+        // Dropping the future stops all processes that it started.
         tokio::select! {
             code = run => code,
             _ = interrupt.recv() => Ok(ExitCode::FAILURE),
@@ -131,39 +131,39 @@ fn main() -> anyhow::Result<ExitCode> {
     })
 }
 
-/// Rings under faults.
-async fn rounds(arguments: &Arguments, place: Sandbox) -> anyhow::Result<ExitCode> {
+/// Runs rounds of rings under faults.
+async fn run_rounds(arguments: &Arguments, sandbox_kind: Sandbox) -> anyhow::Result<ExitCode> {
     let folder = sandbox::folder()?;
     let started = Instant::now();
-    let whole = Duration::from_secs(60 * arguments.minutes);
+    let total = Duration::from_secs(60 * arguments.minutes);
     let seed = arguments.seed.unwrap_or_else(random_seed);
-    let (faults, left_out): (Vec<_>, Vec<_>) = arguments
+    let (faults, skipped): (Vec<_>, Vec<_>) = arguments
         .faults()
         .into_iter()
-        .partition(|kind| kind.missing(place).is_none());
-    let left_out = left_out.into_iter();
-    let mut report = Report {
+        .partition(|kind| kind.unavailable_reason(sandbox_kind).is_none());
+    let skipped = skipped.into_iter();
+    let mut report = ChaosReport {
         seed,
-        place: place.describe(),
-        left_out: left_out
-            .filter_map(|kind| Some((kind, kind.missing(place)?)))
+        sandbox: sandbox_kind.describe(),
+        skipped: skipped
+            .filter_map(|kind| Some((kind, kind.unavailable_reason(sandbox_kind)?)))
             .collect(),
-        ..Report::default()
+        ..ChaosReport::default()
     };
-    anyhow::ensure!(!faults.is_empty(), "no fault can be tried here: {report}");
-    eprintln!("seed {seed}, {}", report.place);
+    anyhow::ensure!(!faults.is_empty(), "no fault can be injected here: {report}");
+    eprintln!("seed {seed}, {}", report.sandbox);
     let mut round: u32 = 0;
     loop {
-        let lasting = match arguments.rounds {
-            Some(rounds) => whole / rounds,
-            None => ROUND_LASTING.min(whole.saturating_sub(started.elapsed())),
+        let duration = match arguments.rounds {
+            Some(rounds) => total / rounds,
+            None => ROUND_DURATION.min(total.saturating_sub(started.elapsed())),
         };
-        let options = RoundOptions {
+        let options = ChaosRoundOptions {
             seed: seed + u64::from(round),
             faults: faults.clone(),
-            lasting: (!arguments.once).then_some(lasting),
+            duration: (!arguments.once).then_some(duration),
             ..arguments.round(
-                place,
+                sandbox_kind,
                 binary()?,
                 folder.path().join(format!("round{round}")),
             )
@@ -171,12 +171,12 @@ async fn rounds(arguments: &Arguments, place: Sandbox) -> anyhow::Result<ExitCod
         std::fs::create_dir(&options.ring.folder)?;
         let outcome = ring::run(&options, &mut report).await;
         if outcome.is_err() || !report.violations.is_empty() {
-            let kept = sandbox::keep_words(&options.ring.folder, options.seed)?;
-            eprintln!("what the nodes said is kept in {}", kept.display());
+            let kept = sandbox::save_node_logs(&options.ring.folder, options.seed)?;
+            eprintln!("the node logs are kept in {}", kept.display());
         }
         let is_over = match arguments.rounds {
             Some(rounds) => round + 1 >= rounds,
-            None => arguments.once || started.elapsed() >= whole,
+            None => arguments.once || started.elapsed() >= total,
         };
         if outcome.is_err() || !report.violations.is_empty() || is_over {
             let is_good = outcome.is_ok() && report.violations.is_empty();
@@ -199,7 +199,7 @@ async fn rounds(arguments: &Arguments, place: Sandbox) -> anyhow::Result<ExitCod
     }
 }
 
-fn print(arguments: &Arguments, report: &Report) {
+fn print(arguments: &Arguments, report: &ChaosReport) {
     if arguments.json {
         println!("{}", report.json());
     } else {
@@ -207,17 +207,17 @@ fn print(arguments: &Arguments, report: &Report) {
     }
 }
 
-/// One node that is killed and restarted.
-async fn single(arguments: &Arguments) -> anyhow::Result<ExitCode> {
+/// Repeatedly kills and restarts a single node.
+async fn run_single_node(arguments: &Arguments) -> anyhow::Result<ExitCode> {
     let started = Instant::now();
     let mut seed = arguments.seed.unwrap_or_else(random_seed);
     let folder = tempfile::tempdir()?;
     loop {
         let left = Duration::from_secs(60 * arguments.minutes).saturating_sub(started.elapsed());
-        let options = RunOptions {
+        let options = KillRunOptions {
             seed,
             kills: 1,
-            lasting: RUN_LASTING.min(left),
+            duration: RUN_DURATION.min(left),
             batches_per_second: arguments.batches_per_second,
             node: TestNodeOptions::new(folder.path())?,
         };
@@ -242,20 +242,20 @@ async fn single(arguments: &Arguments) -> anyhow::Result<ExitCode> {
 mod tests {
     use super::*;
 
-    fn check(line: &str, lasting: Option<Duration>) {
+    fn check(line: &str, duration: Option<Duration>) {
         let parse = |line: &str| Arguments::try_parse_from(line.split_whitespace().skip(2));
-        let original = parse(line).expect("it is a command");
-        let options = RoundOptions {
-            lasting,
+        let original = parse(line).expect("the command line is valid");
+        let options = ChaosRoundOptions {
+            duration,
             ..original.round(Sandbox::Loopback, PathBuf::new(), PathBuf::new())
         };
         let again = options.replay_command();
-        let parsed = parse(&again).expect("it is a command");
+        let parsed = parse(&again).expect("the command line is valid");
         assert_eq!(parsed, original, "{again}");
     }
 
     #[test]
-    fn the_replay_command_says_everything_that_makes_the_plan() {
+    fn replay_command_reproduces_all_options_of_the_plan() {
         let most = "cargo xtask chaos --seed 7 --nodes 5 --partitions 4 --batches-per-second 20 \
                     --live-seconds-max 60 --history-lines 1000 --loopback";
         let round = Some(Duration::from_secs(170));

@@ -1,4 +1,5 @@
-//! A bucket that all nodes share, and that can refuse them: a real S3 server in this process, over a folder.
+//! A bucket that all nodes share and that can be made to reject requests: a real in-process S3 server backed by a
+//! folder.
 
 use std::{fs, path::Path, sync::Arc};
 
@@ -20,37 +21,37 @@ const BUCKET: &str = "archive";
 const KEY: &str = "key";
 const SECRET: &str = "secret";
 
-/// Serves on loopback until it is dropped.
+/// An S3 server that serves on loopback until it is dropped.
 #[derive(Debug)]
-pub(super) struct Bucket {
+pub(super) struct TestBucket {
     port: u16,
-    refusal: Arc<Mutex<Option<S3ErrorCode>>>,
+    rejection: Arc<Mutex<Option<S3ErrorCode>>>,
     _tasks: JoinSet<()>,
 }
 
-struct Door(Arc<Mutex<Option<S3ErrorCode>>>);
+struct RejectingAccess(Arc<Mutex<Option<S3ErrorCode>>>);
 
 #[async_trait]
-impl S3Access for Door {
+impl S3Access for RejectingAccess {
     async fn check(&self, _request: &mut S3AccessContext<'_>) -> S3Result<()> {
         match self.0.lock().clone() {
-            Some(refusal) => Err(refusal.into()),
+            Some(rejection) => Err(rejection.into()),
             None => Ok(()),
         }
     }
 }
 
-impl Bucket {
-    /// Starts with an empty bucket in this folder.
+impl TestBucket {
+    /// Starts the server with an empty bucket in this folder.
     pub(super) async fn start(folder: &Path) -> anyhow::Result<Self> {
         let root = folder.join("buckets");
         fs::create_dir_all(root.join(BUCKET))?;
         let files = s3s_fs::FileSystem::new(&root)
             .map_err(|error| anyhow::anyhow!("no bucket in {}: {error:?}", root.display()))?;
-        let refusal = Arc::default();
+        let rejection = Arc::default();
         let mut service = S3ServiceBuilder::new(files);
         service.set_auth(SimpleAuth::from_single(KEY, SECRET));
-        service.set_access(Door(Arc::clone(&refusal)));
+        service.set_access(RejectingAccess(Arc::clone(&rejection)));
         let service = service.build();
         let listener = TcpListener::bind(("127.0.0.1", 0)).await?;
         let port = listener.local_addr()?.port();
@@ -61,7 +62,7 @@ impl Bucket {
                 let service = service.clone();
                 connections.spawn(async move {
                     let server = Builder::new(TokioExecutor::new());
-                    // A node that hangs up is no news.
+                    // Disconnects by nodes are expected.
                     let _ = server.serve_connection(TokioIo::new(socket), service).await;
                 });
                 while connections.try_join_next().is_some() {}
@@ -69,17 +70,17 @@ impl Bucket {
         });
         Ok(Self {
             port,
-            refusal,
+            rejection,
             _tasks: tasks,
         })
     }
 
-    /// From now on every request is answered so, or served again.
-    pub(super) fn refuse(&self, refusal: Option<S3ErrorCode>) {
-        *self.refusal.lock() = refusal;
+    /// Makes every request fail with this error, or serves requests again if it is `None`.
+    pub(super) fn set_rejection(&self, rejection: Option<S3ErrorCode>) {
+        *self.rejection.lock() = rejection;
     }
 
-    /// For a node that keeps its archive here.
+    /// Returns the environment that makes a node archive to this bucket.
     pub(super) fn environment(&self) -> [(String, String); 3] {
         let endpoint = format!("endpoint=http://127.0.0.1:{}", self.port);
         let archive = format!("s3://{BUCKET}/ring?{endpoint}&region=us-east-1&allow_http=true");

@@ -1,4 +1,4 @@
-//! What has to hold on every node when all is quiet again.
+//! The final checks that must hold on every node once the ring is quiescent.
 
 use std::{collections::BTreeMap, time::Instant};
 
@@ -8,8 +8,8 @@ use reqwest::Method;
 use serde_json::Value;
 use tokio::time::sleep;
 
-use super::{Ring, cluster::LOOK, history::History};
-use crate::run::Reader;
+use super::{TestRing, cluster::POLL_INTERVAL, history::ImportedHistory};
+use crate::run::CountReader;
 use ringtail_harness::{
     checkers::Violation,
     client::TestClient,
@@ -18,24 +18,24 @@ use ringtail_harness::{
     workload::{EventLedger, WorkloadSite},
 };
 
-/// A group's index and the hash of each of its sites, as one node tells them.
-type Hashes = BTreeMap<u64, (u64, BTreeMap<String, String>)>;
+/// The log index and site hashes of each group, as one node reports them.
+type GroupHashes = BTreeMap<u64, (u64, BTreeMap<String, String>)>;
 
-/// What is known of a ring that got its last event.
-pub(super) struct Check<'a> {
-    pub(super) ring: &'a Ring,
-    pub(super) reader: &'a Reader,
+/// The inputs for checking a ring that has received its last event.
+pub(super) struct FinalCheck<'a> {
+    pub(super) ring: &'a TestRing,
+    pub(super) reader: &'a CountReader,
     pub(super) sites: &'a [WorkloadSite],
     pub(super) ledger: &'a Mutex<EventLedger>,
-    /// By site: probes that were acknowledged, and probes that nobody took.
+    /// The numbers of acknowledged and failed probes, by site.
     pub(super) probes: &'a BTreeMap<String, (u64, u64)>,
-    pub(super) history: History,
-    /// How many partitions there are.
+    pub(super) history: ImportedHistory,
+    /// The number of partitions.
     pub(super) partitions: u32,
 }
 
-impl Check<'_> {
-    /// Compares every node with what the clients know, and with the other nodes.
+impl FinalCheck<'_> {
+    /// Compares every node with the clients' ledger and with the other nodes.
     pub(super) async fn run(&self) -> anyhow::Result<Vec<Violation>> {
         let mut violations = Vec::new();
         for member in self.ring.members.values() {
@@ -73,31 +73,31 @@ impl Check<'_> {
     async fn replicas(&self) -> anyhow::Result<Vec<Violation>> {
         let started = Instant::now();
         loop {
-            let mut of_nodes = BTreeMap::new();
+            let mut by_node = BTreeMap::new();
             for member in self.ring.members.values() {
                 if let Some(node) = &member.node {
-                    of_nodes.insert(member.id, hashes(self.ring, node).await?);
+                    by_node.insert(member.id, hashes(self.ring, node).await?);
                 }
             }
-            if is_comparable(&of_nodes, self.partitions) {
-                return Ok(differences(&of_nodes));
+            if is_comparable(&by_node, self.partitions) {
+                return Ok(differences(&by_node));
             }
             ensure!(
                 started.elapsed() < CONVERGENCE_TIMEOUT,
-                "not every replica of all {} partitions comes to one index and tells its hashes: {:?}",
+                "the replicas of the {} partitions did not all report hashes at the same index: {:?}",
                 self.partitions,
-                of_nodes
+                by_node
                     .iter()
                     .map(|(node, groups)| (node, indexes(groups)))
                     .collect::<Vec<_>>()
             );
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 }
 
-/// Waits until no node has anything left in its spool.
-pub(super) async fn until_spools_empty(ring: &Ring) -> anyhow::Result<()> {
+/// Waits until every node's spool is empty.
+pub(super) async fn wait_until_spools_empty(ring: &TestRing) -> anyhow::Result<()> {
     let client = TestClient::new()?;
     let started = Instant::now();
     for member in ring.members.values() {
@@ -111,23 +111,23 @@ pub(super) async fn until_spools_empty(ring: &Ring) -> anyhow::Result<()> {
             }
             ensure!(
                 started.elapsed() < CONVERGENCE_TIMEOUT,
-                "node {} shows {files:?} files and {copies:?} copies in its spool, not none",
+                "the spool of node {} still has {files:?} files and {copies:?} copies",
                 member.id
             );
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
     Ok(())
 }
 
-/// A gauge of a node; none when the node does not show it, so that nobody knows.
+/// Returns the value of a gauge, or `None` if the node does not export it.
 fn gauge(metrics: &str, name: &str) -> Option<f64> {
     let mut lines = metrics.lines().filter_map(|line| line.split_once(' '));
     let (_, value) = lines.find(|(found, _)| *found == name)?;
     value.trim().parse().ok()
 }
 
-/// The site that a probe's events go to.
+/// Returns the site that receives a probe's events.
 pub(super) fn probe_site(domain: &str) -> WorkloadSite {
     WorkloadSite {
         domain: domain.to_owned(),
@@ -136,16 +136,16 @@ pub(super) fn probe_site(domain: &str) -> WorkloadSite {
     }
 }
 
-/// What a node's replicas hold.
-pub(super) async fn hashes(ring: &Ring, node: &WorkloadNode) -> anyhow::Result<Hashes> {
+/// Fetches the state hashes of a node's replicas.
+pub(super) async fn hashes(ring: &TestRing, node: &WorkloadNode) -> anyhow::Result<GroupHashes> {
     let document = ring
-        .ask(node, Method::GET, "/api/v1/ring/hashes", Value::Null)
+        .admin_request_to(node, Method::GET, "/api/v1/ring/hashes", Value::Null)
         .await?;
-    read_hashes(&document).with_context(|| format!("odd hashes {document}"))
+    read_hashes(&document).with_context(|| format!("malformed hashes: {document}"))
 }
 
-/// None when anything is not as it should be: what is left out would be compared with nothing.
-fn read_hashes(document: &Value) -> Option<Hashes> {
+/// Parses the hashes. Returns `None` if any part is malformed, because a skipped part would escape comparison.
+fn read_hashes(document: &Value) -> Option<GroupHashes> {
     let groups = document.get("groups")?.as_array()?.iter();
     let groups = groups.map(|group| {
         let sites = group.get("sites")?.as_object()?.iter();
@@ -157,26 +157,27 @@ fn read_hashes(document: &Value) -> Option<Hashes> {
     groups.collect()
 }
 
-fn indexes(groups: &Hashes) -> BTreeMap<u64, u64> {
+fn indexes(groups: &GroupHashes) -> BTreeMap<u64, u64> {
     let indexes = groups.iter().map(|(group, (index, _))| (*group, *index));
     indexes.collect()
 }
 
-/// All replicas of every partition tell their hashes, at one index. Three nodes hold every group; with more, those that
-/// hold one have to agree. A partition that no node could hash is not compared, so that it is none of which all is well.
-fn is_comparable(of_nodes: &BTreeMap<u64, Hashes>, partitions: u32) -> bool {
-    let expected = of_nodes.len().min(3);
+/// Returns whether all replicas of every partition report hashes at the same index. With three nodes each holds every
+/// group; with more, those that hold a group must agree. A partition that no node could hash makes the result false, so
+/// that it does not pass unchecked.
+fn is_comparable(by_node: &BTreeMap<u64, GroupHashes>, partitions: u32) -> bool {
+    let expected = by_node.len().min(3);
     (1..=u64::from(partitions)).all(|group| {
-        let replicas = of_nodes.values().filter_map(|groups| groups.get(&group));
+        let replicas = by_node.values().filter_map(|groups| groups.get(&group));
         let indexes: Vec<u64> = replicas.map(|(index, _)| *index).collect();
         indexes.len() >= expected && indexes.iter().all(|index| indexes.first() == Some(index))
     })
 }
 
-fn differences(of_nodes: &BTreeMap<u64, Hashes>) -> Vec<Violation> {
+fn differences(by_node: &BTreeMap<u64, GroupHashes>) -> Vec<Violation> {
     let mut violations = Vec::new();
     let mut first: BTreeMap<u64, (u64, &BTreeMap<String, String>)> = BTreeMap::new();
-    for (node, groups) in of_nodes {
+    for (node, groups) in by_node {
         for (group, (index, sites)) in groups {
             let (other, expected) = *first.entry(*group).or_insert((*node, sites));
             if expected != sites {
@@ -205,7 +206,7 @@ mod tests {
 
     use super::*;
 
-    fn hashes(index: u64, sites: &[(&str, &str)]) -> Hashes {
+    fn hashes(index: u64, sites: &[(&str, &str)]) -> GroupHashes {
         let sites = sites.iter();
         let sites = sites.map(|(site, hash)| ((*site).to_owned(), (*hash).to_owned()));
         BTreeMap::from([(1, (index, sites.collect()))])
@@ -213,38 +214,38 @@ mod tests {
 
     #[test]
     fn replicas_are_compared_when_all_of_each_partition_are_at_one_index() {
-        let of = |left, right| BTreeMap::from([(1, left), (2, right)]);
-        let ahead = of(hashes(5, &[("a", "x")]), hashes(6, &[("a", "x")]));
+        let two_nodes = |left, right| BTreeMap::from([(1, left), (2, right)]);
+        let ahead = two_nodes(hashes(5, &[("a", "x")]), hashes(6, &[("a", "x")]));
         assert!(!is_comparable(&ahead, 1));
-        let missing = of(hashes(5, &[("a", "x")]), BTreeMap::new());
+        let missing = two_nodes(hashes(5, &[("a", "x")]), BTreeMap::new());
         assert!(!is_comparable(&missing, 1));
-        assert!(!is_comparable(&of(BTreeMap::new(), BTreeMap::new()), 1));
-        let equal = of(hashes(5, &[("a", "x")]), hashes(5, &[("a", "x")]));
+        assert!(!is_comparable(&two_nodes(BTreeMap::new(), BTreeMap::new()), 1));
+        let equal = two_nodes(hashes(5, &[("a", "x")]), hashes(5, &[("a", "x")]));
         assert!(is_comparable(&equal, 1) && differences(&equal).is_empty());
         assert!(
             !is_comparable(&equal, 2),
-            "nobody could hash the second one"
+            "no node has hashes for the second partition"
         );
-        let other = of(
+        let other = two_nodes(
             hashes(5, &[("a", "x"), ("b", "z")]),
             hashes(5, &[("a", "y")]),
         );
         assert!(is_comparable(&other, 1));
         let Violation::Diverged { sites, .. } = &differences(&other)[0] else {
-            panic!("they differ");
+            panic!("the replicas should differ");
         };
         assert_eq!(sites, &["a", "b"]);
     }
 
     #[test]
-    fn gauges_are_read_by_their_whole_name_and_one_that_is_missing_is_not_zero() {
+    fn gauge_matches_the_full_name_and_a_missing_one_is_not_zero() {
         let metrics = "# TYPE a gauge\na_copies 3\na 2\n";
         assert_eq!(gauge(metrics, "a"), Some(2.0));
         assert_eq!(gauge(metrics, "b"), None);
     }
 
     #[test]
-    fn hashes_of_an_odd_form_are_no_hashes() {
+    fn malformed_hashes_are_rejected() {
         let document =
             |hash: Value| json!({"groups": [{"group": 1, "index": 5, "sites": {"a": hash}}]});
         assert_eq!(

@@ -1,4 +1,4 @@
-//! The nodes of a ring: born, joined, asked.
+//! Starts, joins and administers the nodes of a test ring.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -12,8 +12,8 @@ use serde_json::Value;
 use tokio::sync::watch;
 
 use super::{
-    GRPC_PORT, HTTP_PORT, PEER_PORT, bucket::Bucket, network::Network, proxies::Proxies,
-    sandbox::Sandbox, volume::Volume,
+    GRPC_PORT, HTTP_PORT, PEER_PORT, bucket::TestBucket, network::TestNetwork, proxies::PeerProxies,
+    sandbox::Sandbox, volume::NodeVolume,
 };
 use ringtail_harness::{
     process::{WorkloadNode, TestNodeOptions},
@@ -21,68 +21,68 @@ use ringtail_harness::{
     workload::NodeEndpoint,
 };
 
-/// Between two looks at something that takes its time.
-pub(super) const LOOK: Duration = Duration::from_millis(100);
-/// What nodes keep free on their disks.
+/// The interval between two polls.
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// The disk space that nodes keep free.
 pub(super) const RESERVE_BYTES: u64 = 64 << 20;
 
-/// How a ring is made.
+/// Options for creating a ring.
 #[derive(Clone, Debug)]
-pub struct RingOptions {
-    /// Where.
+pub struct TestRingOptions {
+    /// The isolation in which the nodes run.
     pub sandbox: Sandbox,
-    /// Nodes at the beginning and at the end of each round.
+    /// The number of nodes at the start and at the end of each round.
     pub nodes: u8,
-    /// Partition groups.
+    /// The number of partitions.
     pub partitions: u32,
-    /// The binary.
+    /// The path of the `ringtail` binary.
     pub binary: PathBuf,
-    /// More environment of every node.
+    /// Extra environment variables for every node.
     pub environment: Vec<(String, String)>,
-    /// For disks and what nodes say.
+    /// The folder for the nodes' disks and logs.
     pub folder: PathBuf,
 }
 
-/// A place for a node, and the node that is there now.
+/// The node that currently occupies a slot.
 #[derive(Debug)]
-pub(super) struct Member {
+pub(super) struct TestRingMember {
     /// The node's id in the ring.
     pub(super) id: u64,
     pub(super) options: TestNodeOptions,
-    /// None while it is down.
+    /// `None` while the node is down.
     pub(super) node: Option<WorkloadNode>,
-    /// Counted over all nodes.
-    pub(super) life: u32,
+    /// The number of this start, counted across all nodes.
+    pub(super) incarnation: u32,
 }
 
-/// Several nodes, and the way to them.
+/// A ring of real nodes with their network, disks and admin client.
 #[derive(Debug)]
-pub struct Ring {
-    options: RingOptions,
-    pub(super) network: Network,
-    pub(super) volumes: BTreeMap<u8, Volume>,
-    pub(super) members: BTreeMap<u8, Member>,
-    /// What cannot be ended may not be waited for: pairs that are cut now.
+pub struct TestRing {
+    options: TestRingOptions,
+    pub(super) network: TestNetwork,
+    pub(super) volumes: BTreeMap<u8, NodeVolume>,
+    pub(super) members: BTreeMap<u8, TestRingMember>,
+    /// The directed pairs of slots whose link is currently cut.
     pub(super) cuts: BTreeSet<(u8, u8)>,
-    /// Where the archive is, if not on the nodes' own disks.
-    pub(super) bucket: Option<Bucket>,
+    /// The archive's bucket, unless the nodes archive to their own disks.
+    pub(super) bucket: Option<TestBucket>,
     pub(super) client: RingAdminClient,
     endpoints: watch::Sender<Vec<NodeEndpoint>>,
-    pub(super) lives: u32,
+    pub(super) incarnations: u32,
 }
 
-impl Ring {
-    /// Starts the nodes and waits until every group has its replicas. Their archive is in a bucket or on their own disks.
+impl TestRing {
+    /// Starts the nodes and waits until every group has its replicas. They archive to a bucket or to their own disks.
     ///
     /// # Errors
-    /// When a node does not start or the ring does not settle.
-    pub async fn birth(options: RingOptions, has_bucket: bool) -> anyhow::Result<Self> {
+    /// Fails if a node does not start or the ring does not converge.
+    pub async fn bootstrap(options: TestRingOptions, has_bucket: bool) -> anyhow::Result<Self> {
         let network = match options.sandbox {
-            Sandbox::Namespaces { .. } => Network::bridge()?,
-            Sandbox::Loopback => Network::Proxied(Proxies::new()),
+            Sandbox::Namespaces { .. } => TestNetwork::bridge()?,
+            Sandbox::Loopback => TestNetwork::Proxied(PeerProxies::new()),
         };
         let bucket = match has_bucket {
-            true => Some(Bucket::start(&options.folder).await?),
+            true => Some(TestBucket::start(&options.folder).await?),
             false => None,
         };
         let nodes = options.nodes;
@@ -95,31 +95,31 @@ impl Ring {
             bucket,
             client: RingAdminClient::new()?,
             endpoints: watch::channel(Vec::new()).0,
-            lives: 0,
+            incarnations: 0,
         };
         for slot in 1..=nodes {
             ring.join(slot).await?;
         }
-        ring.until_settled().await?;
+        ring.wait_until_converged().await?;
         Ok(ring)
     }
 
-    /// The nodes that are up, as they change.
+    /// Subscribes to the endpoints of the running nodes.
     pub(super) fn endpoints(&self) -> watch::Receiver<Vec<NodeEndpoint>> {
         self.endpoints.subscribe()
     }
 
-    /// The administrator's token.
+    /// Returns the admin token.
     pub(super) fn token(&self) -> &str {
         self.client.token()
     }
 
-    /// Nodes that belong to the ring, up or down.
+    /// Returns the slots of all members, running or not.
     pub(super) fn slots(&self) -> Vec<u8> {
         self.members.keys().copied().collect()
     }
 
-    /// A slot that no node has.
+    /// Returns an unoccupied slot.
     pub(super) fn free_slot(&self) -> u8 {
         let mut slots = 1..=u8::MAX;
         slots
@@ -127,7 +127,7 @@ impl Ring {
             .unwrap_or(u8::MAX)
     }
 
-    pub(super) fn member(&self, slot: u8) -> anyhow::Result<&Member> {
+    pub(super) fn member(&self, slot: u8) -> anyhow::Result<&TestRingMember> {
         let member = self.members.get(&slot);
         member.with_context(|| format!("no node at slot {slot}"))
     }
@@ -137,34 +137,34 @@ impl Ring {
         node.with_context(|| format!("the node at slot {slot} is down"))
     }
 
-    /// The disk of a slot that has or had a node.
-    pub(super) fn volume(&self, slot: u8) -> anyhow::Result<&Volume> {
+    /// Returns the disk of a slot that has or had a node.
+    pub(super) fn volume(&self, slot: u8) -> anyhow::Result<&NodeVolume> {
         let volume = self.volumes.get(&slot);
         volume.context("a slot has a volume")
     }
 
-    /// Starts a node with an empty disk: the first one makes the ring, the others join it.
+    /// Starts a node with an empty disk. The first node bootstraps the ring and the others join it.
     pub(super) async fn join(&mut self, slot: u8) -> anyhow::Result<()> {
         if !self.volumes.contains_key(&slot) {
             self.network.add(slot).await?;
-            let is_own = self.options.sandbox.has_disks();
-            let volume = Volume::make(&self.options.folder, slot, is_own)?;
+            let has_own_disk = self.options.sandbox.has_disks();
+            let volume = NodeVolume::create(&self.options.folder, slot, has_own_disk)?;
             self.volumes.insert(slot, volume);
         }
-        // A token is good once; later starts need none.
+        // Keep the options without the join token: it is single-use, and restarts need none.
         let options = self.node_options(slot)?;
         let mut client = self.client.clone();
         let node = client.join(options.clone(), &self.up()).await?;
         self.client = client;
         let id = self.id_of(&node).await?;
-        let member = Member {
+        let member = TestRingMember {
             id,
             options,
             node: None,
-            life: 0,
+            incarnation: 0,
         };
         self.members.insert(slot, member);
-        self.is_up(slot, node);
+        self.mark_up(slot, node);
         Ok(())
     }
 
@@ -188,7 +188,7 @@ impl Ring {
                 "RINGTAIL_DISK_RESERVE_BYTES".to_owned(),
                 RESERVE_BYTES.to_string(),
             ),
-            // Logs wait for seals, and seals come often, so that faults meet them.
+            // Log truncation waits for archiving. Archive often so that faults coincide with it.
             (
                 "RINGTAIL_ARCHIVE_SEAL_SECONDS_MAX".to_owned(),
                 "2".to_owned(),
@@ -216,31 +216,31 @@ impl Ring {
         })
     }
 
-    /// From now on clients are sent there, too.
-    pub(super) fn is_up(&mut self, slot: u8, node: WorkloadNode) {
-        self.lives += 1;
-        let life = self.lives;
+    /// Records that a node is running, so that clients send to it.
+    pub(super) fn mark_up(&mut self, slot: u8, node: WorkloadNode) {
+        self.incarnations += 1;
+        let incarnation = self.incarnations;
         if let Some(member) = self.members.get_mut(&slot) {
             member.node = Some(node);
-            member.life = life;
+            member.incarnation = incarnation;
         }
         self.publish();
     }
 
-    /// Tells the clients which nodes are up.
+    /// Publishes the endpoints of the running nodes to the clients.
     pub(super) fn publish(&self) {
         let up = self.members.values().filter_map(|member| {
             let node = member.node.as_ref()?;
             Some(NodeEndpoint {
                 http: node.http.clone(),
                 grpc: node.grpc.clone(),
-                incarnation: member.life,
+                incarnation: member.incarnation,
             })
         });
         self.endpoints.send_replace(up.collect());
     }
 
-    /// The nodes that are up.
+    /// Returns the running nodes.
     fn up(&self) -> Vec<&WorkloadNode> {
         let members = self.members.values();
         members.filter_map(|member| member.node.as_ref()).collect()
@@ -248,14 +248,14 @@ impl Ring {
 
     async fn id_of(&self, node: &WorkloadNode) -> anyhow::Result<u64> {
         let status = self
-            .ask(node, Method::GET, "/api/v1/status", Value::Null)
+            .admin_request_to(node, Method::GET, "/api/v1/status", Value::Null)
             .await?;
         let id = status.pointer("/node/id").and_then(Value::as_u64);
         id.with_context(|| format!("no id in {status}"))
     }
 
-    /// Asks one node's administration.
-    pub(super) async fn ask(
+    /// Sends an admin request to one node.
+    pub(super) async fn admin_request_to(
         &self,
         node: &WorkloadNode,
         method: Method,
@@ -265,7 +265,7 @@ impl Ring {
         self.client.request(node, method, path, body).await
     }
 
-    /// Asks one node after the other until one does what it is asked.
+    /// Sends an admin request to each node in turn until one succeeds.
     pub(super) async fn admin(
         &self,
         method: Method,
@@ -275,13 +275,14 @@ impl Ring {
         self.client.request_any(&self.up(), method, path, body).await
     }
 
-    /// Waits until every node that is up knows of a ring without work left, and every group has its voters and a leader.
-    pub(super) async fn until_settled(&self) -> anyhow::Result<()> {
+    /// Waits until every running node reports a converged ring in which every group has its voters and a leader.
+    pub(super) async fn wait_until_converged(&self) -> anyhow::Result<()> {
         let members = self.members.len();
         self.client.wait_until_converged(&self.up(), members).await
     }
 
-    /// The slot of the node that leads the metadata, and with it decides about the ring; the first one, if nobody knows.
+    /// Returns the slot of the metadata leader, which makes the ring's decisions, or the first slot if no leader is
+    /// known.
     pub(super) async fn leader(&self) -> anyhow::Result<u8> {
         for node in self.up() {
             let Ok(ring) = self.client.ring_status(node).await else {

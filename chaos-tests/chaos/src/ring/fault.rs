@@ -1,4 +1,4 @@
-//! What can go wrong, in one list.
+//! The faults that can be injected into a ring.
 
 mod bucket;
 mod clock;
@@ -15,92 +15,93 @@ use rand::Rng;
 use rand_chacha::ChaCha8Rng;
 use tokio::time::sleep;
 
-use super::{Ring, sandbox, sandbox::Sandbox};
+use super::{TestRing, sandbox, sandbox::Sandbox};
 
-/// Something that goes wrong and is put right again.
+/// A fault that is injected, held for a while and healed.
 #[async_trait]
-pub trait Fault: Send {
-    /// Lets it go wrong.
+pub trait RingFault: Send {
+    /// Injects the fault.
     ///
     /// # Errors
-    /// When that is not possible, or a node does something that no checker has a word for.
-    async fn inject(&mut self, ring: &mut Ring) -> anyhow::Result<()>;
+    /// Fails if the fault cannot be injected or a node misbehaves in a way that no checker covers.
+    async fn inject(&mut self, ring: &mut TestRing) -> anyhow::Result<()>;
 
-    /// The time in between.
+    /// Keeps the fault in effect for `duration`.
     ///
     /// # Errors
-    /// As for [`Self::inject`].
-    async fn hold(&mut self, _ring: &mut Ring, lasting: Duration) -> anyhow::Result<()> {
-        sleep(lasting).await;
+    /// Same as [`Self::inject`].
+    async fn hold(&mut self, _ring: &mut TestRing, duration: Duration) -> anyhow::Result<()> {
+        sleep(duration).await;
         Ok(())
     }
 
-    /// Puts it right.
+    /// Heals the fault.
     ///
     /// # Errors
-    /// As for [`Self::inject`].
-    async fn heal(&mut self, ring: &mut Ring) -> anyhow::Result<()>;
+    /// Same as [`Self::inject`].
+    async fn heal(&mut self, ring: &mut TestRing) -> anyhow::Result<()>;
 }
 
 /// The kinds of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum FaultKind {
-    /// Nothing goes wrong: the figures to compare with.
-    Calm,
-    /// SIGKILL of the node that leads the metadata, restarted at once.
+    /// No fault. This provides the baseline figures.
+    NoFault,
+    /// SIGKILL of the metadata leader, which is restarted at once.
     KillLeader,
-    /// The same, restarted seconds later.
+    /// SIGKILL of the metadata leader, which is restarted seconds later.
     KillLeaderLate,
-    /// SIGKILL of another node, restarted at once.
+    /// SIGKILL of another node, which is restarted at once.
     KillFollower,
-    /// The same, restarted seconds later.
+    /// SIGKILL of another node, which is restarted seconds later.
     KillFollowerLate,
-    /// SIGKILL of all nodes, restarted at once.
+    /// SIGKILL of all nodes, which are restarted at once.
     KillAll,
-    /// The same, restarted seconds later.
+    /// SIGKILL of all nodes, which are restarted seconds later.
     KillAllLate,
-    /// SIGKILL of all nodes while the disk of one stands still, restarted at once.
+    /// SIGKILL of all nodes while one disk is frozen. They are restarted at once.
     KillAllUnsynced,
-    /// One node and the others do not hear each other.
+    /// One node is isolated from all others.
     CutOff,
-    /// One node is heard and hears nothing, or the other way round.
+    /// One node can send but not receive, or the reverse.
     CutOneWay,
-    /// Two nodes do not hear each other; both hear the rest.
+    /// Two nodes cannot reach each other, but both reach the rest.
     CutPair,
-    /// One node is cut off, comes back, is cut off …
+    /// One node is repeatedly isolated and reconnected.
     Flapping,
-    /// No node hears any other: everything goes to spools; then all are killed, so that only the disks remember.
+    /// All nodes are isolated so that all events are spooled. Then all are killed, so that only the disks hold the
+    /// events.
     CutAllKillAll,
-    /// SIGSTOP and SIGCONT of one node, again and again.
+    /// Repeated SIGSTOP and SIGCONT of one node.
     FreezePulses,
-    /// The disk of one node stands still most of the time.
+    /// The disk of one node is frozen most of the time.
     SlowDisk,
-    /// The disk of one node is full.
+    /// The disk of one node has less free space than the reserve.
     FullDisk,
-    /// The disk of one node is full to the last byte; the node may be killed meanwhile.
+    /// The disk of one node is completely full. The node may also be killed.
     NoByteLeft,
-    /// The same of all nodes.
-    NoByteLeftAnywhere,
-    /// The bucket of the archive refuses everything.
-    BucketRefuses,
+    /// The disks of all nodes are completely full. The nodes may also be killed.
+    NoByteLeftOnAnyNode,
+    /// The archive's bucket rejects all requests.
+    BucketRejects,
     /// The clock of one node is minutes off.
     ClockSkew,
-    /// A node joins, another one is drained, stopped and removed.
+    /// A node joins, and another one is drained, stopped and removed.
     JoinAndDrain,
-    /// All nodes, one after the other, are stopped in order and started again.
+    /// All nodes are gracefully restarted, one after another.
     RollingRestart,
-    /// A node loses its disk and comes back as a new one; the old one is removed.
+    /// A node loses its disk and is replaced by a new node. The old one is removed.
     LostData,
-    /// A node is removed, and runs on.
-    RemovedRunsOn,
-    /// A node gets back what its data directory held some time ago.
+    /// A node is removed while it keeps running.
+    RemovedKeepsRunning,
+    /// A node's data directory is reverted to an older copy.
     OldCopy,
 }
 
 impl FaultKind {
-    /// Every kind.
+    /// All kinds of fault.
     pub const ALL: [Self; 25] = [
-        Self::Calm,
+        Self::NoFault,
         Self::KillLeader,
         Self::KillLeaderLate,
         Self::KillFollower,
@@ -117,21 +118,21 @@ impl FaultKind {
         Self::SlowDisk,
         Self::FullDisk,
         Self::NoByteLeft,
-        Self::NoByteLeftAnywhere,
-        Self::BucketRefuses,
+        Self::NoByteLeftOnAnyNode,
+        Self::BucketRejects,
         Self::ClockSkew,
         Self::JoinAndDrain,
         Self::RollingRestart,
         Self::LostData,
-        Self::RemovedRunsOn,
+        Self::RemovedKeepsRunning,
         Self::OldCopy,
     ];
 
-    /// Its name on the command line and in the report.
+    /// Returns the name used on the command line and in the report.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
-            Self::Calm => "calm",
+            Self::NoFault => "calm",
             Self::KillLeader => "kill-leader",
             Self::KillLeaderLate => "kill-leader-late",
             Self::KillFollower => "kill-follower",
@@ -148,37 +149,37 @@ impl FaultKind {
             Self::SlowDisk => "slow-disk",
             Self::FullDisk => "full-disk",
             Self::NoByteLeft => "no-byte-left",
-            Self::NoByteLeftAnywhere => "no-byte-left-anywhere",
-            Self::BucketRefuses => "bucket-refuses",
+            Self::NoByteLeftOnAnyNode => "no-byte-left-anywhere",
+            Self::BucketRejects => "bucket-refuses",
             Self::ClockSkew => "clock-skew",
             Self::JoinAndDrain => "join-and-drain",
             Self::RollingRestart => "rolling-restart",
             Self::LostData => "lost-data",
-            Self::RemovedRunsOn => "removed-runs-on",
+            Self::RemovedKeepsRunning => "removed-runs-on",
             Self::OldCopy => "old-copy",
         }
     }
 
-    /// The kind of this name.
+    /// Returns the kind with this name.
     #[must_use]
-    pub fn named(name: &str) -> Option<Self> {
+    pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|kind| kind.name() == name)
     }
 
-    /// Why it cannot be tried here; none when it can.
+    /// Returns why the fault cannot be injected in this sandbox, or `None` if it can.
     #[must_use]
-    pub fn missing(self, sandbox: Sandbox) -> Option<&'static str> {
+    pub fn unavailable_reason(self, sandbox: Sandbox) -> Option<&'static str> {
         match self {
             Self::SlowDisk
             | Self::FullDisk
             | Self::NoByteLeft
-            | Self::NoByteLeftAnywhere
+            | Self::NoByteLeftOnAnyNode
             | Self::KillAllUnsynced
                 if !sandbox.has_disks() =>
             {
                 Some("needs root, to mount a disk for each node")
             }
-            Self::BucketRefuses if sandbox != Sandbox::Loopback => {
+            Self::BucketRejects if sandbox != Sandbox::Loopback => {
                 Some("needs --loopback, where all nodes reach the same bucket")
             }
             Self::ClockSkew if sandbox::faketime().is_none() => {
@@ -188,74 +189,74 @@ impl FaultKind {
         }
     }
 
-    /// How long it lasts, in milliseconds, from and to.
-    pub(super) fn lasts_ms(self) -> (u64, u64) {
+    /// Returns the minimum and maximum duration of the fault in milliseconds.
+    pub(super) fn duration_range_ms(self) -> (u64, u64) {
         match self {
             Self::KillLeader | Self::KillFollower | Self::KillAll => (0, 0),
-            Self::JoinAndDrain | Self::RollingRestart | Self::LostData | Self::RemovedRunsOn => {
+            Self::JoinAndDrain | Self::RollingRestart | Self::LostData | Self::RemovedKeepsRunning => {
                 (0, 0)
             }
             Self::KillAllUnsynced => (300, 900),
-            Self::Calm | Self::FreezePulses | Self::SlowDisk | Self::Flapping => (4_000, 8_000),
-            Self::BucketRefuses | Self::OldCopy => (6_000, 10_000),
+            Self::NoFault | Self::FreezePulses | Self::SlowDisk | Self::Flapping => (4_000, 8_000),
+            Self::BucketRejects | Self::OldCopy => (6_000, 10_000),
             _ => (2_500, 6_000),
         }
     }
 
-    /// One of this kind; what it hits is decided by the randomness.
-    pub(super) fn make(self, random: &mut ChaCha8Rng) -> Box<dyn Fault> {
+    /// Creates a fault of this kind with a randomly chosen target.
+    pub(super) fn create(self, random: &mut ChaCha8Rng) -> Box<dyn RingFault> {
         let victim = random.random_range(0..u8::MAX);
-        let is_odd = random.random_bool(0.5);
+        let coin_flip = random.random_bool(0.5);
         match self {
-            Self::Calm => Box::new(Calm),
-            Self::KillLeader | Self::KillLeaderLate => Box::new(kill::Kill::leader()),
-            Self::KillFollower | Self::KillFollowerLate => Box::new(kill::Kill::follower(victim)),
-            Self::KillAll | Self::KillAllLate => Box::new(kill::Kill::all()),
+            Self::NoFault => Box::new(NoFault),
+            Self::KillLeader | Self::KillLeaderLate => Box::new(kill::KillNodes::leader()),
+            Self::KillFollower | Self::KillFollowerLate => Box::new(kill::KillNodes::follower(victim)),
+            Self::KillAll | Self::KillAllLate => Box::new(kill::KillNodes::all()),
             Self::KillAllUnsynced => Box::new(kill::KillAllUnsynced),
-            Self::CutOff => Box::new(partition::Cut::off(victim)),
-            Self::CutOneWay => Box::new(partition::Cut::one_way(victim, is_odd)),
-            Self::CutPair => Box::new(partition::Cut::pair(victim)),
-            Self::Flapping => Box::new(partition::Flapping::new(victim)),
+            Self::CutOff => Box::new(partition::NetworkPartition::isolate(victim)),
+            Self::CutOneWay => Box::new(partition::NetworkPartition::one_way(victim, coin_flip)),
+            Self::CutPair => Box::new(partition::NetworkPartition::pair(victim)),
+            Self::Flapping => Box::new(partition::FlappingLink::new(victim)),
             Self::CutAllKillAll => Box::new(partition::CutAllKillAll),
-            Self::FreezePulses => Box::new(freeze::Pulses::new(victim)),
-            Self::SlowDisk => Box::new(disk::Slow::new(victim)),
-            Self::FullDisk => Box::new(disk::Full::below_reserve(victim)),
-            Self::NoByteLeft => Box::new(disk::Full::to_the_last_byte(Some(victim), is_odd)),
-            Self::NoByteLeftAnywhere => Box::new(disk::Full::to_the_last_byte(None, is_odd)),
-            Self::BucketRefuses => Box::new(bucket::Refuses::new(is_odd)),
+            Self::FreezePulses => Box::new(freeze::FreezePulses::new(victim)),
+            Self::SlowDisk => Box::new(disk::SlowDisk::new(victim)),
+            Self::FullDisk => Box::new(disk::FullDisk::below_reserve(victim)),
+            Self::NoByteLeft => Box::new(disk::FullDisk::to_the_last_byte(Some(victim), coin_flip)),
+            Self::NoByteLeftOnAnyNode => Box::new(disk::FullDisk::to_the_last_byte(None, coin_flip)),
+            Self::BucketRejects => Box::new(bucket::BucketRejection::new(coin_flip)),
             Self::ClockSkew => {
                 let minutes = random.random_range(1..=4);
-                Box::new(clock::Skew::new(
+                Box::new(clock::ClockSkew::new(
                     victim,
-                    if is_odd { minutes } else { -minutes },
+                    if coin_flip { minutes } else { -minutes },
                 ))
             }
             Self::JoinAndDrain => Box::new(membership::JoinAndDrain::new(victim)),
             Self::RollingRestart => Box::new(membership::RollingRestart),
-            Self::LostData => Box::new(membership::LostData::new(victim, is_odd)),
-            Self::RemovedRunsOn => Box::new(membership::RemovedRunsOn::new(victim, is_odd)),
-            Self::OldCopy => Box::new(membership::OldCopy::new(victim, is_odd)),
+            Self::LostData => Box::new(membership::LostData::new(victim, coin_flip)),
+            Self::RemovedKeepsRunning => Box::new(membership::RemovedKeepsRunning::new(victim, coin_flip)),
+            Self::OldCopy => Box::new(membership::OldCopy::new(victim, coin_flip)),
         }
     }
 }
 
-/// The slot that a random number means.
+/// Maps a random number to one of the slots.
 fn pick(slots: &[u8], number: u8) -> anyhow::Result<u8> {
-    let place = usize::from(number).checked_rem(slots.len());
-    let slot = place.and_then(|place| slots.get(place));
+    let index = usize::from(number).checked_rem(slots.len());
+    let slot = index.and_then(|index| slots.get(index));
     slot.copied()
-        .ok_or_else(|| anyhow::anyhow!("there is no node to hit"))
+        .ok_or_else(|| anyhow::anyhow!("there is no node to target"))
 }
 
-struct Calm;
+struct NoFault;
 
 #[async_trait]
-impl Fault for Calm {
-    async fn inject(&mut self, _ring: &mut Ring) -> anyhow::Result<()> {
+impl RingFault for NoFault {
+    async fn inject(&mut self, _ring: &mut TestRing) -> anyhow::Result<()> {
         Ok(())
     }
 
-    async fn heal(&mut self, _ring: &mut Ring) -> anyhow::Result<()> {
+    async fn heal(&mut self, _ring: &mut TestRing) -> anyhow::Result<()> {
         Ok(())
     }
 }
@@ -265,10 +266,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_kind_has_a_name_of_its_own() {
+    fn every_kind_has_a_unique_name() {
         for kind in FaultKind::ALL {
-            assert_eq!(FaultKind::named(kind.name()), Some(kind));
+            assert_eq!(FaultKind::from_name(kind.name()), Some(kind));
         }
-        assert_eq!(FaultKind::named("earthquake"), None);
+        assert_eq!(FaultKind::from_name("earthquake"), None);
     }
 }

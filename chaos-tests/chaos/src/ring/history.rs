@@ -1,23 +1,24 @@
-//! History of one site, imported before anything breaks: enough rows that a snapshot of its group has many parts.
+//! One site's history, imported before the first fault. It has enough rows for a snapshot of its group to have many
+//! chunks.
 
 use anyhow::Context;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::Ring;
+use super::TestRing;
 use ringtail_harness::{checkers::Violation, client::TestClient, process::WorkloadNode, sample_log};
 
 const DOMAIN: &str = "history.example";
 
-/// What was imported.
+/// The number of imported events.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct History {
+pub(super) struct ImportedHistory {
     accepted: u64,
 }
 
-impl History {
-    /// Imports so many lines through the ring's first node.
-    pub(super) async fn import(ring: &Ring, lines: u64) -> anyhow::Result<Self> {
+impl ImportedHistory {
+    /// Imports `lines` log lines through the ring's first node.
+    pub(super) async fn import(ring: &TestRing, lines: u64) -> anyhow::Result<Self> {
         if lines == 0 {
             return Ok(Self { accepted: 0 });
         }
@@ -26,7 +27,7 @@ impl History {
         let log = tempfile::Builder::new().suffix(".log").tempfile()?;
         sample_log::write_lines(log.path(), lines)?;
         let path = log.path().to_str();
-        let path = path.context("a temporary file has a plain name")?;
+        let path = path.context("the temporary file's path is not UTF-8")?;
         let first = ring.slots().first().copied().context("a ring has nodes")?;
         let import = ["import", "access-log", "--site", DOMAIN, path];
         let counted = ring.node(first)?.command_json(&import).await?;
@@ -36,14 +37,14 @@ impl History {
         Ok(Self { accepted })
     }
 
-    /// Whether a node has all of it, and once.
+    /// Checks that a node counts every imported event exactly once.
     pub(super) async fn check(self, node: &WorkloadNode, token: &str) -> anyhow::Result<Option<Violation>> {
         if self.accepted == 0 {
             return Ok(None);
         }
-        let question = json!({"site_id": DOMAIN, "date_range": "all", "metrics": ["events"]});
-        let answer = TestClient::new()?.query(&node.http, token, &question).await?;
-        let counted = ringtail_harness::report_queries::parse_total(&answer)?;
+        let query = json!({"site_id": DOMAIN, "date_range": "all", "metrics": ["events"]});
+        let response = TestClient::new()?.query(&node.http, token, &query).await?;
+        let counted = ringtail_harness::report_queries::parse_total(&response)?;
         let lost = Violation::WrongCounts {
             domain: DOMAIN.to_owned(),
             of: "imported events".to_owned(),

@@ -1,40 +1,41 @@
-//! The network between the nodes, and how to cut it.
+//! The network between the nodes, with links that can be cut.
 
 use std::net::Ipv4Addr;
 
-use super::{proxies::Proxies, sandbox::system};
+use super::{proxies::PeerProxies, sandbox::run_program};
 
-/// The harness's own leg of the bridge.
-const HARNESS: &str = "10.77.0.254/24";
-/// The group of all its devices, so that they go at once.
-const DEVICES: &str = "77";
-/// An address of no machine: frames sent there are lost in silence.
-const NOWHERE: &str = "02:00:00:00:00:fe";
+/// The harness's own address on the bridge.
+const HARNESS_ADDRESS: &str = "10.77.0.254/24";
+/// The link group of all devices, so that they can be deleted at once.
+const DEVICE_GROUP: &str = "77";
+/// An unused MAC address. Frames sent to it are silently dropped.
+const BLACKHOLE_MAC: &str = "02:00:00:00:00:fe";
 
-/// The network of a ring. What is cut is cut between nodes only: the harness reaches every node all the time.
+/// The network of a ring. Only links between nodes are cut: the harness can always reach every node.
 #[derive(Debug)]
-pub(super) enum Network {
+pub(super) enum TestNetwork {
     /// One namespace for each node, all on one bridge.
     Bridge,
-    /// Loopback; each node's peers reach it through a proxy.
-    Proxied(Proxies),
+    /// Loopback, with a proxy in front of each node's peer port.
+    Proxied(PeerProxies),
 }
 
-impl Network {
-    /// The bridge, in the harness's own namespace.
+impl TestNetwork {
+    /// Creates the bridge in the harness's own namespace.
     pub(super) fn bridge() -> anyhow::Result<Self> {
-        // What an earlier round left; the names are seen in here only. The devices go first: the kernel would take them down
-        // some time after the namespaces, and this round needs their names now.
-        let _ = system("ip", &["link", "del", "group", DEVICES]);
-        let _ = system("ip", &["-all", "netns", "delete"]);
-        let bridge = ["rt0", "group", DEVICES, "type", "bridge"];
-        system("ip", &[&["link", "add"][..], &bridge].concat())?;
-        system("ip", &["addr", "add", HARNESS, "dev", "rt0"])?;
-        system("ip", &["link", "set", "rt0", "up"])?;
+        // Remove the leftovers of an earlier round; these names are visible only in this sandbox. Delete the devices
+        // first, because the kernel would remove them only some time after the namespaces and this round needs their
+        // names now.
+        let _ = run_program("ip", &["link", "del", "group", DEVICE_GROUP]);
+        let _ = run_program("ip", &["-all", "netns", "delete"]);
+        let bridge = ["rt0", "group", DEVICE_GROUP, "type", "bridge"];
+        run_program("ip", &[&["link", "add"][..], &bridge].concat())?;
+        run_program("ip", &["addr", "add", HARNESS_ADDRESS, "dev", "rt0"])?;
+        run_program("ip", &["link", "set", "rt0", "up"])?;
         Ok(Self::Bridge)
     }
 
-    /// Connects a place for a node, once.
+    /// Connects a slot to the network. Call it once per slot.
     pub(super) async fn add(&mut self, slot: u8) -> anyhow::Result<()> {
         match self {
             Self::Bridge => add_namespace(slot),
@@ -42,7 +43,7 @@ impl Network {
         }
     }
 
-    /// Where the node listens; the same in all its lives.
+    /// Returns the address at which the slot's node listens. It is stable across restarts.
     pub(super) fn address(&self, slot: u8) -> Ipv4Addr {
         match self {
             Self::Bridge => Ipv4Addr::new(10, 77, 0, slot),
@@ -50,7 +51,7 @@ impl Network {
         }
     }
 
-    /// Where its peers reach it, if that is elsewhere.
+    /// Returns the address that peers use, if it differs from the listening address.
     pub(super) fn advertised(&self, slot: u8) -> Option<String> {
         match self {
             Self::Bridge => None,
@@ -58,23 +59,23 @@ impl Network {
         }
     }
 
-    /// What starts a program at the node's place.
+    /// Returns the wrapper command that starts a program in the slot's namespace.
     pub(super) fn launcher(&self, slot: u8) -> Vec<String> {
         match self {
-            // Replaces itself by the program, so that its process id is the node's.
+            // `nsenter` execs the program, so the child's process id is the node's.
             Self::Bridge => vec!["nsenter".to_owned(), format!("--net=/run/netns/rt{slot}")],
             Self::Proxied(_) => Vec::new(),
         }
     }
 
-    /// Nothing that the one sends reaches the other any more; nobody is told.
+    /// Silently drops all traffic from one node to another.
     pub(super) fn cut(&self, from: u8, to: u8) -> anyhow::Result<()> {
         match self {
             Self::Bridge => {
                 let to = self.address(to).to_string();
-                neighbour(
+                change_neighbour_table(
                     from,
-                    &["replace", &to, "lladdr", NOWHERE, "nud", "permanent"],
+                    &["replace", &to, "lladdr", BLACKHOLE_MAC, "nud", "permanent"],
                 )
             }
             Self::Proxied(proxies) => {
@@ -84,12 +85,12 @@ impl Network {
         }
     }
 
-    /// Undoes a cut.
-    pub(super) fn mend(&self, from: u8, to: u8) -> anyhow::Result<()> {
+    /// Restores a link that was cut.
+    pub(super) fn heal_link(&self, from: u8, to: u8) -> anyhow::Result<()> {
         match self {
-            Self::Bridge => neighbour(from, &["del", &self.address(to).to_string()]),
+            Self::Bridge => change_neighbour_table(from, &["del", &self.address(to).to_string()]),
             Self::Proxied(proxies) => {
-                proxies.mend(from, to);
+                proxies.heal_link(from, to);
                 Ok(())
             }
         }
@@ -97,21 +98,21 @@ impl Network {
 }
 
 fn add_namespace(slot: u8) -> anyhow::Result<()> {
-    let (place, leg) = (format!("rt{slot}"), format!("rtv{slot}"));
+    let (namespace, veth) = (format!("rt{slot}"), format!("rtv{slot}"));
     let address = format!("10.77.0.{slot}/24");
-    let ip = |arguments: &[&str]| system("ip", arguments);
-    ip(&["netns", "add", &place])?;
-    let other_end = ["type", "veth", "peer", "name", "eth0", "netns", &place];
-    ip(&[&["link", "add", &leg, "group", DEVICES][..], &other_end].concat())?;
-    ip(&["link", "set", &leg, "master", "rt0", "up"])?;
-    ip(&["-n", &place, "addr", "add", &address, "dev", "eth0"])?;
-    ip(&["-n", &place, "link", "set", "eth0", "up"])?;
-    ip(&["-n", &place, "link", "set", "lo", "up"])
+    let ip = |arguments: &[&str]| run_program("ip", arguments);
+    ip(&["netns", "add", &namespace])?;
+    let other_end = ["type", "veth", "peer", "name", "eth0", "netns", &namespace];
+    ip(&[&["link", "add", &veth, "group", DEVICE_GROUP][..], &other_end].concat())?;
+    ip(&["link", "set", &veth, "master", "rt0", "up"])?;
+    ip(&["-n", &namespace, "addr", "add", &address, "dev", "eth0"])?;
+    ip(&["-n", &namespace, "link", "set", "eth0", "up"])?;
+    ip(&["-n", &namespace, "link", "set", "lo", "up"])
 }
 
-/// Changes what a node believes about its neighbours' addresses of hardware.
-fn neighbour(from: u8, change: &[&str]) -> anyhow::Result<()> {
-    let place = format!("rt{from}");
-    let whole = [&["-n", &place, "neigh"][..], change, &["dev", "eth0"]].concat();
-    system("ip", &whole)
+/// Changes a node's table of its neighbours' MAC addresses.
+fn change_neighbour_table(from: u8, change: &[&str]) -> anyhow::Result<()> {
+    let namespace = format!("rt{from}");
+    let arguments = [&["-n", &namespace, "neigh"][..], change, &["dev", "eth0"]].concat();
+    run_program("ip", &arguments)
 }

@@ -1,4 +1,5 @@
-//! A probe for each partition: small events at a steady pace, to tell for how long a partition acknowledged nothing.
+//! Probes that send small events to each partition at a fixed rate, to measure how long a partition acknowledged
+//! nothing.
 
 use std::{
     collections::BTreeMap,
@@ -19,51 +20,51 @@ use uuid::Uuid;
 
 use ringtail_harness::{client::USER_AGENT, workload::NodeEndpoint};
 
-/// Between two probes of a partition: what the gaps can be told to.
+/// The interval between probes of a partition, which is the resolution of the gaps.
 const PROBE_INTERVAL: Duration = Duration::from_millis(100);
-/// A node that takes longer is left for the next one, as an edge would do.
-const ANSWER_AFTER_MAX: Duration = Duration::from_secs(3);
-/// Probes of one partition under way; more are not begun.
+/// After this time the probe is retried on the next node, as a proxy would do.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
+/// The maximum number of probes in flight per partition. Further ones are skipped.
 const IN_FLIGHT_MAX: usize = 64;
 
-/// What became of a probe.
+/// The outcome of a probe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Fate {
-    /// A quorum has it.
+pub(super) enum ProbeOutcome {
+    /// Acknowledged by a quorum.
     Quorum,
-    /// A spool has it.
+    /// Acknowledged by a spool.
     Spooled,
-    /// No node took it.
+    /// Accepted by no node.
     Failed,
 }
 
-/// A probe that is over.
+/// A finished probe.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Probe {
+pub(super) struct ProbeRecord {
     pub(super) sent: Instant,
-    pub(super) answered: Instant,
-    pub(super) fate: Fate,
+    pub(super) finished: Instant,
+    pub(super) outcome: ProbeOutcome,
 }
 
-/// Probes of one partition.
+/// The finished probes of one partition.
 #[derive(Debug, Default)]
-pub(super) struct Series {
-    pub(super) probes: Vec<Probe>,
+pub(super) struct ProbeSeries {
+    pub(super) probes: Vec<ProbeRecord>,
 }
 
-/// All probes at work.
+/// The running probes of all partitions.
 #[derive(Debug)]
-pub(super) struct Probes {
-    /// By group; the site that lies in it.
+pub(super) struct LivenessProbes {
+    /// The probed site of each group.
     pub(super) sites: BTreeMap<u64, String>,
-    series: Arc<Mutex<BTreeMap<u64, Series>>>,
+    series: Arc<Mutex<BTreeMap<u64, ProbeSeries>>>,
     stop: watch::Sender<bool>,
     tasks: JoinSet<anyhow::Result<()>>,
 }
 
-/// What was seen of all partitions in a span of time.
+/// A summary of the probes of all partitions over a time span.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Seen {
+pub(super) struct ProbeSummary {
     /// The longest time in which some partition acknowledged nothing by quorum.
     pub(super) gap: Duration,
     pub(super) spooled: u64,
@@ -71,7 +72,7 @@ pub(super) struct Seen {
     pub(super) probes: u64,
 }
 
-impl Probes {
+impl LivenessProbes {
     /// Starts a probe for each site.
     pub(super) fn start(
         sites: BTreeMap<u64, String>,
@@ -79,7 +80,7 @@ impl Probes {
         endpoints: &watch::Receiver<Vec<NodeEndpoint>>,
     ) -> anyhow::Result<Self> {
         let client = reqwest::Client::builder()
-            .timeout(ANSWER_AFTER_MAX)
+            .timeout(RESPONSE_TIMEOUT)
             .no_proxy()
             .build()?;
         let (stop, stopped) = watch::channel(false);
@@ -104,35 +105,35 @@ impl Probes {
         })
     }
 
-    /// True when every partition has acknowledged by quorum a probe that was sent after this moment.
+    /// Returns whether every partition has acknowledged by quorum a probe that was sent after `moment`.
     pub(super) fn all_acknowledged_since(&self, moment: Instant) -> bool {
         let series = self.series.lock();
         self.sites.keys().all(|group| {
             let probes = series.get(group).map(|series| &series.probes);
             probes.is_some_and(|probes| {
                 let mut late = probes.iter().rev();
-                late.any(|probe| probe.fate == Fate::Quorum && probe.sent >= moment)
+                late.any(|probe| probe.outcome == ProbeOutcome::Quorum && probe.sent >= moment)
             })
         })
     }
 
-    /// What was seen between two moments.
-    pub(super) fn seen(&self, from: Instant, to: Instant) -> Seen {
-        let mut seen = Seen::default();
+    /// Summarizes the probes between two instants.
+    pub(super) fn summary(&self, from: Instant, to: Instant) -> ProbeSummary {
+        let mut summary = ProbeSummary::default();
         for series in self.series.lock().values() {
-            seen.gap = seen.gap.max(series.gap(from, to));
+            summary.gap = summary.gap.max(series.gap(from, to));
             for probe in &series.probes {
-                if probe.answered >= from && probe.sent <= to {
-                    seen.probes += 1;
-                    seen.spooled += u64::from(probe.fate == Fate::Spooled);
-                    seen.failed += u64::from(probe.fate == Fate::Failed);
+                if probe.finished >= from && probe.sent <= to {
+                    summary.probes += 1;
+                    summary.spooled += u64::from(probe.outcome == ProbeOutcome::Spooled);
+                    summary.failed += u64::from(probe.outcome == ProbeOutcome::Failed);
                 }
             }
         }
-        seen
+        summary
     }
 
-    /// No new probes; for each site how many were acknowledged and how many failed.
+    /// Stops probing and returns the numbers of acknowledged and failed probes of each site.
     pub(super) async fn finish(mut self) -> anyhow::Result<BTreeMap<String, (u64, u64)>> {
         self.stop.send_replace(true);
         while let Some(ended) = self.tasks.join_next().await {
@@ -142,20 +143,20 @@ impl Probes {
         let counts = self.sites.iter().map(|(group, domain)| {
             let probes = series.get(group).map(|series| &series.probes);
             let probes = probes.into_iter().flatten();
-            let (failed, taken): (Vec<&Probe>, Vec<&Probe>) =
-                probes.partition(|probe| probe.fate == Fate::Failed);
-            (domain.clone(), (taken.len() as u64, failed.len() as u64))
+            let (failed, accepted): (Vec<&ProbeRecord>, Vec<&ProbeRecord>) =
+                probes.partition(|probe| probe.outcome == ProbeOutcome::Failed);
+            (domain.clone(), (accepted.len() as u64, failed.len() as u64))
         });
         Ok(counts.collect())
     }
 }
 
-impl Series {
-    /// The longest time between two acknowledgements by quorum that has a part in the span.
+impl ProbeSeries {
+    /// Returns the longest interval between two quorum acknowledgements that overlaps the span.
     fn gap(&self, from: Instant, to: Instant) -> Duration {
         let quorum = self.probes.iter();
-        let quorum = quorum.filter(|probe| probe.fate == Fate::Quorum);
-        let mut acknowledged: Vec<Instant> = quorum.map(|probe| probe.answered).collect();
+        let quorum = quorum.filter(|probe| probe.outcome == ProbeOutcome::Quorum);
+        let mut acknowledged: Vec<Instant> = quorum.map(|probe| probe.finished).collect();
         acknowledged.sort_unstable();
         let between = acknowledged.iter().zip(acknowledged.iter().skip(1));
         let overlapping = between.filter(|(before, after)| **after >= from && **before <= to);
@@ -172,7 +173,7 @@ struct Prober {
     domain: String,
     token: String,
     endpoints: watch::Receiver<Vec<NodeEndpoint>>,
-    series: Arc<Mutex<BTreeMap<u64, Series>>>,
+    series: Arc<Mutex<BTreeMap<u64, ProbeSeries>>>,
 }
 
 impl Prober {
@@ -180,69 +181,69 @@ impl Prober {
         let prober = Arc::new(self);
         let mut ticks = interval(PROBE_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
-        let mut under_way = JoinSet::new();
-        let mut turn = 0;
+        let mut in_flight = JoinSet::new();
+        let mut sequence = 0;
         loop {
             tokio::select! {
                 _ = ticks.tick() => {}
                 _ = stopped.wait_for(|stop| *stop) => break,
             }
-            while let Some(ended) = under_way.try_join_next() {
+            while let Some(ended) = in_flight.try_join_next() {
                 ended?;
             }
-            if under_way.len() < IN_FLIGHT_MAX {
+            if in_flight.len() < IN_FLIGHT_MAX {
                 let prober = prober.clone();
-                turn += 1;
-                under_way.spawn(async move { prober.probe(turn).await });
+                sequence += 1;
+                in_flight.spawn(async move { prober.probe(sequence).await });
             }
         }
-        while let Some(ended) = under_way.join_next().await {
+        while let Some(ended) = in_flight.join_next().await {
             ended?;
         }
         Ok(())
     }
 
-    /// One event with one id, offered to one node after the other until one takes it.
-    async fn probe(&self, turn: usize) {
+    /// Sends one event, trying the nodes in turn with the same id until one accepts it.
+    async fn probe(&self, sequence: usize) {
         let sent = Instant::now();
         let id = Uuid::new_v4();
         let mut nodes = self.endpoints.borrow().clone();
         if !nodes.is_empty() {
-            let first = turn % nodes.len();
+            let first = sequence % nodes.len();
             nodes.rotate_left(first);
         }
-        let mut fate = Fate::Failed;
+        let mut outcome = ProbeOutcome::Failed;
         for node in nodes {
-            if let Ok(taken) = self.offer(&node.http, id, turn).await {
-                fate = taken;
+            if let Ok(accepted) = self.try_send(&node.http, id, sequence).await {
+                outcome = accepted;
                 break;
             }
         }
-        let probe = Probe {
+        let probe = ProbeRecord {
             sent,
-            answered: Instant::now(),
-            fate,
+            finished: Instant::now(),
+            outcome,
         };
         let mut series = self.series.lock();
         series.entry(self.group).or_default().probes.push(probe);
     }
 
-    async fn offer(&self, http: &str, id: Uuid, turn: usize) -> anyhow::Result<Fate> {
+    async fn try_send(&self, http: &str, id: Uuid, sequence: usize) -> anyhow::Result<ProbeOutcome> {
         let body = json!({
             "site": self.domain,
             "events": [{
                 "id": id.to_string(),
                 "name": "pageview",
                 "url": format!("https://{}/probe", self.domain),
-                "visitor": format!("visitor-{}", turn % 7),
+                "visitor": format!("visitor-{}", sequence % 7),
                 "user_agent": USER_AGENT,
             }],
         });
         let request = self.client.post(format!("http://{http}/api/v1/events"));
         let response = request.bearer_auth(&self.token).json(&body).send().await?;
         match response.status() {
-            StatusCode::OK => Ok(Fate::Quorum),
-            StatusCode::ACCEPTED => Ok(Fate::Spooled),
+            StatusCode::OK => Ok(ProbeOutcome::Quorum),
+            StatusCode::ACCEPTED => Ok(ProbeOutcome::Spooled),
             status => Err(anyhow::anyhow!("{status}")).context(response.text().await?),
         }
     }
@@ -253,21 +254,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_gap_is_the_longest_time_without_a_quorum_that_touches_the_span() {
+    fn gap_is_the_longest_time_without_a_quorum_that_overlaps_the_span() {
         let begin = Instant::now();
         let at = |milliseconds: u64| begin + Duration::from_millis(milliseconds);
-        let probe = |sent, answered, fate| Probe {
+        let probe = |sent, finished, outcome| ProbeRecord {
             sent: at(sent),
-            answered: at(answered),
-            fate,
+            finished: at(finished),
+            outcome,
         };
-        let series = Series {
+        let series = ProbeSeries {
             probes: vec![
-                probe(0, 10, Fate::Quorum),
-                probe(500, 510, Fate::Quorum),
-                probe(600, 2100, Fate::Spooled),
-                probe(700, 1310, Fate::Quorum),
-                probe(1400, 1410, Fate::Quorum),
+                probe(0, 10, ProbeOutcome::Quorum),
+                probe(500, 510, ProbeOutcome::Quorum),
+                probe(600, 2100, ProbeOutcome::Spooled),
+                probe(700, 1310, ProbeOutcome::Quorum),
+                probe(1400, 1410, ProbeOutcome::Quorum),
             ],
         };
         let gap = |from, to| series.gap(at(from), at(to)).as_millis();

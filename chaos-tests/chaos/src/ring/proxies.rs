@@ -1,4 +1,4 @@
-//! Where there are no namespaces: a proxy in front of each node's peer port, which can be told to lose what passes.
+//! The fallback without namespaces: a proxy in front of each node's peer port that can block traffic.
 
 use std::{
     collections::BTreeSet,
@@ -19,21 +19,21 @@ use tokio::{
 
 use super::{PEER_PORT, PROXY_PORT};
 
-/// How often something that is held back looks whether it may go on.
-const LOOK: Duration = Duration::from_millis(20);
+/// The interval at which blocked traffic checks whether its link is restored.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const CHUNK_BYTES: usize = 64 << 10;
 
-/// Proxies of all nodes; they end with this value.
+/// The proxies of all nodes. They stop on drop.
 #[derive(Debug)]
-pub(super) struct Proxies {
-    cuts: Arc<Mutex<Cuts>>,
+pub(super) struct PeerProxies {
+    cuts: Arc<Mutex<CutLinks>>,
     tasks: JoinSet<()>,
 }
 
-/// Ways that are cut: from and to.
-type Cuts = BTreeSet<(u8, u8)>;
+/// The cut links, as pairs of source and destination slot.
+type CutLinks = BTreeSet<(u8, u8)>;
 
-impl Proxies {
+impl PeerProxies {
     pub(super) fn new() -> Self {
         Self {
             cuts: Arc::default(),
@@ -41,7 +41,7 @@ impl Proxies {
         }
     }
 
-    /// An address of this run: two runs at the same time do not meet.
+    /// Returns a slot's address. It depends on the process id, so that concurrent runs do not collide.
     pub(super) fn address(&self, slot: u8) -> Ipv4Addr {
         let [_, _, high, low] = std::process::id().to_be_bytes();
         Ipv4Addr::new(127, high | 1, low, slot)
@@ -60,8 +60,8 @@ impl Proxies {
             while let Ok((caller, from)) = listener.accept().await {
                 let cuts = cuts.clone();
                 passing.spawn(async move {
-                    // A caller that went away, or a node that is down: the connection ends.
-                    let _ = pass(cuts, slot, caller, from, node).await;
+                    // If the caller disconnects or the node is down, the connection just ends.
+                    let _ = forward(cuts, slot, caller, from, node).await;
                 });
                 while passing.try_join_next().is_some() {}
             }
@@ -73,44 +73,44 @@ impl Proxies {
         self.cuts.lock().insert((from, to));
     }
 
-    pub(super) fn mend(&self, from: u8, to: u8) {
+    pub(super) fn heal_link(&self, from: u8, to: u8) {
         self.cuts.lock().remove(&(from, to));
     }
 }
 
-async fn pass(
-    cuts: Arc<Mutex<Cuts>>,
+async fn forward(
+    cuts: Arc<Mutex<CutLinks>>,
     slot: u8,
     caller: TcpStream,
     from: SocketAddr,
     node: SocketAddrV4,
 ) -> anyhow::Result<()> {
-    let caller_slot = tokio::task::spawn_blocking(move || whose(from, *node.ip())).await?;
+    let caller_slot = tokio::task::spawn_blocking(move || slot_of_connection(from, *node.ip())).await?;
     let caller_slot = caller_slot.context("no node opened this connection")?;
     let server = TcpStream::connect(node).await?;
     let (caller_reads, caller_writes) = caller.into_split();
     let (server_reads, server_writes) = server.into_split();
-    let there = copy(&cuts, (caller_slot, slot), caller_reads, server_writes);
-    let back = copy(&cuts, (slot, caller_slot), server_reads, caller_writes);
-    // One end is enough: a half open connection would look like a cut.
+    let upstream = copy(&cuts, (caller_slot, slot), caller_reads, server_writes);
+    let downstream = copy(&cuts, (slot, caller_slot), server_reads, caller_writes);
+    // Close both directions when one ends, because a half-open connection would look like a cut.
     tokio::select! {
-        ended = there => ended,
-        ended = back => ended,
+        ended = upstream => ended,
+        ended = downstream => ended,
     }
 }
 
-/// Passes on what comes; holds it back for as long as the way is cut, as a network does whose senders repeat.
+/// Forwards bytes, and holds them back while the link is cut, like a network with retransmission.
 async fn copy(
-    cuts: &Mutex<Cuts>,
-    way: (u8, u8),
+    cuts: &Mutex<CutLinks>,
+    link: (u8, u8),
     mut from: impl AsyncRead + Unpin,
     mut to: impl AsyncWrite + Unpin,
 ) -> anyhow::Result<()> {
     let mut chunk = vec![0; CHUNK_BYTES];
     loop {
         let count = from.read(&mut chunk).await?;
-        while cuts.lock().contains(&way) {
-            sleep(LOOK).await;
+        while cuts.lock().contains(&link) {
+            sleep(POLL_INTERVAL).await;
         }
         match chunk.get(..count) {
             Some([]) | None => return Ok(()),
@@ -119,42 +119,43 @@ async fn copy(
     }
 }
 
-/// The node that opened a connection: the kernel's table leads from its port to a socket, the socket to a process, and
-/// the process names its address.
-fn whose(from: SocketAddr, neighbour: Ipv4Addr) -> Option<u8> {
+/// Finds the node that opened a connection. The kernel's TCP table maps the port to a socket, the socket belongs to a
+/// process, and the process's command line has the node's address.
+fn slot_of_connection(from: SocketAddr, neighbour: Ipv4Addr) -> Option<u8> {
     let table = fs::read_to_string("/proc/net/tcp").ok()?;
     let socket = format!("socket:[{}]", inode_of(&table, from)?);
     let processes = fs::read_dir("/proc").ok()?.flatten();
     processes.into_iter().find_map(|process| {
-        let words = fs::read_to_string(process.path().join("cmdline")).ok()?;
-        let slot = slot_in(&words, neighbour)?;
+        let command_line = fs::read_to_string(process.path().join("cmdline")).ok()?;
+        let slot = slot_in(&command_line, neighbour)?;
         let mut files = fs::read_dir(process.path().join("fd")).ok()?.flatten();
-        let is_its = |file: fs::DirEntry| {
+        let is_this_socket = |file: fs::DirEntry| {
             fs::read_link(file.path()).is_ok_and(|target| target.to_str() == Some(&socket))
         };
-        files.any(is_its).then_some(slot)
+        files.any(is_this_socket).then_some(slot)
     })
 }
 
-/// The slot of a node of this run, from its command line.
-fn slot_in(words: &str, neighbour: Ipv4Addr) -> Option<u8> {
-    let mut words = words.split('\0').skip_while(|word| *word != "--peer");
-    let address: SocketAddrV4 = words.nth(1)?.parse().ok()?;
+/// Returns the slot of a node of this run, given its command line.
+fn slot_in(command_line: &str, neighbour: Ipv4Addr) -> Option<u8> {
+    let mut command_line = command_line.split('\0').skip_while(|word| *word != "--peer");
+    let address: SocketAddrV4 = command_line.nth(1)?.parse().ok()?;
     let [.., slot] = address.ip().octets();
     let is_ours = address.ip().octets().get(..3) == neighbour.octets().get(..3);
     is_ours.then_some(slot)
 }
 
-/// Lines of `/proc/net/tcp`: number, local address, remote address, state, four more fields, user, timeout, inode.
+/// Returns the inode of a socket. A line of `/proc/net/tcp` has: number, local address, remote address, state, three
+/// more fields, user, timeout, inode.
 fn inode_of(table: &str, local: SocketAddr) -> Option<u64> {
     let SocketAddr::V4(local) = local else {
         return None;
     };
     let address = u32::from_le_bytes(local.ip().octets());
-    let wanted = format!("{address:08X}:{:04X}", local.port());
+    let local_address = format!("{address:08X}:{:04X}", local.port());
     let line = table
         .lines()
-        .find(|line| line.split_whitespace().nth(1) == Some(&wanted))?;
+        .find(|line| line.split_whitespace().nth(1) == Some(&local_address))?;
     line.split_whitespace().nth(9)?.parse().ok()
 }
 
@@ -163,10 +164,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_is_known_by_the_peer_address_of_its_command_line() {
-        let words = ["ringtail", "serve", "--peer", "127.3.4.2:7000", ""].join("\0");
-        assert_eq!(slot_in(&words, Ipv4Addr::new(127, 3, 4, 1)), Some(2));
-        assert_eq!(slot_in(&words, Ipv4Addr::new(127, 3, 5, 1)), None);
+    fn node_is_identified_by_the_peer_address_on_its_command_line() {
+        let command_line = ["ringtail", "serve", "--peer", "127.3.4.2:7000", ""].join("\0");
+        assert_eq!(slot_in(&command_line, Ipv4Addr::new(127, 3, 4, 1)), Some(2));
+        assert_eq!(slot_in(&command_line, Ipv4Addr::new(127, 3, 5, 1)), None);
         assert_eq!(slot_in("cat\0file\0", Ipv4Addr::new(127, 3, 4, 1)), None);
     }
 

@@ -1,4 +1,4 @@
-//! What rounds of faults found.
+//! The results of rounds of faults.
 
 use std::{collections::BTreeMap, fmt, time::Duration};
 
@@ -7,53 +7,53 @@ use serde_json::{Value, json};
 use super::FaultKind;
 use ringtail_harness::checkers::Violation;
 
-/// Violations that are printed; the rest is counted.
+/// The maximum number of violations that are printed. The rest are only counted.
 const PRINTED_MAX: usize = 30;
 
-/// What was seen of one kind of fault.
+/// The measurements for one kind of fault.
 #[derive(Clone, Debug, Default)]
-pub struct FaultRow {
-    /// For each time: the longest time in which some partition acknowledged nothing by quorum.
+pub struct FaultStats {
+    /// For each injection, the longest time in which some partition acknowledged nothing by quorum.
     pub gaps: Vec<Duration>,
-    /// For each time: from the end of the heal until every partition had acknowledged by quorum.
+    /// For each injection, the time from the end of the heal until every partition had acknowledged by quorum.
     pub recoveries: Vec<Duration>,
-    /// Probes sent meanwhile.
+    /// The number of probes sent during the faults.
     pub probes: u64,
-    /// Probes that a spool took.
+    /// The number of probes that were spooled.
     pub spooled: u64,
-    /// Probes that no node took.
+    /// The number of probes that no node accepted.
     pub failed: u64,
-    /// Times that liveness was not restored within the bound.
+    /// The number of times that liveness was not restored in time.
     pub violations: u64,
 }
 
-/// The sum of all rounds.
+/// The accumulated results of all rounds.
 #[derive(Debug, Default)]
-pub struct Report {
-    /// Seed of the first round.
+pub struct ChaosReport {
+    /// The seed of the first round.
     pub seed: u64,
-    /// Rounds that are over.
+    /// The number of completed rounds.
     pub rounds: u64,
-    /// How the nodes were connected.
-    pub place: &'static str,
-    /// By kind of fault.
-    pub rows: BTreeMap<FaultKind, FaultRow>,
-    /// Kinds that cannot be tried here, and why.
-    pub left_out: Vec<(FaultKind, &'static str)>,
-    /// Events of the workload by what its clients know.
+    /// A description of how the nodes were connected.
+    pub sandbox: &'static str,
+    /// The measurements by kind of fault.
+    pub rows: BTreeMap<FaultKind, FaultStats>,
+    /// The kinds of fault that cannot be injected here, with the reasons.
+    pub skipped: Vec<(FaultKind, &'static str)>,
+    /// The number of acknowledged events of the workload.
     pub acknowledged: usize,
-    /// Events whose answer never came.
+    /// The number of events that got no response.
     pub unknown: usize,
-    /// Duplicates that the ring found.
+    /// The number of duplicates that the ring detected.
     pub duplicates: u64,
-    /// Answers of any node that were compared with the answers before.
+    /// The number of query responses that were compared with earlier ones.
     pub reads: u64,
-    /// Broken promises.
+    /// The violated guarantees.
     pub violations: Vec<Violation>,
 }
 
-impl Report {
-    /// For programs.
+impl ChaosReport {
+    /// Returns the report as JSON.
     #[must_use]
     pub fn json(&self) -> Value {
         let rows = self.rows.iter().map(|(kind, row)| {
@@ -72,13 +72,13 @@ impl Report {
             .violations
             .iter()
             .map(|violation| json!({"kind": violation.kind(), "text": violation.to_string()}));
-        let left_out = self.left_out.iter();
+        let skipped = self.skipped.iter();
         json!({
             "seed": self.seed,
             "rounds": self.rounds,
-            "place": self.place,
+            "place": self.sandbox,
             "faults": rows.collect::<Vec<_>>(),
-            "left_out": left_out.map(|(kind, _)| kind.name()).collect::<Vec<_>>(),
+            "left_out": skipped.map(|(kind, _)| kind.name()).collect::<Vec<_>>(),
             "acknowledged": self.acknowledged,
             "unknown": self.unknown,
             "duplicates": self.duplicates,
@@ -97,7 +97,7 @@ fn whole_ms(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// The value below which so many of a hundred lie, by the nearest rank.
+/// Returns a percentile in milliseconds, by the nearest-rank method.
 fn percentile(durations: &[Duration], percent: usize) -> u64 {
     let mut sorted = durations.to_vec();
     sorted.sort_unstable();
@@ -105,14 +105,14 @@ fn percentile(durations: &[Duration], percent: usize) -> u64 {
     sorted.get(rank - 1).copied().map_or(0, whole_ms)
 }
 
-impl fmt::Display for Report {
+impl fmt::Display for ChaosReport {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(
             formatter,
             "seed {}, {} rounds, {}: {} events acknowledged, {} unknown, {} duplicates found, {} reads",
             self.seed,
             self.rounds,
-            self.place,
+            self.sandbox,
             self.acknowledged,
             self.unknown,
             self.duplicates,
@@ -148,8 +148,8 @@ impl fmt::Display for Report {
                 row.violations
             )?;
         }
-        for (kind, reason) in &self.left_out {
-            writeln!(formatter, "{:<20}left out: {reason}", kind.name())?;
+        for (kind, reason) in &self.skipped {
+            writeln!(formatter, "{:<20}skipped: {reason}", kind.name())?;
         }
         for violation in self.violations.iter().take(PRINTED_MAX) {
             writeln!(formatter, "  {violation}")?;
@@ -163,7 +163,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn percentiles_are_values_that_were_seen() {
+    fn percentiles_are_observed_values() {
         let durations: Vec<Duration> = (1..=200).rev().map(Duration::from_millis).collect();
         assert_eq!(percentile(&durations, 50), 100);
         assert_eq!(percentile(&durations, 99), 198);

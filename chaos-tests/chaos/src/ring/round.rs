@@ -1,4 +1,5 @@
-//! One round: a new ring, load through all nodes, fault after fault, then every promise is checked.
+//! One round: starts a ring, sends load through all nodes, injects faults one after another, and checks every
+//! guarantee.
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
@@ -14,16 +15,16 @@ use serde_json::json;
 use tokio::time::sleep;
 
 use super::{
-    FaultKind, Report, Ring, RingOptions,
-    check::{Check, hashes, until_spools_empty},
-    cluster::LOOK,
-    history::History,
-    probe::Probes,
+    FaultKind, ChaosReport, TestRing, TestRingOptions,
+    check::{FinalCheck, hashes, wait_until_spools_empty},
+    cluster::POLL_INTERVAL,
+    history::ImportedHistory,
+    probe::LivenessProbes,
     sandbox::Sandbox,
 };
 use crate::{
-    run::{Reader, whole_minutes},
-    watch::watch_counts,
+    run::{CountReader, whole_minutes},
+    monotonic_reads::watch_counts,
 };
 use ringtail_harness::{
     checkers::Violation,
@@ -32,41 +33,41 @@ use ringtail_harness::{
     workload::{WorkloadDriver, WorkloadDriverOptions, WorkloadOptions, EventOutcome, WorkloadSite},
 };
 
-/// Probed before the first fault and between two.
+/// The probing time before the first fault and between two faults.
 const BETWEEN_FAULTS: Duration = Duration::from_millis(700);
-/// Sites made in search of one for each partition.
+/// The maximum number of sites created while searching for one in each partition.
 const PROBE_SITES_MAX: usize = 2_000;
 
-/// How a round is made.
+/// Options for a round.
 #[derive(Clone, Debug)]
-pub struct RoundOptions {
-    /// Decides the workload, the order of the faults, whom they hit and for how long.
+pub struct ChaosRoundOptions {
+    /// Determines the workload and the order, targets and durations of the faults.
     pub seed: u64,
-    /// The ring.
-    pub ring: RingOptions,
-    /// Faults to choose from; each comes once before any comes again.
+    /// The options of the ring.
+    pub ring: TestRingOptions,
+    /// The faults to choose from. Each is injected once before any is repeated.
     pub faults: Vec<FaultKind>,
-    /// The round goes on for so long; none: each fault once, in the order given.
-    pub lasting: Option<Duration>,
-    /// Batches started each second.
+    /// The duration of the round. With `None`, each fault is injected once, in the given order.
+    pub duration: Option<Duration>,
+    /// The number of batches started per second.
     pub batches_per_second: u32,
-    /// From the end of a heal until every partition must acknowledge by quorum.
+    /// The maximum time from the end of a heal until every partition acknowledges by quorum.
     pub live_after_max: Duration,
-    /// Lines of an access log that are imported before the first fault.
+    /// The number of access log lines imported before the first fault.
     pub history_lines: u64,
 }
 
-impl RoundOptions {
-    /// The command that repeats this round: the same plan, for at least as long.
+impl ChaosRoundOptions {
+    /// Returns the command that repeats this round with the same plan, for at least as long.
     #[must_use]
     pub fn replay_command(&self) -> String {
         let (seed, ring) = (self.seed, &self.ring);
-        let lasting = match self.lasting {
-            Some(lasting) => format!("--minutes {}", whole_minutes(lasting)),
+        let duration = match self.duration {
+            Some(duration) => format!("--minutes {}", whole_minutes(duration)),
             None => "--once".to_owned(),
         };
         let mut command = format!(
-            "cargo xtask chaos --seed {seed} {lasting} --nodes {} --partitions {} --batches-per-second {} \
+            "cargo xtask chaos --seed {seed} {duration} --nodes {} --partitions {} --batches-per-second {} \
              --live-seconds-max {} --history-lines {}",
             ring.nodes,
             ring.partitions,
@@ -87,16 +88,16 @@ impl RoundOptions {
     }
 }
 
-/// Runs a round and adds what it found to the report.
+/// Runs a round and adds its results to the report.
 ///
 /// # Errors
-/// When nodes do something that no checker has a word for: they end by themselves, refuse to start, never settle.
-pub async fn run(options: &RoundOptions, report: &mut Report) -> anyhow::Result<()> {
-    let has_bucket = options.faults.contains(&FaultKind::BucketRefuses);
-    let mut ring = Ring::birth(options.ring.clone(), has_bucket).await?;
-    let outcome = with_ring(options, &mut ring, report).await;
-    // What a node says about its own end explains most other errors.
-    match (outcome, ring.ended()?) {
+/// Fails if nodes misbehave in a way that no checker covers: they exit by themselves, fail to start or never converge.
+pub async fn run(options: &ChaosRoundOptions, report: &mut ChaosReport) -> anyhow::Result<()> {
+    let has_bucket = options.faults.contains(&FaultKind::BucketRejects);
+    let mut ring = TestRing::bootstrap(options.ring.clone(), has_bucket).await?;
+    let outcome = run_on_ring(options, &mut ring, report).await;
+    // A node's exit message explains most other errors.
+    match (outcome, ring.unexpected_exits()?) {
         (Ok(()), ended) if ended.is_empty() => Ok(()),
         (Ok(()), ended) => Err(anyhow::anyhow!(ended.join("; "))),
         (Err(error), ended) if ended.is_empty() => Err(error),
@@ -104,17 +105,17 @@ pub async fn run(options: &RoundOptions, report: &mut Report) -> anyhow::Result<
     }
 }
 
-async fn with_ring(
-    options: &RoundOptions,
-    ring: &mut Ring,
-    report: &mut Report,
+async fn run_on_ring(
+    options: &ChaosRoundOptions,
+    ring: &mut TestRing,
+    report: &mut ChaosReport,
 ) -> anyhow::Result<()> {
     let sites = WorkloadSite::standard_sites();
     let keys = add_sites(ring, &sites).await?;
-    let reader = Reader::new(TestClient::new()?, ring.token().to_owned());
+    let reader = CountReader::new(TestClient::new()?, ring.token().to_owned());
     let probe_sites = probe_sites(ring, options.ring.partitions).await?;
-    let history = History::import(ring, options.history_lines).await?;
-    let probes = Probes::start(probe_sites, ring.token(), &ring.endpoints())?;
+    let history = ImportedHistory::import(ring, options.history_lines).await?;
+    let probes = LivenessProbes::start(probe_sites, ring.token(), &ring.endpoints())?;
     let (_, grpc) = sites.split_last().context("there are three sites")?;
     let mut driver = WorkloadDriver::start(
         WorkloadDriverOptions {
@@ -134,20 +135,20 @@ async fn with_ring(
     let watcher = tokio::spawn(watching);
     driver.wait_for_acknowledgements(1).await?;
     wait_until_live(&probes, options.live_after_max).await;
-    break_things(options, ring, &probes, report).await?;
+    inject_faults(options, ring, &probes, report).await?;
     ring.start_all().await?;
     driver.wait_for_acknowledgements(1).await?;
     let ledger = driver.finish().await?;
     let probes = probes.finish().await?;
-    until_spools_empty(ring).await?;
-    // A drain writes everything down; what comes back is the checkpoint's word, not the memory's.
-    ring.roll().await?;
-    // The watcher is done when the last answers are in.
+    wait_until_spools_empty(ring).await?;
+    // A graceful restart checkpoints everything, so the checks read persisted state and not memory.
+    ring.rolling_restart().await?;
+    // Stop the watcher and wait for its last responses.
     drop(stop_watching);
-    let watched = watcher.await?;
-    report.violations.extend(watched.violations);
-    report.reads += watched.answers;
-    let check = Check {
+    let reads = watcher.await?;
+    report.violations.extend(reads.violations);
+    report.reads += reads.responses;
+    let check = FinalCheck {
         ring,
         reader: &reader,
         sites: &sites,
@@ -168,63 +169,63 @@ async fn with_ring(
     Ok(())
 }
 
-async fn break_things(
-    options: &RoundOptions,
-    ring: &mut Ring,
-    probes: &Probes,
-    report: &mut Report,
+async fn inject_faults(
+    options: &ChaosRoundOptions,
+    ring: &mut TestRing,
+    probes: &LivenessProbes,
+    report: &mut ChaosReport,
 ) -> anyhow::Result<()> {
-    // Another stream of randomness than the plan's.
+    // Use a different random stream than the workload plan.
     let mut random = ChaCha8Rng::seed_from_u64(options.seed.wrapping_add(1));
     let started = Instant::now();
     loop {
-        let mut deck = options.faults.clone();
-        if options.lasting.is_some() {
-            deck.shuffle(&mut random);
+        let mut sequence = options.faults.clone();
+        if options.duration.is_some() {
+            sequence.shuffle(&mut random);
         }
-        for kind in deck {
+        for kind in sequence {
             if options
-                .lasting
-                .is_some_and(|lasting| started.elapsed() >= lasting)
+                .duration
+                .is_some_and(|duration| started.elapsed() >= duration)
             {
                 return Ok(());
             }
-            one_fault(kind, &mut random, options, ring, probes, report).await?;
+            run_fault(kind, &mut random, options, ring, probes, report).await?;
         }
-        if options.lasting.is_none() {
+        if options.duration.is_none() {
             return Ok(());
         }
     }
 }
 
-async fn one_fault(
+async fn run_fault(
     kind: FaultKind,
     random: &mut ChaCha8Rng,
-    options: &RoundOptions,
-    ring: &mut Ring,
-    probes: &Probes,
-    report: &mut Report,
+    options: &ChaosRoundOptions,
+    ring: &mut TestRing,
+    probes: &LivenessProbes,
+    report: &mut ChaosReport,
 ) -> anyhow::Result<()> {
-    let (least, most) = kind.lasts_ms();
-    let lasting = Duration::from_millis(random.random_range(least..=most));
-    let mut fault = kind.make(random);
+    let (duration_ms_min, duration_ms_max) = kind.duration_range_ms();
+    let duration = Duration::from_millis(random.random_range(duration_ms_min..=duration_ms_max));
+    let mut fault = kind.create(random);
     sleep(BETWEEN_FAULTS).await;
-    let begin = Instant::now();
+    let fault_started = Instant::now();
     let context = || format!("fault {}", kind.name());
     fault.inject(ring).await.with_context(context)?;
-    fault.hold(ring, lasting).await.with_context(context)?;
+    fault.hold(ring, duration).await.with_context(context)?;
     fault.heal(ring).await.with_context(context)?;
     let healed = Instant::now();
     let is_live = wait_until_live(probes, options.live_after_max).await;
     let recovery = healed.elapsed();
-    ring.until_settled().await.with_context(context)?;
-    let seen = probes.seen(begin, Instant::now());
+    ring.wait_until_converged().await.with_context(context)?;
+    let summary = probes.summary(fault_started, Instant::now());
     let row = report.rows.entry(kind).or_default();
-    row.gaps.push(seen.gap);
+    row.gaps.push(summary.gap);
     row.recoveries.push(recovery);
-    row.probes += seen.probes;
-    row.spooled += seen.spooled;
-    row.failed += seen.failed;
+    row.probes += summary.probes;
+    row.spooled += summary.spooled;
+    row.failed += summary.failed;
     if !is_live {
         row.violations += 1;
         report.violations.push(Violation::NotLive {
@@ -235,19 +236,19 @@ async fn one_fault(
     Ok(())
 }
 
-/// Waits until every partition acknowledges by quorum what is sent from now on; false when the bound is over.
-async fn wait_until_live(probes: &Probes, at_most: Duration) -> bool {
+/// Waits until every partition acknowledges a new probe by quorum. Returns false on timeout.
+async fn wait_until_live(probes: &LivenessProbes, time_max: Duration) -> bool {
     let now = Instant::now();
     while !probes.all_acknowledged_since(now) {
-        if now.elapsed() > at_most {
+        if now.elapsed() > time_max {
             return false;
         }
-        sleep(LOOK / 4).await;
+        sleep(POLL_INTERVAL / 4).await;
     }
     true
 }
 
-async fn add_sites(ring: &Ring, sites: &[WorkloadSite]) -> anyhow::Result<HashMap<String, String>> {
+async fn add_sites(ring: &TestRing, sites: &[WorkloadSite]) -> anyhow::Result<HashMap<String, String>> {
     let mut keys = HashMap::new();
     for site in sites {
         let body = json!({"domain": site.domain, "timezone": site.timezone});
@@ -261,9 +262,8 @@ async fn add_sites(ring: &Ring, sites: &[WorkloadSite]) -> anyhow::Result<HashMa
     Ok(keys)
 }
 
-/// A site in each partition: sites are made until every partition has one. Which one a site lies in shows when its
-/// settings arrive there.
-async fn probe_sites(ring: &Ring, partitions: u32) -> anyhow::Result<BTreeMap<u64, String>> {
+/// Creates sites until every partition has one. A site's partition is identified when its settings arrive there.
+async fn probe_sites(ring: &TestRing, partitions: u32) -> anyhow::Result<BTreeMap<u64, String>> {
     let first = ring.slots().first().copied().context("a ring has nodes")?;
     let node = ring.node(first)?;
     let mut found = BTreeMap::new();
@@ -288,9 +288,9 @@ async fn probe_sites(ring: &Ring, partitions: u32) -> anyhow::Result<BTreeMap<u6
             }
             anyhow::ensure!(
                 started.elapsed() < CONVERGENCE_TIMEOUT,
-                "the settings of {domain} never arrive"
+                "the settings of {domain} did not arrive"
             );
-            sleep(LOOK / 4).await;
+            sleep(POLL_INTERVAL / 4).await;
         };
         found.entry(group).or_insert(domain);
         if found.len() == partitions as usize {
@@ -298,12 +298,12 @@ async fn probe_sites(ring: &Ring, partitions: u32) -> anyhow::Result<BTreeMap<u6
         }
     }
     anyhow::bail!(
-        "{PROBE_SITES_MAX} sites lie in {} partitions only",
+        "{PROBE_SITES_MAX} sites cover only {} partitions",
         found.len()
     )
 }
 
-async fn known_sites(ring: &Ring, slot: u8) -> anyhow::Result<BTreeSet<String>> {
+async fn known_sites(ring: &TestRing, slot: u8) -> anyhow::Result<BTreeSet<String>> {
     let groups = hashes(ring, ring.node(slot)?).await?;
     let sites = groups
         .into_values()

@@ -1,7 +1,7 @@
-//! A place of its own for a run: network, mounts and processes that nobody outside sees and that end with it.
+//! Isolation for a run: network, mounts and processes that are invisible outside and end with the run.
 //!
-//! The harness starts itself once more in new namespaces. The kernel takes everything back when it ends, however it
-//! ends: nodes, bridge, mounted volumes. Only its folder stays after a violent end, and the next run removes that.
+//! The harness re-executes itself in new namespaces. However it exits, the kernel releases the nodes, the bridge and
+//! the mounted volumes. Only its folder remains if it is killed, and the next run removes that.
 
 use std::{
     fs,
@@ -12,13 +12,13 @@ use std::{
 
 use anyhow::{Context, bail};
 
-/// Says that we are inside already; its value is the process id outside, which names the folder.
-const INSIDE: &str = "RINGTAIL_CHAOS_INSIDE";
-/// What every run's folder is called, followed by the process id and something random.
+/// Set inside the namespaces. Its value is the outer process id, which names the folder.
+const INSIDE_VARIABLE: &str = "RINGTAIL_CHAOS_INSIDE";
+/// The prefix of every run's folder. The process id and a random suffix follow.
 const FOLDER_PREFIX: &str = "ringtail-chaos-";
-/// Says that the user inside is root by name only; the value does not matter.
-const MAPPED: &str = "RINGTAIL_CHAOS_MAPPED";
-/// For whoever is not root: a user namespace, in which the others are permitted.
+/// Set if the user is root only inside a user namespace. The value is ignored.
+const MAPPED_VARIABLE: &str = "RINGTAIL_CHAOS_MAPPED";
+/// Flags for non-root users: a user namespace permits creating the other namespaces.
 const MAP_USER: [&str; 2] = ["--user", "--map-root-user"];
 const UNSHARE: [&str; 7] = [
     "--net",
@@ -30,26 +30,26 @@ const UNSHARE: [&str; 7] = [
     "--",
 ];
 
-/// Where a run takes place.
+/// The isolation in which a run takes place.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Sandbox {
-    /// In namespaces of its own.
+    /// The run has its own namespaces.
     Namespaces {
-        /// True when each node can have a file system of its own: mounting one takes the machine's real root.
+        /// Whether each node can have its own file system. Mounting one requires real root.
         has_disks: bool,
     },
-    /// On this machine's loopback: namespaces are not permitted here, or not wanted.
+    /// The run uses the machine's loopback, because namespaces are not permitted or are disabled.
     Loopback,
 }
 
 impl Sandbox {
-    /// True when a node's disk can be full or slow without the others noticing.
+    /// Returns whether a node's disk can be full or slow without affecting the others.
     #[must_use]
     pub const fn has_disks(self) -> bool {
         matches!(self, Self::Namespaces { has_disks: true })
     }
 
-    /// For the report.
+    /// Returns a description for the report.
     #[must_use]
     pub const fn describe(self) -> &'static str {
         match self {
@@ -60,25 +60,25 @@ impl Sandbox {
     }
 }
 
-/// Puts this process into namespaces where that is permitted and wanted; there it begins anew.
+/// Re-executes this process in new namespaces, if that is permitted and `use_namespaces` is set.
 ///
 /// # Errors
-/// When the process cannot be started anew.
-pub fn enter(is_wanted: bool) -> anyhow::Result<Sandbox> {
-    if std::env::var_os(INSIDE).is_some() {
+/// Fails if the process cannot be re-executed.
+pub fn enter(use_namespaces: bool) -> anyhow::Result<Sandbox> {
+    if std::env::var_os(INSIDE_VARIABLE).is_some() {
         prepare()?;
-        let has_disks = std::env::var_os(MAPPED).is_none();
+        let has_disks = std::env::var_os(MAPPED_VARIABLE).is_none();
         return Ok(Sandbox::Namespaces { has_disks });
     }
-    remove_leftovers();
-    if !is_wanted {
+    remove_stale_folders();
+    if !use_namespaces {
         return Ok(Sandbox::Loopback);
     }
     let mut unshare = Command::new("unshare");
     if is_permitted(&[]) {
-        unshare.env_remove(MAPPED);
+        unshare.env_remove(MAPPED_VARIABLE);
     } else if is_permitted(&MAP_USER) {
-        unshare.env(MAPPED, "1").args(MAP_USER);
+        unshare.env(MAPPED_VARIABLE, "1").args(MAP_USER);
     } else {
         return Ok(Sandbox::Loopback);
     }
@@ -86,26 +86,26 @@ pub fn enter(is_wanted: bool) -> anyhow::Result<Sandbox> {
         .args(UNSHARE)
         .arg(std::env::current_exe()?)
         .args(std::env::args_os().skip(1))
-        .env(INSIDE, std::process::id().to_string())
+        .env(INSIDE_VARIABLE, std::process::id().to_string())
         .exec();
     Err(failure).context("cannot start in namespaces")
 }
 
-/// A folder for one run, removed when it is dropped.
+/// Creates a folder for one run, which is removed on drop.
 ///
 /// # Errors
-/// When it cannot be made.
+/// Fails if the folder cannot be created.
 pub fn folder() -> anyhow::Result<tempfile::TempDir> {
-    let owner = std::env::var(INSIDE).unwrap_or_else(|_| std::process::id().to_string());
+    let owner = std::env::var(INSIDE_VARIABLE).unwrap_or_else(|_| std::process::id().to_string());
     let prefix = format!("{FOLDER_PREFIX}{owner}-");
     Ok(tempfile::Builder::new().prefix(&prefix).tempdir()?)
 }
 
-/// Keeps what the nodes of a failed round said; all else goes with its folder.
+/// Saves the node logs of a failed round, because everything else is removed with its folder.
 ///
 /// # Errors
-/// When it cannot be copied.
-pub fn keep_words(folder: &Path, seed: u64) -> anyhow::Result<PathBuf> {
+/// Fails if the logs cannot be copied.
+pub fn save_node_logs(folder: &Path, seed: u64) -> anyhow::Result<PathBuf> {
     let kept = std::env::temp_dir().join(format!("ringtail-chaos-seed-{seed}"));
     fs::create_dir_all(&kept)?;
     for entry in fs::read_dir(folder)?.flatten() {
@@ -120,32 +120,32 @@ pub fn keep_words(folder: &Path, seed: u64) -> anyhow::Result<PathBuf> {
     Ok(kept)
 }
 
-/// Runs a program of the system to its end.
+/// Runs a system program to completion.
 ///
 /// # Errors
-/// When it is missing or fails, with what it said.
-pub(super) fn system(program: &str, arguments: &[&str]) -> anyhow::Result<()> {
+/// Fails if the program is missing or fails. The error includes its stderr.
+pub(super) fn run_program(program: &str, arguments: &[&str]) -> anyhow::Result<()> {
     let output = Command::new(program)
         .args(arguments)
         .stdin(Stdio::null())
         .output()
         .with_context(|| format!("cannot start {program}"))?;
     if !output.status.success() {
-        let words = String::from_utf8_lossy(&output.stderr);
-        bail!("`{program} {}`: {}", arguments.join(" "), words.trim());
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        bail!("`{program} {}`: {}", arguments.join(" "), stderr.trim());
     }
     Ok(())
 }
 
-/// The network is bare, and names of network namespaces must not be seen outside.
+/// Brings up loopback in the empty network namespace, and hides the names of network namespaces from the outside.
 fn prepare() -> anyhow::Result<()> {
     if fs::create_dir_all("/run/netns").is_err() {
-        // A folder of the real root, who is not us; in here nobody needs what lies in it.
-        system("mount", &["-t", "tmpfs", "ringtail-chaos", "/run"])?;
+        // `/run` belongs to the real root user. Its contents are not needed here, so mount over it.
+        run_program("mount", &["-t", "tmpfs", "ringtail-chaos", "/run"])?;
         fs::create_dir_all("/run/netns")?;
     }
-    system("mount", &["-t", "tmpfs", "ringtail-chaos", "/run/netns"])?;
-    system("ip", &["link", "set", "lo", "up"])
+    run_program("mount", &["-t", "tmpfs", "ringtail-chaos", "/run/netns"])?;
+    run_program("ip", &["link", "set", "lo", "up"])
 }
 
 fn is_permitted(user: &[&str]) -> bool {
@@ -159,31 +159,31 @@ fn is_permitted(user: &[&str]) -> bool {
 }
 
 /// Removes folders of runs that were killed.
-fn remove_leftovers() {
+fn remove_stale_folders() {
     let Ok(entries) = fs::read_dir(std::env::temp_dir()) else {
         return;
     };
     for entry in entries.flatten() {
         if owner(&entry.path()).is_some_and(|pid| !Path::new(&format!("/proc/{pid}")).exists()) {
-            // Somebody else may be at it; nothing depends on it.
+            // Errors are ignored: another run may be removing it too, and nothing depends on it.
             let _ = fs::remove_dir_all(entry.path());
         }
     }
 }
 
-/// The process id in the name of a run's folder.
+/// Returns the process id in the name of a run's folder.
 fn owner(folder: &Path) -> Option<u32> {
     let name = folder.file_name()?.to_str()?;
     let (pid, _) = name.strip_prefix(FOLDER_PREFIX)?.split_once('-')?;
     pid.parse().ok()
 }
 
-/// The library that shifts a process's clock, where Debian puts it.
+/// Returns the path of libfaketime, which shifts a process's clock, in its Debian location.
 #[must_use]
 pub fn faketime() -> Option<PathBuf> {
-    let places = fs::read_dir("/usr/lib").ok()?.flatten();
-    let places = places.map(|place| place.path().join("faketime/libfaketimeMT.so.1"));
-    places.into_iter().find(|library| library.exists())
+    let directories = fs::read_dir("/usr/lib").ok()?.flatten();
+    let directories = directories.map(|directory| directory.path().join("faketime/libfaketimeMT.so.1"));
+    directories.into_iter().find(|library| library.exists())
 }
 
 #[cfg(test)]
@@ -191,7 +191,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_folder_tells_whose_it_is() {
+    fn folder_name_identifies_its_owner() {
         let owner = |name: &str| owner(Path::new(name));
         assert_eq!(owner("/tmp/ringtail-chaos-17-abc"), Some(17));
         assert_eq!(owner("/tmp/ringtail-chaos-x-abc"), None);

@@ -1,4 +1,4 @@
-//! What one node counts against what the clients know.
+//! Compares one node's counts with the clients' ledger.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -7,39 +7,39 @@ use std::{
 
 use parking_lot::Mutex;
 
-use super::Reader;
+use super::CountReader;
 use ringtail_harness::{
     checkers::{Violation, check_site_counts, check_pages, predict_counts},
     workload::{EventLedger, WorkloadSite},
 };
 
 /// Late events are merged after at most five minutes.
-const MERGED_AFTER_MAX: Duration = Duration::from_secs(6 * 60);
+const MERGE_TIMEOUT: Duration = Duration::from_secs(6 * 60);
 
-/// What a node counts.
+/// The result of checking one node.
 #[derive(Debug)]
-pub(crate) struct Checked {
-    /// Broken promises.
+pub(crate) struct NodeCheckResult {
+    /// The violated guarantees.
     pub(crate) violations: Vec<Violation>,
-    /// Batches that are counted.
+    /// The numbers of the batches that are counted.
     pub(crate) present: BTreeSet<u64>,
 }
 
-impl Reader {
-    /// Compares a node that got its last event with the ledger: each page, and every number of each site.
+impl CountReader {
+    /// Compares the counts of each page and each site with the ledger. The node must have received its last event.
     pub(crate) async fn check(
         &self,
         http: &str,
         sites: &[WorkloadSite],
         ledger: &Mutex<EventLedger>,
-    ) -> anyhow::Result<Checked> {
-        self.wait_until_merged(http, sites, MERGED_AFTER_MAX)
+    ) -> anyhow::Result<NodeCheckResult> {
+        self.wait_until_merged(http, sites, MERGE_TIMEOUT)
             .await?;
         let mut pages = BTreeMap::new();
         let mut numbers = Vec::new();
         for site in sites {
             pages.extend(self.pages(http, site).await?);
-            numbers.push(self.numbers(http, site).await?);
+            numbers.push(self.site_counts(http, site).await?);
         }
         let ledger = ledger.lock();
         let (mut violations, present) = check_pages(&ledger, &pages);
@@ -50,7 +50,7 @@ impl Reader {
             let predicted = predict_counts(site, counted.iter().copied());
             violations.extend(check_site_counts(&site.domain, &predicted, &numbers));
         }
-        Ok(Checked {
+        Ok(NodeCheckResult {
             violations,
             present,
         })

@@ -1,4 +1,4 @@
-//! Reads a site's numbers through the public query interface.
+//! Reads a site's counts through the public query API.
 
 use std::{
     collections::BTreeMap,
@@ -17,24 +17,24 @@ use ringtail_harness::{
     workload::WorkloadSite,
 };
 
-/// Between two questions while a condition is awaited.
-const ASK_AGAIN_AFTER: Duration = Duration::from_millis(200);
+/// The interval between two polls.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Reads reports of all sites with one token.
 #[derive(Clone, Debug)]
-pub struct Reader {
+pub struct CountReader {
     client: TestClient,
     token: String,
 }
 
-impl Reader {
-    /// A reader with the admin's token.
+impl CountReader {
+    /// Creates a reader that uses the admin token.
     #[must_use]
     pub fn new(client: TestClient, token: String) -> Self {
         Self { client, token }
     }
 
-    /// All events of the plan lie in the last 48 hours; four local days hold them in every zone.
+    /// Returns a range of four local days, which covers the plan's last 48 hours in every time zone.
     fn days(site: &WorkloadSite) -> [String; 2] {
         let local = Timestamp::now() + SignedDuration::from_mins(site.offset_minutes);
         let day = |back: i64| {
@@ -46,7 +46,7 @@ impl Reader {
         [day(3), day(0)]
     }
 
-    async fn ask(
+    async fn query(
         &self,
         http: &str,
         site: &WorkloadSite,
@@ -57,40 +57,40 @@ impl Reader {
         self.client.query(http, &self.token, &query).await
     }
 
-    /// Events of a site, not behind an earlier answer of any node; and what to show to the next node.
+    /// Returns a site's event count, at least as recent as the consistency token, and the token for the next query.
     ///
     /// # Errors
-    /// When the node does not answer, or is behind and says so.
+    /// Fails if the node does not respond or reports that it is behind.
     pub async fn events_since(
         &self,
         http: &str,
         site: &WorkloadSite,
-        session: Option<&str>,
+        consistency_token: Option<&str>,
     ) -> anyhow::Result<(u64, String)> {
         let mut query = report_queries::report_query(site, &Self::days(site), &["events"], &[]);
         if let Some(fields) = query.as_object_mut() {
-            fields.insert("session".to_owned(), session.into());
+            fields.insert("session".to_owned(), consistency_token.into());
         }
-        let answer = self.client.query(http, &self.token, &query).await?;
-        let count = report_queries::parse_total(&answer)?;
-        let session = answer.pointer("/meta/session").and_then(Value::as_str);
-        let session = session.with_context(|| format!("no session in {answer}"))?;
-        Ok((count, session.to_owned()))
+        let response = self.client.query(http, &self.token, &query).await?;
+        let count = report_queries::parse_total(&response)?;
+        let consistency_token = response.pointer("/meta/session").and_then(Value::as_str);
+        let consistency_token = consistency_token.with_context(|| format!("no consistency token in {response}"))?;
+        Ok((count, consistency_token.to_owned()))
     }
 
-    /// Events of a site.
+    /// Returns a site's event count.
     ///
     /// # Errors
-    /// When the node does not answer.
+    /// Fails if the node does not respond.
     pub async fn events(&self, http: &str, site: &WorkloadSite) -> anyhow::Result<u64> {
-        let answer = self.ask(http, site, &["events"], &[]).await?;
-        report_queries::parse_total(&answer)
+        let response = self.query(http, site, &["events"], &[]).await?;
+        report_queries::parse_total(&response)
     }
 
-    /// Counts of each page of a site.
+    /// Returns the counts of each page of a site.
     ///
     /// # Errors
-    /// When the node does not answer, or not with all pages.
+    /// Fails if the node does not respond or does not return all pages.
     pub async fn pages(
         &self,
         http: &str,
@@ -98,55 +98,55 @@ impl Reader {
     ) -> anyhow::Result<BTreeMap<(String, String), PageCounts>> {
         let metrics = &report_queries::PAGE_METRICS;
         let mut query = report_queries::report_query(site, &Self::days(site), metrics, &["event:page"]);
-        let mut answer = self.client.query(http, &self.token, &query).await?;
-        // Sums keep 1,000 pages of an hour apart. Under a filter the visits answer, which keep 10,000.
-        if answer
+        let mut response = self.client.query(http, &self.token, &query).await?;
+        // Rollups keep only 1,000 pages per hour. A filter forces a scan of the visits, which keep 10,000.
+        if response
             .pointer("/meta/remainder")
             .is_some_and(Value::is_object)
             && let Some(fields) = query.as_object_mut()
         {
             let all = serde_json::json!([["is_not", "event:page", ["/nowhere"]]]);
             fields.insert("filters".to_owned(), all);
-            answer = self.client.query(http, &self.token, &query).await?;
+            response = self.client.query(http, &self.token, &query).await?;
         }
-        report_queries::parse_pages(site, &answer)
+        report_queries::parse_pages(site, &response)
     }
 
-    /// A site's numbers in total and by hour.
+    /// Returns a site's counts in total and by hour.
     ///
     /// # Errors
-    /// When the node does not answer.
-    pub async fn numbers(&self, http: &str, site: &WorkloadSite) -> anyhow::Result<SiteCounts> {
+    /// Fails if the node does not respond.
+    pub async fn site_counts(&self, http: &str, site: &WorkloadSite) -> anyhow::Result<SiteCounts> {
         let metrics = &report_queries::SITE_METRICS;
-        let total = self.ask(http, site, metrics, &[]).await?;
-        let hours = self.ask(http, site, metrics, &["time:hour"]).await?;
+        let total = self.query(http, site, metrics, &[]).await?;
+        let hours = self.query(http, site, metrics, &["time:hour"]).await?;
         report_queries::parse_site_counts(&total, &hours)
     }
 
-    /// Waits until no site has late events that are not yet in its hours.
+    /// Waits until no site has unmerged late events.
     ///
     /// # Errors
-    /// When that does not happen in time.
+    /// Fails on timeout.
     pub async fn wait_until_merged(
         &self,
         http: &str,
         sites: &[WorkloadSite],
-        at_most: Duration,
+        time_max: Duration,
     ) -> anyhow::Result<()> {
         let started = Instant::now();
         for site in sites {
             loop {
-                let answer = self.ask(http, site, &["events"], &[]).await?;
-                let pending = answer.pointer("/meta/pending_late").and_then(Value::as_u64);
+                let response = self.query(http, site, &["events"], &[]).await?;
+                let pending = response.pointer("/meta/pending_late").and_then(Value::as_u64);
                 match pending {
                     Some(0) => break,
                     pending => ensure!(
-                        started.elapsed() < at_most,
+                        started.elapsed() < time_max,
                         "{} still has {pending:?} late events that are not merged",
                         site.domain
                     ),
                 }
-                sleep(ASK_AGAIN_AFTER).await;
+                sleep(POLL_INTERVAL).await;
             }
         }
         Ok(())

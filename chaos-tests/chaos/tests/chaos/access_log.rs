@@ -1,4 +1,5 @@
-//! The sample access log through a real node, against `ops/sample/recompute.py`, which shares no code with the product.
+//! Imports the sample access log into a real node and compares the reports with `ops/sample/recompute.py`, which shares
+//! no code with the product.
 
 use std::{
     collections::BTreeMap,
@@ -10,7 +11,7 @@ use ringtail_harness::process::{WorkloadNode, TestNodeOptions};
 use serde_json::{Map, Value, json};
 
 const SITE: &str = "semicomplete.com";
-/// Counts of distinct visitors are exact up to here, and estimates with a bound beyond.
+/// Visitor counts are exact up to this number, and bounded estimates above it.
 const EXACT_VISITORS_MAX: u64 = 2_048;
 /// Four standard errors of the estimate.
 const ESTIMATE_ERROR_MAX: f64 = 0.065;
@@ -66,10 +67,10 @@ impl Sample {
             .unwrap()
     }
 
-    /// Rows by dimension value, without buckets in which nothing happened.
+    /// Returns the non-empty rows by dimension value.
     async fn rows(&self, metrics: &[&str], dimension: &str) -> BTreeMap<String, Vec<f64>> {
-        let answer = self.query(metrics, Some(dimension)).await;
-        let rows = answer["results"].as_array().unwrap().iter().map(|row| {
+        let response = self.query(metrics, Some(dimension)).await;
+        let rows = response["results"].as_array().unwrap().iter().map(|row| {
             let name = row["dimensions"][0].as_str().unwrap().to_owned();
             (name, numbers(&row["metrics"]))
         });
@@ -100,7 +101,7 @@ fn table(expected: &Value, name: &str) -> BTreeMap<String, f64> {
         .collect()
 }
 
-fn assert_visitors(counted: f64, expected: f64, of: &str) {
+fn assert_visitors(counted: f64, expected: f64, label: &str) {
     let bound = if expected <= EXACT_VISITORS_MAX as f64 {
         0.0
     } else {
@@ -109,17 +110,17 @@ fn assert_visitors(counted: f64, expected: f64, of: &str) {
     let error = (counted - expected).abs() / expected;
     assert!(
         error <= bound,
-        "visitors of {of}: expected {expected}, counted {counted}"
+        "visitors of {label}: expected {expected}, counted {counted}"
     );
 }
 
-/// A percentage as the report gives it: whole, or with decimals.
-fn assert_percentage(counted: f64, part: f64, whole: f64, of: &str) {
+/// Checks a percentage that the report gives either as an integer or with decimals.
+fn assert_percentage(counted: f64, part: f64, whole: f64, label: &str) {
     let exact = 100.0 * part / whole;
     let bound = if counted.fract() == 0.0 { 0.5 } else { 0.05 };
     assert!(
         (counted - exact).abs() <= bound,
-        "{of}: expected {exact} %, counted {counted} %"
+        "{label}: expected {exact} %, counted {counted} %"
     );
 }
 
@@ -131,8 +132,8 @@ async fn check_totals(sample: &Sample, expected: &Value) {
         "bounce_rate",
         "visit_duration",
     ];
-    let answer = sample.query(&metrics, None).await;
-    let counted = numbers(&answer["results"][0]["metrics"]);
+    let response = sample.query(&metrics, None).await;
+    let counted = numbers(&response["results"][0]["metrics"]);
     let expect = |name: &str| expected[name].as_f64().unwrap();
     assert_eq!(counted[0], expect("pageviews"));
     assert_eq!(counted[1], expect("visits"));
@@ -150,7 +151,7 @@ async fn check_totals(sample: &Sample, expected: &Value) {
         counted[4]
     );
     assert_eq!(
-        answer["meta"]["pending_late"],
+        response["meta"]["pending_late"],
         json!(0),
         "the import merges before it returns"
     );
@@ -202,11 +203,11 @@ async fn check_tables(sample: &Sample, expected: &Value) {
     assert_eq!(
         by_host,
         BTreeMap::new(),
-        "sources that the log does not know"
+        "sources that do not occur in the log"
     );
 }
 
-/// A referrer may come with or without scheme; none and `(none)` are visits without one.
+/// Returns the host of a referrer with or without a scheme, or an empty string for visits without a referrer.
 fn host_of(referrer: &str) -> &str {
     if referrer.starts_with('(') || referrer == "Direct / None" {
         return "";
@@ -224,7 +225,7 @@ async fn check_all(sample: &Sample, expected: &Value) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_sample_log_counts_as_an_independent_recomputation_says() {
+async fn sample_log_counts_match_an_independent_recomputation() {
     let expected = recompute();
     let folder = tempfile::tempdir().unwrap();
     let node = WorkloadNode::start(TestNodeOptions::new(folder.path().join("data")).unwrap())

@@ -1,10 +1,10 @@
-//! What the public sends that it should not: each gets a clear answer, nothing is counted, and the node goes on.
+//! Tests invalid requests to the public API: each gets a clear error, nothing is counted, and the node keeps working.
 
 use std::{io::Write, time::Duration};
 
 use flate2::{Compression, write::GzEncoder};
 use jiff::{SignedDuration, Timestamp};
-use ringtail_chaos::steady::Steady;
+use ringtail_chaos::steady::BaselineSite;
 use ringtail_harness::{
     client::USER_AGENT,
     process::{WorkloadNode, TestNodeOptions},
@@ -13,12 +13,12 @@ use serde_json::{Value, json};
 
 const SITE: &str = "steady.example";
 
-struct Public {
+struct PublicApi {
     node: WorkloadNode,
     http: reqwest::Client,
 }
 
-impl Public {
+impl PublicApi {
     async fn post(&self, path: &str, headers: &[(&str, &str)], body: Vec<u8>) -> (u16, String) {
         let mut request = self
             .http
@@ -33,31 +33,31 @@ impl Public {
         (response.status().as_u16(), response.text().await.unwrap())
     }
 
-    async fn check(&self, what: &str, path: &str, body: impl Into<Vec<u8>>, expect: &[u16]) {
+    async fn check(&self, description: &str, path: &str, body: impl Into<Vec<u8>>, expected: &[u16]) {
         let (status, text) = self.post(path, &[], body.into()).await;
         assert!(
-            expect.contains(&status),
-            "{what} at {path}: {status} {text}"
+            expected.contains(&status),
+            "{description} at {path}: {status} {text}"
         );
-        let answer: Value = serde_json::from_str(&text).unwrap_or_default();
+        let response: Value = serde_json::from_str(&text).unwrap_or_default();
         assert!(
-            answer.get("error").or(answer.get("errors")).is_some(),
-            "{what}: no reason: {text}"
+            response.get("error").or(response.get("errors")).is_some(),
+            "{description}: no reason: {text}"
         );
     }
 }
 
-async fn public(folder: &std::path::Path) -> (Public, Steady) {
+async fn start_node(folder: &std::path::Path) -> (PublicApi, BaselineSite) {
     let node = WorkloadNode::start(TestNodeOptions::new(folder.join("data")).unwrap())
         .await
         .unwrap();
-    let mut steady = Steady::start(&node).await.unwrap();
-    steady.send(&node, 5).await.unwrap();
+    let mut baseline = BaselineSite::start(&node).await.unwrap();
+    baseline.send(&node, 5).await.unwrap();
     let http = reqwest::Client::builder()
         .timeout(Duration::from_secs(60))
         .build()
         .unwrap();
-    (Public { node, http }, steady)
+    (PublicApi { node, http }, baseline)
 }
 
 fn gzip(bytes: &[u8]) -> Vec<u8> {
@@ -67,14 +67,14 @@ fn gzip(bytes: &[u8]) -> Vec<u8> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn bodies_that_are_not_understood_are_refused_with_a_reason() {
+async fn malformed_bodies_are_rejected_with_a_reason() {
     let folder = tempfile::tempdir().unwrap();
-    let (public, steady) = public(folder.path()).await;
+    let (api, baseline) = start_node(folder.path()).await;
     for path in ["/api/event", "/api/v1/events"] {
-        public.check("no JSON", path, "{", &[400]).await;
-        public.check("an empty body", path, "", &[400]).await;
-        public.check("an array", path, "[]", &[400]).await;
-        public
+        api.check("invalid JSON", path, "{", &[400]).await;
+        api.check("an empty body", path, "", &[400]).await;
+        api.check("an array", path, "[]", &[400]).await;
+        api
             .check(
                 "a wrong type",
                 path,
@@ -82,7 +82,7 @@ async fn bodies_that_are_not_understood_are_refused_with_a_reason() {
                 &[400],
             )
             .await;
-        public
+        api
             .check(
                 "broken UTF-8",
                 path,
@@ -90,32 +90,32 @@ async fn bodies_that_are_not_understood_are_refused_with_a_reason() {
                 &[400],
             )
             .await;
-        public
-            .check("a deep nest", path, "[".repeat(100_000), &[400])
+        api
+            .check("deep nesting", path, "[".repeat(100_000), &[400])
             .await;
-        public
+        api
             .check("a large body", path, vec![b' '; 16 << 20], &[413])
             .await;
     }
-    public
+    api
         .check("a wrong query", "/api/v2/query", "{}", &[400, 401])
         .await;
-    steady.check(&public.node).await.unwrap();
-    public.node.terminate().await.unwrap();
+    baseline.check(&api.node).await.unwrap();
+    api.node.terminate().await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_inflate_bomb_is_stopped_at_the_cap() {
+async fn decompression_bomb_is_stopped_at_the_limit() {
     let folder = tempfile::tempdir().unwrap();
-    let (public, steady) = public(folder.path()).await;
+    let (api, baseline) = start_node(folder.path()).await;
     let bomb = gzip(&vec![b' '; 256 << 20]);
     for path in ["/api/event", "/api/v1/events"] {
-        let (status, text) = public
+        let (status, text) = api
             .post(path, &[("content-encoding", "gzip")], bomb.clone())
             .await;
         assert_eq!(status, 413, "{path}: {text}");
     }
-    let (status, text) = public
+    let (status, text) = api
         .post(
             "/api/event",
             &[("content-encoding", "gzip")],
@@ -123,48 +123,48 @@ async fn an_inflate_bomb_is_stopped_at_the_cap() {
         )
         .await;
     assert_eq!(status, 400, "{text}");
-    steady.check(&public.node).await.unwrap();
-    public.node.terminate().await.unwrap();
+    baseline.check(&api.node).await.unwrap();
+    api.node.terminate().await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn wrong_keys_and_unknown_sites_are_told_apart() {
+async fn wrong_keys_and_unknown_sites_are_distinguished() {
     let folder = tempfile::tempdir().unwrap();
-    let (public, steady) = public(folder.path()).await;
+    let (api, baseline) = start_node(folder.path()).await;
     let wrong = [("authorization", "Bearer not-a-key")];
     let body = |site: &str| {
         json!({ "site": site, "events": [{ "name": "pageview", "url": format!("https://{site}/") }] })
             .to_string()
             .into_bytes()
     };
-    let (status, text) = public.post("/api/v1/events", &wrong, body(SITE)).await;
+    let (status, text) = api.post("/api/v1/events", &wrong, body(SITE)).await;
     assert_eq!(status, 401, "{text}");
     let query = json!({ "site_id": SITE, "date_range": "day", "metrics": ["visitors"] });
-    let (status, text) = public
+    let (status, text) = api
         .post("/api/v2/query", &wrong, query.to_string().into())
         .await;
     assert_eq!(status, 401, "{text}");
-    let (status, text) = public
+    let (status, text) = api
         .post("/api/v1/events", &[], body("nobody.example"))
         .await;
     assert!(
         status == 404 || text.contains("unknown_site"),
         "{status} {text}"
     );
-    // Plausible's clients expect 202 here, and are told in a header.
+    // Plausible's clients expect 202 here. A header reports the drop.
     let beacon =
         br#"{"domain":"nobody.example","name":"pageview","url":"https://nobody.example/"}"#;
-    let (status, _) = public.post("/api/event", &[], beacon.to_vec()).await;
+    let (status, _) = api.post("/api/event", &[], beacon.to_vec()).await;
     assert_eq!(status, 202);
-    steady.check(&public.node).await.unwrap();
-    public.node.terminate().await.unwrap();
+    baseline.check(&api.node).await.unwrap();
+    api.node.terminate().await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn absurd_times_are_dropped_with_their_reason_and_spoil_no_other_event() {
+async fn absurd_times_are_dropped_with_a_reason_without_affecting_other_events() {
     let folder = tempfile::tempdir().unwrap();
-    let (public, _steady) = public(folder.path()).await;
-    let key = public.node.add_key(SITE, "write").await.unwrap();
+    let (api, _baseline) = start_node(folder.path()).await;
+    let key = api.node.add_key(SITE, "write").await.unwrap();
     let bearer = format!("Bearer {key}");
     let event = |time: Value| {
         json!({
@@ -180,13 +180,13 @@ async fn absurd_times_are_dropped_with_their_reason_and_spoil_no_other_event() {
         event(json!("yesterday")), event(json!("-9999-01-01T00:00:00Z")), good,
     ] });
     let headers = [("authorization", bearer.as_str())];
-    let (status, text) = public
+    let (status, text) = api
         .post("/api/v1/events", &headers, body.to_string().into())
         .await;
     assert_eq!(status, 200, "{text}");
-    let answer: Value = serde_json::from_str(&text).unwrap();
-    assert_eq!(answer["accepted"], json!(1), "{text}");
-    let dropped = answer["dropped"].as_array().unwrap();
+    let response: Value = serde_json::from_str(&text).unwrap();
+    assert_eq!(response["accepted"], json!(1), "{text}");
+    let dropped = response["dropped"].as_array().unwrap();
     let reasons: Vec<&str> = dropped
         .iter()
         .map(|dropped| dropped["reason"].as_str().unwrap())
@@ -196,14 +196,14 @@ async fn absurd_times_are_dropped_with_their_reason_and_spoil_no_other_event() {
         ["absurd_time", "too_late", "malformed", "malformed"],
         "{text}"
     );
-    public.node.terminate().await.unwrap();
+    api.node.terminate().await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn ten_thousand_addresses_of_pages_from_one_client_stay_within_bounds() {
+async fn ten_thousand_distinct_pages_from_one_client_stay_within_bounds() {
     let folder = tempfile::tempdir().unwrap();
-    let (public, _steady) = public(folder.path()).await;
-    let key = public.node.add_key(SITE, "write").await.unwrap();
+    let (api, _baseline) = start_node(folder.path()).await;
+    let key = api.node.add_key(SITE, "write").await.unwrap();
     let bearer = format!("Bearer {key}");
     for thousand in 0..12 {
         let events: Vec<Value> = (0..1_000)
@@ -216,37 +216,37 @@ async fn ten_thousand_addresses_of_pages_from_one_client_stay_within_bounds() {
             .collect();
         let body = json!({ "site": SITE, "events": events }).to_string();
         let headers = [("authorization", bearer.as_str())];
-        let (status, text) = public.post("/api/v1/events", &headers, body.into()).await;
+        let (status, text) = api.post("/api/v1/events", &headers, body.into()).await;
         assert_eq!(status, 200, "{text}");
-        let answer: Value = serde_json::from_str(&text).unwrap();
-        assert_eq!(answer["accepted"], json!(1_000), "{text}");
+        let response: Value = serde_json::from_str(&text).unwrap();
+        assert_eq!(response["accepted"], json!(1_000), "{text}");
     }
-    // The total stays exact, and what has no row of its own is one visible row.
+    // The total stays exact, and pages without a row of their own are summed in one visible row.
     let query = json!({
         "site_id": SITE, "date_range": "24h", "metrics": ["events"], "dimensions": ["event:name"],
     });
-    let answer = public
+    let response = api
         .node
         .command_json(&["query", "--body", &query.to_string()])
         .await
         .unwrap();
-    let events: u64 = answer["results"]
+    let events: u64 = response["results"]
         .as_array()
         .unwrap()
         .iter()
         .map(|row| row["metrics"][0].as_u64().unwrap())
         .sum();
-    assert!(events >= 12_000, "{answer}");
+    assert!(events >= 12_000, "{response}");
     let pages = json!({
         "site_id": SITE, "date_range": "24h", "metrics": ["events"], "dimensions": ["event:page"],
         "pagination": { "limit": 10_000 },
     });
-    let answer = public
+    let response = api
         .node
         .command_json(&["query", "--body", &pages.to_string()])
         .await
         .unwrap();
-    let rows = answer["results"].as_array().unwrap();
+    let rows = response["results"].as_array().unwrap();
     assert!(rows.len() <= 10_000, "{} rows", rows.len());
-    public.node.terminate().await.unwrap();
+    api.node.terminate().await.unwrap();
 }

@@ -1,20 +1,20 @@
-//! A full disk sheds new events with a clear answer, keeps answering queries, and loses nothing.
+//! Tests that a node with a full disk rejects new events with a clear error, keeps serving queries and loses nothing.
 
 use std::time::{Duration, Instant};
 
-use ringtail_chaos::steady::Steady;
+use ringtail_chaos::steady::BaselineSite;
 use ringtail_harness::{
     client::TestClient,
     process::{WorkloadNode, TestNodeOptions},
 };
 use ringtail_testkit::SmallDisk;
 
-/// Size of the small disk.
+/// The mount option that sets the disk's size.
 const DISK_MEGABYTES: u32 = 256;
-/// What the node is told to keep free.
+/// The disk space that the node keeps free.
 const RESERVE_BYTES: u64 = 64 << 20;
-/// Both changes must be noticed within this.
-const NOTICED_AFTER_MAX: Duration = Duration::from_secs(30);
+/// The maximum time for the node to detect a full or freed disk.
+const DETECTION_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_full_disk_sheds_events_keeps_queries_and_recovers() {
@@ -27,26 +27,26 @@ async fn a_full_disk_sheds_events_keeps_queries_and_recovers() {
         RESERVE_BYTES.to_string(),
     ));
     let node = WorkloadNode::start(options).await.unwrap();
-    let mut steady = Steady::start(&node).await.unwrap();
-    steady.send(&node, 10).await.unwrap();
+    let mut baseline = BaselineSite::start(&node).await.unwrap();
+    baseline.send(&node, 10).await.unwrap();
 
     disk.fill(RESERVE_BYTES / 2);
     let started = Instant::now();
-    let refused = loop {
-        if let Err(error) = steady.send(&node, 1).await {
+    let rejected = loop {
+        if let Err(error) = baseline.send(&node, 1).await {
             break error.to_string();
         }
         assert!(
-            started.elapsed() < NOTICED_AFTER_MAX,
-            "a full disk is not noticed"
+            started.elapsed() < DETECTION_TIMEOUT,
+            "the full disk was not detected"
         );
     };
     assert!(
-        refused.contains("503") && refused.contains("storage_full"),
-        "{refused}"
+        rejected.contains("503") && rejected.contains("storage_full"),
+        "{rejected}"
     );
-    // What was counted is still told.
-    steady.check(&node).await.unwrap();
+    // Queries still return the counted events.
+    baseline.check(&node).await.unwrap();
     let client = TestClient::new().unwrap();
     assert_eq!(client.get(&node.http, "/health/live").await.unwrap().0, 200);
     assert_eq!(
@@ -56,13 +56,13 @@ async fn a_full_disk_sheds_events_keeps_queries_and_recovers() {
 
     disk.clear();
     let started = Instant::now();
-    while let Err(error) = steady.send(&node, 1).await {
+    while let Err(error) = baseline.send(&node, 1).await {
         assert!(
-            started.elapsed() < NOTICED_AFTER_MAX,
-            "space is not noticed: {error:#}"
+            started.elapsed() < DETECTION_TIMEOUT,
+            "the freed space was not detected: {error:#}"
         );
     }
-    steady.send(&node, 10).await.unwrap();
-    steady.check(&node).await.unwrap();
+    baseline.send(&node, 10).await.unwrap();
+    baseline.check(&node).await.unwrap();
     node.terminate().await.unwrap();
 }

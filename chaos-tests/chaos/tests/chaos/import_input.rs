@@ -1,4 +1,4 @@
-//! What an import does with files that are not as they should be.
+//! Tests of importing malformed and unreadable files.
 
 use std::{fs, path::Path};
 
@@ -6,8 +6,8 @@ use ringtail_harness::process::{WorkloadNode, TestNodeOptions};
 use serde_json::{Value, json};
 
 const SITE: &str = "shop.example";
-const REFUSED: Option<i32> = Some(4);
-const UNREADABLE: Option<i32> = Some(8);
+const REJECTED_EXIT_CODE: Option<i32> = Some(4);
+const UNREADABLE_EXIT_CODE: Option<i32> = Some(8);
 const LINE: &str = r#"192.0.2.7 - - [17/May/2015:10:05:03 +0000] "GET /a HTTP/1.1" 200 17 "-" "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0""#;
 
 async fn node_with_site(folder: &Path) -> WorkloadNode {
@@ -32,7 +32,7 @@ async fn import(node: &WorkloadNode, file: &Path, source: &str) -> Value {
     node.command_json(&arguments).await.unwrap()
 }
 
-async fn import_refused(node: &WorkloadNode, site: &str, file: &Path) -> (Option<i32>, String) {
+async fn failed_import(node: &WorkloadNode, site: &str, file: &Path) -> (Option<i32>, String) {
     let file = file.to_str().unwrap();
     let arguments = [
         "import",
@@ -53,11 +53,11 @@ async fn pageviews(node: &WorkloadNode) -> Value {
     let body = json!({
         "site_id": SITE, "date_range": ["2015-05-17", "2015-05-18"], "metrics": ["pageviews"],
     });
-    let answer = node
+    let response = node
         .command_json(&["query", "--body", &body.to_string()])
         .await
         .unwrap();
-    answer["results"][0]["metrics"][0].clone()
+    response["results"][0]["metrics"][0].clone()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -80,13 +80,13 @@ async fn broken_lines_are_counted_and_the_rest_is_imported() {
         .values()
         .filter_map(Value::as_u64)
         .sum();
-    assert_eq!(dropped, 4, "every line has its fate: {counted}");
+    assert_eq!(dropped, 4, "every line must be accepted or dropped: {counted}");
     assert_eq!(pageviews(&node).await, json!(2));
     node.terminate().await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_longer_file_resumes_and_another_one_adds_what_is_new() {
+async fn longer_file_resumes_and_a_different_file_adds_only_new_lines() {
     let folder = tempfile::tempdir().unwrap();
     let node = node_with_site(folder.path()).await;
     let log = folder.path().join("log");
@@ -106,23 +106,23 @@ async fn a_longer_file_resumes_and_another_one_adds_what_is_new() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn unreadable_files_and_unknown_sites_are_told_in_one_line() {
+async fn unreadable_files_and_unknown_sites_are_reported_in_one_line() {
     let folder = tempfile::tempdir().unwrap();
     let node = node_with_site(folder.path()).await;
     let missing = folder.path().join("missing.log");
-    let (code, message) = import_refused(&node, SITE, &missing).await;
-    assert_eq!(code, UNREADABLE, "{message}");
+    let (code, message) = failed_import(&node, SITE, &missing).await;
+    assert_eq!(code, UNREADABLE_EXIT_CODE, "{message}");
     assert!(message.contains("missing.log"), "{message}");
-    let (code, message) = import_refused(&node, SITE, folder.path()).await;
-    assert_eq!(code, UNREADABLE, "{message}");
+    let (code, message) = failed_import(&node, SITE, folder.path()).await;
+    assert_eq!(code, UNREADABLE_EXIT_CODE, "{message}");
     let torn = folder.path().join("torn.gz");
     fs::write(&torn, b"\x1f\x8b\x08\x00 this is no gzip").unwrap();
-    let (code, message) = import_refused(&node, SITE, &torn).await;
-    assert_eq!(code, UNREADABLE, "{message}");
+    let (code, message) = failed_import(&node, SITE, &torn).await;
+    assert_eq!(code, UNREADABLE_EXIT_CODE, "{message}");
     let log = folder.path().join("log");
     fs::write(&log, format!("{LINE}\n")).unwrap();
-    let (code, message) = import_refused(&node, "nobody.example", &log).await;
-    assert_eq!(code, REFUSED, "{message}");
+    let (code, message) = failed_import(&node, "nobody.example", &log).await;
+    assert_eq!(code, REJECTED_EXIT_CODE, "{message}");
     assert_eq!(pageviews(&node).await, json!(0));
     node.terminate().await.unwrap();
 }

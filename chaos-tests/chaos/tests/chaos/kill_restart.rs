@@ -1,8 +1,8 @@
-//! A node that is killed at random moments under load loses nothing that it acknowledged and counts nothing twice.
+//! Tests that a node that is killed at random moments under load loses no acknowledged event and counts none twice.
 
 use std::time::Duration;
 
-use ringtail_chaos::run::{RunOptions, random_seed, run_in};
+use ringtail_chaos::run::{KillRunOptions, random_seed, run_in};
 use ringtail_harness::{checkers::Violation, process::TestNodeOptions};
 
 const KILLS: u32 = 22;
@@ -11,21 +11,21 @@ const KILLS: u32 = 22;
 async fn acknowledged_events_count_exactly_once_through_kills() {
     let folder = tempfile::tempdir().unwrap();
     let seed = random_seed();
-    let options = RunOptions {
+    let options = KillRunOptions {
         seed,
         kills: KILLS,
-        lasting: Duration::ZERO,
+        duration: Duration::ZERO,
         batches_per_second: 150,
         node: TestNodeOptions::new(folder.path()).unwrap(),
     };
     let replay = options.replay_command();
     let report = run_in(folder.path(), options).await.unwrap();
     eprintln!("{report}");
-    // How long a restart takes depends on what else the machine does: `cargo xtask bench` measures it.
-    let is_slow = |broken: &&Violation| matches!(broken, Violation::SlowRestart { .. });
-    let mut broken = report.violations.iter();
+    // Restart time depends on the machine's load, so it is measured by `cargo xtask bench` instead.
+    let is_slow = |violation: &&Violation| matches!(violation, Violation::SlowRestart { .. });
+    let mut violation = report.violations.iter();
     assert!(
-        broken.all(|broken| is_slow(&broken)),
+        violation.all(|violation| is_slow(&violation)),
         "{report}repeat with `{replay}`"
     );
     assert_eq!(report.kills, KILLS);
@@ -35,6 +35,6 @@ async fn acknowledged_events_count_exactly_once_through_kills() {
     );
     assert!(
         report.duplicates > 0,
-        "no retry met an event that was counted before: {report}"
+        "no retry hit an event that was already counted: {report}"
     );
 }

@@ -1,4 +1,5 @@
-//! What a crash can leave at the end of the log is cut; damage anywhere else is refused, and nothing is changed.
+//! Tests that a torn tail of the log is truncated, and that damage anywhere else prevents startup without changing the
+//! log.
 
 use std::{
     fs::{self, OpenOptions},
@@ -6,11 +7,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use ringtail_chaos::steady::Steady;
+use ringtail_chaos::steady::BaselineSite;
 use ringtail_harness::process::{WorkloadNode, TestNodeOptions};
 
-/// The exit code of a data directory that cannot be used.
-const DATA_DIRECTORY: Option<i32> = Some(5);
+/// The exit code for a data directory that cannot be used.
+const DATA_DIRECTORY_EXIT_CODE: Option<i32> = Some(5);
 
 fn newest_segment(data_dir: &Path) -> PathBuf {
     let names = fs::read_dir(data_dir.join("log"))
@@ -30,28 +31,28 @@ fn append(path: &Path, bytes: &[u8]) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_torn_tail_of_any_kind_is_cut_and_nothing_acknowledged_is_lost() {
+async fn any_torn_tail_is_truncated_without_losing_acknowledged_events() {
     let folder = tempfile::tempdir().unwrap();
     let mut node = WorkloadNode::start(TestNodeOptions::new(folder.path().join("data")).unwrap())
         .await
         .unwrap();
-    let mut steady = Steady::start(&node).await.unwrap();
+    let mut baseline = BaselineSite::start(&node).await.unwrap();
     for kind in ["zeros", "garbage", "half a record", "one byte"] {
-        steady.send(&node, 20).await.unwrap();
+        baseline.send(&node, 20).await.unwrap();
         let options = node.kill().await.unwrap();
         let segment = newest_segment(&options.data_dir);
         let whole = fs::read(&segment).unwrap();
         match kind {
             "zeros" => append(&segment, &[0; 5000]),
             "garbage" => append(&segment, &garbage(5000)),
-            // The start of a record that was written before, as when a write ended halfway.
+            // The start of an earlier record, as left by an interrupted write.
             "half a record" => append(&segment, whole.get(32..72).unwrap()),
             _ => append(&segment, &[7]),
         }
         node = WorkloadNode::start(options)
             .await
             .unwrap_or_else(|error| panic!("{kind}: {error:#}"));
-        steady
+        baseline
             .check(&node)
             .await
             .unwrap_or_else(|error| panic!("{kind}: {error:#}"));
@@ -60,15 +61,15 @@ async fn a_torn_tail_of_any_kind_is_cut_and_nothing_acknowledged_is_lost() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn damage_below_the_durable_mark_is_refused_and_named() {
+async fn damage_below_the_durable_mark_is_rejected_and_reported() {
     let folder = tempfile::tempdir().unwrap();
     let options = TestNodeOptions::new(folder.path().join("data")).unwrap();
     let node = WorkloadNode::start(options).await.unwrap();
-    let mut steady = Steady::start(&node).await.unwrap();
-    steady.send(&node, 20).await.unwrap();
-    // The restart writes down how far the log was good.
+    let mut baseline = BaselineSite::start(&node).await.unwrap();
+    baseline.send(&node, 20).await.unwrap();
+    // The restart records how far the log was valid.
     let node = WorkloadNode::start(node.kill().await.unwrap()).await.unwrap();
-    steady.send(&node, 20).await.unwrap();
+    baseline.send(&node, 20).await.unwrap();
     let options = node.kill().await.unwrap();
     let segment = newest_segment(&options.data_dir);
     let good = fs::read(&segment).unwrap();
@@ -76,37 +77,37 @@ async fn damage_below_the_durable_mark_is_refused_and_named() {
         let mut bad = good.clone();
         *bad.get_mut(position).unwrap() ^= 0x40;
         fs::write(&segment, &bad).unwrap();
-        let refusal = options.start_expecting_failure().await.unwrap();
-        assert_eq!(refusal.status.code(), DATA_DIRECTORY, "{}", refusal.message);
-        assert!(refusal.message.contains("segment"), "{}", refusal.message);
+        let rejection = options.start_expecting_failure().await.unwrap();
+        assert_eq!(rejection.status.code(), DATA_DIRECTORY_EXIT_CODE, "{}", rejection.message);
+        assert!(rejection.message.contains("segment"), "{}", rejection.message);
         assert_eq!(
             fs::read(&segment).unwrap(),
             bad,
-            "a refused log is left as it is"
+            "a rejected log must be left unchanged"
         );
     }
     fs::write(&segment, &good).unwrap();
     let node = WorkloadNode::start(options).await.unwrap();
-    steady.check(&node).await.unwrap();
+    baseline.check(&node).await.unwrap();
     node.terminate().await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_log_without_its_segments_is_refused() {
+async fn log_without_its_segments_is_rejected() {
     let folder = tempfile::tempdir().unwrap();
     let node = WorkloadNode::start(TestNodeOptions::new(folder.path().join("data")).unwrap())
         .await
         .unwrap();
-    let mut steady = Steady::start(&node).await.unwrap();
-    steady.send(&node, 20).await.unwrap();
-    // The drain leaves a checkpoint that knows of log entries.
+    let mut baseline = BaselineSite::start(&node).await.unwrap();
+    baseline.send(&node, 20).await.unwrap();
+    // A graceful shutdown leaves a checkpoint that refers to log entries.
     let options = node.terminate().await.unwrap();
     fs::remove_file(newest_segment(&options.data_dir)).unwrap();
-    let refusal = options.start_expecting_failure().await.unwrap();
-    assert_eq!(refusal.status.code(), DATA_DIRECTORY, "{}", refusal.message);
+    let rejection = options.start_expecting_failure().await.unwrap();
+    assert_eq!(rejection.status.code(), DATA_DIRECTORY_EXIT_CODE, "{}", rejection.message);
 }
 
-/// Bytes that look like nothing, the same in each run.
+/// Returns pseudorandom bytes that are the same in every run.
 fn garbage(length: u32) -> Vec<u8> {
     let mixed = |position: u32| {
         position

@@ -8,5 +8,5 @@ mod full_disk;
 mod import_input;
 mod kill_restart;
 mod log_damage;
-mod planted_bugs;
-mod refused_start;
+mod injected_faults;
+mod failed_start;

@@ -2,5 +2,5 @@
 
 #![allow(clippy::indexing_slicing, clippy::print_stderr, clippy::unwrap_used)]
 
-mod planted_ring_bugs;
+mod injected_ring_faults;
 mod ring_faults;

@@ -1,4 +1,4 @@
-//! An object store that refuses what it is asked.
+//! An object store that rejects requests.
 
 use std::collections::BTreeMap;
 
@@ -9,14 +9,14 @@ use s3s::S3ErrorCode;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
-use super::{Fault, Ring};
-use crate::ring::cluster::LOOK;
+use super::{RingFault, TestRing};
+use crate::ring::cluster::POLL_INTERVAL;
 use ringtail_harness::{process::WorkloadNode, ring_client::CONVERGENCE_TIMEOUT};
 
-/// Every request is answered 503, or 403 as after a change of its keys.
-pub(super) struct Refuses(S3ErrorCode);
+/// Fails every request with 503, or with 403 as after a change of credentials.
+pub(super) struct BucketRejection(S3ErrorCode);
 
-impl Refuses {
+impl BucketRejection {
     pub(super) fn new(is_busy: bool) -> Self {
         Self(match is_busy {
             true => S3ErrorCode::SlowDown,
@@ -26,30 +26,30 @@ impl Refuses {
 }
 
 #[async_trait]
-impl Fault for Refuses {
-    async fn inject(&mut self, ring: &mut Ring) -> anyhow::Result<()> {
+impl RingFault for BucketRejection {
+    async fn inject(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
         let bucket = ring.bucket.as_ref().context("the ring has a bucket")?;
-        bucket.refuse(Some(self.0.clone()));
+        bucket.set_rejection(Some(self.0.clone()));
         Ok(())
     }
 
-    /// What could not be archived has to be there in the end.
-    async fn heal(&mut self, ring: &mut Ring) -> anyhow::Result<()> {
+    /// Also checks that archiving resumes after the outage.
+    async fn heal(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
         let bucket = ring.bucket.as_ref().context("the ring has a bucket")?;
-        bucket.refuse(None);
+        bucket.set_rejection(None);
         for slot in ring.slots() {
-            until_sealed(ring, ring.node(slot)?).await?;
+            wait_for_archive_progress(ring, ring.node(slot)?).await?;
         }
         Ok(())
     }
 }
 
-/// Waits until each group that the node has is archived further than it is now. Probes go to all of them.
-async fn until_sealed(ring: &Ring, node: &WorkloadNode) -> anyhow::Result<()> {
+/// Waits until each of the node's groups is archived beyond its current index. Probes write to all of them.
+async fn wait_for_archive_progress(ring: &TestRing, node: &WorkloadNode) -> anyhow::Result<()> {
     let started = Instant::now();
-    let before = sealed(ring, node).await?;
+    let before = archived_indexes(ring, node).await?;
     loop {
-        let now = sealed(ring, node).await?;
+        let now = archived_indexes(ring, node).await?;
         if before
             .iter()
             .all(|(group, index)| now.get(group) > Some(index))
@@ -58,26 +58,26 @@ async fn until_sealed(ring: &Ring, node: &WorkloadNode) -> anyhow::Result<()> {
         }
         ensure!(
             started.elapsed() < CONVERGENCE_TIMEOUT,
-            "the node at {} archives nothing: {before:?}, {now:?}",
+            "the node at {} made no archive progress: {before:?}, {now:?}",
             node.http
         );
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-/// By group, up to which entry of its log the archive goes.
-async fn sealed(ring: &Ring, node: &WorkloadNode) -> anyhow::Result<BTreeMap<u64, u64>> {
+/// Returns the last archived log index of each group.
+async fn archived_indexes(ring: &TestRing, node: &WorkloadNode) -> anyhow::Result<BTreeMap<u64, u64>> {
     let archive = ring
-        .ask(node, Method::GET, "/api/v1/archive", Value::Null)
+        .admin_request_to(node, Method::GET, "/api/v1/archive", Value::Null)
         .await?;
     let groups = archive.get("groups").and_then(Value::as_array);
     let groups = groups.context("the archive has groups")?.iter();
     let index = |group: &Value, name| group.get(name).and_then(Value::as_u64);
-    let sealed = groups.filter_map(|group| {
+    let archived = groups.filter_map(|group| {
         Some((
             index(group, "group")?,
             index(group, "sealed").unwrap_or_default(),
         ))
     });
-    Ok(sealed.collect())
+    Ok(archived.collect())
 }

@@ -3,17 +3,17 @@
 use anyhow::Context;
 use async_trait::async_trait;
 
-use super::{Fault, Ring, pick};
+use super::{RingFault, TestRing, pick};
 use crate::ring::sandbox::faketime;
 
-/// Restarts a node with another idea of the time of day; its monotonic clock runs as ever.
-pub(super) struct Skew {
+/// Restarts a node with a shifted wall clock. Its monotonic clock is unaffected.
+pub(super) struct ClockSkew {
     number: u8,
     minutes: i32,
     victim: Option<u8>,
 }
 
-impl Skew {
+impl ClockSkew {
     pub(super) fn new(number: u8, minutes: i32) -> Self {
         Self {
             number,
@@ -23,11 +23,11 @@ impl Skew {
     }
 
     async fn restart(
-        ring: &mut Ring,
+        ring: &mut TestRing,
         slot: u8,
         environment: Vec<(String, String)>,
     ) -> anyhow::Result<()> {
-        let member = ring.members.get_mut(&slot).context("a node is there")?;
+        let member = ring.members.get_mut(&slot).context("the slot has no node")?;
         let options = &mut member.options.environment;
         options.retain(|(name, _)| name != "LD_PRELOAD" && !name.starts_with("FAKETIME"));
         options.extend(environment);
@@ -37,8 +37,8 @@ impl Skew {
 }
 
 #[async_trait]
-impl Fault for Skew {
-    async fn inject(&mut self, ring: &mut Ring) -> anyhow::Result<()> {
+impl RingFault for ClockSkew {
+    async fn inject(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
         let victim = pick(&ring.slots(), self.number)?;
         let library = faketime().context("libfaketime is missing")?;
         let environment = [
@@ -51,7 +51,7 @@ impl Fault for Skew {
         Self::restart(ring, victim, environment.into()).await
     }
 
-    async fn heal(&mut self, ring: &mut Ring) -> anyhow::Result<()> {
+    async fn heal(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
         match self.victim.take() {
             Some(victim) => Self::restart(ring, victim, Vec::new()).await,
             None => Ok(()),

@@ -5,62 +5,62 @@ use std::time::Duration;
 use async_trait::async_trait;
 use tokio::time::{Instant, sleep};
 
-use super::{Fault, Ring, pick};
+use super::{RingFault, TestRing, pick};
 use crate::ring::cluster::RESERVE_BYTES;
 
-/// How long the disk stands still, and then works.
-const STANDS: Duration = Duration::from_millis(250);
-const WORKS: Duration = Duration::from_millis(50);
-/// How long what a node gives back stays free.
-const REFILLED_AFTER: Duration = Duration::from_millis(100);
+/// How long the disk is frozen in each pulse, and how long it then works.
+const FROZEN_FOR: Duration = Duration::from_millis(250);
+const THAWED_FOR: Duration = Duration::from_millis(50);
+/// How long space that a node frees stays free.
+const REFILL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// A disk of which every write and every fsync may take a quarter of a second: the file system is frozen in pulses.
-pub(super) struct Slow {
+/// Freezes the file system in pulses, so that any write or fsync may take a quarter of a second.
+pub(super) struct SlowDisk {
     number: u8,
 }
 
-impl Slow {
+impl SlowDisk {
     pub(super) fn new(number: u8) -> Self {
         Self { number }
     }
 }
 
 #[async_trait]
-impl Fault for Slow {
-    async fn inject(&mut self, _ring: &mut Ring) -> anyhow::Result<()> {
+impl RingFault for SlowDisk {
+    async fn inject(&mut self, _ring: &mut TestRing) -> anyhow::Result<()> {
         Ok(())
     }
 
-    async fn hold(&mut self, ring: &mut Ring, lasting: Duration) -> anyhow::Result<()> {
+    async fn hold(&mut self, ring: &mut TestRing, duration: Duration) -> anyhow::Result<()> {
         let victim = pick(&ring.slots(), self.number)?;
         let volume = ring.volume(victim)?;
-        let until = Instant::now() + lasting;
+        let until = Instant::now() + duration;
         while Instant::now() < until {
             let frozen = volume.freeze()?;
-            sleep(STANDS).await;
+            sleep(FROZEN_FOR).await;
             drop(frozen);
-            sleep(WORKS).await;
+            sleep(THAWED_FOR).await;
         }
         Ok(())
     }
 
-    async fn heal(&mut self, _ring: &mut Ring) -> anyhow::Result<()> {
+    async fn heal(&mut self, _ring: &mut TestRing) -> anyhow::Result<()> {
         Ok(())
     }
 }
 
-/// Disks without room, whatever their nodes give back meanwhile.
-pub(super) struct Full {
-    /// None: those of all nodes.
+/// Keeps disks full, even if their nodes free space.
+pub(super) struct FullDisk {
+    /// Selects the victim, or all nodes if `None`.
     number: Option<u8>,
     free_bytes: u64,
-    /// SIGKILL when there is no room, and a restart when there is.
+    /// Whether to kill the victims while their disks are full and restart them afterwards.
     is_killed: bool,
     victims: Vec<u8>,
 }
 
-impl Full {
-    /// Less room than a node has to keep free.
+impl FullDisk {
+    /// Leaves less free space than the node's reserve.
     pub(super) fn below_reserve(number: u8) -> Self {
         Self {
             free_bytes: RESERVE_BYTES / 2,
@@ -77,7 +77,7 @@ impl Full {
         }
     }
 
-    fn fill(&self, ring: &Ring) -> anyhow::Result<()> {
+    fn fill(&self, ring: &TestRing) -> anyhow::Result<()> {
         for victim in &self.victims {
             ring.volume(*victim)?.fill(self.free_bytes)?;
         }
@@ -86,8 +86,8 @@ impl Full {
 }
 
 #[async_trait]
-impl Fault for Full {
-    async fn inject(&mut self, ring: &mut Ring) -> anyhow::Result<()> {
+impl RingFault for FullDisk {
+    async fn inject(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
         self.victims = match self.number {
             Some(number) => vec![pick(&ring.slots(), number)?],
             None => ring.slots(),
@@ -95,16 +95,16 @@ impl Fault for Full {
         self.fill(ring)
     }
 
-    async fn hold(&mut self, ring: &mut Ring, lasting: Duration) -> anyhow::Result<()> {
-        let until = Instant::now() + lasting;
+    async fn hold(&mut self, ring: &mut TestRing, duration: Duration) -> anyhow::Result<()> {
+        let until = Instant::now() + duration;
         while Instant::now() < until {
-            sleep(REFILLED_AFTER).await;
+            sleep(REFILL_INTERVAL).await;
             self.fill(ring)?;
         }
         Ok(())
     }
 
-    async fn heal(&mut self, ring: &mut Ring) -> anyhow::Result<()> {
+    async fn heal(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
         for victim in self.victims.drain(..) {
             if self.is_killed {
                 ring.kill(victim).await?;

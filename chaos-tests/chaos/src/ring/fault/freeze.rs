@@ -1,22 +1,22 @@
-//! A process that stands still: a long pause of the machine, a suspended guest.
+//! A frozen process, as during a long machine pause or in a suspended virtual machine.
 
 use std::time::Duration;
 
 use async_trait::async_trait;
 use tokio::time::{Instant, sleep};
 
-use super::{Fault, Ring, pick};
+use super::{RingFault, TestRing, pick};
 
 const FROZEN: Duration = Duration::from_millis(1_200);
 const THAWED: Duration = Duration::from_millis(400);
 
-/// SIGSTOP and SIGCONT in turn.
-pub(super) struct Pulses {
+/// Alternates SIGSTOP and SIGCONT.
+pub(super) struct FreezePulses {
     number: u8,
     victim: Option<u8>,
 }
 
-impl Pulses {
+impl FreezePulses {
     pub(super) fn new(number: u8) -> Self {
         Self {
             number,
@@ -26,18 +26,18 @@ impl Pulses {
 }
 
 #[async_trait]
-impl Fault for Pulses {
-    async fn inject(&mut self, ring: &mut Ring) -> anyhow::Result<()> {
+impl RingFault for FreezePulses {
+    async fn inject(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
         let victim = pick(&ring.slots(), self.number)?;
         self.victim = Some(victim);
         ring.node(victim)?.freeze()
     }
 
-    async fn hold(&mut self, ring: &mut Ring, lasting: Duration) -> anyhow::Result<()> {
+    async fn hold(&mut self, ring: &mut TestRing, duration: Duration) -> anyhow::Result<()> {
         let Some(victim) = self.victim else {
             return Ok(());
         };
-        let until = Instant::now() + lasting;
+        let until = Instant::now() + duration;
         while Instant::now() < until {
             sleep(FROZEN).await;
             ring.node(victim)?.thaw()?;
@@ -47,7 +47,7 @@ impl Fault for Pulses {
         Ok(())
     }
 
-    async fn heal(&mut self, ring: &mut Ring) -> anyhow::Result<()> {
+    async fn heal(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
         match self.victim.take() {
             Some(victim) => ring.node(victim)?.thaw(),
             None => Ok(()),

@@ -1,47 +1,47 @@
-//! SIGKILL.
+//! Faults that kill nodes with SIGKILL.
 
 use std::time::Duration;
 
 use async_trait::async_trait;
 use tokio::time::sleep;
 
-use super::{Fault, Ring, pick};
+use super::{RingFault, TestRing, pick};
 
-enum Whom {
+enum KillTarget {
     Leader,
     Follower(u8),
     All,
 }
 
-/// Kills nodes; the heal restarts them.
-pub(super) struct Kill(Whom);
+/// Kills nodes. Healing restarts them.
+pub(super) struct KillNodes(KillTarget);
 
-impl Kill {
+impl KillNodes {
     pub(super) fn leader() -> Self {
-        Self(Whom::Leader)
+        Self(KillTarget::Leader)
     }
 
     pub(super) fn follower(number: u8) -> Self {
-        Self(Whom::Follower(number))
+        Self(KillTarget::Follower(number))
     }
 
     pub(super) fn all() -> Self {
-        Self(Whom::All)
+        Self(KillTarget::All)
     }
 }
 
 #[async_trait]
-impl Fault for Kill {
-    async fn inject(&mut self, ring: &mut Ring) -> anyhow::Result<()> {
+impl RingFault for KillNodes {
+    async fn inject(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
         let leader = ring.leader().await?;
         let victims = match self.0 {
-            Whom::Leader => vec![leader],
-            Whom::Follower(number) => {
+            KillTarget::Leader => vec![leader],
+            KillTarget::Follower(number) => {
                 let mut slots = ring.slots();
                 slots.retain(|slot| *slot != leader);
                 vec![pick(&slots, number)?]
             }
-            Whom::All => ring.slots(),
+            KillTarget::All => ring.slots(),
         };
         for slot in victims {
             ring.kill(slot).await?;
@@ -49,31 +49,31 @@ impl Fault for Kill {
         Ok(())
     }
 
-    async fn heal(&mut self, ring: &mut Ring) -> anyhow::Result<()> {
+    async fn heal(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
         ring.start_all().await
     }
 }
 
-/// All nodes are killed while the disk of one that leads stands still: the others hold what that one has replicated and
-/// never written.
+/// Kills all nodes while the leader's disk is frozen, so that the followers hold entries that the leader replicated but
+/// never wrote.
 pub(super) struct KillAllUnsynced;
 
 #[async_trait]
-impl Fault for KillAllUnsynced {
-    async fn inject(&mut self, _ring: &mut Ring) -> anyhow::Result<()> {
+impl RingFault for KillAllUnsynced {
+    async fn inject(&mut self, _ring: &mut TestRing) -> anyhow::Result<()> {
         Ok(())
     }
 
-    async fn hold(&mut self, ring: &mut Ring, lasting: Duration) -> anyhow::Result<()> {
+    async fn hold(&mut self, ring: &mut TestRing, duration: Duration) -> anyhow::Result<()> {
         let leader = ring.leader().await?;
         let volume = ring.volume(leader)?;
         let frozen = volume.freeze()?;
-        sleep(lasting).await;
-        // A process that waits for a disk dies only when the disk answers.
+        sleep(duration).await;
+        // A process that is blocked on disk I/O exits only after the disk is thawed.
         ring.kill_all(frozen).await
     }
 
-    async fn heal(&mut self, ring: &mut Ring) -> anyhow::Result<()> {
+    async fn heal(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
         ring.start_all().await
     }
 }

@@ -1,12 +1,12 @@
-//! Nodes that come and go under load.
+//! Membership changes under load.
 
 use anyhow::ensure;
 use async_trait::async_trait;
 
-use super::{Fault, Ring, pick};
-use crate::ring::check::until_spools_empty;
+use super::{RingFault, TestRing, pick};
+use crate::ring::check::wait_until_spools_empty;
 
-/// A new node takes the place of another one.
+/// Replaces a node with a new one.
 pub(super) struct JoinAndDrain {
     number: u8,
 }
@@ -18,41 +18,41 @@ impl JoinAndDrain {
 }
 
 #[async_trait]
-impl Fault for JoinAndDrain {
-    async fn inject(&mut self, ring: &mut Ring) -> anyhow::Result<()> {
+impl RingFault for JoinAndDrain {
+    async fn inject(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
         let leaving = pick(&ring.slots(), self.number)?;
         ring.join(ring.free_slot()).await?;
-        ring.until_settled().await?;
+        ring.wait_until_converged().await?;
         ring.drain(leaving).await?;
         let id = ring.member(leaving)?.id;
         ring.terminate(leaving).await?;
         ring.remove(id, false).await?;
-        // Whoever gets the place later comes without memories.
+        // The next node in this slot must start without data.
         let volume = ring.volume(leaving)?;
-        volume.lose()
+        volume.erase_data()
     }
 
-    async fn heal(&mut self, _ring: &mut Ring) -> anyhow::Result<()> {
+    async fn heal(&mut self, _ring: &mut TestRing) -> anyhow::Result<()> {
         Ok(())
     }
 }
 
-/// What an upgrade does.
+/// Restarts all nodes one after another, as in an upgrade.
 pub(super) struct RollingRestart;
 
 #[async_trait]
-impl Fault for RollingRestart {
-    async fn inject(&mut self, ring: &mut Ring) -> anyhow::Result<()> {
-        ring.roll().await
+impl RingFault for RollingRestart {
+    async fn inject(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
+        ring.rolling_restart().await
     }
 
-    async fn heal(&mut self, _ring: &mut Ring) -> anyhow::Result<()> {
+    async fn heal(&mut self, _ring: &mut TestRing) -> anyhow::Result<()> {
         Ok(())
     }
 }
 
-/// A dead disk. The machine comes back where it was, which takes that the old node is removed first; or another machine
-/// takes its place, which joins before that.
+/// A failed disk. Either the machine returns in the same slot, which requires removing the old node first, or another
+/// machine joins before the old node is removed.
 pub(super) struct LostData {
     number: u8,
     comes_back: bool,
@@ -70,18 +70,18 @@ impl LostData {
 }
 
 #[async_trait]
-impl Fault for LostData {
-    async fn inject(&mut self, ring: &mut Ring) -> anyhow::Result<()> {
-        // What a node took while nobody was in reach is on its disk alone until it has forwarded that.
-        until_spools_empty(ring).await?;
+impl RingFault for LostData {
+    async fn inject(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
+        // Events that a node accepted while isolated exist only on its disk until it has forwarded them.
+        wait_until_spools_empty(ring).await?;
         let victim = pick(&ring.slots(), self.number)?;
         self.lost = Some((victim, ring.member(victim)?.id));
         ring.kill(victim).await?;
         let volume = ring.volume(victim)?;
-        volume.lose()
+        volume.erase_data()
     }
 
-    async fn heal(&mut self, ring: &mut Ring) -> anyhow::Result<()> {
+    async fn heal(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
         let Some((slot, id)) = self.lost.take() else {
             return Ok(());
         };
@@ -95,42 +95,42 @@ impl Fault for LostData {
     }
 }
 
-/// A node that is removed while it runs, drained before or not.
-pub(super) struct RemovedRunsOn {
+/// Removes a running node, with or without draining it first.
+pub(super) struct RemovedKeepsRunning {
     number: u8,
     is_drained: bool,
 }
 
-impl RemovedRunsOn {
+impl RemovedKeepsRunning {
     pub(super) fn new(number: u8, is_drained: bool) -> Self {
         Self { number, is_drained }
     }
 }
 
 #[async_trait]
-impl Fault for RemovedRunsOn {
-    async fn inject(&mut self, ring: &mut Ring) -> anyhow::Result<()> {
+impl RingFault for RemovedKeepsRunning {
+    async fn inject(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
         let leaving = pick(&ring.slots(), self.number)?;
         ring.join(ring.free_slot()).await?;
-        ring.until_settled().await?;
+        ring.wait_until_converged().await?;
         if self.is_drained {
             ring.drain(leaving).await?;
         }
         ring.remove_running(leaving, !self.is_drained).await?;
-        ring.adopt_spool(leaving).await?;
-        ring.volume(leaving)?.lose()
+        ring.recover_spool(leaving).await?;
+        ring.volume(leaving)?.erase_data()
     }
 
-    async fn heal(&mut self, _ring: &mut Ring) -> anyhow::Result<()> {
+    async fn heal(&mut self, _ring: &mut TestRing) -> anyhow::Result<()> {
         Ok(())
     }
 }
 
-/// Exit code of a node that cannot use its data directory.
-const DATA_DIRECTORY: i32 = 5;
+/// The exit code of a node that cannot use its data directory.
+const DATA_DIRECTORY_EXIT_CODE: i32 = 5;
 
-/// What a snapshot of a machine does when it is put back: the node has forgotten what it has acknowledged since. It has to
-/// find out at its start; then a new one takes its place.
+/// Simulates restoring a machine snapshot, after which the node lacks data that it has acknowledged. The node must
+/// detect this at startup, and is then replaced by a new one.
 pub(super) struct OldCopy(LostData);
 
 impl OldCopy {
@@ -140,28 +140,28 @@ impl OldCopy {
 }
 
 #[async_trait]
-impl Fault for OldCopy {
-    async fn inject(&mut self, ring: &mut Ring) -> anyhow::Result<()> {
+impl RingFault for OldCopy {
+    async fn inject(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
         let victim = pick(&ring.slots(), self.0.number)?;
         self.0.lost = Some((victim, ring.member(victim)?.id));
         ring.terminate(victim).await?;
-        ring.volume(victim)?.copy()?;
+        ring.volume(victim)?.save_copy()?;
         ring.start(&[victim]).await
     }
 
-    async fn heal(&mut self, ring: &mut Ring) -> anyhow::Result<()> {
+    async fn heal(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
         let Some((victim, id)) = self.0.lost else {
             return Ok(());
         };
-        until_spools_empty(ring).await?;
+        wait_until_spools_empty(ring).await?;
         ring.kill(victim).await?;
-        ring.volume(victim)?.put_copy_back()?;
+        ring.volume(victim)?.restore_copy()?;
         let end = ring.member(victim)?.options.start_expecting_failure().await?;
         ensure!(
-            end.status.code() == Some(DATA_DIRECTORY) && end.message.contains("is an old copy"),
-            "node {id} started from an old copy and ended with {end}"
+            end.status.code() == Some(DATA_DIRECTORY_EXIT_CODE) && end.message.contains("is an old copy"),
+            "node {id} started from an old copy and exited with {end}"
         );
-        ring.volume(victim)?.lose()?;
+        ring.volume(victim)?.erase_data()?;
         self.0.heal(ring).await
     }
 }

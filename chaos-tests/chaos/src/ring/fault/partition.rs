@@ -1,17 +1,17 @@
-//! Cuts of the network.
+//! Network partitions.
 
 use std::time::Duration;
 
 use async_trait::async_trait;
 use tokio::time::{Instant, sleep};
 
-use super::{Fault, Ring, pick};
+use super::{RingFault, TestRing, pick};
 
-/// How long a flapping connection stays as it is.
-const FLAP: Duration = Duration::from_millis(400);
+/// The time between two state changes of a flapping link.
+const FLAP_INTERVAL: Duration = Duration::from_millis(400);
 
-impl Ring {
-    /// What `from` sends does not reach `to` any more.
+impl TestRing {
+    /// Drops all traffic from `from` to `to`.
     fn cut(&mut self, from: u8, to: u8) -> anyhow::Result<()> {
         if self.cuts.insert((from, to)) {
             self.network.cut(from, to)?;
@@ -33,56 +33,56 @@ impl Ring {
         Ok(())
     }
 
-    fn mend_all(&mut self) -> anyhow::Result<()> {
+    fn heal_all_links(&mut self) -> anyhow::Result<()> {
         while let Some((from, to)) = self.cuts.pop_first() {
-            self.network.mend(from, to)?;
+            self.network.heal_link(from, to)?;
         }
         Ok(())
     }
 }
 
-enum Shape {
-    Off,
-    /// Deaf: it is heard and hears nothing. Else mute.
+enum PartitionShape {
+    Isolated,
+    /// If `is_deaf`, the node can send but not receive. Otherwise it can receive but not send.
     OneWay {
         is_deaf: bool,
     },
     Pair,
 }
 
-/// A cut that stays until it is healed.
-pub(super) struct Cut {
+/// A network partition that lasts until it is healed.
+pub(super) struct NetworkPartition {
     victim: u8,
-    shape: Shape,
+    shape: PartitionShape,
 }
 
-impl Cut {
-    pub(super) fn off(victim: u8) -> Self {
-        let shape = Shape::Off;
+impl NetworkPartition {
+    pub(super) fn isolate(victim: u8) -> Self {
+        let shape = PartitionShape::Isolated;
         Self { victim, shape }
     }
 
     pub(super) fn one_way(victim: u8, is_deaf: bool) -> Self {
-        let shape = Shape::OneWay { is_deaf };
+        let shape = PartitionShape::OneWay { is_deaf };
         Self { victim, shape }
     }
 
     pub(super) fn pair(victim: u8) -> Self {
-        let shape = Shape::Pair;
+        let shape = PartitionShape::Pair;
         Self { victim, shape }
     }
 }
 
 #[async_trait]
-impl Fault for Cut {
-    async fn inject(&mut self, ring: &mut Ring) -> anyhow::Result<()> {
+impl RingFault for NetworkPartition {
+    async fn inject(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
         let victim = pick(&ring.slots(), self.victim)?;
         let mut others = ring.slots();
         others.retain(|slot| *slot != victim);
         match self.shape {
-            Shape::Off => ring.cut_off(victim),
-            Shape::Pair => ring.cut_both(victim, pick(&others, self.victim)?),
-            Shape::OneWay { is_deaf } => {
+            PartitionShape::Isolated => ring.cut_off(victim),
+            PartitionShape::Pair => ring.cut_both(victim, pick(&others, self.victim)?),
+            PartitionShape::OneWay { is_deaf } => {
                 for other in others {
                     if is_deaf {
                         ring.cut(other, victim)?;
@@ -95,62 +95,62 @@ impl Fault for Cut {
         }
     }
 
-    async fn heal(&mut self, ring: &mut Ring) -> anyhow::Result<()> {
-        ring.mend_all()
+    async fn heal(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
+        ring.heal_all_links()
     }
 }
 
-/// A node that is cut off again and again.
-pub(super) struct Flapping {
+/// Repeatedly isolates and reconnects a node.
+pub(super) struct FlappingLink {
     victim: u8,
 }
 
-impl Flapping {
+impl FlappingLink {
     pub(super) fn new(victim: u8) -> Self {
         Self { victim }
     }
 }
 
 #[async_trait]
-impl Fault for Flapping {
-    async fn inject(&mut self, ring: &mut Ring) -> anyhow::Result<()> {
+impl RingFault for FlappingLink {
+    async fn inject(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
         let victim = pick(&ring.slots(), self.victim)?;
         ring.cut_off(victim)
     }
 
-    async fn hold(&mut self, ring: &mut Ring, lasting: Duration) -> anyhow::Result<()> {
-        let until = Instant::now() + lasting;
+    async fn hold(&mut self, ring: &mut TestRing, duration: Duration) -> anyhow::Result<()> {
+        let until = Instant::now() + duration;
         while Instant::now() < until {
-            sleep(FLAP).await;
-            ring.mend_all()?;
-            sleep(FLAP).await;
+            sleep(FLAP_INTERVAL).await;
+            ring.heal_all_links()?;
+            sleep(FLAP_INTERVAL).await;
             self.inject(ring).await?;
         }
         Ok(())
     }
 
-    async fn heal(&mut self, ring: &mut Ring) -> anyhow::Result<()> {
-        ring.mend_all()
+    async fn heal(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
+        ring.heal_all_links()
     }
 }
 
-/// No quorum anywhere, then no process anywhere.
+/// Isolates all nodes so that there is no quorum, and then kills them all.
 pub(super) struct CutAllKillAll;
 
 #[async_trait]
-impl Fault for CutAllKillAll {
-    async fn inject(&mut self, ring: &mut Ring) -> anyhow::Result<()> {
+impl RingFault for CutAllKillAll {
+    async fn inject(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
         for slot in ring.slots() {
             ring.cut_off(slot)?;
         }
         Ok(())
     }
 
-    async fn heal(&mut self, ring: &mut Ring) -> anyhow::Result<()> {
+    async fn heal(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
         for slot in ring.slots() {
             ring.kill(slot).await?;
         }
-        ring.mend_all()?;
+        ring.heal_all_links()?;
         ring.start_all().await
     }
 }

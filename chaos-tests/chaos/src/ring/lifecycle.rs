@@ -1,4 +1,4 @@
-//! How nodes of a ring end and come back.
+//! Stops, restarts and removes the nodes of a ring.
 
 use std::fs;
 
@@ -8,39 +8,39 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use super::cluster::{LOOK, Ring};
+use super::cluster::{POLL_INTERVAL, TestRing};
 use ringtail_harness::{process::WorkloadNode, ring_client::CONVERGENCE_TIMEOUT};
 
-/// Exit code of a node that was removed from its ring.
-const LEFT: i32 = 9;
+/// The exit code of a node that was removed from its ring.
+const REMOVED_EXIT_CODE: i32 = 9;
 
-impl Ring {
-    /// SIGKILL.
+impl TestRing {
+    /// Kills a node with SIGKILL.
     pub(super) async fn kill(&mut self, slot: u8) -> anyhow::Result<()> {
         let node = self.take(slot)?;
         node.kill().await.map(drop)
     }
 
-    /// SIGKILL of all nodes that are up; what holds one of them up in its death is let go when all are hit.
-    pub(super) async fn kill_all<T: Send>(&mut self, held: T) -> anyhow::Result<()> {
+    /// Kills all nodes with SIGKILL. `guard`, which may block a node's exit, is dropped once all have been signalled.
+    pub(super) async fn kill_all<T: Send>(&mut self, guard: T) -> anyhow::Result<()> {
         let mut killed = Vec::new();
         for slot in self.slots() {
             killed.push(self.take(slot)?.begin_kill()?);
         }
-        drop(held);
+        drop(guard);
         for node in killed {
             node.wait().await?;
         }
         Ok(())
     }
 
-    /// SIGTERM, and the drain that follows.
+    /// Shuts a node down gracefully with SIGTERM.
     pub(super) async fn terminate(&mut self, slot: u8) -> anyhow::Result<()> {
         let node = self.take(slot)?;
         node.terminate().await.map(drop)
     }
 
-    /// From now on clients are not sent there.
+    /// Takes a node out of its slot, so that clients stop sending to it.
     fn take(&mut self, slot: u8) -> anyhow::Result<WorkloadNode> {
         let member = self.members.get_mut(&slot);
         let node = member.and_then(|member| member.node.take());
@@ -48,7 +48,7 @@ impl Ring {
         node.with_context(|| format!("the node at slot {slot} is down already"))
     }
 
-    /// Starts nodes that are down, all at once: alone none of them may have a majority.
+    /// Starts stopped nodes concurrently, because one alone may not reach a quorum.
     pub(super) async fn start(&mut self, slots: &[u8]) -> anyhow::Result<()> {
         let mut starting = Vec::new();
         for slot in slots.iter().copied() {
@@ -60,12 +60,12 @@ impl Ring {
             });
         }
         for (slot, node) in try_join_all(starting).await? {
-            self.is_up(slot, node);
+            self.mark_up(slot, node);
         }
         Ok(())
     }
 
-    /// Everything that is down is up again.
+    /// Starts all stopped nodes.
     pub(super) async fn start_all(&mut self) -> anyhow::Result<()> {
         let down = self
             .members
@@ -75,17 +75,17 @@ impl Ring {
         self.start(&down).await
     }
 
-    /// One after the other is stopped in order and started again, each when the ring is whole.
-    pub(super) async fn roll(&mut self) -> anyhow::Result<()> {
+    /// Gracefully restarts the nodes one after another, waiting for the ring to converge after each.
+    pub(super) async fn rolling_restart(&mut self) -> anyhow::Result<()> {
         for slot in self.slots() {
             self.terminate(slot).await?;
             self.start(&[slot]).await?;
-            self.until_settled().await?;
+            self.wait_until_converged().await?;
         }
         Ok(())
     }
 
-    /// Moves everything away from a node and waits until that is done.
+    /// Drains a node and waits until it holds no replicas.
     pub(super) async fn drain(&mut self, slot: u8) -> anyhow::Result<()> {
         let id = self.member(slot)?.id;
         let path = format!("/api/v1/ring/nodes/{id}/drain?force=true");
@@ -93,18 +93,18 @@ impl Ring {
         let started = Instant::now();
         loop {
             let ring = self.admin(Method::GET, "/api/v1/ring", Value::Null).await?;
-            if is_empty(&ring, id) {
+            if is_drained(&ring, id) {
                 return Ok(());
             }
             anyhow::ensure!(
                 started.elapsed() < CONVERGENCE_TIMEOUT,
                 "node {id} is not drained: {ring}"
             );
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 
-    /// Takes a node that is down out of the ring.
+    /// Removes a stopped node from the ring.
     pub(super) async fn remove(&mut self, id: u64, is_forced: bool) -> anyhow::Result<()> {
         let path = format!("/api/v1/ring/nodes/{id}/remove?force={is_forced}");
         self.admin(Method::POST, &path, json!({})).await?;
@@ -112,7 +112,7 @@ impl Ring {
         Ok(())
     }
 
-    /// Removes a node that runs on. It is sent events all the while, until it has found out and ended.
+    /// Removes a running node. It keeps receiving events until it detects the removal and exits.
     pub(super) async fn remove_running(&mut self, slot: u8, is_forced: bool) -> anyhow::Result<()> {
         let id = self.member(slot)?.id;
         let others = self.members.iter().filter(|(other, _)| **other != slot);
@@ -126,26 +126,26 @@ impl Ring {
         let end = loop {
             let member = self.members.get_mut(&slot);
             let node = member.and_then(|member| member.node.as_mut());
-            if let Some(end) = node.context("it was up")?.try_exit()? {
+            if let Some(end) = node.context("the node is not running")?.try_exit()? {
                 break end;
             }
             ensure!(
                 started.elapsed() < CONVERGENCE_TIMEOUT,
-                "node {id} was removed and runs on"
+                "node {id} was removed but is still running"
             );
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
         };
         ensure!(
-            end.status.code() == Some(LEFT),
-            "node {id} was removed and ended with {end}"
+            end.status.code() == Some(REMOVED_EXIT_CODE),
+            "node {id} was removed and exited with {end}"
         );
         self.members.remove(&slot);
         self.publish();
         Ok(())
     }
 
-    /// Brings what waits in the spool of a node that has left to the ring, as the manual has it done by hand.
-    pub(super) async fn adopt_spool(&mut self, left: u8) -> anyhow::Result<()> {
+    /// Copies the spool files of a removed node to a member, following the manual recovery procedure.
+    pub(super) async fn recover_spool(&mut self, left: u8) -> anyhow::Result<()> {
         let mut files = Vec::new();
         for file in fs::read_dir(self.volume(left)?.data().join("spool"))? {
             let file = file?;
@@ -156,28 +156,28 @@ impl Ring {
         if files.is_empty() {
             return Ok(());
         }
-        let keeper = self.slots().first().copied().context("a ring has nodes")?;
-        self.terminate(keeper).await?;
-        let spool = self.volume(keeper)?.data().join("spool");
+        let receiver = self.slots().first().copied().context("a ring has nodes")?;
+        self.terminate(receiver).await?;
+        let spool = self.volume(receiver)?.data().join("spool");
         for file in files {
             fs::copy(file.path(), spool.join(file.file_name()))?;
         }
-        self.start(&[keeper]).await
+        self.start(&[receiver]).await
     }
 
-    /// The end of nodes that ended by themselves.
-    pub(super) fn ended(&mut self) -> anyhow::Result<Vec<String>> {
+    /// Describes the nodes that exited by themselves.
+    pub(super) fn unexpected_exits(&mut self) -> anyhow::Result<Vec<String>> {
         let mut ended = Vec::new();
         for member in self.members.values_mut() {
             let id = member.id;
-            let how = member.node.as_mut().map(WorkloadNode::try_exit).transpose()?.flatten();
-            ended.extend(how.map(|how| format!("node {id} ended by itself with {how}")));
+            let exit = member.node.as_mut().map(WorkloadNode::try_exit).transpose()?.flatten();
+            ended.extend(exit.map(|exit| format!("node {id} exited unexpectedly with {exit}")));
         }
         Ok(ended)
     }
 }
 
-fn is_empty(ring: &Value, id: u64) -> bool {
+fn is_drained(ring: &Value, id: u64) -> bool {
     let nodes = ring.get("nodes").and_then(Value::as_array);
     let mut nodes = nodes.into_iter().flatten();
     let node = nodes.find(|node| node.get("id").and_then(Value::as_u64) == Some(id));

@@ -5,11 +5,11 @@ use std::process::Command;
 use ringtail_harness::process::binary;
 use serde_json::Value;
 
-/// Seeds that may be needed: a cut hits what is on its way at that moment, or just does not.
+/// The maximum number of seeds to try. A network cut exposes a bug only if it hits a request in flight.
 const TRIES_MAX: u64 = 4;
 
-/// The kinds of violation that a run found.
-fn kinds(bug: &str, seed: u64, faults: &[&str]) -> Vec<String> {
+/// Runs the chaos test with an injected fault and returns the kinds of violation found.
+fn violation_kinds(bug: &str, seed: u64, faults: &[&str]) -> Vec<String> {
     let mut command = Command::new(env!("CARGO_BIN_EXE_ringtail-chaos"));
     command
         .args(["--once", "--json", "--partitions", "4"])
@@ -22,9 +22,9 @@ fn kinds(bug: &str, seed: u64, faults: &[&str]) -> Vec<String> {
         command.args(["--fault", fault]);
     }
     let output = command.output().unwrap();
-    let words = String::from_utf8_lossy(&output.stderr);
+    let stderr = String::from_utf8_lossy(&output.stderr);
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
-    eprintln!("{bug}, seed {seed}: {report}\n{words}");
+    eprintln!("{bug}, seed {seed}: {report}\n{stderr}");
     let violations = report["violations"].as_array().unwrap().iter();
     violations
         .map(|violation| violation["kind"].as_str().unwrap().to_owned())
@@ -33,7 +33,7 @@ fn kinds(bug: &str, seed: u64, faults: &[&str]) -> Vec<String> {
 
 fn check(bug: &str, faults: &[&str], expected: &[&str]) {
     let is_caught = (1..=TRIES_MAX).any(|seed| {
-        let found = kinds(bug, seed, faults);
+        let found = violation_kinds(bug, seed, faults);
         found.iter().any(|kind| expected.contains(&kind.as_str()))
     });
     assert!(is_caught, "{bug} was not caught by any of {expected:?}");
@@ -49,7 +49,7 @@ fn acknowledging_before_a_quorum_is_caught() {
 
 #[test]
 #[ignore = "slow: may need several runs of a ring under faults"]
-fn a_spool_that_a_restart_forgets_is_caught() {
+fn spool_lost_on_restart_is_caught() {
     let expected = ["acknowledged_lost", "probes"];
     check("spool_lost_on_restart", &["cut-all-kill-all"], &expected);
 }
@@ -62,10 +62,10 @@ fn a_snapshot_that_lacks_a_row_is_caught() {
     check("snapshot_skips_row", &faults, &expected);
 }
 
-/// It needs disks that can stand still, and so root.
+/// This test needs disks that can be frozen, and therefore root.
 #[test]
 #[ignore = "slow: may need several runs of a ring under faults"]
-fn a_leader_that_leads_on_after_a_restart_is_caught() {
+fn leader_that_keeps_its_term_after_a_restart_is_caught() {
     if ringtail_testkit::SmallDisk::mount(1).is_none() {
         return;
     }

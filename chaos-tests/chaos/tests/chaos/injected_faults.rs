@@ -1,19 +1,19 @@
-//! A checker counts only after it has caught a planted bug.
+//! Validates the single-node checkers by showing that they detect injected faults.
 
 use std::time::Duration;
 
-use ringtail_chaos::run::{Report, RunOptions, run_in};
+use ringtail_chaos::run::{KillRunReport, KillRunOptions, run_in};
 use ringtail_harness::{checkers::Violation, process::TestNodeOptions};
 
-async fn run_with_bug(seed: u64, bug: &str) -> Report {
+async fn run_with_bug(seed: u64, bug: &str) -> KillRunReport {
     let folder = tempfile::tempdir().unwrap();
     let mut node = TestNodeOptions::new(folder.path()).unwrap();
     node.environment
         .push(("RINGTAIL_PLANTED_BUG".to_owned(), bug.to_owned()));
-    let options = RunOptions {
+    let options = KillRunOptions {
         seed,
         kills: 8,
-        lasting: Duration::ZERO,
+        duration: Duration::ZERO,
         batches_per_second: 60,
         node,
     };
@@ -22,7 +22,7 @@ async fn run_with_bug(seed: u64, bug: &str) -> Report {
     report
 }
 
-fn check(report: &Report, is_expected: impl Fn(&Violation) -> bool) {
+fn check(report: &KillRunReport, is_expected: impl Fn(&Violation) -> bool) {
     let found = report
         .violations
         .iter()
