@@ -19,7 +19,7 @@ macro_rules! number {
             }
         }
 
-        impl From<$inner> for $name {
+        impl SimRemoteAddress<$inner> for $name {
             fn from(value: $inner) -> Self {
                 Self(value)
             }

@@ -1,37 +1,37 @@
-//! Bugs that the checkers must catch.
+//! Injected bugs that the checkers must detect.
 
 use std::{fmt, str::FromStr, sync::Arc};
 
 use ringtail_log::{Disk, FaultDisk};
 use ringtail_server::faults::InjectedFault;
 
-/// What is wrong with the nodes of a run.
+/// The bug that is injected into the nodes of a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Bug {
-    /// Nothing.
+pub enum SimBug {
+    /// No bug.
     #[default]
     None,
     /// An entry is acknowledged before it is proposed.
     AckBeforeWrite,
-    /// A site that is loaded from its rows does not know which events it has counted.
+    /// A site that is loaded from its rows has lost its deduplication state.
     ForgetDedup,
-    /// What is spooled is gone when the process is.
+    /// Spooled events are lost when the process exits.
     VolatileSpool,
-    /// A replica that receives a snapshot leaves out the last rows.
-    CutSnapshot,
-    /// The disk says that it has synced, and has not.
+    /// A replica that receives a snapshot omits the last rows.
+    TruncatedSnapshot,
+    /// The disk reports syncs that it has not performed.
     LyingDisk,
-    /// A leader that restarts leads on in its old term.
+    /// A leader that restarts keeps leading in its old term.
     LeaderRestore,
 }
 
-impl Bug {
-    /// All but none.
+impl SimBug {
+    /// All bugs, excluding [`Self::None`].
     pub const ALL: [Self; 6] = [
         Self::AckBeforeWrite,
         Self::ForgetDedup,
         Self::VolatileSpool,
-        Self::CutSnapshot,
+        Self::TruncatedSnapshot,
         Self::LyingDisk,
         Self::LeaderRestore,
     ];
@@ -42,20 +42,20 @@ impl Bug {
             Self::AckBeforeWrite => "ack-before-write",
             Self::ForgetDedup => "forget-dedup",
             Self::VolatileSpool => "volatile-spool",
-            Self::CutSnapshot => "cut-snapshot",
+            Self::TruncatedSnapshot => "cut-snapshot",
             Self::LyingDisk => "lying-disk",
             Self::LeaderRestore => "leader-restore",
         }
     }
 
-    /// What is injected where the parts of a node are put together.
+    /// Returns the fault that is injected when a node is assembled.
     pub(crate) const fn fault(self) -> InjectedFault {
         match self {
-            // These are wrong with the disk.
+            // These bugs are injected into the disk instead.
             Self::None | Self::VolatileSpool | Self::LyingDisk => InjectedFault::None,
             Self::AckBeforeWrite => InjectedFault::AckBeforeWrite,
             Self::ForgetDedup => InjectedFault::ForgetDedup,
-            Self::CutSnapshot => InjectedFault::TruncatedSnapshots,
+            Self::TruncatedSnapshot => InjectedFault::TruncatedSnapshots,
             Self::LeaderRestore => InjectedFault::LeaderRestore,
         }
     }
@@ -68,13 +68,13 @@ impl Bug {
     }
 }
 
-impl fmt::Display for Bug {
+impl fmt::Display for SimBug {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(self.name())
     }
 }
 
-impl FromStr for Bug {
+impl FromStr for SimBug {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
@@ -82,6 +82,6 @@ impl FromStr for Bug {
             return Ok(Self::None);
         }
         let named = Self::ALL.into_iter().find(|bug| bug.name() == text);
-        named.ok_or_else(|| format!("{text} is none of {}", Self::ALL.map(Self::name).join(", ")))
+        named.ok_or_else(|| format!("unknown bug {text}; expected one of {}", Self::ALL.map(Self::name).join(", ")))
     }
 }

@@ -1,4 +1,4 @@
-//! The clock of a simulated host: virtual time, and what the host believes it to be.
+//! The clock of a simulated host: virtual time plus a wall clock skew.
 
 use std::{
     sync::{
@@ -10,20 +10,20 @@ use std::{
 
 use ringtail_proto::UnixMillis;
 
-/// When every simulation begins: 2025-06-15, twenty past two in the afternoon.
+/// The start time of every simulation: 2025-06-15 14:20 UTC.
 pub(crate) const EPOCH_MS: i64 = 1_749_997_200_000;
 
-/// A host's clock. Clones are the same.
+/// A host's clock. Clones share their state.
 #[derive(Clone, Default)]
 pub(crate) struct SimClock {
-    /// How far the host's wall clock is off.
+    /// The skew of the host's wall clock.
     skew_ms: Arc<AtomicI64>,
     draws: Arc<AtomicU8>,
     seed: u64,
 }
 
 impl SimClock {
-    /// A right clock.
+    /// Creates a clock without skew.
     pub(crate) fn new(seed: u64) -> Self {
         Self {
             seed,
@@ -31,7 +31,7 @@ impl SimClock {
         }
     }
 
-    /// Sets the wall clock off; time goes on as it did.
+    /// Sets the skew of the wall clock. Monotonic time is unaffected.
     pub(crate) fn set_skew_ms(&self, skew_ms: i64) {
         self.skew_ms.store(skew_ms, Ordering::Relaxed);
     }
@@ -42,7 +42,7 @@ impl SimClock {
     }
 }
 
-/// Virtual time since the simulation began.
+/// Returns the virtual time since the simulation started.
 pub(crate) fn elapsed() -> Duration {
     turmoil::sim_elapsed().unwrap_or_default()
 }

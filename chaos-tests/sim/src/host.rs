@@ -1,4 +1,4 @@
-//! A simulated machine: what is left of a node when its process ends.
+//! A simulated machine: the state of a node that outlives its process.
 
 use std::{
     collections::BTreeMap,
@@ -18,27 +18,27 @@ use ringtail_proto::NodeId;
 use super::clock::SimClock;
 
 /// A simulated machine.
-pub(crate) struct Host {
-    /// Its number; its name is `node-NUMBER`.
+pub(crate) struct SimHost {
+    /// The host's number. Its name is `node-NUMBER`.
     pub(crate) number: u64,
     pub(crate) clock: SimClock,
-    /// Checkpoints: a store of its own kind, which loses what it had not persisted.
+    /// The checkpoint store, an in-memory store that loses unpersisted writes on power loss.
     pub(crate) store: MemoryStore,
-    /// How long one write and sync of the log takes, in microseconds of virtual time.
+    /// The virtual time of one log write and sync, in microseconds.
     pub(crate) sync_us: AtomicU64,
     disk: Mutex<FaultDisk>,
     is_full: AtomicBool,
-    identity: Mutex<Option<Identity>>,
+    identity: Mutex<Option<SimIdentity>>,
 }
 
-/// What a node writes down when it joins.
+/// The identity that a node persists when it joins.
 #[derive(Clone)]
-pub(crate) struct Identity {
+pub(crate) struct SimIdentity {
     pub(crate) node: NodeId,
     pub(crate) peers: BTreeMap<NodeId, String>,
 }
 
-impl Host {
+impl SimHost {
     pub(crate) fn new(number: u64, seed: u64) -> Arc<Self> {
         Arc::new(Self {
             number,
@@ -59,15 +59,15 @@ impl Host {
         self.disk.lock().clone()
     }
 
-    pub(crate) fn identity(&self) -> Option<Identity> {
+    pub(crate) fn identity(&self) -> Option<SimIdentity> {
         self.identity.lock().clone()
     }
 
-    pub(crate) fn claim(&self, identity: Identity) {
+    pub(crate) fn set_identity(&self, identity: SimIdentity) {
         *self.identity.lock() = Some(identity);
     }
 
-    /// No byte more fits, until it does again.
+    /// Makes the disk completely full, or frees it again.
     pub(crate) fn set_full(&self, is_full: bool) {
         self.is_full.store(is_full, Ordering::Relaxed);
         self.disk().set_free_bytes(is_full.then_some(0));
@@ -77,7 +77,7 @@ impl Host {
         self.is_full.load(Ordering::Relaxed)
     }
 
-    /// What was not synced is lost, in part or altogether; the seed says which part. Nothing runs here any more.
+    /// Loses some or all unsynced data, as chosen by the seed. The host's process must already be stopped.
     pub(crate) fn lose_power(&self, seed: u64) {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         let mut disk = self.disk.lock();
@@ -92,12 +92,12 @@ impl Host {
     }
 }
 
-impl Host {
+impl SimHost {
     pub(crate) fn set_sync_us(&self, sync_us: u64) {
         self.sync_us.store(sync_us, Ordering::Relaxed);
     }
 
-    /// From now on the disk does not do what it says.
+    /// Makes the disk report syncs without performing them.
     pub(crate) fn lie_about_syncs(&self) {
         self.disk().lie_about_syncs();
     }

@@ -1,11 +1,12 @@
-//! The ring in one process, from a seed: real nodes on simulated machines, through faults, to the same checks.
+//! A deterministic simulation of a ring in one process: real nodes on simulated machines, under faults, with the same
+//! checks as for real processes.
 //!
-//! Network and time are turmoil's; disks lose power, fail, fill up and are slow; clocks are wrong. Everything above is
-//! what the server runs: the log, the groups, metadata with reconciler and keepers, partitions with the real site
-//! machine, routers with their spools, reports.
+//! turmoil provides the network and time. Disks can lose power, fail, fill up and be slow, and clocks can be wrong.
+//! Everything above that is the server's code: the log, the groups, the metadata with its reconcilers, partitions with
+//! the real site machine, routers with their spools, and reports.
 //!
-//! The plan of faults and batches is made from the seed before anything runs. Certificates, HTTP and the gateway's
-//! pipeline are not simulated: the tests with real processes have them.
+//! The plan of faults and batches is generated from the seed before anything runs. Certificates, HTTP and the gateway's
+//! pipeline are not simulated; the tests with real processes cover them.
 
 mod bugs;
 mod checks;
@@ -15,14 +16,14 @@ mod network;
 mod node;
 mod peers;
 mod plan;
-mod reading;
+mod site_view;
 mod ring;
 mod ring_service;
 mod run;
 mod trace;
 mod visitors;
-mod watch;
+mod raft_checks;
 
-pub use bugs::Bug;
-pub use plan::{Fault, Plan};
+pub use bugs::SimBug;
+pub use plan::{SimFault, FaultPlan};
 pub use run::{SimOptions, SimReport, sim_replay_command, simulate};

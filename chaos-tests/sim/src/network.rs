@@ -1,4 +1,4 @@
-//! Connections of simulated hosts: turmoil's streams under tonic's channels and servers.
+//! Connections between simulated hosts: tonic's channels and servers over turmoil's streams.
 
 use std::{
     io,
@@ -15,30 +15,30 @@ use tokio::{
 use tonic::transport::server::Connected;
 use turmoil::net::{TcpListener, TcpStream};
 
-/// Where nodes listen to each other.
+/// The port on which nodes listen for peers.
 pub(crate) const PEER_PORT: u16 = 7_000;
 
-/// A connection that a server has accepted. It ends with its listener, as those between real nodes do.
-pub(crate) struct Accepted {
+/// An accepted connection. It closes with its listener, like those between real nodes.
+pub(crate) struct SimConnection {
     stream: TcpStream,
     from: IpAddr,
     listener_gone: Pin<Box<dyn Future<Output = ()> + Send>>,
 }
 
-/// Which host is at the other end.
+/// The address of the host at the other end of a connection.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct From(pub(crate) IpAddr);
+pub(crate) struct SimRemoteAddress(pub(crate) IpAddr);
 
-impl Connected for Accepted {
-    type ConnectInfo = From;
+impl Connected for SimConnection {
+    type ConnectInfo = SimRemoteAddress;
 
-    fn connect_info(&self) -> From {
-        From(self.from)
+    fn connect_info(&self) -> SimRemoteAddress {
+        SimRemoteAddress(self.from)
     }
 }
 
-/// Listens on all addresses of the host that asks.
-pub(crate) async fn listen() -> io::Result<impl Stream<Item = io::Result<Accepted>>> {
+/// Listens on all addresses of the current host.
+pub(crate) async fn listen() -> io::Result<impl Stream<Item = io::Result<SimConnection>>> {
     let listener = TcpListener::bind((Ipv4Addr::UNSPECIFIED, PEER_PORT)).await?;
     let (alive, listening) = watch::channel(());
     let state = (listener, alive, listening);
@@ -47,7 +47,7 @@ pub(crate) async fn listen() -> io::Result<impl Stream<Item = io::Result<Accepte
         |(listener, alive, listening)| async {
             let accepted = listener.accept().await;
             let mut gone = listening.clone();
-            let accepted = accepted.map(|(stream, from)| Accepted {
+            let accepted = accepted.map(|(stream, from)| SimConnection {
                 stream,
                 from: from.ip(),
                 listener_gone: Box::pin(async move { while gone.changed().await.is_ok() {} }),
@@ -63,7 +63,7 @@ pub(crate) async fn connect(address: &str) -> io::Result<TcpStream> {
     TcpStream::connect((host, PEER_PORT)).await
 }
 
-impl AsyncRead for Accepted {
+impl AsyncRead for SimConnection {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -76,7 +76,7 @@ impl AsyncRead for Accepted {
     }
 }
 
-impl AsyncWrite for Accepted {
+impl AsyncWrite for SimConnection {
     fn poll_write(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,

@@ -1,11 +1,11 @@
-//! A node of the ring, composed as the server composes it, of the same parts: only network, disk, clock and threads are
+//! A simulated node, assembled from the same parts as the server. Only the network, disk, clock and threads are
 //! simulated.
 
-mod duties;
+mod background_jobs;
 mod groups;
 mod log;
 mod membership;
-mod serving;
+mod services;
 mod settings;
 
 use std::sync::Arc;
@@ -18,40 +18,40 @@ use ringtail_raft::RaftNode;
 use tokio::task::{JoinHandle, spawn_local};
 
 use super::{
-    host::Host,
+    host::SimHost,
     peers::SimPeers,
-    ring::{Ring, Running},
+    ring::{SimRing, RunningSimNode},
 };
 use groups::{open_partitions, start_router};
-use membership::{describe, description, found, identify, learn};
+use membership::{announce, description, bootstrap, load_identity_or_join, wait_for_metadata};
 
-/// Groups of events; the simulator looks at few of them, closely.
+/// The number of partitions. The simulator examines a few of them closely.
 pub(crate) const GROUPS: u32 = 2;
-/// The node that makes the ring.
-const FOUNDER: NodeId = NodeId(1);
+/// The node that bootstraps the ring.
+const BOOTSTRAP_NODE: NodeId = NodeId(1);
 
-/// Runs a node on its host until it fails or the host crashes. A start that does not succeed is tried again by whoever
-/// looks after the process; an error here is one that no restart heals.
-pub(crate) async fn run(ring: Arc<Ring>, host: Arc<Host>) -> turmoil::Result {
+/// Runs a node on its host until it fails or the host crashes. The supervisor retries a failed start, so an error
+/// returned here is one that no restart can fix.
+pub(crate) async fn run(ring: Arc<SimRing>, host: Arc<SimHost>) -> turmoil::Result {
     let number = host.number;
     let failure = match open(&ring, &host).await {
         Ok(node) => {
-            ring.note(format!("node {number} runs"));
+            ring.record(format!("node {number} is running"));
             node.failed().await
         }
-        Err(error) => format!("it cannot start: {error:#}"),
+        Err(error) => format!("cannot start: {error:#}"),
     };
     ring.stopped(number, &failure);
     Ok(())
 }
 
-/// All that ends with the process.
-struct Node {
-    running: Arc<Running>,
+/// The state of a node that ends with its process.
+struct SimNode {
+    running: Arc<RunningSimNode>,
     tasks: Vec<JoinHandle<()>>,
 }
 
-impl Node {
+impl SimNode {
     async fn failed(&self) -> String {
         tokio::select! {
             biased;
@@ -61,29 +61,29 @@ impl Node {
     }
 }
 
-impl Drop for Node {
+impl Drop for SimNode {
     fn drop(&mut self) {
         self.tasks.iter().for_each(JoinHandle::abort);
     }
 }
 
-async fn open(ring: &Arc<Ring>, host: &Arc<Host>) -> anyhow::Result<Node> {
-    let identity = identify(ring, host).await?;
+async fn open(ring: &Arc<SimRing>, host: &Arc<SimHost>) -> anyhow::Result<SimNode> {
+    let identity = load_identity_or_join(ring, host).await?;
     let node = identity.node;
     let actor = Actor::new(format!("node {node}"));
     let peers = SimPeers::new(node);
     peers.set_addresses(&identity.peers);
-    let (raft, writing) = log::start_raft(ring, host, node, &peers)?;
+    let (raft, log_writer) = log::start_raft(ring, host, node, &peers)?;
     let store: Arc<dyn CheckpointStore> = Arc::new(host.store.clone());
     let metadata = open_metadata(host, &raft, &store, &peers).await?;
     let description = description(host);
-    if node == FOUNDER {
-        found(&raft, &metadata, &description, &actor).await?;
+    if node == BOOTSTRAP_NODE {
+        bootstrap(&raft, &metadata, &description, &actor).await?;
     }
-    learn(&raft, &metadata).await?;
+    wait_for_metadata(&raft, &metadata).await?;
     let partitions = open_partitions(ring, host, node, &raft, &store, &metadata).await?;
     let fault = ring.bug.fault();
-    let hosting = Arc::new(ReplicaManager {
+    let replicas = Arc::new(ReplicaManager {
         node,
         metadata: metadata.clone(),
         raft: Arc::clone(&raft),
@@ -91,25 +91,25 @@ async fn open(ring: &Arc<Ring>, host: &Arc<Host>) -> anyhow::Result<Node> {
         log_factory: Arc::new(move |log| fault.replicated_log(log)),
         orphaned: OrphanedGroups::all(partitions.slots()),
     });
-    let (router, mut tasks) = start_router(ring, host, &hosting, &peers).await?;
-    tasks.push(writing);
-    tasks.push(serving::serve(serving::routes(ring, &raft, &metadata, &router)).await?);
-    tasks.extend(duties::start(host, &hosting, &router, &peers, &actor));
-    let describing = describe(metadata.clone(), node, description, actor);
-    tasks.push(tokio::spawn(describing));
-    let running = Arc::new(Running {
+    let (router, mut tasks) = start_router(ring, host, &replicas, &peers).await?;
+    tasks.push(log_writer);
+    tasks.push(services::serve(services::routes(ring, &raft, &metadata, &router)).await?);
+    tasks.extend(background_jobs::start(host, &replicas, &router, &peers, &actor));
+    let announcing = announce(metadata.clone(), node, description, actor);
+    tasks.push(tokio::spawn(announcing));
+    let running = Arc::new(RunningSimNode {
         node,
         raft,
         metadata,
         partitions,
         router,
     });
-    tasks.push(spawn_local(ring.front(host.number, &running)));
-    Ok(Node { running, tasks })
+    tasks.push(spawn_local(ring.serve_ingest(host.number, &running)));
+    Ok(SimNode { running, tasks })
 }
 
 async fn open_metadata(
-    host: &Host,
+    host: &SimHost,
     raft: &RaftNode,
     store: &Arc<dyn CheckpointStore>,
     peers: &SimPeers,

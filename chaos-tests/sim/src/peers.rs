@@ -1,4 +1,4 @@
-//! What a simulated node knows of the others: `ringtail-peers` without its certificates, over the simulated network.
+//! The peer connections of a simulated node: `ringtail-peers` without certificates, over the simulated network.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -21,27 +21,27 @@ use tower::service_fn;
 
 use super::network::connect;
 
-/// As between real nodes.
+/// The same values as between real nodes.
 const CONNECT_WAIT_MAX: Duration = Duration::from_secs(2);
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(2);
 const KEEP_ALIVE_WAIT_MAX: Duration = Duration::from_secs(4);
 const CALL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The connections of one node. Clones are the same.
+/// The peer connections of one node. Clones share their state.
 #[derive(Clone, Default)]
 pub(crate) struct SimPeers {
     own: NodeId,
-    peers: Arc<RwLock<BTreeMap<NodeId, Peer>>>,
+    peers: Arc<RwLock<BTreeMap<NodeId, SimPeer>>>,
 }
 
-struct Peer {
+struct SimPeer {
     address: Arc<Mutex<String>>,
-    reached: Arc<Mutex<Option<Instant>>>,
+    connected_since: Arc<Mutex<Option<Instant>>>,
     channel: Channel,
 }
 
 impl SimPeers {
-    /// Nobody is known yet.
+    /// Creates an empty set of peers.
     pub(crate) fn new(own: NodeId) -> Self {
         Self {
             own,
@@ -49,7 +49,7 @@ impl SimPeers {
         }
     }
 
-    /// Takes the addresses of all nodes; one that is not named is known no more.
+    /// Sets the addresses of all nodes, and forgets nodes that are not listed.
     pub(crate) fn set_addresses(&self, addresses: &BTreeMap<NodeId, String>) {
         let mut peers = self.peers.write();
         peers.retain(|node, _| addresses.contains_key(node));
@@ -57,48 +57,48 @@ impl SimPeers {
             match peers.get(node) {
                 Some(peer) => peer.address.lock().clone_from(address),
                 None => {
-                    peers.insert(*node, Peer::new(address.clone()));
+                    peers.insert(*node, SimPeer::new(address.clone()));
                 }
             }
         }
     }
 
-    /// The connection to a node that is known; it connects when it is used.
+    /// Returns the lazily connected channel to a known node.
     pub(crate) fn channel(&self, node: NodeId) -> Option<Channel> {
         let peers = self.peers.read();
         peers.get(&node).map(|peer| peer.channel.clone())
     }
 
-    /// The same as a closure.
+    /// Returns a closure that calls `channel`.
     pub(crate) fn channels(&self) -> Channels {
         let peers = self.clone();
         Arc::new(move |node| peers.channel(node))
     }
 
-    /// The nodes that are known.
+    /// Returns the known nodes.
     pub(crate) fn nodes(&self) -> BTreeSet<NodeId> {
         self.peers.read().keys().copied().collect()
     }
 
-    fn reached_for(&self, node: NodeId) -> Option<Duration> {
+    fn connected_for(&self, node: NodeId) -> Option<Duration> {
         let peers = self.peers.read();
-        let since = *peers.get(&node)?.reached.lock();
+        let since = *peers.get(&node)?.connected_since.lock();
         since.map(|since| since.elapsed())
     }
 }
 
-impl Peer {
+impl SimPeer {
     fn new(address: String) -> Self {
         let address = Arc::new(Mutex::new(address));
-        let reached = Arc::new(Mutex::new(None));
-        let (target, note) = (Arc::clone(&address), Arc::clone(&reached));
+        let connected_since = Arc::new(Mutex::new(None));
+        let (target, connection_state) = (Arc::clone(&address), Arc::clone(&connected_since));
         let connector = service_fn(move |_: Uri| {
-            let (target, note) = (target.lock().clone(), Arc::clone(&note));
+            let (target, connection_state) = (target.lock().clone(), Arc::clone(&connection_state));
             async move {
                 let connected = timeout(CONNECT_WAIT_MAX, connect(&target)).await;
                 let connected =
                     connected.unwrap_or_else(|_elapsed| Err(std::io::ErrorKind::TimedOut.into()));
-                *note.lock() = connected.is_ok().then(Instant::now);
+                *connection_state.lock() = connected.is_ok().then(Instant::now);
                 connected.map(TokioIo::new)
             }
         });
@@ -109,7 +109,7 @@ impl Peer {
             .connect_with_connector_lazy(connector);
         Self {
             address,
-            reached,
+            connected_since,
             channel,
         }
     }
@@ -119,12 +119,12 @@ impl NodeHealthSource for SimPeers {
     fn connected_for(&self, node: NodeId) -> Option<Duration> {
         match node == self.own {
             true => Some(Duration::MAX),
-            false => self.reached_for(node),
+            false => self.connected_for(node),
         }
     }
 }
 
-/// Keeps the connections where the metadata says that the nodes are, and calls nodes that are not connected to.
+/// Keeps the peer addresses in sync with the metadata, and calls disconnected nodes to reconnect.
 pub(crate) async fn follow_addresses(metadata: Metadata, peers: SimPeers, raft: Arc<RaftNode>) {
     let directory = metadata.view();
     let mut changes = metadata.changes();
@@ -133,19 +133,19 @@ pub(crate) async fn follow_addresses(metadata: Metadata, peers: SimPeers, raft: 
         let known = directory.peer_addresses();
         peers.set_addresses(&known);
         raft.disconnect_nodes(|node| !known.contains_key(&node));
-        let silent = peers.nodes().into_iter();
-        let silent = silent.filter(|node| peers.reached_for(*node).is_none());
-        let calls = join_all(silent.map(|node| call(&peers, node)));
-        // One that takes longer is called again.
+        let disconnected = peers.nodes().into_iter();
+        let disconnected = disconnected.filter(|node| peers.connected_for(*node).is_none());
+        let calls = join_all(disconnected.map(|node| call(&peers, node)));
+        // A call that times out is repeated in the next round.
         let _ = timeout(CALL_INTERVAL, calls).await;
-        // Whichever comes first. A closed channel means that the node stops.
+        // Wait for a change or the interval. A closed channel means that the node is stopping.
         let _ = timeout(CALL_INTERVAL, changes.changed()).await;
     }
 }
 
 async fn call(peers: &SimPeers, node: NodeId) {
     if let Some(channel) = peers.channel(node) {
-        // Only the connection counts, not what is answered.
+        // Only the connection matters, not the response.
         drop(
             RingClient::new(channel)
                 .read_index(ReadIndexRequest {})

@@ -1,23 +1,23 @@
-//! The plan of a run: which fault comes when. It is made from the seed alone, before anything runs.
+//! The schedule of a run's faults. It is generated from the seed alone, before anything runs.
 
 use std::{fmt, ops::Range, time::Duration};
 
 use rand::{Rng, SeedableRng, seq::IndexedRandom as _};
 use rand_chacha::ChaCha8Rng;
 
-/// Nodes that found the ring.
+/// The number of nodes that bootstrap the ring.
 pub(crate) const NODES: u64 = 3;
-/// Node that comes later, in some runs.
+/// The node that joins later in some runs.
 pub(crate) const LATE_NODE: u64 = NODES + 1;
 
-/// Something that goes wrong, or right again.
+/// A fault, or the end of one.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Fault {
-    /// The process is killed; what it wrote stays, synced or not.
+pub enum SimFault {
+    /// The process is killed. Its writes survive, synced or not.
     Kill(u64),
-    /// The machine loses power: only what was synced stays for certain.
+    /// The machine loses power. Only synced data is sure to survive.
     LosePower(u64),
-    /// The machine loses power and vanishes from the network in the same moment: nobody is told.
+    /// The machine loses power and drops off the network at the same moment, so its peers see no connection reset.
     Vanish(u64),
     /// The process is started.
     Start(u64),
@@ -25,29 +25,29 @@ pub enum Fault {
     Cut(u64, u64),
     /// Messages of the first host do not reach the second.
     CutOneWay(u64, u64),
-    /// Messages between two hosts wait.
+    /// Messages between two hosts are held back.
     Hold(u64, u64),
-    /// Nothing is wrong between two hosts any more.
-    Mend(u64, u64),
-    /// Messages between two hosts take so many milliseconds.
+    /// The link between two hosts is restored.
+    Heal(u64, u64),
+    /// Messages between two hosts take the given number of milliseconds.
     Delay(u64, u64, u64),
-    /// A host's clock is off by so many milliseconds.
+    /// A host's clock is skewed by the given number of milliseconds.
     Skew(u64, i64),
     /// From now on syncs of a host's disk fail.
     FailSyncs(u64),
-    /// One sync of a host's disk takes so many microseconds.
+    /// Each sync of a host's disk takes the given number of microseconds.
     SlowDisk(u64, u64),
     /// A host's disk is full.
-    Fill(u64),
+    FillDisk(u64),
     /// A host's disk has space again.
-    MakeRoom(u64),
+    FreeSpace(u64),
     /// A new node joins.
     Join,
-    /// A node is to give everything away.
+    /// A node is drained.
     Drain(u64),
 }
 
-impl fmt::Display for Fault {
+impl fmt::Display for SimFault {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Kill(node) => write!(formatter, "kill {node}"),
@@ -57,100 +57,100 @@ impl fmt::Display for Fault {
             Self::Cut(one, other) => write!(formatter, "cut {one}-{other}"),
             Self::CutOneWay(from, to) => write!(formatter, "cut {from}->{to}"),
             Self::Hold(one, other) => write!(formatter, "hold {one}-{other}"),
-            Self::Mend(one, other) => write!(formatter, "mend {one}-{other}"),
+            Self::Heal(one, other) => write!(formatter, "heal {one}-{other}"),
             Self::Delay(one, other, ms) => write!(formatter, "delay {one}-{other} {ms} ms"),
             Self::Skew(node, ms) => write!(formatter, "clock of {node} {ms:+} ms"),
             Self::FailSyncs(node) => write!(formatter, "syncs of {node} fail"),
             Self::SlowDisk(node, us) => write!(formatter, "disk of {node} takes {us} us"),
-            Self::Fill(node) => write!(formatter, "disk of {node} is full"),
-            Self::MakeRoom(node) => write!(formatter, "disk of {node} has room"),
+            Self::FillDisk(node) => write!(formatter, "disk of {node} is full"),
+            Self::FreeSpace(node) => write!(formatter, "disk of {node} has free space"),
             Self::Join => formatter.write_str("a node joins"),
             Self::Drain(node) => write!(formatter, "drain {node}"),
         }
     }
 }
 
-/// All faults of a run, in order of time; after the last one everything is healed.
+/// All faults of a run in time order. After the last one everything is healed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Plan {
-    /// Faults and when they come, from the moment on at which the ring is whole.
-    pub faults: Vec<(Duration, Fault)>,
-    /// When everything is healed.
+pub struct FaultPlan {
+    /// The faults with their times, measured from when the ring has converged.
+    pub faults: Vec<(Duration, SimFault)>,
+    /// The time at which everything is healed.
     pub end: Duration,
-    /// The longest time that a message takes while nothing is wrong.
+    /// The maximum message latency on a healthy link.
     pub latency_ms_max: u64,
 }
 
-impl fmt::Display for Plan {
+impl fmt::Display for FaultPlan {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(formatter, "messages take up to {} ms", self.latency_ms_max)?;
         for (at, fault) in &self.faults {
             writeln!(formatter, "{:>7.3} {fault}", at.as_secs_f64())?;
         }
-        writeln!(formatter, "{:>7.3} all is healed", self.end.as_secs_f64())
+        writeln!(formatter, "{:>7.3} all faults are healed", self.end.as_secs_f64())
     }
 }
 
-/// What comes and goes together.
+/// Faults that start together, and the actions that end them.
 struct Episode {
-    lasting: Duration,
-    begin: Vec<Fault>,
-    end: Vec<Fault>,
+    duration: Duration,
+    begin: Vec<SimFault>,
+    end: Vec<SimFault>,
 }
 
-impl Plan {
-    /// The plan of a seed.
+impl FaultPlan {
+    /// Generates the plan for a seed.
     #[must_use]
-    pub fn new(seed: u64, lasting: Duration) -> Self {
-        let mut dice = Dice(ChaCha8Rng::seed_from_u64(seed ^ 0x00fa_0175));
+    pub fn new(seed: u64, duration: Duration) -> Self {
+        let mut rng = PlanRng(ChaCha8Rng::seed_from_u64(seed ^ 0x00fa_0175));
         let mut faults = Vec::new();
-        // What befalls hosts and what befalls the network go on beside each other.
+        // Host faults and network faults are scheduled independently and may overlap.
         for episode in [
-            Dice::host_episode as fn(&mut Dice) -> Episode,
-            Dice::link_episode,
+            PlanRng::host_episode as fn(&mut PlanRng) -> Episode,
+            PlanRng::link_episode,
         ] {
-            let mut now = dice.ms(500..3_000);
-            while now < lasting {
+            let mut now = rng.ms(500..3_000);
+            while now < duration {
                 let Episode {
-                    lasting: time,
+                    duration: time,
                     begin,
                     end,
-                } = episode(&mut dice);
+                } = episode(&mut rng);
                 faults.extend(begin.into_iter().map(|fault| (now, fault)));
                 now += time;
                 faults.extend(end.into_iter().map(|fault| (now, fault)));
-                now += dice.ms(200..4_000);
+                now += rng.ms(200..4_000);
             }
         }
         match seed % 4 {
-            1 => faults.push((dice.ms(1_000..8_000), Fault::Join)),
+            1 => faults.push((rng.ms(1_000..8_000), SimFault::Join)),
             3 => {
-                faults.push((dice.ms(1_000..5_000), Fault::Join));
-                let leaving = dice.0.random_range(1..=NODES);
-                faults.push((dice.ms(9_000..15_000), Fault::Drain(leaving)));
+                faults.push((rng.ms(1_000..5_000), SimFault::Join));
+                let leaving = rng.0.random_range(1..=NODES);
+                faults.push((rng.ms(9_000..15_000), SimFault::Drain(leaving)));
             }
             _ => {}
         }
         faults.sort_by_key(|(at, _)| *at);
-        let last = faults.last().map_or(lasting, |(at, _)| *at);
+        let last = faults.last().map_or(duration, |(at, _)| *at);
         Self {
             faults,
-            end: last.max(lasting) + Duration::from_millis(500),
-            latency_ms_max: dice.pick(&[1, 2, 5, 20]),
+            end: last.max(duration) + Duration::from_millis(500),
+            latency_ms_max: rng.pick(&[1, 2, 5, 20]),
         }
     }
 }
 
-struct Dice(ChaCha8Rng);
+struct PlanRng(ChaCha8Rng);
 
-impl Dice {
+impl PlanRng {
     fn ms(&mut self, range: Range<u64>) -> Duration {
         Duration::from_millis(self.0.random_range(range))
     }
 
-    fn pick<T: Copy>(&mut self, of: &[T]) -> T {
-        *of.choose(&mut self.0)
-            .expect("there is something to choose")
+    fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
+        *choices.choose(&mut self.0)
+            .expect("the list of choices is not empty")
     }
 
     fn node(&mut self) -> u64 {
@@ -163,64 +163,64 @@ impl Dice {
 
     fn host_episode(&mut self) -> Episode {
         let node = self.node();
-        let (begin, end, lasting) = match self.0.random_range(0..12) {
-            // Back at once, or late.
+        let (begin, end, duration) = match self.0.random_range(0..12) {
+            // The restart may be immediate or late.
             0..=1 => (
-                vec![Fault::Kill(node)],
-                vec![Fault::Start(node)],
+                vec![SimFault::Kill(node)],
+                vec![SimFault::Start(node)],
                 self.ms(5..3_000),
             ),
             2..=3 => (
-                vec![Fault::LosePower(node)],
-                vec![Fault::Start(node)],
+                vec![SimFault::LosePower(node)],
+                vec![SimFault::Start(node)],
                 self.ms(5..300),
             ),
             4 => (
-                vec![Fault::LosePower(node)],
-                vec![Fault::Start(node)],
+                vec![SimFault::LosePower(node)],
+                vec![SimFault::Start(node)],
                 self.ms(1_500..6_000),
             ),
             5 => (
-                vec![Fault::Vanish(node)],
-                vec![Fault::Start(node)],
+                vec![SimFault::Vanish(node)],
+                vec![SimFault::Start(node)],
                 self.ms(500..5_000),
             ),
             6 => {
                 let all = 1..=NODES;
-                let begin = all.clone().map(Fault::LosePower).collect();
-                (begin, all.map(Fault::Start).collect(), self.ms(5..2_000))
+                let begin = all.clone().map(SimFault::LosePower).collect();
+                (begin, all.map(SimFault::Start).collect(), self.ms(5..2_000))
             }
             7 => {
                 let other = node % NODES + 1;
-                let begin = vec![Fault::LosePower(node), Fault::LosePower(other)];
-                let end = vec![Fault::Start(other), Fault::Start(node)];
+                let begin = vec![SimFault::LosePower(node), SimFault::LosePower(other)];
+                let end = vec![SimFault::Start(other), SimFault::Start(node)];
                 (begin, end, self.ms(100..4_000))
             }
             8 => {
                 let skew = self.0.random_range(-240_000..=240_000);
                 (
-                    vec![Fault::Skew(node, skew)],
+                    vec![SimFault::Skew(node, skew)],
                     Vec::new(),
                     self.ms(500..2_000),
                 )
             }
             9 => {
-                let end = vec![Fault::LosePower(node), Fault::Start(node)];
-                (vec![Fault::FailSyncs(node)], end, self.ms(200..3_000))
+                let end = vec![SimFault::LosePower(node), SimFault::Start(node)];
+                (vec![SimFault::FailSyncs(node)], end, self.ms(200..3_000))
             }
             10 => {
-                let end = vec![Fault::SlowDisk(node, 1_000)];
+                let end = vec![SimFault::SlowDisk(node, 1_000)];
                 let us = self.pick(&[5_000, 30_000, 120_000]);
-                (vec![Fault::SlowDisk(node, us)], end, self.ms(1_000..5_000))
+                (vec![SimFault::SlowDisk(node, us)], end, self.ms(1_000..5_000))
             }
             _ => (
-                vec![Fault::Fill(node)],
-                vec![Fault::MakeRoom(node)],
+                vec![SimFault::FillDisk(node)],
+                vec![SimFault::FreeSpace(node)],
                 self.ms(500..4_000),
             ),
         };
         Episode {
-            lasting,
+            duration,
             begin,
             end,
         }
@@ -229,48 +229,48 @@ impl Dice {
     fn link_episode(&mut self) -> Episode {
         let one = self.node();
         let other = one % NODES + 1;
-        let mend_all = |node: u64| Self::others(node).map(move |other| Fault::Mend(node, other));
-        let (begin, end, lasting): (Vec<Fault>, Vec<Fault>, _) = match self.0.random_range(0..9) {
-            // One pair: a partial partition, in which the third reaches both.
+        let heal_all = |node: u64| Self::others(node).map(move |other| SimFault::Heal(node, other));
+        let (begin, end, duration): (Vec<SimFault>, Vec<SimFault>, _) = match self.0.random_range(0..9) {
+            // A partial partition of one pair: the third node reaches both.
             0..=1 => (
-                vec![Fault::Cut(one, other)],
-                vec![Fault::Mend(one, other)],
+                vec![SimFault::Cut(one, other)],
+                vec![SimFault::Heal(one, other)],
                 self.ms(300..6_000),
             ),
             2..=3 => (
                 Self::others(one)
-                    .map(|other| Fault::Cut(one, other))
+                    .map(|other| SimFault::Cut(one, other))
                     .collect(),
-                mend_all(one).collect(),
+                heal_all(one).collect(),
                 self.ms(300..6_000),
             ),
             4 => (
-                vec![Fault::CutOneWay(one, other)],
-                vec![Fault::Mend(one, other)],
+                vec![SimFault::CutOneWay(one, other)],
+                vec![SimFault::Heal(one, other)],
                 self.ms(300..5_000),
             ),
             5 => (
                 Self::others(one)
-                    .map(|other| Fault::CutOneWay(one, other))
+                    .map(|other| SimFault::CutOneWay(one, other))
                     .collect(),
-                mend_all(one).collect(),
+                heal_all(one).collect(),
                 self.ms(300..5_000),
             ),
             6..=7 => (
                 Self::others(one)
-                    .map(|other| Fault::Hold(one, other))
+                    .map(|other| SimFault::Hold(one, other))
                     .collect(),
-                mend_all(one).collect(),
+                heal_all(one).collect(),
                 self.ms(100..4_000),
             ),
             _ => (
-                vec![Fault::Delay(one, other, self.0.random_range(20..400))],
-                vec![Fault::Mend(one, other)],
+                vec![SimFault::Delay(one, other, self.0.random_range(20..400))],
+                vec![SimFault::Heal(one, other)],
                 self.ms(1_000..5_000),
             ),
         };
         Episode {
-            lasting,
+            duration,
             begin,
             end,
         }
@@ -282,23 +282,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn equal_seeds_make_equal_plans_and_others_make_others() {
-        let plan = |seed| Plan::new(seed, Duration::from_secs(20));
+    fn plan_is_determined_by_its_seed() {
+        let plan = |seed| FaultPlan::new(seed, Duration::from_secs(20));
         assert_eq!(plan(5), plan(5));
         assert_ne!(plan(5), plan(9));
     }
 
     #[test]
-    fn whoever_is_stopped_is_started_again() {
+    fn every_stopped_node_is_restarted() {
         for seed in 0..200 {
-            let plan = Plan::new(seed, Duration::from_secs(20));
+            let plan = FaultPlan::new(seed, Duration::from_secs(20));
             let mut down = std::collections::BTreeSet::new();
             for (_, fault) in &plan.faults {
                 match fault {
-                    Fault::Kill(node) | Fault::LosePower(node) | Fault::Vanish(node) => {
+                    SimFault::Kill(node) | SimFault::LosePower(node) | SimFault::Vanish(node) => {
                         down.insert(*node);
                     }
-                    Fault::Start(node) => {
+                    SimFault::Start(node) => {
                         down.remove(node);
                     }
                     _ => {}

@@ -1,4 +1,4 @@
-//! Who is in the simulated ring, and what of it runs just now.
+//! The hosts of the simulated ring and the nodes that are currently running.
 
 use std::{collections::BTreeMap, net::IpAddr, sync::Arc};
 
@@ -10,10 +10,10 @@ use ringtail_raft::RaftNode;
 use ringtail_router::{Applied, Durability, Router};
 use tokio::sync::{mpsc, oneshot};
 
-use super::{bugs::Bug, host::Host, trace::Trace};
+use super::{bugs::SimBug, host::SimHost, trace::SimTrace};
 
-/// The parts of a node that runs.
-pub(crate) struct Running {
+/// The components of a running node.
+pub(crate) struct RunningSimNode {
     pub(crate) node: NodeId,
     pub(crate) raft: Arc<RaftNode>,
     pub(crate) metadata: Metadata,
@@ -21,79 +21,79 @@ pub(crate) struct Running {
     pub(crate) router: Router,
 }
 
-/// Events of one site that somebody brings to a node.
-pub(crate) struct Offer {
+/// A request to ingest events of one site.
+pub(crate) struct IngestRequest {
     pub(crate) site: SiteId,
     pub(crate) events: Vec<Event>,
-    pub(crate) answer: oneshot::Sender<Offered>,
+    pub(crate) reply: oneshot::Sender<IngestResult>,
 }
 
-/// The node's answer: a receipt, or none.
-pub(crate) type Offered = Result<Durability, String>;
+/// The durability of an acknowledged request, or an error.
+pub(crate) type IngestResult = Result<Durability, String>;
 
 /// The simulated ring.
-pub(crate) struct Ring {
-    pub(crate) bug: Bug,
-    trace: Trace,
-    state: Mutex<State>,
+pub(crate) struct SimRing {
+    pub(crate) bug: SimBug,
+    trace: SimTrace,
+    state: Mutex<SimRingState>,
 }
 
 #[derive(Default)]
-struct State {
-    hosts: BTreeMap<u64, Arc<Host>>,
+struct SimRingState {
+    hosts: BTreeMap<u64, Arc<SimHost>>,
     addresses: BTreeMap<IpAddr, u64>,
     nodes: BTreeMap<u64, NodeId>,
-    running: BTreeMap<u64, (Arc<Running>, mpsc::UnboundedSender<Offer>)>,
+    running: BTreeMap<u64, (Arc<RunningSimNode>, mpsc::UnboundedSender<IngestRequest>)>,
     violations: Vec<String>,
 }
 
-impl Ring {
-    pub(crate) fn new(bug: Bug) -> Arc<Self> {
+impl SimRing {
+    pub(crate) fn new(bug: SimBug) -> Arc<Self> {
         Arc::new(Self {
             bug,
-            trace: Trace::default(),
+            trace: SimTrace::default(),
             state: Mutex::default(),
         })
     }
 
-    pub(crate) fn note(&self, line: impl AsRef<str>) {
-        self.trace.note(line.as_ref());
+    pub(crate) fn record(&self, line: impl AsRef<str>) {
+        self.trace.record(line.as_ref());
     }
 
-    pub(crate) fn trace(&self) -> &Trace {
+    pub(crate) fn trace(&self) -> &SimTrace {
         &self.trace
     }
 
-    /// Something that must not be.
-    pub(crate) fn violated(&self, what: String) {
-        self.note(format!("VIOLATION {what}"));
-        self.state.lock().violations.push(what);
+    /// Records a violated guarantee.
+    pub(crate) fn report_violation(&self, message: String) {
+        self.record(format!("VIOLATION {message}"));
+        self.state.lock().violations.push(message);
     }
 
     pub(crate) fn violations(&self) -> Vec<String> {
         self.state.lock().violations.clone()
     }
 
-    pub(crate) fn add_host(&self, host: Arc<Host>, address: IpAddr) {
+    pub(crate) fn add_host(&self, host: Arc<SimHost>, address: IpAddr) {
         let mut state = self.state.lock();
         state.addresses.insert(address, host.number);
         state.hosts.insert(host.number, host);
     }
 
-    pub(crate) fn host(&self, number: u64) -> Option<Arc<Host>> {
+    pub(crate) fn host(&self, number: u64) -> Option<Arc<SimHost>> {
         self.state.lock().hosts.get(&number).cloned()
     }
 
-    pub(crate) fn hosts(&self) -> Vec<Arc<Host>> {
+    pub(crate) fn hosts(&self) -> Vec<Arc<SimHost>> {
         self.state.lock().hosts.values().cloned().collect()
     }
 
     pub(crate) fn joined(&self, host: u64, node: NodeId) {
-        self.note(format!("host {host} joined as node {node}"));
+        self.record(format!("host {host} joined as node {node}"));
         self.state.lock().nodes.insert(host, node);
     }
 
-    /// The node at an address, as its certificate would say.
+    /// Returns the node at an address, which a real node would learn from the certificate.
     pub(crate) fn node_at(&self, address: IpAddr) -> Option<NodeId> {
         let state = self.state.lock();
         let host = state.addresses.get(&address)?;
@@ -103,8 +103,8 @@ impl Ring {
         ))
     }
 
-    /// What runs, by host.
-    pub(crate) fn running(&self) -> Vec<(u64, Arc<Running>)> {
+    /// Returns the running nodes with their host numbers.
+    pub(crate) fn running(&self) -> Vec<(u64, Arc<RunningSimNode>)> {
         let state = self.state.lock();
         let running = state.running.iter();
         running
@@ -112,84 +112,84 @@ impl Ring {
             .collect()
     }
 
-    /// Any node that runs.
-    pub(crate) fn anybody(&self) -> Option<Arc<Running>> {
+    /// Returns any running node.
+    pub(crate) fn any_running(&self) -> Option<Arc<RunningSimNode>> {
         let state = self.state.lock();
         let first = state.running.values().next();
         first.map(|(running, _)| Arc::clone(running))
     }
 
-    /// The process on a host is no more.
-    pub(crate) fn stopped(&self, host: u64, why: &str) {
-        self.note(format!("node {host} stops: {why}"));
+    /// Records that the process on a host has ended.
+    pub(crate) fn stopped(&self, host: u64, reason: &str) {
+        self.record(format!("node {host} stops: {reason}"));
         let stopped = self.state.lock().running.remove(&host);
         drop(stopped);
     }
 
-    /// Takes what is brought to the node of this host, as long as its process lives.
-    pub(crate) fn front(
+    /// Registers the node as running and returns a future that handles its ingest requests while its process lives.
+    pub(crate) fn serve_ingest(
         self: &Arc<Self>,
         host: u64,
-        running: &Arc<Running>,
+        running: &Arc<RunningSimNode>,
     ) -> impl Future<Output = ()> + use<> {
-        let (sender, mut offers) = mpsc::unbounded_channel::<Offer>();
+        let (sender, mut requests) = mpsc::unbounded_channel::<IngestRequest>();
         let entry = (Arc::clone(running), sender);
         self.state.lock().running.insert(host, entry);
         let (ring, router) = (Arc::clone(self), running.router.clone());
         async move {
-            while let Some(offer) = offers.recv().await {
-                tokio::task::spawn_local(answer(Arc::clone(&ring), router.clone(), offer));
+            while let Some(request) = requests.recv().await {
+                tokio::task::spawn_local(handle_ingest(Arc::clone(&ring), router.clone(), request));
             }
         }
     }
 
-    /// Brings events to the node of a host. An error means that nobody knows what becomes of them.
-    pub(crate) async fn offer(&self, host: u64, site: SiteId, events: Vec<Event>) -> Offered {
-        let (answer, answered) = oneshot::channel();
-        let offer = Offer {
+    /// Sends events to the node on a host. After an error their outcome is unknown.
+    pub(crate) async fn ingest(&self, host: u64, site: SiteId, events: Vec<Event>) -> IngestResult {
+        let (reply, reply_receiver) = oneshot::channel();
+        let request = IngestRequest {
             site,
             events,
-            answer,
+            reply,
         };
         let sent = {
             let state = self.state.lock();
-            let front = state.running.get(&host);
-            front.is_some_and(|(_, front)| front.send(offer).is_ok())
+            let ingest_queue = state.running.get(&host);
+            ingest_queue.is_some_and(|(_, ingest_queue)| ingest_queue.send(request).is_ok())
         };
         if !sent {
-            return Err("nobody listens".to_owned());
+            return Err("the node is not running".to_owned());
         }
-        answered
+        reply_receiver
             .await
-            .unwrap_or_else(|_| Err("the node went away".to_owned()))
+            .unwrap_or_else(|_| Err("the node stopped before it responded".to_owned()))
     }
 }
 
-/// What a gateway does with events, after it has read them: the receipt is sent when the router gives it.
-async fn answer(ring: Arc<Ring>, router: Router, offer: Offer) {
-    let Offer {
+/// Submits events as a gateway does after parsing, and replies as soon as the router acknowledges them.
+async fn handle_ingest(ring: Arc<SimRing>, router: Router, request: IngestRequest) {
+    let IngestRequest {
         site,
         events,
-        answer,
-    } = offer;
+        reply,
+    } = request;
     let mut submission = match router.submit(site, events, None) {
         Ok(submission) => submission,
-        Err(error) => return drop(answer.send(Err(error.to_string()))),
+        Err(error) => return drop(reply.send(Err(error.to_string()))),
     };
     let committed = submission
         .committed()
         .await
         .map_err(|error| error.to_string());
     let is_committed = committed.is_ok();
-    // Whoever asked may have given up.
-    drop(answer.send(committed));
+    // The client may have given up.
+    drop(reply.send(committed));
     let applied = submission.applied().await;
     if let (true, Ok(Applied::Verdicts(verdicts))) = (is_committed, applied) {
         let dropped = verdicts
             .iter()
             .find(|verdict| matches!(verdict, ringtail_proto::Verdict::Dropped(_)));
         if let Some(dropped) = dropped {
-            ring.violated(format!(
+            ring.report_violation(format!(
                 "an event of site {site} was not counted: {dropped:?}"
             ));
         }

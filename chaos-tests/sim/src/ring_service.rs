@@ -1,4 +1,4 @@
-//! What a node answers its peers about the metadata.
+//! The metadata service that a simulated node offers its peers.
 
 use ringtail_metadata::Metadata;
 use ringtail_proto::wire::peer::{
@@ -7,11 +7,11 @@ use ringtail_proto::wire::peer::{
 };
 use tonic::{Request, Response, Status};
 
-/// Answers nodes of the ring.
-pub(crate) struct RingService(pub(crate) Metadata);
+/// Handles metadata requests from other nodes.
+pub(crate) struct SimRingService(pub(crate) Metadata);
 
 #[tonic::async_trait]
-impl Ring for RingService {
+impl Ring for SimRingService {
     async fn propose(
         &self,
         request: Request<ProposeRequest>,
@@ -27,7 +27,7 @@ impl Ring for RingService {
         self.0.handle_read_index().await.map(Response::new)
     }
 
-    /// Visitors of the simulator name themselves, so nobody needs salts.
+    /// Simulated visitors have explicit ids, so salts are not needed.
     async fn fetch_salts(
         &self,
         _request: Request<FetchSaltsRequest>,

@@ -1,4 +1,4 @@
-//! One run: the ring is made, goes through its plan, is healed and checked.
+//! One simulation run: creates the ring, executes the fault plan, heals everything and runs the checks.
 
 mod scenario;
 mod world;
@@ -7,62 +7,62 @@ use std::{fmt, thread, time::Duration};
 
 use anyhow::anyhow;
 
-use super::{Bug, Plan, trace::hash_of};
-use scenario::Outcome;
+use super::{SimBug, FaultPlan, trace::hash_of};
+use scenario::SimOutcome;
 
-/// A run that takes longer, in virtual time, hangs.
-const LASTING_MAX: Duration = Duration::from_secs(300);
+/// A run that takes more virtual time than this is considered hung.
+const DURATION_MAX: Duration = Duration::from_secs(300);
 const STACK_BYTES: usize = 16 << 20;
 
-/// What a run is made of.
+/// Options for a simulation run.
 #[derive(Clone, Debug)]
 pub struct SimOptions {
-    /// Decides everything.
+    /// The seed that determines the whole run.
     pub seed: u64,
-    /// What is wrong with the nodes.
-    pub bug: Bug,
-    /// Faults come for so long, in virtual time.
-    pub lasting: Duration,
-    /// Virtual time between two batches.
+    /// The bug to inject into the nodes.
+    pub bug: SimBug,
+    /// The virtual time during which faults are injected.
+    pub duration: Duration,
+    /// The virtual time between two batches.
     pub pause: Duration,
 }
 
 impl SimOptions {
-    /// Nodes without bugs, faults for twenty seconds.
+    /// Creates options for twenty seconds of faults without an injected bug.
     #[must_use]
     pub fn new(seed: u64) -> Self {
         Self {
             seed,
-            bug: Bug::None,
-            lasting: Duration::from_secs(20),
+            bug: SimBug::None,
+            duration: Duration::from_secs(20),
             pause: Duration::from_millis(120),
         }
     }
 }
 
-/// What a run showed.
+/// The results of a simulation run.
 #[derive(Debug)]
 pub struct SimReport {
-    /// What it was made of.
+    /// The options of the run.
     pub options: SimOptions,
-    /// Its faults.
-    pub plan: Plan,
-    /// Promises that were broken.
+    /// The fault plan of the run.
+    pub plan: FaultPlan,
+    /// The violated guarantees.
     pub violations: Vec<String>,
-    /// Receipts given by a quorum.
+    /// The number of acknowledgements by a quorum.
     pub by_quorum: u64,
-    /// Receipts given by a spool.
+    /// The number of acknowledgements by a spool.
     pub by_spool: u64,
-    /// From the end of the last fault until every group acknowledged through every node, in virtual time.
+    /// The virtual time from the end of the last fault until every group acknowledged through every node.
     pub live_after: Duration,
-    /// Virtual time of the run.
-    pub lasted: Duration,
-    /// What happened, line by line.
+    /// The virtual duration of the run.
+    pub elapsed: Duration,
+    /// The trace of the run, one event per line.
     pub trace: Vec<String>,
 }
 
 impl SimReport {
-    /// A short name of everything that happened: equal names, equal runs.
+    /// Returns a short hash of the trace. Equal hashes mean equal runs.
     #[must_use]
     pub fn trace_hash(&self) -> String {
         hash_of(&self.trace)
@@ -73,13 +73,14 @@ impl fmt::Display for SimReport {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             formatter,
-            "seed {}: {} faults, {} receipts by quorum, {} by spool, live {:.1} s after the last fault, {:.0} s in all, trace {}",
+            "seed {}: {} faults, {} acknowledgements by quorum, {} by spool, live {:.1} s after the last \
+             fault, {:.0} s in total, trace {}",
             self.options.seed,
             self.plan.faults.len(),
             self.by_quorum,
             self.by_spool,
             self.live_after.as_secs_f64(),
-            self.lasted.as_secs_f64(),
+            self.elapsed.as_secs_f64(),
             self.trace_hash(),
         )?;
         for violation in self.violations.iter().take(12) {
@@ -92,21 +93,21 @@ impl fmt::Display for SimReport {
     }
 }
 
-/// The command that runs a seed again.
+/// Returns the command that repeats a run.
 #[must_use]
 pub fn sim_replay_command(options: &SimOptions) -> String {
     let seed = options.seed;
     let mut command = format!("cargo run -p ringtail-sim -- --seeds {seed}..{}", seed + 1);
-    if options.bug != Bug::None {
+    if options.bug != SimBug::None {
         command += &format!(" --bug {}", options.bug);
     }
     command
 }
 
-/// Runs a seed on a thread of its own.
+/// Runs a seed on its own thread.
 ///
 /// # Errors
-/// When the simulation itself cannot go on: a node panicked, or it has no end.
+/// Fails if the simulation cannot continue because a node panicked or the run does not end.
 pub fn simulate(options: SimOptions) -> anyhow::Result<SimReport> {
     let running = thread::Builder::new()
         .name(format!("seed {}", options.seed))
@@ -114,7 +115,7 @@ pub fn simulate(options: SimOptions) -> anyhow::Result<SimReport> {
         .spawn(move || {
             ringtail_runtime::block_inline_on_this_thread();
             ringtail_raft::seed_timeouts_on_this_thread(options.seed);
-            let plan = Plan::new(options.seed, options.lasting);
+            let plan = FaultPlan::new(options.seed, options.duration);
             let outcome = world::run(&options, &plan)?;
             Ok(report(options, plan, outcome))
         })?;
@@ -123,7 +124,7 @@ pub fn simulate(options: SimOptions) -> anyhow::Result<SimReport> {
         .map_err(|_| anyhow!("the simulation panicked"))?
 }
 
-fn report(options: SimOptions, plan: Plan, outcome: Outcome) -> SimReport {
+fn report(options: SimOptions, plan: FaultPlan, outcome: SimOutcome) -> SimReport {
     let [by_quorum, by_spool] = outcome.acknowledged;
     SimReport {
         options,
@@ -132,7 +133,7 @@ fn report(options: SimOptions, plan: Plan, outcome: Outcome) -> SimReport {
         by_quorum,
         by_spool,
         live_after: outcome.live_after,
-        lasted: outcome.lasted,
+        elapsed: outcome.elapsed,
         trace: outcome.trace,
     }
 }

@@ -1,4 +1,4 @@
-//! What happened in a run, line by line, and its hash: equal traces mean equal runs.
+//! The line-by-line trace of a run, and its hash. Equal traces mean equal runs.
 
 use std::time::Duration;
 
@@ -6,18 +6,18 @@ use parking_lot::Mutex;
 
 /// The lines of a run so far.
 #[derive(Default)]
-pub(crate) struct Trace {
+pub(crate) struct SimTrace {
     now: Mutex<Duration>,
     lines: Mutex<Vec<String>>,
 }
 
-impl Trace {
-    /// Virtual time, for what is noted between the steps of the simulation.
+impl SimTrace {
+    /// Sets the virtual time for lines that are recorded between simulation steps.
     pub(crate) fn set_now(&self, now: Duration) {
         *self.now.lock() = now;
     }
 
-    pub(crate) fn note(&self, line: &str) {
+    pub(crate) fn record(&self, line: &str) {
         let at = turmoil::sim_elapsed().unwrap_or(*self.now.lock());
         let line = format!("{:>9.3} {line}", at.as_secs_f64());
         tracing::debug!(target: "ringtail_sim", "{line}");
@@ -29,7 +29,7 @@ impl Trace {
     }
 }
 
-/// A short name of these lines.
+/// Returns a short hash of the lines.
 pub(crate) fn hash_of(lines: &[String]) -> String {
     let mut hasher = blake3::Hasher::new();
     for line in lines {

@@ -1,4 +1,4 @@
-//! The clients of a run: seeded visitors, whose batches are offered to any node and tried again with the same ids.
+//! The clients of a run: seeded visitors whose batches are sent to any node and retried with the same ids.
 
 use std::{collections::BTreeMap, rc::Rc, sync::Arc, time::Duration};
 
@@ -13,30 +13,30 @@ use tokio::{
     time::{sleep, sleep_until, timeout},
 };
 
-use super::{clock::EPOCH_MS, plan::LATE_NODE, ring::Ring};
+use super::{clock::EPOCH_MS, plan::LATE_NODE, ring::SimRing};
 use ringtail_harness::{
     client::BatchResponse,
     workload::{WorkloadBatch, PlannedEventName, WorkloadGenerator, WorkloadOptions, EventLedger, PlannedEvent, WorkloadSite},
 };
 
-/// A client that waits longer than this learns nothing.
-const ANSWER_AFTER_MAX: Duration = Duration::from_secs(8);
-/// Before a batch is tried again, at most.
+/// After this time a client gives up on a request, whose outcome is then unknown.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(8);
+/// The maximum delay before a batch is retried.
 const RETRY_MS_MAX: u64 = 1_500;
-/// No clock is so wrong that an event of the plan lies in its future.
-const PLAN_ENDS_BEFORE: i64 = 10 * 60;
+/// The plan ends this long before the simulation starts, so that no skewed clock sees an event in its future.
+const PLAN_END_MARGIN_SECONDS: i64 = 10 * 60;
 
-/// All clients and what they know.
-pub(crate) struct Visitors {
-    ring: Arc<Ring>,
+/// All clients and their ledger.
+pub(crate) struct SimClients {
+    ring: Arc<SimRing>,
     seed: u64,
     sites: BTreeMap<String, SiteId>,
     ledger: Mutex<EventLedger>,
     acknowledged: Mutex<[u64; 2]>,
 }
 
-impl Visitors {
-    pub(crate) fn new(ring: Arc<Ring>, seed: u64, sites: BTreeMap<String, SiteId>) -> Rc<Self> {
+impl SimClients {
+    pub(crate) fn new(ring: Arc<SimRing>, seed: u64, sites: BTreeMap<String, SiteId>) -> Rc<Self> {
         Rc::new(Self {
             ring,
             seed,
@@ -46,10 +46,10 @@ impl Visitors {
         })
     }
 
-    /// The plan of the batches, from the seed alone.
+    /// Returns the plan of batches, which depends only on the seed.
     pub(crate) fn batches(seed: u64) -> WorkloadGenerator {
-        let until = Timestamp::from_second(EPOCH_MS / 1_000 - PLAN_ENDS_BEFORE);
-        let until = until.expect("it lies in 2025");
+        let until = Timestamp::from_second(EPOCH_MS / 1_000 - PLAN_END_MARGIN_SECONDS);
+        let until = until.expect("the timestamp is in 2025");
         WorkloadGenerator::new(WorkloadOptions {
             visitors_per_site: 40,
             events_per_batch_max: 8,
@@ -58,33 +58,34 @@ impl Visitors {
         })
     }
 
-    /// Offers a batch every now and then; ends when the time is over and each batch is answered or given up.
-    pub(crate) async fn run(self: &Rc<Self>, lasting: Duration, pause: Duration) {
+    /// Sends a batch every `pause`. Returns when the time is up and every batch is acknowledged or abandoned.
+    pub(crate) async fn run(self: &Rc<Self>, duration: Duration, pause: Duration) {
         let started = tokio::time::Instant::now();
         let mut clients = JoinSet::new();
         for (number, batch) in (0_u32..).zip(Self::batches(self.seed)) {
             let at = started + pause * number;
-            if at >= started + lasting {
+            if at >= started + duration {
                 break;
             }
             sleep_until(at).await;
             let visitors = Rc::clone(self);
-            clients.spawn_local(async move { visitors.client(batch, started + lasting).await });
+            clients.spawn_local(async move { visitors.client(batch, started + duration).await });
         }
         while clients.join_next().await.is_some() {}
     }
 
-    /// One batch's way. What its client does depends on the seed and on the answers, never on other clients.
+    /// Sends one batch with retries. The client's actions depend on the seed and the responses, never on other clients.
     async fn client(&self, batch: WorkloadBatch, until: tokio::time::Instant) {
-        let mut dice = ChaCha8Rng::seed_from_u64(self.seed ^ (batch.number << 20));
+        let mut rng = ChaCha8Rng::seed_from_u64(self.seed ^ (batch.number << 20));
         loop {
-            let host = dice.random_range(1..=LATE_NODE);
-            let pause = Duration::from_millis(dice.random_range(20..RETRY_MS_MAX));
-            let is_answered = self.offer(&batch, host).await.is_some();
-            // Whoever loses the answer asks once more, later; a batch that must be answered outlives the faults.
+            let host = rng.random_range(1..=LATE_NODE);
+            let pause = Duration::from_millis(rng.random_range(20..RETRY_MS_MAX));
+            let is_acknowledged = self.send(&batch, host).await.is_some();
+            // A client that loses the response sends the batch again later. A retried batch is sent until it is
+            // acknowledged, even after the faults end.
             let is_over = tokio::time::Instant::now() > until;
-            match (is_answered, batch.loses_response || batch.is_retried) {
-                (true, _) if !batch.loses_response || dice.random_bool(0.5) => return,
+            match (is_acknowledged, batch.loses_response || batch.is_retried) {
+                (true, _) if !batch.loses_response || rng.random_bool(0.5) => return,
                 (false, false) => return,
                 (true, _) if is_over => return,
                 _ => {}
@@ -93,33 +94,33 @@ impl Visitors {
         }
     }
 
-    /// Offers a batch to the node of a host and notes the answer.
-    pub(crate) async fn offer(&self, batch: &WorkloadBatch, host: u64) -> Option<Durability> {
+    /// Sends a batch to the node on a host and records the response.
+    pub(crate) async fn send(&self, batch: &WorkloadBatch, host: u64) -> Option<Durability> {
         let site = *self.sites.get(&batch.domain)?;
         self.ledger.lock().record_attempt(batch);
-        let offer = self.ring.offer(host, site, events(batch));
-        let answer = timeout(ANSWER_AFTER_MAX, offer).await;
-        let answer = answer.unwrap_or_else(|_elapsed| Err("no answer in time".to_owned()));
+        let request = self.ring.ingest(host, site, events(batch));
+        let response = timeout(RESPONSE_TIMEOUT, request).await;
+        let response = response.unwrap_or_else(|_elapsed| Err("the request timed out".to_owned()));
         let number = batch.number;
-        match answer {
+        match response {
             Ok(durability) => {
                 self.ring
-                    .note(format!("batch {number} at {host}: {durability:?}"));
+                    .record(format!("batch {number} at {host}: {durability:?}"));
                 let is_spooled = usize::from(durability == Durability::Spooled);
                 if let Some(count) = self.acknowledged.lock().get_mut(is_spooled) {
                     *count += 1;
                 }
                 let accepted = batch.events.len() as u64;
-                let answer = BatchResponse {
+                let response = BatchResponse {
                     accepted,
                     duplicate: 0,
                     dropped: Vec::new(),
                 };
-                self.ledger.lock().record_response(batch, &answer);
+                self.ledger.lock().record_response(batch, &response);
                 Some(durability)
             }
             Err(error) => {
-                self.ring.note(format!("batch {number} at {host}: {error}"));
+                self.ring.record(format!("batch {number} at {host}: {error}"));
                 None
             }
         }
@@ -129,7 +130,7 @@ impl Visitors {
         &self.ledger
     }
 
-    /// Receipts by quorum, and by spool.
+    /// Returns the numbers of acknowledgements by quorum and by spool.
     pub(crate) fn acknowledged(&self) -> [u64; 2] {
         *self.acknowledged.lock()
     }
@@ -139,10 +140,10 @@ impl Visitors {
         sites.filter_map(|site| Some((site.clone(), *self.sites.get(&site.domain)?)))
     }
 
-    /// A batch of one event, beside the plan, to see whether a site's group works.
+    /// Returns a single-event batch outside the plan, to test whether a site's group works.
     pub(crate) fn probe(number: u64, domain: &str) -> WorkloadBatch {
         let batch = Self::batches(number).find(|batch| batch.domain == domain);
-        let mut batch = batch.expect("each site has its turn");
+        let mut batch = batch.expect("the generator eventually yields a batch for every site");
         batch.number = number;
         batch.events.truncate(1);
         batch
@@ -176,40 +177,41 @@ fn events(batch: &WorkloadBatch) -> Vec<Event> {
     batch.events.iter().map(event).collect()
 }
 
-/// Reads again and again at any node, with the index of the last answer as token: totals never fall.
+/// Repeatedly reads from random nodes, using the last response's index as a consistency token, and checks that totals
+/// never decrease.
 pub(crate) fn spawn_reader(
-    visitors: &Rc<Visitors>,
+    visitors: &Rc<SimClients>,
     pause: Duration,
 ) -> tokio::task::JoinHandle<()> {
     let visitors = Rc::clone(visitors);
     spawn_local(async move {
-        let mut dice = ChaCha8Rng::seed_from_u64(visitors.seed ^ 0x4ead);
+        let mut rng = ChaCha8Rng::seed_from_u64(visitors.seed ^ 0x4ead);
         let mut last: BTreeMap<String, (u64, u64)> = BTreeMap::new();
         loop {
             sleep(pause).await;
             for (site, id) in visitors.sites() {
-                let host = dice.random_range(1..=LATE_NODE);
+                let host = rng.random_range(1..=LATE_NODE);
                 let running = visitors.ring.running();
                 let Some((_, node)) = running.into_iter().find(|(number, _)| *number == host)
                 else {
                     continue;
                 };
-                let taken = super::reading::Reading::take(&node, id, &site);
-                let Ok(Ok(reading)) = timeout(ANSWER_AFTER_MAX, taken).await else {
+                let capture = super::site_view::SimSiteView::capture(&node, id, &site);
+                let Ok(Ok(site_view)) = timeout(RESPONSE_TIMEOUT, capture).await else {
                     continue;
                 };
-                let Ok(events) = reading.events() else {
+                let Ok(events) = site_view.events() else {
                     continue;
                 };
-                let count = events + reading.pending_late() as u64;
-                let index = reading.index().0;
+                let count = events + site_view.pending_late() as u64;
+                let index = site_view.index().0;
                 let known = last.entry(site.domain.clone()).or_default();
-                // A node that is behind the token would have to wait, or to ask another.
+                // A node that is behind the token would have to wait or forward the query.
                 if index < known.0 {
                     continue;
                 }
                 if count < known.1 {
-                    visitors.ring.violated(format!(
+                    visitors.ring.report_violation(format!(
                         "events of {} fell from {} at index {} to {count} at index {index} on host {host}",
                         site.domain, known.1, known.0
                     ));

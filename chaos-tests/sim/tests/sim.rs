@@ -1,10 +1,10 @@
-//! The ring under faults, in one process, from seeds.
+//! Tests that run the seeded, in-process simulation of a ring under faults.
 
 #![allow(clippy::indexing_slicing, clippy::print_stderr, clippy::unwrap_used)]
 
 use std::{collections::BTreeSet, time::Instant};
 
-use ringtail_sim::{Bug, Plan, SimOptions, SimReport, sim_replay_command, simulate};
+use ringtail_sim::{SimBug, FaultPlan, SimOptions, SimReport, sim_replay_command, simulate};
 
 fn run(options: SimOptions) -> SimReport {
     let replay = sim_replay_command(&options);
@@ -18,11 +18,11 @@ fn run(options: SimOptions) -> SimReport {
     }
 }
 
-/// So many seeds bring every kind of fault; `ringtail-sim` runs more of them.
+/// Enough seeds to cover every kind of fault. `ringtail-sim` runs more.
 const SEEDS: u64 = 10;
 
-/// Halves of the seeds, so that two cores share them.
-fn all_promises_hold(first: u64) {
+/// Runs every second seed, so that two tests can share the seeds across two cores.
+fn assert_guarantees_hold(first: u64) {
     for seed in (first..SEEDS).step_by(2) {
         let report = run(SimOptions::new(seed));
         assert!(
@@ -30,23 +30,23 @@ fn all_promises_hold(first: u64) {
             "{report}\nrepeat with `{}`",
             sim_replay_command(&report.options)
         );
-        assert!(report.by_quorum > 50, "hardly anything was tried: {report}");
+        assert!(report.by_quorum > 50, "too few batches were acknowledged: {report}");
     }
 }
 
 #[test]
-fn even_seeds_of_faults_break_no_promise() {
-    all_promises_hold(0);
+fn even_seeds_violate_no_guarantee() {
+    assert_guarantees_hold(0);
 }
 
 #[test]
-fn odd_seeds_of_faults_break_no_promise() {
-    all_promises_hold(1);
+fn odd_seeds_violate_no_guarantee() {
+    assert_guarantees_hold(1);
 }
 
 #[test]
-fn every_kind_of_fault_comes() {
-    let plans = (0..SEEDS).map(|seed| Plan::new(seed, SimOptions::new(seed).lasting));
+fn seeds_cover_every_kind_of_fault() {
+    let plans = (0..SEEDS).map(|seed| FaultPlan::new(seed, SimOptions::new(seed).duration));
     let faults = plans.flat_map(|plan| plan.faults);
     let kinds: BTreeSet<String> = faults
         .map(|(_, fault)| {
@@ -57,49 +57,49 @@ fn every_kind_of_fault_comes() {
     assert_eq!(kinds.len(), 16, "{kinds:?}");
 }
 
-/// A bug that one run may miss shows within a few seeds.
+/// The maximum number of seeds needed to detect a bug that a single run may miss.
 const SEEDS_MAX: u64 = 6;
 
-/// Runs seeds with a bug planted until a checker says what it should; none may be needed beyond the limit.
-fn is_caught(bug: Bug, first: u64, expect: &str) {
+/// Runs seeds with an injected bug until a checker reports the expected violation, trying at most [`SEEDS_MAX`] seeds.
+fn assert_caught(bug: SimBug, first: u64, expected: &str) {
     let caught = (first..first + SEEDS_MAX).any(|seed| {
         let report = run(SimOptions {
             bug,
             ..SimOptions::new(seed)
         });
-        report.violations.iter().any(|found| found.contains(expect))
+        report.violations.iter().any(|found| found.contains(expected))
     });
     assert!(caught, "{bug} was not caught");
 }
 
 #[test]
 fn acknowledgements_before_the_write_are_caught() {
-    is_caught(Bug::AckBeforeWrite, 0, "was acknowledged with");
+    assert_caught(SimBug::AckBeforeWrite, 0, "was acknowledged with");
 }
 
 #[test]
-fn forgotten_ids_of_counted_events_are_caught() {
-    is_caught(Bug::ForgetDedup, 4, "differ");
+fn lost_deduplication_state_is_caught() {
+    assert_caught(SimBug::ForgetDedup, 4, "differ");
 }
 
 #[test]
-fn a_spool_that_ends_with_its_process_is_caught() {
-    is_caught(Bug::VolatileSpool, 10, "was acknowledged with");
+fn spool_lost_with_its_process_is_caught() {
+    assert_caught(SimBug::VolatileSpool, 10, "was acknowledged with");
 }
 
 #[test]
 fn snapshots_without_their_last_rows_are_caught() {
-    is_caught(Bug::CutSnapshot, 0, "differ");
+    assert_caught(SimBug::TruncatedSnapshot, 0, "differ");
 }
 
 #[test]
 fn a_disk_that_lies_about_syncs_is_caught() {
-    is_caught(Bug::LyingDisk, 0, "no quorum answers");
+    assert_caught(SimBug::LyingDisk, 0, "no quorum acknowledgement");
 }
 
-/// What happens to the ring and what its clients send is the same in each run of a seed, whatever the ring makes of it.
+/// A seed determines the faults and the clients' batches, regardless of how the ring reacts.
 #[test]
-fn equal_seeds_bring_the_same_faults_in_the_same_order() {
+fn equal_seeds_inject_the_same_faults_in_the_same_order() {
     let faults = || {
         let report = run(SimOptions::new(2));
         let faults = report.trace.into_iter();
@@ -115,7 +115,7 @@ fn equal_seeds_bring_the_same_faults_in_the_same_order() {
     assert!(one.len() > 10, "{one:?}");
     assert_eq!(without_time(&one), without_time(&other));
     assert_eq!(
-        Plan::new(2, SimOptions::new(2).lasting),
-        Plan::new(2, SimOptions::new(2).lasting)
+        FaultPlan::new(2, SimOptions::new(2).duration),
+        FaultPlan::new(2, SimOptions::new(2).duration)
     );
 }

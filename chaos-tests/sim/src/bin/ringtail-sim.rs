@@ -3,13 +3,13 @@
 #![allow(
     clippy::print_stdout,
     clippy::print_stderr,
-    reason = "a command line tool speaks to its terminal"
+    reason = "a command-line tool prints to its terminal"
 )]
 
 use std::{ops::Range, path::PathBuf, process::ExitCode, time::Duration, time::Instant};
 
 use clap::Parser;
-use ringtail_sim::{Bug, SimOptions, sim_replay_command, simulate};
+use ringtail_sim::{SimBug, SimOptions, sim_replay_command, simulate};
 use tracing::Level;
 use tracing_subscriber::{
     filter::Targets, fmt, layer::SubscriberExt as _, util::SubscriberInitExt as _,
@@ -17,28 +17,28 @@ use tracing_subscriber::{
 
 #[derive(Parser)]
 struct Arguments {
-    /// Seeds to run, as `FROM..TO`; the last is not among them.
+    /// Seeds to run, as `FROM..TO`. `TO` is excluded.
     #[arg(long, value_parser = seeds)]
     seeds: Range<u64>,
-    /// What is wrong with the nodes: a name, to see that it is caught.
-    #[arg(long, default_value_t = Bug::None)]
-    bug: Bug,
-    /// Virtual seconds in which faults come.
+    /// Name of a bug to inject into the nodes, to check that it is detected.
+    #[arg(long, default_value_t = SimBug::None)]
+    bug: SimBug,
+    /// Virtual seconds during which faults are injected.
     #[arg(long, default_value_t = 20)]
     seconds: u64,
-    /// Writes what happened in each run into this folder.
+    /// Write the trace of each run to this folder.
     #[arg(long)]
     traces: Option<PathBuf>,
-    /// Prints the plan of each run before it begins.
+    /// Print the plan of each run before it starts.
     #[arg(long)]
     plan: bool,
-    /// Goes on after a failure.
+    /// Continue after a failure.
     #[arg(long)]
     keep_going: bool,
 }
 
 fn seeds(text: &str) -> Result<Range<u64>, String> {
-    let (from, to) = text.split_once("..").ok_or("it does not read FROM..TO")?;
+    let (from, to) = text.split_once("..").ok_or("expected FROM..TO")?;
     let number = |text: &str| text.parse::<u64>().map_err(|error| error.to_string());
     Ok(number(from)?..number(to)?)
 }
@@ -46,7 +46,7 @@ fn seeds(text: &str) -> Result<Range<u64>, String> {
 fn main() -> anyhow::Result<ExitCode> {
     let arguments = Arguments::parse();
     let targets = match std::env::var("RUST_LOG") {
-        Ok(asked) => asked.parse()?,
+        Ok(filter) => filter.parse()?,
         Err(_) => Targets::new().with_default(Level::ERROR),
     };
     let lines = fmt::layer().with_writer(std::io::stderr).without_time();
@@ -58,11 +58,11 @@ fn main() -> anyhow::Result<ExitCode> {
     for seed in arguments.seeds {
         let options = SimOptions {
             bug: arguments.bug,
-            lasting: Duration::from_secs(arguments.seconds),
+            duration: Duration::from_secs(arguments.seconds),
             ..SimOptions::new(seed)
         };
         if arguments.plan {
-            print!("{}", ringtail_sim::Plan::new(seed, options.lasting));
+            print!("{}", ringtail_sim::FaultPlan::new(seed, options.duration));
         }
         let started = Instant::now();
         let report = match simulate(options.clone()) {

@@ -1,4 +1,4 @@
-//! The partitions of a simulated node, and its way to those that are elsewhere.
+//! The partitions of a simulated node, and its router to partitions on other nodes.
 
 use std::sync::Arc;
 
@@ -13,18 +13,18 @@ use ringtail_router::{
 };
 use tokio::task::JoinHandle;
 
-use super::FOUNDER;
-use crate::{host::Host, peers::SimPeers, ring::Ring};
+use super::BOOTSTRAP_NODE;
+use crate::{host::SimHost, peers::SimPeers, ring::SimRing};
 
 pub(super) async fn open_partitions(
-    ring: &Ring,
-    host: &Arc<Host>,
+    ring: &SimRing,
+    host: &Arc<SimHost>,
     node: NodeId,
     raft: &Arc<RaftNode>,
     store: &Arc<dyn CheckpointStore>,
     metadata: &Metadata,
 ) -> anyhow::Result<Arc<Partitions>> {
-    // Everything that takes minutes in a real ring takes seconds here, so that a short run sees all of it.
+    // Intervals of minutes in a real ring are seconds here, so that a short run exercises all of them.
     let options = PartitionOptions {
         site_idle_ms_max: 4_000,
         dirty_age_ms_max: 3_000,
@@ -33,7 +33,7 @@ pub(super) async fn open_partitions(
         durable_index_age_ms_max: 2_000,
         ..PartitionOptions::default()
     };
-    let seams = ringtail_partition::PartitionDeps {
+    let deps = ringtail_partition::PartitionDeps {
         store: ring.bug.fault().store(Arc::clone(store)),
         log: Arc::new(SharedLog(Arc::clone(raft.log()))),
         clock: Arc::new(host.clock.clone()),
@@ -44,23 +44,23 @@ pub(super) async fn open_partitions(
     let hosted = directory.hosted_by(node);
     let slots = (*directory.slots()).clone();
     let machine = ring.bug.fault().site_machine(host.clock.wall());
-    let partitions = Partitions::open(raft, slots, hosted, machine, seams, options).await?;
-    if node == FOUNDER {
-        let mine = directory.never_moved(node, &partitions.hosted());
-        partitions.initialize_single(mine).await?;
+    let partitions = Partitions::open(raft, slots, hosted, machine, deps, options).await?;
+    if node == BOOTSTRAP_NODE {
+        let own_groups = directory.never_moved(node, &partitions.hosted());
+        partitions.initialize_single(own_groups).await?;
     }
     Ok(partitions)
 }
 
 pub(super) async fn start_router(
-    ring: &Ring,
-    host: &Arc<Host>,
-    hosting: &ReplicaManager,
+    ring: &SimRing,
+    host: &Arc<SimHost>,
+    replicas: &ReplicaManager,
     peers: &SimPeers,
 ) -> anyhow::Result<(Router, Vec<JoinHandle<()>>)> {
-    let node = hosting.node;
-    let slots = hosting.metadata.view().slots();
-    let (routes, followers) = hosting.routes();
+    let node = replicas.node;
+    let slots = replicas.metadata.view().slots();
+    let (routes, followers) = replicas.routes();
     let options = RouterOptions {
         spool_adopt_seconds_min: 3,
         ..RouterOptions::default()
@@ -77,7 +77,7 @@ pub(super) async fn start_router(
         peers.channels(),
         others,
     ));
-    let seams = RouterDeps {
+    let deps = RouterDeps {
         node,
         clock,
         leaders: link.clone(),
@@ -88,6 +88,6 @@ pub(super) async fn start_router(
         },
         executor: Executor::CurrentThread,
     };
-    let router = Router::start(options, (*slots).clone(), routes, seams).await?;
+    let router = Router::start(options, (*slots).clone(), routes, deps).await?;
     Ok((router, followers))
 }

@@ -1,4 +1,4 @@
-//! The log of a simulated node, on a disk that takes its time and may be full, and the groups in it.
+//! The log and Raft groups of a simulated node, on a disk that has latency and can be full.
 
 use std::{path::Path, sync::Arc, time::Duration};
 
@@ -8,15 +8,15 @@ use ringtail_proto::NodeId;
 use ringtail_raft::{PeerTransport, RaftNode, RaftOptions, SnapshotStaging};
 use tokio::{task::JoinHandle, time::sleep};
 
-use crate::{host::Host, peers::SimPeers, ring::Ring};
+use crate::{host::SimHost, peers::SimPeers, ring::SimRing};
 
-/// How often the writer of a full disk looks whether there is space.
+/// The interval at which the writer checks a full disk for free space.
 const SPACE_RETRY_INTERVAL: Duration = Duration::from_millis(250);
 const SEGMENT_BYTES_MAX: u64 = 32 << 10;
 
 pub(super) fn start_raft(
-    ring: &Ring,
-    host: &Arc<Host>,
+    ring: &SimRing,
+    host: &Arc<SimHost>,
     node: NodeId,
     peers: &SimPeers,
 ) -> anyhow::Result<(Arc<RaftNode>, JoinHandle<()>)> {
@@ -26,22 +26,22 @@ pub(super) fn start_raft(
         ..LogOptions::default()
     };
     let (log, driver, report) =
-        SegmentLog::open_driven(disk.clone(), Path::new("/log"), options).context("the log")?;
+        SegmentLog::open_driven(disk.clone(), Path::new("/log"), options).context("cannot open the log")?;
     if report.torn_tail.is_some() {
-        ring.note(format!("node {node} cuts a torn tail"));
+        ring.record(format!("node {node} truncates a torn tail"));
     }
     let writing = tokio::spawn(drive(driver, Arc::clone(host)));
-    let peering = PeerTransport {
+    let transport = PeerTransport {
         channels: peers.channels(),
         staging: Some(SnapshotStaging::open(disk, Path::new("/snapshots"))?),
     };
     let options = ring.bug.fault().raft_options(RaftOptions::new(node));
-    let raft = RaftNode::start(options, log, peering)?;
+    let raft = RaftNode::start(options, log, transport)?;
     Ok((Arc::new(raft), writing))
 }
 
-/// The disk takes its time for each write and sync; a full one takes none.
-async fn drive(driver: LogDriver, host: Arc<Host>) {
+/// Drives the log with the disk's latency for each write and sync. A full disk accepts no writes.
+async fn drive(driver: LogDriver, host: Arc<SimHost>) {
     let mut driver = driver;
     loop {
         driver.waiting().await;

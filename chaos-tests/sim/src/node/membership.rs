@@ -1,4 +1,4 @@
-//! How a simulated node comes into the ring: who it is, the ring's birth, and what the ring has to tell it.
+//! How a simulated node becomes a ring member: its identity, bootstrapping, and catching up with the metadata.
 
 use std::{sync::Arc, time::Duration};
 
@@ -12,42 +12,42 @@ use ringtail_raft::RaftNode;
 use tokio::time::{sleep, timeout};
 use tonic::service::Routes;
 
-use super::{FOUNDER, GROUPS, serving::serve};
+use super::{BOOTSTRAP_NODE, GROUPS, services::serve};
 use crate::{
-    host::{Host, Identity},
-    ring::Ring,
+    host::{SimHost, SimIdentity},
+    ring::SimRing,
 };
 
 const JOIN_RETRY_INTERVAL: Duration = Duration::from_millis(500);
-const TOKEN_LASTS_MS: u64 = 3_600_000;
-const JOIN_ANSWER_WITHIN: Duration = Duration::from_secs(10);
-const DESCRIPTION_INTERVAL: Duration = Duration::from_secs(1);
+const TOKEN_LIFETIME_MS: u64 = 3_600_000;
+const JOIN_TIMEOUT: Duration = Duration::from_secs(10);
+const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Who this node is; one that is nobody yet joins the ring by a token that somebody else makes for it.
-pub(super) async fn identify(ring: &Arc<Ring>, host: &Arc<Host>) -> anyhow::Result<Identity> {
+/// Returns the node's identity. A node without one joins the ring with a token that a running node creates for it.
+pub(super) async fn load_identity_or_join(ring: &Arc<SimRing>, host: &Arc<SimHost>) -> anyhow::Result<SimIdentity> {
     if let Some(identity) = host.identity() {
         return Ok(identity);
     }
-    if host.number == FOUNDER.0 {
-        let identity = Identity {
-            node: FOUNDER,
+    if host.number == BOOTSTRAP_NODE.0 {
+        let identity = SimIdentity {
+            node: BOOTSTRAP_NODE,
             peers: Default::default(),
         };
-        host.claim(identity.clone());
+        host.set_identity(identity.clone());
         return Ok(identity);
     }
-    let by = Actor::new("an operator");
-    // The same one for each attempt: so the ring knows a joiner that it has taken in already.
+    let actor = Actor::new("an operator");
+    // Reuse the token across attempts, so that the ring recognizes a joiner that it has already admitted.
     let mut token = None;
     loop {
-        if let Some(other) = ring.anybody() {
+        if let Some(other) = ring.any_running() {
             let joined = async {
                 let secret = match &token {
                     Some(secret) => secret,
                     None => {
                         let created = other
                             .metadata
-                            .create_join_token("", TOKEN_LASTS_MS, &by, "");
+                            .create_join_token("", TOKEN_LIFETIME_MS, &actor, "");
                         token.insert(created.await?.1)
                     }
                 };
@@ -56,15 +56,15 @@ pub(super) async fn identify(ring: &Arc<Ring>, host: &Arc<Host>) -> anyhow::Resu
                     attempt: JoinAttempt([host.number as u8; 16]),
                     node_info: description(host),
                 };
-                other.metadata.join(joiner, &by).await
+                other.metadata.join(joiner, &actor).await
             };
-            // Whoever was asked may have died with the question: then it is asked of somebody else.
-            if let Ok(Ok(joined)) = timeout(JOIN_ANSWER_WITHIN, joined).await {
-                let identity = Identity {
+            // The other node may crash during the request. In that case retry with another node.
+            if let Ok(Ok(joined)) = timeout(JOIN_TIMEOUT, joined).await {
+                let identity = SimIdentity {
                     node: joined.id,
                     peers: other.metadata.view().peer_addresses(),
                 };
-                host.claim(identity.clone());
+                host.set_identity(identity.clone());
                 ring.joined(host.number, joined.id);
                 return Ok(identity);
             }
@@ -73,7 +73,7 @@ pub(super) async fn identify(ring: &Arc<Ring>, host: &Arc<Host>) -> anyhow::Resu
     }
 }
 
-pub(super) fn description(host: &Host) -> NodeInfo {
+pub(super) fn description(host: &SimHost) -> NodeInfo {
     NodeInfo {
         addresses: NodeAddresses {
             peer: format!("{}:7000", host.name()),
@@ -84,18 +84,18 @@ pub(super) fn description(host: &Host) -> NodeInfo {
     }
 }
 
-/// Makes the ring at the first start of its first node.
-pub(super) async fn found(
+/// Bootstraps the ring at the first start of its first node.
+pub(super) async fn bootstrap(
     raft: &RaftNode,
     metadata: &Metadata,
     description: &NodeInfo,
     actor: &Actor,
 ) -> anyhow::Result<()> {
     let directory = metadata.view();
-    if directory.cluster().is_some() && directory.node(FOUNDER).is_some() {
+    if directory.cluster().is_some() && directory.node(BOOTSTRAP_NODE).is_some() {
         return Ok(());
     }
-    let group = raft.group(METADATA_GROUP).context("it is open")?;
+    let group = raft.group(METADATA_GROUP).context("the metadata group is not open")?;
     group.initialize_single().await?;
     group.ready().await?;
     if directory.cluster().is_none() {
@@ -107,15 +107,15 @@ pub(super) async fn found(
         metadata.execute(init, actor, "first start").await?;
     }
     let register = MetadataCommand::RegisterNode {
-        node: FOUNDER,
+        node: BOOTSTRAP_NODE,
         addresses: description.addresses.clone(),
     };
     metadata.execute(register, actor, "first start").await?;
     Ok(())
 }
 
-/// Waits until the ring has told a node that joined it what the ring is.
-pub(super) async fn learn(raft: &RaftNode, metadata: &Metadata) -> anyhow::Result<()> {
+/// Waits until a joined node has received the ring's metadata.
+pub(super) async fn wait_for_metadata(raft: &RaftNode, metadata: &Metadata) -> anyhow::Result<()> {
     let directory = metadata.view();
     let mut changes = metadata.changes();
     if directory.cluster().is_some() {
@@ -126,21 +126,21 @@ pub(super) async fn learn(raft: &RaftNode, metadata: &Metadata) -> anyhow::Resul
         changes.changed().await?;
     }
     server.abort();
-    // Its socket is free again once the task is gone.
+    // The socket is released once the task has ended.
     drop(server.await);
     Ok(())
 }
 
-/// Tells the ring where this node is, as soon as the ring can be told.
-pub(super) async fn describe(metadata: Metadata, node: NodeId, mine: NodeInfo, actor: Actor) {
+/// Keeps the node's addresses and feature level up to date in the metadata.
+pub(super) async fn announce(metadata: Metadata, node: NodeId, own_info: NodeInfo, actor: Actor) {
     loop {
         let known = metadata.view().node(node);
-        let is_right = known.is_some_and(|known| {
-            known.addresses == mine.addresses && known.feature_level == mine.feature_level
+        let is_current = known.is_some_and(|known| {
+            known.addresses == own_info.addresses && known.feature_level == own_info.feature_level
         });
-        if !is_right && let Err(error) = metadata.describe(node, mine.clone(), &actor).await {
-            tracing::debug!(%error, "the ring is not told yet");
+        if !is_current && let Err(error) = metadata.describe(node, own_info.clone(), &actor).await {
+            tracing::debug!(%error, "cannot announce the node yet");
         }
-        sleep(DESCRIPTION_INTERVAL).await;
+        sleep(ANNOUNCE_INTERVAL).await;
     }
 }

@@ -1,4 +1,4 @@
-//! Brings sites' settings from the metadata into their partitions' logs.
+//! Delivers site settings from the metadata to the partitions' logs.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use tokio::time::sleep;
 
 const INTERVAL: Duration = Duration::from_millis(500);
 
-/// Pushes what waits as long as this node leads the metadata.
+/// Delivers pending settings while this node leads the metadata group.
 pub(crate) async fn push(metadata: Metadata, router: Router, actor: Actor) {
     let directory = metadata.view();
     loop {
@@ -28,7 +28,7 @@ pub(crate) async fn push(metadata: Metadata, router: Router, actor: Actor) {
                 continue;
             };
             if submitted.applied().await.is_ok() {
-                // Whatever is not noted is pushed again, and then changes nothing.
+                // If the delivery is not recorded, the settings are pushed again, which is idempotent.
                 drop(
                     metadata
                         .confirm_settings_delivered(vec![(push.site, push.revision)], &actor)

@@ -1,4 +1,4 @@
-//! What the clients do in a run, from the first site to the last check.
+//! The clients' actions in a run, from adding the first site to the last check.
 
 use std::{
     cell::{Cell, RefCell},
@@ -18,154 +18,154 @@ use tokio::{
 
 use super::SimOptions;
 use crate::{
-    checks::Checks,
-    plan::{Fault, NODES, Plan},
-    ring::Ring,
-    visitors::{Visitors, spawn_reader},
-    watch::Logs,
+    checks::SimChecks,
+    plan::{SimFault, NODES, FaultPlan},
+    ring::SimRing,
+    visitors::{SimClients, spawn_reader},
+    raft_checks::LogChecker,
 };
 use ringtail_harness::workload::WorkloadSite;
 
-/// Virtual time that the ring may take to become whole at the beginning.
-const WHOLE_WITHIN: Duration = Duration::from_secs(60);
-const LOOK_INTERVAL: Duration = Duration::from_millis(100);
-/// Virtual time that clients may need to get their answers after the last fault.
-const ANSWERED_WITHIN: Duration = Duration::from_secs(60);
+/// The maximum virtual time for the ring to converge at the start.
+const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// The maximum virtual time for clients to get their responses after the last fault.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 const READ_PAUSE: Duration = Duration::from_millis(400);
 
-/// Where a run is.
+/// The phase of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Stage {
-    /// The ring is being made.
-    Making,
-    /// Faults come.
+pub(crate) enum SimStage {
+    /// The ring is being created.
+    Bootstrap,
+    /// Faults are being injected.
     Faults,
-    /// No more.
+    /// All faults are healed.
     Healed,
 }
 
-/// What came out.
+/// The raw results of a run.
 #[derive(Debug, Default)]
-pub(crate) struct Outcome {
+pub(crate) struct SimOutcome {
     pub(crate) violations: Vec<String>,
     pub(crate) acknowledged: [u64; 2],
     pub(crate) live_after: Duration,
-    pub(crate) lasted: Duration,
+    pub(crate) elapsed: Duration,
     pub(crate) trace: Vec<String>,
 }
 
 /// The clients' side of a run.
-pub(crate) struct Scenario {
-    pub(crate) ring: Arc<Ring>,
+pub(crate) struct SimScenario {
+    pub(crate) ring: Arc<SimRing>,
     pub(crate) options: SimOptions,
-    pub(crate) plan: Plan,
-    pub(crate) stage: watch::Sender<Stage>,
+    pub(crate) plan: FaultPlan,
+    pub(crate) stage: watch::Sender<SimStage>,
     pub(crate) acknowledged: Cell<[u64; 2]>,
     pub(crate) live_after: Cell<Duration>,
     pub(crate) drained: RefCell<Option<u64>>,
 }
 
-impl Scenario {
+impl SimScenario {
     pub(crate) async fn run(self: Rc<Self>) -> anyhow::Result<()> {
-        let sites = self.make_sites().await?;
-        self.until_whole().await?;
-        self.ring.note("the ring is whole");
-        let watching = tokio::task::spawn_local(Logs::new(Arc::clone(&self.ring)).run());
-        let visitors = Visitors::new(Arc::clone(&self.ring), self.options.seed, sites);
-        self.stage.send_replace(Stage::Faults);
-        let reading = spawn_reader(&visitors, READ_PAUSE);
+        let sites = self.add_sites().await?;
+        self.wait_until_converged().await?;
+        self.ring.record("the ring has converged");
+        let log_checker = tokio::task::spawn_local(LogChecker::new(Arc::clone(&self.ring)).run());
+        let visitors = SimClients::new(Arc::clone(&self.ring), self.options.seed, sites);
+        self.stage.send_replace(SimStage::Faults);
+        let reader = spawn_reader(&visitors, READ_PAUSE);
         let working = visitors.run(self.plan.end, self.options.pause);
-        let worked = timeout(self.plan.end + ANSWERED_WITHIN, working).await;
+        let worked = timeout(self.plan.end + RESPONSE_TIMEOUT, working).await;
         if worked.is_err() {
-            self.ring.violated(format!(
-                "a client has no answer {ANSWERED_WITHIN:?} after the last fault"
+            self.ring.report_violation(format!(
+                "a client has no response {RESPONSE_TIMEOUT:?} after the last fault"
             ));
         }
         let mut stage = self.stage.subscribe();
-        stage.wait_for(|stage| *stage == Stage::Healed).await?;
+        stage.wait_for(|stage| *stage == SimStage::Healed).await?;
         self.check(&visitors).await;
-        reading.abort();
-        watching.abort();
+        reader.abort();
+        log_checker.abort();
         self.acknowledged.set(visitors.acknowledged());
         Ok(())
     }
 
-    async fn check(&self, visitors: &Rc<Visitors>) {
+    async fn check(&self, visitors: &Rc<SimClients>) {
         let joins = self
             .plan
             .faults
             .iter()
-            .any(|(_, fault)| *fault == Fault::Join);
-        let mut checks = Checks {
+            .any(|(_, fault)| *fault == SimFault::Join);
+        let mut checks = SimChecks {
             ring: Arc::clone(&self.ring),
             visitors: Rc::clone(visitors),
             members: (1..=NODES + u64::from(joins)).collect(),
         };
-        self.live_after.set(checks.liveness().await);
+        self.live_after.set(checks.check_liveness().await);
         let drained = *self.drained.borrow();
         if let Some(node) = drained {
-            self.until_drained(NodeId(node)).await;
+            self.wait_until_drained(NodeId(node)).await;
             checks.members.remove(&node);
         }
-        if checks.quiet().await {
-            checks.equality().await;
+        if checks.wait_until_quiescent().await {
+            checks.check_replicas().await;
         }
     }
 
-    async fn make_sites(&self) -> anyhow::Result<BTreeMap<String, SiteId>> {
-        let by = Actor::new("an operator");
+    async fn add_sites(&self) -> anyhow::Result<BTreeMap<String, SiteId>> {
+        let actor = Actor::new("an operator");
         let first = loop {
-            if let Some(first) = self.ring.anybody() {
+            if let Some(first) = self.ring.any_running() {
                 break first;
             }
-            sleep(LOOK_INTERVAL).await;
+            sleep(POLL_INTERVAL).await;
         };
         let mut sites = BTreeMap::new();
         for site in WorkloadSite::standard_sites() {
             let added = first
                 .metadata
-                .add_site(&site.domain, site.timezone, &by, "")
+                .add_site(&site.domain, site.timezone, &actor, "")
                 .await?;
             sites.insert(site.domain, added.id);
         }
         Ok(sites)
     }
 
-    /// Three replicas of everything, and settings in all logs.
-    async fn until_whole(&self) -> anyhow::Result<()> {
+    /// Waits until every group has three replicas and all site settings are delivered.
+    async fn wait_until_converged(&self) -> anyhow::Result<()> {
         let started = Instant::now();
         loop {
-            sleep(LOOK_INTERVAL).await;
+            sleep(POLL_INTERVAL).await;
             let running = self.ring.running();
-            let first = running.first().context("the founder runs")?;
+            let first = running.first().context("the bootstrap node is not running")?;
             let directory = first.1.metadata.view();
             let placement = directory.placement();
-            let is_whole = placement
+            let is_converged = placement
                 .iter()
-                .all(|(group, place)| place.is_converged(*group) && place.voters.len() == 3);
+                .all(|(group, replica_set)| replica_set.is_converged(*group) && replica_set.voters.len() == 3);
             if running.len() == NODES as usize
-                && is_whole
+                && is_converged
                 && directory.awaiting_settings_count() == 0
             {
                 return Ok(());
             }
-            if started.elapsed() > WHOLE_WITHIN {
+            if started.elapsed() > CONVERGENCE_TIMEOUT {
                 bail!(
-                    "the ring is not whole after {WHOLE_WITHIN:?}: {:?}",
+                    "the ring has not converged after {CONVERGENCE_TIMEOUT:?}: {:?}",
                     directory.placement()
                 );
             }
         }
     }
 
-    /// Drains a node: asked for until it is heard.
+    /// Drains a node, repeating the request until it is accepted.
     pub(crate) fn drain(self: &Rc<Self>, node: u64) -> impl Future<Output = ()> + use<> {
         let scenario = Rc::clone(self);
         scenario.drained.replace(Some(node));
         async move {
-            let by = Actor::new("an operator");
+            let actor = Actor::new("an operator");
             loop {
-                if let Some(other) = scenario.ring.anybody() {
+                if let Some(other) = scenario.ring.any_running() {
                     let drain = MetadataCommand::SetNodeState {
                         node: NodeId(node),
                         state: NodeState::Draining,
@@ -173,32 +173,32 @@ impl Scenario {
                     };
                     let known = other.metadata.view().node(NodeId(node));
                     let is_draining = known.is_some_and(|known| known.state == NodeState::Draining);
-                    if is_draining || other.metadata.execute(drain, &by, "").await.is_ok() {
-                        return scenario.ring.note(format!("node {node} drains"));
+                    if is_draining || other.metadata.execute(drain, &actor, "").await.is_ok() {
+                        return scenario.ring.record(format!("node {node} is draining"));
                     }
                 }
-                sleep(LOOK_INTERVAL).await;
+                sleep(POLL_INTERVAL).await;
             }
         }
     }
 
-    async fn until_drained(&self, node: NodeId) {
+    async fn wait_until_drained(&self, node: NodeId) {
         let started = Instant::now();
         loop {
             let running: BTreeSet<u64> =
                 self.ring.running().iter().map(|(host, _)| *host).collect();
-            if let Some(other) = self.ring.anybody() {
+            if let Some(other) = self.ring.any_running() {
                 let placement = other.metadata.view().placement();
                 if drain_progress(node, &placement, &BTreeMap::new()).is_done() {
-                    return self.ring.note(format!("node {node} is drained"));
+                    return self.ring.record(format!("node {node} is drained"));
                 }
-                if started.elapsed() > WHOLE_WITHIN {
-                    return self.ring.violated(format!(
+                if started.elapsed() > CONVERGENCE_TIMEOUT {
+                    return self.ring.report_violation(format!(
                         "node {node} is not drained while {running:?} run: {placement:?}"
                     ));
                 }
             }
-            sleep(LOOK_INTERVAL).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 }

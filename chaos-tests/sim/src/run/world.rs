@@ -1,4 +1,4 @@
-//! The machines of a run and what befalls them.
+//! The simulated machines of a run and the injection of faults into them.
 
 use std::{
     cell::{Cell, RefCell},
@@ -13,34 +13,34 @@ use tokio::sync::{mpsc, watch};
 use turmoil::Sim;
 
 use super::{
-    LASTING_MAX, SimOptions,
-    scenario::{Outcome, Scenario, Stage},
+    DURATION_MAX, SimOptions,
+    scenario::{SimOutcome, SimScenario, SimStage},
 };
 use crate::{
-    Bug,
+    SimBug,
     clock::EPOCH_MS,
-    host::Host,
+    host::SimHost,
     node,
-    plan::{Fault, LATE_NODE, NODES, Plan},
-    ring::Ring,
-    watch::Leaders,
+    plan::{SimFault, LATE_NODE, NODES, FaultPlan},
+    ring::SimRing,
+    raft_checks::SimLeaderTracker,
 };
 
-/// Hosts and network move on by this much at a time.
+/// The time step of the hosts and the network.
 const TICK: Duration = Duration::from_millis(1);
-/// A process that ended by itself is started again after this time.
+/// The delay before a process that exited by itself is restarted.
 const SUPERVISED_RESTART: Duration = Duration::from_millis(500);
-/// Segments on their way into one connection, and connections that wait to be accepted.
+/// The maximum number of segments in flight per connection, and of connections waiting to be accepted.
 const TCP_CAPACITY: usize = 1 << 14;
 
 /// Runs the simulation to its end.
-pub(crate) fn run(options: &SimOptions, plan: &Plan) -> anyhow::Result<Outcome> {
-    let ring = Ring::new(options.bug);
-    let scenario = Rc::new(Scenario {
+pub(crate) fn run(options: &SimOptions, plan: &FaultPlan) -> anyhow::Result<SimOutcome> {
+    let ring = SimRing::new(options.bug);
+    let scenario = Rc::new(SimScenario {
         ring: Arc::clone(&ring),
         options: options.clone(),
         plan: plan.clone(),
-        stage: watch::Sender::new(Stage::Making),
+        stage: watch::Sender::new(SimStage::Bootstrap),
         acknowledged: Cell::default(),
         live_after: Cell::default(),
         drained: RefCell::default(),
@@ -49,13 +49,13 @@ pub(crate) fn run(options: &SimOptions, plan: &Plan) -> anyhow::Result<Outcome> 
     let sim = turmoil::Builder::new()
         .rng_seed(options.seed)
         .epoch(epoch)
-        .simulation_duration(LASTING_MAX)
+        .simulation_duration(DURATION_MAX)
         .tick_duration(TICK)
         .min_message_latency(TICK)
         .max_message_latency(Duration::from_millis(plan.latency_ms_max).max(TICK))
         .tcp_capacity(TCP_CAPACITY)
         .build();
-    let mut world = World {
+    let mut world = SimWorld {
         sim,
         ring: Arc::clone(&ring),
         scenario: Rc::clone(&scenario),
@@ -70,13 +70,13 @@ pub(crate) fn run(options: &SimOptions, plan: &Plan) -> anyhow::Result<Outcome> 
     for number in 1..=NODES {
         world.add(number);
     }
-    let (requests, mut asked) = mpsc::unbounded_channel::<u64>();
+    let (requests, mut drain_requests) = mpsc::unbounded_channel::<u64>();
     world.requests = Some(requests);
-    let acting = Rc::clone(&scenario);
+    let client_scenario = Rc::clone(&scenario);
     world.sim.client("clients", async move {
         let draining = async {
-            match asked.recv().await {
-                Some(node) => acting.drain(node).await,
+            match drain_requests.recv().await {
+                Some(node) => client_scenario.drain(node).await,
                 None => std::future::pending().await,
             }
             std::future::pending().await
@@ -84,76 +84,76 @@ pub(crate) fn run(options: &SimOptions, plan: &Plan) -> anyhow::Result<Outcome> 
         tokio::select! {
             biased;
             () = draining => Ok(()),
-            done = Rc::clone(&acting).run() => done.map_err(Into::into),
+            done = Rc::clone(&client_scenario).run() => done.map_err(Into::into),
         }
     });
-    world.go(plan)?;
-    // Whatever still runs ends here, before the outcome is read.
-    let lasted = world.sim.elapsed();
+    world.execute(plan)?;
+    // Stop everything that still runs before the outcome is read.
+    let elapsed = world.sim.elapsed();
     drop(world);
-    Ok(Outcome {
+    Ok(SimOutcome {
         violations: ring.violations(),
         acknowledged: scenario.acknowledged.get(),
         live_after: scenario.live_after.get(),
-        lasted,
+        elapsed,
         trace: ring.trace().take(),
     })
 }
 
-struct World<'a> {
+struct SimWorld<'a> {
     sim: Sim<'a>,
-    ring: Arc<Ring>,
-    scenario: Rc<Scenario>,
+    ring: Arc<SimRing>,
+    scenario: Rc<SimScenario>,
     seed: u64,
     latency: Duration,
-    /// Hosts that are to be down.
+    /// The hosts that must stay down.
     down: BTreeSet<u64>,
-    /// When a process that ended by itself is started again.
+    /// The restart time of each process that exited by itself.
     restarts: BTreeMap<u64, Duration>,
     requests: Option<mpsc::UnboundedSender<u64>>,
     power_losses: u64,
     delayed: BTreeSet<(u64, u64)>,
 }
 
-impl World<'_> {
-    fn go(&mut self, plan: &Plan) -> anyhow::Result<()> {
-        let mut leaders = Leaders::default();
+impl SimWorld<'_> {
+    fn execute(&mut self, plan: &FaultPlan) -> anyhow::Result<()> {
+        let mut leaders = SimLeaderTracker::default();
         let mut faults = plan.faults.iter().peekable();
-        let mut begun: Option<Duration> = None;
+        let mut started_at: Option<Duration> = None;
         loop {
             let is_over = self.sim.step().map_err(|error| anyhow!("{error}"))?;
             self.ring.trace().set_now(self.sim.elapsed());
-            leaders.look(&self.ring);
+            leaders.poll(&self.ring);
             if is_over {
                 return Ok(());
             }
             let now = self.sim.elapsed();
-            if now >= LASTING_MAX {
-                bail!("the run has no end");
+            if now >= DURATION_MAX {
+                bail!("the run did not end in time");
             }
             self.supervise(now);
             let stage = *self.scenario.stage.borrow();
-            match (stage, begun) {
-                (Stage::Making, _) | (Stage::Healed, _) => continue,
-                (Stage::Faults, None) => begun = Some(now),
-                (Stage::Faults, Some(_)) => {}
+            match (stage, started_at) {
+                (SimStage::Bootstrap, _) | (SimStage::Healed, _) => continue,
+                (SimStage::Faults, None) => started_at = Some(now),
+                (SimStage::Faults, Some(_)) => {}
             }
-            let since = now - begun.unwrap_or(now);
+            let since = now - started_at.unwrap_or(now);
             while let Some((_, fault)) = faults.next_if(|(at, _)| *at <= since) {
-                self.ring.note(format!("FAULT {fault}"));
-                self.befall(fault);
+                self.ring.record(format!("FAULT {fault}"));
+                self.inject(fault);
             }
             if since >= plan.end {
-                self.ring.note("FAULT none any more");
+                self.ring.record("FAULT all healed");
                 self.heal();
-                self.scenario.stage.send_replace(Stage::Healed);
+                self.scenario.stage.send_replace(SimStage::Healed);
             }
         }
     }
 
     fn add(&mut self, number: u64) {
-        let host = Host::new(number, self.seed);
-        if self.ring.bug == Bug::LyingDisk {
+        let host = SimHost::new(number, self.seed);
+        if self.ring.bug == SimBug::LyingDisk {
             host.lie_about_syncs();
         }
         let address = self.sim.lookup(host.name());
@@ -164,7 +164,7 @@ impl World<'_> {
         });
     }
 
-    /// Starts processes again that ended by themselves, as an init system does.
+    /// Restarts processes that exited by themselves, like an init system.
     fn supervise(&mut self, now: Duration) {
         for host in self.ring.hosts() {
             let number = host.number;
@@ -183,11 +183,11 @@ impl World<'_> {
         }
     }
 
-    fn befall(&mut self, fault: &Fault) {
+    fn inject(&mut self, fault: &SimFault) {
         match *fault {
-            Fault::Kill(node) => self.stop(node),
-            Fault::LosePower(node) => self.lose_power(node),
-            Fault::Vanish(node) => {
+            SimFault::Kill(node) => self.stop(node),
+            SimFault::LosePower(node) => self.lose_power(node),
+            SimFault::Vanish(node) => {
                 for other in self.others(node) {
                     self.sim.partition(name(node), name(other));
                 }
@@ -198,36 +198,36 @@ impl World<'_> {
                 }
                 self.sim.repair(name(node), "clients");
             }
-            Fault::Start(node) => self.start(node),
-            Fault::Cut(one, other) if self.is_there(one, other) => {
+            SimFault::Start(node) => self.start(node),
+            SimFault::Cut(one, other) if self.both_exist(one, other) => {
                 self.sim.partition(name(one), name(other));
             }
-            Fault::CutOneWay(from, to) if self.is_there(from, to) => {
+            SimFault::CutOneWay(from, to) if self.both_exist(from, to) => {
                 self.sim.partition_oneway(name(from), name(to));
             }
-            Fault::Hold(one, other) if self.is_there(one, other) => {
+            SimFault::Hold(one, other) if self.both_exist(one, other) => {
                 self.sim.hold(name(one), name(other));
             }
-            Fault::Mend(one, other) if self.is_there(one, other) => self.mend(one, other),
-            Fault::Delay(one, other, ms) if self.is_there(one, other) => {
+            SimFault::Heal(one, other) if self.both_exist(one, other) => self.heal_link(one, other),
+            SimFault::Delay(one, other, ms) if self.both_exist(one, other) => {
                 let delay = Duration::from_millis(ms);
                 self.sim.set_link_latency(name(one), name(other), delay);
                 self.delayed.insert((one.min(other), one.max(other)));
             }
-            Fault::Cut(..)
-            | Fault::CutOneWay(..)
-            | Fault::Hold(..)
-            | Fault::Mend(..)
-            | Fault::Delay(..) => {}
-            Fault::Skew(node, ms) => self.with(node, |host| host.clock.set_skew_ms(ms)),
-            Fault::FailSyncs(node) => self.with(node, |host| host.disk().fail_syncs()),
-            Fault::SlowDisk(node, us) => self.with(node, |host| host.set_sync_us(us)),
-            Fault::Fill(node) => self.with(node, |host| host.set_full(true)),
-            Fault::MakeRoom(node) => self.with(node, |host| host.set_full(false)),
-            Fault::Join => self.add(LATE_NODE),
-            Fault::Drain(node) => {
+            SimFault::Cut(..)
+            | SimFault::CutOneWay(..)
+            | SimFault::Hold(..)
+            | SimFault::Heal(..)
+            | SimFault::Delay(..) => {}
+            SimFault::Skew(node, ms) => self.with_host(node, |host| host.clock.set_skew_ms(ms)),
+            SimFault::FailSyncs(node) => self.with_host(node, |host| host.disk().fail_syncs()),
+            SimFault::SlowDisk(node, us) => self.with_host(node, |host| host.set_sync_us(us)),
+            SimFault::FillDisk(node) => self.with_host(node, |host| host.set_full(true)),
+            SimFault::FreeSpace(node) => self.with_host(node, |host| host.set_full(false)),
+            SimFault::Join => self.add(LATE_NODE),
+            SimFault::Drain(node) => {
                 if let Some(requests) = &self.requests {
-                    // The clients are there as long as faults come.
+                    // The clients keep running as long as faults are injected.
                     let _ = requests.send(node);
                 }
             }
@@ -238,9 +238,9 @@ impl World<'_> {
         let hosts: Vec<u64> = self.ring.hosts().iter().map(|host| host.number).collect();
         for one in &hosts {
             for other in hosts.iter().filter(|other| *other > one) {
-                self.mend(*one, *other);
+                self.heal_link(*one, *other);
             }
-            self.with(*one, |host| {
+            self.with_host(*one, |host| {
                 host.clock.set_skew_ms(0);
                 host.set_full(false);
                 host.set_sync_us(1_000);
@@ -249,10 +249,10 @@ impl World<'_> {
         }
     }
 
-    fn mend(&mut self, one: u64, other: u64) {
+    fn heal_link(&mut self, one: u64, other: u64) {
         self.sim.release(name(one), name(other));
         self.sim.repair(name(one), name(other));
-        // A link that was delayed keeps a latency of its own: the middle of what the others have.
+        // A link that was delayed keeps a fixed latency, so set it to the middle of the other links' range.
         if self.delayed.remove(&(one.min(other), one.max(other))) {
             let latency = (self.latency / 2).max(TICK);
             self.sim.set_link_latency(name(one), name(other), latency);
@@ -261,7 +261,7 @@ impl World<'_> {
 
     fn stop(&mut self, node: u64) {
         self.down.insert(node);
-        self.ring.stopped(node, "it is killed");
+        self.ring.stopped(node, "killed");
         if self.sim.is_host_running(name(node)) {
             self.sim.crash(name(node));
         }
@@ -271,9 +271,9 @@ impl World<'_> {
         self.stop(node);
         self.power_losses += 1;
         let seed = self.seed.wrapping_mul(1_000_003) + self.power_losses;
-        self.with(node, |host| host.lose_power(seed));
-        if self.ring.bug == Bug::LyingDisk {
-            self.with(node, Host::lie_about_syncs);
+        self.with_host(node, |host| host.lose_power(seed));
+        if self.ring.bug == SimBug::LyingDisk {
+            self.with_host(node, SimHost::lie_about_syncs);
         }
     }
 
@@ -284,13 +284,13 @@ impl World<'_> {
         }
     }
 
-    fn with(&self, node: u64, act: impl FnOnce(&Host)) {
+    fn with_host(&self, node: u64, act: impl FnOnce(&SimHost)) {
         if let Some(host) = self.ring.host(node) {
             act(&host);
         }
     }
 
-    fn is_there(&self, one: u64, other: u64) -> bool {
+    fn both_exist(&self, one: u64, other: u64) -> bool {
         self.ring.host(one).is_some() && self.ring.host(other).is_some()
     }
 

@@ -1,4 +1,4 @@
-//! What a simulated node does on its own: the server's duties of a node of a ring, at a pace at which a short run sees them.
+//! The server's background jobs on a simulated node, with intervals short enough for a short run to exercise them.
 
 use std::{sync::Arc, time::Duration};
 
@@ -15,21 +15,21 @@ use tokio::{task::JoinHandle, time::MissedTickBehavior};
 
 use super::settings;
 use crate::{
-    host::Host,
+    host::SimHost,
     peers::{SimPeers, follow_addresses},
 };
 
-const METADATA_FLOOR_INTERVAL: Duration = Duration::from_secs(5);
+const METADATA_DURABLE_INDEX_INTERVAL: Duration = Duration::from_secs(5);
 
-/// All of them; they end when they are aborted.
+/// Starts all background jobs. They run until they are aborted.
 pub(super) fn start(
-    host: &Arc<Host>,
-    hosting: &Arc<ReplicaManager>,
+    host: &Arc<SimHost>,
+    replicas: &Arc<ReplicaManager>,
     router: &Router,
     peers: &SimPeers,
     actor: &Actor,
 ) -> Vec<JoinHandle<()>> {
-    let (node, metadata, raft) = (hosting.node, &hosting.metadata, &hosting.raft);
+    let (node, metadata, raft) = (replicas.node, &replicas.metadata, &replicas.raft);
     let health = Arc::new(peers.clone());
     let open = Arc::clone(raft);
     let groups: OpenGroups = Arc::new(move || {
@@ -38,7 +38,7 @@ pub(super) fn start(
             .map(|group| Arc::new(group) as Arc<dyn GroupControl>)
             .collect()
     });
-    let keeper = GroupReconcilerOptions {
+    let group_reconciler = GroupReconcilerOptions {
         step: StepOptions {
             transfer_pause: Duration::from_secs(1),
             preferred_pause: Duration::from_secs(3),
@@ -46,12 +46,12 @@ pub(super) fn start(
         },
         ..GroupReconcilerOptions::default()
     };
-    let keeper = GroupReconciler::new(
+    let group_reconciler = GroupReconciler::new(
         node,
         metadata.clone(),
         groups,
         health.clone(),
-        keeper,
+        group_reconciler,
         actor.clone(),
     );
     let reconciler = PlacementReconcilerOptions {
@@ -65,28 +65,28 @@ pub(super) fn start(
             peers.clone(),
             Arc::clone(raft),
         )),
-        tokio::spawn(Arc::clone(hosting).run(router.clone())),
-        tokio::spawn(keeper.run()),
+        tokio::spawn(Arc::clone(replicas).run(router.clone())),
+        tokio::spawn(group_reconciler.run()),
         tokio::spawn(reconciler.run()),
         tokio::spawn(settings::push(
             metadata.clone(),
             router.clone(),
             actor.clone(),
         )),
-        tokio::spawn(raise_metadata_floor(
+        tokio::spawn(advance_metadata_durable_index(
             metadata.clone(),
             Arc::new(host.store.clone()),
         )),
     ]
 }
 
-async fn raise_metadata_floor(metadata: Metadata, store: Arc<dyn CheckpointStore>) {
-    let mut ticks = tokio::time::interval(METADATA_FLOOR_INTERVAL);
+async fn advance_metadata_durable_index(metadata: Metadata, store: Arc<dyn CheckpointStore>) {
+    let mut ticks = tokio::time::interval(METADATA_DURABLE_INDEX_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         ticks.tick().await;
         if let Err(error) = metadata.advance_durable_index(Arc::clone(&store)).await {
-            tracing::debug!(%error, "the floor of the metadata stays");
+            tracing::debug!(%error, "cannot advance the durable index of the metadata");
         }
     }
 }

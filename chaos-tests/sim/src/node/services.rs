@@ -1,4 +1,4 @@
-//! What a simulated node answers the others.
+//! The peer services of a simulated node.
 
 use std::{sync::Arc, time::Duration};
 
@@ -10,17 +10,17 @@ use tokio::task::JoinHandle;
 use tonic::{Status, service::Routes, transport::Server};
 
 use crate::{
-    network::{From, listen},
-    ring::Ring,
-    ring_service::RingService,
+    network::{SimRemoteAddress, listen},
+    ring::SimRing,
+    ring_service::SimRingService,
 };
 
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(2);
 const KEEP_ALIVE_WAIT_MAX: Duration = Duration::from_secs(4);
 
-/// All services of a node of the ring.
+/// Returns the routes of all peer services.
 pub(super) fn routes(
-    ring: &Arc<Ring>,
+    ring: &Arc<SimRing>,
     raft: &RaftNode,
     metadata: &Metadata,
     router: &Router,
@@ -29,13 +29,13 @@ pub(super) fn routes(
     let events = EventsService::server(
         router.clone(),
         Arc::new(move |request| {
-            let from = request.extensions().get::<From>();
+            let from = request.extensions().get::<SimRemoteAddress>();
             from.and_then(|from| callers.node_at(from.0))
-                .ok_or_else(|| Status::unauthenticated("nobody's address"))
+                .ok_or_else(|| Status::unauthenticated("unknown peer address"))
         }),
     );
     Routes::new(raft.service())
-        .add_service(RingServer::new(RingService(metadata.clone())))
+        .add_service(RingServer::new(SimRingService(metadata.clone())))
         .add_service(events)
 }
 

@@ -1,5 +1,5 @@
-//! What Raft promises, seen from outside: one log that all replicas apply, in which an earlier leader never follows on a
-//! later one. Leaders are ordered by term and node: of two in one term, the one of the higher id comes later.
+//! Checks Raft's guarantees from outside: all replicas apply the same log, and no entry of an earlier leader follows
+//! one of a later leader. Leaders are ordered by term and then by node id.
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
@@ -11,27 +11,27 @@ use ringtail_proto::{GroupId, LogIndex, NodeId};
 use ringtail_raft::{EntryBody, CommittedEntry, read_entries};
 use tokio::time::sleep;
 
-use super::ring::Ring;
+use super::ring::SimRing;
 
-/// How often the logs are read.
+/// The interval at which the logs are read.
 const INTERVAL: Duration = Duration::from_millis(100);
 const READ_BYTES_MAX: u64 = 64 << 20;
 
-/// Notes who leads.
+/// Records leadership changes in the trace.
 #[derive(Default)]
-pub(crate) struct Leaders {
+pub(crate) struct SimLeaderTracker {
     seen: BTreeSet<(GroupId, u64, NodeId)>,
 }
 
-impl Leaders {
-    /// Looks at all nodes that run.
-    pub(crate) fn look(&mut self, ring: &Ring) {
+impl SimLeaderTracker {
+    /// Polls all running nodes.
+    pub(crate) fn poll(&mut self, ring: &SimRing) {
         for (_, node) in ring.running() {
             for group in node.raft.groups() {
                 let now = group.watch_leadership().current();
                 let (id, term) = (group.id(), now.term);
                 if now.is_leader && self.seen.insert((id, term, node.node)) {
-                    ring.note(format!(
+                    ring.record(format!(
                         "node {} leads group {id} in term {term}",
                         node.node
                     ));
@@ -41,24 +41,24 @@ impl Leaders {
     }
 }
 
-/// Reads what replicas have applied and compares it, entry by entry.
-pub(crate) struct Logs {
-    ring: Arc<Ring>,
-    /// The first replica's word on an entry.
-    known: HashMap<(GroupId, LogIndex), Seen>,
-    /// How far a replica was read, by the host and the group.
+/// Reads the entries that replicas have applied and compares them one by one.
+pub(crate) struct LogChecker {
+    ring: Arc<SimRing>,
+    /// Each entry as it was first seen on any replica.
+    known: HashMap<(GroupId, LogIndex), EntrySummary>,
+    /// The last index read, by host and group.
     read: BTreeMap<(u64, GroupId), LogIndex>,
 }
 
 #[derive(Clone, PartialEq, Eq)]
-struct Seen {
+struct EntrySummary {
     term: u64,
     leader: NodeId,
     hash: blake3::Hash,
 }
 
-impl Logs {
-    pub(crate) fn new(ring: Arc<Ring>) -> Self {
+impl LogChecker {
+    pub(crate) fn new(ring: Arc<SimRing>) -> Self {
         Self {
             ring,
             known: HashMap::new(),
@@ -70,18 +70,18 @@ impl Logs {
     pub(crate) async fn run(mut self) {
         loop {
             sleep(INTERVAL).await;
-            self.look().await;
+            self.poll().await;
         }
     }
 
-    async fn look(&mut self) {
+    async fn poll(&mut self) {
         for (host, node) in self.ring.running() {
             for group in node.raft.groups() {
                 let (id, Some(applied)) = (group.id(), group.applied()) else {
                     continue;
                 };
                 let from = self.read.get(&(host, id)).map_or(1, |read| read.0 + 1);
-                // A replica that was opened anew says its entries again.
+                // A replica that was reopened applies its entries again.
                 let from = from.min(applied.index.0 + 1);
                 let entries = read_entries(
                     node.raft.log(),
@@ -90,7 +90,7 @@ impl Logs {
                     applied.index,
                     READ_BYTES_MAX,
                 );
-                // What is purged between two looks stays unseen here; its effect does not.
+                // Entries that are purged between two polls are not compared here, but their effects are checked later.
                 for entry in entries.await.unwrap_or_default() {
                     self.compare(host, id, &entry);
                 }
@@ -101,33 +101,34 @@ impl Logs {
 
     fn compare(&mut self, host: u64, group: GroupId, entry: &CommittedEntry) {
         let position = entry.position;
-        let seen = Seen {
+        let summary = EntrySummary {
             term: position.term,
             leader: position.node,
             hash: hash_of(&entry.body),
         };
-        let short: String = seen.hash.to_hex().chars().take(8).collect();
-        self.ring.note(format!(
+        let short: String = summary.hash.to_hex().chars().take(8).collect();
+        self.ring.record(format!(
             "host {host} applied {group}/{} of term {} {short}",
             position.index, position.term
         ));
         let known = self.known.entry((group, position.index));
-        let known = known.or_insert_with(|| seen.clone());
-        let is_same = *known == seen;
+        let known = known.or_insert_with(|| summary.clone());
+        let is_same = *known == summary;
         let known_term = known.term;
         let before = LogIndex(position.index.0.saturating_sub(1));
         if let Some(before) = self.known.get(&(group, before))
-            && (before.term, before.leader) > (seen.term, seen.leader)
+            && (before.term, before.leader) > (summary.term, summary.leader)
         {
-            self.ring.violated(format!(
-                "entry {} of group {group}, of term {} and node {}, follows on a later leader's",
-                position.index, seen.term, seen.leader
+            self.ring.report_violation(format!(
+                "entry {} of group {group}, from term {} and node {}, follows an entry of a later leader",
+                position.index, summary.term, summary.leader
             ));
         }
         if !is_same {
-            self.ring.violated(format!(
-                "entry {} of group {group} is of term {} on one node and of term {} on host {host}, or differs in content",
-                position.index, known_term, seen.term
+            self.ring.report_violation(format!(
+                "entry {} of group {group} has term {} on one node and term {} on host {host}, or differs in \
+                 content",
+                position.index, known_term, summary.term
             ));
         }
     }

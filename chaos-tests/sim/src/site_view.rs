@@ -1,4 +1,4 @@
-//! Reads a site's numbers at one node, through the reports that the product answers.
+//! Reads a site's counts on one node through the product's reports.
 
 use std::collections::BTreeMap;
 
@@ -8,25 +8,25 @@ use ringtail_proto::{Generation, LogIndex, SiteGeneration, SiteId, UnixMillis};
 use ringtail_query::{QueryRequest, ReplicaView, ReportEngine, SiteInfo, ReplicaPosition};
 use serde_json::Value;
 
-use super::{clock::EPOCH_MS, ring::Running};
+use super::{clock::EPOCH_MS, ring::RunningSimNode};
 use ringtail_harness::{
     report_queries,
     checkers::{PageCounts, SiteCounts},
     workload::WorkloadSite,
 };
 
-/// The plan's events lie in the 48 hours before the simulation begins; these days hold them in every zone.
+/// The plan's events are in the 48 hours before the simulation starts. These days cover them in every time zone.
 const DAYS: [&str; 2] = ["2025-06-12", "2025-06-16"];
 
-/// One site at one moment of one node.
-pub(crate) struct Reading<'a> {
+/// A view of one site on one node at one moment.
+pub(crate) struct SimSiteView<'a> {
     site: &'a WorkloadSite,
     info: SiteInfo,
     view: ViewAt<SiteView>,
 }
 
-impl<'a> Reading<'a> {
-    pub(crate) async fn take(node: &Running, id: SiteId, site: &'a WorkloadSite) -> anyhow::Result<Self> {
+impl<'a> SimSiteView<'a> {
+    pub(crate) async fn capture(node: &RunningSimNode, id: SiteId, site: &'a WorkloadSite) -> anyhow::Result<Self> {
         Ok(Self {
             site,
             info: SiteInfo {
@@ -40,7 +40,7 @@ impl<'a> Reading<'a> {
         })
     }
 
-    /// All entries of the site's group up to here are in the numbers.
+    /// Returns the log index up to which the group's entries are included in the counts.
     pub(crate) fn index(&self) -> LogIndex {
         self.view.index
     }
@@ -50,21 +50,21 @@ impl<'a> Reading<'a> {
     }
 
     pub(crate) fn events(&self) -> anyhow::Result<u64> {
-        report_queries::parse_total(&self.ask(&["events"], &[])?)
+        report_queries::parse_total(&self.query(&["events"], &[])?)
     }
 
     pub(crate) fn pages(&self) -> anyhow::Result<BTreeMap<(String, String), PageCounts>> {
-        let answer = self.ask(&report_queries::PAGE_METRICS, &["event:page"])?;
-        report_queries::parse_pages(self.site, &answer)
+        let response = self.query(&report_queries::PAGE_METRICS, &["event:page"])?;
+        report_queries::parse_pages(self.site, &response)
     }
 
-    pub(crate) fn numbers(&self) -> anyhow::Result<SiteCounts> {
-        let total = self.ask(&report_queries::SITE_METRICS, &[])?;
-        let hours = self.ask(&report_queries::SITE_METRICS, &["time:hour"])?;
+    pub(crate) fn site_counts(&self) -> anyhow::Result<SiteCounts> {
+        let total = self.query(&report_queries::SITE_METRICS, &[])?;
+        let hours = self.query(&report_queries::SITE_METRICS, &["time:hour"])?;
         report_queries::parse_site_counts(&total, &hours)
     }
 
-    fn ask(&self, metrics: &[&str], dimensions: &[&str]) -> anyhow::Result<Value> {
+    fn query(&self, metrics: &[&str], dimensions: &[&str]) -> anyhow::Result<Value> {
         let days = DAYS.map(str::to_owned);
         let query = report_queries::report_query(self.site, &days, metrics, dimensions);
         let request = QueryRequest::parse(query.to_string().as_bytes())?;
@@ -73,20 +73,20 @@ impl<'a> Reading<'a> {
             view,
             reader,
             index,
-            leader_time: stamp,
+            leader_time,
             ..
         } = &self.view;
-        let standing = ReplicaPosition {
+        let position = ReplicaPosition {
             index: *index,
-            leader_time: *stamp,
+            leader_time: *leader_time,
             is_fresh: true,
         };
         let replica = ReplicaView {
             source: view,
             rows: reader,
-            position: standing,
+            position,
         };
-        let answer = ReportEngine::new(0).query(&request, &self.info, replica, now, &|| false)?;
-        Ok(serde_json::to_value(answer)?)
+        let response = ReportEngine::new(0).query(&request, &self.info, replica, now, &|| false)?;
+        Ok(serde_json::to_value(response)?)
     }
 }
