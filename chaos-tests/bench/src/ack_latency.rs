@@ -1,29 +1,29 @@
-//! How long an acknowledgement takes at a fifth of the full load, beside the disk's own sync.
+//! Acknowledgement latency at a fifth of the full load, compared with the disk's sync latency.
 
 use std::time::Duration;
 
 use super::{
-    Figure, Goal,
-    load::{Batches, Zipf, send_open},
+    Figure, FigureGoal,
+    load::{BatchGenerator, Zipf, send_open},
     probe,
-    stand::Stand,
+    fixture::NodeFixture,
 };
 
 const SITES: usize = 1_000;
 const BATCH: usize = 100;
-/// A fifth of 250,000 events a second in batches of 100.
+/// The interval between batches of 100 at a fifth of 250,000 events per second.
 const PAUSE: Duration = Duration::from_millis(2);
 const BATCHES: usize = 5_000;
 const PROBES: u32 = 1_000;
 
-/// One run.
+/// Runs the benchmark.
 pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
-    let stand = Stand::start().await?;
+    let fixture = NodeFixture::start().await?;
     let domains: Vec<String> = (0..SITES)
         .map(|site| format!("site-{site}.example"))
         .collect();
-    stand.add_sites(&domains).await?;
-    let (mut zipf, mut batches) = (Zipf::new(SITES, 1), Batches::new(1));
+    fixture.add_sites(&domains).await?;
+    let (mut zipf, mut batches) = (Zipf::new(SITES, 1), BatchGenerator::new(1));
     let prepared = (0..BATCHES)
         .filter_map(|_| {
             domains
@@ -31,9 +31,9 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
                 .map(|domain| batches.next(domain, BATCH))
         })
         .collect();
-    let raw = probe::sync_latency(stand.folder.path(), PROBES)?;
-    let sent = send_open(&stand.node.grpc, &stand.token, prepared, PAUSE).await?;
-    stand.end().await?;
+    let raw = probe::sync_latency(fixture.folder.path(), PROBES)?;
+    let sent = send_open(&fixture.node.grpc, &fixture.token, prepared, PAUSE).await?;
+    fixture.shut_down().await?;
     let goal = 2.0 * probe::milliseconds(&raw, 0.5) + 1.0;
     Ok(vec![
         Figure::new(
@@ -41,7 +41,7 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
             probe::milliseconds(&sent.latency, 0.5),
             "ms, p50",
         )
-        .goal(Goal::AtMost(goal))
+        .goal(FigureGoal::AtMost(goal))
         .detail("p99_ms", probe::milliseconds(&sent.latency, 0.99))
         .detail("raw_sync_p50_ms", probe::milliseconds(&raw, 0.5))
         .detail("raw_sync_p99_ms", probe::milliseconds(&raw, 0.99))

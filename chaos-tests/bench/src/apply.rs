@@ -1,8 +1,8 @@
-//! Apply alone, without log and network: the bench of `node/analytics`.
+//! The cost of applying events, without log or network, from the bench of `node/analytics`.
 
-use super::{Figure, Goal, log::cargo_bench};
+use super::{Figure, FigureGoal, log::cargo_bench};
 
-/// One run of the crate's own bench.
+/// Runs the crate's own bench.
 pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let document = cargo_bench("ringtail-analytics", "apply").await?;
     let micros = document
@@ -11,7 +11,7 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let micros = anyhow::Context::context(micros, "the bench has no apply_us_per_event")?;
     Ok(vec![
         Figure::new("apply", micros, "µs/event on one core")
-            .goal(Goal::AtMost(2.0))
+            .goal(FigureGoal::AtMost(2.0))
             .detail("bench", document),
     ])
 }

@@ -1,11 +1,12 @@
-//! Writing the archive beside DuckDB's `COPY` of the same rows, on one core each: the bench of `storage/archive`.
+//! Archive write speed compared with DuckDB's `COPY` of the same rows, on one core each, from the bench of
+//! `storage/archive`.
 
 use anyhow::Context;
 use serde_json::Value;
 
 use super::{Figure, log::cargo_bench};
 
-/// One run of the crate's own bench.
+/// Runs the crate's own bench.
 pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let document = cargo_bench("ringtail-archive", "archive_speed").await?;
     let number = |name: &str| {

@@ -1,4 +1,4 @@
-//! The first question and the first event of sites that are not in memory, beside the second ones.
+//! Latency of the first query and the first event of sites that are not in memory, compared with the second.
 
 use std::time::{Duration, Instant};
 
@@ -11,43 +11,43 @@ use uuid::Uuid;
 
 use super::{
     Figure,
-    load::{Batches, send_closed},
+    load::{BatchGenerator, send_closed},
     probe,
-    stand::Stand,
+    fixture::NodeFixture,
 };
 use ringtail_harness::client::USER_AGENT;
 
 const SITES: usize = 10_000;
-/// Events of each site.
+/// The number of events per site.
 const EVENTS: usize = 200;
-/// Sites that are asked first, and as many that get an event first.
-const TOUCHED: usize = 2_000;
-/// Requests at a time: as many as there are processors.
-const AT_ONCE: usize = 2;
+/// The number of sites that get a query first. As many others get an event first.
+const SAMPLED_SITES: usize = 2_000;
+/// The number of concurrent requests, equal to the number of processors.
+const CONCURRENCY: usize = 2;
 
-/// One run.
+/// Runs the benchmark.
 pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
-    let stand = Stand::start().await?;
+    let fixture = NodeFixture::start().await?;
     let domains: Vec<String> = (0..SITES).map(|site| format!("s{site}.example")).collect();
-    stand.add_sites(&domains).await?;
-    let mut batches = Batches::new(1);
+    fixture.add_sites(&domains).await?;
+    let mut batches = BatchGenerator::new(1);
     let prepared = domains.iter().map(|domain| batches.next(domain, EVENTS));
-    send_closed(&stand.node.grpc, &stand.token, prepared.collect()).await?;
+    send_closed(&fixture.node.grpc, &fixture.token, prepared.collect()).await?;
     for domain in domains.iter().step_by(SITES / 20) {
-        stand.wait_for_events(domain, EVENTS as u64).await?;
+        fixture.wait_for_events(domain, EVENTS as u64).await?;
     }
-    // After a stop no site is in memory, and none has to be replayed.
-    let stand = stand.drain().await?;
-    let mut asked = domains.iter().step_by(SITES / TOUCHED / 2);
+    // After a graceful restart no site is in memory and none needs a replay.
+    let fixture = fixture.restart_gracefully().await?;
+    let mut sampled = domains.iter().step_by(SITES / SAMPLED_SITES / 2);
     let (first, second): (Vec<&String>, Vec<&String>) = (
-        asked.by_ref().take(TOUCHED).collect(),
-        asked.take(TOUCHED).collect(),
+        sampled.by_ref().take(SAMPLED_SITES).collect(),
+        sampled.take(SAMPLED_SITES).collect(),
     );
-    let cold = latency(first.iter().map(|domain| ask(&stand, domain))).await?;
-    let warm = latency(first.iter().map(|domain| ask(&stand, domain))).await?;
-    let cold_event = latency(second.iter().map(|domain| tell(&stand, domain))).await?;
-    let warm_event = latency(second.iter().map(|domain| tell(&stand, domain))).await?;
-    stand.end().await?;
+    let cold = latency(first.iter().map(|domain| time_query(&fixture, domain))).await?;
+    let warm = latency(first.iter().map(|domain| time_query(&fixture, domain))).await?;
+    let cold_event = latency(second.iter().map(|domain| time_event(&fixture, domain))).await?;
+    let warm_event = latency(second.iter().map(|domain| time_event(&fixture, domain))).await?;
+    fixture.shut_down().await?;
     Ok(vec![
         figure(
             "cold_site_query",
@@ -79,32 +79,32 @@ fn figure(
 }
 
 async fn latency(
-    touches: impl Iterator<Item = impl Future<Output = anyhow::Result<Duration>>>,
+    requests: impl Iterator<Item = impl Future<Output = anyhow::Result<Duration>>>,
 ) -> anyhow::Result<Histogram<u64>> {
-    let touches = stream::iter(touches).buffer_unordered(AT_ONCE);
-    let touches = touches.try_fold(probe::microseconds(), |mut latency, took| async move {
+    let requests = stream::iter(requests).buffer_unordered(CONCURRENCY);
+    let requests = requests.try_fold(probe::microseconds(), |mut latency, took| async move {
         probe::record(&mut latency, took);
         Ok(latency)
     });
-    touches.await
+    requests.await
 }
 
-async fn ask(stand: &Stand, domain: &str) -> anyhow::Result<Duration> {
+async fn time_query(fixture: &NodeFixture, domain: &str) -> anyhow::Result<Duration> {
     let started = Instant::now();
-    let events = stand.count(domain, "events").await?;
+    let events = fixture.count(domain, "events").await?;
     ensure!(events >= EVENTS as u64, "{domain} counts {events} events");
     Ok(started.elapsed())
 }
 
-async fn tell(stand: &Stand, domain: &str) -> anyhow::Result<Duration> {
+async fn time_event(fixture: &NodeFixture, domain: &str) -> anyhow::Result<Duration> {
     let event = json!({
         "id": Uuid::new_v4().to_string(), "name": "pageview", "url": format!("https://{domain}/cold"),
         "visitor": "returning", "user_agent": USER_AGENT,
     });
     let started = Instant::now();
     let body = json!({ "site": domain, "events": [event] });
-    let answer = stand.ask(Method::POST, "/api/v1/events", body).await?;
-    let is_counted = answer.get("accepted").and_then(Value::as_u64) == Some(1);
-    ensure!(is_counted, "{domain}: {answer}");
+    let response = fixture.admin_request(Method::POST, "/api/v1/events", body).await?;
+    let is_counted = response.get("accepted").and_then(Value::as_u64) == Some(1);
+    ensure!(is_counted, "{domain}: {response}");
     Ok(started.elapsed())
 }

@@ -1,13 +1,13 @@
-//! The bare peer of the beacon figure: actix-web that reads a body and answers it.
+//! The baseline of the beacon benchmark: an actix-web server that echoes the request body.
 
 use std::io::Write;
 
 use actix_web::{App, HttpServer, web};
 
-/// Serves until the process is ended; tells its address in one line on stdout.
+/// Serves until the process is killed, after printing its address as one line on stdout.
 ///
 /// # Errors
-/// When no port is free.
+/// Fails if no port is free.
 pub fn serve() -> anyhow::Result<()> {
     actix_web::rt::System::new().block_on(async {
         let server = HttpServer::new(|| {

@@ -1,28 +1,28 @@
-//! One figure with its goal.
+//! A benchmark result and its target.
 
 use serde_json::{Map, Value, json};
 
-/// What a figure should be.
+/// The target for a figure.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Goal {
-    /// This or less.
+pub enum FigureGoal {
+    /// The value must not exceed this.
     AtMost(f64),
-    /// This or more.
+    /// The value must reach this.
     AtLeast(f64),
 }
 
-/// One figure.
+/// One measured value with its unit, optional goal and details.
 #[derive(Clone, Debug)]
 pub struct Figure {
     name: &'static str,
     value: f64,
     unit: &'static str,
-    goal: Option<Goal>,
+    goal: Option<FigureGoal>,
     details: Map<String, Value>,
 }
 
 impl Figure {
-    /// A figure without a goal.
+    /// Creates a figure without a goal.
     #[must_use]
     pub fn new(name: &'static str, value: f64, unit: &'static str) -> Self {
         Self {
@@ -34,32 +34,32 @@ impl Figure {
         }
     }
 
-    /// What it should be.
+    /// Sets the goal.
     #[must_use]
-    pub fn goal(mut self, goal: Goal) -> Self {
+    pub fn goal(mut self, goal: FigureGoal) -> Self {
         self.goal = Some(goal);
         self
     }
 
-    /// A number that explains it: a probe, a count, a percentile.
+    /// Adds a supporting value, such as a baseline, a count or a percentile.
     #[must_use]
     pub fn detail(mut self, name: &str, value: impl Into<Value>) -> Self {
         self.details.insert(name.to_owned(), value.into());
         self
     }
 
-    /// True when the goal is met; none without a goal.
+    /// Returns whether the goal is met, or `None` if there is no goal.
     #[must_use]
     pub fn is_met(&self) -> Option<bool> {
         self.goal.map(|goal| match goal {
-            Goal::AtMost(most) => self.value <= most,
-            Goal::AtLeast(least) => self.value >= least,
+            FigureGoal::AtMost(most) => self.value <= most,
+            FigureGoal::AtLeast(least) => self.value >= least,
         })
     }
 
-    /// As part of the document.
+    /// Returns the figure as JSON for the report.
     #[must_use]
-    pub fn document(&self) -> Value {
+    pub fn to_json(&self) -> Value {
         let mut document = json!({
             "figure": self.name,
             "value": rounded(self.value),
@@ -67,8 +67,8 @@ impl Figure {
         });
         if let (Some(goal), Some(fields)) = (self.goal, document.as_object_mut()) {
             let (word, limit) = match goal {
-                Goal::AtMost(most) => ("at most", most),
-                Goal::AtLeast(least) => ("at least", least),
+                FigureGoal::AtMost(most) => ("at most", most),
+                FigureGoal::AtLeast(least) => ("at least", least),
             };
             fields.insert("goal".to_owned(), json!(format!("{word} {limit}")));
             fields.insert("ratio".to_owned(), json!(rounded(self.value / limit)));
@@ -84,7 +84,7 @@ impl Figure {
     }
 }
 
-/// Three decimals are more than a measurement holds.
+/// Rounds to three decimals, which exceeds the precision of any measurement.
 fn rounded(value: f64) -> f64 {
     (value * 1000.0).round() / 1000.0
 }
@@ -94,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_goal_is_met_on_its_own_side_only() {
+    fn goal_is_met_only_within_its_bound() {
         let check = |goal, expect| {
             assert_eq!(
                 Figure::new("x", 5.0, "s").goal(goal).is_met(),
@@ -102,10 +102,10 @@ mod tests {
                 "{goal:?}"
             );
         };
-        check(Goal::AtMost(5.0), true);
-        check(Goal::AtMost(4.9), false);
-        check(Goal::AtLeast(5.0), true);
-        check(Goal::AtLeast(5.1), false);
+        check(FigureGoal::AtMost(5.0), true);
+        check(FigureGoal::AtMost(4.9), false);
+        check(FigureGoal::AtLeast(5.0), true);
+        check(FigureGoal::AtLeast(5.1), false);
         assert_eq!(Figure::new("x", 5.0, "s").is_met(), None);
     }
 }

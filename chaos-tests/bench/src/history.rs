@@ -1,4 +1,4 @@
-//! What the past costs: bytes and processor time of the archive, and of deriving history anew while a site is served.
+//! The size and CPU cost of the archive, and the cost of reprocessing while a site is under load.
 
 use std::time::{Duration, Instant};
 
@@ -10,101 +10,101 @@ use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use super::{
-    Figure, Goal,
-    load::{Batches, send_closed, send_open},
+    Figure, FigureGoal,
+    load::{BatchGenerator, send_closed, send_open},
     probe,
-    stand::Stand,
+    fixture::NodeFixture,
 };
 
 const SITES: usize = 20;
 const BATCH: usize = 100;
-/// Batches of each site.
+/// The number of batches per site.
 const BATCHES: usize = 500;
-/// A batch for each of these while the node is measured under load: 5,000 events/s.
+/// The interval between batches while the node is measured under load (5,000 events/s).
 const PAUSE: Duration = Duration::from_millis(20);
-/// Batches of one round of that load.
+/// The number of batches in one round of that load.
 const ROUND: usize = 100;
-/// Rounds before anything is reprocessed.
+/// The number of baseline rounds before reprocessing starts.
 const ROUNDS_BEFORE: usize = 6;
-const LOOK: Duration = Duration::from_millis(50);
-const WAITING_MAX: Duration = Duration::from_secs(600);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(600);
 
-/// One run: a million events are sealed, then all of them are derived again.
+/// Archives a million events and then reprocesses all of them.
 pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let archived = [
         ("RINGTAIL_ARCHIVE", "own"),
         ("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1"),
     ];
-    let stand = Stand::start_with(&archived).await?;
+    let fixture = NodeFixture::start_with(&archived).await?;
     let domains: Vec<String> = (0..SITES)
         .map(|site| format!("site-{site}.example"))
         .collect();
-    stand.add_sites(&domains).await?;
-    fill(&stand, &domains).await?;
-    let mut figures = seal(&stand).await?;
-    figures.extend(reprocess(&stand, &domains).await?);
-    stand.end().await?;
+    fixture.add_sites(&domains).await?;
+    fill(&fixture, &domains).await?;
+    let mut figures = measure_archiving(&fixture).await?;
+    figures.extend(reprocess(&fixture, &domains).await?);
+    fixture.shut_down().await?;
     Ok(figures)
 }
 
-async fn fill(stand: &Stand, domains: &[String]) -> anyhow::Result<()> {
+async fn fill(fixture: &NodeFixture, domains: &[String]) -> anyhow::Result<()> {
     let sending = domains.iter().enumerate().map(|(site, domain)| async move {
-        let mut batches = Batches::new(site as u64);
+        let mut batches = BatchGenerator::new(site as u64);
         let batches = (0..BATCHES).map(|_| batches.next(domain, BATCH)).collect();
-        send_closed(&stand.node.grpc, &stand.token, batches).await
+        send_closed(&fixture.node.grpc, &fixture.token, batches).await
     });
     try_join_all(sending).await?;
     for domain in domains {
         let events = (BATCHES * BATCH) as u64;
-        stand.wait_for_events(domain, events).await?;
+        fixture.wait_for_events(domain, events).await?;
     }
     Ok(())
 }
 
-/// Seals everything, and weighs it.
-async fn seal(stand: &Stand) -> anyhow::Result<Vec<Figure>> {
+/// Archives all events and measures the archive's size and CPU cost.
+async fn measure_archiving(fixture: &NodeFixture) -> anyhow::Result<Vec<Figure>> {
     let events = (SITES * BATCHES * BATCH) as u64;
-    let (started, mut sealing) = (Instant::now(), Duration::ZERO);
-    let before = probe::processor_time(stand.pid()?)?;
+    let (started, mut archiving) = (Instant::now(), Duration::ZERO);
+    let before = probe::processor_time(fixture.pid()?)?;
     loop {
-        let turn = Instant::now();
-        stand
-            .ask(Method::POST, "/api/v1/archive/seal", json!({}))
+        let request_started = Instant::now();
+        fixture
+            .admin_request(Method::POST, "/api/v1/archive/seal", json!({}))
             .await?;
-        sealing += turn.elapsed();
-        let archive = stand
-            .ask(Method::GET, "/api/v1/archive", Value::Null)
+        archiving += request_started.elapsed();
+        let archive = fixture
+            .admin_request(Method::GET, "/api/v1/archive", Value::Null)
             .await?;
-        let (rows, bytes) = weigh(&archive);
+        let (rows, bytes) = archived_rows_and_bytes(&archive);
         if rows < events {
             ensure!(
-                started.elapsed() < WAITING_MAX,
-                "{rows} of {events} events are sealed"
+                started.elapsed() < WAIT_TIMEOUT,
+                "only {rows} of {events} events are archived"
             );
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
             continue;
         }
-        let processor = probe::processor_time(stand.pid()?)? - before;
+        let processor = probe::processor_time(fixture.pid()?)? - before;
         return Ok(vec![
             Figure::new(
                 "archive_bytes",
                 bytes as f64 / events as f64,
-                "bytes an event in the archive",
+                "bytes/event in the archive",
             )
             .detail("events", events),
             Figure::new(
                 "archive_cpu",
                 processor.as_secs_f64() * 1e6 / events as f64,
-                "server CPU µs/event to checkpoint and seal",
+                "server CPU µs/event to checkpoint and archive",
             )
-            .detail("sealing_s", sealing.as_secs_f64())
+            .detail("sealing_s", archiving.as_secs_f64())
             .detail("waiting_s", started.elapsed().as_secs_f64()),
         ]);
     }
 }
 
-/// Rows and bytes of the events in the archive.
-fn weigh(archive: &Value) -> (u64, u64) {
+/// Returns the rows and bytes of the events in the archive.
+fn archived_rows_and_bytes(archive: &Value) -> (u64, u64) {
     let groups = archive.get("groups").and_then(Value::as_array);
     let objects = groups.into_iter().flatten().flat_map(|group| {
         let objects = group.get("objects").and_then(Value::as_array);
@@ -120,41 +120,41 @@ fn weigh(archive: &Value) -> (u64, u64) {
     })
 }
 
-/// Derives all sites again while one of them goes on.
-async fn reprocess(stand: &Stand, domains: &[String]) -> anyhow::Result<Vec<Figure>> {
+/// Reprocesses all sites while one of them receives events.
+async fn reprocess(fixture: &NodeFixture, domains: &[String]) -> anyhow::Result<Vec<Figure>> {
     let live = domains.first().context("there are sites")?;
-    let mut load = Batches::new(SITES as u64);
+    let mut load = BatchGenerator::new(SITES as u64);
     let (mut before, mut meanwhile) = (probe::microseconds(), probe::microseconds());
-    let pid = stand.pid()?;
+    let pid = fixture.pid()?;
     let idle = probe::processor_time(pid)?;
     for _ in 0..ROUNDS_BEFORE {
-        round(stand, live, &mut load, &mut before).await?;
+        round(fixture, live, &mut load, &mut before).await?;
     }
     let started = probe::processor_time(pid)?;
-    let of_a_round = (started - idle) / ROUNDS_BEFORE as u32;
-    let begun = Instant::now();
+    let per_round = (started - idle) / ROUNDS_BEFORE as u32;
+    let started_at = Instant::now();
     for domain in domains {
         let path = format!("/api/v1/sites/{domain}/reprocess");
-        stand.ask(Method::POST, &path, json!({})).await?;
+        fixture.admin_request(Method::POST, &path, json!({})).await?;
     }
     let mut rounds = 0;
-    while !is_built(stand, domains).await? {
-        ensure!(begun.elapsed() < WAITING_MAX, "reprocessing takes too long");
-        round(stand, live, &mut load, &mut meanwhile).await?;
+    while !is_built(fixture, domains).await? {
+        ensure!(started_at.elapsed() < WAIT_TIMEOUT, "reprocessing takes too long");
+        round(fixture, live, &mut load, &mut meanwhile).await?;
         rounds += 1;
     }
-    let took = begun.elapsed();
+    let took = started_at.elapsed();
     let processor = probe::processor_time(pid)? - started;
-    let processor = processor.saturating_sub(of_a_round * rounds);
+    let processor = processor.saturating_sub(per_round * rounds);
     let events = (SITES * BATCHES * BATCH) as f64;
     let p99 = |latency: &Histogram<u64>| probe::milliseconds(latency, 0.99);
     Ok(vec![
         Figure::new(
             "reprocess",
             events / processor.as_secs_f64(),
-            "events/s a core, derived again",
+            "events/s per core, reprocessed",
         )
-        .goal(Goal::AtLeast(1_000_000.0))
+        .goal(FigureGoal::AtLeast(1_000_000.0))
         .detail("events", events)
         .detail("events_per_second", events / took.as_secs_f64())
         .detail("took_s", took.as_secs_f64()),
@@ -163,7 +163,7 @@ async fn reprocess(stand: &Stand, domains: &[String]) -> anyhow::Result<Vec<Figu
             p99(&meanwhile) / p99(&before),
             "times the p99 of acknowledgements before",
         )
-        .goal(Goal::AtMost(1.1))
+        .goal(FigureGoal::AtMost(1.1))
         .detail("before_p99_ms", p99(&before))
         .detail("meanwhile_p99_ms", p99(&meanwhile))
         .detail("before_p50_ms", probe::milliseconds(&before, 0.5))
@@ -174,21 +174,21 @@ async fn reprocess(stand: &Stand, domains: &[String]) -> anyhow::Result<Vec<Figu
 }
 
 async fn round(
-    stand: &Stand,
+    fixture: &NodeFixture,
     domain: &str,
-    load: &mut Batches,
+    load: &mut BatchGenerator,
     latency: &mut Histogram<u64>,
 ) -> anyhow::Result<()> {
     let batches = (0..ROUND).map(|_| load.next(domain, BATCH)).collect();
-    let sent = send_open(&stand.node.grpc, &stand.token, batches, PAUSE).await?;
+    let sent = send_open(&fixture.node.grpc, &fixture.token, batches, PAUSE).await?;
     latency.add(&sent.latency)?;
     Ok(())
 }
 
-async fn is_built(stand: &Stand, domains: &[String]) -> anyhow::Result<bool> {
+async fn is_built(fixture: &NodeFixture, domains: &[String]) -> anyhow::Result<bool> {
     for domain in domains {
         let path = format!("/api/v1/sites/{domain}/reprocess");
-        let state = stand.ask(Method::GET, &path, Value::Null).await?;
+        let state = fixture.admin_request(Method::GET, &path, Value::Null).await?;
         if state.pointer("/next/is_complete") != Some(&Value::Bool(true)) {
             return Ok(false);
         }

@@ -1,4 +1,4 @@
-//! Single beacons over HTTP: the server's processor time for one durable event, beside a bare echo of the same body.
+//! Server CPU time per durable HTTP beacon, compared with a bare echo of the same body.
 
 use std::{
     process::Stdio,
@@ -12,26 +12,26 @@ use tokio::{
     process::Command,
 };
 
-use super::{Figure, Goal, probe, stand::Stand};
+use super::{Figure, FigureGoal, probe, fixture::NodeFixture};
 use ringtail_harness::client::USER_AGENT;
 
-/// Browsers that send at the same time.
+/// The number of concurrent connections.
 const CONNECTIONS: usize = 64;
-/// How long each side is measured.
-const LASTING: Duration = Duration::from_secs(8);
+/// The duration of the measurement for each server.
+const DURATION: Duration = Duration::from_secs(8);
 const DOMAIN: &str = "beacon.example";
 
-/// One run on each side.
+/// Measures the node and then the echo server.
 pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
-    let stand = Stand::start().await?;
-    stand.add_sites(&[DOMAIN.to_owned()]).await?;
-    load(&stand.node.http, Duration::from_secs(1)).await?;
-    let before = stand.count(DOMAIN, "events").await?;
-    let node = sample(stand.pid()?, &stand.node.http).await?;
-    stand
+    let fixture = NodeFixture::start().await?;
+    fixture.add_sites(&[DOMAIN.to_owned()]).await?;
+    load(&fixture.node.http, Duration::from_secs(1)).await?;
+    let before = fixture.count(DOMAIN, "events").await?;
+    let node = sample(fixture.pid()?, &fixture.node.http).await?;
+    fixture
         .wait_for_events(DOMAIN, before + node.requests)
         .await?;
-    stand.end().await?;
+    fixture.shut_down().await?;
 
     let mut echo = Command::new(std::env::current_exe()?)
         .arg("--echo")
@@ -43,7 +43,7 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
     BufReader::new(stdout).read_line(&mut line).await?;
     let address = line.trim().to_owned();
     load(&address, Duration::from_secs(1)).await?;
-    let bare = sample(echo.id().context("the echo runs")?, &address).await?;
+    let bare = sample(echo.id().context("the echo server has exited")?, &address).await?;
     echo.kill().await?;
 
     Ok(vec![
@@ -52,43 +52,43 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
             node.micros() / bare.micros(),
             "times the CPU of a bare echo",
         )
-        .goal(Goal::AtMost(2.0))
+        .goal(FigureGoal::AtMost(2.0))
         .detail("server_cpu_us_per_event", node.micros())
         .detail("echo_cpu_us_per_request", bare.micros())
         .detail(
             "durable_events_per_second",
-            node.requests as f64 / LASTING.as_secs_f64(),
+            node.requests as f64 / DURATION.as_secs_f64(),
         )
         .detail(
             "echo_requests_per_second",
-            bare.requests as f64 / LASTING.as_secs_f64(),
+            bare.requests as f64 / DURATION.as_secs_f64(),
         )
         .detail("connections", CONNECTIONS),
     ])
 }
 
-struct Sample {
+struct CpuSample {
     requests: u64,
     processor: Duration,
 }
 
-impl Sample {
+impl CpuSample {
     fn micros(&self) -> f64 {
         self.processor.as_secs_f64() * 1e6 / self.requests as f64
     }
 }
 
-async fn sample(pid: u32, http: &str) -> anyhow::Result<Sample> {
+async fn sample(pid: u32, http: &str) -> anyhow::Result<CpuSample> {
     let before = probe::processor_time(pid)?;
-    let requests = load(http, LASTING).await?;
-    Ok(Sample {
+    let requests = load(http, DURATION).await?;
+    Ok(CpuSample {
         requests,
         processor: probe::processor_time(pid)? - before,
     })
 }
 
-/// Closed loop: each connection sends its next beacon when the last is answered.
-async fn load(http: &str, lasting: Duration) -> anyhow::Result<u64> {
+/// Runs a closed loop: each connection sends its next beacon when the previous one is acknowledged.
+async fn load(http: &str, duration: Duration) -> anyhow::Result<u64> {
     let client = reqwest::Client::builder()
         .pool_max_idle_per_host(CONNECTIONS)
         .build()?;
@@ -97,7 +97,7 @@ async fn load(http: &str, lasting: Duration) -> anyhow::Result<u64> {
         let (client, url) = (client.clone(), format!("http://{http}/api/event"));
         tokio::spawn(async move {
             let mut sent = 0_u64;
-            while started.elapsed() < lasting {
+            while started.elapsed() < duration {
                 let body = format!(
                     r#"{{"domain":"{DOMAIN}","name":"pageview","url":"https://{DOMAIN}/page/{}","referrer":"https://www.google.com/"}}"#,
                     (sent + browser as u64) % 200
@@ -110,7 +110,7 @@ async fn load(http: &str, lasting: Duration) -> anyhow::Result<u64> {
                     .send()
                     .await?;
                 let status = response.status();
-                ensure!(status.is_success(), "a beacon is answered {status}");
+                ensure!(status.is_success(), "a beacon failed with status {status}");
                 response.bytes().await?;
                 sent += 1;
             }

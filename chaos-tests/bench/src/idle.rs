@@ -1,42 +1,42 @@
-//! A node that has nothing to do.
+//! Resource use and startup time of an idle node.
 
 use std::time::{Duration, Instant};
 
 use tokio::time::sleep;
 
-use super::{Figure, Goal, probe, stand::Stand};
+use super::{Figure, FigureGoal, probe, fixture::NodeFixture};
 
-/// The time over which nothing happens.
-const LASTING: Duration = Duration::from_secs(10);
-/// The first moments still belong to the start.
-const SETTLING: Duration = Duration::from_secs(2);
+/// The duration of the idle measurement.
+const DURATION: Duration = Duration::from_secs(10);
+/// The time that is skipped because it still belongs to startup.
+const WARM_UP: Duration = Duration::from_secs(2);
 
-/// One run: the first start, then an idle while.
+/// Measures the first start, a restart and an idle period.
 pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
-    let stand = Stand::start().await?;
-    let first_start = stand.node.ready_after.as_secs_f64();
-    let stand = stand.restart().await?;
-    sleep(SETTLING).await;
-    let (before, started) = (probe::processor_time(stand.pid()?)?, Instant::now());
-    sleep(LASTING).await;
-    let processor = probe::processor_time(stand.pid()?)? - before;
+    let fixture = NodeFixture::start().await?;
+    let first_start = fixture.node.ready_after.as_secs_f64();
+    let fixture = fixture.restart().await?;
+    sleep(WARM_UP).await;
+    let (before, started) = (probe::processor_time(fixture.pid()?)?, Instant::now());
+    sleep(DURATION).await;
+    let processor = probe::processor_time(fixture.pid()?)? - before;
     let percent = 100.0 * processor.as_secs_f64() / started.elapsed().as_secs_f64();
     let figures = vec![
         Figure::new(
             "idle_memory",
-            probe::resident_bytes(stand.pid()?)? as f64 / 1e6,
+            probe::resident_bytes(fixture.pid()?)? as f64 / 1e6,
             "MB",
         )
-        .goal(Goal::AtMost(100.0)),
-        Figure::new("idle_cpu", percent, "% of a core").goal(Goal::AtMost(2.0)),
+        .goal(FigureGoal::AtMost(100.0)),
+        Figure::new("idle_cpu", percent, "% of a core").goal(FigureGoal::AtMost(2.0)),
         Figure::new(
             "start",
-            stand.node.ready_after.as_secs_f64(),
+            fixture.node.ready_after.as_secs_f64(),
             "s from start to ready",
         )
-        .goal(Goal::AtMost(1.0))
+        .goal(FigureGoal::AtMost(1.0))
         .detail("first_start_s", first_start),
     ];
-    stand.end().await?;
+    fixture.shut_down().await?;
     Ok(figures)
 }

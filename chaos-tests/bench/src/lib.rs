@@ -1,4 +1,4 @@
-//! Figures of speed. Each is measured on the real binary, beside a raw probe of the same machine in the same run.
+//! Benchmarks. Each runs the real binary, along with a raw baseline of the same machine in the same run.
 
 mod ack_latency;
 mod apply;
@@ -26,35 +26,35 @@ mod shop;
 mod shop_log;
 mod sql;
 mod sql_abuse;
-mod stand;
+mod fixture;
 mod visible_latency;
 mod volume;
 
 use std::{future::Future, pin::Pin};
 
 pub use echo::serve as serve_echo;
-pub use figure::{Figure, Goal};
+pub use figure::{Figure, FigureGoal};
 use nats::{kill as nats_kill, power as nats_power, stream as nats_stream};
 use ring::{
     ack as ring_ack, idle as ring_idle, kill as ring_kill, moving as ring_move,
     power as ring_power, replace as ring_replace, roll as ring_roll, stream as ring_stream,
 };
 
-type Measuring = Pin<Box<dyn Future<Output = anyhow::Result<Vec<Figure>>>>>;
+type BenchmarkFuture = Pin<Box<dyn Future<Output = anyhow::Result<Vec<Figure>>>>>;
 
-/// A measurement by its name.
-pub struct Measurement {
-    /// The name by which it is asked for.
+/// A named benchmark.
+pub struct Benchmark {
+    /// The name that selects it on the command line.
     pub name: &'static str,
-    /// False for those that take long and run only when asked for by name.
+    /// False for slow benchmarks, which run only when selected by name.
     pub is_default: bool,
-    /// Runs it.
-    pub measure: fn() -> Measuring,
+    /// Runs the benchmark.
+    pub measure: fn() -> BenchmarkFuture,
 }
 
 macro_rules! measurement {
     ($name:ident, $is_default:literal) => {
-        Measurement {
+        Benchmark {
             name: stringify!($name),
             is_default: $is_default,
             measure: || Box::pin($name::measure()),
@@ -62,8 +62,8 @@ macro_rules! measurement {
     };
 }
 
-/// All measurements, in the order in which they run.
-pub const MEASUREMENTS: [Measurement; 29] = [
+/// All benchmarks, in the order in which they run.
+pub const BENCHMARKS: [Benchmark; 29] = [
     measurement!(idle, true),
     measurement!(http_beacon, true),
     measurement!(grpc_stream, true),

@@ -1,4 +1,4 @@
-//! A gRPC client that sends prepared batches and notes when each is acknowledged.
+//! A gRPC client that sends prepared batches and records their acknowledgement latency.
 
 use std::{
     collections::HashMap,
@@ -23,13 +23,13 @@ use uuid::Uuid;
 use super::probe::{microseconds, record};
 use ringtail_harness::client::USER_AGENT;
 
-/// Batches on their way on one stream.
+/// The maximum number of unacknowledged batches on one stream.
 const IN_FLIGHT_MAX: usize = 64;
-/// Pages of a site and visitors of a site in the load.
+/// The number of distinct pages and visitors per site.
 const PAGES: u32 = 200;
 const VISITORS: u32 = 2_000;
 
-/// Chooses sites as the world does: the n-th gets 1/n of what the first gets.
+/// Chooses sites with a Zipf distribution: the n-th gets 1/n of the traffic of the first.
 pub(super) struct Zipf {
     cumulated: Vec<f64>,
     random: ChaCha8Rng,
@@ -49,19 +49,19 @@ impl Zipf {
     }
 
     pub(super) fn next(&mut self) -> usize {
-        let whole = self.cumulated.last().copied().unwrap_or_default();
-        let point = self.random.random::<f64>() * whole;
+        let total_weight = self.cumulated.last().copied().unwrap_or_default();
+        let point = self.random.random::<f64>() * total_weight;
         self.cumulated.partition_point(|sum| *sum < point)
     }
 }
 
-/// Makes batches of one site with fresh ids.
-pub(super) struct Batches {
+/// Generates single-site batches with fresh event ids.
+pub(super) struct BatchGenerator {
     random: ChaCha8Rng,
     sequence: u64,
 }
 
-impl Batches {
+impl BatchGenerator {
     pub(super) fn new(seed: u64) -> Self {
         Self {
             random: ChaCha8Rng::seed_from_u64(seed),
@@ -69,7 +69,7 @@ impl Batches {
         }
     }
 
-    /// A batch of page views, now.
+    /// Returns a batch of page views at the current time.
     pub(super) fn next(&mut self, domain: &str, size: usize) -> CollectRequest {
         self.sequence += 1;
         let events = (0..size).map(|_| {
@@ -84,7 +84,7 @@ impl Batches {
         }
     }
 
-    /// A batch in which each visitor is new.
+    /// Returns a batch in which each visitor is new.
     pub(super) fn next_visitors(
         &mut self,
         domain: &str,
@@ -118,11 +118,11 @@ fn event(random: &mut ChaCha8Rng, domain: &str, page: u32, visitor: String) -> E
     }
 }
 
-/// What a load did.
-pub(super) struct Sent {
+/// The duration and latencies of a load.
+pub(super) struct LoadResult {
     pub(super) took: Duration,
     pub(super) latency: Histogram<u64>,
-    /// Batches that wait on disk for a quorum.
+    /// The number of batches that were spooled because there was no quorum.
     pub(super) pending: u64,
 }
 
@@ -131,17 +131,17 @@ pub(super) async fn send_closed(
     grpc: &str,
     token: &str,
     batches: Vec<CollectRequest>,
-) -> anyhow::Result<Sent> {
+) -> anyhow::Result<LoadResult> {
     send(grpc, token, batches, None).await
 }
 
-/// Sends one batch each `pause`, whatever comes back; a late answer is measured from when its batch was due.
+/// Sends one batch every `pause`, regardless of acknowledgements. Latency is measured from when the batch was due.
 pub(super) async fn send_open(
     grpc: &str,
     token: &str,
     batches: Vec<CollectRequest>,
     pause: Duration,
-) -> anyhow::Result<Sent> {
+) -> anyhow::Result<LoadResult> {
     send(grpc, token, batches, Some(pause)).await
 }
 
@@ -150,7 +150,7 @@ async fn send(
     token: &str,
     batches: Vec<CollectRequest>,
     pause: Option<Duration>,
-) -> anyhow::Result<Sent> {
+) -> anyhow::Result<LoadResult> {
     let channel = Channel::from_shared(format!("http://{grpc}"))?
         .connect()
         .await?;
@@ -168,7 +168,7 @@ async fn send(
     }));
     let total = batches.len();
     let started = Instant::now();
-    let sender = tokio::spawn(feed(requests, batches, pause, due.clone(), slots.clone()));
+    let sender = tokio::spawn(send_batches(requests, batches, pause, due.clone(), slots.clone()));
     let mut acknowledgements = client.collect_stream(request).await?.into_inner();
     let mut latency = microseconds();
     let mut pending = 0;
@@ -192,14 +192,14 @@ async fn send(
         slots.add_permits(1);
     }
     sender.await??;
-    Ok(Sent {
+    Ok(LoadResult {
         took: started.elapsed(),
         latency,
         pending,
     })
 }
 
-async fn feed(
+async fn send_batches(
     requests: mpsc::Sender<CollectRequest>,
     batches: Vec<CollectRequest>,
     pause: Option<Duration>,

@@ -1,4 +1,4 @@
-//! The log alone beside the raw disk: the bench of `storage/log`.
+//! Log bandwidth compared with the raw disk, from the bench of `storage/log`.
 
 use std::path::Path;
 
@@ -6,9 +6,9 @@ use anyhow::{Context, ensure};
 use serde_json::Value;
 use tokio::process::Command;
 
-use super::{Figure, Goal};
+use super::{Figure, FigureGoal};
 
-/// One run of the crate's own bench.
+/// Runs the crate's own bench.
 pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let document = cargo_bench("ringtail-log", "log_bandwidth").await?;
     let ratio = document
@@ -17,7 +17,7 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
         .context("the bench has no ratio")?;
     Ok(vec![
         Figure::new("log", ratio, "times the raw disk's bandwidth")
-            .goal(Goal::AtLeast(0.8))
+            .goal(FigureGoal::AtLeast(0.8))
             .detail("bench", document),
     ])
 }

@@ -1,8 +1,8 @@
-//! What the mirror costs beside the same load without it, and how fast it follows once its server is back: one node, one
-//! real Cassandra on the same machine, checkpoints as in production.
+//! The cost of the mirror compared with the same load without it, and its catch-up speed after an outage. Uses one
+//! node, one real Cassandra on the same machine, and production checkpoint settings.
 //!
-//! `RINGTAIL_BENCH_MIRROR="SITES EVENTS_PER_SECOND SECONDS"` in the environment makes it another size. Few events bring no
-//! checkpoint in that time, unless `RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX` is low.
+//! Set `RINGTAIL_BENCH_MIRROR="SITES EVENTS_PER_SECOND SECONDS"` to change the size. A small load triggers no
+//! checkpoint in that time unless `RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX` is low.
 
 use std::{
     collections::BTreeMap,
@@ -19,34 +19,34 @@ use serde_json::{Value, json};
 use tokio::{process::Command, task::spawn_blocking};
 
 use super::{
-    Figure, Goal,
-    load::{Batches, Zipf, send_open},
+    Figure, FigureGoal,
+    load::{BatchGenerator, Zipf, send_open},
     probe,
-    stand::Stand,
+    fixture::NodeFixture,
 };
 
-/// Events of one site that come together.
+/// The number of events per batch, all of one site.
 const BATCH: usize = 25;
-/// Load that is prepared and sent at once; between two of these the mirror is looked at.
+/// The span of load that is prepared and sent at once. The mirror is polled between rounds.
 const ROUND: Duration = Duration::from_secs(1);
-const CAUGHT_UP_AFTER_MAX: Duration = Duration::from_secs(600);
-/// A small server's; the heap of tests does not hold the backlog.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(600);
+/// The heap of a small server. The heap used in tests cannot hold the backlog.
 const HEAP_MEGABYTES: u32 = 2_048;
 
 #[derive(Clone, Copy, Debug)]
-struct Size {
+struct LoadSize {
     sites: usize,
     events_per_second: usize,
     seconds: u64,
 }
 
-/// Two minutes of load each: without the mirror, with it, and while its server stands still.
+/// Runs two minutes of load in each phase: without the mirror, with it, and with Cassandra frozen.
 pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
-    let size = Size::wanted()?;
-    let stand = Stand::start().await?;
-    let mut load = Load::new(&stand, size).await?;
-    let alone = load.run(&stand, size.seconds).await?;
-    stand.end().await?;
+    let size = LoadSize::from_environment()?;
+    let fixture = NodeFixture::start().await?;
+    let mut load = MirrorLoad::new(&fixture, size).await?;
+    let baseline = load.run(&fixture, size.seconds).await?;
+    fixture.shut_down().await?;
 
     let options = LocalCassandraOptions {
         heap_megabytes: Some(HEAP_MEGABYTES),
@@ -58,57 +58,57 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
         .iter()
         .map(ToString::to_string)
         .collect();
-    let stand = Stand::start_with(&[("RINGTAIL_MIRROR_NODES", &format!("{nodes:?}"))]).await?;
-    make_keyspace(&stand).await?;
-    let mut load = Load::new(&stand, size).await?;
-    let mirrored = load.run(&stand, size.seconds).await?;
+    let fixture = NodeFixture::start_with(&[("RINGTAIL_MIRROR_NODES", &format!("{nodes:?}"))]).await?;
+    make_keyspace(&fixture).await?;
+    let mut load = MirrorLoad::new(&fixture, size).await?;
+    let mirrored = load.run(&fixture, size.seconds).await?;
     ensure!(
         mirrored.rows > 0,
-        "no checkpoint came in {} s: more events or a lower RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX bring some",
+        "no checkpoint was written in {} s: send more events or lower RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX",
         size.seconds
     );
-    // What a cold server has left undone is not the outage's.
-    load.catch_up(&stand, &Progress::of(&stand).await?).await?;
+    // Clear the backlog of the cold server first, so that it is not attributed to the outage.
+    load.catch_up(&fixture, &MirrorProgress::fetch(&fixture).await?).await?;
     cassandra.node(0).freeze()?;
-    // As long as before: beside minutes the seconds in which the node finds it again count little.
-    let behind = load.run(&stand, size.seconds).await?;
-    let backlog = Progress::of(&stand).await?;
+    // Use the same duration as before, so that the seconds needed to reconnect matter little.
+    let outage = load.run(&fixture, size.seconds).await?;
+    let backlog = MirrorProgress::fetch(&fixture).await?;
     cassandra.node(0).thaw()?;
     ensure!(
         backlog.lag() > 0,
-        "nothing was checkpointed while the server stood still: there is nothing to catch up"
+        "nothing was checkpointed while the server was frozen, so there is no backlog to measure"
     );
-    let caught_up = load.catch_up(&stand, &backlog).await?;
-    stand.end().await?;
-    Ok(figures(size, &alone, &mirrored, &behind, &caught_up))
+    let caught_up = load.catch_up(&fixture, &backlog).await?;
+    fixture.shut_down().await?;
+    Ok(figures(size, &baseline, &mirrored, &outage, &caught_up))
 }
 
 fn figures(
-    size: Size,
-    alone: &Driven,
-    mirrored: &Driven,
-    behind: &Driven,
-    caught_up: &CaughtUp,
+    size: LoadSize,
+    baseline: &PhaseResult,
+    mirrored: &PhaseResult,
+    outage: &PhaseResult,
+    caught_up: &CatchUpResult,
 ) -> Vec<Figure> {
-    let a_second = |count: u64| count as f64 / mirrored.took.as_secs_f64();
-    // Checkpoints come in waves: the outage counts only as far as its entries were in the backlog.
-    let share = (caught_up.entries as f64 / behind.entries as f64).min(1.0);
+    let per_second = |count: u64| count as f64 / mirrored.took.as_secs_f64();
+    // Checkpoints come in bursts, so count only the share of the outage whose entries were in the backlog.
+    let share = (caught_up.entries as f64 / outage.entries as f64).min(1.0);
     let caught_up_s = caught_up.took.as_secs_f64();
     vec![
         Figure::new(
             "checkpoint_bytes",
-            alone.write_amplification,
-            "bytes given to the store for each byte logged",
+            baseline.write_amplification,
+            "bytes written to the store per byte logged",
         )
-        .goal(Goal::AtMost(2.0))
+        .goal(FigureGoal::AtMost(2.0))
         .detail("with_the_mirror", mirrored.write_amplification),
         Figure::new(
             "mirror_writes",
-            a_second(mirrored.rows),
+            per_second(mirrored.rows),
             "rows a second written to Cassandra",
         )
-        .detail("bytes_per_second", a_second(mirrored.bytes))
-        .detail("sites_per_second", a_second(mirrored.sites_written))
+        .detail("bytes_per_second", per_second(mirrored.bytes))
+        .detail("sites_per_second", per_second(mirrored.sites_written))
         .detail(
             "bytes_per_event",
             mirrored.bytes as f64 / mirrored.events as f64,
@@ -117,34 +117,34 @@ fn figures(
         .detail("lag_entries_max", mirrored.lag_max),
         Figure::new(
             "mirror_ingest",
-            mirrored.events_per_second() / alone.events_per_second(),
+            mirrored.events_per_second() / baseline.events_per_second(),
             "times the events/s without the mirror",
         )
         .detail("wanted_events_per_second", size.events_per_second)
         .detail("events_per_second", mirrored.events_per_second())
-        .detail("events_per_second_without", alone.events_per_second())
+        .detail("events_per_second_without", baseline.events_per_second())
         .detail("ack_p99_ms", probe::milliseconds(&mirrored.latency, 0.99))
         .detail(
             "ack_p99_ms_without",
-            probe::milliseconds(&alone.latency, 0.99),
+            probe::milliseconds(&baseline.latency, 0.99),
         ),
         Figure::new(
             "mirror_cpu",
-            mirrored.cpu_per_event() - alone.cpu_per_event(),
+            mirrored.cpu_per_event() - baseline.cpu_per_event(),
             "server CPU µs/event for the mirror",
         )
         .detail("with", mirrored.cpu_per_event())
-        .detail("without", alone.cpu_per_event()),
+        .detail("without", baseline.cpu_per_event()),
         Figure::new(
             "mirror_catch_up",
-            share * behind.took.as_secs_f64() / caught_up_s,
-            "times as fast as changes came while the server stood still",
+            share * outage.took.as_secs_f64() / caught_up_s,
+            "times the rate of changes during the outage",
         )
-        .goal(Goal::AtLeast(5.0))
-        .detail("paused_s", behind.took.as_secs_f64())
+        .goal(FigureGoal::AtLeast(5.0))
+        .detail("paused_s", outage.took.as_secs_f64())
         .detail("up_after_s", caught_up.up_after.as_secs_f64())
         .detail("caught_up_s", caught_up_s)
-        .detail("entries_logged_meanwhile", behind.entries)
+        .detail("entries_logged_meanwhile", outage.entries)
         .detail("entries_behind", caught_up.entries)
         .detail("sites_written", caught_up.sites_written)
         .detail("bytes_written", caught_up.bytes)
@@ -152,17 +152,17 @@ fn figures(
             "events_per_second_catching_up",
             caught_up.events as f64 / caught_up_s,
         )
-        .detail("events_per_second_meanwhile", behind.events_per_second()),
+        .detail("events_per_second_meanwhile", outage.events_per_second()),
     ]
 }
 
-impl Size {
-    fn wanted() -> anyhow::Result<Self> {
-        let wanted = std::env::var("RINGTAIL_BENCH_MIRROR");
-        let wanted = wanted.unwrap_or_else(|_| "10000 50000 120".to_owned());
-        let numbers: Result<Vec<u32>, _> = wanted.split_whitespace().map(str::parse).collect();
+impl LoadSize {
+    fn from_environment() -> anyhow::Result<Self> {
+        let setting = std::env::var("RINGTAIL_BENCH_MIRROR");
+        let setting = setting.unwrap_or_else(|_| "10000 50000 120".to_owned());
+        let numbers: Result<Vec<u32>, _> = setting.split_whitespace().map(str::parse).collect();
         let Ok([sites, events_per_second, seconds]) = numbers.as_deref() else {
-            anyhow::bail!("RINGTAIL_BENCH_MIRROR is {wanted:?}, not three numbers");
+            anyhow::bail!("RINGTAIL_BENCH_MIRROR is {setting:?}, not three numbers");
         };
         Ok(Self {
             sites: (*sites).max(1) as usize,
@@ -172,9 +172,9 @@ impl Size {
     }
 }
 
-/// `ringtail store init` for the node's ring.
-async fn make_keyspace(stand: &Stand) -> anyhow::Result<()> {
-    let options = stand.node.options();
+/// Runs `ringtail store init` for the node's ring.
+async fn make_keyspace(fixture: &NodeFixture) -> anyhow::Result<()> {
+    let options = fixture.node.options();
     let made = Command::new(&options.binary)
         .args(["store", "init", "--replication", "1", "--data-dir"])
         .arg(&options.data_dir)
@@ -182,26 +182,26 @@ async fn make_keyspace(stand: &Stand) -> anyhow::Result<()> {
         .stdin(Stdio::null())
         .output()
         .await?;
-    let said = String::from_utf8_lossy(&made.stderr);
-    ensure!(made.status.success(), "store init: {}", said.trim());
+    let printed = String::from_utf8_lossy(&made.stderr);
+    ensure!(made.status.success(), "store init: {}", printed.trim());
     Ok(())
 }
 
-/// Batches of many sites, at one rate.
-struct Load {
-    size: Size,
-    /// Away while a round is under way.
-    source: Option<Source>,
+/// A constant-rate load over many sites.
+struct MirrorLoad {
+    size: LoadSize,
+    /// `None` while a round is in progress.
+    source: Option<BatchSource>,
     ready: Vec<CollectRequest>,
 }
 
-struct Source {
+struct BatchSource {
     domains: Vec<String>,
     choice: Zipf,
-    batches: Batches,
+    batches: BatchGenerator,
 }
 
-impl Source {
+impl BatchSource {
     fn take(&mut self, batches: usize) -> Vec<CollectRequest> {
         let batches = (0..batches).filter_map(|_| {
             let domain = self.domains.get(self.choice.next())?;
@@ -211,8 +211,8 @@ impl Source {
     }
 }
 
-/// What a load came to.
-struct Driven {
+/// The measurements of one load phase.
+struct PhaseResult {
     entries: u64,
     events: u64,
     took: Duration,
@@ -222,14 +222,14 @@ struct Driven {
     bytes: u64,
     sites_written: u64,
     lag_max: u64,
-    /// Since the node was started.
+    /// Measured since the node started.
     write_amplification: f64,
 }
 
-/// How a backlog was written while the load went on.
-struct CaughtUp {
+/// The measurements of writing a backlog while the load continues.
+struct CatchUpResult {
     entries: u64,
-    /// Until the node had found the server; a part of `took`.
+    /// The time until the node reconnected to Cassandra. It is included in `took`.
     up_after: Duration,
     took: Duration,
     events: u64,
@@ -237,7 +237,7 @@ struct CaughtUp {
     sites_written: u64,
 }
 
-impl Driven {
+impl PhaseResult {
     fn events_per_second(&self) -> f64 {
         self.events as f64 / self.took.as_secs_f64()
     }
@@ -247,17 +247,17 @@ impl Driven {
     }
 }
 
-impl Load {
-    async fn new(stand: &Stand, size: Size) -> anyhow::Result<Self> {
+impl MirrorLoad {
+    async fn new(fixture: &NodeFixture, size: LoadSize) -> anyhow::Result<Self> {
         let sites = 0..size.sites;
         let domains: Vec<String> = sites.map(|site| format!("m{site}.example")).collect();
-        stand.add_sites(&domains).await?;
-        let mut source = Source {
+        fixture.add_sites(&domains).await?;
+        let mut source = BatchSource {
             domains,
             choice: Zipf::new(size.sites, 5),
-            batches: Batches::new(5),
+            batches: BatchGenerator::new(5),
         };
-        let ready = source.take(size.round());
+        let ready = source.take(size.batches_per_round());
         Ok(Self {
             size,
             source: Some(source),
@@ -265,20 +265,20 @@ impl Load {
         })
     }
 
-    async fn run(&mut self, stand: &Stand, seconds: u64) -> anyhow::Result<Driven> {
-        let pid = stand.pid()?;
-        let [rows, bytes, sites] = written(stand).await?;
-        let applied = Progress::of(stand).await?.applied;
-        let (begun, processor) = (Instant::now(), probe::processor_time(pid)?);
+    async fn run(&mut self, fixture: &NodeFixture, seconds: u64) -> anyhow::Result<PhaseResult> {
+        let pid = fixture.pid()?;
+        let [rows, bytes, sites] = written_totals(fixture).await?;
+        let applied = MirrorProgress::fetch(fixture).await?.applied;
+        let (started_at, processor) = (Instant::now(), probe::processor_time(pid)?);
         let (mut latency, mut events, mut lag_max) = (probe::microseconds(), 0, 0);
-        while begun.elapsed() < Duration::from_secs(seconds) {
-            events += self.round(stand, &mut latency).await?;
-            lag_max = lag_max.max(Progress::of(stand).await?.lag());
+        while started_at.elapsed() < Duration::from_secs(seconds) {
+            events += self.round(fixture, &mut latency).await?;
+            lag_max = lag_max.max(MirrorProgress::fetch(fixture).await?.lag());
         }
-        let (took, processor) = (begun.elapsed(), probe::processor_time(pid)? - processor);
-        let now = written(stand).await?;
-        Ok(Driven {
-            entries: Progress::of(stand).await?.applied - applied,
+        let (took, processor) = (started_at.elapsed(), probe::processor_time(pid)? - processor);
+        let now = written_totals(fixture).await?;
+        Ok(PhaseResult {
+            entries: MirrorProgress::fetch(fixture).await?.applied - applied,
             events,
             took,
             processor,
@@ -287,30 +287,30 @@ impl Load {
             bytes: now[1] - bytes,
             sites_written: now[2] - sites,
             lag_max,
-            write_amplification: write_amplification(stand).await?,
+            write_amplification: write_amplification(fixture).await?,
         })
     }
 
-    /// Goes on until the mirror has all that was checkpointed at a moment.
-    async fn catch_up(&mut self, stand: &Stand, backlog: &Progress) -> anyhow::Result<CaughtUp> {
-        let begun = Instant::now();
-        let [_, bytes, sites] = written(stand).await?;
+    /// Continues the load until the mirror has everything that was checkpointed in `backlog`.
+    async fn catch_up(&mut self, fixture: &NodeFixture, backlog: &MirrorProgress) -> anyhow::Result<CatchUpResult> {
+        let started_at = Instant::now();
+        let [_, bytes, sites] = written_totals(fixture).await?;
         let (mut latency, mut events, mut up_after) = (probe::microseconds(), 0, None);
         let took = loop {
-            events += self.round(stand, &mut latency).await?;
-            let (progress, took) = (Progress::of(stand).await?, begun.elapsed());
+            events += self.round(fixture, &mut latency).await?;
+            let (progress, took) = (MirrorProgress::fetch(fixture).await?, started_at.elapsed());
             up_after = up_after.or(progress.is_up.then_some(took));
             if progress.has_written(backlog) {
                 break took;
             }
             ensure!(
-                took < CAUGHT_UP_AFTER_MAX,
+                took < CATCH_UP_TIMEOUT,
                 "the mirror is still {} entries behind",
                 progress.lag()
             );
         };
-        let now = written(stand).await?;
-        Ok(CaughtUp {
+        let now = written_totals(fixture).await?;
+        Ok(CatchUpResult {
             entries: backlog.lag(),
             up_after: up_after.unwrap_or(took),
             took,
@@ -320,14 +320,14 @@ impl Load {
         })
     }
 
-    /// Sends what is ready while the next of it is made; how many events that was.
-    async fn round(&mut self, stand: &Stand, latency: &mut Histogram<u64>) -> anyhow::Result<u64> {
+    /// Sends the prepared batches while generating the next ones, and returns the number of events sent.
+    async fn round(&mut self, fixture: &NodeFixture, latency: &mut Histogram<u64>) -> anyhow::Result<u64> {
         let batches = std::mem::take(&mut self.ready);
         let events = (batches.len() * BATCH) as u64;
-        let pause = ROUND / self.size.round() as u32;
-        let sending = send_open(&stand.node.grpc, &stand.token, batches, pause);
+        let pause = ROUND / self.size.batches_per_round() as u32;
+        let sending = send_open(&fixture.node.grpc, &fixture.token, batches, pause);
         let mut source = self.source.take().context("an earlier round failed")?;
-        let count = self.size.round();
+        let count = self.size.batches_per_round();
         let making = spawn_blocking(move || {
             let ready = source.take(count);
             (source, ready)
@@ -340,16 +340,16 @@ impl Load {
     }
 }
 
-impl Size {
-    /// Batches in one round.
-    const fn round(self) -> usize {
+impl LoadSize {
+    /// Returns the number of batches in one round.
+    const fn batches_per_round(self) -> usize {
         self.events_per_second * ROUND.as_secs() as usize / BATCH
     }
 }
 
-/// Rows, their bytes, and sites that the node has written to Cassandra.
-async fn written(stand: &Stand) -> anyhow::Result<[u64; 3]> {
-    let (_, text) = stand.client.get(&stand.node.http, "/metrics").await?;
+/// Returns the rows, bytes and sites that the node has written to Cassandra.
+async fn written_totals(fixture: &NodeFixture) -> anyhow::Result<[u64; 3]> {
+    let (_, text) = fixture.client.get(&fixture.node.http, "/metrics").await?;
     let value = |name: &str| {
         let line = text.lines().find(|line| line.starts_with(name));
         let value = line.and_then(|line| line.rsplit(' ').next()?.parse().ok());
@@ -362,34 +362,34 @@ async fn written(stand: &Stand) -> anyhow::Result<[u64; 3]> {
     ])
 }
 
-async fn write_amplification(stand: &Stand) -> anyhow::Result<f64> {
-    let status = stand
-        .ask(Method::GET, "/api/v1/status", Value::Null)
+async fn write_amplification(fixture: &NodeFixture) -> anyhow::Result<f64> {
+    let status = fixture
+        .admin_request(Method::GET, "/api/v1/status", Value::Null)
         .await?;
     let known = status.pointer("/node/write_amplification");
     let known = known.and_then(Value::as_f64);
     known.context("the node has logged nothing")
 }
 
-/// How far the node and its mirror are.
-struct Progress {
+/// The progress of the node and its mirror.
+struct MirrorProgress {
     is_up: bool,
-    /// Entries, over all groups.
+    /// The number of applied entries over all groups.
     applied: u64,
-    groups: BTreeMap<u64, GroupProgress>,
+    groups: BTreeMap<u64, MirrorGroupLag>,
 }
 
-struct GroupProgress {
+struct MirrorGroupLag {
     through: u64,
     lag: u64,
-    /// Its last round has failed.
+    /// Whether the group's last mirror round failed.
     is_failing: bool,
 }
 
-impl Progress {
-    async fn of(stand: &Stand) -> anyhow::Result<Self> {
-        let status = stand
-            .ask(Method::GET, "/api/v1/status", Value::Null)
+impl MirrorProgress {
+    async fn fetch(fixture: &NodeFixture) -> anyhow::Result<Self> {
+        let status = fixture
+            .admin_request(Method::GET, "/api/v1/status", Value::Null)
             .await?;
         let list = |path: &str| {
             let list = status.pointer(path).and_then(Value::as_array);
@@ -397,7 +397,7 @@ impl Progress {
         };
         let number = |group: &Value, name: &str| group.get(name).and_then(Value::as_u64);
         let groups = list("/mirror/groups").filter_map(|group| {
-            let progress = GroupProgress {
+            let progress = MirrorGroupLag {
                 through: number(group, "through")?,
                 lag: number(group, "lag")?,
                 is_failing: !group.get("failure")?.is_null(),
@@ -412,12 +412,12 @@ impl Progress {
         })
     }
 
-    /// Entries that the mirror is behind, over all groups.
+    /// Returns the mirror's lag in entries over all groups.
     fn lag(&self) -> u64 {
         self.groups.values().map(|group| group.lag).sum()
     }
 
-    /// Every group has ended a round without a failure, and has passed what was checkpointed then.
+    /// Returns whether every group's last round succeeded and covers everything that was checkpointed in `backlog`.
     fn has_written(&self, backlog: &Self) -> bool {
         backlog.groups.iter().all(|(group, then)| {
             let now = self.groups.get(group);

@@ -1,4 +1,4 @@
-//! What one client's demands do to the filtered page of another site.
+//! The effect of one demanding client on the latency of another site's filtered dashboard page.
 
 use std::sync::{
     Arc,
@@ -8,82 +8,82 @@ use std::sync::{
 use hdrhistogram::Histogram;
 
 use super::{
-    Figure, Goal,
+    Figure, FigureGoal,
     dashboard_query::{SHOP, open_page, queries},
     probe, shop_log,
-    stand::Stand,
+    fixture::NodeFixture,
 };
 
-/// Pages with and without the demands take turns, so that a drift of the machine meets both.
-const TURNS: u64 = 20;
-const TURN_PAGES: u64 = 50;
+/// Rounds with and without the demanding client alternate, so that machine drift affects both equally.
+const ROUNDS: u64 = 20;
+const ROUND_PAGES: u64 = 50;
 
-/// Tells a demanding client to end.
+/// Signals a demanding client to stop.
 #[derive(Clone, Default)]
-pub(super) struct Done(Arc<AtomicBool>);
+pub(super) struct StopSignal(Arc<AtomicBool>);
 
 /// Opens the shop's page, each time with a new filter.
-pub(super) struct Neighbour<'a> {
-    stand: &'a Stand,
+pub(super) struct NeighbourProbe<'a> {
+    fixture: &'a NodeFixture,
     opened: u64,
 }
 
-/// Microseconds of pages.
-pub(super) struct Pages {
+/// Page latencies in microseconds.
+pub(super) struct PageLatencies {
     pub(super) alone: Histogram<u64>,
-    beside: Histogram<u64>,
+    contended: Histogram<u64>,
 }
 
-impl Done {
-    pub(super) fn is_done(&self) -> bool {
+impl StopSignal {
+    pub(super) fn is_set(&self) -> bool {
         self.0.load(Relaxed)
     }
 }
 
-impl<'a> Neighbour<'a> {
-    pub(super) const fn new(stand: &'a Stand) -> Self {
-        Self { stand, opened: 0 }
+impl<'a> NeighbourProbe<'a> {
+    pub(super) const fn new(fixture: &'a NodeFixture) -> Self {
+        Self { fixture, opened: 0 }
     }
 
-    /// Opens pages alone, and while `demand` runs.
-    pub(super) async fn beside(
+    /// Measures page latency without and with `demand` running.
+    pub(super) async fn measure_during(
         &mut self,
-        mut demand: impl AsyncFnMut(Done) -> anyhow::Result<()>,
-    ) -> anyhow::Result<Pages> {
-        let (mut alone, mut beside) = (probe::microseconds(), probe::microseconds());
-        for _ in 0..TURNS {
+        mut demand: impl AsyncFnMut(StopSignal) -> anyhow::Result<()>,
+    ) -> anyhow::Result<PageLatencies> {
+        let (mut alone, mut contended) = (probe::microseconds(), probe::microseconds());
+        for _ in 0..ROUNDS {
             self.open(&mut alone).await?;
-            let done = Done::default();
+            let done = StopSignal::default();
             let opening = async {
-                let opened = self.open(&mut beside).await;
+                let opened = self.open(&mut contended).await;
                 done.0.store(true, Relaxed);
                 opened
             };
             let (opened, demanded) = tokio::join!(opening, demand(done.clone()));
             opened.and(demanded)?;
         }
-        Ok(Pages { alone, beside })
+        Ok(PageLatencies { alone, contended })
     }
 
     async fn open(&mut self, latency: &mut Histogram<u64>) -> anyhow::Result<()> {
-        for _ in 0..TURN_PAGES {
+        for _ in 0..ROUND_PAGES {
             self.opened += 1;
             let page = queries(SHOP, Some(&shop_log::filter(self.opened)));
-            probe::record(latency, open_page(self.stand, &page).await?);
+            probe::record(latency, open_page(self.fixture, &page).await?);
         }
         Ok(())
     }
 }
 
-impl Pages {
-    /// How much slower they were beside the demands.
+impl PageLatencies {
+    /// Returns the slowdown caused by the demanding client.
     pub(super) fn figure(&self, name: &'static str) -> Figure {
-        let both = |share| [&self.alone, &self.beside].map(|it| probe::milliseconds(it, share));
-        let [alone, beside] = both(0.99);
-        Figure::new(name, beside / alone, "times the p99 of a filtered page")
-            .goal(Goal::AtMost(1.2))
+        let both = |share| [&self.alone, &self.contended].map(|it| probe::milliseconds(it, share));
+        let [alone, contended] = both(0.99);
+        Figure::new(name, contended / alone, "times the p99 of a filtered page")
+            .goal(FigureGoal::AtMost(1.2))
             .detail("p50_ms_alone_and_beside", both(0.5).to_vec())
-            .detail("p99_ms_alone_and_beside", vec![alone, beside])
-            .detail("samples", self.beside.len())
+            .detail("p99_ms_alone_and_beside", vec![alone, contended])
+            .detail("samples", self.contended.len())
     }
 }

@@ -1,4 +1,4 @@
-//! What the machine and a process do: processor time, memory, the disk's sync.
+//! Measurements of the machine and of processes: CPU time, memory and disk sync latency.
 
 use std::{
     fs::{self, OpenOptions},
@@ -10,15 +10,15 @@ use std::{
 use anyhow::Context;
 use hdrhistogram::Histogram;
 
-/// Processor time that a process has used, over all its threads.
+/// Returns the CPU time that a process has used, over all its threads.
 ///
 /// # Errors
-/// When the process is gone.
+/// Fails if the process has exited.
 pub(super) fn processor_time(pid: u32) -> anyhow::Result<Duration> {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat"))?;
     let (_, fields) = stat
         .rsplit_once(')')
-        .context("a process has a name in brackets")?;
+        .context("/proc/PID/stat has no process name")?;
     let field = |number: usize| -> anyhow::Result<u64> {
         let text = fields
             .split_whitespace()
@@ -32,10 +32,10 @@ pub(super) fn processor_time(pid: u32) -> anyhow::Result<Duration> {
     Ok(Duration::from_secs_f64(ticks as f64 / per_second as f64))
 }
 
-/// Memory of a process that is in RAM, in bytes.
+/// Returns the resident memory of a process in bytes.
 ///
 /// # Errors
-/// When the process is gone.
+/// Fails if the process has exited.
 pub(super) fn resident_bytes(pid: u32) -> anyhow::Result<u64> {
     let status = fs::read_to_string(format!("/proc/{pid}/status"))?;
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
@@ -45,10 +45,10 @@ pub(super) fn resident_bytes(pid: u32) -> anyhow::Result<u64> {
     Ok(kibibytes.parse::<u64>()? * 1024)
 }
 
-/// Bytes of all files below a folder.
+/// Returns the total size of all files under a folder.
 ///
 /// # Errors
-/// When it cannot be listed.
+/// Fails if the folder cannot be listed.
 pub(super) fn folder_bytes(folder: &Path) -> anyhow::Result<u64> {
     let mut bytes = 0;
     for entry in fs::read_dir(folder)? {
@@ -63,10 +63,10 @@ pub(super) fn folder_bytes(folder: &Path) -> anyhow::Result<u64> {
     Ok(bytes)
 }
 
-/// How long the disk under a folder takes for `write(4 KiB)` and `fdatasync`, in microseconds.
+/// Measures the latency of `write(4 KiB)` plus `fdatasync` in a folder, in microseconds.
 ///
 /// # Errors
-/// When it cannot be written.
+/// Fails if the folder is not writable.
 pub(super) fn sync_latency(folder: &Path, rounds: u32) -> anyhow::Result<Histogram<u64>> {
     let path = folder.join("sync-probe");
     let mut file = OpenOptions::new().create(true).append(true).open(&path)?;
@@ -81,17 +81,17 @@ pub(super) fn sync_latency(folder: &Path, rounds: u32) -> anyhow::Result<Histogr
     Ok(latency)
 }
 
-/// A histogram of microseconds up to a minute.
+/// Creates a histogram of microseconds with a maximum of one minute.
 pub(super) fn microseconds() -> Histogram<u64> {
     Histogram::new_with_max(60_000_000, 3).expect("the bounds are in order")
 }
 
-/// Notes a duration; what is longer than the histogram counts as its longest.
+/// Records a duration, clamped to the histogram's maximum.
 pub(super) fn record(histogram: &mut Histogram<u64>, took: Duration) {
     histogram.saturating_record(u64::try_from(took.as_micros()).unwrap_or(u64::MAX));
 }
 
-/// A percentile in milliseconds.
+/// Returns a quantile in milliseconds.
 pub(super) fn milliseconds(histogram: &Histogram<u64>, quantile: f64) -> f64 {
     histogram.value_at_quantile(quantile) as f64 / 1000.0
 }

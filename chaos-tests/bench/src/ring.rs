@@ -1,4 +1,4 @@
-//! Figures of a ring of real processes on loopback.
+//! Benchmarks of a ring of real processes on loopback.
 
 pub(super) mod ack;
 pub(super) mod idle;
@@ -10,5 +10,5 @@ pub(super) mod roll;
 pub(super) mod stream;
 
 mod beacons;
-mod paced;
-mod stand;
+mod fixed_rate;
+mod fixture;

@@ -1,18 +1,18 @@
-//! Filtered questions about a month of one large site, beside DuckDB: the bench of `node/analytics`.
+//! Filtered queries over a month of one large site compared with DuckDB, from the bench of `node/analytics`.
 
 use anyhow::Context;
 use serde_json::Value;
 
-use super::{Figure, Goal, log::cargo_bench};
+use super::{Figure, FigureGoal, log::cargo_bench};
 
-/// One run of the crate's own bench.
+/// Runs the crate's own bench.
 pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let document = cargo_bench("ringtail-analytics", "scan").await?;
-    let questions = document
+    let queries = document
         .get("ms_on_1_and_2_threads")
         .and_then(Value::as_object);
     let (mut slowest, mut ratio) = (0.0_f64, 0.0_f64);
-    for (name, times) in questions.context("the bench has no times")? {
+    for (name, times) in queries.context("the bench has no times")? {
         let ours = times.get(1).and_then(Value::as_f64);
         let ours = ours.with_context(|| format!("{name} has no time on two threads"))?;
         let peer = document
@@ -22,10 +22,10 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
         ratio = peer.map_or(ratio, |peer| ratio.max(ours / peer));
     }
     Ok(vec![
-        Figure::new("scan", slowest, "ms, the slowest question")
-            .goal(Goal::AtMost(500.0))
+        Figure::new("scan", slowest, "ms, slowest query")
+            .goal(FigureGoal::AtMost(500.0))
             .detail("bench", document),
-        Figure::new("scan_beside_duckdb", ratio, "times its time, at worst")
-            .goal(Goal::AtMost(1.0)),
+        Figure::new("scan_beside_duckdb", ratio, "times DuckDB's time, worst case")
+            .goal(FigureGoal::AtMost(1.0)),
     ])
 }

@@ -1,11 +1,11 @@
-//! What a month of one large site costs: the bench of `node/analytics`.
+//! The cost of a month of one large site, from the bench of `node/analytics`.
 
 use anyhow::Context;
 use serde_json::Value;
 
 use super::{Figure, log::cargo_bench};
 
-/// One run of the crate's own bench.
+/// Runs the crate's own bench.
 pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let document = cargo_bench("ringtail-analytics", "shop").await?;
     let figures = [

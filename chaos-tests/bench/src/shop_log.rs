@@ -15,7 +15,7 @@ const VISITS: i64 = 100_000;
 const VISITORS: u32 = 60_000;
 const PAGES: u64 = 200;
 const DAYS: i64 = 30;
-/// Of each visit, half a minute apart.
+/// Page views per visit, half a minute apart.
 const VIEWS: i64 = 3;
 
 pub(super) const SOURCES: [&str; 5] = [
@@ -33,7 +33,7 @@ pub(super) const AGENTS: [&str; 4] = [
     "Mozilla/5.0 (Linux; Android 10; K) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/131.0.0.0 Mobile Safari/537.36",
 ];
 
-/// Writes it, oldest first.
+/// Writes the log, oldest line first.
 pub(super) fn write(path: &Path) -> anyhow::Result<()> {
     let mut random = ChaCha8Rng::seed_from_u64(1);
     let end = Timestamp::now();
@@ -42,9 +42,9 @@ pub(super) fn write(path: &Path) -> anyhow::Result<()> {
     for visit in 0..VISITS {
         let visitor = random.random_range(0..VISITORS);
         let source = SOURCES.choose(&mut random).copied().unwrap_or("-");
-        let begun = end - apart * i32::try_from(VISITS - visit)?;
+        let started_at = end - apart * i32::try_from(VISITS - visit)?;
         for view in 0..VIEWS {
-            let at = begun + SignedDuration::from_secs(30 * view);
+            let at = started_at + SignedDuration::from_secs(30 * view);
             let page = random.random_range(0..PAGES);
             let source = if view == 0 { source } else { "-" };
             views.push((at, visitor, page, source));
@@ -64,14 +64,14 @@ pub(super) fn write(path: &Path) -> anyhow::Result<()> {
     Ok(log.flush()?)
 }
 
-/// Another filter for each number: by a page, and by what the whole visit was.
+/// Returns a distinct filter for each number, combining a page condition and a visit condition.
 pub(super) fn filter(number: u64) -> Value {
     let pages = [format!("/page/{}", number % PAGES), format!("/{number}")];
-    let of_page = json!(["is", "event:page", pages]);
-    let of_visit = match number % 3 {
+    let page_filter = json!(["is", "event:page", pages]);
+    let visit_filter = match number % 3 {
         0 => json!(["is", "visit:device", ["Mobile"]]),
         1 => json!(["is", "visit:source", ["Google", "Bing"]]),
         _ => json!(["is_not", "visit:browser", ["Firefox"]]),
     };
-    json!(["or", [of_page, of_visit]])
+    json!(["or", [page_filter, visit_filter]])
 }

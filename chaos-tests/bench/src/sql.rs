@@ -1,5 +1,5 @@
-//! SQL over ten million events of a thousand sites, beside DuckDB on the same files; and what abuse of it does to
-//! another site's dashboard.
+//! SQL over ten million events of a thousand sites compared with DuckDB on the same files, and the effect of abusive
+//! SQL clients on another site's dashboard.
 
 use std::{
     fs::{self, File},
@@ -17,31 +17,31 @@ use tokio::process::Command;
 use tokio_postgres::Config;
 
 use super::{
-    Figure, Goal,
+    Figure, FigureGoal,
     dashboard_query::SHOP,
     import::import,
     load::Zipf,
-    neighbour::Neighbour,
+    neighbour::NeighbourProbe,
     shop_log::{self, AGENTS, SOURCES},
-    sql_abuse::Abuse,
-    stand::Stand,
+    sql_abuse::SqlAbuse,
+    fixture::NodeFixture,
 };
 
 const SITES: u32 = 1_000;
 const EVENTS: f64 = 10e6;
 const SECONDS: i64 = 7 * 86_400;
-/// The history ends so long ago that all of its visits are in the archive.
+/// The history ends this long ago, so that all its visits are in the archive.
 const AGE_SECONDS: i64 = 4 * 86_400;
 const PAGES: usize = 2_000;
 const IMPORTS_AT_ONCE: usize = 3;
 
-/// One run.
+/// Runs the benchmark.
 pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
-    let stand = Stand::start().await?;
-    fill(&stand).await?;
-    let asked = ask(&stand).await?;
+    let fixture = NodeFixture::start().await?;
+    fill(&fixture).await?;
+    let timings = run_python_bench(&fixture).await?;
     let number = |name: &str| {
-        asked
+        timings
             .get(name)
             .and_then(Value::as_f64)
             .context(name.to_owned())
@@ -49,63 +49,63 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let times = "times DuckDB's time";
     let mut figures = vec![
         Figure::new("sql", number("all_sites")?, times)
-            .goal(Goal::AtMost(1.3))
-            .detail("bench", asked.clone()),
-        Figure::new("sql_of_a_site", number("one_site")?, times).goal(Goal::AtMost(1.0)),
-        Figure::new("sql_series", number("series_ms")?, "ms, median").goal(Goal::AtMost(20.0)),
+            .goal(FigureGoal::AtMost(1.3))
+            .detail("bench", timings.clone()),
+        Figure::new("sql_of_a_site", number("one_site")?, times).goal(FigureGoal::AtMost(1.0)),
+        Figure::new("sql_series", number("series_ms")?, "ms, median").goal(FigureGoal::AtMost(20.0)),
         Figure::new(
             "sql_frame",
             number("frame_seconds")?,
             "s for a million events",
         )
-        .goal(Goal::AtMost(2.0)),
+        .goal(FigureGoal::AtMost(2.0)),
     ];
     let (mut neighbour, node) = (
-        Neighbour::new(&stand),
-        connection(&stand)?.parse::<Config>()?,
+        NeighbourProbe::new(&fixture),
+        connection(&fixture)?.parse::<Config>()?,
     );
-    for (abuse, name) in Abuse::ALL {
-        let pages = neighbour.beside(async |done| abuse.run(node.clone(), done).await);
+    for (abuse, name) in SqlAbuse::ALL {
+        let pages = neighbour.measure_during(async |done| abuse.run(node.clone(), done).await);
         figures.push(pages.await?.figure(name));
     }
-    stand.end().await?;
+    fixture.shut_down().await?;
     Ok(figures)
 }
 
-/// Sites by Zipf, and the shop; all of it archived.
-async fn fill(stand: &Stand) -> anyhow::Result<()> {
+/// Imports Zipf-distributed sites and the shop, and archives everything.
+async fn fill(fixture: &NodeFixture) -> anyhow::Result<()> {
     let domains: Vec<String> = (1..=SITES)
         .map(|rank| format!("site-{rank}.example"))
         .collect();
-    stand
+    fixture
         .add_sites(&[domains.as_slice(), &[SHOP.to_owned()]].concat())
         .await?;
     let weights: f64 = (1..=SITES).map(|rank| 1.0 / f64::from(rank)).sum();
     let importing = (1..=SITES).zip(&domains).map(async |(rank, domain)| {
-        let log = stand.folder.path().join(domain);
+        let log = fixture.folder.path().join(domain);
         write(&log, rank, (EVENTS / weights / f64::from(rank)) as usize)?;
-        import(stand, domain, &log).await?;
+        import(fixture, domain, &log).await?;
         anyhow::Ok(fs::remove_file(log)?)
     });
     stream::iter(importing)
         .buffer_unordered(IMPORTS_AT_ONCE)
         .try_collect::<()>()
         .await?;
-    let log = stand.folder.path().join(SHOP);
+    let log = fixture.folder.path().join(SHOP);
     shop_log::write(&log)?;
-    import(stand, SHOP, &log).await?;
-    stand.node.command_json(&["archive", "seal"]).await.map(drop)
+    import(fixture, SHOP, &log).await?;
+    fixture.node.command_json(&["archive", "seal"]).await.map(drop)
 }
 
-/// The access log of a site: visits of one to nine page views, pages by Zipf.
+/// Writes the access log of a site: visits of one to nine page views, with Zipf-distributed pages.
 fn write(path: &Path, rank: u32, events: usize) -> anyhow::Result<()> {
     let mut random = ChaCha8Rng::seed_from_u64(rank.into());
     let mut pages = Zipf::new(PAGES, rank.into());
     let first = Timestamp::now().as_second() - AGE_SECONDS - SECONDS;
     let (mut log, mut written) = (BufWriter::new(File::create(path)?), 0);
     while written < events {
-        let begun = first + SECONDS * written as i64 / events as i64;
-        let minute = Timestamp::from_second(begun)?.to_zoned(TimeZone::UTC);
+        let started_at = first + SECONDS * written as i64 / events as i64;
+        let minute = Timestamp::from_second(started_at)?.to_zoned(TimeZone::UTC);
         let minute = minute.strftime("%d/%b/%Y:%H:%M").to_string();
         let [network, high, middle, low] = random.random::<[u8; 4]>();
         let address = format!("{}.{high}.{middle}.{low}", 77 + network % 16);
@@ -123,38 +123,38 @@ fn write(path: &Path, rank: u32, events: usize) -> anyhow::Result<()> {
     Ok(log.flush()?)
 }
 
-fn connection(stand: &Stand) -> anyhow::Result<String> {
-    let address = stand
+fn connection(fixture: &NodeFixture) -> anyhow::Result<String> {
+    let address = fixture
         .node
         .postgres
         .as_ref()
         .context("the binary has no SQL")?;
     Ok(format!(
         "postgresql://bench:{}@{address}/ringtail",
-        stand.token.trim()
+        fixture.token.trim()
     ))
 }
 
-/// The times of the questions, from Python.
-async fn ask(stand: &Stand) -> anyhow::Result<Value> {
+/// Runs the queries from Python and returns their times.
+async fn run_python_bench(fixture: &NodeFixture) -> anyhow::Result<Value> {
     let binary = ringtail_harness::process::binary()?;
     let listed = Command::new(&binary)
         .args(["archive", "ls", "--paths", "--data-dir"])
-        .arg(stand.folder.path().join("data"))
+        .arg(fixture.folder.path().join("data"))
         .output()
         .await?;
-    fs::write(stand.folder.path().join("archive.paths"), listed.stdout)?;
-    let asked = Command::new("python3")
+    fs::write(fixture.folder.path().join("archive.paths"), listed.stdout)?;
+    let timings = Command::new("python3")
         .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/src/sql.py"))
         .arg(binary.with_file_name("sql-bench"))
-        .args([connection(stand)?, stand.node.grpc.clone()])
-        .current_dir(stand.folder.path())
+        .args([connection(fixture)?, fixture.node.grpc.clone()])
+        .current_dir(fixture.folder.path())
         .output()
         .await?;
     ensure!(
-        asked.status.success(),
+        timings.status.success(),
         "{}",
-        String::from_utf8_lossy(&asked.stderr)
+        String::from_utf8_lossy(&timings.stderr)
     );
-    Ok(serde_json::from_slice(&asked.stdout)?)
+    Ok(serde_json::from_slice(&timings.stdout)?)
 }

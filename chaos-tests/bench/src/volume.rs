@@ -1,7 +1,8 @@
-//! A small disk of its own whose unsynced bytes can be dropped, as a power cut drops them: an ext4 file system in a file.
+//! A small ext4 file system in an image file, whose unsynced bytes can be dropped to simulate a power failure.
 //!
-//! What the file system has not written to the file yet (no `fsync`, no writeback) is only in memory. A copy of the file,
-//! taken at the moment of the cut, is what a disk would hold; it is mounted in the place of the original.
+//! Data that the file system has not yet written to the image (no `fsync`, no writeback) is only in memory. A copy of
+//! the image taken at the moment of the failure has the contents that a disk would have, and is mounted in place of the
+//! original.
 
 use std::{
     fs::{self, File},
@@ -13,18 +14,18 @@ use anyhow::{Context, bail};
 
 const BYTES: u64 = 512 << 20;
 
-/// A mounted file.
-pub(super) struct Volume {
+/// A mounted image file.
+pub(super) struct LoopVolume {
     image: PathBuf,
     mount: PathBuf,
 }
 
-impl Volume {
-    /// Makes and mounts one below a folder.
+impl LoopVolume {
+    /// Creates and mounts a volume under a folder.
     ///
     /// # Errors
-    /// Where we may not mount.
-    pub(super) fn make(folder: &Path, name: &str) -> anyhow::Result<Self> {
+    /// Fails if mounting is not permitted.
+    pub(super) fn create(folder: &Path, name: &str) -> anyhow::Result<Self> {
         let folder = std::path::absolute(folder)?;
         let volume = Self {
             image: folder.join(format!("{name}.image")),
@@ -37,32 +38,33 @@ impl Volume {
         Ok(volume)
     }
 
-    /// Where its files are.
+    /// Returns the mount point.
     pub(super) fn path(&self) -> &Path {
         &self.mount
     }
 
-    /// Goes back to what was written to the disk. Nobody may have a file open there.
+    /// Reverts the volume to the data that reached the disk. No file on it may be open.
     ///
     /// # Errors
-    /// When it cannot be mounted again.
+    /// Fails if it cannot be mounted again.
     pub(super) fn drop_unsynced(&self) -> anyhow::Result<()> {
-        let cut = self.image.with_extension("cut");
-        run("cp", &["--sparse=always"], &[&self.image, &cut])?;
+        let copy = self.image.with_extension("cut");
+        run("cp", &["--sparse=always"], &[&self.image, &copy])?;
         run("umount", &[], &[&self.mount])?;
-        fs::rename(cut, &self.image)?;
+        fs::rename(copy, &self.image)?;
         self.mount()
     }
 
     fn mount(&self) -> anyhow::Result<()> {
         run("mount", &["-o", "loop"], &[&self.image, &self.mount])
-            .context("the figure needs root and loop devices")
+            .context("this benchmark needs root and loop devices")
     }
 }
 
-impl Drop for Volume {
+impl Drop for LoopVolume {
     fn drop(&mut self) {
-        // It is mounted unless mounting failed. Lazily: after a failure a process may still end.
+        // The volume is mounted unless mounting failed. Unmount lazily, because after a failure a process may still be
+        // exiting.
         let _ = run("umount", &["--lazy"], &[&self.mount]);
     }
 }
@@ -72,8 +74,8 @@ fn run(program: &str, options: &[&str], paths: &[&Path]) -> anyhow::Result<()> {
     let output = command.args(options).args(paths).output();
     let output = output.with_context(|| format!("cannot start {program}"))?;
     if !output.status.success() {
-        let said = String::from_utf8_lossy(&output.stderr);
-        bail!("{program}: {}", said.trim());
+        let printed = String::from_utf8_lossy(&output.stderr);
+        bail!("{program}: {}", printed.trim());
     }
     Ok(())
 }

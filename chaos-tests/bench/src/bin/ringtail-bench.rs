@@ -1,23 +1,23 @@
-//! Measures the figures of speed and prints them as one JSON document; progress goes to stderr.
+//! Runs the benchmarks and prints the results as one JSON document. Progress goes to stderr.
 
 #![allow(
     clippy::print_stdout,
     clippy::print_stderr,
-    reason = "a command line tool speaks to its terminal"
+    reason = "a command-line tool prints to its terminal"
 )]
 
 use std::{fs, process::ExitCode};
 
 use anyhow::bail;
 use clap::Parser;
-use ringtail_bench::{Figure, MEASUREMENTS, Measurement, serve_echo};
+use ringtail_bench::{Figure, BENCHMARKS, Benchmark, serve_echo};
 use serde_json::{Value, json};
 
 #[derive(Parser)]
 struct Arguments {
-    /// Names of the measurements; all that do not take very long when none is given.
+    /// Benchmarks to run. The default is all except the slow ones.
     figures: Vec<String>,
-    /// Serves as the bare peer of the beacon figure instead.
+    /// Run as the echo server for the beacon benchmark instead.
     #[arg(long, hide = true)]
     echo: bool,
 }
@@ -34,22 +34,22 @@ fn main() -> anyhow::Result<ExitCode> {
     runtime.block_on(measure(chosen(&arguments.figures)?))
 }
 
-fn chosen(names: &[String]) -> anyhow::Result<Vec<&'static Measurement>> {
+fn chosen(names: &[String]) -> anyhow::Result<Vec<&'static Benchmark>> {
     if names.is_empty() {
-        return Ok(MEASUREMENTS
+        return Ok(BENCHMARKS
             .iter()
             .filter(|measurement| measurement.is_default)
             .collect());
     }
     let mut chosen = Vec::new();
     for name in names {
-        let Some(found) = MEASUREMENTS
+        let Some(found) = BENCHMARKS
             .iter()
             .find(|measurement| measurement.name == name)
         else {
-            let known: Vec<&str> = MEASUREMENTS.iter().map(|known| known.name).collect();
+            let known: Vec<&str> = BENCHMARKS.iter().map(|known| known.name).collect();
             bail!(
-                "no measurement is called {name}; there are {}",
+                "unknown benchmark {name}; available: {}",
                 known.join(", ")
             );
         };
@@ -58,14 +58,14 @@ fn chosen(names: &[String]) -> anyhow::Result<Vec<&'static Measurement>> {
     Ok(chosen)
 }
 
-async fn measure(chosen: Vec<&Measurement>) -> anyhow::Result<ExitCode> {
+async fn measure(chosen: Vec<&Benchmark>) -> anyhow::Result<ExitCode> {
     let mut figures: Vec<Value> = Vec::new();
     let mut failures: Vec<Value> = Vec::new();
     for measurement in chosen {
         eprintln!("measuring {} …", measurement.name);
         match (measurement.measure)().await {
             Ok(measured) => {
-                let documents: Vec<Value> = measured.iter().map(Figure::document).collect();
+                let documents: Vec<Value> = measured.iter().map(Figure::to_json).collect();
                 for document in &documents {
                     eprintln!("  {document}");
                 }

@@ -1,35 +1,35 @@
-//! The leader of the stream is killed again and again: the time until the stream acknowledges again.
+//! The time until the stream acknowledges again after its leader is killed, over several kills.
 
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
 use tokio::{task::JoinSet, time::interval};
 
-use super::servers::{STREAM, Servers, Sync, can_always_sync, connect};
+use super::servers::{STREAM, NatsCluster, NatsSyncMode, can_always_sync, connect};
 use crate::Figure;
 
 const KILLS: usize = 5;
-/// Between two messages: as exactly the gap can be told.
+/// The interval between messages, which is the resolution of the measurement.
 const PAUSE: Duration = Duration::from_millis(20);
-/// A stream that is silent for longer is an error.
-const SILENT_MAX: Duration = Duration::from_secs(60);
+/// The benchmark fails if the stream is unavailable for longer.
+const UNAVAILABLE_MAX: Duration = Duration::from_secs(60);
 
-/// One run.
+/// Runs the benchmark.
 pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let sync = match can_always_sync().await? {
-        true => Sync::Always,
-        false => Sync::Default,
+        true => NatsSyncMode::Always,
+        false => NatsSyncMode::Default,
     };
-    let mut servers = Servers::start(sync).await?;
+    let mut servers = NatsCluster::start(sync).await?;
     let mut gaps = Vec::new();
     for _ in 0..KILLS {
         let leader = servers.leader().await?;
         let killed = servers.kill(leader).await?;
-        gaps.push(until_acknowledged(&servers, killed).await?.as_secs_f64());
-        servers.start_again(leader).await?;
-        servers.until_whole().await?;
+        gaps.push(wait_for_acknowledgement(&servers, killed).await?.as_secs_f64());
+        servers.restart(leader).await?;
+        servers.wait_until_healthy().await?;
     }
-    servers.end().await?;
+    servers.shut_down().await?;
     gaps.sort_by(f64::total_cmp);
     let median = gaps.get(gaps.len() / 2).copied().unwrap_or_default();
     let longest = gaps.last().copied().unwrap_or_default();
@@ -49,13 +49,13 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     ])
 }
 
-/// From the kill to the first acknowledgement of a message that was sent after it.
-async fn until_acknowledged(servers: &Servers, killed: Instant) -> anyhow::Result<Duration> {
+/// Returns the time from the kill to the first acknowledgement of a message sent after it.
+async fn wait_for_acknowledgement(servers: &NatsCluster, killed: Instant) -> anyhow::Result<Duration> {
     let up = servers.up();
     let stream = connect(up.first().context("a server is up")?).await?;
     let mut ticks = interval(PAUSE);
     let mut acknowledged = JoinSet::new();
-    while killed.elapsed() < SILENT_MAX {
+    while killed.elapsed() < UNAVAILABLE_MAX {
         tokio::select! {
             _ = ticks.tick() => {
                 let acknowledgement = stream.publish(STREAM, "after the kill".into()).await?;
@@ -64,5 +64,5 @@ async fn until_acknowledged(servers: &Servers, killed: Instant) -> anyhow::Resul
             Some(Ok(true)) = acknowledged.join_next() => return Ok(killed.elapsed()),
         }
     }
-    bail!("the stream acknowledges nothing")
+    bail!("the stream did not acknowledge any message")
 }

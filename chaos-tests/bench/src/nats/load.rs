@@ -1,4 +1,4 @@
-//! Publishes messages and notes when each is acknowledged by a majority.
+//! Publishes messages and records when a majority acknowledges each.
 
 use std::{
     sync::Arc,
@@ -16,23 +16,23 @@ use tokio::{
 use super::servers::{STREAM, connect};
 use crate::probe::{microseconds, record};
 
-/// Messages on their way on one connection.
+/// The maximum number of unacknowledged messages on one connection.
 const IN_FLIGHT_MAX: usize = 512;
 
-/// What a load did.
-pub(super) struct Sent {
+/// The message count, duration and latencies of a load.
+pub(super) struct NatsLoadResult {
     pub(super) messages: u64,
     pub(super) took: Duration,
     pub(super) latency: Histogram<u64>,
 }
 
-/// Sends for a while: as fast as acknowledgements come back, or one message each `pause`.
+/// Sends for `duration`, either as fast as acknowledgements return or one message every `pause`.
 pub(super) async fn send(
     address: String,
     payload: Bytes,
-    lasting: Duration,
+    duration: Duration,
     pause: Option<Duration>,
-) -> anyhow::Result<Sent> {
+) -> anyhow::Result<NatsLoadResult> {
     let stream = connect(&address).await?;
     let slots = Arc::new(Semaphore::new(IN_FLIGHT_MAX));
     let mut ticks = pause.map(|pause| {
@@ -42,7 +42,7 @@ pub(super) async fn send(
     });
     let mut acknowledged = JoinSet::new();
     let started = Instant::now();
-    while started.elapsed() < lasting {
+    while started.elapsed() < duration {
         let (slot, due) = match &mut ticks {
             Some(ticks) => (None, ticks.tick().await.into_std()),
             None => (Some(slots.clone().acquire_owned().await?), Instant::now()),
@@ -58,7 +58,7 @@ pub(super) async fn send(
     while let Some(took) = acknowledged.join_next().await {
         record(&mut latency, took??);
     }
-    Ok(Sent {
+    Ok(NatsLoadResult {
         messages: latency.len(),
         took: started.elapsed(),
         latency,

@@ -1,4 +1,4 @@
-//! Three NATS servers that are a cluster, and the stream.
+//! A cluster of three NATS servers with one stream.
 
 use std::{
     fmt::Write as _,
@@ -22,51 +22,51 @@ use tokio::{
 
 use crate::probe;
 
-/// The stream and its only subject.
+/// The name of the stream and of its only subject.
 pub(super) const STREAM: &str = "events";
 const SERVERS: usize = 3;
-const LOOK: Duration = Duration::from_millis(20);
-/// Whatever is awaited comes sooner or not at all.
-const WAITING_MAX: Duration = Duration::from_secs(60);
-/// Longer than any answer takes.
-const ANSWER_AFTER_MAX: Duration = Duration::from_secs(10);
-/// Work left over from a load uses more than this part of one core.
-const REST_CORES: f64 = 0.12;
-/// Over this long the rest is measured.
-const REST: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// The maximum time to wait for a condition.
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
+/// Longer than any response takes.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
+/// The servers count as idle below this fraction of one core.
+const IDLE_CORES_MAX: f64 = 0.12;
+/// The window over which idleness is measured.
+const IDLE_WINDOW: Duration = Duration::from_millis(500);
 
 /// When a server syncs its files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Sync {
+pub(super) enum NatsSyncMode {
     /// Before it acknowledges.
     Always,
-    /// As it comes: every two minutes.
+    /// The server's default: every two minutes.
     Default,
 }
 
-/// The cluster.
-pub(super) struct Servers {
+/// The running cluster.
+pub(super) struct NatsCluster {
     pub(super) folder: TempDir,
     addresses: Vec<String>,
     children: Vec<Option<Child>>,
 }
 
-/// The program, and what it says of itself.
+/// Returns the path and version of the server binary.
 pub(super) async fn program() -> anyhow::Result<(PathBuf, String)> {
     let program = std::env::var_os("RINGTAIL_NATS_SERVER");
     let program = PathBuf::from(program.unwrap_or_else(|| "nats-server".into()));
-    let said = Command::new(&program).arg("--version").output().await;
-    let said = said.with_context(|| {
+    let printed = Command::new(&program).arg("--version").output().await;
+    let printed = printed.with_context(|| {
         format!(
             "{} does not start; on Debian: apt-get install nats-server",
             program.display()
         )
     })?;
-    let version = String::from_utf8_lossy(&said.stdout).trim().to_owned();
+    let version = String::from_utf8_lossy(&printed.stdout).trim().to_owned();
     Ok((program, version))
 }
 
-/// True when the program knows how to sync each message.
+/// Returns whether the server supports syncing every message.
 pub(super) async fn can_always_sync() -> anyhow::Result<bool> {
     let folder = tempfile::tempdir()?;
     let configuration = folder.path().join("server.conf");
@@ -80,21 +80,21 @@ pub(super) async fn can_always_sync() -> anyhow::Result<bool> {
     Ok(checked.status.success())
 }
 
-impl Servers {
-    /// Starts three servers with fresh data in the current folder's file system, and makes the stream.
-    pub(super) async fn start(sync: Sync) -> anyhow::Result<Self> {
+impl NatsCluster {
+    /// Starts three servers with fresh data on the current directory's file system, and creates the stream.
+    pub(super) async fn start(sync: NatsSyncMode) -> anyhow::Result<Self> {
         let folder = tempfile::tempdir_in(".")?;
         let stores = (0..SERVERS).map(|number| folder.path().join(format!("n{number}")));
         let stores = stores.collect();
         Self::start_all(folder, stores, sync).await
     }
 
-    /// The same with the data of each server where it is said.
-    pub(super) async fn start_in(stores: Vec<PathBuf>, sync: Sync) -> anyhow::Result<Self> {
+    /// Like `start`, with the given data directory for each server.
+    pub(super) async fn start_in(stores: Vec<PathBuf>, sync: NatsSyncMode) -> anyhow::Result<Self> {
         Self::start_all(tempfile::tempdir_in(".")?, stores, sync).await
     }
 
-    async fn start_all(folder: TempDir, stores: Vec<PathBuf>, sync: Sync) -> anyhow::Result<Self> {
+    async fn start_all(folder: TempDir, stores: Vec<PathBuf>, sync: NatsSyncMode) -> anyhow::Result<Self> {
         let (addresses, routes) = (free_addresses()?, free_addresses()?);
         let each = addresses.iter().zip(&routes).zip(stores);
         for (number, ((address, route), store)) in each.enumerate() {
@@ -110,17 +110,17 @@ impl Servers {
         };
         for number in 0..SERVERS {
             servers.children.push(None);
-            servers.start_again(number).await?;
+            servers.restart(number).await?;
         }
         servers.make_stream().await?;
-        servers.until_whole().await?;
+        servers.wait_until_healthy().await?;
         Ok(servers)
     }
 
     /// Starts a server that is down.
-    pub(super) async fn start_again(&mut self, number: usize) -> anyhow::Result<()> {
+    pub(super) async fn restart(&mut self, number: usize) -> anyhow::Result<()> {
         let folder = self.folder.path();
-        let words = File::options()
+        let log_file = File::options()
             .create(true)
             .append(true)
             .open(folder.join(format!("n{number}.stderr")))?;
@@ -128,17 +128,17 @@ impl Servers {
             .arg("-c")
             .arg(folder.join(format!("n{number}.conf")))
             .stdin(Stdio::null())
-            .stdout(words.try_clone()?)
-            .stderr(words)
+            .stdout(log_file.try_clone()?)
+            .stderr(log_file)
             .kill_on_drop(true)
             .spawn()?;
-        if let Some(place) = self.children.get_mut(number) {
-            *place = Some(child);
+        if let Some(child_slot) = self.children.get_mut(number) {
+            *child_slot = Some(child);
         }
         Ok(())
     }
 
-    /// SIGKILL; the moment just before.
+    /// Kills a server with SIGKILL and returns the instant just before.
     pub(super) async fn kill(&mut self, number: usize) -> anyhow::Result<Instant> {
         let child = self.children.get_mut(number).and_then(Option::take);
         let mut child = child.with_context(|| format!("server {number} is down"))?;
@@ -147,7 +147,7 @@ impl Servers {
         Ok(moment)
     }
 
-    /// Addresses of the servers that are up.
+    /// Returns the addresses of the running servers.
     pub(super) fn up(&self) -> Vec<String> {
         let all = self.addresses.iter().zip(&self.children);
         all.filter(|(_, child)| child.is_some())
@@ -155,7 +155,7 @@ impl Servers {
             .collect()
     }
 
-    /// The address of one server.
+    /// Returns the address of one server.
     pub(super) fn address(&self, number: usize) -> anyhow::Result<String> {
         let address = self.addresses.get(number).cloned();
         address.context("no such server")
@@ -173,13 +173,13 @@ impl Servers {
         loop {
             match first.create_stream(stream.clone()).await {
                 Ok(_) => return Ok(()),
-                Err(error) if started.elapsed() > WAITING_MAX => return Err(error.into()),
-                Err(_) => sleep(LOOK).await,
+                Err(error) if started.elapsed() > WAIT_TIMEOUT => return Err(error.into()),
+                Err(_) => sleep(POLL_INTERVAL).await,
             }
         }
     }
 
-    /// What some server says about the stream.
+    /// Returns the stream info from the first running server.
     async fn stream(&self) -> anyhow::Result<stream::Info> {
         let up = self.up();
         let first = connect(up.first().context("a server is up")?).await?;
@@ -187,27 +187,27 @@ impl Servers {
     }
 
     /// Waits until the stream has a leader and all its replicas are up to date.
-    pub(super) async fn until_whole(&self) -> anyhow::Result<()> {
+    pub(super) async fn wait_until_healthy(&self) -> anyhow::Result<()> {
         let started = Instant::now();
         loop {
             let stream = self.stream().await;
-            if stream.as_ref().is_ok_and(is_whole) {
+            if stream.as_ref().is_ok_and(is_healthy) {
                 return Ok(());
             }
             ensure!(
-                started.elapsed() < WAITING_MAX,
-                "the stream is not whole: {stream:?}"
+                started.elapsed() < WAIT_TIMEOUT,
+                "the stream is not healthy: {stream:?}"
             );
-            sleep(LOOK).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 
-    /// Messages that the stream holds.
+    /// Returns the number of messages in the stream.
     pub(super) async fn messages(&self) -> anyhow::Result<u64> {
         Ok(self.stream().await?.state.messages)
     }
 
-    /// The number of the server that leads the stream.
+    /// Returns the number of the server that leads the stream.
     pub(super) async fn leader(&self) -> anyhow::Result<usize> {
         let cluster = self.stream().await?.cluster;
         let leader = cluster.and_then(|cluster| cluster.leader);
@@ -215,29 +215,29 @@ impl Servers {
         Ok(leader.trim_start_matches('n').parse()?)
     }
 
-    /// Processor time of all servers.
+    /// Returns the total CPU time of the running servers.
     pub(super) fn processor_time(&self) -> anyhow::Result<Duration> {
         let up = self.children.iter().flatten();
         up.map(|child| probe::processor_time(child.id().context("a server has ended")?))
             .sum()
     }
 
-    /// Waits until no server works any more.
-    pub(super) async fn until_at_rest(&self) -> anyhow::Result<()> {
+    /// Waits until all servers are idle.
+    pub(super) async fn wait_until_idle(&self) -> anyhow::Result<()> {
         let started = Instant::now();
         loop {
             let before = self.processor_time()?;
-            sleep(REST).await;
+            sleep(IDLE_WINDOW).await;
             let used = self.processor_time()? - before;
-            if used.as_secs_f64() < REST_CORES * REST.as_secs_f64() {
+            if used.as_secs_f64() < IDLE_CORES_MAX * IDLE_WINDOW.as_secs_f64() {
                 return Ok(());
             }
-            ensure!(started.elapsed() < WAITING_MAX, "the servers find no rest");
+            ensure!(started.elapsed() < WAIT_TIMEOUT, "the servers did not become idle");
         }
     }
 
-    /// Ends the servers and removes their data.
-    pub(super) async fn end(mut self) -> anyhow::Result<()> {
+    /// Stops the servers and removes their data.
+    pub(super) async fn shut_down(mut self) -> anyhow::Result<()> {
         for child in self.children.iter_mut().flatten() {
             child.kill().await?;
         }
@@ -245,18 +245,18 @@ impl Servers {
     }
 }
 
-/// A client of one server.
+/// Connects to one server.
 pub(super) async fn connect(address: &str) -> anyhow::Result<Context> {
-    // It would go on with another server when this one dies.
+    // Otherwise the client would fail over to another server when this one dies.
     let options = ConnectOptions::new().ignore_discovered_servers();
-    // The first to be asked may still be starting.
+    // The server may still be starting.
     let client = options.retry_on_initial_connect().connect(address).await?;
     let mut context = jetstream::new(client);
-    context.set_timeout(ANSWER_AFTER_MAX);
+    context.set_timeout(RESPONSE_TIMEOUT);
     Ok(context)
 }
 
-fn is_whole(stream: &stream::Info) -> bool {
+fn is_healthy(stream: &stream::Info) -> bool {
     let Some(cluster) = &stream.cluster else {
         return false;
     };
@@ -273,13 +273,13 @@ fn configuration(
     route: &str,
     routes: &[String],
     store: &Path,
-    sync: Sync,
+    sync: NatsSyncMode,
 ) -> anyhow::Result<String> {
     let mut text = String::new();
     writeln!(text, "server_name: n{number}\nlisten: {address:?}")?;
     let sync = match sync {
-        Sync::Always => "sync_interval: always",
-        Sync::Default => "",
+        NatsSyncMode::Always => "sync_interval: always",
+        NatsSyncMode::Default => "",
     };
     writeln!(text, "jetstream {{\n  store_dir: {store:?}\n  {sync}\n}}")?;
     let routes: Vec<String> = routes
@@ -294,7 +294,7 @@ fn configuration(
 }
 
 fn free_addresses() -> anyhow::Result<Vec<String>> {
-    // All are bound before one is given back, so that none is given out twice.
+    // Bind all ports before releasing any, so that none is returned twice.
     let bound = (0..SERVERS).map(|_| TcpListener::bind("127.0.0.1:0"));
     let bound: Vec<TcpListener> = bound.collect::<Result<_, _>>()?;
     let addresses = bound

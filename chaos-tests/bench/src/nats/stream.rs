@@ -1,4 +1,4 @@
-//! Messages into a stream with three replicas: events a second, what one costs, and how long an acknowledgement takes.
+//! Throughput, CPU cost per event and acknowledgement latency of a stream with three replicas.
 
 use std::time::Duration;
 
@@ -8,23 +8,23 @@ use hdrhistogram::Histogram;
 
 use super::{
     load::send,
-    servers::{Servers, Sync, can_always_sync, program},
+    servers::{NatsCluster, NatsSyncMode, can_always_sync, program},
 };
 use crate::{Figure, probe};
 
-/// Bytes of an event.
+/// The size of one event.
 const EVENT_BYTES: usize = 300;
-/// How long a load lasts.
-const LASTING: Duration = Duration::from_secs(5);
+/// The duration of one load.
+const DURATION: Duration = Duration::from_secs(5);
 
-/// What a load came to.
-struct Load {
+/// The measurements of one load.
+struct NatsThroughput {
     events_per_second: f64,
     micros: f64,
     latency: Histogram<u64>,
 }
 
-/// One run: an event in each message, then a hundred.
+/// Runs the benchmark with one event per message, and then with a hundred.
 pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let (_, version) = program().await?;
     let mut figures = Vec::new();
@@ -37,7 +37,7 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
                 "nats_always_100_ack",
             ],
         ];
-        figures.extend(run(Sync::Always, names, &version).await?);
+        figures.extend(run(NatsSyncMode::Always, names, &version).await?);
     }
     let names = [
         ["nats_default", "nats_default_cpu", "nats_default_ack"],
@@ -47,16 +47,16 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
             "nats_default_100_ack",
         ],
     ];
-    figures.extend(run(Sync::Default, names, &version).await?);
+    figures.extend(run(NatsSyncMode::Default, names, &version).await?);
     Ok(figures)
 }
 
 async fn run(
-    sync: Sync,
+    sync: NatsSyncMode,
     names: [[&'static str; 3]; 2],
     version: &str,
 ) -> anyhow::Result<Vec<Figure>> {
-    let servers = Servers::start(sync).await?;
+    let servers = NatsCluster::start(sync).await?;
     let raw = probe::sync_latency(servers.folder.path(), 500)?;
     let mut figures = Vec::new();
     for ([rate, cpu, ack], batch) in names.into_iter().zip([1, 100]) {
@@ -76,20 +76,20 @@ async fn run(
                 .detail("messages", fifth.latency.len()),
         ]);
     }
-    servers.end().await?;
+    servers.shut_down().await?;
     Ok(figures)
 }
 
-/// A connection to each server; at full speed, or so many events a second.
-async fn load(servers: &Servers, batch: usize, pace: Option<f64>) -> anyhow::Result<Load> {
-    servers.until_at_rest().await?;
+/// Sends over one connection per server, at full speed or at `rate` events per second.
+async fn load(servers: &NatsCluster, batch: usize, rate: Option<f64>) -> anyhow::Result<NatsThroughput> {
+    servers.wait_until_idle().await?;
     let payload = Bytes::from(vec![b'e'; EVENT_BYTES * batch]);
     let before = servers.processor_time()?;
     let up = servers.up();
-    let pause = pace.map(|pace| Duration::from_secs_f64((batch * up.len()) as f64 / pace));
+    let pause = rate.map(|rate| Duration::from_secs_f64((batch * up.len()) as f64 / rate));
     let sending = up
         .into_iter()
-        .map(|address| tokio::spawn(send(address, payload.clone(), LASTING, pause)));
+        .map(|address| tokio::spawn(send(address, payload.clone(), DURATION, pause)));
     let mut latency = probe::microseconds();
     let (mut messages, mut took) = (0, 0.0);
     for sent in try_join_all(sending).await? {
@@ -98,10 +98,10 @@ async fn load(servers: &Servers, batch: usize, pace: Option<f64>) -> anyhow::Res
         messages += sent.messages;
         took = f64::max(took, sent.took.as_secs_f64());
     }
-    servers.until_at_rest().await?;
+    servers.wait_until_idle().await?;
     let used = servers.processor_time()? - before;
     let events = messages as f64 * batch as f64;
-    Ok(Load {
+    Ok(NatsThroughput {
         events_per_second: events / took,
         micros: used.as_secs_f64() * 1e6 / events,
         latency,

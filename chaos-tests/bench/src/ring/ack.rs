@@ -1,31 +1,31 @@
-//! How long a majority takes to acknowledge at a fifth of the full load, beside the disk's own sync.
+//! Quorum acknowledgement latency at a fifth of the full load, compared with the disk's sync latency.
 
 use std::{collections::BTreeMap, time::Duration};
 
 use futures::future::try_join_all;
 
 use super::{
-    stand::RingStand,
+    fixture::RingFixture,
     stream::{domains, load},
 };
 use crate::{
     Figure,
-    load::{Batches, Zipf, send_open},
+    load::{BatchGenerator, Zipf, send_open},
     probe,
 };
 
 const SITES: usize = 1_000;
 const PARTITIONS: u64 = 16;
 const BATCH: usize = 100;
-/// Events by which the full load is found out.
+/// The number of events used to determine the full load.
 const FULL_EVENTS: usize = 300_000;
-/// How long the fifth lasts.
-const LASTING: Duration = Duration::from_secs(10);
+/// The duration of the reduced load.
+const DURATION: Duration = Duration::from_secs(10);
 const PROBES: u32 = 1_000;
 
-/// One run.
+/// Runs the benchmark.
 pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
-    let ring = RingStand::start(3, PARTITIONS).await?;
+    let ring = RingFixture::start(3, PARTITIONS).await?;
     let domains = domains(SITES);
     ring.add_sites(&domains).await?;
     let raw = probe::sync_latency(ring.folder.path(), PROBES)?;
@@ -33,12 +33,12 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let nodes = ring.grpc_addresses();
     let each_per_second = full.events_per_second / 5.0 / nodes.len() as f64;
     let pause = Duration::from_secs_f64(BATCH as f64 / each_per_second);
-    let batches = (LASTING.as_secs_f64() / pause.as_secs_f64()) as usize;
+    let batches = (DURATION.as_secs_f64() / pause.as_secs_f64()) as usize;
     let sending = nodes.into_iter().enumerate().map(|(node, grpc)| {
         let seed = 100 + node as u64;
-        let (mut zipf, mut made) = (Zipf::new(SITES, seed), Batches::new(seed));
+        let (mut zipf, mut generator) = (Zipf::new(SITES, seed), BatchGenerator::new(seed));
         let chosen = (0..batches).filter_map(|_| domains.get(zipf.next()));
-        let prepared = chosen.map(|domain| made.next(domain, BATCH)).collect();
+        let prepared = chosen.map(|domain| generator.next(domain, BATCH)).collect();
         let token = ring.token().to_owned();
         tokio::spawn(async move { send_open(&grpc, &token, prepared, pause).await })
     });
@@ -49,7 +49,7 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
         spooled += sent.pending;
         latency.add(&sent.latency)?;
     }
-    ring.end().await?;
+    ring.shut_down().await?;
     let raw_p50 = probe::milliseconds(&raw, 0.5);
     let p50 = probe::milliseconds(&latency, 0.5);
     Ok(vec![

@@ -1,4 +1,4 @@
-//! What a steady load consists of: single beacons of browsers, and batches of servers.
+//! The request types of a steady load: single browser beacons and server batches.
 
 use std::collections::BTreeMap;
 
@@ -8,35 +8,35 @@ use serde_json::{Value, json};
 use tonic::{Request, transport::Channel};
 use uuid::Uuid;
 
-use super::paced::Door;
-use crate::load::Batches;
+use super::fixed_rate::RequestSender;
+use crate::load::BatchGenerator;
 use ringtail_harness::client::USER_AGENT;
 
-/// Far from the seeds of other loads, so that no event has the id of another.
+/// Far from the seeds of other loads, so that event ids do not collide.
 const SEED: u64 = 1 << 32;
 
-/// Single beacons over HTTP, with ids, as the tracker sends them.
-pub(super) struct BeaconDoor {
+/// Sends single beacons with ids over HTTP, like the tracker.
+pub(super) struct HttpBeaconSender {
     pub(super) http: reqwest::Client,
     pub(super) nodes: Vec<String>,
     pub(super) domains: Vec<String>,
 }
 
-impl Door for BeaconDoor {
-    type Parcel = Value;
+impl RequestSender for HttpBeaconSender {
+    type Request = Value;
 
     fn nodes(&self) -> usize {
         self.nodes.len()
     }
 
-    fn parcel(&self, number: u64) -> Value {
+    fn make_request(&self, number: u64) -> Value {
         let site = number as usize % self.domains.len();
         let domain = self.domains.get(site).map_or("", String::as_str);
         let url = format!("https://{domain}/page/{}", number % 200);
         json!({ "n": "pageview", "u": url, "d": domain, "id": Uuid::new_v4().to_string() })
     }
 
-    async fn offer(&self, node: usize, beacon: &Value) -> anyhow::Result<()> {
+    async fn try_send(&self, node: usize, beacon: &Value) -> anyhow::Result<()> {
         let http = self.nodes.get(node).context("no such node")?;
         let request = self.http.post(format!("http://{http}/api/event"));
         let request = request.header("user-agent", USER_AGENT).json(beacon);
@@ -46,15 +46,15 @@ impl Door for BeaconDoor {
     }
 }
 
-/// Batches over gRPC, one call each.
-pub(super) struct BatchDoor {
+/// Sends batches over gRPC, one call each.
+pub(super) struct GrpcBatchSender {
     nodes: Vec<CollectorClient<Channel>>,
     token: String,
     domains: Vec<String>,
     batch: usize,
 }
 
-impl BatchDoor {
+impl GrpcBatchSender {
     pub(super) fn new(
         nodes: &[String],
         token: &str,
@@ -73,7 +73,7 @@ impl BatchDoor {
         })
     }
 
-    /// What each site has to count when the first `requests` were taken.
+    /// Returns the expected event count of each site once the first `requests` requests are accepted.
     pub(super) fn expected(&self, requests: u64) -> BTreeMap<String, u64> {
         let mut expected = BTreeMap::new();
         for number in 0..requests {
@@ -88,27 +88,27 @@ impl BatchDoor {
     }
 }
 
-impl Door for BatchDoor {
-    type Parcel = CollectRequest;
+impl RequestSender for GrpcBatchSender {
+    type Request = CollectRequest;
 
     fn nodes(&self) -> usize {
         self.nodes.len()
     }
 
-    fn parcel(&self, number: u64) -> CollectRequest {
-        Batches::new(SEED + number).next(&self.domain(number), self.batch)
+    fn make_request(&self, number: u64) -> CollectRequest {
+        BatchGenerator::new(SEED + number).next(&self.domain(number), self.batch)
     }
 
-    async fn offer(&self, node: usize, batch: &CollectRequest) -> anyhow::Result<()> {
+    async fn try_send(&self, node: usize, batch: &CollectRequest) -> anyhow::Result<()> {
         let mut client = self.nodes.get(node).context("no such node")?.clone();
         let mut request = Request::new(batch.clone());
         let bearer = format!("Bearer {}", self.token).parse()?;
         request.metadata_mut().insert("authorization", bearer);
-        let answer = client.collect(request).await?.into_inner();
+        let response = client.collect(request).await?.into_inner();
         ensure!(
-            answer.dropped.is_empty(),
+            response.dropped.is_empty(),
             "dropped: {:?}",
-            answer.dropped.first()
+            response.dropped.first()
         );
         Ok(())
     }

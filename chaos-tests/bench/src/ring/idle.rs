@@ -1,19 +1,19 @@
-//! A ring that has nothing to do, beside a node alone that has nothing to do.
+//! Resource use of an idle ring, compared with an idle single node.
 
 use std::time::{Duration, Instant};
 
 use tokio::time::sleep;
 
-use super::stand::RingStand;
-use crate::{Figure, Goal, probe};
+use super::fixture::RingFixture;
+use crate::{Figure, FigureGoal, probe};
 
 const PARTITIONS: u64 = 16;
-/// The time over which nothing happens.
-const LASTING: Duration = Duration::from_secs(10);
-/// The first moments still belong to the start.
-const SETTLING: Duration = Duration::from_secs(3);
+/// The duration of the idle measurement.
+const DURATION: Duration = Duration::from_secs(10);
+/// The time that is skipped because it still belongs to startup.
+const WARM_UP: Duration = Duration::from_secs(3);
 
-/// One run.
+/// Runs the benchmark.
 pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let (alone, _) = idle(1).await?;
     let (each, bytes) = idle(3).await?;
@@ -24,28 +24,28 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
             busiest,
             "% of a core, busiest of three nodes",
         )
-        .goal(Goal::AtMost(2.0))
+        .goal(FigureGoal::AtMost(2.0))
         .detail("each", each)
         .detail("ring_of_one", alone)
         .detail("memory_mb", bytes),
     ])
 }
 
-/// Percent of a core and megabytes of each node.
+/// Returns each node's CPU use in percent of a core and its memory in megabytes.
 async fn idle(nodes: usize) -> anyhow::Result<(Vec<f64>, Vec<f64>)> {
-    let ring = RingStand::start(nodes, PARTITIONS).await?;
-    sleep(SETTLING).await;
+    let ring = RingFixture::start(nodes, PARTITIONS).await?;
+    sleep(WARM_UP).await;
     let (before, started) = (ring.processor_times()?, Instant::now());
-    sleep(LASTING).await;
+    sleep(DURATION).await;
     let took = started.elapsed().as_secs_f64();
     let after = ring.processor_times()?;
     let used = after.iter().zip(&before);
     let percent = used.map(|(after, before)| 100.0 * (*after - *before).as_secs_f64() / took);
     let percent = percent.collect();
     let mut bytes = Vec::new();
-    for seat in ring.up() {
-        bytes.push(probe::resident_bytes(ring.node(seat)?.pid()?)? as f64 / 1e6);
+    for member in ring.up() {
+        bytes.push(probe::resident_bytes(ring.node(member)?.pid()?)? as f64 / 1e6);
     }
-    ring.end().await?;
+    ring.shut_down().await?;
     Ok((percent, bytes))
 }

@@ -1,5 +1,5 @@
-//! The node that leads most is killed (SIGKILL), again and again, under a stream of beacons: beacons that no node took,
-//! and the time until each partition acknowledges by majority again.
+//! Repeatedly kills (SIGKILL) the node that leads the most groups under a stream of beacons. Measures the beacons that
+//! no node accepted and the time until each partition acknowledges by quorum again.
 
 use std::{
     collections::BTreeMap,
@@ -17,24 +17,24 @@ use tokio::{
 };
 use uuid::Uuid;
 
-use super::{beacons::BeaconDoor, paced::Paced, stand::RingStand, stream::domains};
-use crate::{Figure, Goal};
+use super::{beacons::HttpBeaconSender, fixed_rate::FixedRateLoad, fixture::RingFixture, stream::domains};
+use crate::{Figure, FigureGoal};
 use ringtail_harness::client::USER_AGENT;
 
 const PARTITIONS: u64 = 16;
-/// So many that each partition has a site.
+/// Enough sites for each partition to have one.
 const SITES: usize = 200;
 const KILLS: usize = 7;
-/// A hundred beacons a second.
+/// The interval for a hundred beacons per second.
 const BEACON_PAUSE: Duration = Duration::from_millis(10);
-/// Between two probes of a partition: as exactly the gap can be told.
+/// The interval between probes of a partition, which is the resolution of the measurement.
 const PROBE_PAUSE: Duration = Duration::from_millis(50);
-/// A partition that is silent for longer is an error.
-const SILENT_MAX: Duration = Duration::from_secs(60);
+/// The benchmark fails if a partition is unavailable for longer.
+const UNAVAILABLE_MAX: Duration = Duration::from_secs(60);
 
-/// One run.
+/// Runs the benchmark.
 pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
-    let mut ring = RingStand::start(3, PARTITIONS).await?;
+    let mut ring = RingFixture::start(3, PARTITIONS).await?;
     let domains = domains(SITES);
     let mut sites: BTreeMap<u64, String> = BTreeMap::new();
     for (domain, group) in ring.add_sites(&domains).await? {
@@ -44,26 +44,26 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
         sites.len() as u64 == PARTITIONS,
         "a partition has no site: {sites:?}"
     );
-    let door = BeaconDoor {
+    let request_sender = HttpBeaconSender {
         http: ring.http().clone(),
         nodes: ring.http_addresses(),
         domains,
     };
-    let beacons = Paced::start(door, BEACON_PAUSE);
+    let beacons = FixedRateLoad::start(request_sender, BEACON_PAUSE);
     let (mut gaps, mut others, mut led) = (Vec::new(), Vec::new(), Vec::new());
     for _ in 0..KILLS {
-        let (seat, groups) = ring.leads_most().await?;
+        let (member, groups) = ring.busiest_leader().await?;
         led.push(groups);
-        let killed = ring.kill(seat).await?;
-        let mut silent = until_acknowledged(&ring, &sites, killed).await?;
-        silent.sort_unstable();
-        gaps.push(*silent.last().context("there are partitions")?);
-        others.push(*silent.first().context("there are partitions")?);
-        ring.start_again(seat).await?;
-        ring.until_settled().await?;
+        let killed = ring.kill(member).await?;
+        let mut outages = wait_for_acknowledgement(&ring, &sites, killed).await?;
+        outages.sort_unstable();
+        gaps.push(*outages.last().context("there are partitions")?);
+        others.push(*outages.first().context("there are partitions")?);
+        ring.restart(member).await?;
+        ring.wait_until_converged().await?;
     }
     let outcome = beacons.finish().await?;
-    ring.end().await?;
+    ring.shut_down().await?;
     gaps.sort_unstable();
     let all: Vec<f64> = gaps.iter().map(Duration::as_secs_f64).collect();
     let median = all.get(all.len() / 2).copied().unwrap_or_default();
@@ -75,7 +75,7 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
             median,
             "s until each partition acknowledges",
         )
-        .goal(Goal::AtMost(0.9))
+        .goal(FigureGoal::AtMost(0.9))
         .detail("all", all)
         .detail("first_partition", quickest.collect::<Vec<_>>())
         .detail("groups_led_by_the_killed", led),
@@ -84,11 +84,11 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
             longest,
             "s until each partition acknowledges",
         )
-        .goal(Goal::AtMost(2.0)),
+        .goal(FigureGoal::AtMost(2.0)),
         Figure::new("ring_kill_beacons", outcome.failed.len() as f64, "failed")
-            .goal(Goal::AtMost(0.0))
-            .detail("taken", outcome.taken)
-            .detail("taken_by_a_second_node", outcome.by_another)
+            .goal(FigureGoal::AtMost(0.0))
+            .detail("taken", outcome.accepted)
+            .detail("taken_by_a_second_node", outcome.failed_over)
             .detail("slowest_ms", outcome.latency.max() as f64 / 1000.0)
             .detail(
                 "reasons",
@@ -97,49 +97,49 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     ])
 }
 
-/// How long after the kill each partition's first acknowledgement by majority came.
-async fn until_acknowledged(
-    ring: &RingStand,
+/// Returns, for each partition, the time from the kill to its first quorum acknowledgement.
+async fn wait_for_acknowledgement(
+    ring: &RingFixture,
     sites: &BTreeMap<u64, String>,
     killed: Instant,
 ) -> anyhow::Result<Vec<Duration>> {
     let addresses = ring.http_addresses();
     let up = ring.up().into_iter();
     let up: Arc<Vec<String>> =
-        Arc::new(up.filter_map(|seat| addresses.get(seat).cloned()).collect());
+        Arc::new(up.filter_map(|member| addresses.get(member).cloned()).collect());
     let probing = sites.values().map(|domain| {
-        let prober = Prober {
+        let prober = PartitionProber {
             http: ring.http().clone(),
             token: ring.token().to_owned(),
             domain: domain.clone(),
             up: up.clone(),
         };
-        tokio::spawn(prober.first(killed))
+        tokio::spawn(prober.time_to_first_ack(killed))
     });
     try_join_all(probing).await?.into_iter().collect()
 }
 
 /// Sends events to one partition until one is acknowledged by majority.
 #[derive(Clone)]
-struct Prober {
+struct PartitionProber {
     http: reqwest::Client,
     token: String,
     domain: String,
     up: Arc<Vec<String>>,
 }
 
-impl Prober {
-    async fn first(self, killed: Instant) -> anyhow::Result<Duration> {
+impl PartitionProber {
+    async fn time_to_first_ack(self, killed: Instant) -> anyhow::Result<Duration> {
         let mut ticks = interval(PROBE_PAUSE);
         let mut probes = JoinSet::new();
         let last_error = Arc::new(Mutex::new(String::new()));
-        let found = timeout(SILENT_MAX, async {
+        let found = timeout(UNAVAILABLE_MAX, async {
             for number in 0.. {
                 tokio::select! {
                     _ = ticks.tick() => {
                         let (prober, last_error) = (self.clone(), last_error.clone());
                         probes.spawn(async move {
-                            let is_acknowledged = prober.offer(number).await;
+                            let is_acknowledged = prober.probe(number).await;
                             let since = killed.elapsed();
                             match is_acknowledged {
                                 Ok(true) => Some(since),
@@ -154,19 +154,19 @@ impl Prober {
                     Some(Ok(Some(since))) = probes.join_next() => return since,
                 }
             }
-            SILENT_MAX
+            UNAVAILABLE_MAX
         });
         found.await.with_context(|| {
             format!(
-                "{} acknowledges nothing: {}",
+                "{} did not acknowledge any event: {}",
                 self.domain,
                 last_error.lock()
             )
         })
     }
 
-    /// True when a majority has the event, false when it waits in a spool.
-    async fn offer(&self, number: usize) -> anyhow::Result<bool> {
+    /// Sends one event. Returns true if a quorum has it and false if it was spooled.
+    async fn probe(&self, number: usize) -> anyhow::Result<bool> {
         let node = self
             .up
             .get(number % self.up.len())
@@ -186,8 +186,8 @@ impl Prober {
             .send()
             .await?;
         let status = response.status();
-        let answer: Value = response.json().await?;
-        ensure!(status.is_success(), "{status}: {answer}");
-        Ok(status.as_u16() == 200 && answer.get("accepted") == Some(&json!(1)))
+        let reply: Value = response.json().await?;
+        ensure!(status.is_success(), "{status}: {reply}");
+        Ok(status.as_u16() == 200 && reply.get("accepted") == Some(&json!(1)))
     }
 }

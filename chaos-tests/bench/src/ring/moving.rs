@@ -1,5 +1,5 @@
-//! A partition with a million events moves from one node to another under load: how long it takes, and what it does to
-//! acknowledgements meanwhile.
+//! The time to move a partition with a million events to another node under load, and the effect on acknowledgement
+//! latency.
 
 use std::{
     collections::BTreeMap,
@@ -12,49 +12,49 @@ use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use super::{
-    beacons::BatchDoor,
-    paced::{Outcome, Paced},
-    stand::RingStand,
+    beacons::GrpcBatchSender,
+    fixed_rate::{FixedRateOutcome, FixedRateLoad},
+    fixture::RingFixture,
     stream::{domains, load},
 };
-use crate::{Figure, Goal, probe};
+use crate::{Figure, FigureGoal, probe};
 
 const SITES: usize = 50;
 const EVENTS: usize = 1_000_000;
 const BATCH: usize = 100;
-/// Batches a second while the partition stays and while it moves: 5,000 events.
+/// The interval between batches before and during the move (5,000 events/s).
 const PAUSE: Duration = Duration::from_millis(20);
-/// How long the load lasts before.
-const BEFORE: Duration = Duration::from_secs(10);
-const LOOK: Duration = Duration::from_millis(10);
-const MOVED_AFTER_MAX: Duration = Duration::from_secs(120);
+/// The duration of the load before the move.
+const BASELINE_DURATION: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+const MOVE_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// One run: one partition on three of four nodes; one that holds it and does not lead is drained.
+/// Places one partition on three of four nodes and drains one of its followers.
 pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
-    let mut ring = RingStand::start(3, 1).await?;
+    let mut ring = RingFixture::start(3, 1).await?;
     let domains = domains(SITES);
     ring.add_sites(&domains).await?;
     ring.join(None).await?;
-    ring.until_settled().await?;
+    ring.wait_until_converged().await?;
     let filling = Instant::now();
     load(&ring, &domains, 1_000, EVENTS, 1, &mut BTreeMap::new()).await?;
     let filled = filling.elapsed();
-    let drained = chosen(&ring).await?;
-    let door = BatchDoor::new(&ring.grpc_addresses(), ring.token(), domains, BATCH)?;
-    let paced = Paced::start(door, PAUSE);
-    sleep(BEFORE).await;
-    let before = paced.so_far();
+    let drained = follower_to_drain(&ring).await?;
+    let request_sender = GrpcBatchSender::new(&ring.grpc_addresses(), ring.token(), domains, BATCH)?;
+    let steady_load = FixedRateLoad::start(request_sender, PAUSE);
+    sleep(BASELINE_DURATION).await;
+    let before = steady_load.take_outcome();
     let started = Instant::now();
     let path = format!("/api/v1/ring/nodes/{drained}/drain");
-    ring.ask(0, Method::POST, &path, json!({})).await?;
-    until_empty(&ring, drained).await?;
+    ring.admin_request(0, Method::POST, &path, json!({})).await?;
+    wait_until_drained(&ring, drained).await?;
     let took = started.elapsed();
-    let meanwhile = paced.so_far();
-    let after = paced.finish().await?;
-    ring.end().await?;
+    let meanwhile = steady_load.take_outcome();
+    let after = steady_load.finish().await?;
+    ring.shut_down().await?;
     let failed = [&before, &meanwhile, &after].map(|outcome| outcome.failed.len());
     ensure!(failed == [0; 3], "batches failed: {failed:?}");
-    let p99 = |outcome: &Outcome| probe::milliseconds(&outcome.latency, 0.99);
+    let p99 = |outcome: &FixedRateOutcome| probe::milliseconds(&outcome.latency, 0.99);
     Ok(vec![
         Figure::new(
             "ring_move",
@@ -68,7 +68,7 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
             p99(&meanwhile) / p99(&before),
             "times the p99 before",
         )
-        .goal(Goal::AtMost(1.5))
+        .goal(FigureGoal::AtMost(1.5))
         .detail("before_p99_ms", p99(&before))
         .detail("meanwhile_p99_ms", p99(&meanwhile))
         .detail("before_p50_ms", probe::milliseconds(&before.latency, 0.5))
@@ -76,14 +76,14 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
             "meanwhile_p50_ms",
             probe::milliseconds(&meanwhile.latency, 0.5),
         )
-        .detail("batches_before", before.taken)
-        .detail("batches_meanwhile", meanwhile.taken),
+        .detail("batches_before", before.accepted)
+        .detail("batches_meanwhile", meanwhile.accepted),
     ])
 }
 
-/// The id of a node that holds the partition, does not lead it, and is not the first, which is asked.
-async fn chosen(ring: &RingStand) -> anyhow::Result<u64> {
-    let document = ring.document(0).await?;
+/// Returns the id of a follower of the partition other than the first node, which receives the admin requests.
+async fn follower_to_drain(ring: &RingFixture) -> anyhow::Result<u64> {
+    let document = ring.ring_status(0).await?;
     let groups = document.get("groups").and_then(Value::as_array);
     let mut groups = groups.into_iter().flatten();
     let group = groups.find(|group| group.get("group") == Some(&json!(1)));
@@ -96,10 +96,10 @@ async fn chosen(ring: &RingStand) -> anyhow::Result<u64> {
     followers.next().context("the partition has followers")
 }
 
-async fn until_empty(ring: &RingStand, id: u64) -> anyhow::Result<()> {
+async fn wait_until_drained(ring: &RingFixture, id: u64) -> anyhow::Result<()> {
     let started = Instant::now();
     loop {
-        let document = ring.document(0).await?;
+        let document = ring.ring_status(0).await?;
         let nodes = document.get("nodes").and_then(Value::as_array);
         let mut nodes = nodes.into_iter().flatten();
         let node = nodes.find(|node| node.get("id") == Some(&json!(id)));
@@ -108,9 +108,9 @@ async fn until_empty(ring: &RingStand, id: u64) -> anyhow::Result<()> {
             return Ok(());
         }
         ensure!(
-            started.elapsed() < MOVED_AFTER_MAX,
+            started.elapsed() < MOVE_TIMEOUT,
             "node {id} is not drained: {document}"
         );
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
 }

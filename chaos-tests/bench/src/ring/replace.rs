@@ -1,5 +1,5 @@
-//! Ten million events in a ring of three: how long a killed node takes to be back, and how long another one to take the
-//! place of one whose disk is lost.
+//! Recovery times in a ring of three with ten million events: restarting a killed node, and replacing a node whose disk
+//! is lost.
 
 use std::{collections::BTreeMap, time::Instant};
 
@@ -8,7 +8,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::{
-    stand::RingStand,
+    fixture::RingFixture,
     stream::{domains, load},
 };
 use crate::{Figure, probe};
@@ -16,13 +16,13 @@ use crate::{Figure, probe};
 const SITES: usize = 1_000;
 const PARTITIONS: u64 = 16;
 const EVENTS: usize = 10_000_000;
-/// Events that are prepared before they are sent: all at once would not fit into memory.
+/// The number of events prepared at a time. All of them would not fit in memory.
 const ROUND: usize = 1_000_000;
 const BATCH: usize = 1_000;
 
-/// One run.
+/// Runs the benchmark.
 pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
-    let mut ring = RingStand::start(3, PARTITIONS).await?;
+    let mut ring = RingFixture::start(3, PARTITIONS).await?;
     let domains = domains(SITES);
     ring.add_sites(&domains).await?;
     let mut expected = BTreeMap::new();
@@ -34,19 +34,19 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let (domain, events) = busiest.context("sites have events")?;
     let restart = restart(&mut ring, domain, *events).await?;
     let replacement = replace(&mut ring, domain, *events).await?;
-    ring.end().await?;
+    ring.shut_down().await?;
     Ok(vec![restart, replacement])
 }
 
-/// The last node is killed and started again.
-async fn restart(ring: &mut RingStand, domain: &str, events: u64) -> anyhow::Result<Figure> {
-    let seat = 2;
-    ring.kill(seat).await?;
+/// Kills and restarts the last node.
+async fn restart(ring: &mut RingFixture, domain: &str, events: u64) -> anyhow::Result<Figure> {
+    let member = 2;
+    ring.kill(member).await?;
     let started = Instant::now();
-    ring.start_again(seat).await?;
+    ring.restart(member).await?;
     let ready = started.elapsed();
-    ring.until_settled().await?;
-    ring.until_counted(seat, domain, events).await?;
+    ring.wait_until_converged().await?;
+    ring.wait_for_count(member, domain, events).await?;
     Ok(Figure::new(
         "ring_restart",
         ready.as_secs_f64(),
@@ -56,11 +56,11 @@ async fn restart(ring: &mut RingStand, domain: &str, events: u64) -> anyhow::Res
     .detail("settled_after_s", started.elapsed().as_secs_f64()))
 }
 
-/// The last node is gone for good, and a new one joins.
-async fn replace(ring: &mut RingStand, domain: &str, events: u64) -> anyhow::Result<Figure> {
+/// Removes the last node permanently and joins a new one.
+async fn replace(ring: &mut RingFixture, domain: &str, events: u64) -> anyhow::Result<Figure> {
     let lost = 2;
     let address = ring.node(lost)?.http.clone();
-    let document = ring.document(0).await?;
+    let document = ring.ring_status(0).await?;
     let nodes = document.get("nodes").and_then(Value::as_array);
     let mut nodes = nodes.into_iter().flatten();
     let node = nodes.find(|node| node.get("http").and_then(Value::as_str) == Some(&address));
@@ -70,11 +70,11 @@ async fn replace(ring: &mut RingStand, domain: &str, events: u64) -> anyhow::Res
     let started = Instant::now();
     ring.join(None).await?;
     let path = format!("/api/v1/ring/nodes/{id}/remove?force=true");
-    ring.ask(0, Method::POST, &path, json!({})).await?;
-    ring.until_settled().await?;
+    ring.admin_request(0, Method::POST, &path, json!({})).await?;
+    ring.wait_until_converged().await?;
     let took = started.elapsed();
     let joined = *ring.up().last().context("a node is up")?;
-    ring.until_counted(joined, domain, events).await?;
+    ring.wait_for_count(joined, domain, events).await?;
     let data = ring.folder.path().join(format!("node{}", joined + 1));
     Ok(Figure::new(
         "ring_replace",

@@ -1,43 +1,43 @@
-//! The gRPC stream at full speed into three nodes: events that a majority has on disk, and what one costs over all nodes,
-//! beside the same load into a ring of one.
+//! Throughput of the gRPC stream into three nodes in events durable on a quorum, and the CPU cost per event over all
+//! nodes, compared with a ring of one.
 
 use std::{collections::BTreeMap, time::Instant};
 
 use futures::future::try_join_all;
 use ringtail_proto::wire::v1::CollectRequest;
 
-use super::stand::RingStand;
+use super::fixture::RingFixture;
 use crate::{
     Figure,
-    load::{Batches, Zipf, send_closed},
+    load::{BatchGenerator, Zipf, send_closed},
     probe,
 };
 
 const SITES: usize = 1_000;
 const PARTITIONS: u64 = 16;
-/// Streams into the ring, in turn to its nodes.
+/// The number of streams, spread round-robin over the nodes.
 const STREAMS: u64 = 6;
-/// Events of one load, about; prepared before the clock starts.
+/// The approximate number of events per load. They are prepared before the clock starts.
 const EVENTS: usize = 400_000;
 
-/// What a load came to.
-pub(super) struct Load {
+/// The measurements of one load.
+pub(super) struct RingThroughput {
     pub(super) events_per_second: f64,
-    /// Server CPU of an event in microseconds, by seat.
+    /// Server CPU time per event in microseconds, by member.
     micros: Vec<f64>,
     latency_p99_ms: f64,
     events: u64,
-    /// Batches that were acknowledged by a spool, because their partition had no leader just then.
+    /// The number of batches that were spooled because their partition had no leader at the time.
     spooled: u64,
 }
 
-impl Load {
+impl RingThroughput {
     fn micros(&self) -> f64 {
         self.micros.iter().sum()
     }
 }
 
-/// One run.
+/// Runs the benchmark.
 pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let alone = loads(1).await?;
     let ring = loads(3).await?;
@@ -73,9 +73,9 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     Ok(figures)
 }
 
-/// Batches of 100, then batches of 1,000, into a fresh ring.
-async fn loads(nodes: usize) -> anyhow::Result<Vec<Load>> {
-    let ring = RingStand::start(nodes, PARTITIONS).await?;
+/// Sends batches of 100 and then batches of 1,000 to a fresh ring.
+async fn loads(nodes: usize) -> anyhow::Result<Vec<RingThroughput>> {
+    let ring = RingFixture::start(nodes, PARTITIONS).await?;
     let domains = domains(SITES);
     ring.add_sites(&domains).await?;
     let mut expected = BTreeMap::new();
@@ -83,48 +83,48 @@ async fn loads(nodes: usize) -> anyhow::Result<Vec<Load>> {
     for (seed, batch) in [(1, 100), (2, 1_000)] {
         loads.push(load(&ring, &domains, batch, EVENTS, seed, &mut expected).await?);
     }
-    // Each node counts each event once, also those that came through another.
-    for seat in ring.up() {
+    // Each node must count each event once, including those received by other nodes.
+    for member in ring.up() {
         for (domain, events) in &expected {
-            ring.until_counted(seat, domain, *events).await?;
+            ring.wait_for_count(member, domain, *events).await?;
         }
     }
-    ring.end().await?;
+    ring.shut_down().await?;
     Ok(loads)
 }
 
-/// Names of sites.
+/// Returns the domains of `sites` sites.
 pub(super) fn domains(sites: usize) -> Vec<String> {
     (0..sites)
         .map(|site| format!("site-{site}.example"))
         .collect()
 }
 
-/// Sends about so many events as fast as they are acknowledged, and waits until they are applied everywhere.
+/// Sends about `events` events as fast as they are acknowledged, and waits until they are applied everywhere.
 pub(super) async fn load(
-    ring: &RingStand,
+    ring: &RingFixture,
     domains: &[String],
     batch: usize,
     events: usize,
     seed: u64,
     expected: &mut BTreeMap<String, u64>,
-) -> anyhow::Result<Load> {
+) -> anyhow::Result<RingThroughput> {
     let batches = events / batch / STREAMS as usize;
     let mut streams: Vec<Vec<CollectRequest>> = Vec::new();
     for stream in 0..STREAMS {
         let seed = seed * STREAMS + stream;
         let mut zipf = Zipf::new(domains.len(), seed);
-        let mut made = Batches::new(seed);
+        let mut generator = BatchGenerator::new(seed);
         let mut prepared = Vec::with_capacity(batches);
         for _ in 0..batches {
             if let Some(domain) = domains.get(zipf.next()) {
-                prepared.push(made.next(domain, batch));
+                prepared.push(generator.next(domain, batch));
                 *expected.entry(domain.clone()).or_default() += batch as u64;
             }
         }
         streams.push(prepared);
     }
-    ring.until_at_rest().await?;
+    ring.wait_until_idle().await?;
     let sent: u64 = STREAMS * (batches * batch) as u64;
     let grpc = ring.grpc_addresses();
     let (before, started) = (ring.processor_times()?, Instant::now());
@@ -143,11 +143,11 @@ pub(super) async fn load(
         latency.add(&stream.latency)?;
     }
     let took = started.elapsed().as_secs_f64();
-    ring.until_at_rest().await?;
+    ring.wait_until_idle().await?;
     let after = ring.processor_times()?;
     let micros = after.iter().zip(&before);
     let micros = micros.map(|(after, before)| (*after - *before).as_secs_f64() * 1e6 / sent as f64);
-    Ok(Load {
+    Ok(RingThroughput {
         events_per_second: sent as f64 / took,
         micros: micros.collect(),
         latency_p99_ms: probe::milliseconds(&latency, 0.99),

@@ -1,4 +1,4 @@
-//! A fresh node to measure, without the limits that are there for the public.
+//! A fresh node for benchmarks, with rate limits disabled.
 
 use std::time::{Duration, Instant};
 
@@ -14,15 +14,15 @@ use ringtail_harness::{
     process::{WorkloadNode, TestNodeOptions},
 };
 
-/// Sites added at the same time.
-const ADDING_MAX: usize = 128;
-/// Between two questions while a condition is awaited.
-const ASK_AGAIN_AFTER: Duration = Duration::from_millis(5);
-/// Whatever is awaited comes sooner or not at all.
-const WAITING_MAX: Duration = Duration::from_secs(300);
+/// The maximum number of sites added concurrently.
+const CONCURRENT_ADDS_MAX: usize = 128;
+/// The interval between two polls.
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
+/// The maximum time to wait for a condition.
+const WAIT_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// A node, its folder, and a client with all rights.
-pub(super) struct Stand {
+/// A node, its folder and an admin client.
+pub(super) struct NodeFixture {
     pub(super) node: WorkloadNode,
     pub(super) folder: TempDir,
     pub(super) token: String,
@@ -30,13 +30,13 @@ pub(super) struct Stand {
     http: reqwest::Client,
 }
 
-impl Stand {
-    /// Starts a node with fresh data in the current folder's file system, where a server's data would lie.
+impl NodeFixture {
+    /// Starts a node with fresh data on the current directory's file system, like a real server.
     pub(super) async fn start() -> anyhow::Result<Self> {
         Self::start_with(&[]).await
     }
 
-    /// The same, configured by more variables of the environment.
+    /// Like `start`, with extra environment variables.
     pub(super) async fn start_with(environment: &[(&str, &str)]) -> anyhow::Result<Self> {
         let folder = tempfile::tempdir_in(".")?;
         let mut options = TestNodeOptions::new(folder.path().join("data"))?;
@@ -62,7 +62,7 @@ impl Stand {
         })
     }
 
-    /// Adds sites through the administration interface.
+    /// Adds sites through the admin API.
     pub(super) async fn add_sites(&self, domains: &[String]) -> anyhow::Result<()> {
         let adding = domains.iter().map(|domain| async move {
             let response = self
@@ -81,13 +81,13 @@ impl Stand {
             anyhow::Ok(())
         });
         stream::iter(adding)
-            .buffer_unordered(ADDING_MAX)
+            .buffer_unordered(CONCURRENT_ADDS_MAX)
             .try_collect()
             .await
     }
 
-    /// A request of the administrator that succeeds; null is no body.
-    pub(super) async fn ask(
+    /// Sends an admin request that must succeed. A null `body` is omitted.
+    pub(super) async fn admin_request(
         &self,
         method: Method,
         path: &str,
@@ -107,20 +107,20 @@ impl Stand {
         Ok(serde_json::from_str(&text)?)
     }
 
-    /// One number of a site, over today and the days around it.
+    /// Returns one metric of a site over all time.
     pub(super) async fn count(&self, domain: &str, metric: &str) -> anyhow::Result<u64> {
         let query = json!({ "site_id": domain, "date_range": "all", "metrics": [metric] });
-        let answer = self
+        let response = self
             .client
             .query(&self.node.http, &self.token, &query)
             .await?;
-        let number = answer
+        let number = response
             .pointer("/results/0/metrics/0")
             .and_then(Value::as_u64);
         Ok(number.unwrap_or_default())
     }
 
-    /// Waits until a site counts so many events.
+    /// Waits until a site counts `events` events.
     pub(super) async fn wait_for_events(&self, domain: &str, events: u64) -> anyhow::Result<()> {
         let started = Instant::now();
         loop {
@@ -132,35 +132,35 @@ impl Stand {
                 );
                 return Ok(());
             }
-            if started.elapsed() > WAITING_MAX {
+            if started.elapsed() > WAIT_TIMEOUT {
                 bail!("{domain} counts {counted} of {events} events");
             }
-            sleep(ASK_AGAIN_AFTER).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 
-    /// The node's process id.
+    /// Returns the node's process id.
     pub(super) fn pid(&self) -> anyhow::Result<u32> {
         self.node.pid()
     }
 
-    /// Ends the node and starts it again on the same data.
+    /// Kills the node and restarts it on the same data.
     pub(super) async fn restart(mut self) -> anyhow::Result<Self> {
         self.node = WorkloadNode::start(self.node.kill().await?).await?;
         Ok(self)
     }
 
-    /// Lets the node drain and starts it again on the same data.
-    pub(super) async fn drain(mut self) -> anyhow::Result<Self> {
+    /// Shuts the node down gracefully and restarts it on the same data.
+    pub(super) async fn restart_gracefully(mut self) -> anyhow::Result<Self> {
         self.node = WorkloadNode::start(self.node.terminate().await?).await?;
         Ok(self)
     }
 
-    /// Ends the node and removes its data.
-    pub(super) async fn end(self) -> anyhow::Result<()> {
+    /// Stops the node and removes its data.
+    pub(super) async fn shut_down(self) -> anyhow::Result<()> {
         self.node.terminate().await?;
         self.folder
             .close()
-            .context("the folder of the measurement cannot be removed")
+            .context("cannot remove the benchmark's folder")
     }
 }
