@@ -56,7 +56,9 @@ fn normalize_unescaped(text: &str, part: UrlPart, name: &mut String) {
     for character in text.chars() {
         match character {
             '+' if part == UrlPart::Query => name.push(' '),
-            _ if is_invisible(character) => escape(character.encode_utf8(&mut [0; 4]).as_bytes(), name),
+            _ if is_invisible(character) => {
+                escape(character.encode_utf8(&mut [0; 4]).as_bytes(), name)
+            }
             _ => name.push(character),
         }
     }

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use super::{
     Figure, FigureGoal,
+    fixture::NodeFixture,
     load::{BatchGenerator, Zipf, send_open},
     probe,
-    fixture::NodeFixture,
 };
 
 const SITES: usize = 1_000;

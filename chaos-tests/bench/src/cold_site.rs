@@ -11,9 +11,9 @@ use uuid::Uuid;
 
 use super::{
     Figure,
+    fixture::NodeFixture,
     load::{BatchGenerator, send_closed},
     probe,
-    fixture::NodeFixture,
 };
 use ringtail_harness::client::USER_AGENT;
 
@@ -103,7 +103,9 @@ async fn time_event(fixture: &NodeFixture, domain: &str) -> anyhow::Result<Durat
     });
     let started = Instant::now();
     let body = json!({ "site": domain, "events": [event] });
-    let response = fixture.admin_request(Method::POST, "/api/v1/events", body).await?;
+    let response = fixture
+        .admin_request(Method::POST, "/api/v1/events", body)
+        .await?;
     let is_counted = response.get("accepted").and_then(Value::as_u64) == Some(1);
     ensure!(is_counted, "{domain}: {response}");
     Ok(started.elapsed())

@@ -13,11 +13,11 @@ use serde_json::{Value, json};
 
 use super::{
     Figure, FigureGoal,
+    fixture::NodeFixture,
     import::import,
     load::{BatchGenerator, Zipf, send_open},
-    neighbour::{StopSignal, NeighbourProbe},
+    neighbour::{NeighbourProbe, StopSignal},
     probe, shop_log,
-    fixture::NodeFixture,
 };
 use ringtail_harness::sample_log::{self, SAMPLE_DAYS};
 
@@ -68,7 +68,8 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
         );
     }
     let (mut neighbour, mut queries_sent) = (NeighbourProbe::new(&fixture), 0);
-    let pages = neighbour.measure_during(async |done| run_large_queries(&fixture, &mut queries_sent, &done).await);
+    let pages = neighbour
+        .measure_during(async |done| run_large_queries(&fixture, &mut queries_sent, &done).await);
     let pages = pages.await?;
     if load.is_finished() {
         load.await??;
@@ -106,7 +107,11 @@ async fn repeat_time_ratio(fixture: &NodeFixture) -> anyhow::Result<f64> {
 }
 
 /// Runs large queries back to back, each different so that none is cached.
-async fn run_large_queries(fixture: &NodeFixture, queries_sent: &mut u64, done: &StopSignal) -> anyhow::Result<()> {
+async fn run_large_queries(
+    fixture: &NodeFixture,
+    queries_sent: &mut u64,
+    done: &StopSignal,
+) -> anyhow::Result<()> {
     while !done.is_set() {
         *queries_sent += 1;
         let query = json!({ "site_id": GREEDY, "date_range": "30d", "metrics": ["visitors"],
@@ -119,11 +124,16 @@ async fn run_large_queries(fixture: &NodeFixture, queries_sent: &mut u64, done: 
 }
 
 /// Sends all queries concurrently, like a browser, and returns the time until the last response.
-pub(super) async fn open_page(fixture: &NodeFixture, queries: &[Value]) -> anyhow::Result<Duration> {
+pub(super) async fn open_page(
+    fixture: &NodeFixture,
+    queries: &[Value],
+) -> anyhow::Result<Duration> {
     let started = Instant::now();
-    let requests = queries
-        .iter()
-        .map(|query| fixture.client.query(&fixture.node.http, &fixture.token, query));
+    let requests = queries.iter().map(|query| {
+        fixture
+            .client
+            .query(&fixture.node.http, &fixture.token, query)
+    });
     try_join_all(requests).await?;
     Ok(started.elapsed())
 }

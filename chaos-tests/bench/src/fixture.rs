@@ -11,7 +11,7 @@ use tokio::time::sleep;
 
 use ringtail_harness::{
     client::TestClient,
-    process::{WorkloadNode, TestNodeOptions},
+    process::{TestNodeOptions, WorkloadNode},
 };
 
 /// The maximum number of sites added concurrently.

@@ -6,9 +6,9 @@ use futures::future::try_join_all;
 
 use super::{
     Figure, FigureGoal,
+    fixture::NodeFixture,
     load::{BatchGenerator, Zipf, send_closed},
     probe,
-    fixture::NodeFixture,
 };
 
 const SITES: usize = 1_000;

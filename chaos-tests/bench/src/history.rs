@@ -11,9 +11,9 @@ use tokio::time::sleep;
 
 use super::{
     Figure, FigureGoal,
+    fixture::NodeFixture,
     load::{BatchGenerator, send_closed, send_open},
     probe,
-    fixture::NodeFixture,
 };
 
 const SITES: usize = 20;
@@ -135,11 +135,16 @@ async fn reprocess(fixture: &NodeFixture, domains: &[String]) -> anyhow::Result<
     let started_at = Instant::now();
     for domain in domains {
         let path = format!("/api/v1/sites/{domain}/reprocess");
-        fixture.admin_request(Method::POST, &path, json!({})).await?;
+        fixture
+            .admin_request(Method::POST, &path, json!({}))
+            .await?;
     }
     let mut rounds = 0;
     while !is_built(fixture, domains).await? {
-        ensure!(started_at.elapsed() < WAIT_TIMEOUT, "reprocessing takes too long");
+        ensure!(
+            started_at.elapsed() < WAIT_TIMEOUT,
+            "reprocessing takes too long"
+        );
         round(fixture, live, &mut load, &mut meanwhile).await?;
         rounds += 1;
     }
@@ -188,7 +193,9 @@ async fn round(
 async fn is_built(fixture: &NodeFixture, domains: &[String]) -> anyhow::Result<bool> {
     for domain in domains {
         let path = format!("/api/v1/sites/{domain}/reprocess");
-        let state = fixture.admin_request(Method::GET, &path, Value::Null).await?;
+        let state = fixture
+            .admin_request(Method::GET, &path, Value::Null)
+            .await?;
         if state.pointer("/next/is_complete") != Some(&Value::Bool(true)) {
             return Ok(false);
         }

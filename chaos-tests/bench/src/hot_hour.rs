@@ -7,9 +7,9 @@ use serde_json::json;
 
 use super::{
     Figure, FigureGoal,
+    fixture::NodeFixture,
     load::{BatchGenerator, send_closed},
     probe,
-    fixture::NodeFixture,
 };
 
 const VISITORS: u32 = 100_000;

@@ -12,7 +12,7 @@ use tokio::{
     process::Command,
 };
 
-use super::{Figure, FigureGoal, probe, fixture::NodeFixture};
+use super::{Figure, FigureGoal, fixture::NodeFixture, probe};
 use ringtail_harness::client::USER_AGENT;
 
 /// The number of concurrent connections.

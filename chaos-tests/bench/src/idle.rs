@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use tokio::time::sleep;
 
-use super::{Figure, FigureGoal, probe, fixture::NodeFixture};
+use super::{Figure, FigureGoal, fixture::NodeFixture, probe};
 
 /// The duration of the idle measurement.
 const DURATION: Duration = Duration::from_secs(10);

@@ -5,7 +5,7 @@ use std::{path::Path, time::Instant};
 use anyhow::{Context, ensure};
 use serde_json::Value;
 
-use super::{Figure, FigureGoal, probe, fixture::NodeFixture};
+use super::{Figure, FigureGoal, fixture::NodeFixture, probe};
 use ringtail_harness::sample_log;
 
 /// The number of repetitions of the sample log.
@@ -45,7 +45,11 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
 }
 
 /// Imports a file through the command line.
-pub(super) async fn import(fixture: &NodeFixture, domain: &str, log: &Path) -> anyhow::Result<Value> {
+pub(super) async fn import(
+    fixture: &NodeFixture,
+    domain: &str,
+    log: &Path,
+) -> anyhow::Result<Value> {
     let log = log.to_str().context("the path is UTF-8")?;
     fixture
         .node

@@ -7,6 +7,7 @@ mod cold_site;
 mod dashboard_query;
 mod echo;
 mod figure;
+mod fixture;
 mod grpc_stream;
 mod history;
 mod hot_hour;
@@ -26,7 +27,6 @@ mod shop;
 mod shop_log;
 mod sql;
 mod sql_abuse;
-mod fixture;
 mod visible_latency;
 mod volume;
 

@@ -168,7 +168,13 @@ async fn send(
     }));
     let total = batches.len();
     let started = Instant::now();
-    let sender = tokio::spawn(send_batches(requests, batches, pause, due.clone(), slots.clone()));
+    let sender = tokio::spawn(send_batches(
+        requests,
+        batches,
+        pause,
+        due.clone(),
+        slots.clone(),
+    ));
     let mut acknowledgements = client.collect_stream(request).await?.into_inner();
     let mut latency = microseconds();
     let mut pending = 0;

@@ -4,9 +4,9 @@ use std::time::Instant;
 
 use super::{
     Figure,
+    fixture::NodeFixture,
     load::{BatchGenerator, send_closed},
     probe,
-    fixture::NodeFixture,
 };
 
 const SITES: usize = 100_000;

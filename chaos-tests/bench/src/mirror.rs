@@ -20,9 +20,9 @@ use tokio::{process::Command, task::spawn_blocking};
 
 use super::{
     Figure, FigureGoal,
+    fixture::NodeFixture,
     load::{BatchGenerator, Zipf, send_open},
     probe,
-    fixture::NodeFixture,
 };
 
 /// The number of events per batch, all of one site.
@@ -58,7 +58,8 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
         .iter()
         .map(ToString::to_string)
         .collect();
-    let fixture = NodeFixture::start_with(&[("RINGTAIL_MIRROR_NODES", &format!("{nodes:?}"))]).await?;
+    let fixture =
+        NodeFixture::start_with(&[("RINGTAIL_MIRROR_NODES", &format!("{nodes:?}"))]).await?;
     make_keyspace(&fixture).await?;
     let mut load = MirrorLoad::new(&fixture, size).await?;
     let mirrored = load.run(&fixture, size.seconds).await?;
@@ -68,7 +69,8 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
         size.seconds
     );
     // Clear the backlog of the cold server first, so that it is not attributed to the outage.
-    load.catch_up(&fixture, &MirrorProgress::fetch(&fixture).await?).await?;
+    load.catch_up(&fixture, &MirrorProgress::fetch(&fixture).await?)
+        .await?;
     cassandra.node(0).freeze()?;
     // Use the same duration as before, so that the seconds needed to reconnect matter little.
     let outage = load.run(&fixture, size.seconds).await?;
@@ -275,7 +277,10 @@ impl MirrorLoad {
             events += self.round(fixture, &mut latency).await?;
             lag_max = lag_max.max(MirrorProgress::fetch(fixture).await?.lag());
         }
-        let (took, processor) = (started_at.elapsed(), probe::processor_time(pid)? - processor);
+        let (took, processor) = (
+            started_at.elapsed(),
+            probe::processor_time(pid)? - processor,
+        );
         let now = written_totals(fixture).await?;
         Ok(PhaseResult {
             entries: MirrorProgress::fetch(fixture).await?.applied - applied,
@@ -292,7 +297,11 @@ impl MirrorLoad {
     }
 
     /// Continues the load until the mirror has everything that was checkpointed in `backlog`.
-    async fn catch_up(&mut self, fixture: &NodeFixture, backlog: &MirrorProgress) -> anyhow::Result<CatchUpResult> {
+    async fn catch_up(
+        &mut self,
+        fixture: &NodeFixture,
+        backlog: &MirrorProgress,
+    ) -> anyhow::Result<CatchUpResult> {
         let started_at = Instant::now();
         let [_, bytes, sites] = written_totals(fixture).await?;
         let (mut latency, mut events, mut up_after) = (probe::microseconds(), 0, None);
@@ -321,7 +330,11 @@ impl MirrorLoad {
     }
 
     /// Sends the prepared batches while generating the next ones, and returns the number of events sent.
-    async fn round(&mut self, fixture: &NodeFixture, latency: &mut Histogram<u64>) -> anyhow::Result<u64> {
+    async fn round(
+        &mut self,
+        fixture: &NodeFixture,
+        latency: &mut Histogram<u64>,
+    ) -> anyhow::Result<u64> {
         let batches = std::mem::take(&mut self.ready);
         let events = (batches.len() * BATCH) as u64;
         let pause = ROUND / self.size.batches_per_round() as u32;

@@ -10,8 +10,8 @@ use hdrhistogram::Histogram;
 use super::{
     Figure, FigureGoal,
     dashboard_query::{SHOP, open_page, queries},
-    probe, shop_log,
     fixture::NodeFixture,
+    probe, shop_log,
 };
 
 /// Rounds with and without the demanding client alternate, so that machine drift affects both equally.

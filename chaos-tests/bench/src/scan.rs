@@ -25,7 +25,11 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
         Figure::new("scan", slowest, "ms, slowest query")
             .goal(FigureGoal::AtMost(500.0))
             .detail("bench", document),
-        Figure::new("scan_beside_duckdb", ratio, "times DuckDB's time, worst case")
-            .goal(FigureGoal::AtMost(1.0)),
+        Figure::new(
+            "scan_beside_duckdb",
+            ratio,
+            "times DuckDB's time, worst case",
+        )
+        .goal(FigureGoal::AtMost(1.0)),
     ])
 }

@@ -19,12 +19,12 @@ use tokio_postgres::Config;
 use super::{
     Figure, FigureGoal,
     dashboard_query::SHOP,
+    fixture::NodeFixture,
     import::import,
     load::Zipf,
     neighbour::NeighbourProbe,
     shop_log::{self, AGENTS, SOURCES},
     sql_abuse::SqlAbuse,
-    fixture::NodeFixture,
 };
 
 const SITES: u32 = 1_000;
@@ -52,7 +52,8 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
             .goal(FigureGoal::AtMost(1.3))
             .detail("bench", timings.clone()),
         Figure::new("sql_of_a_site", number("one_site")?, times).goal(FigureGoal::AtMost(1.0)),
-        Figure::new("sql_series", number("series_ms")?, "ms, median").goal(FigureGoal::AtMost(20.0)),
+        Figure::new("sql_series", number("series_ms")?, "ms, median")
+            .goal(FigureGoal::AtMost(20.0)),
         Figure::new(
             "sql_frame",
             number("frame_seconds")?,
@@ -94,7 +95,11 @@ async fn fill(fixture: &NodeFixture) -> anyhow::Result<()> {
     let log = fixture.folder.path().join(SHOP);
     shop_log::write(&log)?;
     import(fixture, SHOP, &log).await?;
-    fixture.node.command_json(&["archive", "seal"]).await.map(drop)
+    fixture
+        .node
+        .command_json(&["archive", "seal"])
+        .await
+        .map(drop)
 }
 
 /// Writes the access log of a site: visits of one to nine page views, with Zipf-distributed pages.

@@ -131,5 +131,8 @@ async fn guess(node: &Config) -> anyhow::Result<()> {
     let mut wrong = node.clone();
     let rejected = wrong.password("wrong").connect_raw(socket, NoTls).await;
     let states = [SqlState::INVALID_PASSWORD, SqlState::TOO_MANY_CONNECTIONS];
-    check_rejection(&rejected.err().context("the wrong password was accepted")?, &states)
+    check_rejection(
+        &rejected.err().context("the wrong password was accepted")?,
+        &states,
+    )
 }

@@ -4,9 +4,9 @@ use std::time::{Duration, Instant};
 
 use super::{
     Figure, FigureGoal,
+    fixture::NodeFixture,
     load::{BatchGenerator, Zipf, send_closed, send_open},
     probe,
-    fixture::NodeFixture,
 };
 
 const SITES: usize = 1_000;
@@ -42,7 +42,12 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
     while samples < SAMPLES && !load.is_finished() {
         samples += 1;
         // The stream acknowledges an event once it is durable, before it is applied.
-        send_closed(&fixture.node.grpc, &fixture.token, vec![one.next(DOMAIN, 1)]).await?;
+        send_closed(
+            &fixture.node.grpc,
+            &fixture.token,
+            vec![one.next(DOMAIN, 1)],
+        )
+        .await?;
         let acknowledged = Instant::now();
         fixture.wait_for_events(DOMAIN, samples).await?;
         probe::record(&mut latency, acknowledged.elapsed());

@@ -3,7 +3,7 @@
 //! [`run`] kills and restarts a single node. [`ring`] also injects network, disk and clock faults into a ring. The workload,
 //! the checkers and the node processes come from `ringtail-harness`.
 
+mod monotonic_reads;
 pub mod ring;
 pub mod run;
 pub mod steady;
-mod monotonic_reads;

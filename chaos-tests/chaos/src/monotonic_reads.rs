@@ -41,11 +41,17 @@ pub(crate) async fn watch_counts(
         let up = endpoints.borrow_and_update().clone();
         for site in &sites {
             rotation += 1;
-            let Some(node) = rotation.checked_rem(up.len()).and_then(|index| up.get(index)) else {
+            let Some(node) = rotation
+                .checked_rem(up.len())
+                .and_then(|index| up.get(index))
+            else {
                 continue;
             };
             let consistency_token = consistency_tokens.get(&site.domain).map(String::as_str);
-            if let Ok((count, consistency_token)) = reader.events_since(&node.http, site, consistency_token).await {
+            if let Ok((count, consistency_token)) = reader
+                .events_since(&node.http, site, consistency_token)
+                .await
+            {
                 result.responses += 1;
                 monotonic.observe(&site.domain, count);
                 consistency_tokens.insert(site.domain.clone(), consistency_token);

@@ -18,8 +18,8 @@ pub mod sandbox;
 mod volume;
 
 pub use cluster::{TestRing, TestRingOptions};
-pub use fault::{RingFault, FaultKind};
-pub use report::{FaultStats, ChaosReport};
+pub use fault::{FaultKind, RingFault};
+pub use report::{ChaosReport, FaultStats};
 pub use round::{ChaosRoundOptions, run};
 
 /// The HTTP port of every node, at its own address.

@@ -23,8 +23,11 @@ use crate::monotonic_reads::watch_counts;
 use ringtail_harness::{
     checkers::Violation,
     client::TestClient,
-    process::{WorkloadNode, TestNodeOptions},
-    workload::{WorkloadDriver, WorkloadDriverOptions, NodeEndpoint, WorkloadOptions, EventLedger, EventOutcome, WorkloadSite},
+    process::{TestNodeOptions, WorkloadNode},
+    workload::{
+        EventLedger, EventOutcome, NodeEndpoint, WorkloadDriver, WorkloadDriverOptions,
+        WorkloadOptions, WorkloadSite,
+    },
 };
 
 pub use read::CountReader;

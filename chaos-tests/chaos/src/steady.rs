@@ -7,10 +7,10 @@ use jiff::Timestamp;
 
 use crate::run::CountReader;
 use ringtail_harness::{
-    checkers::{check_site_counts, check_pages, predict_counts},
+    checkers::{check_pages, check_site_counts, predict_counts},
     client::TestClient,
     process::WorkloadNode,
-    workload::{WorkloadGenerator, WorkloadOptions, EventLedger, WorkloadSite},
+    workload::{EventLedger, WorkloadGenerator, WorkloadOptions, WorkloadSite},
 };
 
 /// One site with one client that waits for each response.

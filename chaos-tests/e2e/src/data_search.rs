@@ -30,7 +30,8 @@ impl DataSearch {
         let numbers = numbers.iter().map(|number| encodings(*number));
         let encoded: Vec<Vec<Vec<u8>>> = texts.chain(numbers).collect();
         let value_indexes = encoded.iter().enumerate();
-        let value_indexes = value_indexes.flat_map(|(value_index, encoded)| vec![value_index; encoded.len()]);
+        let value_indexes =
+            value_indexes.flat_map(|(value_index, encoded)| vec![value_index; encoded.len()]);
         Self {
             count: encoded.len(),
             value_of_pattern: value_indexes.collect(),

@@ -7,9 +7,9 @@
     reason = "a fixture that cannot be set up fails its test by panicking"
 )]
 
+pub mod data_search;
 pub mod duckdb;
 pub mod ring;
-pub mod data_search;
 
 use std::{
     path::{Path, PathBuf},
@@ -81,7 +81,10 @@ pub fn kill_when_file_exists(
         .spawn()
         .unwrap();
     while !data.path().join(file).exists() {
-        assert!(child.try_wait().unwrap().is_none(), "the node exited unexpectedly");
+        assert!(
+            child.try_wait().unwrap().is_none(),
+            "the node exited unexpectedly"
+        );
         std::thread::sleep(std::time::Duration::from_millis(1));
     }
     child.kill().unwrap();
@@ -169,7 +172,11 @@ impl TestNode {
         let mut child = command.stdout(output()).stderr(output()).spawn().unwrap();
         let addresses = data.path().join("addresses.json");
         while !addresses.exists() {
-            assert_eq!(child.try_wait().unwrap(), None, "the node exited unexpectedly");
+            assert_eq!(
+                child.try_wait().unwrap(),
+                None,
+                "the node exited unexpectedly"
+            );
             tokio::time::sleep(std::time::Duration::from_millis(10)).await;
         }
         let addresses = std::fs::read_to_string(addresses).unwrap();

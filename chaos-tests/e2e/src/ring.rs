@@ -30,7 +30,10 @@ pub async fn wait_for_ring(
         if status.is_success() && predicate(&ring) {
             return ring;
         }
-        assert!(started_at.elapsed() < TIMEOUT, "the ring is not {description}: {ring:#}");
+        assert!(
+            started_at.elapsed() < TIMEOUT,
+            "the ring is not {description}: {ring:#}"
+        );
         sleep(POLL_INTERVAL).await;
     }
 }
@@ -73,7 +76,10 @@ pub async fn ring_of_three_with(environment: &[(&str, &str)]) -> (Vec<TestNode>,
     );
     let nodes = vec![first, second, third];
     for node in &nodes {
-        wait_for_ring(node, &token, "converged on three nodes", |ring| is_converged(ring, 3)).await;
+        wait_for_ring(node, &token, "converged on three nodes", |ring| {
+            is_converged(ring, 3)
+        })
+        .await;
     }
     (nodes, token)
 }

@@ -10,7 +10,7 @@ use std::{
 
 pub use visits::{HourCounts, SiteCounts, predict_counts};
 
-use crate::workload::{LedgerEntry, EventLedger, EventOutcome};
+use crate::workload::{EventLedger, EventOutcome, LedgerEntry};
 
 /// The counts of one page.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -187,7 +187,10 @@ impl fmt::Display for Violation {
             ),
             Self::NeverSent { page } => write!(formatter, "{page} is counted but was never sent"),
             Self::Rejected { batch, reason } => {
-                write!(formatter, "an event of batch {batch} was rejected: {reason}")
+                write!(
+                    formatter,
+                    "an event of batch {batch} was rejected: {reason}"
+                )
             }
             Self::WrongCounts {
                 domain,
@@ -266,7 +269,11 @@ pub fn check_pages(
     (violations, present)
 }
 
-fn check_batch(ledger: &EventLedger, entry: &LedgerEntry, counted: PageCounts) -> Option<Violation> {
+fn check_batch(
+    ledger: &EventLedger,
+    entry: &LedgerEntry,
+    counted: PageCounts,
+) -> Option<Violation> {
     let number = entry.batch.number;
     let sent = PageCounts {
         events: entry.batch.events.len() as u64,
@@ -313,7 +320,11 @@ fn check_batch(ledger: &EventLedger, entry: &LedgerEntry, counted: PageCounts) -
 
 /// Compares a site's counts with the predicted ones, by hour and in total.
 #[must_use]
-pub fn check_site_counts(domain: &str, predicted: &SiteCounts, counted: &SiteCounts) -> Vec<Violation> {
+pub fn check_site_counts(
+    domain: &str,
+    predicted: &SiteCounts,
+    counted: &SiteCounts,
+) -> Vec<Violation> {
     let mut violations = Vec::new();
     let mut differ = |scope: String, predicted: String, counted: String| {
         violations.push(Violation::WrongCounts {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use serde_json::{Value, json};
 
-use crate::workload::{WorkloadBatch, PlannedEventName};
+use crate::workload::{PlannedEventName, WorkloadBatch};
 
 /// A browser user agent that no rule classifies as a bot.
 pub const USER_AGENT: &str =
@@ -48,7 +48,12 @@ impl TestClient {
     ///
     /// # Errors
     /// After any error the batch's outcome is unknown.
-    pub async fn send(&self, http: &str, key: &str, batch: &WorkloadBatch) -> anyhow::Result<BatchResponse> {
+    pub async fn send(
+        &self,
+        http: &str,
+        key: &str,
+        batch: &WorkloadBatch,
+    ) -> anyhow::Result<BatchResponse> {
         let response = self
             .http
             .post(format!("http://{http}/api/v1/events"))
@@ -59,7 +64,8 @@ impl TestClient {
         let status = response.status();
         let text = response.text().await?;
         ensure!(status.is_success(), "{status}: {text}");
-        let parsed = parse_batch_response(&serde_json::from_str(&text)?).with_context(|| text.clone())?;
+        let parsed =
+            parse_batch_response(&serde_json::from_str(&text)?).with_context(|| text.clone())?;
         let reported = parsed.accepted + parsed.duplicate + parsed.dropped.len() as u64;
         ensure!(
             reported == batch.events.len() as u64,

@@ -19,7 +19,12 @@ pub const PAGE_METRICS: [&str; 2] = ["events", "pageviews"];
 const ROWS_MAX: usize = 10_000;
 
 /// Builds a report query for a site.
-pub fn report_query(site: &WorkloadSite, days: &[String; 2], metrics: &[&str], dimensions: &[&str]) -> Value {
+pub fn report_query(
+    site: &WorkloadSite,
+    days: &[String; 2],
+    metrics: &[&str],
+    dimensions: &[&str],
+) -> Value {
     json!({
         "site_id": site.domain,
         "date_range": days,
@@ -118,7 +123,8 @@ mod tests {
 
     #[test]
     fn row_with_a_missing_metric_is_an_error() {
-        let response = |metrics: Value| json!({"results": [{"dimensions": [], "metrics": metrics}]});
+        let response =
+            |metrics: Value| json!({"results": [{"dimensions": [], "metrics": metrics}]});
         assert_eq!(parse_total(&response(json!([7]))).ok(), Some(7));
         assert!(parse_total(&response(json!([]))).is_err());
         assert!(parse_total(&response(json!(["7"]))).is_err());

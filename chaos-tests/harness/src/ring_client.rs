@@ -7,7 +7,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
-use crate::process::{WorkloadNode, TestNodeOptions};
+use crate::process::{TestNodeOptions, WorkloadNode};
 
 /// The maximum time for a ring to form or recover, even on a busy machine.
 pub const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(180);
@@ -45,7 +45,11 @@ impl RingAdminClient {
     }
 
     /// Starts a node without data. The first node bootstraps the ring, and later ones join through a running node.
-    pub async fn join(&mut self, mut options: TestNodeOptions, up: &[&WorkloadNode]) -> anyhow::Result<WorkloadNode> {
+    pub async fn join(
+        &mut self,
+        mut options: TestNodeOptions,
+        up: &[&WorkloadNode],
+    ) -> anyhow::Result<WorkloadNode> {
         if let Some(member) = up.first() {
             let path = "/api/v1/ring/tokens";
             let created = self.request_any(up, Method::POST, path, json!({})).await?;
@@ -112,14 +116,21 @@ impl RingAdminClient {
     }
 
     /// Waits until each node reports a converged ring of `members` members, with voters and a leader for every group.
-    pub async fn wait_until_converged(&self, up: &[&WorkloadNode], members: usize) -> anyhow::Result<()> {
+    pub async fn wait_until_converged(
+        &self,
+        up: &[&WorkloadNode],
+        members: usize,
+    ) -> anyhow::Result<()> {
         let started = Instant::now();
         for node in up {
             loop {
                 match self.ring_status(node).await {
                     Ok(ring) if is_converged(&ring, members) => break,
                     Ok(ring) if started.elapsed() > CONVERGENCE_TIMEOUT => {
-                        bail!("the ring did not converge on the node at {}: {ring}", node.http)
+                        bail!(
+                            "the ring did not converge on the node at {}: {ring}",
+                            node.http
+                        )
                     }
                     Err(error) if started.elapsed() > CONVERGENCE_TIMEOUT => return Err(error),
                     _ => sleep(POLL_INTERVAL).await,

@@ -8,9 +8,9 @@ mod ledger;
 use jiff::Timestamp;
 use uuid::Uuid;
 
-pub use driver::{WorkloadDriver, WorkloadDriverOptions, NodeEndpoint};
+pub use driver::{NodeEndpoint, WorkloadDriver, WorkloadDriverOptions};
 pub use generator::{WorkloadGenerator, WorkloadOptions};
-pub use ledger::{LedgerEntry, EventLedger, EventOutcome};
+pub use ledger::{EventLedger, EventOutcome, LedgerEntry};
 
 /// A site of the workload. Its UTC offset is fixed, so that local hours can be computed without a time zone database.
 #[derive(Clone, Debug)]

@@ -82,6 +82,11 @@ impl FromStr for SimBug {
             return Ok(Self::None);
         }
         let named = Self::ALL.into_iter().find(|bug| bug.name() == text);
-        named.ok_or_else(|| format!("unknown bug {text}; expected one of {}", Self::ALL.map(Self::name).join(", ")))
+        named.ok_or_else(|| {
+            format!(
+                "unknown bug {text}; expected one of {}",
+                Self::ALL.map(Self::name).join(", ")
+            )
+        })
     }
 }

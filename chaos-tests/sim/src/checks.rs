@@ -14,12 +14,12 @@ use ringtail_router::Durability;
 use tokio::time::{Instant, sleep};
 
 use super::{
+    ring::{RunningSimNode, SimRing},
     site_view::SimSiteView,
-    ring::{SimRing, RunningSimNode},
     visitors::SimClients,
 };
 use ringtail_harness::{
-    checkers::{check_site_counts, check_pages, predict_counts},
+    checkers::{check_pages, check_site_counts, predict_counts},
     workload::WorkloadSite,
 };
 
@@ -112,9 +112,9 @@ impl SimChecks {
             if !replica_set.is_converged(*group) {
                 return Some(format!("placement of {group}"));
             }
-            let replicas = running
-                .iter()
-                .filter(|(_, node)| *group == METADATA_GROUP || replica_set.hosts.contains(&node.node));
+            let replicas = running.iter().filter(|(_, node)| {
+                *group == METADATA_GROUP || replica_set.hosts.contains(&node.node)
+            });
             let applied: BTreeSet<_> = replicas
                 .map(|(_, node)| node.raft.group(*group).and_then(|group| group.applied()))
                 .collect();
@@ -156,7 +156,8 @@ impl SimChecks {
             .iter()
             .filter(|(group, _)| **group != METADATA_GROUP)
         {
-            self.check_states_match(*group, &replica_set.hosts, &nodes).await;
+            self.check_states_match(*group, &replica_set.hosts, &nodes)
+                .await;
         }
         for (host, node) in &nodes {
             for (site, id) in self.visitors.sites() {
@@ -171,14 +172,20 @@ impl SimChecks {
         }
     }
 
-    async fn check_states_match(&self, group: GroupId, hosts: &[NodeId], nodes: &[(u64, Arc<RunningSimNode>)]) {
+    async fn check_states_match(
+        &self,
+        group: GroupId,
+        hosts: &[NodeId],
+        nodes: &[(u64, Arc<RunningSimNode>)],
+    ) {
         let mut expected: Option<(u64, SiteHashes)> = None;
         for (host, node) in nodes.iter().filter(|(_, node)| hosts.contains(&node.node)) {
             let hashes = match node.partitions.site_hashes(group).await {
                 Ok(hashes) => hashes,
                 Err(error) => {
-                    self.ring
-                        .report_violation(format!("states of group {group} on host {host}: {error}"));
+                    self.ring.report_violation(format!(
+                        "states of group {group} on host {host}: {error}"
+                    ));
                     continue;
                 }
             };
@@ -203,7 +210,13 @@ impl SimChecks {
         }
     }
 
-    async fn check_counts(&self, host: u64, node: &RunningSimNode, site: &WorkloadSite, id: SiteId) {
+    async fn check_counts(
+        &self,
+        host: u64,
+        node: &RunningSimNode,
+        site: &WorkloadSite,
+        id: SiteId,
+    ) {
         if let Err(error) = self.try_check_counts(host, node, site, id).await {
             self.ring.report_violation(format!(
                 "{} on host {host} cannot be read: {error:#}",
@@ -254,7 +267,8 @@ impl SimChecks {
             .map(|entry| &entry.batch);
         let predicted = predict_counts(site, batches);
         for violation in check_site_counts(&site.domain, &predicted, &numbers) {
-            self.ring.report_violation(format!("on host {host}: {violation}"));
+            self.ring
+                .report_violation(format!("on host {host}: {violation}"));
         }
         Ok(())
     }

@@ -16,14 +16,14 @@ mod network;
 mod node;
 mod peers;
 mod plan;
-mod site_view;
+mod raft_checks;
 mod ring;
 mod ring_service;
 mod run;
+mod site_view;
 mod trace;
 mod visitors;
-mod raft_checks;
 
 pub use bugs::SimBug;
-pub use plan::{SimFault, FaultPlan};
+pub use plan::{FaultPlan, SimFault};
 pub use run::{SimOptions, SimReport, sim_replay_command, simulate};

@@ -11,7 +11,7 @@ mod settings;
 use std::sync::Arc;
 
 use ringtail_checkpoint::CheckpointStore;
-use ringtail_membership::{ReplicaManager, OrphanedGroups};
+use ringtail_membership::{OrphanedGroups, ReplicaManager};
 use ringtail_metadata::{Actor, METADATA_GROUP, Metadata, MetadataMachine, RingLink};
 use ringtail_proto::NodeId;
 use ringtail_raft::RaftNode;
@@ -20,10 +20,10 @@ use tokio::task::{JoinHandle, spawn_local};
 use super::{
     host::SimHost,
     peers::SimPeers,
-    ring::{SimRing, RunningSimNode},
+    ring::{RunningSimNode, SimRing},
 };
 use groups::{open_partitions, start_router};
-use membership::{announce, description, bootstrap, load_identity_or_join, wait_for_metadata};
+use membership::{announce, bootstrap, description, load_identity_or_join, wait_for_metadata};
 
 /// The number of partitions. The simulator examines a few of them closely.
 pub(crate) const GROUPS: u32 = 2;
@@ -94,7 +94,9 @@ async fn open(ring: &Arc<SimRing>, host: &Arc<SimHost>) -> anyhow::Result<SimNod
     let (router, mut tasks) = start_router(ring, host, &replicas, &peers).await?;
     tasks.push(log_writer);
     tasks.push(services::serve(services::routes(ring, &raft, &metadata, &router)).await?);
-    tasks.extend(background_jobs::start(host, &replicas, &router, &peers, &actor));
+    tasks.extend(background_jobs::start(
+        host, &replicas, &router, &peers, &actor,
+    ));
     let announcing = announce(metadata.clone(), node, description, actor);
     tasks.push(tokio::spawn(announcing));
     let running = Arc::new(RunningSimNode {

@@ -87,7 +87,11 @@ impl fmt::Display for FaultPlan {
         for (at, fault) in &self.faults {
             writeln!(formatter, "{:>7.3} {fault}", at.as_secs_f64())?;
         }
-        writeln!(formatter, "{:>7.3} all faults are healed", self.end.as_secs_f64())
+        writeln!(
+            formatter,
+            "{:>7.3} all faults are healed",
+            self.end.as_secs_f64()
+        )
     }
 }
 
@@ -149,7 +153,8 @@ impl PlanRng {
     }
 
     fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
-        *choices.choose(&mut self.0)
+        *choices
+            .choose(&mut self.0)
             .expect("the list of choices is not empty")
     }
 
@@ -211,7 +216,11 @@ impl PlanRng {
             10 => {
                 let end = vec![SimFault::SlowDisk(node, 1_000)];
                 let us = self.pick(&[5_000, 30_000, 120_000]);
-                (vec![SimFault::SlowDisk(node, us)], end, self.ms(1_000..5_000))
+                (
+                    vec![SimFault::SlowDisk(node, us)],
+                    end,
+                    self.ms(1_000..5_000),
+                )
             }
             _ => (
                 vec![SimFault::FillDisk(node)],
@@ -230,45 +239,46 @@ impl PlanRng {
         let one = self.node();
         let other = one % NODES + 1;
         let heal_all = |node: u64| Self::others(node).map(move |other| SimFault::Heal(node, other));
-        let (begin, end, duration): (Vec<SimFault>, Vec<SimFault>, _) = match self.0.random_range(0..9) {
-            // A partial partition of one pair: the third node reaches both.
-            0..=1 => (
-                vec![SimFault::Cut(one, other)],
-                vec![SimFault::Heal(one, other)],
-                self.ms(300..6_000),
-            ),
-            2..=3 => (
-                Self::others(one)
-                    .map(|other| SimFault::Cut(one, other))
-                    .collect(),
-                heal_all(one).collect(),
-                self.ms(300..6_000),
-            ),
-            4 => (
-                vec![SimFault::CutOneWay(one, other)],
-                vec![SimFault::Heal(one, other)],
-                self.ms(300..5_000),
-            ),
-            5 => (
-                Self::others(one)
-                    .map(|other| SimFault::CutOneWay(one, other))
-                    .collect(),
-                heal_all(one).collect(),
-                self.ms(300..5_000),
-            ),
-            6..=7 => (
-                Self::others(one)
-                    .map(|other| SimFault::Hold(one, other))
-                    .collect(),
-                heal_all(one).collect(),
-                self.ms(100..4_000),
-            ),
-            _ => (
-                vec![SimFault::Delay(one, other, self.0.random_range(20..400))],
-                vec![SimFault::Heal(one, other)],
-                self.ms(1_000..5_000),
-            ),
-        };
+        let (begin, end, duration): (Vec<SimFault>, Vec<SimFault>, _) =
+            match self.0.random_range(0..9) {
+                // A partial partition of one pair: the third node reaches both.
+                0..=1 => (
+                    vec![SimFault::Cut(one, other)],
+                    vec![SimFault::Heal(one, other)],
+                    self.ms(300..6_000),
+                ),
+                2..=3 => (
+                    Self::others(one)
+                        .map(|other| SimFault::Cut(one, other))
+                        .collect(),
+                    heal_all(one).collect(),
+                    self.ms(300..6_000),
+                ),
+                4 => (
+                    vec![SimFault::CutOneWay(one, other)],
+                    vec![SimFault::Heal(one, other)],
+                    self.ms(300..5_000),
+                ),
+                5 => (
+                    Self::others(one)
+                        .map(|other| SimFault::CutOneWay(one, other))
+                        .collect(),
+                    heal_all(one).collect(),
+                    self.ms(300..5_000),
+                ),
+                6..=7 => (
+                    Self::others(one)
+                        .map(|other| SimFault::Hold(one, other))
+                        .collect(),
+                    heal_all(one).collect(),
+                    self.ms(100..4_000),
+                ),
+                _ => (
+                    vec![SimFault::Delay(one, other, self.0.random_range(20..400))],
+                    vec![SimFault::Heal(one, other)],
+                    self.ms(1_000..5_000),
+                ),
+            };
         Episode {
             duration,
             begin,

@@ -8,7 +8,7 @@ use std::{
 };
 
 use ringtail_proto::{GroupId, LogIndex, NodeId};
-use ringtail_raft::{EntryBody, CommittedEntry, read_entries};
+use ringtail_raft::{CommittedEntry, EntryBody, read_entries};
 use tokio::time::sleep;
 
 use super::ring::SimRing;

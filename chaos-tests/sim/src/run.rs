@@ -7,7 +7,7 @@ use std::{fmt, thread, time::Duration};
 
 use anyhow::anyhow;
 
-use super::{SimBug, FaultPlan, trace::hash_of};
+use super::{FaultPlan, SimBug, trace::hash_of};
 use scenario::SimOutcome;
 
 /// A run that takes more virtual time than this is considered hung.

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use ringtail_analytics::SiteView;
 use ringtail_partition::ViewAt;
 use ringtail_proto::{Generation, LogIndex, SiteGeneration, SiteId, UnixMillis};
-use ringtail_query::{QueryRequest, ReplicaView, ReportEngine, SiteInfo, ReplicaPosition};
+use ringtail_query::{QueryRequest, ReplicaPosition, ReplicaView, ReportEngine, SiteInfo};
 use serde_json::Value;
 
 use super::{clock::EPOCH_MS, ring::RunningSimNode};
 use ringtail_harness::{
-    report_queries,
     checkers::{PageCounts, SiteCounts},
+    report_queries,
     workload::WorkloadSite,
 };
 
@@ -26,7 +26,11 @@ pub(crate) struct SimSiteView<'a> {
 }
 
 impl<'a> SimSiteView<'a> {
-    pub(crate) async fn capture(node: &RunningSimNode, id: SiteId, site: &'a WorkloadSite) -> anyhow::Result<Self> {
+    pub(crate) async fn capture(
+        node: &RunningSimNode,
+        id: SiteId,
+        site: &'a WorkloadSite,
+    ) -> anyhow::Result<Self> {
         Ok(Self {
             site,
             info: SiteInfo {

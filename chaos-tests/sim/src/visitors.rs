@@ -16,7 +16,10 @@ use tokio::{
 use super::{clock::EPOCH_MS, plan::LATE_NODE, ring::SimRing};
 use ringtail_harness::{
     client::BatchResponse,
-    workload::{WorkloadBatch, PlannedEventName, WorkloadGenerator, WorkloadOptions, EventLedger, PlannedEvent, WorkloadSite},
+    workload::{
+        EventLedger, PlannedEvent, PlannedEventName, WorkloadBatch, WorkloadGenerator,
+        WorkloadOptions, WorkloadSite,
+    },
 };
 
 /// After this time a client gives up on a request, whose outcome is then unknown.
@@ -120,7 +123,8 @@ impl SimClients {
                 Some(durability)
             }
             Err(error) => {
-                self.ring.record(format!("batch {number} at {host}: {error}"));
+                self.ring
+                    .record(format!("batch {number} at {host}: {error}"));
                 None
             }
         }

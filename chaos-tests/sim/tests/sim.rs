@@ -4,7 +4,7 @@
 
 use std::{collections::BTreeSet, time::Instant};
 
-use ringtail_sim::{SimBug, FaultPlan, SimOptions, SimReport, sim_replay_command, simulate};
+use ringtail_sim::{FaultPlan, SimBug, SimOptions, SimReport, sim_replay_command, simulate};
 
 fn run(options: SimOptions) -> SimReport {
     let replay = sim_replay_command(&options);
@@ -30,7 +30,10 @@ fn assert_guarantees_hold(first: u64) {
             "{report}\nrepeat with `{}`",
             sim_replay_command(&report.options)
         );
-        assert!(report.by_quorum > 50, "too few batches were acknowledged: {report}");
+        assert!(
+            report.by_quorum > 50,
+            "too few batches were acknowledged: {report}"
+        );
     }
 }
 
@@ -67,7 +70,10 @@ fn assert_caught(bug: SimBug, first: u64, expected: &str) {
             bug,
             ..SimOptions::new(seed)
         });
-        report.violations.iter().any(|found| found.contains(expected))
+        report
+            .violations
+            .iter()
+            .any(|found| found.contains(expected))
     });
     assert!(caught, "{bug} was not caught");
 }

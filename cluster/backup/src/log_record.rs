@@ -5,7 +5,7 @@
 use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
 use ringtail_checkpoint::RawRow;
 use ringtail_proto::{LogIndex, NodeId};
-use ringtail_raft::{EntryBody, CommittedEntry, LogPosition};
+use ringtail_raft::{CommittedEntry, EntryBody, LogPosition};
 
 const BLANK: u8 = 0;
 const COMMAND: u8 = 1;
@@ -57,8 +57,14 @@ mod tests {
         let golden = b"\0\0\0\0\0\0\x01\x04\0\0\0\0\0\0\0\x02\0\0\0\0\0\0\0\x03\x01";
         assert_eq!((&key[..], &value[..]), (&golden[..], &b"say"[..]));
         assert_eq!(from_record((key, value)).unwrap(), entry(command));
-        for body in [EntryBody::Blank, EntryBody::Membership(Bytes::from_static(b"old"))] {
-            assert_eq!(from_record(to_record(entry(body))).unwrap(), entry(EntryBody::Blank));
+        for body in [
+            EntryBody::Blank,
+            EntryBody::Membership(Bytes::from_static(b"old")),
+        ] {
+            assert_eq!(
+                from_record(to_record(entry(body))).unwrap(),
+                entry(EntryBody::Blank)
+            );
         }
         let (key, value) = (Bytes::from_static(b"short"), Bytes::new());
         assert_eq!(from_record((key, value)), None);

@@ -86,7 +86,9 @@ pub(crate) fn unpack(part: &BackupPart, packed: &[u8]) -> Result<Vec<RawRow>, Ba
     }
     let length = body.try_get_u64().unwrap_or(u64::MAX);
     if length > UNPACKED_BYTES_MAX {
-        return Err(damaged(format!("its length of {length} bytes exceeds the limit")));
+        return Err(damaged(format!(
+            "its length of {length} bytes exceeds the limit"
+        )));
     }
     let records = zstd::bulk::decompress(body, length as usize);
     let mut records = Bytes::from(records.map_err(|error| damaged(error.to_string()))?);

@@ -4,13 +4,14 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use ringtail_archive::{
-    Archive, BackupStore, BackupPosition, BuiltObject, GroupBackup, PartListing, BackupPart, BackedUpObject,
+    Archive, BackedUpObject, BackupPart, BackupPosition, BackupStore, BuiltObject, GroupBackup,
+    PartListing,
 };
 use ringtail_checkpoint::{CheckpointStore, RawRow};
 use ringtail_log::SegmentLog;
 use ringtail_metadata::{ClusterId, METADATA_GROUP, NewRing, begin_new_ring};
 use ringtail_proto::{GroupId, LogIndex, NodeId, UnixMillis, stored::ArchiveObject};
-use ringtail_raft::{CommittedEntry, RestoredLog, LogPosition, sole_membership};
+use ringtail_raft::{CommittedEntry, LogPosition, RestoredLog, sole_membership};
 use ringtail_runtime::{boxed, spawn_blocking};
 
 use crate::{BackupError, log_record::from_record, part_format::unpack};
@@ -123,7 +124,11 @@ impl BackupRestorer {
         Ok(log.finish().await?)
     }
 
-    async fn restore_objects(&self, group: GroupId, objects: &[BackedUpObject]) -> Result<(), BackupError> {
+    async fn restore_objects(
+        &self,
+        group: GroupId,
+        objects: &[BackedUpObject],
+    ) -> Result<(), BackupError> {
         for stored in objects {
             let archive = self.archive.as_ref().ok_or(BackupError::NoArchive {
                 group,

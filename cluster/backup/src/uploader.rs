@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use ringtail_archive::{
-    Archive, ArchiveError, BackupStore, BackupPosition, GroupBackup, PartListing, BackupPart, BackedUpObject,
+    Archive, ArchiveError, BackedUpObject, BackupPart, BackupPosition, BackupStore, GroupBackup,
+    PartListing,
 };
 use ringtail_checkpoint::RawRow;
 use ringtail_metadata::{METADATA_GROUP, MetadataSnapshotView, row_for_new_ring};
@@ -57,8 +58,13 @@ impl Uploader {
         }
         let rows = rows.finish().await?;
         let listing = PartListing { rows, log, objects };
-        self.upload_listing(snapshot.group, snapshot.durable_index, (snapshot.through, snapshot.leader_time), &listing)
-            .await
+        self.upload_listing(
+            snapshot.group,
+            snapshot.durable_index,
+            (snapshot.through, snapshot.leader_time),
+            &listing,
+        )
+        .await
     }
 
     /// Uploads a consistent snapshot of the metadata.
@@ -87,7 +93,10 @@ impl Uploader {
             .await
     }
 
-    async fn upload_log(&self, snapshot: &GroupSnapshotView) -> Result<Vec<BackupPart>, BackupError> {
+    async fn upload_log(
+        &self,
+        snapshot: &GroupSnapshotView,
+    ) -> Result<Vec<BackupPart>, BackupError> {
         let mut log = PartWriter::new(self);
         let mut last = snapshot.durable_index.index;
         loop {

@@ -21,7 +21,7 @@ use tokio::{
 
 use crate::{
     HistoryError, HistoryOptions, ObjectPeers, RemovalSource,
-    free_space::{WritePriority, FreeSpaceGuard},
+    free_space::{FreeSpaceGuard, WritePriority},
     group_state::GroupArchiverState,
 };
 
@@ -110,7 +110,11 @@ impl Archiver {
         self
     }
 
-    pub(crate) fn check_free_space(&self, priority: WritePriority, bytes: u64) -> Result<(), HistoryError> {
+    pub(crate) fn check_free_space(
+        &self,
+        priority: WritePriority,
+        bytes: u64,
+    ) -> Result<(), HistoryError> {
         let space_guard = self.space_guard.as_ref();
         space_guard.map_or(Ok(()), |space_guard| space_guard.check(priority, bytes))
     }
@@ -155,7 +159,9 @@ impl Archiver {
     /// Returns the groups on this node and drops the state of all other groups.
     fn groups(&self) -> BTreeSet<GroupId> {
         let groups = self.partitions.hosted();
-        self.group_states.lock().retain(|group, _| groups.contains(group));
+        self.group_states
+            .lock()
+            .retain(|group, _| groups.contains(group));
         self.purged.lock().retain(|group, _| groups.contains(group));
         groups
     }
@@ -164,7 +170,10 @@ impl Archiver {
         let mut round = ArchiveRound::default();
         let group_state = self.group_state(group);
         let mut group_state = group_state.lock().await;
-        if let Err(error) = self.process_group(group, force, &mut group_state, &mut round).await {
+        if let Err(error) = self
+            .process_group(group, force, &mut group_state, &mut round)
+            .await
+        {
             round.failures += 1;
             metrics::counter!("ringtail_archive_failures_total").increment(1);
             tracing::warn!(%group, %error, "archive: a round failed and will be retried");
@@ -172,7 +181,10 @@ impl Archiver {
         round
     }
 
-    pub(crate) fn group_state(&self, group: GroupId) -> Arc<tokio::sync::Mutex<GroupArchiverState>> {
+    pub(crate) fn group_state(
+        &self,
+        group: GroupId,
+    ) -> Arc<tokio::sync::Mutex<GroupArchiverState>> {
         Arc::clone(self.group_states.lock().entry(group).or_default())
     }
 
@@ -188,11 +200,17 @@ impl Archiver {
         let state = self.partitions.archive_state(group)?;
         self.update_metrics(group, &state);
         let archived = match state.leading_term {
-            Some(term) => self.archive_due(group, term, force, group_state, round).await,
+            Some(term) => {
+                self.archive_due(group, term, force, group_state, round)
+                    .await
+            }
             None => Ok(()),
         };
         let visits_exported = match state.leading_term {
-            Some(term) => self.export_visits(group, term, force, group_state, round).await,
+            Some(term) => {
+                self.export_visits(group, term, force, group_state, round)
+                    .await
+            }
             None => Ok(()),
         };
         // Remove rows before merging, so that they are not written again.
@@ -204,7 +222,9 @@ impl Archiver {
             Some(term) => self.merge_due(group, term, group_state, round).await,
             None => Ok(()),
         };
-        let cleaned = self.collect_garbage(group, state.leading_term, group_state, round).await;
+        let cleaned = self
+            .collect_garbage(group, state.leading_term, group_state, round)
+            .await;
         fetched
             .and(archived)
             .and(visits_exported)

@@ -3,12 +3,14 @@
 use std::{collections::BTreeMap, ops::RangeInclusive, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
-use ringtail_archive::{Archive, Replay, ReplayItem, ArchiveSelection};
-use ringtail_partition::{ApplyAt, GenerationBuild, Partitions, ReplaySlice, SiteChange, PendingBuild};
+use ringtail_archive::{Archive, ArchiveSelection, Replay, ReplayItem};
+use ringtail_partition::{
+    ApplyAt, GenerationBuild, Partitions, PendingBuild, ReplaySlice, SiteChange,
+};
 use ringtail_proto::{GroupId, LogIndex, SiteGeneration, SiteId};
 use ringtail_runtime::{boxed, ticker};
 
-use crate::{HistoryError, HistoryOptions, Removal, DesiredGenerations};
+use crate::{DesiredGenerations, HistoryError, HistoryOptions, Removal};
 
 /// The number of events applied in one batch. A batch always contains at least one whole entry.
 const BATCH_EVENTS: usize = 4_096;
@@ -109,7 +111,11 @@ impl GenerationBuilder {
     }
 
     /// Returns true if the generation is complete and false if it is paused.
-    async fn build(&self, group: GroupId, pending_build: &PendingBuild) -> Result<bool, HistoryError> {
+    async fn build(
+        &self,
+        group: GroupId,
+        pending_build: &PendingBuild,
+    ) -> Result<bool, HistoryError> {
         self.check_history_complete(group, pending_build.site.site)?;
         let mut build = self.partitions.build(pending_build.site).await?;
         loop {
@@ -123,7 +129,11 @@ impl GenerationBuilder {
             match outcome {
                 ReplayOutcome::Finished => {
                     let replayed = archived.max(build.applied());
-                    self.progress.lock().entry(pending_build.site).or_default().at = replayed;
+                    self.progress
+                        .lock()
+                        .entry(pending_build.site)
+                        .or_default()
+                        .at = replayed;
                     self.check_history_complete(group, pending_build.site.site)?;
                     build.finish(replayed).await?;
                     return Ok(true);
@@ -182,7 +192,11 @@ impl GenerationBuilder {
         }
     }
 
-    async fn apply(&self, build: &mut GenerationBuild, batch: ReplayBatch) -> Result<bool, HistoryError> {
+    async fn apply(
+        &self,
+        build: &mut GenerationBuild,
+        batch: ReplayBatch,
+    ) -> Result<bool, HistoryError> {
         let events = batch.events as u64;
         let is_applied = build.apply(batch.slices).await?;
         metrics::counter!("ringtail_reprocess_events_total").increment(events);
@@ -205,7 +219,8 @@ impl ReplayBatch {
     /// Returns true if `item` starts a new entry and the batch is already full.
     fn is_full_before(&self, item: &ReplayItem) -> bool {
         let last = self.slices.last();
-        let is_next = last.is_some_and(|ArchivedSlice(last)| last.entry().index != item.entry().index);
+        let is_next =
+            last.is_some_and(|ArchivedSlice(last)| last.entry().index != item.entry().index);
         is_next && self.events >= BATCH_EVENTS
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ringtail_archive::{ArchiveError, BuiltObject, EntryHead, ArchiveBuilder};
+use ringtail_archive::{ArchiveBuilder, ArchiveError, BuiltObject, EntryHead};
 use ringtail_partition::ArchivableEntry;
 use ringtail_proto::{GroupId, LogIndex, Verdict, stored::partition_entry::Body};
 

@@ -4,7 +4,7 @@
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use ringtail_archive::{
-    Archive, ArchiveError, EntryHead, EventSlice, Replay, ReplayItem, ReplayStep, ArchiveSelection,
+    Archive, ArchiveError, ArchiveSelection, EntryHead, EventSlice, Replay, ReplayItem, ReplayStep,
 };
 use ringtail_partition::{LogRange, LoggedEntry, Partitions};
 use ringtail_proto::{
@@ -289,7 +289,10 @@ impl EventStream {
     }
 
     /// Returns the next item from the archive, or `None` if the caller must poll again.
-    async fn next_from_archive(&mut self, deadline: Instant) -> Result<Option<StreamItem>, HistoryError> {
+    async fn next_from_archive(
+        &mut self,
+        deadline: Instant,
+    ) -> Result<Option<StreamItem>, HistoryError> {
         let Some((replay, archived)) = &mut self.replay else {
             return Ok(None);
         };

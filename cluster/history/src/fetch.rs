@@ -10,8 +10,8 @@ use ringtail_runtime::spawn_blocking;
 use crate::{
     Archiver, HistoryError,
     archiver::ArchiveRound,
-    free_space::WritePriority,
     encode,
+    free_space::WritePriority,
     group_state::{GroupArchiverState, remove_expired},
 };
 
@@ -59,7 +59,10 @@ impl Archiver {
         if self.archive.options().location.is_shared() {
             return Ok(false);
         }
-        if !self.partitions.mark_object_missing(path.group, &object.path)? {
+        if !self
+            .partitions
+            .mark_object_missing(path.group, &object.path)?
+        {
             return Ok(false);
         }
         self.damaged.lock().insert(object.path.clone());
@@ -82,33 +85,37 @@ impl Archiver {
             return Ok(1);
         };
         // No peer has the object, but this node may have the data to recreate it.
-        if group_state.irreproducible.contains_key(&object.path) || !self.is_checkpointed(group, object)? {
+        if group_state.irreproducible.contains_key(&object.path)
+            || !self.is_checkpointed(group, object)?
+        {
             return Err(fetch_error);
         }
         match self.recreate(group, object).await {
             Ok(true) => Ok(1),
             Ok(false) => {
-                group_state.irreproducible.insert(object.path.clone(), Instant::now());
+                group_state
+                    .irreproducible
+                    .insert(object.path.clone(), Instant::now());
                 Err(fetch_error)
             }
             Err(error) => {
                 tracing::debug!(%group, %error, "archive: cannot recreate an object");
-                group_state.irreproducible.insert(object.path.clone(), Instant::now());
+                group_state
+                    .irreproducible
+                    .insert(object.path.clone(), Instant::now());
                 Err(fetch_error)
             }
         }
     }
 
     /// Recreates an object from the log or from the objects it replaced. Returns false if neither reproduces it.
-    async fn recreate(
-        &self,
-        group: GroupId,
-        object: &ArchiveObject,
-    ) -> Result<bool, HistoryError> {
+    async fn recreate(&self, group: GroupId, object: &ArchiveObject) -> Result<bool, HistoryError> {
         let is_recreated = match self.rebuild_from_log(group, object).await {
             Ok(true) => true,
             // The entries may have been purged from the log.
-            Ok(false) | Err(HistoryError::Partition(_)) => self.rebuild_from_replaced(group, object).await?,
+            Ok(false) | Err(HistoryError::Partition(_)) => {
+                self.rebuild_from_replaced(group, object).await?
+            }
             Err(error) => return Err(error),
         };
         if is_recreated {
@@ -117,7 +124,11 @@ impl Archiver {
         Ok(is_recreated)
     }
 
-    async fn fetch_from_peers(&self, group: GroupId, object: &ArchiveObject) -> Result<(), HistoryError> {
+    async fn fetch_from_peers(
+        &self,
+        group: GroupId,
+        object: &ArchiveObject,
+    ) -> Result<(), HistoryError> {
         let mut message = "there are no peers".to_owned();
         for node in self.peers.nodes() {
             let stream = match self.peers.fetch(node, object).await {
@@ -148,18 +159,27 @@ impl Archiver {
     }
 
     /// Returns true if all verdicts in the object are checkpointed on this node.
-    fn is_checkpointed(&self, group: GroupId, object: &ArchiveObject) -> Result<bool, HistoryError> {
+    fn is_checkpointed(
+        &self,
+        group: GroupId,
+        object: &ArchiveObject,
+    ) -> Result<bool, HistoryError> {
         let checkpointed = self.partitions.archive_state(group)?.checkpointed;
         Ok(checkpointed.is_some_and(|checkpointed| checkpointed.0 >= object.last_index))
     }
 
     /// Recreates an object from this node's log. Returns false if the result has different bytes.
-    async fn rebuild_from_log(&self, group: GroupId, object: &ArchiveObject) -> Result<bool, HistoryError> {
+    async fn rebuild_from_log(
+        &self,
+        group: GroupId,
+        object: &ArchiveObject,
+    ) -> Result<bool, HistoryError> {
         let (first, last) = (LogIndex(object.first_index), LogIndex(object.last_index));
         let limits = self.batch_limits();
         let entries = self.partitions.archived_entries(group, first, last, limits);
         let entries = entries.await?;
-        let built = spawn_blocking(move || encode::build(group, &entries.entries, &entries.verdicts));
+        let built =
+            spawn_blocking(move || encode::build(group, &entries.entries, &entries.verdicts));
         let built = built.await.map_err(|_| HistoryError::Stopping)??;
         let same = built
             .into_iter()

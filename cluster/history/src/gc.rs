@@ -49,8 +49,10 @@ impl Archiver {
             self.exclude_within_grace_period(&mut plan, group_state);
         }
         let is_purge = is_purge_pending && plan.undecided == 0 && retained == 0;
-        let is_deleted =
-            plan.objects.is_empty() || self.delete(group, leading_term, plan, group_state, round).await?;
+        let is_deleted = plan.objects.is_empty()
+            || self
+                .delete(group, leading_term, plan, group_state, round)
+                .await?;
         if is_purge && is_deleted {
             self.purged.lock().insert(group, manifest.purges);
         }
@@ -103,9 +105,15 @@ impl Archiver {
 
 /// Removes objects from the plan that may be needed to recreate a missing object, for a limited time. Returns their
 /// number.
-fn exclude_needed_for_repair(plan: &mut OrphanPlan, group_state: &mut GroupArchiverState, missing: &[ObjectPath]) -> usize {
+fn exclude_needed_for_repair(
+    plan: &mut OrphanPlan,
+    group_state: &mut GroupArchiverState,
+    missing: &[ObjectPath],
+) -> usize {
     let found: BTreeSet<&String> = plan.objects.iter().map(|object| &object.path).collect();
-    group_state.unreferenced.retain(|path, _| found.contains(path));
+    group_state
+        .unreferenced
+        .retain(|path, _| found.contains(path));
     let before = plan.objects.len();
     plan.objects.retain(|object| {
         let since = group_state.unreferenced.entry(object.path.clone());

@@ -11,7 +11,9 @@ use ringtail_proto::{
 use ringtail_runtime::{boxed, ticker};
 use tokio::time::timeout;
 
-use crate::{HistoryError, HistoryOptions, DesiredSiteState, DesiredGeneration, DesiredGenerations};
+use crate::{
+    DesiredGeneration, DesiredGenerations, DesiredSiteState, HistoryError, HistoryOptions,
+};
 
 /// The time to wait for a change to be applied. After a timeout, the next round detects whether it took effect.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -56,7 +58,9 @@ impl GenerationReconciler {
         let slots = self.partitions.slots();
         let is_led_here = |site: &SiteId| self.partitions.is_leader(slots.group_of(*site));
         let desired_state = self.desired_state.sites().into_iter().filter(is_led_here);
-        let desired_state: Vec<DesiredSiteState> = desired_state.filter_map(|site| self.desired_state.for_site(site)).collect();
+        let desired_state: Vec<DesiredSiteState> = desired_state
+            .filter_map(|site| self.desired_state.for_site(site))
+            .collect();
         let changed = stream::iter(desired_state).map(|desired| async move {
             let site = desired.site;
             self.reconcile(&desired).await.unwrap_or_else(|error| {

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use ringtail_archive::{ArchiveError, PlannedMerge, MergePlan, merge, received_date};
+use ringtail_archive::{ArchiveError, MergePlan, PlannedMerge, merge, received_date};
 use ringtail_proto::{GroupId, stored::ArchiveObject};
 use ringtail_runtime::spawn_blocking;
 
@@ -11,8 +11,8 @@ use crate::{
     Archiver, HistoryError,
     archiver::ArchiveRound,
     free_space::WritePriority,
+    group_state::{GroupArchiverState, has_interval_elapsed, remove_expired},
     proposal::ProposedChange,
-    group_state::{GroupArchiverState, remove_expired, has_interval_elapsed},
 };
 
 /// The time for which an unreadable object is skipped.
@@ -57,7 +57,11 @@ impl Archiver {
         failed
     }
 
-    fn merge_plan(&self, group: GroupId, group_state: &mut GroupArchiverState) -> Result<MergePlan, HistoryError> {
+    fn merge_plan(
+        &self,
+        group: GroupId,
+        group_state: &mut GroupArchiverState,
+    ) -> Result<MergePlan, HistoryError> {
         remove_expired(&mut group_state.unreadable, UNREADABLE_RETRY_INTERVAL);
         let manifest = self.partitions.archive_manifest(group)?;
         // Use the log's time instead of a clock, because objects are added to a day as long as it lasts in the log.
@@ -88,7 +92,9 @@ impl Archiver {
     ) -> Result<Bytes, HistoryError> {
         let result = self.archive.get(object).await;
         if let Err(ArchiveError::Missing { .. } | ArchiveError::Damaged { .. }) = &result {
-            group_state.unreadable.insert(object.path.clone(), Instant::now());
+            group_state
+                .unreadable
+                .insert(object.path.clone(), Instant::now());
             self.report_damaged(object)?;
         }
         Ok(result?)

@@ -12,7 +12,10 @@ use ringtail_proto::{
 use ringtail_runtime::spawn_blocking;
 use tokio::time::timeout;
 
-use crate::{Archiver, HistoryError, archiver::ArchiveRound, free_space::WritePriority, encode, group_state::GroupArchiverState};
+use crate::{
+    Archiver, HistoryError, archiver::ArchiveRound, encode, free_space::WritePriority,
+    group_state::GroupArchiverState,
+};
 
 /// The time to wait for a change to be applied. After a timeout, the next round detects whether it took effect.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -79,7 +82,11 @@ impl Archiver {
 
     /// Archives one batch. Returns true if the change took effect.
     async fn archive_batch(&self, group: GroupId, term: u64) -> Result<bool, HistoryError> {
-        let Some(unarchived) = self.partitions.unarchived_batch(group, self.batch_limits()).await? else {
+        let Some(unarchived) = self
+            .partitions
+            .unarchived_batch(group, self.batch_limits())
+            .await?
+        else {
             return Ok(false);
         };
         let started_at = Instant::now();

@@ -7,7 +7,8 @@ use std::{
 
 use bytes::Bytes;
 use ringtail_archive::{
-    ArchiveError, BuiltObject, RewriteOutcome, RowView, ArchiveSelection, contains_row, may_contain, rewrite,
+    ArchiveError, ArchiveSelection, BuiltObject, RewriteOutcome, RowView, contains_row,
+    may_contain, rewrite,
 };
 use ringtail_proto::{
     GroupId, LogIndex, SiteId,
@@ -18,9 +19,9 @@ use ringtail_runtime::spawn_blocking;
 use crate::{
     Archiver, HistoryError, Removal,
     archiver::ArchiveRound,
-    removal_plan::{PlanInputs, RemovalPlan, Candidate},
-    proposal::ProposedChange,
     group_state::{GroupArchiverState, has_interval_elapsed},
+    proposal::ProposedChange,
+    removal_plan::{Candidate, PlanInputs, RemovalPlan},
 };
 
 /// The number of bytes read after which a round starts no further object. This bounds the delay for archiving the
@@ -48,13 +49,16 @@ impl Archiver {
         let manifest = self.partitions.archive_manifest(group)?;
         // Entries without site data are never archived.
         let is_checkpointed = state.checkpointed >= Some(through)
-            && state.first_unarchived.is_none_or(|unarchived| unarchived > through);
+            && state
+                .first_unarchived
+                .is_none_or(|unarchived| unarchived > through);
         let Some(progress) = manifest.removal_progress.get(&(site, removal)) else {
             // A ring that was restored from a mirror may have sites with nothing to archive.
             let has_nothing = manifest.archived.is_none() && manifest.objects.is_empty();
             return Ok(is_checkpointed && has_nothing);
         };
-        let is_all_archived = is_checkpointed && Some(LogIndex(progress.through_index)) >= manifest.archived;
+        let is_all_archived =
+            is_checkpointed && Some(LogIndex(progress.through_index)) >= manifest.archived;
         let is_recorded = progress.through_index >= through.0 || is_all_archived;
         // For a shared archive, progress is recorded only after the leader has deleted the old objects.
         let is_shared = self.archive.options().location.is_shared();
@@ -70,7 +74,9 @@ impl Archiver {
         round: &mut ArchiveRound,
     ) -> Result<(), HistoryError> {
         let interval = Duration::from_millis(self.options.removal_interval_ms);
-        if self.removals.is_none() || !has_interval_elapsed(&mut group_state.last_removal_check, interval) {
+        if self.removals.is_none()
+            || !has_interval_elapsed(&mut group_state.last_removal_check, interval)
+        {
             return Ok(());
         }
         let plan = self.removal_plan(group, group_state)?;
@@ -89,7 +95,9 @@ impl Archiver {
             return Ok(());
         };
         tracing::debug!(%group, %plan, "archive: removing rows");
-        let scanned = self.scan_candidates(group, term, plan, group_state, round).await;
+        let scanned = self
+            .scan_candidates(group, term, plan, group_state, round)
+            .await;
         let plan = self.removal_plan(group, group_state)?;
         if scanned.is_ok() && !plan.is_empty() {
             // Continue in the next round.
@@ -127,7 +135,8 @@ impl Archiver {
         if group_state.nothing_to_remove.as_ref() == Some(&inputs) {
             return Ok(RemovalPlan::default());
         }
-        group_state.cleared
+        group_state
+            .cleared
             .retain(|path, _| manifest.objects.contains_key(path));
         let plan = RemovalPlan::new(&removals, &manifest, &group_state.cleared);
         group_state.nothing_to_remove = plan.is_empty().then_some(inputs);
@@ -159,7 +168,10 @@ impl Archiver {
             if group_state.unreadable.contains_key(&candidate.object.path) {
                 continue;
             }
-            match self.purge_object(group, term, candidate, group_state, &mut bytes).await {
+            match self
+                .purge_object(group, term, candidate, group_state, &mut bytes)
+                .await
+            {
                 Ok(removed) => round.removed_rows += removed,
                 Err(error @ HistoryError::Archive(ArchiveError::Unavailable { .. })) => {
                     return Err(error);
@@ -183,7 +195,8 @@ impl Archiver {
         let cleared = removals.iter();
         let cleared = cleared.map(|(removal, _)| (removal.key(), removal.before));
         let cleared = cleared.collect();
-        let (removals, selections): (Vec<Removal>, Vec<ArchiveSelection>) = removals.into_iter().unzip();
+        let (removals, selections): (Vec<Removal>, Vec<ArchiveSelection>) =
+            removals.into_iter().unzip();
         let may_hold = may_contain(&self.archive, &object, &selections).await?;
         let likely = removals.into_iter().zip(selections).zip(may_hold);
         let likely = likely.filter_map(|(likely, may_hold)| may_hold.then_some(likely));
@@ -256,7 +269,9 @@ fn remove_rows(
 ) -> Result<(RewriteOutcome, Vec<Removal>), ArchiveError> {
     let mut found = Vec::new();
     for (removal, selection) in removals {
-        if contains_row(object, bytes.clone(), &selection, &|row| removal.matches(row))? {
+        if contains_row(object, bytes.clone(), &selection, &|row| {
+            removal.matches(row)
+        })? {
             found.push(removal);
         }
     }

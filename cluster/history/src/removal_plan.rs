@@ -73,7 +73,11 @@ pub(crate) struct Candidate {
 }
 
 impl RemovalPlan {
-    pub(crate) fn new(removals: &[Removal], manifest: &ArchiveManifest, cleared: &ClearedObjects) -> Self {
+    pub(crate) fn new(
+        removals: &[Removal],
+        manifest: &ArchiveManifest,
+        cleared: &ClearedObjects,
+    ) -> Self {
         let Some(archived) = manifest.archived else {
             return Self::default();
         };
@@ -85,12 +89,7 @@ impl RemovalPlan {
         let candidates: Vec<Candidate> = candidates.collect();
         let pending: BTreeSet<RemovalKey> = candidates
             .iter()
-            .flat_map(|candidate| {
-                candidate
-                    .removals
-                    .iter()
-                    .map(|(removal, _)| removal.key())
-            })
+            .flat_map(|candidate| candidate.removals.iter().map(|(removal, _)| removal.key()))
             .collect();
         let scanned: BTreeSet<RemovalKey> = cleared
             .values()
@@ -99,9 +98,12 @@ impl RemovalPlan {
         let requested: BTreeSet<RemovalKey> = removals.iter().map(Removal::key).collect();
         let done = removals.iter().filter_map(|removal| {
             let name = removal.key();
-            let is_recorded = manifest.removal_progress.get(&name).is_some_and(|recorded| {
-                (recorded.through_index, recorded.before_ms) == (archived.0, removal.before.0)
-            });
+            let is_recorded = manifest
+                .removal_progress
+                .get(&name)
+                .is_some_and(|recorded| {
+                    (recorded.through_index, recorded.before_ms) == (archived.0, removal.before.0)
+                });
             // A result that follows from the objects' ranges alone does not have to be recorded.
             let needs_record = removal.is_urgent || scanned.contains(&name);
             let is_due = needs_record && !is_recorded && !pending.contains(&name);
@@ -123,7 +125,10 @@ impl RemovalPlan {
             ..*progress
         });
         let progress = done.chain(finished).take(PROGRESS_UPDATES_MAX).collect();
-        Self { candidates, progress }
+        Self {
+            candidates,
+            progress,
+        }
     }
 
     pub(crate) const fn is_empty(&self) -> bool {
@@ -142,7 +147,8 @@ impl Candidate {
         let select = |removal: &Removal| {
             let name = removal.key();
             let cleared = cleared.and_then(|cleared| cleared.get(&name));
-            if cleared.is_some_and(|before| *before >= removal.before) || !removal.applies_to(table) {
+            if cleared.is_some_and(|before| *before >= removal.before) || !removal.applies_to(table)
+            {
                 return None;
             }
             let selection = ArchiveSelection {
@@ -244,8 +250,12 @@ mod tests {
             &manifest,
             &cleared.collect(),
         );
-        let candidates = plan.candidates.iter().map(|candidate| &candidate.object.path[..]);
-        let candidates = String::from_utf8_lossy(&candidates.collect::<Vec<_>>().concat()).into_owned();
+        let candidates = plan
+            .candidates
+            .iter()
+            .map(|candidate| &candidate.object.path[..]);
+        let candidates =
+            String::from_utf8_lossy(&candidates.collect::<Vec<_>>().concat()).into_owned();
         let progress = plan.progress.iter();
         let progress = progress.map(|progress| match progress.is_over {
             true => "over".to_owned(),

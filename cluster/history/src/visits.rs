@@ -7,12 +7,15 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use bytes::Bytes;
-use ringtail_archive::{BuiltObject, ArchiveBuilder, TableKind, VisitRow};
-use ringtail_partition::{SiteHour, PendingVisits};
+use ringtail_archive::{ArchiveBuilder, BuiltObject, TableKind, VisitRow};
+use ringtail_partition::{PendingVisits, SiteHour};
 use ringtail_proto::{GroupId, HourStart, LogIndex, UnixMillis, VisitPart};
 use ringtail_runtime::spawn_blocking;
 
-use crate::{Archiver, HistoryError, archiver::ArchiveRound, proposal::ProposedChange, group_state::GroupArchiverState};
+use crate::{
+    Archiver, HistoryError, archiver::ArchiveRound, group_state::GroupArchiverState,
+    proposal::ProposedChange,
+};
 
 /// The maximum age of an hour that counts as recent.
 const RECENT_MS_MAX: i64 = 6 * 3_600_000;
@@ -56,7 +59,11 @@ impl Archiver {
             group_state.visits.written.clear();
         }
         let is_full_export = now || is_first || group_state.visits.is_new_day(pending.leader_time);
-        let selected = group_state.visits.hours_to_write(&pending.changed, pending.leader_time, is_full_export);
+        let selected = group_state.visits.hours_to_write(
+            &pending.changed,
+            pending.leader_time,
+            is_full_export,
+        );
         let mut left = selected.as_slice();
         // Each object gets its own index. Every change is a log entry, so later rounds start at a higher index.
         for index in (pending.applied.0..).map(LogIndex) {
@@ -64,15 +71,20 @@ impl Archiver {
             let (written, remainder) = left.split_at(hours);
             left = remainder;
             let is_done = is_full_export && left.is_empty();
-            let through = (is_done && archived < Some(pending.through)).then_some(pending.through.0);
+            let through =
+                (is_done && archived < Some(pending.through)).then_some(pending.through.0);
             let count = rows.len();
             if (!rows.is_empty() || through.is_some())
-                && !self.write_visits(group, term, &pending, rows, through).await?
+                && !self
+                    .write_visits(group, term, &pending, rows, through)
+                    .await?
             {
                 return Ok(());
             }
             round.visits += count;
-            group_state.visits.mark_written(written, pending.leader_time, is_done);
+            group_state
+                .visits
+                .mark_written(written, pending.leader_time, is_done);
             if left.is_empty() || !(now || is_first) {
                 break;
             }
@@ -214,7 +226,12 @@ impl VisitsExportState {
         selected.collect()
     }
 
-    fn mark_written(&mut self, written: &[(SiteHour, LogIndex)], now: UnixMillis, is_full_export: bool) {
+    fn mark_written(
+        &mut self,
+        written: &[(SiteHour, LogIndex)],
+        now: UnixMillis,
+        is_full_export: bool,
+    ) {
         self.written.extend(written.iter().copied());
         if is_full_export {
             self.last_full_export_day = Some(now.utc_day());

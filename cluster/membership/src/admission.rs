@@ -3,7 +3,7 @@
 use std::{net::IpAddr, sync::Arc};
 
 use ringtail_metadata::{
-    Actor, NodeInfo, JoinAttempt, Metadata, MetadataError, NewNode, NodeAddresses, PeerReachability,
+    Actor, JoinAttempt, Metadata, MetadataError, NewNode, NodeAddresses, NodeInfo, PeerReachability,
 };
 use ringtail_peers::{NodeCredentials, PeerInfo, Peers};
 use ringtail_proto::{
@@ -17,7 +17,7 @@ use ringtail_runtime::Clock;
 use tokio::sync::Semaphore;
 use tonic::{Code, Request, Response, Status};
 
-use super::{lost_node::AddressTakeover, connection_limiter::ConnectionLimiter};
+use super::{connection_limiter::ConnectionLimiter, lost_node::AddressTakeover};
 use crate::salts::SaltStore;
 
 /// The maximum request size for an unauthenticated peer.
@@ -108,7 +108,11 @@ impl AdmissionService {
         let joiner = new_node(request)?;
         self.check(&joiner, info).await?;
         let actor = Actor::new(format!("join token {}", joiner.secret.token));
-        let node = self.metadata.join(joiner, &actor).await.map_err(to_status)?;
+        let node = self
+            .metadata
+            .join(joiner, &actor)
+            .await
+            .map_err(to_status)?;
         tracing::info!(node = %node.id, peer = node.addresses.peer, "node joined");
         let authority = self.credentials.authority();
         let nodes = self.metadata.view().nodes();
@@ -150,7 +154,8 @@ impl Joining for AdmissionService {
         request: Request<peer::JoinRequest>,
     ) -> Result<Response<peer::JoinReply>, Status> {
         let info = request.extensions().get::<PeerInfo>().copied();
-        let info = info.ok_or_else(|| Status::internal("the connection has no peer information"))?;
+        let info =
+            info.ok_or_else(|| Status::internal("the connection has no peer information"))?;
         let from = info.from.ip();
         if self.limiter.is_blocked(from, self.clock.elapsed()) {
             metrics::counter!("ringtail_replicate_joins_refused_total").increment(1);

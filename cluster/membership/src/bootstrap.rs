@@ -1,6 +1,8 @@
 //! Bootstrap of a new ring.
 
-use ringtail_metadata::{Actor, ClusterId, MetadataCommand, NodeInfo, Limits, METADATA_GROUP, Metadata};
+use ringtail_metadata::{
+    Actor, ClusterId, Limits, METADATA_GROUP, Metadata, MetadataCommand, NodeInfo,
+};
 use ringtail_raft::RaftNode;
 
 use crate::{
@@ -22,8 +24,7 @@ pub async fn bootstrap(
         return Ok(());
     }
     let group = raft.group(METADATA_GROUP);
-    let group =
-        group.ok_or_else(|| MembershipError::failure("the metadata group is not open"))?;
+    let group = group.ok_or_else(|| MembershipError::failure("the metadata group is not open"))?;
     group
         .initialize_single()
         .await
@@ -45,7 +46,9 @@ pub async fn bootstrap(
     let registered = metadata.execute(register, actor, "first start").await;
     registered.map_err(MembershipError::failure)?;
     // A new ring has no older nodes, so this node's feature level applies from the first event.
-    let described = metadata.describe(BOOTSTRAP_NODE, node_info.clone(), actor).await;
+    let described = metadata
+        .describe(BOOTSTRAP_NODE, node_info.clone(), actor)
+        .await;
     described.map_err(MembershipError::failure)?;
     let level = node_info.feature_level;
     let raise = MetadataCommand::RaiseFeatureGate { level };

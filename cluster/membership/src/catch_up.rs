@@ -2,7 +2,7 @@
 
 use std::{net::TcpListener, time::Duration};
 
-use ringtail_metadata::{Actor, NodeInfo, Metadata};
+use ringtail_metadata::{Actor, Metadata, NodeInfo};
 use ringtail_peers::NodeCredentials;
 use ringtail_proto::NodeId;
 use ringtail_raft::RaftNode;

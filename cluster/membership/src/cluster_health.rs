@@ -187,7 +187,8 @@ impl fmt::Display for HealthFinding {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Well { nodes, replicas } => {
-                let (nodes, replicas) = (pluralize(*nodes, "node"), pluralize(*replicas, "replica"));
+                let (nodes, replicas) =
+                    (pluralize(*nodes, "node"), pluralize(*replicas, "replica"));
                 write!(out, "All is well: {nodes}, {replicas} of each group.")
             }
             Self::Silent {
@@ -204,7 +205,10 @@ impl fmt::Display for HealthFinding {
                 write!(out, "{} of {nodes_all} nodes {verb}: ", nodes.len())?;
                 let names = join_with_or(nodes);
                 match (*groups_stopped, can_spare_one) {
-                    (0, true) => write!(out, "counting continues. Start {names} or add another node."),
+                    (0, true) => write!(
+                        out,
+                        "counting continues. Start {names} or add another node."
+                    ),
                     (0, false) => write!(
                         out,
                         "one more failure will stop counting. Start {names} or add another node."
@@ -301,7 +305,8 @@ fn failing(input: &HealthInput, failures: &[(NodeId, String)]) -> Option<Failing
 }
 
 fn few_replicas(input: &HealthInput) -> Option<HealthFinding> {
-    let applies = input.under_replicated > 0 && input.unconverged == 0 && input.unresponsive.is_empty();
+    let applies =
+        input.under_replicated > 0 && input.unconverged == 0 && input.unresponsive.is_empty();
     applies.then_some(HealthFinding::FewReplicas {
         groups: input.under_replicated,
         groups_all: input.groups.len(),
@@ -361,7 +366,7 @@ mod tests {
 
     #[test]
     fn findings_are_described_with_advice() {
-        use ClusterHealth::{AtRisk, Converging, Stopped, Healthy};
+        use ClusterHealth::{AtRisk, Converging, Healthy, Stopped};
         check(
             &ring(1, &[], &[(1, 1)]),
             Healthy,
@@ -378,7 +383,9 @@ mod tests {
         check(
             &ring(5, &[4], &[(4, 5), (5, 5)]),
             AtRisk,
-            &["1 of 5 nodes is not responding: counting continues. Start node 4 or add another node."],
+            &[
+                "1 of 5 nodes is not responding: counting continues. Start node 4 or add another node.",
+            ],
         );
         check(
             &ring(3, &[1, 2], &[(1, 3); 5]),
@@ -413,9 +420,7 @@ mod tests {
         check(
             &drained,
             AtRisk,
-            &[
-                "5 of 5 groups have too few replicas: add a node or reactivate a drained one.",
-            ],
+            &["5 of 5 groups have too few replicas: add a node or reactivate a drained one."],
         );
         let full = |input: &HealthInput, nodes: &[u64]| HealthInput {
             full: nodes.iter().copied().map(NodeId).collect(),

@@ -3,7 +3,7 @@
 use ringtail_peers::{NodeCredentials, PeerIdentity, RingAuthority};
 
 use crate::{
-    data_directory::{DataDirectory, BOOTSTRAP_NODE},
+    data_directory::{BOOTSTRAP_NODE, DataDirectory},
     error::MembershipError,
 };
 

@@ -438,10 +438,11 @@ pub fn spooled_files(path: &Path) -> Result<(PathBuf, usize), DataDirectoryError
 /// Makes a file accessible only to its owner, because files written by operators are often world-readable. If the file
 /// belongs to another user or is on a read-only disk, this only logs a warning.
 fn restrict_permissions(file: &Path) {
-    let restricted = fs::metadata(file).and_then(|metadata| match metadata.permissions().mode() & 0o077 {
-        0 => Ok(()),
-        _ => fs::set_permissions(file, Permissions::from_mode(0o600)),
-    });
+    let restricted =
+        fs::metadata(file).and_then(|metadata| match metadata.permissions().mode() & 0o077 {
+            0 => Ok(()),
+            _ => fs::set_permissions(file, Permissions::from_mode(0o600)),
+        });
     if let Err(error) = restricted {
         tracing::warn!(file = %file.display(), %error, "other users can read the admin token");
     }

@@ -1,11 +1,14 @@
 //! The check that a node supports the ring's feature level.
 
-use ringtail_metadata::{MetadataView, FEATURE_LEVEL};
+use ringtail_metadata::{FEATURE_LEVEL, MetadataView};
 
 use crate::error::{MembershipError, MembershipErrorKind};
 
 /// Fails if `level` is below the level that the ring already uses, because the node would misread the log.
-pub fn check_feature_level(metadata_view: &MetadataView, level: u32) -> Result<(), MembershipError> {
+pub fn check_feature_level(
+    metadata_view: &MetadataView,
+    level: u32,
+) -> Result<(), MembershipError> {
     let needed = metadata_view.feature_gate();
     if level >= needed {
         return Ok(());

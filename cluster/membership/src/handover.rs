@@ -92,7 +92,8 @@ impl LeadershipHandover {
                 .node(node)
                 .is_some_and(|node| node.state == NodeState::Active);
             // A node that is also shutting down would decline, leaving the group leaderless until that node is gone.
-            let is_fit = self.peers.state(node) == PeerState::Reached && self.node_health.may_lead(node);
+            let is_fit =
+                self.peers.state(node) == PeerState::Reached && self.node_health.may_lead(node);
             is_active && is_fit && !tried.contains(&node)
         };
         let matched: BTreeMap<NodeId, LogIndex> = group

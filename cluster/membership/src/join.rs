@@ -13,7 +13,7 @@ use tonic::Code;
 use uuid::Uuid;
 
 use crate::{
-    data_directory::{ServingAddresses, NodeIdentity, LockedDirectory},
+    data_directory::{LockedDirectory, NodeIdentity, ServingAddresses},
     error::{MembershipError, MembershipErrorKind},
 };
 
@@ -121,7 +121,9 @@ pub async fn join<E: Display>(
         RingAuthority::from_der(reply.authority_certificate.to_vec(), &reply.authority_key)
             .map_err(|error| fail(&error))?;
     if authority.fingerprint() != fingerprint {
-        return Err(fail(&"the ring's certificate authority does not match the token"));
+        return Err(fail(
+            &"the ring's certificate authority does not match the token",
+        ));
     }
     let identity = PeerIdentity {
         cluster,
@@ -179,10 +181,7 @@ async fn send_join_request(
                 sleep(RETRY_INTERVAL).await;
             }
             Err(status) => {
-                let message = format!(
-                    "{address} rejected the join request: {}",
-                    status.message()
-                );
+                let message = format!("{address} rejected the join request: {}", status.message());
                 return Err(MembershipError::new(MembershipErrorKind::Usage, message));
             }
         }

@@ -60,7 +60,10 @@ impl NodeLifecycle {
 
     /// Fails unless the node is ready or draining. A draining node still serves the requests that reach it.
     pub fn require_ready(&self) -> Result<(), NotReady> {
-        if matches!(self.state(), LifecycleState::Ready | LifecycleState::Draining) {
+        if matches!(
+            self.state(),
+            LifecycleState::Ready | LifecycleState::Draining
+        ) {
             return Ok(());
         }
         Err(NotReady(self.state()))

@@ -6,7 +6,7 @@
 use std::{collections::HashMap, net::IpAddr, time::Duration};
 
 use parking_lot::Mutex;
-use ringtail_metadata::{Actor, NodeInfo, Metadata, NewNode, Node, NodeAddresses, PlacementMap};
+use ringtail_metadata::{Actor, Metadata, NewNode, Node, NodeAddresses, NodeInfo, PlacementMap};
 use ringtail_peers::Peers;
 use ringtail_proto::{
     GroupId, NodeId,
@@ -61,7 +61,9 @@ impl AddressTakeover {
         let metadata_view = self.metadata.view();
         let node = metadata_view.node(old);
         let node = node.ok_or_else(|| Status::unavailable(format!("node {old} has just left")))?;
-        if let Some(group) = group_losing_quorum(old, &metadata_view.nodes(), &metadata_view.placement()) {
+        if let Some(group) =
+            group_losing_quorum(old, &metadata_view.nodes(), &metadata_view.placement())
+        {
             return Err(Status::permission_denied(format!(
                 "peer address {address} belongs to node {old}, and group {group} has no quorum without it; \
                  start that node with its data or remove it"
@@ -98,7 +100,8 @@ impl AddressTakeover {
             return Ok(());
         }
         let left = UNRESPONSIVE_MIN.saturating_sub(unresponsive_for);
-        let text = format!("waiting another {left:?} for node {old} to respond at this peer address");
+        let text =
+            format!("waiting another {left:?} for node {old} to respond at this peer address");
         Err(Status::unavailable(text))
     }
 

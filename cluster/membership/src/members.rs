@@ -51,5 +51,6 @@ impl Interceptor for MemberInterceptor {
 }
 
 fn count_rejection(caller_kind: &'static str) {
-    metrics::counter!("ringtail_replicate_peer_calls_refused_total", "who" => caller_kind).increment(1);
+    metrics::counter!("ringtail_replicate_peer_calls_refused_total", "who" => caller_kind)
+        .increment(1);
 }

@@ -109,7 +109,9 @@ impl MembershipGuard {
     /// Polls a peer's health and records its view of this node's membership.
     pub async fn poll(&self, peers: &Peers, node: NodeId) -> Option<VitalsReply> {
         let mut client = LookClient::new(peers.channel(node)?);
-        let request = VitalsRequest { age: self.incarnation() };
+        let request = VitalsRequest {
+            age: self.incarnation(),
+        };
         let result = client.vitals(request).await;
         if result.as_ref().is_err_and(is_rejection) {
             sleep(RECHECK_DELAY).await;
@@ -138,7 +140,11 @@ impl MembershipGuard {
     /// copy would catch up with its original. Runs until aborted.
     pub async fn run(&self, peers: &Peers) {
         let mut status = self.status.subscribe();
-        while status.wait_for(|status| *status == MembershipStatus::Member).await.is_ok() {
+        while status
+            .wait_for(|status| *status == MembershipStatus::Member)
+            .await
+            .is_ok()
+        {
             match self.increment_incarnation().await {
                 // Once the peers know the new incarnation, they detect all earlier copies.
                 Ok(()) => self.poll_all(peers).await,
@@ -169,7 +175,8 @@ impl MembershipGuard {
     /// Updates the status. A single negative report is final.
     fn update_status(&self, reported: MembershipStatus) {
         self.status.send_if_modified(|status| {
-            let is_changed = *status != reported && matches!(status, MembershipStatus::Unknown | MembershipStatus::Member);
+            let is_changed = *status != reported
+                && matches!(status, MembershipStatus::Unknown | MembershipStatus::Member);
             if is_changed {
                 *status = reported;
             }
@@ -195,7 +202,8 @@ impl MembershipGuard {
         match *self.status.borrow() {
             MembershipStatus::Unknown | MembershipStatus::Member => None,
             MembershipStatus::Left => {
-                let message = format!("node {node} has left the ring and no longer accepts requests");
+                let message =
+                    format!("node {node} has left the ring and no longer accepts requests");
                 Some(MembershipError::new(MembershipErrorKind::Left, message))
             }
             MembershipStatus::OldCopy => Some(MembershipError::damaged(format!(
@@ -232,7 +240,8 @@ mod tests {
     #[tokio::test]
     async fn incarnation_does_not_advance_if_it_cannot_be_persisted() {
         let directory = tempfile::tempdir().unwrap();
-        let membership_guard = MembershipGuard::load(NODE, &directory.path().join("absent")).unwrap();
+        let membership_guard =
+            MembershipGuard::load(NODE, &directory.path().join("absent")).unwrap();
         assert!(membership_guard.increment_incarnation().await.is_err());
         assert_eq!(membership_guard.incarnation(), 0);
     }
@@ -241,7 +250,10 @@ mod tests {
     async fn one_negative_report_is_final() {
         for (reported, exit) in [
             (MembershipStatus::Left, MembershipErrorKind::Left),
-            (MembershipStatus::OldCopy, MembershipErrorKind::DataDirectory),
+            (
+                MembershipStatus::OldCopy,
+                MembershipErrorKind::DataDirectory,
+            ),
         ] {
             let directory = tempfile::tempdir().unwrap();
             let membership_guard = MembershipGuard::load(NODE, directory.path()).unwrap();

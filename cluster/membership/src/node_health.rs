@@ -23,7 +23,7 @@ use ringtail_runtime::{Clock, ticker};
 use tokio::time::timeout;
 
 use crate::{
-    lifecycle::{NodeLifecycle, LifecycleState},
+    lifecycle::{LifecycleState, NodeLifecycle},
     membership_guard::MembershipGuard,
 };
 
@@ -270,9 +270,7 @@ impl NodeHealthMonitor {
     /// Returns the offsets of all clocks relative to this node's.
     fn offsets(&self) -> BTreeMap<NodeId, i64> {
         let sample = self.samples.lock();
-        let recent = sample
-            .iter()
-            .filter(|(_, sample)| self.is_recent(sample));
+        let recent = sample.iter().filter(|(_, sample)| self.is_recent(sample));
         let others = recent.filter_map(|(node, sample)| Some((*node, sample.offset_ms?)));
         others.chain([(self.node, 0)]).collect()
     }
@@ -317,7 +315,11 @@ mod tests {
             offset_from_others(**node, &offsets)
                 .is_some_and(|ms: i64| ms.saturating_abs() > OFFSET_MS_MAX)
         };
-        let found: Vec<u64> = offsets.keys().filter(is_skewed).map(|node| node.0).collect();
+        let found: Vec<u64> = offsets
+            .keys()
+            .filter(is_skewed)
+            .map(|node| node.0)
+            .collect();
         assert_eq!(found, skewed, "{offsets:?}");
     }
 
@@ -396,7 +398,9 @@ mod tests {
             ..VitalsReply::default()
         };
         monitor.record(NodeId(2), 0, &reply);
-        let disks = |monitor: &NodeHealthMonitor| [1, 2, 3].map(|node| monitor.disk_free_bytes(NodeId(node)));
+        let disks = |monitor: &NodeHealthMonitor| {
+            [1, 2, 3].map(|node| monitor.disk_free_bytes(NodeId(node)))
+        };
         assert_eq!(disks(&monitor), [Some(7), Some(5), None]);
         clock.0.store(400, Ordering::Relaxed);
         assert_eq!(disks(&monitor), [Some(7), None, None]);
@@ -412,7 +416,8 @@ mod tests {
         monitor.record(NodeId(2), 0, &health_reply(true, false));
         monitor.record(NodeId(3), 0, &health_reply(false, false));
         assert_eq!(eligibility(&monitor), [true, false, true]);
-        let full = |monitor: &NodeHealthMonitor| [1, 2, 3].map(|node| monitor.is_full(NodeId(node)));
+        let full =
+            |monitor: &NodeHealthMonitor| [1, 2, 3].map(|node| monitor.is_full(NodeId(node)));
         assert_eq!(full(&monitor), [false, true, false]);
         monitor.gate.set_storage_full(true);
         assert_eq!(full(&monitor), [true, true, false]);

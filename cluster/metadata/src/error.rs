@@ -23,9 +23,7 @@ pub enum MetadataError {
     },
     /// No site has this id.
     #[error("there is no site {site}")]
-    UnknownSite {
-        site: SiteId,
-    },
+    UnknownSite { site: SiteId },
     /// The domain is not a valid host name.
     #[error("domain {domain:?} is not valid: {reason}")]
     InvalidDomain {
@@ -41,10 +39,7 @@ pub enum MetadataError {
     },
     /// A field of the command is not valid.
     #[error("{field} is not valid: {reason}")]
-    InvalidField {
-        field: String,
-        reason: String,
-    },
+    InvalidField { field: String, reason: String },
     /// The ring has the maximum number of sites.
     #[error("the ring has reached its limit of {max} sites")]
     TooManySites {
@@ -85,10 +80,7 @@ pub enum MetadataError {
     },
     /// The site has no goal with this id.
     #[error("site {site} has no goal {goal}")]
-    UnknownGoal {
-        site: SiteId,
-        goal: GoalId,
-    },
+    UnknownGoal { site: SiteId, goal: GoalId },
     /// A key with this secret already exists.
     #[error("key {key} already has this secret")]
     KeyExists {
@@ -97,14 +89,10 @@ pub enum MetadataError {
     },
     /// No key has this id.
     #[error("there is no key {key}")]
-    UnknownKey {
-        key: KeyId,
-    },
+    UnknownKey { key: KeyId },
     /// The node is not registered and the command does not register it.
     #[error("there is no node {node}")]
-    UnknownNode {
-        node: NodeId,
-    },
+    UnknownNode { node: NodeId },
     /// The ring has not been bootstrapped yet.
     #[error("the ring is not initialised")]
     NotInitialised,
@@ -147,9 +135,7 @@ pub enum MetadataError {
     },
     /// No token has this id and this secret, or it was revoked.
     #[error("join token {token} is unknown")]
-    UnknownJoinToken {
-        token: JoinTokenId,
-    },
+    UnknownJoinToken { token: JoinTokenId },
     /// The join token has expired.
     #[error("join token {token} has expired")]
     JoinTokenExpired {
@@ -195,9 +181,7 @@ pub enum MetadataError {
     },
     /// The node has permanently left the ring.
     #[error("node {node} has left the ring")]
-    NodeLeft {
-        node: NodeId,
-    },
+    NodeLeft { node: NodeId },
     /// The state transition is not allowed.
     #[error("node {node} is {from} and cannot become {to}")]
     NodeStateUnreachable {
@@ -209,9 +193,7 @@ pub enum MetadataError {
     },
     /// No active node would remain to hold the groups.
     #[error("node {node} is the last active node")]
-    LastActiveNode {
-        node: NodeId,
-    },
+    LastActiveNode { node: NodeId },
     /// The node has replicas that must be moved first.
     #[error("node {node} still holds {groups} groups, group {first} among them; drain it first")]
     NodeHoldsGroups {
@@ -238,10 +220,7 @@ pub enum MetadataError {
     #[error(
         "group {group} was redirected during a move and may need node {node}; wait until the move has finished"
     )]
-    GroupDiverted {
-        node: NodeId,
-        group: GroupId,
-    },
+    GroupDiverted { node: NodeId, group: GroupId },
     /// The replication factor exceeds the number of active nodes.
     #[error("{replicas} replicas require as many active nodes, but the ring has {nodes}")]
     TooFewNodes {
@@ -252,9 +231,7 @@ pub enum MetadataError {
     },
     /// No group has this id.
     #[error("there is no group {group}")]
-    UnknownGroup {
-        group: GroupId,
-    },
+    UnknownGroup { group: GroupId },
     /// Groups can be moved only to active nodes.
     #[error("node {node} is {state} and cannot receive groups")]
     NodeNotActive {
@@ -284,9 +261,7 @@ pub enum MetadataError {
     #[error(
         "other nodes cannot connect to peer address {address}; set peer_advertised on that node"
     )]
-    AddressUnreachable {
-        address: String,
-    },
+    AddressUnreachable { address: String },
     /// The site already has a next generation.
     #[error(
         "site {site} is already being reprocessed into generation {generation}; switch to it or cancel it first"
@@ -298,9 +273,7 @@ pub enum MetadataError {
     },
     /// The site has no next generation.
     #[error("site {site} is not being reprocessed")]
-    NotReprocessed {
-        site: SiteId,
-    },
+    NotReprocessed { site: SiteId },
     /// The given generation is not the site's next generation.
     #[error("generation {generation} is not the next one of site {site}")]
     UnknownGeneration {
@@ -310,33 +283,22 @@ pub enum MetadataError {
     },
     /// The site has no former generation to switch back to.
     #[error("site {site} has no former generation")]
-    NoFormerGeneration {
-        site: SiteId,
-    },
+    NoFormerGeneration { site: SiteId },
     /// An erasure of the site is in progress.
     #[error(
         "erasure {erasure} of site {site} is in progress, and other generations might not exclude its \
          subject; wait until its generation is serving"
     )]
-    ErasureUnderWay {
-        site: SiteId,
-        erasure: ErasureId,
-    },
+    ErasureUnderWay { site: SiteId, erasure: ErasureId },
     /// No erasure has this id.
     #[error("there is no erasure {erasure}")]
-    UnknownErasure {
-        erasure: ErasureId,
-    },
+    UnknownErasure { erasure: ErasureId },
     /// The erasure has advanced to another stage.
     #[error("erasure {erasure} has moved to another stage")]
-    ErasureOutdated {
-        erasure: ErasureId,
-    },
+    ErasureOutdated { erasure: ErasureId },
     /// The site's generations have changed since the rules were computed.
     #[error("the generations of site {site} have changed in the meantime")]
-    GenerationsChanged {
-        site: SiteId,
-    },
+    GenerationsChanged { site: SiteId },
     /// The maximum number of erasures is in progress.
     #[error("the limit of {max} erasures in progress is reached; wait for one to finish")]
     TooManyErasures {
@@ -345,10 +307,7 @@ pub enum MetadataError {
     },
     /// The site has no record with this kind and id.
     #[error("there is no {kind} {id}")]
-    UnknownRecord {
-        kind: String,
-        id: u64,
-    },
+    UnknownRecord { kind: String, id: u64 },
     /// Another record of the kind has this name.
     #[error("{kind} {id} already has this name")]
     RecordExists {
@@ -365,9 +324,7 @@ pub enum MetadataError {
     },
     /// Another change was committed after the rows were computed.
     #[error("the records of site {site} have changed in the meantime")]
-    RecordsChanged {
-        site: SiteId,
-    },
+    RecordsChanged { site: SiteId },
     /// A cluster record was updated between the read and the write.
     #[error("{kind} {id} was changed concurrently; try again")]
     ClusterRecordChanged {

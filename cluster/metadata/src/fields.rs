@@ -31,7 +31,11 @@ pub(crate) fn check_text(field: &str, text: &str, bytes_max: usize) -> Result<()
     Ok(())
 }
 
-pub(crate) fn check_list_length(field: &str, length: usize, max: usize) -> Result<(), MetadataError> {
+pub(crate) fn check_list_length(
+    field: &str,
+    length: usize,
+    max: usize,
+) -> Result<(), MetadataError> {
     if length > max {
         let reason = format!("there are {length}; the maximum is {max}");
         return Err(MetadataError::invalid(field, reason));

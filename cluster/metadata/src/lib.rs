@@ -27,7 +27,6 @@
 //! [`SettingsPush`] and enters a partition's own log through whoever calls [`Metadata::settle`] afterwards.
 
 mod access;
-mod view;
 mod domain;
 mod error;
 mod feature_level;
@@ -41,30 +40,30 @@ mod records;
 mod ring;
 mod site;
 mod versioned;
+mod view;
 
 pub use access::{
     audit::AuditRecord,
     join_token::{JoinAttempt, JoinSecret, JoinToken, JoinTokenUse},
     key::{Key, KeyRejection, Scope, Secret, SecretHash},
 };
-pub use view::{MetadataView, cluster_records::ClusterRecords, opened_link::SharedLinkRef};
 pub use domain::{DOMAIN_BYTES_MAX, Domain};
 pub use error::MetadataError;
 pub use feature_level::{FEATURE_LEVEL, LEVEL_5, LEVEL_6, LEVEL_7};
 pub use fields::NAME_BYTES_MAX;
 pub use handle::{
-    consensus::{Consensus, AppliedMetadataEntry},
-    restored_generations::restrict_to_restored_generations,
+    consensus::{AppliedMetadataEntry, Consensus},
     leader_link::{MetadataLeaderLink, MetadataLinkError},
     membership::NewNode,
-    metadata::{Actor, DEADLINE, ENTRY_BYTES_MAX, Metadata, NewKey, MetadataDeps},
+    metadata::{Actor, DEADLINE, ENTRY_BYTES_MAX, Metadata, MetadataDeps, NewKey},
     new_ring::{MetadataSnapshotView, NewRing, begin_new_ring, row_for_new_ring},
+    restored_generations::restrict_to_restored_generations,
     ring_link::RingLink,
 };
 pub use ids::{ClusterId, ErasureId, GoalId, JoinTokenId, KeyId};
 pub use machine::{
     MetadataMachine,
-    command::{MetadataCommand, MetadataEntry, CommandOutcome},
+    command::{CommandOutcome, MetadataCommand, MetadataEntry},
     decide_ring::{JOIN_TOKEN_MS_MAX, JOIN_TOKENS_MAX, LEFT_NODES_MAX},
     validate::{
         ADDRESS_BYTES_MAX, ALLOWED_ORIGINS_MAX, ALLOWED_QUERY_PARAMETERS_MAX,
@@ -83,28 +82,29 @@ pub use records::{
     mailed_report::{MailedReport, Period},
     outbox::{Delivery, DeliveryState, Notice, Outbox},
     recipients::{Muted, Notifier},
-    record::{RECORD_BYTES_MAX, Record, RecordRow, Stored, SiteRecords},
+    record::{RECORD_BYTES_MAX, Record, RecordRow, SiteRecords, Stored},
     segment::{SEGMENT_FILTERS_BYTES_MAX, SEGMENT_FILTERS_DEPTH_MAX, Segment},
     shared_link::SharedLink,
 };
 pub use ring::{
     cluster::{Cluster, Limits},
     group_placement::{GroupPlacement, METADATA_GROUP},
-    node::{NodeInfo, Node, NodeAddresses, PeerReachability},
+    node::{Node, NodeAddresses, NodeInfo, PeerReachability},
     placement_map::PlacementMap,
 };
 pub use ringtail_raft::Channels;
 pub use site::{
-    SiteGoal, GoalCondition, OptionsChange, Site, SiteOptions,
+    GoalCondition, OptionsChange, Site, SiteGoal, SiteOptions,
     erasure::{
         ERASED_VISITORS_MAX, ERASURES_MAX, Erasure, ErasureLocation, ErasureStage, ErasureSubject,
     },
-    settings::{SettingsPush, settings_of},
     generation_set::{
-        RedactedRules, GenerationRecord, NextGeneration, REPROCESS_LABEL_BYTES_MAX, RULES_BYTES_MAX,
-        SiteGenerationSet,
+        GenerationRecord, NextGeneration, REPROCESS_LABEL_BYTES_MAX, RULES_BYTES_MAX,
+        RedactedRules, SiteGenerationSet,
     },
+    settings::{SettingsPush, settings_of},
     site_retention::{ARCHIVE_DAYS_MAX, SiteRetention},
     zone,
 };
 pub use versioned::FORMAT_VERSION;
+pub use view::{MetadataView, cluster_records::ClusterRecords, opened_link::SharedLinkRef};

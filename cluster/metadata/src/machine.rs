@@ -20,19 +20,19 @@ use parking_lot::Mutex;
 use ringtail_checkpoint::{CheckpointStore, GroupBatch, GroupSnapshot, GroupStore};
 use ringtail_proto::{GroupId, LogIndex, UnixMillis};
 use ringtail_raft::{
-    EntryBody, CommittedEntry, DurableIndex, LogPosition, Machine, MachineError, SnapshotSink, SnapshotSource,
+    CommittedEntry, DurableIndex, EntryBody, LogPosition, Machine, MachineError, SnapshotSink,
+    SnapshotSource,
 };
 use tokio::sync::watch;
 
 use crate::{
     access::{audit::AuditRecord, join_token::JoinToken, key::Key},
-    view::MetadataView,
     error::MetadataError,
     machine::{
-        command::{MetadataEntry, CommandOutcome},
+        command::{CommandOutcome, MetadataEntry},
         decide::decide,
         decision::Change,
-        rows::{RowFamily, Head},
+        rows::{Head, RowFamily},
     },
     records::record::RecordRow,
     ring::{
@@ -42,6 +42,7 @@ use crate::{
     },
     site::{erasure::Erasure, site_retention::SiteRetention},
     versioned::encode,
+    view::MetadataView,
 };
 
 /// The state machine of group 0. All rows changed by a batch of entries are committed atomically with the applied
@@ -292,7 +293,10 @@ impl MetadataMachine {
                 self.shared.view.put_placements([(group, placement)]);
             }
             Change::GenerationSet(generation_set) => {
-                batch.put(&rows::generation_set_row(generation_set.site), rows::generation_set_to_row(&generation_set));
+                batch.put(
+                    &rows::generation_set_row(generation_set.site),
+                    rows::generation_set_to_row(&generation_set),
+                );
                 self.shared.view.put_generation_set(generation_set);
             }
             Change::Retention(retention) => {
@@ -364,11 +368,7 @@ impl MetadataMachine {
     fn append_audit_record(&self, head: &mut Head, batch: &mut GroupBatch, record: &AuditRecord) {
         batch.put(&rows::audit_row(head.audit_next), encode(record));
         head.audit_next += 1;
-        let limits = self
-            .shared
-            .view
-            .cluster()
-            .map(|cluster| cluster.limits);
+        let limits = self.shared.view.cluster().map(|cluster| cluster.limits);
         let records_max = u64::from(limits.unwrap_or_default().audit_records_max);
         while head.audit_next - head.audit_first > records_max {
             batch.remove(&rows::audit_row(head.audit_first));
@@ -404,10 +404,7 @@ impl Machine for MetadataMachine {
     }
 }
 
-pub(crate) fn load(
-    snapshot: &dyn GroupSnapshot,
-    view: &MetadataView,
-) -> Result<(), MetadataError> {
+pub(crate) fn load(snapshot: &dyn GroupSnapshot, view: &MetadataView) -> Result<(), MetadataError> {
     if let Some(cluster) = rows::read::<Cluster>(snapshot, "cluster row", &rows::CLUSTER)? {
         view.put_cluster(Arc::new(cluster));
     }
@@ -419,15 +416,15 @@ pub(crate) fn load(
         view.put_key(Arc::new(key));
         ControlFlow::Continue(())
     })?;
-    rows::read_generation_sets(snapshot, |generation_set| view.put_generation_set(Arc::new(generation_set)))?;
+    rows::read_generation_sets(snapshot, |generation_set| {
+        view.put_generation_set(Arc::new(generation_set))
+    })?;
     let family = RowFamily::Erasures;
     rows::read_family::<Erasure>(snapshot, "erasure row", family, 0, |_, erasure| {
         view.put_erasure(Arc::new(erasure));
         ControlFlow::Continue(())
     })?;
-    rows::read_records(snapshot, |site, records| {
-        view.put_records(site, records)
-    })?;
+    rows::read_records(snapshot, |site, records| view.put_records(site, records))?;
     load_cluster_records(snapshot, view)?;
     let family = RowFamily::Retentions;
     rows::read_family::<SiteRetention>(snapshot, "retention row", family, 0, |_, retention| {

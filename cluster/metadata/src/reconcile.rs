@@ -5,24 +5,24 @@
 //! compares the group's members with its target and takes the next step. Neither keeps essential state, so after a
 //! crash the new leader simply continues.
 
+mod available_nodes;
 mod control;
-mod replica_count;
 mod drain;
 mod group_reconciler;
 mod lost_nodes;
 mod observation;
+mod placement_reconciler;
 mod plan;
 mod raft_group;
-mod available_nodes;
-mod placement_reconciler;
+mod replica_count;
 mod step;
 
 pub use control::{GroupControl, GroupMembers, LogBounds, NodeHealthSource, OpenGroups};
-pub use replica_count::{desired_replicas, under_replicated};
 pub use drain::{DrainProgress, drain_progress};
 pub use group_reconciler::{GroupReconciler, GroupReconcilerOptions};
 pub use lost_nodes::next_lost_node_transition;
 pub use observation::GroupObservation;
-pub use plan::{PlanOptions, ReconcilePlan, plan};
 pub use placement_reconciler::{PlacementReconciler, PlacementReconcilerOptions};
+pub use plan::{PlanOptions, ReconcilePlan, plan};
+pub use replica_count::{desired_replicas, under_replicated};
 pub use step::{ReconcileStep, StepOptions, next_step};

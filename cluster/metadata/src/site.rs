@@ -1,8 +1,8 @@
 //! Sites, their options and goals.
 
 pub(crate) mod erasure;
-pub(crate) mod settings;
 pub(crate) mod generation_set;
+pub(crate) mod settings;
 pub(crate) mod site_retention;
 pub mod zone;
 

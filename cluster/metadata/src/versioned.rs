@@ -38,8 +38,8 @@ pub(crate) fn decode_as<T: DeserializeOwned>(
         let message = format!("it has version {version}, but this binary supports {supported}");
         return Err(MetadataError::unreadable(subject, message));
     }
-    let (value, rest) =
-        postcard::take_from_bytes(body).map_err(|error| MetadataError::unreadable(subject, error))?;
+    let (value, rest) = postcard::take_from_bytes(body)
+        .map_err(|error| MetadataError::unreadable(subject, error))?;
     if rest.is_empty() {
         Ok(value)
     } else {

@@ -23,7 +23,6 @@ use crate::{
         key::{Key, KeyRejection, Secret, SecretHash},
         key_index::KeyIndex,
     },
-    view::{cluster_records::ClusterRecords, sharded::Sharded},
     domain::Domain,
     error::MetadataError,
     ids::{ErasureId, JoinTokenId, KeyId},
@@ -38,10 +37,11 @@ use crate::{
     site::{
         Site,
         erasure::{Erasure, ErasureStage},
-        settings::{SettingsPush, settings_of},
         generation_set::SiteGenerationSet,
+        settings::{SettingsPush, settings_of},
         site_retention::SiteRetention,
     },
+    view::{cluster_records::ClusterRecords, sharded::Sharded},
 };
 
 /// A key and its last use, which is tracked in memory and persisted once a minute.
@@ -183,7 +183,8 @@ impl MetadataView {
     /// Returns the site for a domain if it can accept events, which requires its settings to be in its partition's log.
     #[must_use]
     pub fn site_for_events(&self, domain: &str) -> Option<Arc<Site>> {
-        self.site_by_domain(domain).filter(|site| site.has_delivered_settings())
+        self.site_by_domain(domain)
+            .filter(|site| site.has_delivered_settings())
     }
 
     /// Returns the site with this id.
@@ -471,7 +472,10 @@ impl MetadataView {
     #[must_use]
     pub fn serving(&self, site: SiteId) -> SiteGeneration {
         let generation_set = self.generation_set(site);
-        generation_set.map_or_else(|| SiteGeneration::first(site), |generation_set| generation_set.serving())
+        generation_set.map_or_else(
+            || SiteGeneration::first(site),
+            |generation_set| generation_set.serving(),
+        )
     }
 
     /// Returns a site's archive retention in days, or `None` if it is unlimited.
@@ -590,7 +594,9 @@ impl MetadataView {
     }
 
     pub(crate) fn put_generation_set(&self, generation_set: Arc<SiteGenerationSet>) {
-        self.tables().generation_sets.insert(generation_set.site, generation_set);
+        self.tables()
+            .generation_sets
+            .insert(generation_set.site, generation_set);
     }
 
     pub(crate) fn put_site(&self, site: Arc<Site>) {

@@ -67,7 +67,10 @@ pub(crate) async fn read(
     Ok(read.map_err(|_| MirroringError::Stopping)??)
 }
 
-fn collect(rows: &dyn GroupSnapshot, record_filter: &ChangeFilter) -> Result<PendingChanges, StoreError> {
+fn collect(
+    rows: &dyn GroupSnapshot,
+    record_filter: &ChangeFilter,
+) -> Result<PendingChanges, StoreError> {
     let mut changes = PendingChanges::default();
     let mut keys = 0;
     let mut failed = None;
@@ -91,8 +94,13 @@ fn collect(rows: &dyn GroupSnapshot, record_filter: &ChangeFilter) -> Result<Pen
             changes.resume_after = changes.sites.last().map(|known| known.site);
             return ControlFlow::Break(());
         }
-        if record_filter.mirrored.is_none_or(|mirrored| index > mirrored) {
-            let lowest = changes.lowest_kept.map_or(index, |lowest| lowest.min(index));
+        if record_filter
+            .mirrored
+            .is_none_or(|mirrored| index > mirrored)
+        {
+            let lowest = changes
+                .lowest_kept
+                .map_or(index, |lowest| lowest.min(index));
             changes.lowest_kept = Some(lowest);
         }
         if record_filter
@@ -160,7 +168,8 @@ mod tests {
                 changed: [key(*number, *hour)].into(),
                 ..ChangeRecord::default()
             };
-            let value = postcard::to_extend(&record, vec![1]).expect("the in-memory store cannot fail");
+            let value =
+                postcard::to_extend(&record, vec![1]).expect("the in-memory store cannot fail");
             let row = SiteRow::ChangeRecord(LogIndex(*index), 0);
             batch.put(&GroupKey::Site(site(*number), row), value.into());
         }
@@ -182,7 +191,8 @@ mod tests {
     #[test]
     fn unmirrored_change_records_of_a_site_are_combined() {
         let rows = rows(&[(1, 3, 1), (1, 5, 1), (1, 9, 2), (2, 7, 1), (3, 8, 1)]);
-        let changes = collect(&*rows, &filter(&[(1, 3), (2, 7)])).expect("the change records are valid");
+        let changes =
+            collect(&*rows, &filter(&[(1, 3), (2, 7)])).expect("the change records are valid");
         let expect = [
             SiteChanges {
                 site: site(1),

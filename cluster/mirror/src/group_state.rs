@@ -62,7 +62,9 @@ impl MirroredGroupState {
     pub(crate) fn decode(value: &[u8]) -> Result<Self, String> {
         match value.split_first() {
             Some((&VERSION, body)) => postcard::from_bytes(body).map_err(|error| error.to_string()),
-            Some((found, _)) => Err(format!("version {found} is not supported; this binary supports version {VERSION}")),
+            Some((found, _)) => Err(format!(
+                "version {found} is not supported; this binary supports version {VERSION}"
+            )),
             None => Err("the value is empty".to_owned()),
         }
     }
@@ -85,7 +87,10 @@ mod tests {
         let golden = b"\x01\x02\x03\xac\x02\x0a\x01\x07\0\x01\x01k\0";
         assert_eq!(state.encode(), golden[..]);
         assert_eq!(MirroredGroupState::decode(golden), Ok(state.clone()));
-        assert_eq!((state.position(), state.leader_time()), (position, UnixMillis(5)));
+        assert_eq!(
+            (state.position(), state.leader_time()),
+            (position, UnixMillis(5))
+        );
         assert!(state.sites().eq([site]));
         for other in [&b""[..], b"\x02", b"\x01\x02"] {
             assert!(MirroredGroupState::decode(other).is_err(), "{other:?}");

@@ -9,7 +9,7 @@ use std::{
 use futures::{StreamExt as _, stream::FuturesUnordered};
 use parking_lot::Mutex;
 use ringtail_cassandra::{Mirror, MirrorState};
-use ringtail_metadata::{MetadataView, LEVEL_5};
+use ringtail_metadata::{LEVEL_5, MetadataView};
 use ringtail_partition::{MirrorRoundInput, Partitions};
 use ringtail_proto::GroupId;
 use ringtail_runtime::{boxed, ticker};
@@ -18,7 +18,7 @@ use tokio::{sync::Semaphore, time::timeout};
 use crate::{
     GroupMirrorProgress, MirrorJobOptions, MirroringError,
     leader_state::LeaderState,
-    round::{RoundOutcome, REPORT_TIMEOUT, MirrorRound},
+    round::{MirrorRound, REPORT_TIMEOUT, RoundOutcome},
 };
 
 /// Copies the rows of the groups that this node leads to the mirror.
@@ -137,7 +137,10 @@ impl MirrorJob {
         };
         let outcome = round.run(&mut leader_state).await;
         let reported = match &outcome {
-            Ok(outcome) => self.report_progress(group, &input, &mut leader_state, outcome).await,
+            Ok(outcome) => {
+                self.report_progress(group, &input, &mut leader_state, outcome)
+                    .await
+            }
             Err(_) => Ok(()),
         };
         self.publish_progress(group, &input, &leader_state, &outcome);
@@ -147,10 +150,15 @@ impl MirrorJob {
     }
 
     /// Creates the leader state after this node has become the group's leader.
-    async fn begin_term(&self, group: GroupId, input: &MirrorRoundInput) -> Result<LeaderState, MirroringError> {
+    async fn begin_term(
+        &self,
+        group: GroupId,
+        input: &MirrorRoundInput,
+    ) -> Result<LeaderState, MirroringError> {
         let leader_state = LeaderState::begin(input).await?;
         let metadata_view = self.metadata_view.as_ref();
-        let keeps_change_records = metadata_view.is_none_or(|ring| ring.is_feature_level_enabled(LEVEL_5));
+        let keeps_change_records =
+            metadata_view.is_none_or(|ring| ring.is_feature_level_enabled(LEVEL_5));
         if input.recorded_since.is_none() && keeps_change_records {
             self.partitions
                 .set_recorded_since(group, leader_state.since)
@@ -179,7 +187,11 @@ impl MirrorJob {
         if !is_useful || !is_due {
             return Ok(());
         }
-        let reported = timeout(REPORT_TIMEOUT, self.partitions.mark_mirrored(group, through)).await;
+        let reported = timeout(
+            REPORT_TIMEOUT,
+            self.partitions.mark_mirrored(group, through),
+        )
+        .await;
         reported.map_err(|_| MirroringError::Undecided { group })??;
         leader_state.reported = Some((through, Instant::now()));
         Ok(())
@@ -220,8 +232,12 @@ impl MirrorJob {
         // The connection task already logs outages, at a lower rate.
         let is_logged_elsewhere = error.is_outage() || self.mirror.state() != MirrorState::Up;
         match is_logged_elsewhere {
-            true => tracing::debug!(%group, %error, "checkpoint: a mirror round failed and will be retried"),
-            false => tracing::warn!(%group, %error, "checkpoint: a mirror round failed and will be retried"),
+            true => {
+                tracing::debug!(%group, %error, "checkpoint: a mirror round failed and will be retried")
+            }
+            false => {
+                tracing::warn!(%group, %error, "checkpoint: a mirror round failed and will be retried")
+            }
         }
         if let Some(progress) = self.progress.lock().get_mut(&group) {
             progress.failure = Some(error.to_string());

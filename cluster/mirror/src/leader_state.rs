@@ -98,7 +98,11 @@ impl LeaderState {
     }
 
     /// Returns true if the site's rows lack changes that an earlier leader may have mirrored.
-    pub(crate) fn waits_for_checkpoint(&self, input: &MirrorRoundInput, site: SiteGeneration) -> bool {
+    pub(crate) fn waits_for_checkpoint(
+        &self,
+        input: &MirrorRoundInput,
+        site: SiteGeneration,
+    ) -> bool {
         let dirty = input.dirty.get(&site);
         dirty.is_some_and(|since| *since <= self.since)
     }
@@ -116,7 +120,12 @@ impl LeaderState {
     }
 
     /// Records that the mirror has a site as of `index`.
-    pub(crate) fn mark_written(&mut self, site: SiteGeneration, index: LogIndex, layout: HotRowLayout) {
+    pub(crate) fn mark_written(
+        &mut self,
+        site: SiteGeneration,
+        index: LogIndex,
+        layout: HotRowLayout,
+    ) {
         Arc::make_mut(&mut self.written).insert(site, index);
         self.layouts.insert(site, layout);
         self.has_changes |= layout != HotRowLayout::Foreign;
@@ -170,7 +179,11 @@ impl LeaderState {
     }
 
     /// Lets a write continue in the background.
-    pub(crate) fn continue_in_background(&mut self, site: SiteGeneration, writing: BoxFuture<'static, SiteWriteResult>) {
+    pub(crate) fn continue_in_background(
+        &mut self,
+        site: SiteGeneration,
+        writing: BoxFuture<'static, SiteWriteResult>,
+    ) {
         self.in_flight.insert(site);
         self.slow_writes.spawn(writing);
     }
@@ -242,18 +255,32 @@ mod tests {
         for _ in 0..20 {
             let before = Instant::now();
             current_leader_state.record_failure(SITE, &error);
-            let retry_at = current_leader_state.failed.get(&SITE).expect("the failure was just recorded").retry_at;
+            let retry_at = current_leader_state
+                .failed
+                .get(&SITE)
+                .expect("the failure was just recorded")
+                .retry_at;
             pauses.push((retry_at - before).as_secs());
         }
         assert_eq!(pauses.get(..6), Some(&[2, 4, 8, 16, 32, 60][..]));
         assert_eq!(pauses.last(), Some(&60));
         assert!(!current_leader_state.can_be_tried(SITE));
-        assert!(current_leader_state.failure().is_some_and(|message| message.contains("site 7")));
+        assert!(
+            current_leader_state
+                .failure()
+                .is_some_and(|message| message.contains("site 7"))
+        );
         assert_eq!(current_leader_state.layout(SITE), None);
         current_leader_state.mark_written(SITE, LogIndex(3), HotRowLayout::Foreign);
-        assert_eq!(current_leader_state.layout(SITE), Some(HotRowLayout::Foreign));
+        assert_eq!(
+            current_leader_state.layout(SITE),
+            Some(HotRowLayout::Foreign)
+        );
         current_leader_state.mark_written(SITE, LogIndex(4), HotRowLayout::Own(None));
-        assert_eq!(current_leader_state.layout(SITE), Some(HotRowLayout::Own(None)));
+        assert_eq!(
+            current_leader_state.layout(SITE),
+            Some(HotRowLayout::Own(None))
+        );
         assert!(current_leader_state.can_be_tried(SITE));
         assert_eq!(current_leader_state.failure(), None);
     }
@@ -262,7 +289,10 @@ mod tests {
     fn listed_generation_is_kept_for_the_full_wait_regardless_of_term_length() {
         let mut current_leader_state = leader_state();
         let ended = Instant::now() + 3 * LISTED_WAIT_MAX;
-        assert!(!current_leader_state.can_be_removed(SITE, ended), "the generation may be listed");
+        assert!(
+            !current_leader_state.can_be_removed(SITE, ended),
+            "the generation may be listed"
+        );
         current_leader_state.listed = Some([SITE].into());
         assert!(!current_leader_state.can_be_removed(SITE, ended + LISTED_WAIT_MAX / 2));
         assert!(current_leader_state.can_be_removed(SITE, ended + LISTED_WAIT_MAX));
@@ -291,7 +321,10 @@ mod tests {
         while current_leader_state.take_finished_write().is_none() {
             tokio::task::yield_now().await;
         }
-        assert!(current_leader_state.can_be_tried(SITE) && current_leader_state.can_be_removed(SITE, now));
+        assert!(
+            current_leader_state.can_be_tried(SITE)
+                && current_leader_state.can_be_removed(SITE, now)
+        );
         current_leader_state.mark_removed(SITE);
         assert!(!current_leader_state.can_be_removed(SITE, now));
     }

@@ -13,24 +13,24 @@
 //! - Delayed writes from an earlier leader never overwrite data from a later leader.
 //! - A change record is removed only after the rows it lists are in the mirror.
 
+mod change_records;
 mod error;
 mod group_state;
-mod mirrored_rows;
 mod job;
-mod change_records;
+mod leader_state;
+mod mirrored_rows;
 mod options;
 mod progress;
 mod restorer;
 mod ring_mirror;
+mod round;
 mod site_rows;
 mod site_task;
-mod leader_state;
-mod round;
 
-pub use error::{MirroringError, MirrorRestoreError};
-pub use mirrored_rows::MirroredRows;
+pub use error::{MirrorRestoreError, MirroringError};
 pub use job::MirrorJob;
+pub use mirrored_rows::MirroredRows;
 pub use options::MirrorJobOptions;
 pub use progress::GroupMirrorProgress;
-pub use restorer::{RestoredGroup, MirrorRestorer};
+pub use restorer::{MirrorRestorer, RestoredGroup};
 pub use ring_mirror::RingMirror;

@@ -49,7 +49,8 @@ impl SnapshotPrefetch for MirroredRows {
             let state = known.map(|(_, state)| MirroredGroupState::decode(&state));
             // If the state cannot be decoded, peers send the rows instead.
             let state = state.and_then(Result::ok);
-            let sites: Vec<SiteGeneration> = state.iter().flat_map(MirroredGroupState::sites).collect();
+            let sites: Vec<SiteGeneration> =
+                state.iter().flat_map(MirroredGroupState::sites).collect();
             let rows = stream::iter(sites)
                 .map(move |site| rows_of(&reader, site))
                 .flatten_unordered(CONCURRENT_SITES_MAX);

@@ -11,11 +11,11 @@ use ringtail_cassandra::{Mirror, MirroredRow};
 use ringtail_checkpoint::{CheckpointStore, GroupBatch, GroupKey, GroupStore, RawRow};
 use ringtail_log::SegmentLog;
 use ringtail_metadata::{
-    ClusterId, MetadataView, METADATA_GROUP, MetadataMachine, NewRing, begin_new_ring,
+    ClusterId, METADATA_GROUP, MetadataMachine, MetadataView, NewRing, begin_new_ring,
 };
 use ringtail_partition::{rows_without_history, rules_of_generations};
 use ringtail_proto::{GroupId, LogIndex, NodeId, SiteGeneration, UnixMillis};
-use ringtail_raft::{RestoredLog, LogPosition, sole_membership};
+use ringtail_raft::{LogPosition, RestoredLog, sole_membership};
 use ringtail_runtime::{boxed, spawn_blocking};
 
 use crate::{MirrorRestoreError, group_state::MirroredGroupState};
@@ -139,12 +139,20 @@ impl MirrorRestorer {
         drop(reading);
         restored.through = through.index;
         let membership = sole_membership(self.node, through)?;
-        let group_rows = rows_without_history(through, state.leader_time(), &membership, &sites, state.rows);
+        let group_rows = rows_without_history(
+            through,
+            state.leader_time(),
+            &membership,
+            &sites,
+            state.rows,
+        );
         let committed = spawn_blocking(move || {
             commit(&*rows, group_rows)?;
             rules_of_generations(&*rows.snapshot())
         });
-        let mut rules = committed.await.map_err(|_| MirrorRestoreError::Stopping)??;
+        let mut rules = committed
+            .await
+            .map_err(|_| MirrorRestoreError::Stopping)??;
         let generations = sites.into_iter();
         let generations = generations.map(|site| (site, rules.remove(&site).unwrap_or_default()));
         restored.generations = generations.collect();
@@ -152,14 +160,19 @@ impl MirrorRestorer {
         Ok(restored)
     }
 
-    async fn read_group_state(&self, group: GroupId) -> Result<MirroredGroupState, MirrorRestoreError> {
+    async fn read_group_state(
+        &self,
+        group: GroupId,
+    ) -> Result<MirroredGroupState, MirrorRestoreError> {
         let description = || match group {
             METADATA_GROUP => "the ring's metadata".to_owned(),
             group => format!("partition {group}"),
         };
         let found = self.mirror.reader().group(group).await?;
         let Some((_, state)) = found else {
-            return Err(MirrorRestoreError::Missing { subject: description() });
+            return Err(MirrorRestoreError::Missing {
+                subject: description(),
+            });
         };
         MirroredGroupState::decode(&state).map_err(|reason| MirrorRestoreError::Damaged {
             subject: description(),
@@ -222,7 +235,10 @@ impl MirrorRestorer {
     }
 }
 
-fn commit(rows: &dyn GroupStore, group_rows: Vec<RawRow>) -> Result<(), ringtail_checkpoint::StoreError> {
+fn commit(
+    rows: &dyn GroupStore,
+    group_rows: Vec<RawRow>,
+) -> Result<(), ringtail_checkpoint::StoreError> {
     let mut batch = GroupBatch::new();
     for (key, value) in group_rows {
         let value: Bytes = value;

@@ -69,7 +69,8 @@ impl RingMirror {
                 rows.extend(row_for_new_ring(row)?);
             }
         }
-        let state = MirroredGroupState::new(snapshot.position, snapshot.at, std::iter::empty(), rows);
+        let state =
+            MirroredGroupState::new(snapshot.position, snapshot.at, std::iter::empty(), rows);
         let writer = self.mirror.writer();
         let writing = writer.write_group(METADATA_GROUP, index, state.encode());
         writing.await?;

@@ -14,10 +14,10 @@ use tokio::{sync::Semaphore, time::timeout};
 
 use crate::{
     MirrorJobOptions, MirroringError,
+    change_records::{self, ChangeFilter, SiteChanges},
     group_state::MirroredGroupState,
-    change_records::{self, SiteChanges, ChangeFilter},
-    site_task::{SiteTask, SiteWriteResult},
     leader_state::LeaderState,
+    site_task::{SiteTask, SiteWriteResult},
 };
 
 /// The time to wait for the group to commit the mirror's progress.
@@ -61,7 +61,10 @@ pub(crate) struct RoundOutcome {
 
 impl MirrorRound<'_> {
     /// Writes all changes that can be written now.
-    pub(crate) async fn run(&self, leader_state: &mut LeaderState) -> Result<RoundOutcome, MirroringError> {
+    pub(crate) async fn run(
+        &self,
+        leader_state: &mut LeaderState,
+    ) -> Result<RoundOutcome, MirroringError> {
         let mut outcome = RoundOutcome::default();
         if self.is_mirror_down() {
             // Probe the servers with a single request, and read no rows until they are back.
@@ -82,20 +85,26 @@ impl MirrorRound<'_> {
         }
         let mut without_records = leader_state.unknown.clone();
         loop {
-            let changes = change_records::read(Arc::clone(&self.input.rows), filter.clone()).await?;
+            let changes =
+                change_records::read(Arc::clone(&self.input.rows), filter.clone()).await?;
             let kept = outcome.lowest_kept.into_iter().chain(changes.lowest_kept);
             outcome.lowest_kept = kept.min();
             for changes in &changes.sites {
                 without_records.remove(&changes.site);
             }
-            self.write_sites(leader_state, changes.sites, &mut outcome).await?;
+            self.write_sites(leader_state, changes.sites, &mut outcome)
+                .await?;
             match changes.resume_after {
                 Some(site) => filter.after = Some(site),
                 None => break,
             }
         }
-        let without_records = without_records.into_iter().map(SiteChanges::empty).collect();
-        self.write_sites(leader_state, without_records, &mut outcome).await?;
+        let without_records = without_records
+            .into_iter()
+            .map(SiteChanges::empty)
+            .collect();
+        self.write_sites(leader_state, without_records, &mut outcome)
+            .await?;
         self.advance(leader_state, &outcome);
         self.publish_group_state(leader_state).await?;
         self.remove_ended(leader_state).await?;
@@ -103,7 +112,10 @@ impl MirrorRound<'_> {
     }
 
     /// Writes the group's state to the mirror once all sites are mirrored, so that a ring can be restored from them.
-    async fn publish_group_state(&self, leader_state: &mut LeaderState) -> Result<(), MirroringError> {
+    async fn publish_group_state(
+        &self,
+        leader_state: &mut LeaderState,
+    ) -> Result<(), MirroringError> {
         let interval = Duration::from_millis(self.options.report_interval_ms);
         let applied = self.input.applied.index;
         let is_due = leader_state
@@ -115,7 +127,12 @@ impl MirrorRound<'_> {
         if !has_changes || !is_due || leader_state.unknown.iter().any(is_active) {
             return Ok(());
         }
-        let sites: BTreeSet<_> = leader_state.written.keys().copied().filter(is_active).collect();
+        let sites: BTreeSet<_> = leader_state
+            .written
+            .keys()
+            .copied()
+            .filter(is_active)
+            .collect();
         let (position, leader_time) = (self.input.applied, self.input.leader_time);
         let rows = self.input.group_rows();
         let state = MirroredGroupState::new(position, leader_time, sites.iter().copied(), rows);

@@ -78,7 +78,10 @@ impl SiteRows {
 
     /// Reads the next batch of rows. The site row is returned with the last batch, so most sites need only one blocking
     /// task.
-    pub(crate) async fn next(mut self, bytes_max: u64) -> Result<(Vec<RowUpdate>, Remainder), MirroringError> {
+    pub(crate) async fn next(
+        mut self,
+        bytes_max: u64,
+    ) -> Result<(Vec<RowUpdate>, Remainder), MirroringError> {
         let read = spawn_blocking(move || {
             let Some(site_row) = self.reader.get(SiteRow::Site)? else {
                 return Ok((Vec::new(), Remainder::NoSite));
@@ -173,7 +176,10 @@ fn mirrored_rows(changed: &BTreeSet<Bytes>) -> Result<VecDeque<SiteRow>, StoreEr
         };
         let is_mirrored = !matches!(
             row,
-            SiteRow::Site | SiteRow::DayRollup(..) | SiteRow::MonthRollup(..) | SiteRow::ChangeRecord(..)
+            SiteRow::Site
+                | SiteRow::DayRollup(..)
+                | SiteRow::MonthRollup(..)
+                | SiteRow::ChangeRecord(..)
         );
         if is_mirrored {
             rows.push_back(row);
@@ -222,7 +228,9 @@ mod tests {
             let mut rows = make();
             let mut found = Vec::new();
             loop {
-                let batch = rows.read(bytes_max).expect("the in-memory store cannot fail");
+                let batch = rows
+                    .read(bytes_max)
+                    .expect("the in-memory store cannot fail");
                 if batch.is_empty() {
                     return found;
                 }
@@ -262,7 +270,12 @@ mod tests {
         let keys = changed(&[SiteRow::Site, SiteRow::HourRollup(HOUR), gone]);
         let found = read_rows(&|| SiteRows::changed(reader(), &keys));
         assert_eq!(found, [(SiteRow::HourRollup(HOUR), true), (gone, false)]);
-        let keys = changed(&[SiteRow::HourRollup(HOUR), gone, SiteRow::Hot(3), SiteRow::Hot(4)]);
+        let keys = changed(&[
+            SiteRow::HourRollup(HOUR),
+            gone,
+            SiteRow::Hot(3),
+            SiteRow::Hot(4),
+        ]);
         let found = read_rows(&|| SiteRows::changed_and_hot(reader(), &keys));
         let expect = [
             (SiteRow::Hot(4), false),

@@ -10,7 +10,9 @@ use async_trait::async_trait;
 use bytes::{Bytes, BytesMut};
 use hashbrown::HashMap;
 use ringtail_proto::{DropReason, LogIndex, SiteGeneration, Verdict};
-use ringtail_raft::{EntryBody, CommittedEntry, DurableIndex, Machine, MachineError, SnapshotSink, SnapshotSource};
+use ringtail_raft::{
+    CommittedEntry, DurableIndex, EntryBody, Machine, MachineError, SnapshotSink, SnapshotSource,
+};
 use ringtail_runtime::Backoff;
 use tracing::Instrument as _;
 
@@ -41,7 +43,10 @@ impl PartitionMachine {
         Self { partition }
     }
 
-    async fn apply_entries(&self, entries: Vec<CommittedEntry>) -> Result<Vec<Bytes>, PartitionError> {
+    async fn apply_entries(
+        &self,
+        entries: Vec<CommittedEntry>,
+    ) -> Result<Vec<Bytes>, PartitionError> {
         let _access = self.partition.acquire_shared().await?;
         let _applying = self.partition.applying.lock().await;
         self.partition.check_next(&entries)?;
@@ -143,7 +148,11 @@ impl PartitionMachine {
 #[async_trait]
 impl Machine for PartitionMachine {
     async fn durable_index(&self) -> Result<DurableIndex, MachineError> {
-        Ok(self.partition.durable_index().map(DurableIndex::from).unwrap_or_default())
+        Ok(self
+            .partition
+            .durable_index()
+            .map(DurableIndex::from)
+            .unwrap_or_default())
     }
 
     async fn apply(&self, entries: Vec<CommittedEntry>) -> Result<Vec<Bytes>, MachineError> {
@@ -221,7 +230,9 @@ impl ApplyPlan {
             let mut reply = BytesMut::new();
             match committed.body {
                 EntryBody::Blank => {}
-                EntryBody::Membership(membership) => plan.batch.memberships.push((index, membership)),
+                EntryBody::Membership(membership) => {
+                    plan.batch.memberships.push((index, membership))
+                }
                 EntryBody::Command(command) => {
                     plan.batch.log_bytes += command.len() as u64;
                     if let Some(entry) = DecodedEntry::decode(partition.group, index, command)? {
@@ -265,7 +276,8 @@ impl ApplyPlan {
                 });
                 if let Some(work) = self.sites.get_mut(position) {
                     work.slices.push(slice.clone());
-                    work.reply_ranges.push(is_primary.then_some((reply, begin..end)));
+                    work.reply_ranges
+                        .push(is_primary.then_some((reply, begin..end)));
                 }
             });
             response.resize(end, code);

@@ -32,7 +32,9 @@ pub enum PartitionError {
         index: LogIndex,
     },
     /// A site's rows are ahead of the entries applied since the start. Retry later.
-    #[error("group {group} has applied entry {applied}, but its site {site} is already at entry {index}")]
+    #[error(
+        "group {group} has applied entry {applied}, but its site {site} is already at entry {index}"
+    )]
     Behind {
         /// The affected group.
         group: GroupId,

@@ -1,12 +1,12 @@
 //! The partitions' interface to the archiver and the mirror.
 
 pub(crate) mod archive_objects;
-pub(crate) mod snapshot_view;
 pub(crate) mod generation_build;
 pub(crate) mod log_range;
 pub(crate) mod mirror;
 pub(crate) mod replay_slice;
 pub(crate) mod site_generations;
+pub(crate) mod snapshot_view;
 pub(crate) mod verdicts;
 pub(crate) mod visits;
 
@@ -17,7 +17,7 @@ use ringtail_proto::{
     GroupId, LogIndex, SiteId, Verdict,
     stored::{ArchiveChange, GenerationCommand, PartitionEntry, Seal, SiteEvents, partition_entry},
 };
-use ringtail_raft::{EntryBody, CommittedEntry};
+use ringtail_raft::{CommittedEntry, EntryBody};
 use ringtail_runtime::{boxed, spawn_blocking};
 
 use crate::{
@@ -25,9 +25,9 @@ use crate::{
     partition::Partition,
     partitions::Partitions,
     rows::{
-        retention_bound::RetentionBound,
-        manifest::ArchiveStart,
         change_record::{ChangeRecord, for_each_change_record},
+        manifest::ArchiveStart,
+        retention_bound::RetentionBound,
     },
     site::entry::{ArchivableEntry, decode_body},
 };
@@ -58,7 +58,8 @@ impl ArchiveState {
     #[must_use]
     pub fn has_archivable_entries(&self) -> bool {
         let (unarchived, checkpointed) = (self.first_unarchived, self.checkpointed);
-        unarchived.is_some_and(|first| checkpointed.is_some_and(|checkpointed| first <= checkpointed))
+        unarchived
+            .is_some_and(|first| checkpointed.is_some_and(|checkpointed| first <= checkpointed))
     }
 }
 
@@ -188,7 +189,10 @@ impl Partition {
         &self,
         limits: ArchiveBatchLimits,
     ) -> Result<Option<UnarchivedBatch>, PartitionError> {
-        let Some(checkpointed) = self.highest_durable_index().map(|durable_index| durable_index.position.index) else {
+        let Some(checkpointed) = self
+            .highest_durable_index()
+            .map(|durable_index| durable_index.position.index)
+        else {
             return Ok(None);
         };
         let (first, archived) = {
@@ -232,7 +236,9 @@ impl Partition {
         let Some(position) = position else {
             return Ok(None);
         };
-        let verdicts = self.checkpointed_verdicts(first, last, checkpointed).await?;
+        let verdicts = self
+            .checkpointed_verdicts(first, last, checkpointed)
+            .await?;
         let range = Seal {
             after_index: archived.unwrap_or_default().0,
             term: position.term,
@@ -344,7 +350,10 @@ impl Partition {
     pub(crate) async fn remove_obsolete_change_records(&self) -> Result<usize, PartitionError> {
         let (durable_index, mirrored, visits) = {
             let progress = self.progress.lock();
-            let durable_index = progress.durable_index.as_ref().map(|durable_index| durable_index.position.index);
+            let durable_index = progress
+                .durable_index
+                .as_ref()
+                .map(|durable_index| durable_index.position.index);
             let history = &progress.history;
             (durable_index, history.mirrored, history.manifest.visits())
         };

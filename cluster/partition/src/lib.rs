@@ -34,8 +34,8 @@ mod machine;
 mod options;
 mod partition;
 mod partitions;
-mod replica_set;
 mod replica;
+mod replica_set;
 mod rows;
 mod site;
 mod site_hashes;
@@ -49,27 +49,31 @@ mod tests;
 pub use checkpoint::maintenance::MaintenanceReport;
 pub use error::{PartitionError, SiteError};
 pub use history::{
-    ArchiveState, ArchiveBatchLimits, UnarchivedBatch,
+    ArchiveBatchLimits, ArchiveState, UnarchivedBatch,
     archive_objects::{ArchiveManifest, ArchivedEntries},
-    snapshot_view::{GroupSnapshotView, row_for_new_ring, rows_without_history, rules_of_generations},
     generation_build::GenerationBuild,
     log_range::{LogRange, LoggedEntry},
     mirror::MirrorRoundInput,
     replay_slice::ReplaySlice,
-    site_generations::{SiteGenerations, PendingBuild},
-    visits::{SiteHour, PendingVisits, hours_changed_since},
+    site_generations::{PendingBuild, SiteGenerations},
+    snapshot_view::{
+        GroupSnapshotView, row_for_new_ring, rows_without_history, rules_of_generations,
+    },
+    visits::{PendingVisits, SiteHour, hours_changed_since},
 };
 pub use log_source::{DurableIndexSink, LogSource, SharedLog};
-pub use machine::{ApplyAt, SiteChange, DirtyState, SiteMachine, SiteMachineError, SiteMachineState};
+pub use machine::{
+    ApplyAt, DirtyState, SiteChange, SiteMachine, SiteMachineError, SiteMachineState,
+};
 pub use options::PartitionOptions;
 pub use partitions::Partitions;
 pub use rows::{
-    manifest::{ArchiveStart, RemovalProgressMap},
     change_record::{ChangeRecord, SliceVerdicts},
+    manifest::{ArchiveStart, RemovalProgressMap},
 };
 pub use site::{
     entry::ArchivableEntry,
-    site_actor::{ViewAt, CheckpointSummary},
+    site_actor::{CheckpointSummary, ViewAt},
 };
 pub use site_hashes::SiteHashes;
 pub use spawner::{ArbiterSpawner, LocalSpawner, Spawner, StartActor};

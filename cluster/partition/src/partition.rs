@@ -19,16 +19,17 @@ use crate::{
     machine::SiteMachine,
     options::PartitionOptions,
     rows::{
-        retention_bound::RetentionBound, complete_generations::complete_generations, durable_index_row::DurableIndexRow,
+        complete_generations::complete_generations, durable_index_row::DurableIndexRow,
         group_history::GroupHistory, recorded_since::clear_recorded_since,
+        retention_bound::RetentionBound,
     },
     site::sites::ActiveSites,
     state::{
         context::{Counters, PartitionContext, PartitionDeps},
+        last_data_index::LastDataIndex,
         log_holds::LogHolds,
         node_state::SharedNodeState,
         progress::PartitionProgress,
-        last_data_index::LastDataIndex,
         recent_verdicts::RecentVerdicts,
         roll_ups::RollUpQueue,
         verdict_cache::VerdictCache,
@@ -254,8 +255,12 @@ fn read_progress(
     let history = GroupHistory::load(group, &*snapshot)?;
     let complete = complete_generations(&*snapshot)?;
     let mut progress = PartitionProgress::new(durable_index.transpose()?, history, complete);
-    let durable_index = progress.durable_index.as_ref().map(|durable_index| durable_index.position.index);
-    progress.last_data_index = LastDataIndex::load(snapshot.get(&LastDataIndex::KEY)?, durable_index)?;
+    let durable_index = progress
+        .durable_index
+        .as_ref()
+        .map(|durable_index| durable_index.position.index);
+    progress.last_data_index =
+        LastDataIndex::load(snapshot.get(&LastDataIndex::KEY)?, durable_index)?;
     // Without an archive, the stored retention bound no longer applies.
     if is_archive_enabled || progress.history.manifest.archived().is_some() {
         let bound = snapshot.get(&RetentionBound::KEY)?;

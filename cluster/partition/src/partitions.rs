@@ -26,7 +26,7 @@ use crate::{
     machine::SiteMachine,
     options::PartitionOptions,
     replica::Replica,
-    site::site_actor::{Hash, View, ViewAt, CheckpointSummary},
+    site::site_actor::{CheckpointSummary, Hash, View, ViewAt},
     site_hashes::SiteHashes,
     state::{context::PartitionDeps, node_state::SharedNodeState},
     status::PartitionStatus,
@@ -245,7 +245,9 @@ impl Partitions {
     pub async fn shutdown(&self) -> Result<(), PartitionError> {
         self.replica_set.write().is_stopping = true;
         let replicas = self.replicas();
-        let stopped = replicas.iter().filter_map(|replica| replica.stop_maintenance());
+        let stopped = replicas
+            .iter()
+            .filter_map(|replica| replica.stop_maintenance());
         let mut shutdown_guard = ShutdownGuard {
             partitions: Some(self),
             loops: stopped.collect(),
@@ -309,7 +311,9 @@ impl Drop for ShutdownGuard<'_> {
         let Some(partitions) = self.partitions else {
             return;
         };
-        tracing::warn!("checkpoint: stopping without writing all sites; their changes remain in the log");
+        tracing::warn!(
+            "checkpoint: stopping without writing all sites; their changes remain in the log"
+        );
         for running in &self.loops {
             running.abort();
         }

@@ -61,7 +61,12 @@ impl Replica {
         let maintenance = Arc::new(Maintenance::new(partition.clone(), durable_index_sink));
         let (stop, stopped) = watch::channel(false);
         let round_interval = Duration::from_millis(options.round_interval_ms.max(1));
-        let maintenance_task = tokio::spawn(maintenance_loop(maintenance.clone(), group, round_interval, stopped));
+        let maintenance_task = tokio::spawn(maintenance_loop(
+            maintenance.clone(),
+            group,
+            round_interval,
+            stopped,
+        ));
         Ok(Arc::new(Self {
             maintenance,
             partition,
@@ -105,7 +110,9 @@ impl Replica {
             received_bytes: partition.received_bytes(),
             applied: applied.map(|position| position.index),
             leader_time,
-            durable_index: partition.durable_index().map(|durable_index| durable_index.position.index),
+            durable_index: partition
+                .durable_index()
+                .map(|durable_index| durable_index.position.index),
             is_leader: self.raft.is_leader(),
             active_sites: statuses.len(),
             dirty_sites: dirty.len(),

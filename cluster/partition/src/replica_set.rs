@@ -117,10 +117,13 @@ impl Partitions {
 
     pub(crate) fn replicas(&self) -> Vec<Arc<Replica>> {
         let replica_set = self.replica_set.read();
-        let open = replica_set.replicas.values().filter_map(|entry| match entry {
-            ReplicaEntry::Open(replica) => Some(replica.clone()),
-            ReplicaEntry::Changing => None,
-        });
+        let open = replica_set
+            .replicas
+            .values()
+            .filter_map(|entry| match entry {
+                ReplicaEntry::Open(replica) => Some(replica.clone()),
+                ReplicaEntry::Changing => None,
+            });
         open.collect()
     }
 }
@@ -161,6 +164,8 @@ impl Drop for TransitionGuard<'_> {
         }
         let mut replica_set = self.partitions.replica_set.write();
         replica_set.replicas.remove(&self.group);
-        self.partitions.node.set_replicas(replica_set.replicas.len());
+        self.partitions
+            .node
+            .set_replicas(replica_set.replicas.len());
     }
 }

@@ -15,7 +15,7 @@ use ringtail_proto::NodeId;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use time::{Duration, OffsetDateTime};
 
-use crate::{PeerError, error::certificate_error, certificate_info::CertificateInfo};
+use crate::{PeerError, certificate_info::CertificateInfo, error::certificate_error};
 
 /// The tolerated clock skew between nodes.
 const CLOCK_SKEW_MAX: Duration = Duration::hours(24);
@@ -132,7 +132,8 @@ impl RingAuthority {
 
     fn issuer(&self) -> Result<Issuer<'_, &KeyPair>, PeerError> {
         let name = CertificateInfo::parse(&self.certificate).and_then(|info| info.subject);
-        let name = name.ok_or_else(|| certificate_error("the authority's certificate cannot be parsed"))?;
+        let name =
+            name.ok_or_else(|| certificate_error("the authority's certificate cannot be parsed"))?;
         Ok(Issuer::new(authority_params(name)?, &self.key))
     }
 }

@@ -12,13 +12,13 @@
 //! - Idle connections that never complete a handshake do not block other clients.
 //! - A node is addressed by its id: the connection fails if the server at its address has another certificate.
 
+mod certificate_info;
 mod error;
 mod handshakes;
 mod identity;
 mod listener;
 mod peer_stream;
 mod peers;
-mod certificate_info;
 mod tls;
 
 pub use error::PeerError;

@@ -17,7 +17,7 @@ use tonic::{Extensions, Request, Status};
 use crate::{
     NodeCredentials, PeerError, PeerInfo, PeerStream,
     error::certificate_error,
-    handshakes::{Handshakes, HandshakePermit},
+    handshakes::{HandshakePermit, Handshakes},
     peer_stream::ConnectionLifetime,
     tls,
 };
@@ -191,7 +191,10 @@ impl PeerAcceptor {
                 let identity = tls::identity_of(presented)
                     .ok_or_else(|| format!("{from}: its certificate names no node"))?;
                 if identity.cluster != self.cluster {
-                    return Err(format!("{from} is {}, which belongs to another ring", identity.name()));
+                    return Err(format!(
+                        "{from} is {}, which belongs to another ring",
+                        identity.name()
+                    ));
                 }
                 Some(identity)
             }
@@ -203,7 +206,8 @@ impl PeerAcceptor {
                 let permit = permit.map_err(|_| {
                     format!("{from}: {UNAUTHENTICATED_PEERS_MAX} connections without a certificate are open")
                 })?;
-                ConnectionLifetime::until_listener_stops(self.listening.clone()).limit_to(UNAUTHENTICATED_LIFETIME_MAX, permit)
+                ConnectionLifetime::until_listener_stops(self.listening.clone())
+                    .limit_to(UNAUTHENTICATED_LIFETIME_MAX, permit)
             }
         };
         let info = PeerInfo { identity, from, at };

@@ -71,8 +71,16 @@ pub struct PeerStream {
 }
 
 impl PeerStream {
-    pub(crate) fn new(stream: TlsStream<TcpStream>, info: PeerInfo, lifetime: ConnectionLifetime) -> Self {
-        Self { stream, info, lifetime }
+    pub(crate) fn new(
+        stream: TlsStream<TcpStream>,
+        info: PeerInfo,
+        lifetime: ConnectionLifetime,
+    ) -> Self {
+        Self {
+            stream,
+            info,
+            lifetime,
+        }
     }
 }
 

@@ -13,7 +13,9 @@ use rustls::{
 };
 use webpki::EndEntityCert;
 
-use crate::{NodeCredentials, PeerError, PeerIdentity, error::certificate_error, identity::ANY_NODE};
+use crate::{
+    NodeCredentials, PeerError, PeerIdentity, error::certificate_error, identity::ANY_NODE,
+};
 
 pub(crate) use pinned::pinned_client;
 

@@ -106,7 +106,10 @@ async fn nodes_of_a_ring_identify_each_other_by_their_certificates() {
     assert_eq!(peers.state(NodeId(1)), PeerState::Unknown);
     assert_eq!(echoed_node_id(&peers, 1).await.unwrap(), 2);
     assert_eq!(peers.state(NodeId(1)), PeerState::Reached);
-    assert!(peers.channel(NodeId(2)).is_none(), "a node has no channel to itself");
+    assert!(
+        peers.channel(NodeId(2)).is_none(),
+        "a node has no channel to itself"
+    );
 }
 
 #[tokio::test]
@@ -169,7 +172,10 @@ async fn a_joining_node_reaches_the_ring_of_its_token_but_no_member_service() {
     let unreachable = admission_channel("127.0.0.1:1", fingerprint)
         .await
         .unwrap_err();
-    assert!(unreachable.to_string().contains("127.0.0.1:1"), "{unreachable}");
+    assert!(
+        unreachable.to_string().contains("127.0.0.1:1"),
+        "{unreachable}"
+    );
 }
 
 #[tokio::test]

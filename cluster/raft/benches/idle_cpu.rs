@@ -12,8 +12,8 @@ use bytes::Bytes;
 use ringtail_log::{LocalDisk, LogOptions, SegmentLog};
 use ringtail_proto::{GroupId, NodeId};
 use ringtail_raft::{
-    CommittedEntry, DurableIndex, Machine, MachineError, PeerTransport, RaftNode, RaftOptions, SnapshotSink,
-    SnapshotSource,
+    CommittedEntry, DurableIndex, Machine, MachineError, PeerTransport, RaftNode, RaftOptions,
+    SnapshotSink, SnapshotSource,
 };
 
 /// The metadata group and sixteen partitions.
@@ -36,7 +36,9 @@ impl Machine for NoMachine {
     }
 
     async fn receive_snapshot(&self) -> Result<Box<dyn SnapshotSink>, MachineError> {
-        Err(MachineError::new("the benchmark machine does not store rows"))
+        Err(MachineError::new(
+            "the benchmark machine does not store rows",
+        ))
     }
 }
 

@@ -113,7 +113,10 @@ pub(crate) fn body(entry: Entry) -> Result<(EntryBody, Option<StoredMembership>)
         EntryPayload::Normal(Command(bytes)) => (EntryBody::Command(bytes), None),
         EntryPayload::Membership(membership) => {
             let stored = StoredMembership::new(Some(entry.log_id), membership);
-            (EntryBody::Membership(membership_bytes(&stored)?), Some(stored))
+            (
+                EntryBody::Membership(membership_bytes(&stored)?),
+                Some(stored),
+            )
         }
     })
 }

@@ -29,28 +29,16 @@ pub enum RaftError {
     StorageFull,
     /// The group has stopped. Nothing was written.
     #[error("group {group} has stopped: {cause}")]
-    Stopped {
-        group: GroupId,
-        cause: String,
-    },
+    Stopped { group: GroupId, cause: String },
     /// The outcome is unknown: the command may have committed or may still commit.
     #[error("outcome in group {group} is unknown: {cause}")]
-    InDoubt {
-        group: GroupId,
-        cause: String,
-    },
+    InDoubt { group: GroupId, cause: String },
     /// This node is the leader but cannot reach a quorum.
     #[error("group {group} has no quorum: {cause}")]
-    NoQuorum {
-        group: GroupId,
-        cause: String,
-    },
+    NoQuorum { group: GroupId, cause: String },
     /// The membership cannot be changed at the moment.
     #[error("cannot change the members of group {group}: {cause}")]
-    Membership {
-        group: GroupId,
-        cause: String,
-    },
+    Membership { group: GroupId, cause: String },
     /// The requested durable index is greater than the applied index.
     #[error("durable index {durable_index} of group {group} is greater than the applied index")]
     DurableIndexNotApplied {

@@ -18,9 +18,9 @@ use tokio::time::timeout;
 
 use crate::applied_state::AppliedState;
 use crate::candidacy::Candidacy;
-use crate::leader_liveness::LeaderLiveness;
 use crate::convert;
 use crate::error::RaftError;
+use crate::leader_liveness::LeaderLiveness;
 use crate::leadership::LeadershipWatch;
 use crate::machine::LogPosition;
 use crate::options::RaftOptions;
@@ -219,7 +219,8 @@ impl Group {
     pub async fn ready(&self) -> Result<(), RaftError> {
         let inner = &self.inner;
         let recovering = inner.raft.wait_for_recovery(None);
-        let recovered = replay_progress::log_progress_until(&self.log(), &inner.state, recovering).await;
+        let recovered =
+            replay_progress::log_progress_until(&self.log(), &inner.state, recovering).await;
         recovered.map_err(|error| self.stopped_error(error))?;
         let mut leadership = self.watch_leadership();
         while let Some(current) = leadership.changed().await {

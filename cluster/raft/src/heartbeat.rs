@@ -33,7 +33,9 @@ pub(crate) async fn run(groups: Arc<Groups>, links: Arc<Links>, period: Duration
                 }
                 continue;
             }
-            if !tick.is_multiple_of(SINGLE_VOTER_HEARTBEAT_TICKS) && group.has_single_voter_in_metrics() {
+            if !tick.is_multiple_of(SINGLE_VOTER_HEARTBEAT_TICKS)
+                && group.has_single_voter_in_metrics()
+            {
                 continue;
             }
             if let Err(error) = group.send_heartbeat().await {

@@ -17,13 +17,12 @@
 
 mod applied_state;
 mod candidacy;
-mod leader_liveness;
-mod restored_log;
 mod convert;
 mod error;
 mod failure;
 mod group;
 mod heartbeat;
+mod leader_liveness;
 mod leadership;
 mod log_store;
 mod machine;
@@ -35,6 +34,7 @@ mod raft_node;
 mod read_entries;
 mod replay_progress;
 mod responder;
+mod restored_log;
 mod runtime;
 mod snapshot;
 #[cfg(test)]
@@ -42,18 +42,19 @@ mod store_suite;
 mod transport;
 mod types;
 
-pub use restored_log::{RestoredLog, sole_membership};
 pub use error::RaftError;
 pub use group::{Group, GroupMetrics};
 pub use leadership::{Leadership, LeadershipWatch};
-pub use machine::{EntryBody, CommittedEntry, DurableIndex, LogPosition, Machine, MachineError};
+pub use machine::{CommittedEntry, DurableIndex, EntryBody, LogPosition, Machine, MachineError};
 pub use membership::Members;
 pub use options::RaftOptions;
 pub use proposal::{AppliedCommand, Proposal};
 pub use raft_node::{PeerTransport, RaftNode};
 pub use read_entries::read_entries;
+pub use restored_log::{RestoredLog, sole_membership};
 pub use runtime::seed_timeouts_on_this_thread;
 pub use snapshot::{
-    SnapshotPrefetch, SNAPSHOT_PART_BYTES_MAX, SnapshotPart, SnapshotSink, SnapshotSource, SnapshotStaging,
+    SNAPSHOT_PART_BYTES_MAX, SnapshotPart, SnapshotPrefetch, SnapshotSink, SnapshotSource,
+    SnapshotStaging,
 };
 pub use transport::{Channels, no_channels};

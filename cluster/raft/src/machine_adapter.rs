@@ -20,7 +20,8 @@ use crate::convert;
 use crate::error::RaftError;
 use crate::machine::{CommittedEntry, Machine, MachineError};
 use crate::snapshot::{
-    SnapshotData, StagedFile, SnapshotStaging, align_log_with_snapshot, align_log_with_rows, purge_durably,
+    SnapshotData, SnapshotStaging, StagedFile, align_log_with_rows, align_log_with_snapshot,
+    purge_durably,
 };
 use crate::types::{LogId, Reply, Snapshot, SnapshotMeta, StoredMembership, TypeConfig};
 
@@ -59,7 +60,10 @@ impl MachineAdapter {
             Some(bytes) => Some(convert::membership(bytes)?),
             None => None,
         };
-        let state = AppliedState::new(durable_index.position.map(convert::position_log_id), membership);
+        let state = AppliedState::new(
+            durable_index.position.map(convert::position_log_id),
+            membership,
+        );
         let adapter = Self {
             log,
             machine,
@@ -312,7 +316,8 @@ impl RaftSnapshotBuilder<TypeConfig> for DurableSnapshotBuilder {
 
     async fn build_snapshot(&mut self) -> io::Result<Snapshot> {
         let meta = self.state.lock().durable_snapshot_meta();
-        let meta = meta.ok_or_else(|| io::Error::other("the state machine has no durable state yet"))?;
+        let meta =
+            meta.ok_or_else(|| io::Error::other("the state machine has no durable state yet"))?;
         Ok(Snapshot {
             meta,
             snapshot: SnapshotData::Local(self.machine.clone()),

@@ -86,7 +86,9 @@ impl Proposal {
     #[boxed]
     pub async fn applied(self) -> Result<AppliedCommand, RaftError> {
         let group = self.group;
-        self.applied.await.unwrap_or_else(|_| Err(stopped_error(group)))
+        self.applied
+            .await
+            .unwrap_or_else(|_| Err(stopped_error(group)))
     }
 }
 

@@ -80,7 +80,8 @@ impl RaftNode {
         let heartbeats = heartbeat::run(groups.clone(), links.clone(), options.heartbeat_interval);
         // Twice the maximum duration of a lease plus an election.
         let failover_timeout = 4 * options.election_timeout_max;
-        let detector = transport::detect_failures(options.node, groups.clone(), opened, failover_timeout);
+        let detector =
+            transport::detect_failures(options.node, groups.clone(), opened, failover_timeout);
         Ok(Self {
             proposal_bytes: Arc::new(Semaphore::new(options.node_proposal_bytes_max)),
             options: Arc::new(options),

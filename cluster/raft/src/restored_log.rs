@@ -12,7 +12,7 @@ use ringtail_runtime::boxed;
 use crate::convert;
 use crate::error::RaftError;
 use crate::log_store::durably;
-use crate::machine::{EntryBody, CommittedEntry, LogPosition};
+use crate::machine::{CommittedEntry, EntryBody, LogPosition};
 use crate::types::{Command, Entry, Membership, StoredMembership};
 
 /// A writer for the log of a group that is not open and has no log yet. The state machine's rows must be at the durable

@@ -8,20 +8,20 @@
 //! the hash of each unchanged part. Rows that changed in the meantime produce different parts. Rows that the receiver
 //! has prefetched from another source are skipped in the same way, row by row.
 
-mod splitter;
 mod data;
-mod prefetch;
 mod log_alignment;
 mod part;
+mod prefetch;
 mod receive;
 mod send;
+mod splitter;
 mod staged_file;
 mod staging;
 
 pub(crate) use data::SnapshotData;
-pub use prefetch::SnapshotPrefetch;
-pub(crate) use log_alignment::{align_log_with_snapshot, align_log_with_rows, purge_durably};
+pub(crate) use log_alignment::{align_log_with_rows, align_log_with_snapshot, purge_durably};
 pub use part::{SNAPSHOT_PART_BYTES_MAX, SnapshotPart, SnapshotSink, SnapshotSource};
+pub use prefetch::SnapshotPrefetch;
 pub(crate) use receive::receive_snapshot;
 pub(crate) use send::send_snapshot;
 pub(crate) use staged_file::StagedFile;

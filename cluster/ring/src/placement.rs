@@ -174,7 +174,8 @@ impl ReplicaChooser {
                 let is_taken = chosen.iter().any(|other| other.id == candidate.id);
                 let shares_zone = chosen.iter().any(|other| other.shares_zone_with(candidate));
                 let is_full = self.load(candidate.id) >= self.load_max;
-                let is_skipped = is_taken || (needs_zone && shares_zone) || (needs_capacity && is_full);
+                let is_skipped =
+                    is_taken || (needs_zone && shares_zone) || (needs_capacity && is_full);
                 if !is_skipped {
                     chosen.push(candidate);
                 }

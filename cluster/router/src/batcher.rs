@@ -13,8 +13,8 @@ use tokio::sync::oneshot;
 use self::messages::Wake;
 use crate::{
     GroupLeadership, LeaderLink, ReplicatedLog, RouteError, RouterOptions,
-    entry::InFlightEntry,
     batcher_state::{Outage, Pipeline},
+    entry::InFlightEntry,
     queue::SubmissionQueue,
     spool::Spool,
     stage_metrics::ReplicateMetrics,
@@ -88,7 +88,8 @@ impl Handler<Submit> for Batcher {
         self.queue.push(item);
         let pipeline = &mut self.pipeline;
         let options = &self.deps.options;
-        let has_capacity = pipeline.has_capacity(options) || pipeline.has_capacity_for_encoded(options);
+        let has_capacity =
+            pipeline.has_capacity(options) || pipeline.has_capacity_for_encoded(options);
         let is_ready = !pipeline.is_proposing && has_capacity;
         if !pipeline.is_woken && is_ready {
             pipeline.is_woken = true;
@@ -155,7 +156,9 @@ impl Batcher {
     /// Returns the next leader timestamp. It never decreases, even if the clock jumps back or another node was the
     /// leader before.
     fn next_leader_time(&self, log: &dyn ReplicatedLog) -> UnixMillis {
-        self.leader_time.max(log.leader_time()).max(self.deps.clock.now())
+        self.leader_time
+            .max(log.leader_time())
+            .max(self.deps.clock.now())
     }
 
     fn finish_draining(&mut self) {

@@ -65,7 +65,10 @@ impl Budget {
     }
 
     /// Reserves only bytes, for an entry whose events were counted by the node that received them.
-    pub(crate) fn reserve_bytes(self: &Arc<Self>, bytes: usize) -> Result<BudgetPermit, RouteError> {
+    pub(crate) fn reserve_bytes(
+        self: &Arc<Self>,
+        bytes: usize,
+    ) -> Result<BudgetPermit, RouteError> {
         self.reserve(SiteId(0), 0, bytes)
     }
 

@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use crate::{
     RouteError,
     pending_batch::PendingBatch,
-    waiters::{EventsWaiter, EntryWaiters},
+    waiters::{EntryWaiters, EventsWaiter},
 };
 
 /// The Protobuf key of `PartitionEntry.stamp_ms`, and the maximum size of that key and its value.
@@ -128,7 +128,10 @@ impl PendingBatch {
                     waiting: EntryWaiters::Single(reply_sender),
                 }
             }
-            Self::Encoded { entry, mut reply_sender } => {
+            Self::Encoded {
+                entry,
+                mut reply_sender,
+            } => {
                 reply_sender.mark_proposed();
                 OutgoingEntry {
                     bytes: entry.bytes,
@@ -155,7 +158,9 @@ impl PendingBatch {
                 let waiters = pending.ranges.into_iter().map(|range| {
                     let mut reply_sender = range.reply_sender;
                     reply_sender.mark_proposed();
-                    let offset = offsets.get(range.slice).expect("each range lies in a slice");
+                    let offset = offsets
+                        .get(range.slice)
+                        .expect("each range lies in a slice");
                     EventsWaiter {
                         first: offset + range.first,
                         count: range.count,

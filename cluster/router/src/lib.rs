@@ -14,18 +14,18 @@
 //! It deliberately knows neither what an event means nor how a log replicates: [`ReplicatedLog`] is the seam to the
 //! latter, [`GroupLeadership`] to who leads, [`LeaderLink`] and [`SpoolLink`] to the other nodes, [`Clock`](ringtail_runtime::Clock) to time.
 
+mod admission;
 mod batcher;
+mod batcher_state;
 mod budget;
-mod pending_batch;
 mod durability;
 mod entry;
 mod error;
 mod gate;
-mod batcher_state;
 mod leadership;
-mod admission;
 mod link;
 mod options;
+mod pending_batch;
 mod queue;
 mod replicated_log;
 mod retry;
@@ -43,12 +43,12 @@ pub use error::RouteError;
 pub use gate::IngestGate;
 pub use leadership::{GroupLeadership, HintedLeadership, Leader, RaftLeadership};
 pub use link::{
-    Channels, SpoolFileStates, LeaderLink, LinkError, NoPeers, PeerNodes, SpoolLink, TonicLink,
+    Channels, LeaderLink, LinkError, NoPeers, PeerNodes, SpoolFileStates, SpoolLink, TonicLink,
 };
 pub use options::RouterOptions;
 pub use replicated_log::{Proposed, RaftLog, ReplicatedLog};
 pub use ringtail_proto::Durability;
-pub use router::{GroupRoute, Router, RouterDeps, Executor};
+pub use router::{Executor, GroupRoute, Router, RouterDeps};
 pub use service::{Callers, EventsService};
 pub use spool::SpoolLocation;
 pub use submission::{CommandSubmission, EntrySubmission, Submission};

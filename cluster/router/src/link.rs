@@ -99,7 +99,12 @@ impl SpoolLink for NoPeers {
         Vec::new()
     }
 
-    fn store_copy(&self, peer: NodeId, _: u64, _: Bytes) -> BoxFuture<'static, Result<(), LinkError>> {
+    fn store_copy(
+        &self,
+        peer: NodeId,
+        _: u64,
+        _: Bytes,
+    ) -> BoxFuture<'static, Result<(), LinkError>> {
         ready(Err(LinkError::no_peers(peer))).boxed()
     }
 
@@ -107,7 +112,11 @@ impl SpoolLink for NoPeers {
         ready(Err(LinkError::no_peers(peer))).boxed()
     }
 
-    fn file_states(&self, peer: NodeId, _: Vec<u64>) -> BoxFuture<'static, Result<SpoolFileStates, LinkError>> {
+    fn file_states(
+        &self,
+        peer: NodeId,
+        _: Vec<u64>,
+    ) -> BoxFuture<'static, Result<SpoolFileStates, LinkError>> {
         ready(Err(LinkError::no_peers(peer))).boxed()
     }
 }

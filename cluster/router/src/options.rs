@@ -126,7 +126,10 @@ impl RouterOptions {
             ),
             ("spool_files_max", self.spool_files_max, 1),
         ];
-        match minimums.into_iter().find(|(_, value, minimum)| value < minimum) {
+        match minimums
+            .into_iter()
+            .find(|(_, value, minimum)| value < minimum)
+        {
             Some((option, value, minimum)) => Err(RouteError::InvalidOption {
                 option,
                 value,

@@ -93,8 +93,13 @@ impl PendingEvents {
         let count = events.len();
         self.events += count;
         self.bytes += bytes;
-        let open = self.open_slices.get(&site).copied().filter(|_| import.is_none());
-        let (slice, first) = match open.and_then(|index| Some((index, self.slices.get_mut(index)?))) {
+        let open = self
+            .open_slices
+            .get(&site)
+            .copied()
+            .filter(|_| import.is_none());
+        let (slice, first) = match open.and_then(|index| Some((index, self.slices.get_mut(index)?)))
+        {
             Some((index, slice)) => {
                 let first = slice.events;
                 slice.events += count;

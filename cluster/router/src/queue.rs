@@ -10,8 +10,8 @@ use ringtail_proto::{
 
 use crate::{
     Applied, RouteError, RouterOptions,
-    pending_batch::{PendingBatch, EncodedEntry, PendingEvents},
     admission::AdmissionPermit,
+    pending_batch::{EncodedEntry, PendingBatch, PendingEvents},
     submission::ReplySender,
 };
 
@@ -41,7 +41,9 @@ impl QueuedSubmission {
     pub(crate) fn reject(self, error: &RouteError) {
         match self {
             Self::Events { reply_sender, .. } => reply_sender.reject(error),
-            Self::Command { reply_sender, .. } | Self::Encoded { reply_sender, .. } => reply_sender.reject(error),
+            Self::Command { reply_sender, .. } | Self::Encoded { reply_sender, .. } => {
+                reply_sender.reject(error)
+            }
         }
     }
 }
@@ -58,7 +60,9 @@ impl SubmissionQueue {
     pub(crate) fn push(&mut self, item: QueuedSubmission) {
         match item {
             QueuedSubmission::Encoded { .. } => self.encoded.push_back(item),
-            QueuedSubmission::Events { .. } | QueuedSubmission::Command { .. } => self.items.push_back(item),
+            QueuedSubmission::Events { .. } | QueuedSubmission::Command { .. } => {
+                self.items.push_back(item)
+            }
         }
     }
 
@@ -86,7 +90,10 @@ impl SubmissionQueue {
                 admission_permit,
             } => {
                 drop(admission_permit);
-                Some(PendingBatch::Encoded { entry, reply_sender })
+                Some(PendingBatch::Encoded {
+                    entry,
+                    reply_sender,
+                })
             }
             QueuedSubmission::Events { .. } | QueuedSubmission::Command { .. } => None,
         }
@@ -103,7 +110,10 @@ impl SubmissionQueue {
                     admission_permit,
                 } if pending.is_empty() => {
                     drop(admission_permit);
-                    return Some(PendingBatch::Command { command, reply_sender });
+                    return Some(PendingBatch::Command {
+                        command,
+                        reply_sender,
+                    });
                 }
                 QueuedSubmission::Events {
                     site,

@@ -1,8 +1,8 @@
 //! The router, which delivers a site's submissions to the log of its group.
 
+mod encoded;
 mod group_queue;
 mod start;
-mod encoded;
 
 use std::{sync::Arc, time::Duration};
 
@@ -190,7 +190,11 @@ impl Router {
         if !is_drained {
             tracing::warn!(?deadline, "router is stopping with entries in flight");
         }
-        let stopping = self.inner.group_queues.iter().map(|group_queue| group_queue.batcher.send(Stop));
+        let stopping = self
+            .inner
+            .group_queues
+            .iter()
+            .map(|group_queue| group_queue.batcher.send(Stop));
         // Sending fails only if the batcher has already stopped.
         drop(join_all(stopping.collect::<Vec<_>>()).await);
         let arbiters = std::mem::take(&mut *self.inner.own_arbiters.lock());
@@ -269,14 +273,21 @@ impl Router {
         Ok(submission)
     }
 
-    fn reserve_budget(&self, site: SiteId, events: usize, bytes: usize) -> Result<BudgetPermit, RouteError> {
+    fn reserve_budget(
+        &self,
+        site: SiteId,
+        events: usize,
+        bytes: usize,
+    ) -> Result<BudgetPermit, RouteError> {
         self.inner.budget.reserve(site, events, bytes)
     }
 
     fn group_queue(&self, group: GroupId) -> Result<&GroupQueue, RouteError> {
         let group_queues = &self.inner.group_queues;
         let position = group_queues.binary_search_by_key(&group, |group_queue| group_queue.group);
-        let group_queue = position.ok().and_then(|position| group_queues.get(position));
+        let group_queue = position
+            .ok()
+            .and_then(|position| group_queues.get(position));
         group_queue.ok_or(RouteError::UnknownGroup(group))
     }
 

@@ -16,7 +16,9 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
-use crate::{SpoolFileStates, RouteError, Router, spool::StoreCopyError, submission::EntrySubmission};
+use crate::{
+    RouteError, Router, SpoolFileStates, spool::StoreCopyError, submission::EntrySubmission,
+};
 
 /// A function that returns the authenticated sender of a request.
 pub type Callers = Arc<dyn Fn(&Request<()>) -> Result<NodeId, Status> + Send + Sync>;
@@ -56,7 +58,10 @@ impl EventsService {
     fn caller<T>(&self, request: Request<T>) -> Result<(NodeId, T), Status> {
         let (metadata, extensions, body) = request.into_parts();
         let caller = (self.callers)(&Request::from_parts(metadata, extensions, ()));
-        Ok((caller.inspect_err(|_| count_invalid_request("caller"))?, body))
+        Ok((
+            caller.inspect_err(|_| count_invalid_request("caller"))?,
+            body,
+        ))
     }
 
     /// Submits one forwarded entry and updates the metrics.
@@ -197,7 +202,11 @@ async fn await_outcome(
     }
 }
 
-async fn send(sequence: u64, response: Answer, responses: &mpsc::Sender<Result<ForwardReply, Status>>) {
+async fn send(
+    sequence: u64,
+    response: Answer,
+    responses: &mpsc::Sender<Result<ForwardReply, Status>>,
+) {
     let reply = ForwardReply {
         sequence,
         answer: Some(response),

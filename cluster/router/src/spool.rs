@@ -4,11 +4,11 @@
 //! events are in their log. If a file reappears after a crash, or the holder of a copy also forwards it, apply
 //! deduplicates the events by id.
 
+mod copies;
 mod directory;
 mod file;
 mod forwarder;
 mod index;
-mod copies;
 mod receive_time;
 
 use std::{path::PathBuf, sync::Arc, time::Duration};
@@ -26,16 +26,16 @@ use tokio::{
 };
 
 use self::{
-    directory::{SpoolDirectory, FileKey},
+    directory::{FileKey, SpoolDirectory},
     file::Header,
     index::SpoolIndex,
 };
 use crate::{RouteError, RouterOptions, SpoolLink, spool_metrics::SpoolMetrics};
 
+pub(crate) use copies::{StoreCopyError, maintain_copies};
 pub(crate) use file::SpooledEntry;
 pub(crate) use forwarder::forward_spooled;
 pub(crate) use index::Usage;
-pub(crate) use copies::{StoreCopyError, maintain_copies};
 
 /// How long a node is skipped after it failed to store a copy.
 const HOLDER_COOLDOWN: Duration = Duration::from_secs(2);
@@ -126,7 +126,10 @@ impl Spool {
                 spool.store_remote_copy(key, content)
             );
             if let Err(error) = written {
-                spool.index.lock().cancel_reservation(key, header.file_bytes());
+                spool
+                    .index
+                    .lock()
+                    .cancel_reservation(key, header.file_bytes());
                 tracing::error!(%group, %error, "route: the spool could not store events");
                 return Err(failed(error.to_string()));
             }
@@ -199,7 +202,11 @@ impl Spool {
     async fn store_remote_copy(&self, key: FileKey, content: Bytes) -> Option<NodeId> {
         let wait = Duration::from_millis(self.options.spool_copy_wait_ms_max);
         for holder in self.candidate_holders(key.file) {
-            let stored = timeout(wait, self.link.store_copy(holder, key.file, content.clone())).await;
+            let stored = timeout(
+                wait,
+                self.link.store_copy(holder, key.file, content.clone()),
+            )
+            .await;
             let is_stored = matches!(stored, Ok(Ok(())));
             if let Ok(Err(error)) = stored {
                 tracing::debug!(%holder, %error, "route: could not store a copy of a spool file");
@@ -227,9 +234,13 @@ impl Spool {
         let now = self.clock.elapsed();
         let mut holders = self.holders.lock();
         let is_available = |peer: &NodeId| {
-            let breaker = holders
-                .entry(*peer)
-                .or_insert_with(|| Breaker::new(1, Backoff::new(HOLDER_COOLDOWN, HOLDER_COOLDOWN), HOLDER_COOLDOWN));
+            let breaker = holders.entry(*peer).or_insert_with(|| {
+                Breaker::new(
+                    1,
+                    Backoff::new(HOLDER_COOLDOWN, HOLDER_COOLDOWN),
+                    HOLDER_COOLDOWN,
+                )
+            });
             breaker.admit(now).is_ok()
         };
         let available = peers.into_iter().filter(is_available);

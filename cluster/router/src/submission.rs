@@ -152,18 +152,27 @@ impl ReplySender<Applied> {
 }
 
 impl ReplySender<Bytes> {
-    pub(crate) fn for_entry(group: GroupId, budget_permit: BudgetPermit) -> (Self, EntrySubmission) {
+    pub(crate) fn for_entry(
+        group: GroupId,
+        budget_permit: BudgetPermit,
+    ) -> (Self, EntrySubmission) {
         let (reply_sender, responses) = reply_channel(group, budget_permit);
         (reply_sender, EntrySubmission { responses })
     }
 
-    pub(crate) fn for_command(group: GroupId, budget_permit: BudgetPermit) -> (Self, CommandSubmission) {
+    pub(crate) fn for_command(
+        group: GroupId,
+        budget_permit: BudgetPermit,
+    ) -> (Self, CommandSubmission) {
         let (reply_sender, responses) = reply_channel(group, budget_permit);
         (reply_sender, CommandSubmission { responses })
     }
 }
 
-fn reply_channel<T>(group: GroupId, budget_permit: BudgetPermit) -> (ReplySender<T>, ReplyReceiver<T>) {
+fn reply_channel<T>(
+    group: GroupId,
+    budget_permit: BudgetPermit,
+) -> (ReplySender<T>, ReplyReceiver<T>) {
     let (committed_sender, committed) = oneshot::channel();
     let (applied_sender, applied) = oneshot::channel();
     let reply_sender = ReplySender {

@@ -20,8 +20,8 @@ use parking_lot::Mutex;
 use ringtail_checkpoint::{EmbeddedOptions, EmbeddedStore};
 use ringtail_log::{LocalDisk, LogOptions, SegmentLog};
 use ringtail_partition::{
-    ApplyAt, ArbiterSpawner, PartitionOptions, Partitions, PartitionDeps, SharedLog, SiteChange,
-    DirtyState, SiteMachine, SiteMachineError, SiteMachineState,
+    ApplyAt, ArbiterSpawner, DirtyState, PartitionDeps, PartitionOptions, Partitions, SharedLog,
+    SiteChange, SiteMachine, SiteMachineError, SiteMachineState,
 };
 use ringtail_proto::{
     GroupId, HourStart, LogIndex, NodeId, RowReader, RowWrite, SiteGeneration, SiteId, SiteRow,
@@ -188,7 +188,8 @@ impl PartitionNode {
             SegmentLog::open(Arc::new(LocalDisk), &directory.join("log"), log_options).unwrap();
         let others = nodes.clone();
         let channels: Channels = Arc::new(move |node| others.lock().get(&node).cloned());
-        let staging = SnapshotStaging::open(Arc::new(LocalDisk), &directory.join("snapshots")).unwrap();
+        let staging =
+            SnapshotStaging::open(Arc::new(LocalDisk), &directory.join("snapshots")).unwrap();
         let peering = PeerTransport {
             channels,
             staging: Some(staging),

@@ -13,7 +13,9 @@ pub(crate) fn parse_hop(hop: &[u8]) -> Option<IpAddr> {
         return None;
     }
     let hop = std::str::from_utf8(hop).ok()?;
-    let hop = hop.trim_matches(|character: char| matches!(character, '"' | ',') || character.is_whitespace());
+    let hop = hop.trim_matches(|character: char| {
+        matches!(character, '"' | ',') || character.is_whitespace()
+    });
     // The zone of a link-local address does not identify the visitor.
     let bare = without_port(hop)?.split('%').next()?;
     bare.parse()

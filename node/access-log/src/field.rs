@@ -102,7 +102,9 @@ pub(crate) fn describe_missing<'n>(names: impl Iterator<Item = &'n str> + Clone)
         let mut fields = names.clone().filter_map(Field::from_name);
         fields.any(|field| alternatives.contains(&field))
     };
-    let missing = REQUIRED.iter().filter(|(_, alternatives)| !is_present(alternatives));
+    let missing = REQUIRED
+        .iter()
+        .filter(|(_, alternatives)| !is_present(alternatives));
     let missing: Vec<&str> = missing.map(|(label, _)| *label).collect();
     (!missing.is_empty()).then(|| {
         let names: Vec<&str> = names.take(NAMES_SHOWN_MAX).collect();
@@ -116,8 +118,9 @@ mod tests {
 
     #[test]
     fn field_names_of_each_server_are_recognized() {
-        let check =
-            |name: &str, expected: Option<Field>| assert_eq!(Field::from_name(name), expected, "{name}");
+        let check = |name: &str, expected: Option<Field>| {
+            assert_eq!(Field::from_name(name), expected, "{name}")
+        };
         check("cs(User-Agent)", Some(Field::UserAgent));
         check("http_user_agent", Some(Field::UserAgent));
         check("request_User-Agent", Some(Field::UserAgent));

@@ -56,9 +56,18 @@ mod tests {
             }
             position
         };
-        assert_eq!(position_after(&["a\n", "b\n"]), position_after(&["a\r\n", "b"]));
-        assert_ne!(position_after(&["a", "b"]).hash, position_after(&["ab"]).hash);
-        assert_ne!(position_after(&["a", "b"]).hash, position_after(&["b", "a"]).hash);
+        assert_eq!(
+            position_after(&["a\n", "b\n"]),
+            position_after(&["a\r\n", "b"])
+        );
+        assert_ne!(
+            position_after(&["a", "b"]).hash,
+            position_after(&["ab"]).hash
+        );
+        assert_ne!(
+            position_after(&["a", "b"]).hash,
+            position_after(&["b", "a"]).hash
+        );
         assert_eq!(position_after(&["a", "b"]).lines, 2);
     }
 }

@@ -7,12 +7,12 @@
 //! The crate does not deal with files and their compression, sites, bots, or which requests are counted.
 
 mod addresses;
-mod line_builder;
 mod field;
 mod formats;
-mod prefixes;
 mod import_position;
 mod line;
+mod line_builder;
+mod prefixes;
 mod reader;
 mod static_files;
 mod text;

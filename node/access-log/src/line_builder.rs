@@ -151,7 +151,9 @@ pub(crate) fn build_line<'a>(
     let (host, target) = match target.starts_with('/') {
         true => (host, target),
         false => match split_url(&target) {
-            Some((url_host, path)) => (Cow::Owned(url_host.to_owned()), Cow::Owned(path.to_owned())),
+            Some((url_host, path)) => {
+                (Cow::Owned(url_host.to_owned()), Cow::Owned(path.to_owned()))
+            }
             None => (host, target),
         },
     };

@@ -12,7 +12,7 @@ use crate::{
         json::{self, JsonLine},
         servers::{read_balancer, read_bucket, read_haproxy, read_proxy_manager},
     },
-    prefixes::{strip_container_prefix, strip_log_prefix, parse_prefix_time},
+    prefixes::{parse_prefix_time, strip_container_prefix, strip_log_prefix},
     text::collapse_spaces,
 };
 
@@ -145,7 +145,9 @@ impl LogReader {
             return Err(ParseError::Comment);
         }
         if self.custom.is_some() {
-            return self.read_as(Format::Custom, line).ok_or(ParseError::Malformed);
+            return self
+                .read_as(Format::Custom, line)
+                .ok_or(ParseError::Malformed);
         }
         let known = self.format;
         if let Some(read) = known.and_then(|format| self.read_as(format, line)) {
@@ -209,7 +211,9 @@ impl LogReader {
     fn resolve_missing_agent(&mut self, read: &mut Line<'_>, could_have_agent: bool) {
         match &read.user_agent {
             Some(agent) => self.has_agents |= !agent.is_empty(),
-            None if self.has_agents && could_have_agent => read.user_agent = Some(Cow::Borrowed("")),
+            None if self.has_agents && could_have_agent => {
+                read.user_agent = Some(Cow::Borrowed(""))
+            }
             None => {}
         }
     }
@@ -228,7 +232,10 @@ fn read_custom<'a>(pattern: &LogPattern, line: &'a [u8]) -> Option<Line<'a>> {
 }
 
 /// Parses a line, even if a program has replaced single spaces with tabs or several spaces.
-fn read_with_any_spacing<'a>(line: &'a [u8], read: fn(&[u8]) -> Option<Line<'_>>) -> Option<Line<'a>> {
+fn read_with_any_spacing<'a>(
+    line: &'a [u8],
+    read: fn(&[u8]) -> Option<Line<'_>>,
+) -> Option<Line<'a>> {
     let has_blanks = memchr(b' ', line).is_some();
     let found = has_blanks.then(|| read(line)).flatten();
     found.or_else(|| read(&collapse_spaces(line)?).map(Line::into_owned))
@@ -423,7 +430,12 @@ mod tests {
         check(
             &format!("[\n  {caddy},\n  {caddy}\n]"),
             "JSON",
-            &[Err(ParseError::Blank), Ok("/a"), Ok("/a"), Err(ParseError::Blank)],
+            &[
+                Err(ParseError::Blank),
+                Ok("/a"),
+                Ok("/a"),
+                Err(ParseError::Blank),
+            ],
         );
         let mixed = format!("web-1  | {caddy}\nproxy-1  | {COMBINED}\ndb-1  | ready\n{caddy}");
         check(

@@ -3,11 +3,11 @@
 use std::any::Any;
 
 use ringtail_analytics::{
-    RollUpError, RowError, RuleSetError, GenerationState, SiteHeader, StateError, archived_visits,
+    GenerationState, RollUpError, RowError, RuleSetError, SiteHeader, StateError, archived_visits,
     roll_up,
 };
 use ringtail_partition::{
-    ApplyAt, SiteChange, DirtyState, SiteMachine, SiteMachineError, SiteMachineState,
+    ApplyAt, DirtyState, SiteChange, SiteMachine, SiteMachineError, SiteMachineState,
 };
 use ringtail_proto::{LogIndex, RowReader, RowWrite, SiteGeneration, SiteId, Verdict, VisitPart};
 
@@ -73,7 +73,9 @@ impl SiteMachineState for AggregatedSite {
     ) -> Result<Vec<Verdict>, SiteMachineError> {
         match change {
             SiteChange::Events { batch, events } => {
-                let applied = self.0.apply_events(at.index, at.leader_time, batch, events, rows);
+                let applied = self
+                    .0
+                    .apply_events(at.index, at.leader_time, batch, events, rows);
                 applied.map_err(state_error)
             }
             SiteChange::Command(command) => {

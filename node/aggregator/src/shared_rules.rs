@@ -5,7 +5,7 @@ use std::{
     sync::{Arc, Mutex, PoisonError, Weak},
 };
 
-use ringtail_analytics::{RuleSetError, CompiledRules};
+use ringtail_analytics::{CompiledRules, RuleSetError};
 
 /// Keyed by the encoded rules. Compiling is slow and the result can take megabytes, and one rule file often applies to
 /// many sites.

@@ -5,12 +5,12 @@
 use std::{ops::ControlFlow, sync::Arc};
 
 use ringtail_aggregator::Aggregator;
-use ringtail_analytics::{RuleSet, SiteView, ExclusionSubject, Exclusion};
+use ringtail_analytics::{Exclusion, ExclusionSubject, RuleSet, SiteView};
 use ringtail_checkpoint::{CheckpointStore, GroupBatch, GroupStore, MemoryStore, SiteReader};
 use ringtail_partition::{ApplyAt, SiteChange, SiteMachine, SiteMachineError, SiteMachineState};
 use ringtail_proto::{
-    Acquisition, ClientInfo, DropReason, Event, EventFlags, EventId, GroupId, HourStart, LogIndex,
-    Geo, RowReader, RowWrite, SiteGeneration, SiteId, SiteRow, Text, UnixMillis, Verdict,
+    Acquisition, ClientInfo, DropReason, Event, EventFlags, EventId, Geo, GroupId, HourStart,
+    LogIndex, RowReader, RowWrite, SiteGeneration, SiteId, SiteRow, Text, UnixMillis, Verdict,
     VisitorId,
     stored::{BatchWriter, EventBatch, SiteCommand, SiteSettings, site_command::Change},
 };

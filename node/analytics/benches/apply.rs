@@ -19,7 +19,7 @@ use std::{fs, sync::Arc, time::Instant};
 
 use bytes::Bytes;
 use ringtail_analytics::{
-    Dimension, Field, Filter, HOUR_MS, Measure, ScanQuery, Scan, ScanLimits, Shard, SiteState,
+    Dimension, Field, Filter, HOUR_MS, Measure, Scan, ScanLimits, ScanQuery, Shard, SiteState,
     SiteView, SiteVisits, VisitBlock,
 };
 use ringtail_proto::{

@@ -19,7 +19,8 @@ mod support;
 use std::{sync::Arc, time::Instant};
 
 use ringtail_analytics::{
-    BotRules, ChannelRule, PageRewrite, Pattern, RuleSet, GenerationState, CompiledRules, ExclusionSubject, Exclusion,
+    BotRules, ChannelRule, CompiledRules, Exclusion, ExclusionSubject, GenerationState,
+    PageRewrite, Pattern, RuleSet,
 };
 use ringtail_proto::{
     LogIndex, SiteId, UnixMillis, VisitorId,
@@ -37,7 +38,12 @@ fn main() {
         ("idle", Some(idle())),
         ("busy", Some(busy())),
     ];
-    let rules = sets.map(|(name, set)| (name, set.map(|set| Arc::new(CompiledRules::new(&set).unwrap()))));
+    let rules = sets.map(|(name, set)| {
+        (
+            name,
+            set.map(|set| Arc::new(CompiledRules::new(&set).unwrap())),
+        )
+    });
     let compile_ms = compiling.elapsed().as_secs_f64() * 1e3;
     for (kind, sites) in [("live", SITES), ("replay", 1)] {
         let entries: Vec<PartitionEntry> = entries_for_sites(sites, events)
@@ -55,7 +61,11 @@ fn main() {
 }
 
 /// Returns the time per event in the best of three passes.
-fn us_per_event(entries: &[PartitionEntry], sites: usize, rules: &Option<Arc<CompiledRules>>) -> f64 {
+fn us_per_event(
+    entries: &[PartitionEntry],
+    sites: usize,
+    rules: &Option<Arc<CompiledRules>>,
+) -> f64 {
     let pass = || {
         let mut states: Vec<GenerationState> = (0..sites)
             .map(|site| GenerationState::new(SiteId(site as u64), rules.clone()))

@@ -30,7 +30,7 @@ use std::{
 
 use bytes::Bytes;
 use ringtail_analytics::{
-    Dimension, Field, Filter, Matcher, Measure, ScanQuery, ReadHours, Scan, ScanLimits, ScanResult,
+    Dimension, Field, Filter, Matcher, Measure, ReadHours, Scan, ScanLimits, ScanQuery, ScanResult,
     Shard, SiteView, SiteVisits, StateError, StoredHoursKey, VisitBlock,
 };
 use ringtail_proto::{Event, SiteRow, Text, UnixMillis};

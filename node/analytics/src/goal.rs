@@ -33,7 +33,9 @@ impl Goal {
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         let condition = match goal.condition.as_ref()? {
             stored::goal::Condition::EventName(name) => GoalTrigger::EventName(text(name)),
-            stored::goal::Condition::PagePattern(pattern) => GoalTrigger::PagePattern(text(pattern)),
+            stored::goal::Condition::PagePattern(pattern) => {
+                GoalTrigger::PagePattern(text(pattern))
+            }
         };
         let since = UnixMillis(goal.since_ms);
         Some(Self::new(goal.id, text(&goal.name), since, condition))
@@ -44,9 +46,8 @@ impl Goal {
     pub fn new(id: u64, name: String, since: UnixMillis, condition: GoalTrigger) -> Self {
         let normalized_pattern = match &condition {
             GoalTrigger::EventName(_) => None,
-            GoalTrigger::PagePattern(pattern) => {
-                Some(page_name(pattern).into_owned()).filter(|normalized_pattern| normalized_pattern != pattern)
-            }
+            GoalTrigger::PagePattern(pattern) => Some(page_name(pattern).into_owned())
+                .filter(|normalized_pattern| normalized_pattern != pattern),
         };
         Self {
             id,
@@ -72,7 +73,9 @@ impl Goal {
         }
         match &self.condition {
             GoalTrigger::EventName(expected) => expected == name,
-            GoalTrigger::PagePattern(_) => name == "pageview" && self.matches_page(page, is_normalized),
+            GoalTrigger::PagePattern(_) => {
+                name == "pageview" && self.matches_page(page, is_normalized)
+            }
         }
     }
 

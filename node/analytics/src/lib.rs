@@ -23,25 +23,27 @@ mod visit_hour;
 mod zone;
 
 pub use cell::{
-    Cell, CellTable, Dictionary, DimensionRollup, HourRollup, ROLLUP_VALUES_MAX, RollupDecodeError, Precision,
-    Remainder, RevenueSum, RollUpError, Uniques, fold_dimension, fold_hour, rollup_dimensions,
-    remove_rollups_covering, roll_up,
+    Cell, CellTable, Dictionary, DimensionRollup, HourRollup, Precision, ROLLUP_VALUES_MAX,
+    Remainder, RevenueSum, RollUpError, RollupDecodeError, Uniques, fold_dimension, fold_hour,
+    remove_rollups_covering, roll_up, rollup_dimensions,
 };
 pub use dimension::Dimension;
-pub use goal::{GoalTrigger, Goal};
+pub use goal::{Goal, GoalTrigger};
 pub use money::Money;
 pub use ringtail_proto::VisitTotals;
 pub use rows::{
-    HourRows, Minute, RowError, HitSelection, archived_visits, decode_minutes, fold_row, has_unlisted_events,
+    HitSelection, HourRows, Minute, RowError, archived_visits, decode_minutes, fold_row,
+    has_unlisted_events,
 };
 pub use rule_file::{RuleFile, RuleFileError};
 pub use rules::{
-    BotRules, ChannelRule, GoalRule, ExclusionFilter, PageRewrite, Pattern, RuleSet, RuleSetError,
-    RewrittenEvents, GenerationState, CompiledRules, SettingsRules, ExclusionSubject, DefaultAction, Exclusion, ZoneRule,
+    BotRules, ChannelRule, CompiledRules, DefaultAction, Exclusion, ExclusionFilter,
+    ExclusionSubject, GenerationState, GoalRule, PageRewrite, Pattern, RewrittenEvents, RuleSet,
+    RuleSetError, SettingsRules, ZoneRule,
 };
 pub use scan::{
-    Field, Filter, Matcher, Measure, ScanQuery, ReadHours, Scan, ScanError, ScanLimits, ScanResult,
-    Shard, SiteVisits, StoredHoursKey, ScanRow, VisitBlock,
+    Field, Filter, Matcher, Measure, ReadHours, Scan, ScanError, ScanLimits, ScanQuery, ScanResult,
+    ScanRow, Shard, SiteVisits, StoredHoursKey, VisitBlock,
 };
 pub use settings::AppliedSettings;
 pub use state::{
@@ -51,5 +53,5 @@ pub use state::{
 };
 pub use values::Values;
 pub use visit::sums::SEGMENT_HITS_MAX;
-pub use visit_hour::{NO_VALUE, REMAINDER, DimensionHit, ValueId, VisitHour};
+pub use visit_hour::{DimensionHit, NO_VALUE, REMAINDER, ValueId, VisitHour};
 pub use zone::{DAY_MS, HOUR_MS, Zone};

@@ -9,8 +9,8 @@ mod string_list;
 use ringtail_proto::stored::ZoneTransition;
 
 use crate::{
-    BotRules, ChannelRule, GoalTrigger, GoalRule, PageRewrite, Pattern, RuleSet, SettingsRules,
-    DefaultAction, ZoneRule,
+    BotRules, ChannelRule, DefaultAction, GoalRule, GoalTrigger, PageRewrite, Pattern, RuleSet,
+    SettingsRules, ZoneRule,
 };
 use document::{Channel, Document, Goal, Others, Page};
 pub use error::RuleFileError;
@@ -103,8 +103,7 @@ impl RuleFile {
         if file.is_empty() {
             return Err(RuleFileError::Entry {
                 path: "the rule file".to_owned(),
-                message: "it changes nothing; add bots, channels, pages or settings"
-                    .to_owned(),
+                message: "it changes nothing; add bots, channels, pages or settings".to_owned(),
             });
         }
         Ok(file)

@@ -1,6 +1,6 @@
 //! Generates `openapi.json`, and from it the HTTP reference and the dashboard's TypeScript types.
 
-#![allows(
+#![allow(
     clippy::indexing_slicing,
     reason = "indexing a JSON value yields null instead of panicking"
 )]

@@ -1,11 +1,11 @@
 //! The node's HTTP API: thin handlers over the services. The beacon routes are in the gateway crate.
 
-mod middleware;
 mod app;
 mod archive;
 mod assets;
 mod authorization;
 mod backups;
+mod disconnect;
 mod encoding;
 mod erasures;
 mod error;
@@ -17,6 +17,7 @@ mod health;
 mod imports;
 mod keys;
 mod links;
+mod middleware;
 mod query;
 mod records;
 mod reprocess;
@@ -27,7 +28,6 @@ mod sign_in;
 mod sites;
 mod status;
 mod subscribe;
-mod disconnect;
 
 use std::sync::Arc;
 
@@ -38,7 +38,7 @@ use actix_web::{
     http::{ConnectionType, StatusCode, header},
     web,
 };
-use ringtail_membership::{NodeLifecycle, LifecycleState};
+use ringtail_membership::{LifecycleState, NodeLifecycle};
 use ringtail_proto::ErrorKind;
 use ringtail_services::{
     ApiError,
@@ -47,10 +47,10 @@ use ringtail_services::{
 
 use self::error::HttpError;
 
-pub use middleware::handle_head_and_compress;
 pub use app::{ready_routes, replaying_routes};
-pub use health::{HealthView, MetricsRenderer};
 pub use disconnect::{DisconnectToken, cancel_on_disconnect};
+pub use health::{HealthView, MetricsRenderer};
+pub use middleware::handle_head_and_compress;
 
 /// Marks connections whose TLS is terminated by this node.
 pub struct TlsConnection;

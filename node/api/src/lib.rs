@@ -8,6 +8,6 @@ mod http;
 
 pub use grpc::grpc_routes;
 pub use http::{
-    TlsConnection, HealthView, DisconnectToken, MetricsRenderer, close_when_stopping, ready_routes,
-    replaying_routes, handle_head_and_compress, cancel_on_disconnect,
+    DisconnectToken, HealthView, MetricsRenderer, TlsConnection, cancel_on_disconnect,
+    close_when_stopping, handle_head_and_compress, ready_routes, replaying_routes,
 };

@@ -16,7 +16,7 @@ use super::{
     output::{Output, cell, field_table},
     record::{self, Record, path_of},
 };
-use crate::exit::{ExitKind, ExitError};
+use crate::exit::{ExitError, ExitKind};
 
 #[derive(Args)]
 pub struct NotifierArguments<R: Args> {
@@ -170,7 +170,10 @@ pub(super) async fn run<R: Record>(
             return record::run(record::RecordArguments { command }, client, output).await;
         }
         NotifierCommand::Log(selector) => {
-            let all = client.get::<R::List>(&path_of::<R>(&selector.site)).await?.json;
+            let all = client
+                .get::<R::List>(&path_of::<R>(&selector.site))
+                .await?
+                .json;
             let records = all.get(format!("{kind}s")).and_then(Value::as_array);
             let found = records
                 .into_iter()
@@ -184,7 +187,10 @@ pub(super) async fn run<R: Record>(
             })?;
             return output.show(&Reply::parse(found.clone())?, render_log);
         }
-        NotifierCommand::Mute { one: selector, hours: None } => (selector, MuteSetting::Fixed(true)),
+        NotifierCommand::Mute {
+            one: selector,
+            hours: None,
+        } => (selector, MuteSetting::Fixed(true)),
         NotifierCommand::Mute {
             one: selector,
             hours: Some(hours),

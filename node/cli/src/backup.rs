@@ -3,7 +3,7 @@
 use clap::{Args, Subcommand};
 use indicatif::ProgressBar;
 use ringtail_api_model::{BackupDocument, BackupPhase, LatestBackup, NewBackup};
-use ringtail_archive::{ArchiveError, BackupStore, BackupManifest, StoreLocation};
+use ringtail_archive::{ArchiveError, BackupManifest, BackupStore, StoreLocation};
 use ringtail_proto::{ErrorKind, UnixMillis};
 use serde_json::{Value, json};
 
@@ -13,7 +13,7 @@ use super::{
     output::{Output, cell, field, listing, print_note},
     progress,
 };
-use crate::exit::{ExitKind, ExitError};
+use crate::exit::{ExitError, ExitKind};
 
 #[derive(Args)]
 #[command(args_conflicts_with_subcommands = true)]
@@ -107,7 +107,11 @@ async fn open(store: &StoreArguments) -> Result<BackupStore, ExitError> {
     Ok(BackupStore::open(location).await?)
 }
 
-async fn start(requested: StartArguments, client: &Client, output: Output) -> Result<(), ExitError> {
+async fn start(
+    requested: StartArguments,
+    client: &Client,
+    output: Output,
+) -> Result<(), ExitError> {
     let body = NewBackup { to: requested.to };
     let started = client
         .post::<LatestBackup>("/api/v1/backups", &body)

@@ -21,7 +21,7 @@ use super::{
     command::ServerArguments,
     output::{escape_csv, escape_json, print_note},
 };
-use crate::exit::{ExitKind, ExitError};
+use crate::exit::{ExitError, ExitKind};
 
 /// How long polling tolerates an unavailable node, which may be restarting.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
@@ -77,10 +77,15 @@ impl Client {
         local: &LocalNode,
     ) -> Result<Self, ExitError> {
         let is_explicit = arguments.server.is_some() || arguments.token.is_some();
-        let default_directory = Some(&local.default_directory).filter(|default_directory| !is_explicit && default_directory.is_dir());
+        let default_directory = Some(&local.default_directory)
+            .filter(|default_directory| !is_explicit && default_directory.is_dir());
         let configured = local.configured_directory.as_ref();
         let configured = configured.filter(|_| arguments.server.is_none());
-        let directory = arguments.data_dir.as_ref().or(configured).or(default_directory);
+        let directory = arguments
+            .data_dir
+            .as_ref()
+            .or(configured)
+            .or(default_directory);
         let base = match (&arguments.server, directory) {
             (Some(server), _) => server.clone(),
             (None, Some(directory)) => address_of(directory, local)?,
@@ -205,7 +210,8 @@ impl Client {
         {
             open.extend_from_slice(&chunk);
             let last_newline = open.iter().rposition(|byte| *byte == b'\n');
-            let complete_lines: Vec<u8> = open.drain(..last_newline.map_or(0, |at| at + 1)).collect();
+            let complete_lines: Vec<u8> =
+                open.drain(..last_newline.map_or(0, |at| at + 1)).collect();
             let text = String::from_utf8_lossy(&complete_lines);
             let shown = match is_csv {
                 true => escape_csv(&text),
@@ -305,7 +311,10 @@ pub(super) fn server_address(text: &str) -> Result<String, String> {
         .is_ok_and(|url| ["http", "https"].contains(&url.scheme()) && url.has_host());
     match is_valid {
         true => Ok(address.trim_end_matches('/').to_owned()),
-        false => Err("expected an address like https://stats.example.org or http://127.0.0.1:8080".to_owned()),
+        false => Err(
+            "expected an address like https://stats.example.org or http://127.0.0.1:8080"
+                .to_owned(),
+        ),
     }
 }
 

@@ -124,7 +124,9 @@ impl ClientCommand {
             Self::Site(command) => command.run(local, site::run),
             Self::Goal(command) => command.run(local, goal::run),
             Self::Segment(command) => command.run(local, record::run::<record::SegmentArguments>),
-            Self::Annotation(command) => command.run(local, record::run::<record::AnnotationArguments>),
+            Self::Annotation(command) => {
+                command.run(local, record::run::<record::AnnotationArguments>)
+            }
             Self::Link(command) => command.run(local, record::run::<record::LinkArguments>),
             Self::Alert(command) => command.run(local, alert::run::<alert::AlertArguments>),
             Self::Report(command) => command.run(local, alert::run::<alert::EmailReportArguments>),
@@ -193,7 +195,8 @@ mod tests {
     #[test]
     fn help_shows_key_and_token_still_works() {
         for flag in ["--key", "--token"] {
-            let ClientCommand::Site(site) = parse(&format!("ringtail site list {flag} secret")) else {
+            let ClientCommand::Site(site) = parse(&format!("ringtail site list {flag} secret"))
+            else {
                 panic!("{flag} changed the command");
             };
             assert_eq!(site.server.token.as_deref(), Some("secret"));

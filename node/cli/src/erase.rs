@@ -10,7 +10,7 @@ use super::{
     output::{Output, cell, cells, print_note, table},
     progress,
 };
-use crate::exit::{ExitKind, ExitError};
+use crate::exit::{ExitError, ExitKind};
 
 const LOCATIONS: [&str; 6] = ["spool", "state", "archive", "mirror", "log", "store"];
 
@@ -105,7 +105,9 @@ pub(super) async fn follow(
         return Err(ExitError::new(ExitKind::Rejected, reason));
     }
     if is_detached && !output.is_json {
-        print_note(&format!("run `ringtail erase status {id}` to see the progress"));
+        print_note(&format!(
+            "run `ringtail erase status {id}` to see the progress"
+        ));
     }
     Ok(())
 }

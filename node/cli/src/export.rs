@@ -34,6 +34,8 @@ pub(super) async fn run(
         true => "application/x-ndjson",
         false => "text/csv",
     };
-    let request = client.request(Method::GET, &path).header(ACCEPT, media_type);
+    let request = client
+        .request(Method::GET, &path)
+        .header(ACCEPT, media_type);
     client.print(request).await
 }

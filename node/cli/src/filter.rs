@@ -29,8 +29,8 @@ pub(super) struct Filters {
 fn parse(text: &str) -> Result<Value, String> {
     let text = text.trim();
     if text.starts_with('[') {
-        let filter: Value =
-            serde_json::from_str(text).map_err(|error| format!("the filter is not JSON: {error}"))?;
+        let filter: Value = serde_json::from_str(text)
+            .map_err(|error| format!("the filter is not JSON: {error}"))?;
         // A segment stores a list of filters.
         let is_list = filter.get(0).is_some_and(Value::is_array);
         return Ok(if is_list {
@@ -74,7 +74,9 @@ fn parse_values(mut text: &str) -> Result<Vec<String>, String> {
             None => {
                 let (value, rest) = text.split_at(text.find(',').unwrap_or(text.len()));
                 if value.trim().is_empty() {
-                    return Err(format!("a value is missing (write \"\" for an empty one); {SYNTAX_HELP}"));
+                    return Err(format!(
+                        "a value is missing (write \"\" for an empty one); {SYNTAX_HELP}"
+                    ));
                 }
                 (value.trim_end().to_owned(), rest)
             }
@@ -157,7 +159,10 @@ mod tests {
             assert!(error.contains(expected), "{text}: {error}");
         };
         let example = "'visit:source is Google,Bing'";
-        check("visit:source equals Google", "\"equals\" is not an operator");
+        check(
+            "visit:source equals Google",
+            "\"equals\" is not an operator",
+        );
         check("visit:source equals Google", example);
         check("visit:source=Google", example);
         check("", example);
@@ -165,7 +170,10 @@ mod tests {
         check("has-done has-done event:goal is x", example);
         check("visit:source is", "a value is missing");
         check("visit:source is Google,", "a value is missing");
-        check("visit:source is \"Google", "closing quotation mark is missing");
+        check(
+            "visit:source is \"Google",
+            "closing quotation mark is missing",
+        );
         check("visit:source is \"Google\" Bing", "without a comma");
         check("[\"is\"", "not JSON");
     }

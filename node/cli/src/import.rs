@@ -2,12 +2,12 @@
 //! import stopped.
 
 mod chunks;
+mod compression;
 mod counts;
 mod encoding;
 mod last_line;
 mod log;
 mod objects;
-mod compression;
 mod recent;
 mod source_file;
 
@@ -22,7 +22,7 @@ use self::{
     source_file::SourceFile,
 };
 use super::{client::Client, output::Output};
-use crate::exit::{ExitKind, ExitError};
+use crate::exit::{ExitError, ExitKind};
 
 #[derive(Args)]
 pub struct ImportArguments {

@@ -37,5 +37,5 @@ mod token;
 pub use client::LocalNode;
 pub use command::ClientCommand;
 pub use documents::{group_document, groups_table, time_text};
-pub use output::{Output, print_error, field, print_note};
+pub use output::{Output, field, print_error, print_note};
 pub use query::date_range;

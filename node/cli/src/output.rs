@@ -91,18 +91,25 @@ fn replace_chars(
 
 /// Escapes all control characters, for example as `\u{1b}`, so that the text stays on one line.
 fn escape_line(text: &str) -> Cow<'_, str> {
-    replace_chars(text, is_terminal_control, |character| character.escape_default().to_string())
+    replace_chars(text, is_terminal_control, |character| {
+        character.escape_default().to_string()
+    })
 }
 
 /// Escapes control characters except line breaks and tabs.
 fn escape_lines(text: &str) -> Cow<'_, str> {
-    let is_replaced = |character| is_terminal_control(character) && !matches!(character, '\n' | '\t');
-    replace_chars(text, is_replaced, |character| character.escape_default().to_string())
+    let is_replaced =
+        |character| is_terminal_control(character) && !matches!(character, '\n' | '\t');
+    replace_chars(text, is_replaced, |character| {
+        character.escape_default().to_string()
+    })
 }
 
 /// Escapes the control characters that JSON allows unescaped. They occur only in strings, so the value is unchanged.
 pub(super) fn escape_json(json: &str) -> Cow<'_, str> {
-    let is_replaced = |character: char| is_terminal_control(character) && (character == '\u{7f}' || !character.is_ascii());
+    let is_replaced = |character: char| {
+        is_terminal_control(character) && (character == '\u{7f}' || !character.is_ascii())
+    };
     replace_chars(json, is_replaced, |character| {
         format!("\\u{:04x}", u32::from(character))
     })
@@ -223,17 +230,19 @@ mod tests {
         check("exe.\u{202e}gpj", r"exe.\u{202e}gpj");
         check("Grüße, 世界 🎉", "Grüße, 世界 🎉");
         assert_eq!(escape_lines("two\nlines\x1bc"), "two\nlines\\u{1b}c");
-        assert_eq!(
-            escape_csv("a,b\r\n\x1bc\rd\r\n"),
-            "a,b\r\n\\u{1b}c\\rd\r\n"
-        );
+        assert_eq!(escape_csv("a,b\r\n\x1bc\rd\r\n"), "a,b\r\n\\u{1b}c\\rd\r\n");
     }
 
     #[test]
     fn escaping_does_not_change_the_json_value() {
         let document = serde_json::json!({"name": "\u{9b}2J\x1b[2J\u{202e}\x7f 世界"});
         let printed = escape_json(&document.to_string()).into_owned();
-        assert!(printed.chars().all(|character| !is_terminal_control(character)), "{printed:?}");
+        assert!(
+            printed
+                .chars()
+                .all(|character| !is_terminal_control(character)),
+            "{printed:?}"
+        );
         let read: Value = serde_json::from_str(&printed).expect("it is JSON");
         assert_eq!(read, document);
     }

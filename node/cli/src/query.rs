@@ -13,7 +13,7 @@ use super::{
     filter::Filters,
     output::{Output, print_note, table},
 };
-use crate::exit::{ExitKind, ExitError};
+use crate::exit::{ExitError, ExitKind};
 
 #[derive(Args)]
 pub struct QueryArguments {
@@ -82,14 +82,17 @@ pub(super) async fn run(
 fn warn_if_stale(meta: &StatsMetadata) {
     if !meta.is_fresh {
         let as_of = &meta.as_of;
-        print_note(&format!("warning: the results may be stale; they are as of {as_of}"));
+        print_note(&format!(
+            "warning: the results may be stale; they are as of {as_of}"
+        ));
     }
 }
 
 async fn build_request(arguments: QueryArguments, client: &Client) -> Result<Value, ExitError> {
     if let Some(body) = arguments.body {
-        return serde_json::from_str(&body)
-            .map_err(|error| ExitError::new(ExitKind::Usage, format!("--body is not JSON: {error}")));
+        return serde_json::from_str(&body).map_err(|error| {
+            ExitError::new(ExitKind::Usage, format!("--body is not JSON: {error}"))
+        });
     }
     let site = arguments.site.unwrap_or_default();
     let mut filters = arguments.filters.filters;
@@ -142,7 +145,8 @@ pub(super) async fn resolve_segment_names(
     site: &str,
     client: &Client,
 ) -> Result<(), ExitError> {
-    let is_segment_filter = |filter: &&mut Value| filter.get(1).is_some_and(|name| name == "segment");
+    let is_segment_filter =
+        |filter: &&mut Value| filter.get(1).is_some_and(|name| name == "segment");
     let segment_filters = filters.iter_mut().filter(is_segment_filter);
     let values = segment_filters.filter_map(|filter| filter.get_mut(2)?.as_array_mut());
     let named = values.flatten().filter(|segment| segment.is_string());
@@ -195,7 +199,9 @@ fn render(dimensions: &[String], metrics: &[String], rows: &[StatsRow]) -> Strin
                     cells.push(format_cell(
                         before.and_then(|before| before.metrics.get(index)?.as_ref()),
                     ));
-                    cells.push(format_change(before.and_then(|before| *before.change.get(index)?)));
+                    cells.push(format_change(
+                        before.and_then(|before| *before.change.get(index)?),
+                    ));
                 }
             }
             cells
@@ -246,7 +252,11 @@ mod tests {
             ("1", Some(json!(2))),
             ("buyers", None),
         ] {
-            assert_eq!(segment_id(&segments, &json!(name_or_id)), expected, "{name_or_id}");
+            assert_eq!(
+                segment_id(&segments, &json!(name_or_id)),
+                expected,
+                "{name_or_id}"
+            );
         }
     }
 

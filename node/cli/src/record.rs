@@ -2,8 +2,8 @@
 
 use clap::{Args, Subcommand};
 use ringtail_api_model::{
-    AnnotationDocument, AnnotationList, LinkDocument, LinkList, NewAnnotation, NewSharedLink, NewSegment,
-    RemovedRecord, SegmentDocument, SegmentList,
+    AnnotationDocument, AnnotationList, LinkDocument, LinkList, NewAnnotation, NewSegment,
+    NewSharedLink, RemovedRecord, SegmentDocument, SegmentList,
 };
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::Value;

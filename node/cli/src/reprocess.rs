@@ -14,7 +14,7 @@ use super::{
     query::format_cell,
     status::drops_not_stored,
 };
-use crate::exit::{ExitKind, ExitError};
+use crate::exit::{ExitError, ExitKind};
 
 /// The resolution of the progress bar.
 const BAR_STEPS: u64 = 1_000;
@@ -120,7 +120,8 @@ pub(super) async fn run(
         (Some(Command::Cancel(sites)), _) => ("cancel", sites),
         (None, Some(requested)) => return start(requested, client, output).await,
         (None, None) => {
-            let message = "`--site DOMAIN` or a subcommand is required; see `ringtail reprocess --help`";
+            let message =
+                "`--site DOMAIN` or a subcommand is required; see `ringtail reprocess --help`";
             return Err(ExitError::new(ExitKind::Usage, message));
         }
     };
@@ -132,7 +133,11 @@ pub(super) async fn run(
     Ok(())
 }
 
-async fn start(requested: StartArguments, client: &Client, output: Output) -> Result<(), ExitError> {
+async fn start(
+    requested: StartArguments,
+    client: &Client,
+    output: Output,
+) -> Result<(), ExitError> {
     let rules = requested.rules.as_ref().map(std::fs::read_to_string);
     let rules = rules.transpose().map_err(|error| {
         let path = requested.rules.clone().unwrap_or_default();
@@ -183,8 +188,10 @@ async fn wait(sites: &[String], client: &Client, output: Output) -> Result<(), E
         output.show(&built.await?, render)?;
     }
     if !output.is_json {
-        print_note("the new generation is built; compare it with `ringtail reprocess diff` and serve it with `ringtail \
-             reprocess switch`");
+        print_note(
+            "the new generation is built; compare it with `ringtail reprocess diff` and serve it with `ringtail \
+             reprocess switch`",
+        );
     }
     Ok(())
 }

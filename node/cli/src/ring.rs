@@ -13,7 +13,7 @@ use super::{
     client::{Client, Reply},
     output::{Output, cell, print_note},
 };
-use crate::exit::{ExitKind, ExitError};
+use crate::exit::{ExitError, ExitKind};
 
 /// The interval at which a drain is polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -132,8 +132,14 @@ async fn until_empty(
     let (mut failures, mut unresponsive_polls) = (0, 0);
     loop {
         // A node that is briefly unresponsive does not report its spool.
-        unresponsive_polls = if is_unresponsive(&node) { unresponsive_polls + 1 } else { 0 };
-        if remaining(&node) == 0 && (unresponsive_polls == 0 || unresponsive_polls > POLL_FAILURES_MAX) {
+        unresponsive_polls = if is_unresponsive(&node) {
+            unresponsive_polls + 1
+        } else {
+            0
+        };
+        if remaining(&node) == 0
+            && (unresponsive_polls == 0 || unresponsive_polls > POLL_FAILURES_MAX)
+        {
             break;
         }
         tokio::time::sleep(POLL_INTERVAL).await;
@@ -164,7 +170,10 @@ async fn until_empty(
 }
 
 /// Returns the node from the ring's document. Fails if the node is no longer draining.
-fn find_draining_node(ring: &Reply<RingDocument>, id: u64) -> Result<Reply<RingNodeDocument>, ExitError> {
+fn find_draining_node(
+    ring: &Reply<RingDocument>,
+    id: u64,
+) -> Result<Reply<RingNodeDocument>, ExitError> {
     let as_json = ring.raw("nodes").as_array().into_iter().flatten();
     match ring
         .body

@@ -9,7 +9,7 @@ use super::{
     output::{Output, field_table},
     site_settings::{SiteSettings, render_site},
 };
-use crate::exit::{ExitKind, ExitError};
+use crate::exit::{ExitError, ExitKind};
 
 #[derive(Args)]
 pub struct SiteArguments {
@@ -93,7 +93,9 @@ pub(super) async fn run(
                     .patch(&path_of(&domain), &SitePatch::from(settings))
                     .await;
                 site = set.map_err(|error| {
-                    let message = format!("{domain} was added, but its settings could not be applied: {error}");
+                    let message = format!(
+                        "{domain} was added, but its settings could not be applied: {error}"
+                    );
                     ExitError::new(error.exit, message)
                 })?;
             }

@@ -11,7 +11,7 @@ use super::{
     client::{Client, Reply},
     output::{Output, cell, cells, field_rows, field_table, table},
 };
-use crate::exit::{ExitKind, ExitError};
+use crate::exit::{ExitError, ExitKind};
 
 #[derive(Args)]
 pub struct StatusArguments {}
@@ -319,7 +319,10 @@ mod tests {
         let text = render(&status, &serde_json::from_value(ring).unwrap());
         let first = "1 of 3 nodes does not answer\nfull\n\nthis node        ready (1)\n";
         assert!(text.starts_with(first), "{text}");
-        assert_eq!(health_exit_code(&status.body.summary), Some(ExitKind::AtRisk));
+        assert_eq!(
+            health_exit_code(&status.body.summary),
+            Some(ExitKind::AtRisk)
+        );
         // An older node does not report an exit code.
         assert_eq!(health_exit_code(&HealthSummaryDocument::default()), None);
         for expected in [

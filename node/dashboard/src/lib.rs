@@ -6,7 +6,10 @@
 //! The source of the web app is in `web/`. The output of Vite is checked in under `dist/`, so building the server does
 //! not require Node.js.
 
-#![allow(missing_docs, reason = "the derive macro generates undocumented functions")]
+#![allow(
+    missing_docs,
+    reason = "the derive macro generates undocumented functions"
+)]
 
 use rust_embed::RustEmbed;
 

@@ -46,7 +46,10 @@ fn referenced_assets_are_embedded_and_immutable() {
         assert!(is_immutable(path), "{path}");
         seen += 1;
     }
-    assert!(seen >= 2, "the page should reference a script and a style sheet");
+    assert!(
+        seen >= 2,
+        "the page should reference a script and a style sheet"
+    );
     assert!(
         !is_immutable(INDEX),
         "the index page must not be cached forever"
@@ -58,7 +61,10 @@ fn every_file_has_a_content_type_or_is_a_compressed_variant() {
     for path in Dashboard::iter() {
         let plain = path.strip_suffix(".br").or(path.strip_suffix(".gz"));
         match plain {
-            Some(plain) => assert!(Dashboard::get(plain).is_some(), "{path} has no uncompressed original"),
+            Some(plain) => assert!(
+                Dashboard::get(plain).is_some(),
+                "{path} has no uncompressed original"
+            ),
             None => assert!(content_type(&path).is_some(), "{path} has no type"),
         }
     }

@@ -20,7 +20,8 @@ pub(crate) struct ForecastPermit(ForecastLimiter, SiteId);
 impl ForecastLimiter {
     pub(crate) fn acquire(&self, site: SiteId) -> Result<ForecastPermit, ForecastError> {
         let mut taken = self.0.lock();
-        let (kind, scope) = if taken.iter().filter(|other| **other == site).count() >= PER_SITE_MAX {
+        let (kind, scope) = if taken.iter().filter(|other| **other == site).count() >= PER_SITE_MAX
+        {
             (ErrorKind::RateLimited, " for this site")
         } else if taken.len() >= TOTAL_MAX {
             (ErrorKind::Overloaded, "")

@@ -8,13 +8,13 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::{
-    EmailBlock, ForecastError, Forecaster, Email, EmailLine, Notification, ReportSource,
-    response::Anomaly,
+    Email, EmailBlock, EmailLine, ForecastError, Forecaster, Notification, ReportSource,
     forecaster::{ForecastQuery, with_timeout},
+    format,
     grid::Grid,
     measure::Measure,
     model::BandSide,
-    format,
+    response::Anomaly,
 };
 
 /// A bucket is evaluated this long after its end, when late events have been merged.
@@ -75,10 +75,14 @@ impl Notification for Alert {
         _: &Forecaster,
         notice: &Notice,
     ) -> Result<Email, ForecastError> {
-        let content = AlertContent::deserialize(&notice.content).map_err(ForecastError::internal)?;
+        let content =
+            AlertContent::deserialize(&notice.content).map_err(ForecastError::internal)?;
         let measure = Measure::new(&content.metric, &[], content.currency.as_deref())?;
         let mut blocks = vec![EmailBlock::Text(notice.reason.clone())];
-        let rows = content.odd.iter().flat_map(|anomaly| anomaly.rows.iter().flatten());
+        let rows = content
+            .odd
+            .iter()
+            .flat_map(|anomaly| anomaly.rows.iter().flatten());
         let lines: Vec<EmailLine> = rows
             .map(|cause| EmailLine {
                 name: format!("{} {}", format::dimension(&cause.dimension), cause.name),
@@ -221,8 +225,9 @@ async fn evaluate_silence(
     let reason = if is_silent {
         let Some(last) = last_hour_with_events(alert, source).await? else {
             outbox.covered_until = Some(this_hour);
-            outbox.problem =
-                Some("no events were received in the last 30 days, so the alert cannot fire".to_owned());
+            outbox.problem = Some(
+                "no events were received in the last 30 days, so the alert cannot fire".to_owned(),
+            );
             return Ok(None);
         };
         format!(
@@ -238,8 +243,12 @@ async fn evaluate_silence(
     Ok(finding(alert, &measure, outbox, None, reason))
 }
 
-async fn last_hour_with_events(alert: &Alert, source: &ReportSource) -> Result<Option<DateTime>, ForecastError> {
-    let days = [source.now.checked_sub(SILENCE_LOOKBACK)?, source.now].map(|at| source.local(at).date());
+async fn last_hour_with_events(
+    alert: &Alert,
+    source: &ReportSource,
+) -> Result<Option<DateTime>, ForecastError> {
+    let days =
+        [source.now.checked_sub(SILENCE_LOOKBACK)?, source.now].map(|at| source.local(at).date());
     let query = json!({
         "metrics": ["events"],
         "date_range": days,

@@ -7,14 +7,15 @@ use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use crate::{
-    EmailBlock, EmailFigure, ForecastError, Forecaster, Email, EmailLine, Notification, ReportSource,
-    response::Anomaly,
+    Email, EmailBlock, EmailFigure, EmailLine, ForecastError, Forecaster, Notification,
+    ReportSource,
     forecaster::{ForecastQuery, with_timeout},
+    format,
     grid::Grid,
     measure::{Measure, amounts},
+    response::Anomaly,
     schedule::ReportPeriod,
     source::ReportRow,
-    format,
 };
 
 const TOTALS: [&str; 5] = [
@@ -69,14 +70,18 @@ impl Notification for MailedReport {
         forecaster: &Forecaster,
         notice: &Notice,
     ) -> Result<Email, ForecastError> {
-        let period_days = ReportPeriod::deserialize(&notice.content).map_err(ForecastError::internal)?;
+        let period_days =
+            ReportPeriod::deserialize(&notice.content).map_err(ForecastError::internal)?;
         let digest = Digest {
             source,
             filters: &self.filters,
             days: period_days,
         };
         let (summary, figures) = digest.totals().await?;
-        let mut blocks = vec![EmailBlock::Text(format!("{summary}.")), EmailBlock::Figures(figures)];
+        let mut blocks = vec![
+            EmailBlock::Text(format!("{summary}.")),
+            EmailBlock::Figures(figures),
+        ];
         // The forecast reads months of history, so it can fail even if the period itself is small.
         match with_timeout(digest.forecast_blocks(forecaster)).await {
             Ok(fitted) => blocks.extend(fitted),
@@ -135,7 +140,10 @@ impl Digest<'_> {
     /// Returns a short summary of the visitors, and each total compared with the previous period.
     async fn totals(&self) -> Result<(String, Vec<EmailFigure>), ForecastError> {
         let now = self.rows(self.days, &TOTALS, &[], 1).await?.pop();
-        let before = self.rows(self.days.previous(), &TOTALS, &[], 1).await?.pop();
+        let before = self
+            .rows(self.days.previous(), &TOTALS, &[], 1)
+            .await?
+            .pop();
         let pair =
             |index| [&now, &before].map(|row| row.as_ref().map_or(0.0, |row| row.number(index)));
         let mut figures = vec![
@@ -177,7 +185,10 @@ impl Digest<'_> {
 
     /// Returns the blocks with anomalous days, their explanations and the forecast. Returns none for a site with too
     /// little history.
-    async fn forecast_blocks(&self, forecaster: &Forecaster) -> Result<Vec<EmailBlock>, ForecastError> {
+    async fn forecast_blocks(
+        &self,
+        forecaster: &Forecaster,
+    ) -> Result<Vec<EmailBlock>, ForecastError> {
         let query = ForecastQuery {
             measure: Measure::new("visitors", self.filters, None)?,
             grid: DAYS,
@@ -222,9 +233,13 @@ impl Digest<'_> {
         };
         let rows = self.rows(self.days, &["visitors"], &[dimension], 7).await?;
         let period_days = self.days.first.series(1.day());
-        let starts = period_days.take_while(|day| *day <= self.days.last).filter(|day| {
-            self.days.every == Period::Week || day.day() == 1 || day.weekday() == Weekday::Monday
-        });
+        let starts = period_days
+            .take_while(|day| *day <= self.days.last)
+            .filter(|day| {
+                self.days.every == Period::Week
+                    || day.day() == 1
+                    || day.weekday() == Weekday::Monday
+            });
         let values = starts.map(|day| {
             let row = rows.iter().find(|row| row.label() == day.to_string());
             (

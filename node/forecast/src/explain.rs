@@ -6,11 +6,10 @@ use std::collections::BTreeMap;
 use jiff::civil::DateTime;
 
 use crate::{
-    ForecastError, ReportSource,
-    response::{AnomalyCause, Anomaly},
+    ForecastError, ReportSource, format,
     grid::Grid,
     measure::Measure,
-    format,
+    response::{Anomaly, AnomalyCause},
 };
 
 /// The number of rows per dimension and bucket to examine, starting with those with the most visitors.
@@ -109,7 +108,10 @@ fn total(by_row: &TotalsByRow) -> RowTotals {
 }
 
 /// Returns each row that occurs in either map, with its name and its totals in both.
-fn pairs<'a>(now: &'a TotalsByRow, usual: &'a TotalsByRow) -> impl Iterator<Item = (&'a str, RowTotals, RowTotals)> {
+fn pairs<'a>(
+    now: &'a TotalsByRow,
+    usual: &'a TotalsByRow,
+) -> impl Iterator<Item = (&'a str, RowTotals, RowTotals)> {
     let disappeared = usual.keys().filter(|name| !now.contains_key(*name));
     now.keys().chain(disappeared).map(move |name| {
         let [now, usual] = [now, usual].map(|by_row| by_row.get(name).copied().unwrap_or_default());
@@ -119,7 +121,12 @@ fn pairs<'a>(now: &'a TotalsByRow, usual: &'a TotalsByRow) -> impl Iterator<Item
 
 /// Returns the causes for a summed metric, each with its excess share. Usual rows are scaled to the expected total, so
 /// that general growth is not reported as a cause.
-fn sum_causes(dimension: &str, now: &TotalsByRow, usual: &TotalsByRow, anomaly: &Anomaly) -> Vec<(f64, AnomalyCause)> {
+fn sum_causes(
+    dimension: &str,
+    now: &TotalsByRow,
+    usual: &TotalsByRow,
+    anomaly: &Anomaly,
+) -> Vec<(f64, AnomalyCause)> {
     let (all, before) = (total(now), total(usual));
     let typical = if before.sum == 0.0 { all } else { before };
     let per_visitor = typical.sum.abs() / typical.visitors;
@@ -139,13 +146,22 @@ fn sum_causes(dimension: &str, now: &TotalsByRow, usual: &TotalsByRow, anomaly: 
 }
 
 /// Returns the causes for a mean. A row affects the mean through its own value and its share of the visitors.
-fn mean_causes(dimension: &str, now: &TotalsByRow, usual: &TotalsByRow, anomaly: &Anomaly) -> Vec<(f64, AnomalyCause)> {
+fn mean_causes(
+    dimension: &str,
+    now: &TotalsByRow,
+    usual: &TotalsByRow,
+    anomaly: &Anomaly,
+) -> Vec<(f64, AnomalyCause)> {
     let (all, before) = (total(now), total(usual));
     let usual_mean = before.sum / before.visitors;
-    let contribution = |totals: RowTotals, overall: RowTotals| (totals.sum - usual_mean * totals.visitors) / overall.visitors;
+    let contribution = |totals: RowTotals, overall: RowTotals| {
+        (totals.sum - usual_mean * totals.visitors) / overall.visitors
+    };
     let evaluate = |(name, now, usual): (&str, RowTotals, RowTotals)| {
-        let share = (contribution(now, all) - contribution(usual, before)) / (anomaly.value - anomaly.band.expected);
-        let mean = |totals: RowTotals| (totals.visitors > 0.0).then(|| totals.sum / totals.visitors);
+        let share = (contribution(now, all) - contribution(usual, before))
+            / (anomaly.value - anomaly.band.expected);
+        let mean =
+            |totals: RowTotals| (totals.visitors > 0.0).then(|| totals.sum / totals.visitors);
         let values = (mean(now).unwrap_or_default(), mean(usual));
         // Means are noisier than counts, so require twice the excess.
         let size = usual.visitors / before.visitors + EXCESS_MIN;

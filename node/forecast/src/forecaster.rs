@@ -12,13 +12,13 @@ use tokio::{sync::Semaphore, time::timeout};
 
 use crate::{
     Forecast, ForecastError, ReportSource,
-    response::{ForecastBucket, Anomaly, Unavailable},
+    admission::ForecastLimiter,
     explain::causes,
+    format,
     grid::Grid,
     measure::{Measure, Series},
     model::{self, ModelFit, UnavailableReason},
-    admission::ForecastLimiter,
-    format,
+    response::{Anomaly, ForecastBucket, Unavailable},
 };
 
 /// The maximum number of models that are fitted concurrently.
@@ -184,7 +184,10 @@ pub(crate) async fn with_timeout<T>(
     })
 }
 
-async fn resolve_query(source: &ReportSource, request: &ForecastRequest) -> Result<ForecastQuery, ForecastError> {
+async fn resolve_query(
+    source: &ReportSource,
+    request: &ForecastRequest,
+) -> Result<ForecastQuery, ForecastError> {
     let measure = Measure::new(
         &request.metric,
         &request.filters,
@@ -288,7 +291,8 @@ impl FittedQuery {
         source: &ReportSource,
         anomaly: &mut Anomaly,
     ) -> Result<(), ForecastError> {
-        let (ForecastQuery { measure, grid, .. }, Ok(fit)) = (&self.resolve_query, &self.fit) else {
+        let (ForecastQuery { measure, grid, .. }, Ok(fit)) = (&self.resolve_query, &self.fit)
+        else {
             return Ok(());
         };
         let bucket: DateTime = anomaly.time.parse()?;
@@ -304,7 +308,11 @@ impl FittedQuery {
         comparable.sort_by_key(|other| (*other > bucket, grid.between(*other, bucket).abs()));
         comparable.truncate(COMPARED_MAX);
         let rows = causes(source, measure, *grid, (bucket, anomaly), &comparable).await?;
-        anomaly.reason = format!("{} {}", anomaly.reason, format::cause(measure, rows.first()));
+        anomaly.reason = format!(
+            "{} {}",
+            anomaly.reason,
+            format::cause(measure, rows.first())
+        );
         anomaly.rows = Some(rows);
         Ok(())
     }

@@ -4,10 +4,10 @@ use jiff::civil::DateTime;
 use ringtail_metadata::Interval;
 
 use crate::{
-    response::AnomalyCause,
     grid::Grid,
     measure::Measure,
-    model::{PredictionBand, MetricKind, UnavailableReason},
+    model::{MetricKind, PredictionBand, UnavailableReason},
+    response::AnomalyCause,
 };
 
 /// The maximum length of untrusted text that is quoted in a message.
@@ -27,7 +27,8 @@ pub(crate) fn sanitize(text: &str) -> String {
 /// Replaces control and text direction characters with spaces.
 pub(crate) fn one_line(text: &str) -> String {
     let is_control = |character: char| {
-        character.is_control() || matches!(character, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+        character.is_control()
+            || matches!(character, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
     };
     text.replace(is_control, " ")
 }
@@ -129,7 +130,8 @@ pub(crate) fn versus_usual(measure: &Measure, cause: &AnomalyCause) -> String {
 /// Describes the best explanation, or states that there is none.
 pub(crate) fn cause(measure: &Measure, best: Option<&AnomalyCause>) -> String {
     let Some(cause) = best else {
-        return "No single source, page, country, device or browser explains the difference.".to_owned();
+        return "No single source, page, country, device or browser explains the difference."
+            .to_owned();
     };
     format!(
         "{} “{}” explains {:.0}% of the difference: {}.",
@@ -147,9 +149,7 @@ pub(crate) fn unavailable_reason(reason: UnavailableReason, grid: Grid) -> Strin
             buckets,
             buckets_min,
         } => {
-            format!(
-                "too little history: {buckets} of the required {buckets_min} completed {unit}s"
-            )
+            format!("too little history: {buckets} of the required {buckets_min} completed {unit}s")
         }
         UnavailableReason::TooSparse => {
             format!("most {unit}s have no value; use a wider interval or fewer filters")

@@ -6,33 +6,33 @@
 //!
 //! The crate deliberately knows nothing about HTTP routes, keys, cells or replicas.
 
+mod admission;
 mod alerting;
-mod response;
 mod digest;
+mod email;
 mod error;
 mod explain;
 mod forecaster;
+mod format;
 mod grid;
-mod email;
 mod mail;
 mod measure;
 pub mod model;
 mod notification;
-mod transport;
+mod response;
 mod schedule;
 mod sender;
-mod admission;
 mod source;
+mod transport;
 mod webhook;
-mod format;
 
-pub use response::Forecast;
+pub use email::{Email, EmailBlock, EmailFigure, EmailLine};
 pub use error::ForecastError;
-pub use forecaster::{Forecaster, ForecastRequest};
-pub use email::{EmailBlock, EmailFigure, Email, EmailLine};
+pub use forecaster::{ForecastRequest, Forecaster};
 pub use mail::{MailOptions, Mailer, SmtpSecurity};
 pub use notification::Notification;
-pub use transport::NotificationTransport;
+pub use response::Forecast;
 pub use sender::{NotificationSender, SenderOptions};
 pub use source::{ReportProvider, ReportSource};
-pub use webhook::{WebhookTargets, WebhookClient};
+pub use transport::NotificationTransport;
+pub use webhook::{WebhookClient, WebhookTargets};

@@ -12,7 +12,7 @@ use lettre::{
     },
 };
 
-use crate::{ForecastError, Email, transport::DeliveryError, format::one_line};
+use crate::{Email, ForecastError, format::one_line, transport::DeliveryError};
 
 /// The encryption of the connection to the SMTP server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -129,11 +129,14 @@ impl Mailer {
 
 /// Parses one bare address. Rejects the quoted forms, which can contain arbitrary text.
 pub(crate) fn parse_address(text: &str) -> Result<Address, ForecastError> {
-    let is_forbidden =
-        |character: char| character.is_whitespace() || character.is_control() || "\"<>[],;:".contains(character);
+    let is_forbidden = |character: char| {
+        character.is_whitespace() || character.is_control() || "\"<>[],;:".contains(character)
+    };
     let address = text.parse().ok().filter(|_| !text.contains(is_forbidden));
     address.ok_or_else(|| {
-        ForecastError::invalid(format!("{text:?} is not a valid email address such as name@example.org"))
+        ForecastError::invalid(format!(
+            "{text:?} is not a valid email address such as name@example.org"
+        ))
     })
 }
 

@@ -37,7 +37,8 @@ impl Measure {
     ) -> Result<Self, ForecastError> {
         let metric = match metric {
             "*" | "percentage" => {
-                let message = format!("metric {metric:?} cannot be forecast; use a metric such as visitors");
+                let message =
+                    format!("metric {metric:?} cannot be forecast; use a metric such as visitors");
                 return Err(ForecastError::invalid(message));
             }
             // The rate must be relative to the visitors of each bucket, not to those of the whole history.

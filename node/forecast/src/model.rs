@@ -141,7 +141,9 @@ pub fn fit(
         return Err(UnavailableReason::TooSparse);
     }
     let scale = Scale::for_series(series, kind);
-    let scaled = series.iter().map(|bucket| Some(scale.transform(bucket.value?)));
+    let scaled = series
+        .iter()
+        .map(|bucket| Some(scale.transform(bucket.value?)));
     let scaled: Vec<Option<f64>> = scaled.collect();
     // A change that lasts longer than four days becomes the new level.
     let cleaned = outliers::clean(&scaled, &seasons, 4 * per_day);
@@ -154,13 +156,18 @@ pub fn fit(
     let noise = Noise::from_errors(&errors);
     let deviation = noise.deviation_without(None);
     let degrees_of_freedom = (noise.count - cleaned.season as f64).max(4.0);
-    let [usual, anomaly_deviations] = [BAND_DEVIATIONS, ANOMALY_DEVIATIONS].map(|normal| student_quantile(normal, degrees_of_freedom));
+    let [usual, anomaly_deviations] = [BAND_DEVIATIONS, ANOMALY_DEVIATIONS]
+        .map(|normal| student_quantile(normal, degrees_of_freedom));
     let mut history = Vec::with_capacity(series.len());
     for (((bucket, expected), width), error) in
         series.iter().zip(&smooth.history).zip(&widths).zip(errors)
     {
         // Exclude the bucket's own error, which would widen the limits that it is tested against.
-        let limits = scale.band(*expected, noise.deviation_without(error) * width, anomaly_deviations);
+        let limits = scale.band(
+            *expected,
+            noise.deviation_without(error) * width,
+            anomaly_deviations,
+        );
         let band = scale.band(*expected, deviation * width, usual);
         history.push((band, direction(bucket, kind, limits)));
     }
@@ -238,7 +245,10 @@ fn student_quantile(normal: f64, degrees_of_freedom: f64) -> f64 {
 
 fn direction(bucket: &Observation, kind: MetricKind, limits: PredictionBand) -> Option<BandSide> {
     let value = bucket.value?;
-    let is_reliable = kind.is_sum() || bucket.visitors.is_none_or(|visitors| visitors >= RATE_VISITORS_MIN);
+    let is_reliable = kind.is_sum()
+        || bucket
+            .visitors
+            .is_none_or(|visitors| visitors >= RATE_VISITORS_MIN);
     match is_reliable {
         true if value < limits.lower => Some(BandSide::Drop),
         true if value > limits.upper => Some(BandSide::Spike),
@@ -246,7 +256,11 @@ fn direction(bucket: &Observation, kind: MetricKind, limits: PredictionBand) -> 
     }
 }
 
-fn accuracy(series: &[Observation], history: &[(PredictionBand, Option<BandSide>)], season: usize) -> ModelAccuracy {
+fn accuracy(
+    series: &[Observation],
+    history: &[(PredictionBand, Option<BandSide>)],
+    season: usize,
+) -> ModelAccuracy {
     let (mut model_error, mut naive, mut total) = (0.0, 0.0, f64::MIN_POSITIVE);
     for ((bucket, (band, _)), earlier) in series.iter().zip(history).skip(season).zip(series) {
         if let (Some(value), Some(earlier)) = (bucket.value, earlier.value) {

@@ -1,10 +1,10 @@
 //! The common interface of alerts and email reports, which are evaluated periodically and produce notices.
 
 use async_trait::async_trait;
-use ringtail_metadata::{Notice, Outbox, Notifier};
+use ringtail_metadata::{Notice, Notifier, Outbox};
 use serde_json::Value;
 
-use crate::{ForecastError, Forecaster, Email, ReportSource};
+use crate::{Email, ForecastError, Forecaster, ReportSource};
 
 /// A record that the [`NotificationSender`](crate::NotificationSender) evaluates and delivers.
 #[async_trait]

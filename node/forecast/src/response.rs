@@ -3,7 +3,7 @@
 use ringtail_metadata::Interval;
 use serde::{Deserialize, Serialize};
 
-use crate::model::{PredictionBand, BandSide, ModelAccuracy, UnavailableReason};
+use crate::model::{BandSide, ModelAccuracy, PredictionBand, UnavailableReason};
 
 /// The observed and expected values of a metric. Serializes to the JSON response.
 #[derive(Clone, Debug, Serialize)]

@@ -3,8 +3,8 @@
 //! Only the leader of the metadata group runs it, but that is only an optimization. The outbox prevents duplicate
 //! deliveries: each step replaces it in the log with a compare-and-swap.
 
-mod quota;
 mod deliveries;
+mod quota;
 mod round;
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
@@ -18,7 +18,9 @@ use tokio::{
 };
 
 use self::{quota::SendQuota, round::RecordRound};
-use crate::{ForecastError, Forecaster, Notification, NotificationTransport, ReportProvider, ReportSource};
+use crate::{
+    ForecastError, Forecaster, Notification, NotificationTransport, ReportProvider, ReportSource,
+};
 
 /// The maximum number of sites processed concurrently. Most of them are waiting for a recipient.
 const SITES_MAX: usize = 64;

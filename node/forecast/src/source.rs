@@ -72,7 +72,10 @@ impl ReportSource {
     }
 
     /// Adds the site to a query and runs it.
-    pub(crate) async fn run_query(&self, mut query: Value) -> Result<ReportResponse, ForecastError> {
+    pub(crate) async fn run_query(
+        &self,
+        mut query: Value,
+    ) -> Result<ReportResponse, ForecastError> {
         if let Some(fields) = query.as_object_mut() {
             fields.insert("site_id".to_owned(), json!(self.site.domain.to_string()));
         }

@@ -2,16 +2,17 @@
 
 use std::{fmt::Display, time::Duration};
 
-use ringtail_metadata::{Notice, Stored, Notifier};
+use ringtail_metadata::{Notice, Notifier, Stored};
 use ringtail_proto::ErrorKind;
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use crate::{ForecastError, Email, Mailer, WebhookClient, mail::parse_address, format};
+use crate::{Email, ForecastError, Mailer, WebhookClient, format, mail::parse_address};
 
 /// The time limit for one delivery attempt.
 pub(crate) const ATTEMPT_MAX: Duration = Duration::from_secs(15);
-const NO_MAIL: &str = "email is not configured on this node; the operator must set smtp_server and mail_from";
+const NO_MAIL: &str =
+    "email is not configured on this node; the operator must set smtp_server and mail_from";
 
 /// The channels through which a node delivers notices.
 pub struct NotificationTransport {
@@ -67,7 +68,12 @@ impl NotificationTransport {
         }
     }
 
-    pub(crate) async fn send_email(&self, email: &Email, to: &str, id: &str) -> Result<(), DeliveryError> {
+    pub(crate) async fn send_email(
+        &self,
+        email: &Email,
+        to: &str,
+        id: &str,
+    ) -> Result<(), DeliveryError> {
         let mailer = self
             .mailer
             .as_ref()
@@ -113,11 +119,15 @@ impl NotificationTransport {
     }
 }
 
-async fn with_attempt_timeout(attempt: impl Future<Output = Result<(), DeliveryError>>) -> Result<(), DeliveryError> {
+async fn with_attempt_timeout(
+    attempt: impl Future<Output = Result<(), DeliveryError>>,
+) -> Result<(), DeliveryError> {
     let timed_out = |_elapsed| {
         Err(DeliveryError::temporary(format!(
             "no response within {ATTEMPT_MAX:?}"
         )))
     };
-    timeout(ATTEMPT_MAX, attempt).await.unwrap_or_else(timed_out)
+    timeout(ATTEMPT_MAX, attempt)
+        .await
+        .unwrap_or_else(timed_out)
 }

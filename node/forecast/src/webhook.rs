@@ -46,9 +46,7 @@ impl WebhookTargets {
             .ok()
             .filter(|url| matches!(url.scheme(), "http" | "https"));
         let url = url.ok_or_else(|| {
-            ForecastError::invalid(
-                "webhook must be a URL that starts with https:// or http://",
-            )
+            ForecastError::invalid("webhook must be a URL that starts with https:// or http://")
         })?;
         // The URL parser has already normalized all spellings of an IP address.
         let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
@@ -106,19 +104,22 @@ impl WebhookClient {
         let url = self.check(address).map_err(DeliveryError::permanent)?;
         let client = self.client.get_or_init(|| self.new_client()).clone()?;
         let response = client.post(url).json(body).send().await;
-        let response = response.map_err(|error| DeliveryError::temporary(root_cause(&error.without_url())))?;
+        let response =
+            response.map_err(|error| DeliveryError::temporary(root_cause(&error.without_url())))?;
         match response.status() {
             status if status.is_success() => Ok(()),
             status if status.is_redirection() => Err(DeliveryError::permanent(format!(
                 "the webhook responded with {status}; redirects are not followed"
             ))),
-            status @ (StatusCode::REQUEST_TIMEOUT | StatusCode::TOO_MANY_REQUESTS) => {
-                Err(DeliveryError::temporary(format!("the webhook responded with {status}")))
-            }
-            status if status.is_client_error() => {
-                Err(DeliveryError::permanent(format!("the webhook responded with {status}")))
-            }
-            status => Err(DeliveryError::temporary(format!("the webhook responded with {status}"))),
+            status @ (StatusCode::REQUEST_TIMEOUT | StatusCode::TOO_MANY_REQUESTS) => Err(
+                DeliveryError::temporary(format!("the webhook responded with {status}")),
+            ),
+            status if status.is_client_error() => Err(DeliveryError::permanent(format!(
+                "the webhook responded with {status}"
+            ))),
+            status => Err(DeliveryError::temporary(format!(
+                "the webhook responded with {status}"
+            ))),
         }
     }
 }

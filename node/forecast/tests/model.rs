@@ -4,7 +4,9 @@
 
 use rand::{Rng as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
-use ringtail_forecast::model::{BandSide, ModelFit, MetricKind, UnavailableReason, Observation, fit};
+use ringtail_forecast::model::{
+    BandSide, MetricKind, ModelFit, Observation, UnavailableReason, fit,
+};
 
 const WEEK: [f64; 7] = [1.1, 1.15, 1.1, 1.05, 1.0, 0.7, 0.9];
 
@@ -36,7 +38,12 @@ fn hours(seed: u64, mean: f64, length: usize) -> Vec<f64> {
     )
 }
 
-fn try_fit(values: &[f64], kind: MetricKind, per_day: usize, horizon: usize) -> Result<ModelFit, UnavailableReason> {
+fn try_fit(
+    values: &[f64],
+    kind: MetricKind,
+    per_day: usize,
+    horizon: usize,
+) -> Result<ModelFit, UnavailableReason> {
     let observe = |value: &f64| Observation {
         value: Some(*value),
         visitors: Some(100.0),
@@ -110,7 +117,10 @@ fn spike_and_drop_are_anomalies_and_do_not_distort_the_forecast() {
     let baseline = try_fit(&values, MetricKind::Count, 1, 7).unwrap();
     (values[40], values[69]) = (values[40] * 20.0, values[69] * 0.6);
     let fit = try_fit(&values, MetricKind::Count, 1, 7).unwrap();
-    assert_eq!(anomalies(&fit), [(40, BandSide::Spike), (69, BandSide::Drop)]);
+    assert_eq!(
+        anomalies(&fit),
+        [(40, BandSide::Spike), (69, BandSide::Drop)]
+    );
     assert_eq!(fit.season, 7);
     for (baseline, band) in baseline.future.iter().zip(&fit.future) {
         assert!(
@@ -168,7 +178,10 @@ fn insufficient_data_is_reported() {
         buckets: 13,
         buckets_min: 14,
     };
-    assert_eq!(try_fit(&young, MetricKind::Count, 1, 7).unwrap_err(), reason);
+    assert_eq!(
+        try_fit(&young, MetricKind::Count, 1, 7).unwrap_err(),
+        reason
+    );
     let rare_sales = [80.0, 0.0, 0.0].repeat(20);
     assert_eq!(
         try_fit(&rare_sales, MetricKind::Amount, 1, 7).unwrap_err(),
@@ -185,7 +198,10 @@ fn bands_are_valid_for_degenerate_series() {
         (WEEK.repeat(4), MetricKind::Mean),
         ([vec![1.0], vec![0.0; 40]].concat(), MetricKind::Count),
         ([50.0, -20.0, 35.0].repeat(9), MetricKind::Amount),
-        ((0..40).map(|day| 2_f64.powi(day)).collect(), MetricKind::Amount),
+        (
+            (0..40).map(|day| 2_f64.powi(day)).collect(),
+            MetricKind::Amount,
+        ),
     ];
     for (values, kind) in cases {
         let fit = try_fit(&values, kind, 1, 35).unwrap();
@@ -197,11 +213,17 @@ fn bands_are_valid_for_degenerate_series() {
             } else {
                 f64::MAX
             };
-            assert!(is_ordered && band.upper <= upper_limit, "{values:?}: {band:?}");
+            assert!(
+                is_ordered && band.upper <= upper_limit,
+                "{values:?}: {band:?}"
+            );
             assert!(band.lower >= 0.0 || values.iter().any(|value| *value < 0.0));
         }
         if values.iter().all(|value| *value == values[0]) {
-            assert_eq!((anomalies(&fit), fit.future[34].expected), (Vec::new(), values[0]));
+            assert_eq!(
+                (anomalies(&fit), fit.future[34].expected),
+                (Vec::new(), values[0])
+            );
         }
     }
 }

@@ -116,7 +116,8 @@ impl TrustedProxies {
         let mut hops = hops(forwarded_for);
         let client = self.skip_trusted(peer, &mut hops);
         let is_untrusted_proxy = hops.next().is_some_and(|next_hop| {
-            !self.trusts(client) && (!is_public(client) || parse_hop(next_hop).is_some_and(is_public))
+            !self.trusts(client)
+                && (!is_public(client) || parse_hop(next_hop).is_some_and(is_public))
         });
         (client, is_untrusted_proxy)
     }
@@ -187,7 +188,11 @@ mod tests {
     fn the_client_is_the_rightmost_address_that_is_not_trusted() {
         let check = |trusted: &[&str], peer: &str, header: Option<&str>, expected: &str| {
             let client = proxies(trusted).client_address(peer.parse().unwrap(), header);
-            assert_eq!(client.to_string(), expected, "{trusted:?} {peer} {header:?}");
+            assert_eq!(
+                client.to_string(),
+                expected,
+                "{trusted:?} {peer} {header:?}"
+            );
         };
         check(&[], "198.51.100.7", None, "198.51.100.7");
         // No proxy is trusted by default, so the header is ignored.

@@ -15,8 +15,8 @@ mod extra;
 mod regexes;
 mod robots;
 
-use robots::Robots;
 pub(crate) use robots::AgentKind;
+use robots::Robots;
 
 /// The maximum number of bytes stored of a user agent. Real ones are shorter.
 const USER_AGENT_BYTES_MAX: usize = 512;

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use ringtail_proto::{DropReason, Durability, Event, Verdict};
 
 use crate::{
-    responses::{DroppedEvent, EventsResponse, EventError, EventIgnoredFields},
     error::CollectError,
     ignored_fields::IgnoredFields,
+    responses::{DroppedEvent, EventError, EventIgnoredFields, EventsResponse},
     sink::{EventSink, SinkSubmission},
     site_rules::SiteRules,
 };
@@ -53,12 +53,17 @@ impl EnrichedBatch {
         }
     }
 
-    pub(crate) fn add(&mut self, position: u32, result: Result<(Event, IgnoredFields), EventError>) {
+    pub(crate) fn add(
+        &mut self,
+        position: u32,
+        result: Result<(Event, IgnoredFields), EventError>,
+    ) {
         match result {
             Ok((event, ignored_fields)) => {
                 if !ignored_fields.is_empty() {
                     let parts = ignored_fields.names().collect();
-                    self.ignored_fields.push(EventIgnoredFields { position, parts });
+                    self.ignored_fields
+                        .push(EventIgnoredFields { position, parts });
                 }
                 self.sent.push(SubmittedEvent {
                     position,

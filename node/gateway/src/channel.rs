@@ -152,17 +152,20 @@ mod tests {
 
     #[test]
     fn first_matching_rule_wins() {
-        let check =
-            |source: &str, kind: Option<SourceKind>, medium: &str, campaign: &str, expected: &str| {
-                let input = ChannelInput {
-                    source,
-                    kind,
-                    medium,
-                    campaign,
-                    has_referrer: false,
-                };
-                assert_eq!(channel(input), expected, "{input:?}");
+        let check = |source: &str,
+                     kind: Option<SourceKind>,
+                     medium: &str,
+                     campaign: &str,
+                     expected: &str| {
+            let input = ChannelInput {
+                source,
+                kind,
+                medium,
+                campaign,
+                has_referrer: false,
             };
+            assert_eq!(channel(input), expected, "{input:?}");
+        };
         check("", None, "", "", "Direct");
         check("(direct)", None, "(none)", "", "Direct");
         check(

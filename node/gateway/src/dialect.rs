@@ -8,7 +8,7 @@ use serde_json::json;
 use crate::{
     CollectError, Gateway, GatewaySettings, body,
     counters::events_counter,
-    http::{request_context, preflight, read_body, error_response},
+    http::{error_response, preflight, read_body, request_context},
     intake::{Deliverable, Intake},
 };
 

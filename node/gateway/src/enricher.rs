@@ -9,16 +9,16 @@ use ringtail_runtime::Clock;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::{
-    GatewaySettings, Hit, Salts, SiteRules, SiteLookup,
+    GatewaySettings, Hit, Salts, SiteLookup, SiteRules,
     agents::{Agent, Agents},
     counters::Counters,
     countries::Countries,
     event_ids::EventIds,
-    worker_cache::{CachedPage, WorkerCache, WorkerCachePool},
     page::Page,
     recent_drops::RecentDrops,
     salts::{Secret, random},
     sources::Sources,
+    worker_cache::{CachedPage, WorkerCache, WorkerCachePool},
 };
 
 /// The data that enrichment needs, shared by all workers.
@@ -171,7 +171,11 @@ impl StepContext<'_, '_> {
             IpAddr::V4(address) => xxh3_64_with_seed(&address.octets(), self.enricher.seed),
             IpAddr::V6(address) => xxh3_64_with_seed(&address.octets(), self.enricher.seed),
         };
-        if let Some((_, place)) = self.cache.places.get(hash, |(cached, _)| *cached == address) {
+        if let Some((_, place)) = self
+            .cache
+            .places
+            .get(hash, |(cached, _)| *cached == address)
+        {
             return place.clone();
         }
         let place = self.enricher.countries.place(address);
@@ -187,7 +191,10 @@ impl StepContext<'_, '_> {
         let mut properties = Vec::with_capacity(self.hit.properties.len());
         for (key, value) in &self.hit.properties {
             let value: Cow<'_, str> = crate::privacy::mask_emails(value);
-            properties.push((self.cache.intern(seed, key), self.cache.intern(seed, &value)));
+            properties.push((
+                self.cache.intern(seed, key),
+                self.cache.intern(seed, &value),
+            ));
         }
         let hit = self.hit;
         let acquisition = match self.builder.acquisition.take() {

@@ -8,17 +8,15 @@ use ringtail_runtime::Clock;
 use tokio::sync::watch;
 
 use crate::{
-    responses::EventError,
     batch::EnrichedBatch,
-    enricher::{Enricher, EnrichMode},
-    request_context::RequestContext,
+    enricher::{EnrichMode, Enricher},
     error::CollectError,
     hit::Hit,
     ignored_fields::IgnoredFields,
-    worker_cache::WorkerCache,
-    untrusted_proxies::UntrustedProxies,
     pipeline,
     rate::AddressBuckets,
+    request_context::RequestContext,
+    responses::EventError,
     salts::{Salts, SaltsError},
     sender::BatchSender,
     settings::GatewaySettings,
@@ -26,6 +24,8 @@ use crate::{
     site_rules::SiteRules,
     sites::{KeyGrant, SiteLookup},
     steps::limits::explain,
+    untrusted_proxies::UntrustedProxies,
+    worker_cache::WorkerCache,
 };
 
 /// Collects and enriches events and submits them to the [`EventSink`].
@@ -214,9 +214,7 @@ impl Gateway {
         };
         let (scheme, secret) = authorization.trim().split_once(' ').unwrap_or_default();
         if !scheme.eq_ignore_ascii_case("bearer") {
-            return Err(unauthenticated(
-                "the authorization must be a bearer token",
-            ));
+            return Err(unauthenticated("the authorization must be a bearer token"));
         }
         let now = self.enricher.clock.now();
         let grant = self.enricher.sites.key(secret.trim(), now);
@@ -224,7 +222,11 @@ impl Gateway {
     }
 
     /// Returns the client's address, and the visitor's address if a client with a key supplied one.
-    fn resolve_addresses(&self, context: &RequestContext<'_>, is_trusted: bool) -> (IpAddr, Option<IpAddr>) {
+    fn resolve_addresses(
+        &self,
+        context: &RequestContext<'_>,
+        is_trusted: bool,
+    ) -> (IpAddr, Option<IpAddr>) {
         let proxies = &self.settings().trusted_proxies;
         let (peer, list) = (context.peer, context.forwarded_for.as_deref());
         let (client, is_untrusted_proxy) = proxies.client(peer, list);
@@ -253,7 +255,12 @@ impl Gateway {
         taken.map_err(|retry_after_ms| self.rate_limited("site", events, retry_after_ms))
     }
 
-    fn rate_limited(&self, scope: &'static str, events: usize, retry_after_ms: u32) -> CollectError {
+    fn rate_limited(
+        &self,
+        scope: &'static str,
+        events: usize,
+        retry_after_ms: u32,
+    ) -> CollectError {
         self.count_dropped(DropReason::RateLimited, events);
         CollectError::RateLimited {
             scope,

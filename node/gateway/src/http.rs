@@ -16,12 +16,12 @@ use futures::StreamExt;
 use serde_json::Value;
 
 use crate::{
-    responses::PlausibleResponse,
     body::Encoding,
-    request_context::{RequestContext, forwarded_for, header_text, joined},
     error::CollectError,
     gateway::Gateway,
     hit::PrivacySignals,
+    request_context::{RequestContext, forwarded_for, header_text, joined},
+    responses::PlausibleResponse,
 };
 
 /// How long a browser may cache a preflight response: one day.

@@ -83,7 +83,11 @@ impl IgnoredFields {
     }
 
     /// Returns the parsed value, or records the field as ignored and returns the default.
-    pub(crate) fn value_or_ignore<T: Default>(&mut self, field: OptionalField, parsed: Result<T, InvalidValue>) -> T {
+    pub(crate) fn value_or_ignore<T: Default>(
+        &mut self,
+        field: OptionalField,
+        parsed: Result<T, InvalidValue>,
+    ) -> T {
         parsed.unwrap_or_else(|InvalidValue| {
             self.add(field);
             T::default()
@@ -91,7 +95,11 @@ impl IgnoredFields {
     }
 
     /// Returns a partially parsed value, and records the field as ignored if it is incomplete.
-    pub(crate) fn partial_value<T>(&mut self, field: OptionalField, (parsed, is_complete): (T, bool)) -> T {
+    pub(crate) fn partial_value<T>(
+        &mut self,
+        field: OptionalField,
+        (parsed, is_complete): (T, bool),
+    ) -> T {
         if !is_complete {
             self.add(field);
         }

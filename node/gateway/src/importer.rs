@@ -5,18 +5,18 @@ mod repeat_counter;
 
 use std::{borrow::Cow, collections::BTreeMap, net::IpAddr, sync::Arc};
 
-use ringtail_access_log::{Line, LogReader, LogPattern, ParseError};
+use ringtail_access_log::{Line, LogPattern, LogReader, ParseError};
 use ringtail_proto::{DropReason, Event, EventFlags, UnixMillis};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
 use self::{keys::ImportKeys, repeat_counter::RepeatCounter};
 use crate::{
     Hit, SaltsError, SiteRules,
-    enricher::{Enricher, EnrichMode},
+    enricher::{EnrichMode, Enricher},
     event_ids::log_line_id,
     gateway::Gateway,
-    worker_cache::WorkerCache,
     pipeline,
+    worker_cache::WorkerCache,
 };
 
 /// The maximum number of other hosts that are reported by name. The rest are only counted.

@@ -3,9 +3,9 @@
 use metrics::Counter;
 
 use crate::{
-    CollectError, RequestContext, EventSink, Gateway, Hit,
-    responses::{EventsResponse, EventError, PlausibleResponse},
+    CollectError, EventSink, Gateway, Hit, RequestContext,
     batch::EnrichedBatch,
+    responses::{EventError, EventsResponse, PlausibleResponse},
     sender::BatchSender,
     steps::limits::explain,
 };

@@ -93,7 +93,13 @@ impl Page {
         is_hash_routed: bool,
     ) -> Result<Self, DropReason> {
         if let Some(plain) = PlainUrl::split(url) {
-            return Ok(Self::from_parts(plain.host, plain.path, plain.query, None, rules));
+            return Ok(Self::from_parts(
+                plain.host,
+                plain.path,
+                plain.query,
+                None,
+                rules,
+            ));
         }
         let url = match Url::parse(url) {
             Err(ParseError::RelativeUrlWithoutBase) if !url.trim().is_empty() => {
@@ -109,7 +115,13 @@ impl Page {
         };
         let fragment = url.fragment().filter(|_| is_hash_routed);
         let query = url.query().unwrap_or_default();
-        Ok(Self::from_parts(&hostname, url.path(), query, fragment, rules))
+        Ok(Self::from_parts(
+            &hostname,
+            url.path(),
+            query,
+            fragment,
+            rules,
+        ))
     }
 
     fn from_parts(

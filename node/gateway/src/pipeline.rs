@@ -6,9 +6,9 @@ use ringtail_proto::{DropReason, Event, UnixMillis};
 
 use crate::{
     Hit, SiteRules,
-    enricher::{EventBuilder, Enricher, EnrichMode, StepContext},
-    worker_cache::WorkerCache,
+    enricher::{EnrichMode, Enricher, EventBuilder, StepContext},
     steps,
+    worker_cache::WorkerCache,
 };
 
 /// One step, which inspects the hit and either adds to the event or returns a drop reason.

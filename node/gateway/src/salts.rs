@@ -101,7 +101,9 @@ pub enum SaltsError {
         line: usize,
     },
     /// Too many sites have imports.
-    #[error("the limit of {IMPORTS_MAX} import keys is reached; the oldest keys expire in a few weeks")]
+    #[error(
+        "the limit of {IMPORTS_MAX} import keys is reached; the oldest keys expire in a few weeks"
+    )]
     TooManyImports,
     /// The name of an import key is invalid.
     #[error("an import name must have 1 to 300 bytes and no whitespace")]
@@ -121,7 +123,9 @@ impl Salts {
             Err(source) => return Err(file_error(path, source)),
         };
         // Remove keys without an expiry, which earlier versions stored until an import was finished.
-        secrets.imports.retain(|(name, _)| period_of(name).is_some());
+        secrets
+            .imports
+            .retain(|(name, _)| period_of(name).is_some());
         let salts = Self {
             path: path.to_owned(),
             clock,
@@ -138,7 +142,8 @@ impl Salts {
     ///
     /// Fails if the text is not the output of [`Self::export`], or if the file cannot be written.
     pub fn initialize_from(path: &Path, exported: &str) -> Result<(), SaltsError> {
-        let secrets = format::read(exported).map_err(|error| error.at(Path::new("another node")))?;
+        let secrets =
+            format::read(exported).map_err(|error| error.at(Path::new("another node")))?;
         write(path, &secrets)
     }
 

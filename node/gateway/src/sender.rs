@@ -2,7 +2,7 @@
 
 use std::{borrow::Cow, net::IpAddr};
 
-use crate::{address::parse_hop, responses::EventError, request_context::RequestContext, hit::Hit};
+use crate::{address::parse_hop, hit::Hit, request_context::RequestContext, responses::EventError};
 
 /// The sender of a batch: a browser, or a server that is trusted because it has a write key.
 #[derive(Clone, Copy)]
@@ -25,7 +25,11 @@ impl<'a> BatchSender<'a> {
     /// Sets the visitor fields of a hit.
     ///
     /// If a server supplies a visitor id, the server's own address and user agent are not used.
-    pub(crate) fn attribute(&self, hit: &mut Hit<'a>, claims: VisitorClaims<'a, '_>) -> Result<(), EventError> {
+    pub(crate) fn attribute(
+        &self,
+        hit: &mut Hit<'a>,
+        claims: VisitorClaims<'a, '_>,
+    ) -> Result<(), EventError> {
         if !self.is_trusted {
             hit.address = Some(self.address);
             hit.user_agent = self.context.user_agent.clone();
@@ -37,7 +41,10 @@ impl<'a> BatchSender<'a> {
         hit.address = match claims.ip {
             "" if has_visitor_id => self.supplied_address,
             "" => Some(self.supplied_address.unwrap_or(self.address)),
-            ip => Some(parse_hop(ip).ok_or_else(|| EventError::malformed("ip", "must be an IP address"))?),
+            ip => Some(
+                parse_hop(ip)
+                    .ok_or_else(|| EventError::malformed("ip", "must be an IP address"))?,
+            ),
         };
         hit.user_agent = match claims.user_agent.is_empty() && !has_visitor_id {
             true => self.context.user_agent.clone(),

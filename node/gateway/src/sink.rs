@@ -11,8 +11,11 @@ pub trait EventSink: Send + Sync + 'static {
     /// # Errors
     ///
     /// Returns a [`SinkError`] if there is no capacity or no leader.
-    async fn submit(&self, site: SiteId, events: Vec<Event>)
-    -> Result<Box<dyn SinkSubmission>, SinkError>;
+    async fn submit(
+        &self,
+        site: SiteId,
+        events: Vec<Event>,
+    ) -> Result<Box<dyn SinkSubmission>, SinkError>;
 }
 
 /// A handle to submitted events.

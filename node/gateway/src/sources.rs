@@ -252,7 +252,9 @@ mod tests {
         let sources = Sources::new();
         let check = |name: &str, expected: Option<(&str, SourceKind)>| {
             assert_eq!(
-                sources.by_name(name).map(|source| (source.name, source.kind)),
+                sources
+                    .by_name(name)
+                    .map(|source| (source.name, source.kind)),
                 expected,
                 "{name}"
             );

@@ -22,8 +22,11 @@ impl Spammers {
         }
         let list: List =
             serde_json::from_str(SPAMMERS).expect("the list of spammers is compiled in and tested");
-        let mut hosts: HashSet<String> =
-            list.spam_referrers.iter().map(|host| to_ascii_host(host)).collect();
+        let mut hosts: HashSet<String> = list
+            .spam_referrers
+            .iter()
+            .map(|host| to_ascii_host(host))
+            .collect();
         for line in EXTRA_SPAMMERS.lines() {
             match line.strip_prefix('-') {
                 Some(host) => drop(hosts.remove(host)),
@@ -58,7 +61,8 @@ mod tests {
     #[test]
     fn spam_hosts_and_their_subdomains_are_recognised() {
         let spammers = Spammers::load();
-        let check = |host: &str, expected: bool| assert_eq!(spammers.contains(host), expected, "{host}");
+        let check =
+            |host: &str, expected: bool| assert_eq!(spammers.contains(host), expected, "{host}");
         check("semalt.com", true);
         check("www.semalt.com", true);
         check("semalt.semalt.com", true);

@@ -4,8 +4,8 @@ use std::{ops::ControlFlow, sync::Arc};
 
 use bytes::Bytes;
 use ringtail_analytics::{
-    Cell, CellTable, DAY_MS, Dimension, DimensionRollup, HourRollup, ROLLUP_VALUES_MAX, RollupDecodeError,
-    Precision, StateError, Zone, fold_row,
+    Cell, CellTable, DAY_MS, Dimension, DimensionRollup, HourRollup, Precision, ROLLUP_VALUES_MAX,
+    RollupDecodeError, StateError, Zone, fold_row,
 };
 use ringtail_proto::{HourStart, RowReader, SiteId, SiteRow, UnixMillis};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
@@ -50,7 +50,10 @@ impl CellReader<'_> {
         }
         let part = self.source.fold_until(last, to, dimension, self.rows)?;
         let precision = CellTable::precision_of(dimension);
-        Ok(Arc::new(CellTable::merge_all(precision, [&*full_hours, &part])))
+        Ok(Arc::new(CellTable::merge_all(
+            precision,
+            [&*full_hours, &part],
+        )))
     }
 
     /// Returns the site total over `from..to`.
@@ -235,7 +238,10 @@ impl CellReader<'_> {
     ) -> Result<bool, QueryError> {
         let rollup_row = row(dimension);
         if let Some(value) = self.rows.get(rollup_row)? {
-            parts.push(SpanPart::Rollup { row: rollup_row, value });
+            parts.push(SpanPart::Rollup {
+                row: rollup_row,
+                value,
+            });
             return Ok(true);
         }
         // Every period with rollups has one for the total.
@@ -250,14 +256,19 @@ impl CellReader<'_> {
         parts: &mut Vec<SpanPart>,
     ) -> Result<(), QueryError> {
         let mut rollups = Vec::new();
-        let (first, last) = (SiteRow::HourRollup(from), SiteRow::HourRollup(HourStart(to.0 - 1)));
+        let (first, last) = (
+            SiteRow::HourRollup(from),
+            SiteRow::HourRollup(HourStart(to.0 - 1)),
+        );
         self.rows.range(first, last, &mut |row, value| {
             rollups.push((row, value));
             ControlFlow::Continue(())
         })?;
         for (row, value) in rollups {
             let row = match row {
-                SiteRow::HourRollup(hour) if !HourRollup::covers(&value, dimension) => SiteRow::Rows(hour),
+                SiteRow::HourRollup(hour) if !HourRollup::covers(&value, dimension) => {
+                    SiteRow::Rows(hour)
+                }
                 row => row,
             };
             parts.push(SpanPart::Rollup { row, value });
@@ -270,7 +281,9 @@ impl CellReader<'_> {
         for part in parts {
             tables.push(match part {
                 SpanPart::Rollup { row, value } => self.decode(*row, value, dimension)?,
-                SpanPart::PendingRollup(parts) => Arc::new(self.merge(parts, dimension)?.truncate(ROLLUP_VALUES_MAX)),
+                SpanPart::PendingRollup(parts) => {
+                    Arc::new(self.merge(parts, dimension)?.truncate(ROLLUP_VALUES_MAX))
+                }
             });
         }
         let precision = CellTable::precision_of(dimension);
@@ -315,7 +328,11 @@ fn total_of(table: &CellTable) -> Cell {
     total.unwrap_or_else(|| Cell::new(Precision::Total))
 }
 
-fn decode_rollup(row: SiteRow, value: &[u8], dimension: Dimension) -> Result<CellTable, RollupDecodeError> {
+fn decode_rollup(
+    row: SiteRow,
+    value: &[u8],
+    dimension: Dimension,
+) -> Result<CellTable, RollupDecodeError> {
     if matches!(row, SiteRow::HourRollup(..)) {
         let table = HourRollup::decode_dimension(value, dimension)?;
         return Ok(table.unwrap_or_else(|| CellTable::new(dimension)));

@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::{
     error::{QueryError, invalid},
     metric::{Metric, MetricValue},
-    period::{MINUTE_MS, PeriodContext, Period, TimeRange, parse_date, shifted, minute_start},
+    period::{MINUTE_MS, Period, PeriodContext, TimeRange, minute_start, parse_date, shifted},
 };
 
 /// Returns the comparison range. If the queried range includes the present, the comparison range ends at the
@@ -19,7 +19,9 @@ pub(crate) fn comparison_range(
     now: &PeriodContext<'_>,
 ) -> Result<TimeRange, QueryError> {
     if range.is_realtime || period == Period::All {
-        return invalid("include.compare cannot be used with the date ranges realtime, realtime_30m and all");
+        return invalid(
+            "include.compare cannot be used with the date ranges realtime, realtime_30m and all",
+        );
     }
     match compare {
         Value::String(name) if name == "previous_period" => previous_period(period, range, now),
@@ -44,7 +46,11 @@ pub(crate) fn comparison_range(
 
 /// Returns the immediately preceding range of the same length. The current month or year is compared with the same days
 /// of the previous one.
-fn previous_period(period: Period, range: &TimeRange, now: &PeriodContext<'_>) -> Result<TimeRange, QueryError> {
+fn previous_period(
+    period: Period,
+    range: &TimeRange,
+    now: &PeriodContext<'_>,
+) -> Result<TimeRange, QueryError> {
     let Some((first, last)) = range.dates else {
         let length = range.end.0 - range.start.0;
         let before = TimeRange::from_instants(UnixMillis(range.start.0 - length), range.start);
@@ -62,7 +68,11 @@ fn previous_period(period: Period, range: &TimeRange, now: &PeriodContext<'_>) -
 }
 
 /// Returns the range for explicit dates. If it has as many days as `range`, it is truncated like a previous period.
-fn explicit_range(range: &TimeRange, explicit: (Date, Date), now: &PeriodContext<'_>) -> Result<TimeRange, QueryError> {
+fn explicit_range(
+    range: &TimeRange,
+    explicit: (Date, Date),
+    now: &PeriodContext<'_>,
+) -> Result<TimeRange, QueryError> {
     match range.dates {
         Some((first, last)) if day_count(first, last) == day_count(explicit.0, explicit.1) => {
             let distance = (explicit.0 - first).get_days().days();

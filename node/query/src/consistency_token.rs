@@ -81,7 +81,8 @@ impl ConsistencyToken {
 
 impl fmt::Display for ConsistencyToken {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (site, index, complete) = (self.site.0, self.position.index.0, self.position.complete.0);
+        let (site, index, complete) =
+            (self.site.0, self.position.index.0, self.position.complete.0);
         let (now, switches) = (self.now.0, self.switches);
         write!(
             formatter,
@@ -96,7 +97,9 @@ impl FromStr for ConsistencyToken {
     fn from_str(token: &str) -> Result<Self, QueryError> {
         let fields: Vec<&str> = token.splitn(7, '.').collect();
         let (site, index, complete, now, switches) = match *fields.as_slice() {
-            [FORMAT_VERSION, site, index, complete, now, switches] => (site, index, complete, now, switches),
+            [FORMAT_VERSION, site, index, complete, now, switches] => {
+                (site, index, complete, now, switches)
+            }
             [FORMAT_VERSION_WITHOUT_SWITCHES, site, index, complete, now] => {
                 (site, index, complete, now, "0")
             }
@@ -117,8 +120,7 @@ impl FromStr for ConsistencyToken {
 }
 
 fn invalid_token() -> QueryError {
-    let message =
-        "invalid session; send meta.session from a response unchanged, or omit it";
+    let message = "invalid session; send meta.session from a response unchanged, or omit it";
     QueryError::Invalid(message.to_owned())
 }
 
@@ -167,7 +169,10 @@ mod tests {
             "1.4d.9.a.1",
             "1.4d.11111111111111111.9.1",
         ] {
-            assert!(ConsistencyToken::parse(invalid, SiteId(77)).is_err(), "{invalid:?}");
+            assert!(
+                ConsistencyToken::parse(invalid, SiteId(77)).is_err(),
+                "{invalid:?}"
+            );
         }
     }
 

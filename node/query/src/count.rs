@@ -9,7 +9,7 @@ use crate::{
     cells::CellReader,
     count_visits::{ScanOutcome, VisitCounter},
     error::QueryError,
-    metric::{MetricValue, MetricInputs, Denominators, VisitorCount},
+    metric::{Denominators, MetricInputs, MetricValue, VisitorCount},
     plan::{Grain, QueryPlan, Span},
     source::{GoalInfo, SiteSource},
 };
@@ -66,7 +66,10 @@ impl SpanResult {
         cells: &CellReader<'_>,
         visits: &VisitCounter<'_>,
     ) -> Result<Self, QueryError> {
-        let is_imprecise = plan.metrics.iter().any(|metric| metric.is_imprecise_in_sums());
+        let is_imprecise = plan
+            .metrics
+            .iter()
+            .any(|metric| metric.is_imprecise_in_sums());
         let grain = match &span.grain {
             Ok(grain) if !plan.prefers_visits() && !is_imprecise => *grain,
             grain => {
@@ -150,7 +153,9 @@ impl SpanResult {
             bucket,
             labels: labeler.labels(&values),
             values,
-            metrics: metrics.map(|metric| metric.compute(inputs, denominators)).collect(),
+            metrics: metrics
+                .map(|metric| metric.compute(inputs, denominators))
+                .collect(),
         });
         Ok(())
     }

@@ -10,10 +10,10 @@ use ringtail_proto::{Text, UnixMillis};
 use crate::{
     buckets::Bucket,
     cells::CellReader,
-    count::{SpanResult, Labeler, RowValue},
+    count::{Labeler, RowValue, SpanResult},
     error::{QueryError, invalid},
     filter::SingleValueFilter,
-    metric::{MetricInputs, Denominators, VisitorCount},
+    metric::{Denominators, MetricInputs, VisitorCount},
     plan::{Grain, QueryPlan, Span},
 };
 
@@ -211,7 +211,9 @@ impl SumCounter<'_> {
         if self.grain == Grain::Hours {
             return self.cells.total(start, end);
         }
-        let first = self.minutes.partition_point(|(minute_start, _)| *minute_start < start);
+        let first = self
+            .minutes
+            .partition_point(|(minute_start, _)| *minute_start < start);
         let within = self.minutes.iter().skip(first);
         let mut total = Cell::new(Precision::Total);
         for (_, minute) in within.take_while(|(minute_start, _)| *minute_start < end) {

@@ -4,20 +4,20 @@
 use std::{collections::HashMap, ops::Range, sync::Arc};
 
 use ringtail_analytics::{
-    Field, Filter, Measure, SEGMENT_HITS_MAX, Precision, ScanQuery, Scan, ScanError, ScanLimits,
-    ScanResult, SiteVisits, ScanRow,
+    Field, Filter, Measure, Precision, SEGMENT_HITS_MAX, Scan, ScanError, ScanLimits, ScanQuery,
+    ScanResult, ScanRow, SiteVisits,
 };
 use ringtail_proto::{RowReader, Text, UnixMillis};
 use ringtail_runtime::pause_for_urgent;
 
 use crate::{
-    result_cache::ResultCache,
     cache::{BlockCache, SiteBlocks},
-    count::{SpanResult, Labeler, RowValue},
+    count::{Labeler, RowValue, SpanResult},
     error::QueryError,
-    lane::{ScanLane, LaneLimits},
-    metric::{Metric, MetricInputs, Denominators, VisitorCount},
+    lane::{LaneLimits, ScanLane},
+    metric::{Denominators, Metric, MetricInputs, VisitorCount},
     plan::{QueryPlan, Span},
+    result_cache::ResultCache,
     shards::map_shards,
     source::{SiteInfo, SiteSource},
 };
@@ -59,7 +59,8 @@ impl VisitCounter<'_> {
             self.source.goal_conditions(),
             span.buckets,
         );
-        self.results.get_or_count(query, || self.count_uncached(plan, span))
+        self.results
+            .get_or_count(query, || self.count_uncached(plan, span))
     }
 
     fn count_uncached(&self, plan: &QueryPlan, span: &Span) -> Result<ScanOutcome, QueryError> {
@@ -73,7 +74,8 @@ impl VisitCounter<'_> {
         let visits = self
             .source
             .visits(range, self.rows, &reader, limits.visits_bytes_max)?;
-        let test_count = |visits: &SiteVisits| visits.events().saturating_mul(plan.filters.conditions);
+        let test_count =
+            |visits: &SiteVisits| visits.events().saturating_mul(plan.filters.conditions);
         let Some(visits) = visits.filter(|visits| test_count(visits) <= limits.tests_max) else {
             return match self.is_last_lane {
                 true => Ok(ScanOutcome::Unavailable(QueryError::TooManyEvents)),
@@ -166,7 +168,13 @@ impl SpanScan<'_> {
                 entry_visits: row.bounce_base_visits,
                 visits_with_engagement: row.engaged_time_visits,
             };
-            result.add(&labeler, row.bucket, values.collect(), inputs, &denominators)?;
+            result.add(
+                &labeler,
+                row.bucket,
+                values.collect(),
+                inputs,
+                &denominators,
+            )?;
         }
         result.add_missing_total(&labeler)?;
         Ok(ScanOutcome::Counted(Arc::new(result)))
@@ -250,10 +258,15 @@ fn exceeds_exact_sums(scan_result: &ScanResult, denominators: &Denominators) -> 
     let is_capped = scan_result.rows.len() > SEGMENT_HITS_MAX || scan_result.unlisted_events > 0;
     let value_visitors_max = exact_max(Precision::Value) * (1 + u64::from(is_capped));
     let range_visitors = denominators.range.count.max(denominators.converting.count);
-    scan_result.rows.iter().any(|row| match row.values.is_empty() {
-        true => row.visitors.max(range_visitors) > exact_max(Precision::Total),
-        false => row.visitors > value_visitors_max || range_visitors > exact_max(Precision::Total),
-    })
+    scan_result
+        .rows
+        .iter()
+        .any(|row| match row.values.is_empty() {
+            true => row.visitors.max(range_visitors) > exact_max(Precision::Total),
+            false => {
+                row.visitors > value_visitors_max || range_visitors > exact_max(Precision::Total)
+            }
+        })
 }
 
 /// A bucket index and dimension values.
@@ -262,5 +275,8 @@ type GroupKey = (usize, Vec<Option<Text>>);
 fn group_key(row: &ScanRow, fields: &[Field]) -> GroupKey {
     let values = fields.iter().zip(&row.values);
     let other_fields = values.filter(|(field, _)| !is_conversion_field(field));
-    (row.bucket, other_fields.map(|(_, value)| value.clone()).collect())
+    (
+        row.bucket,
+        other_fields.map(|(_, value)| value.clone()).collect(),
+    )
 }

@@ -23,9 +23,7 @@ pub enum QueryError {
     )]
     TooManyRows(usize),
     /// Too many scans of this site are already queued.
-    #[error(
-        "too many concurrent reports for this site; retry when the running ones have finished"
-    )]
+    #[error("too many concurrent reports for this site; retry when the running ones have finished")]
     TooManyConcurrent,
     /// The caller stopped waiting, or the report exceeded its time limit.
     #[error("the report took too long; narrow the range")]
@@ -51,9 +49,10 @@ impl QueryError {
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         match self {
-            Self::Invalid(_) | Self::Unsupported(_) | Self::TooManyEvents | Self::TooManyRows(_) => {
-                ErrorKind::InvalidRequest
-            }
+            Self::Invalid(_)
+            | Self::Unsupported(_)
+            | Self::TooManyEvents
+            | Self::TooManyRows(_) => ErrorKind::InvalidRequest,
             Self::TooManyConcurrent => ErrorKind::RateLimited,
             Self::Read(_) | Self::TimedOut => ErrorKind::Unavailable,
             Self::State(_) | Self::Rollup { .. } => ErrorKind::Internal,

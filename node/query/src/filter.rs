@@ -6,7 +6,7 @@ use serde_json::Value;
 use crate::{
     dimension::{QueryDimension, ValueDimension},
     error::{QueryError, invalid},
-    matching::{Case, Comparison, ValuePredicate, ValuePattern},
+    matching::{Case, Comparison, ValuePattern, ValuePredicate},
     source::GoalInfo,
 };
 
@@ -65,7 +65,9 @@ impl Filters {
 
     /// Returns true if an event condition outside `has_done` tests a field that matches the predicate.
     pub(crate) fn tests_field(&self, predicate: &dyn Fn(&Field) -> bool) -> bool {
-        self.all.iter().any(|filter| filter.uses_field_directly(predicate))
+        self.all
+            .iter()
+            .any(|filter| filter.uses_field_directly(predicate))
     }
 
     pub(crate) fn to_filter(&self) -> Filter {
@@ -74,7 +76,10 @@ impl Filters {
 
     /// Returns the combined filter without the conditions that test an excluded field.
     pub(crate) fn excluding(&self, is_excluded: &dyn Fn(&Field) -> bool) -> Filter {
-        let kept = self.all.iter().filter(|filter| !filter.uses_field_directly(is_excluded));
+        let kept = self
+            .all
+            .iter()
+            .filter(|filter| !filter.uses_field_directly(is_excluded));
         Filter::All(kept.cloned().collect())
     }
 }
@@ -119,7 +124,12 @@ impl<'a> FilterParser<'a> {
     }
 
     /// Parses the filter at `path`, relative to the current filter.
-    fn parse_at(&mut self, path: &[usize], filter: &Value, depth: usize) -> Result<Filter, QueryError> {
+    fn parse_at(
+        &mut self,
+        path: &[usize],
+        filter: &Value,
+        depth: usize,
+    ) -> Result<Filter, QueryError> {
         self.path.extend(path);
         let filter = self.parse_filter(filter, depth)?;
         self.path.truncate(self.path.len() - path.len());
@@ -162,7 +172,9 @@ impl<'a> FilterParser<'a> {
 
     fn parse_filter(&mut self, filter: &Value, depth: usize) -> Result<Filter, QueryError> {
         if depth > DEPTH_MAX {
-            return invalid(format!("filters are nested more than {DEPTH_MAX} levels deep"));
+            return invalid(format!(
+                "filters are nested more than {DEPTH_MAX} levels deep"
+            ));
         }
         self.conditions += 1;
         if self.conditions > CONDITIONS_MAX {
@@ -178,8 +190,8 @@ impl<'a> FilterParser<'a> {
         match (operator.as_str(), rest) {
             ("and" | "or", [Value::Array(filters)]) if !filters.is_empty() => {
                 let filters = filters.iter().enumerate();
-                let filters =
-                    filters.map(|(position, filter)| self.parse_at(&[1, position], filter, depth + 1));
+                let filters = filters
+                    .map(|(position, filter)| self.parse_at(&[1, position], filter, depth + 1));
                 let filters = filters.collect::<Result<_, _>>()?;
                 Ok(match operator.as_str() {
                     "and" => Filter::All(filters),
@@ -244,7 +256,9 @@ impl<'a> FilterParser<'a> {
     ) -> Result<Filter, QueryError> {
         let dimension = match QueryDimension::parse(dimension, self.property_slot)? {
             QueryDimension::Value(dimension) => dimension,
-            QueryDimension::Time(_) => return invalid("time cannot be filtered; use date_range instead"),
+            QueryDimension::Time(_) => {
+                return invalid("time cannot be filtered; use date_range instead");
+            }
         };
         if dimension.field == Field::PropertyName {
             return invalid("a property filter requires a property name, such as event:props:plan");

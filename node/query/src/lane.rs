@@ -161,7 +161,9 @@ mod tests {
                     false
                 };
                 scope.spawn(move || assert!(lane.acquire(SiteId(1), &is_cancelled).is_ok()));
-                waiting_receiver.recv().expect("the thread reports that it is waiting");
+                waiting_receiver
+                    .recv()
+                    .expect("the thread reports that it is waiting");
             }
             let [own, other] = [1, 2].map(|site| lane.acquire(SiteId(site), &|| true).map(drop));
             drop(taken);
@@ -178,8 +180,13 @@ mod tests {
         let mut taken = fill(&lane, 1);
         let (waiting_sender, waiting_receiver) = channel();
         thread::scope(|scope| {
-            let late = scope.spawn(|| lane.acquire(SiteId(1), &|| waiting_sender.send(()).is_err()).is_ok());
-            waiting_receiver.recv().expect("the thread reports that it is waiting");
+            let late = scope.spawn(|| {
+                lane.acquire(SiteId(1), &|| waiting_sender.send(()).is_err())
+                    .is_ok()
+            });
+            waiting_receiver
+                .recv()
+                .expect("the thread reports that it is waiting");
             taken.pop();
             assert!(late.join().expect("the thread does not panic"));
         });

@@ -5,13 +5,12 @@
 //! depend on HTTP, gRPC, keys, clocks, actors or stores: the caller passes in a site's state ([`SiteSource`]), a reader
 //! for its rows, and the current time.
 
-mod response;
-mod result_cache;
 mod buckets;
 mod cache;
 mod calendar;
 mod cells;
 mod comparison;
+mod consistency_token;
 mod count;
 mod count_sums;
 mod count_visits;
@@ -28,23 +27,24 @@ mod order;
 mod period;
 mod plan;
 mod realtime;
+mod replica_position;
 mod reports;
 mod request;
+mod response;
+mod result_cache;
 mod segments;
-mod consistency_token;
 mod shards;
 mod source;
-mod replica_position;
 mod stats_v1;
 
-pub use response::QueryResponse;
+pub use consistency_token::{ConsistencyToken, ReadPosition};
 pub use csv::{escape_formula as harmless_cell, table as csv_table, to_csv};
 pub use error::QueryError;
 pub use realtime::realtime_visitors;
+pub use replica_position::ReplicaPosition;
 pub use reports::ReportEngine;
 pub use request::{Include, Pagination, QueryRequest};
+pub use response::QueryResponse;
 pub use segments::check_segment;
-pub use consistency_token::{ReadPosition, ConsistencyToken};
 pub use source::{GoalInfo, ReplicaView, SiteInfo, SiteSource};
-pub use replica_position::ReplicaPosition;
 pub use stats_v1::{StatsV1, StatsV1Endpoint};

@@ -189,7 +189,9 @@ impl TextMatcher {
             Self::Is(texts, case) => texts.contains(&*case.apply(text)),
             Self::Contains(texts, case) => {
                 let text = case.apply(text);
-                texts.iter().any(|expected| text.contains(expected.as_str()))
+                texts
+                    .iter()
+                    .any(|expected| text.contains(expected.as_str()))
             }
             Self::Matches(patterns) => patterns.is_match(text),
         }

@@ -204,8 +204,16 @@ impl Metric {
     }
 
     /// Computes the metric for one row.
-    pub(crate) fn compute(self, inputs: MetricInputs<'_>, denominators: &Denominators) -> MetricValue {
-        let MetricInputs { cell, capped_visitors: visitors, .. } = inputs;
+    pub(crate) fn compute(
+        self,
+        inputs: MetricInputs<'_>,
+        denominators: &Denominators,
+    ) -> MetricValue {
+        let MetricInputs {
+            cell,
+            capped_visitors: visitors,
+            ..
+        } = inputs;
         match self {
             Self::VisitorCount => MetricValue::Integer(visitors.count),
             Self::Visits => MetricValue::Integer(cell.visits),
@@ -216,11 +224,15 @@ impl Metric {
                 MetricValue::Float(rounded(ratio(cell.visit_pageviews, cell.entrances), 2))
             }
             Self::BounceRate => rounded_integer(100.0 * ratio(cell.bounces, inputs.entry_visits)),
-            Self::VisitDuration => rounded_integer(ratio(cell.duration_ms, cell.entrances) / 1000.0),
+            Self::VisitDuration => {
+                rounded_integer(ratio(cell.duration_ms, cell.entrances) / 1000.0)
+            }
             Self::ScrollDepth if cell.scroll_count == 0 => MetricValue::Absent,
             Self::ScrollDepth => rounded_integer(ratio(cell.scroll_sum, cell.scroll_count)),
             Self::TimeOnPage if cell.engaged_ms == 0 => MetricValue::Absent,
-            Self::TimeOnPage => rounded_integer(ratio(cell.engaged_ms, inputs.visits_with_engagement.max(1)) / 1000.0),
+            Self::TimeOnPage => rounded_integer(
+                ratio(cell.engaged_ms, inputs.visits_with_engagement.max(1)) / 1000.0,
+            ),
             Self::Percentage => share(visitors.count, denominators.range.count),
             Self::ConversionRate => share(visitors.count, denominators.converting.count),
             Self::GroupConversionRate => share(visitors.count, denominators.group.count),

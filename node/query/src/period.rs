@@ -233,7 +233,9 @@ impl TimeRange {
     /// Returns true if the range starts on a local hour and either ends on one or is truncated, as cells require.
     pub(crate) fn is_hour_aligned(&self, zone: &Zone) -> bool {
         let begins_an_hour = |at: UnixMillis| zone.hour_of(at).0 == at.0;
-        !self.is_realtime && begins_an_hour(self.start) && (self.is_truncated || begins_an_hour(self.end))
+        !self.is_realtime
+            && begins_an_hour(self.start)
+            && (self.is_truncated || begins_an_hour(self.end))
     }
 }
 

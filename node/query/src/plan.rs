@@ -12,7 +12,7 @@ use crate::{
     error::{QueryError, invalid},
     filter::Filters,
     metric::Metric,
-    period::{PeriodContext, Period, TimeRange, parse_date},
+    period::{Period, PeriodContext, TimeRange, parse_date},
     request::{Include, Pagination, QueryRequest},
     source::{SiteInfo, SiteSource},
 };
@@ -135,7 +135,8 @@ impl QueryPlan {
                     choose_grain(&range, interval, cell_dimension, &metrics, source, now)
                 }
                 false => Err(QueryError::Invalid(
-                    "no sums are stored for this combination of metrics, dimensions and filters".to_owned(),
+                    "no sums are stored for this combination of metrics, dimensions and filters"
+                        .to_owned(),
                 )),
             };
             Ok(Span {
@@ -162,7 +163,10 @@ impl QueryPlan {
 }
 
 /// Returns the dimension whose cells are relevant to the query.
-fn cell_dimension<'a>(values: &'a [ValueDimension], filters: &'a Filters) -> Option<&'a ValueDimension> {
+fn cell_dimension<'a>(
+    values: &'a [ValueDimension],
+    filters: &'a Filters,
+) -> Option<&'a ValueDimension> {
     let filter_dimension = filters.single.as_ref().map(|filter| &filter.dimension);
     values.first().or(filter_dimension)
 }
@@ -170,7 +174,8 @@ fn cell_dimension<'a>(values: &'a [ValueDimension], filters: &'a Filters) -> Opt
 /// Returns true if sums are stored for the query: one dimension, or a single value of one dimension over time.
 fn has_cells(values: &[ValueDimension], filters: &Filters, metrics: &[Metric]) -> bool {
     let is_filtered_by_one = filters.single.is_some() && values.is_empty();
-    let has_dimension = cell_dimension(values, filters).is_none_or(|value| value.dimension.is_some());
+    let has_dimension =
+        cell_dimension(values, filters).is_none_or(|value| value.dimension.is_some());
     values.len() <= 1
         && has_dimension
         && (filters.is_empty() || is_filtered_by_one)
@@ -213,10 +218,15 @@ fn parse_metrics(
     {
         let all = Metric::ALL.into_iter();
         let all = all.filter(|metric| has_sums(*metric, values));
-        return Ok(all.filter(|metric| incompatibility(*metric).is_none()).collect());
+        return Ok(all
+            .filter(|metric| incompatibility(*metric).is_none())
+            .collect());
     }
     if names.len() > QueryRequest::METRICS_MAX {
-        return invalid(format!("the query has more than {} metrics", QueryRequest::METRICS_MAX));
+        return invalid(format!(
+            "the query has more than {} metrics",
+            QueryRequest::METRICS_MAX
+        ));
     }
     let mut metrics = Vec::with_capacity(names.len());
     for name in names {
@@ -243,7 +253,9 @@ fn parse_dimensions(
 ) -> Result<Vec<QueryDimension>, QueryError> {
     // Reject oversized lists before parsing any name.
     if names.len() > DIMENSIONS_MAX {
-        return invalid(format!("the query has more than {DIMENSIONS_MAX} dimensions"));
+        return invalid(format!(
+            "the query has more than {DIMENSIONS_MAX} dimensions"
+        ));
     }
     let mut dimensions: Vec<QueryDimension> = Vec::with_capacity(names.len());
     for name in names {
@@ -257,10 +269,12 @@ fn parse_dimensions(
     if times > 1 {
         return invalid("only one time dimension is allowed");
     }
-    let has_duplicate = dimensions
-        .iter()
-        .enumerate()
-        .any(|(index, dimension)| dimensions.iter().take(index).any(|earlier| earlier == dimension));
+    let has_duplicate = dimensions.iter().enumerate().any(|(index, dimension)| {
+        dimensions
+            .iter()
+            .take(index)
+            .any(|earlier| earlier == dimension)
+    });
     if has_duplicate {
         return invalid("a dimension is listed twice");
     }
@@ -282,19 +296,23 @@ fn incompatibility(
         values.iter().any(|value| predicate(&value.field)) || filters.tests_field(predicate)
     };
     let mut fields = values.iter().map(|value| &value.field);
-    if metric.is_entry_metric() && fields.any(|field| field.is_event_field() && !field.is_page_field())
+    if metric.is_entry_metric()
+        && fields.any(|field| field.is_event_field() && !field.is_page_field())
     {
         return Some(format!(
             "metric {name:?} cannot be used with event dimensions except event:page and event:hostname"
         ));
     }
-    if metric == Metric::ViewsPerVisit && filters.single.is_none() && filters.tests_field(&is_page) {
+    if metric == Metric::ViewsPerVisit && filters.single.is_none() && filters.tests_field(&is_page)
+    {
         return Some(format!(
             "metric {name:?} cannot be used with a filter on event:page"
         ));
     }
     let needed = match metric {
-        Metric::ScrollDepth | Metric::TimeOnPage => (!is_requested(&is_page), "dimension event:page"),
+        Metric::ScrollDepth | Metric::TimeOnPage => {
+            (!is_requested(&is_page), "dimension event:page")
+        }
         Metric::ConversionRate | Metric::GroupConversionRate | Metric::AverageRevenue => {
             (!is_requested(&is_goal), "dimension event:goal")
         }
@@ -340,9 +358,9 @@ fn choose_grain(
             value.name
         )),
         Some(value) => match value.dimension.unwrap_or(Dimension::Total) {
-            _ if metrics.contains(&Metric::Pageviews) => {
-                invalid("realtime reports by page, source or country support visitors and events, but not pageviews")
-            }
+            _ if metrics.contains(&Metric::Pageviews) => invalid(
+                "realtime reports by page, source or country support visitors and events, but not pageviews",
+            ),
             Dimension::Page => Ok(Grain::Recent(RecentTable::Pages)),
             Dimension::Source => Ok(Grain::Recent(RecentTable::Sources)),
             Dimension::Country => Ok(Grain::Recent(RecentTable::Countries)),

@@ -7,33 +7,32 @@ use ringtail_proto::UnixMillis;
 use ringtail_runtime::{run_in_background, run_urgent};
 
 use crate::{
-    response::{
-        ApproximateMetric, ComparedRow, GoalMeta, ResponseMeta, QueryEcho, QueryResponse, RemainderMeta,
-        ResultRow,
-    },
-    result_cache::ResultCache,
     cache::{BlockCache, TableCache},
     cells::CellReader,
     comparison::change,
-    count::{SpanResult, REMAINDER_LABEL, CountedRow, RowValue},
+    consistency_token::{ConsistencyToken, ReadPosition},
+    count::{CountedRow, REMAINDER_LABEL, RowValue, SpanResult},
     count_visits::VisitCounter,
     dimension::{Interval, QueryDimension},
     error::QueryError,
     lane::ScanLane,
-    metric::{Metric, MetricValue, MetricInputs, Denominators, VisitorCount},
+    metric::{Denominators, Metric, MetricInputs, MetricValue, VisitorCount},
     order::sort_rows,
     plan::{OrderBy, QueryPlan, Span},
-    request::QueryRequest,
-    consistency_token::{ReadPosition, ConsistencyToken},
-    source::{ReplicaView, SiteInfo, SiteSource},
     replica_position::ReplicaPosition,
+    request::QueryRequest,
+    response::{
+        ApproximateMetric, ComparedRow, GoalMeta, QueryEcho, QueryResponse, RemainderMeta,
+        ResponseMeta, ResultRow,
+    },
+    result_cache::ResultCache,
+    source::{ReplicaView, SiteInfo, SiteSource},
 };
 
 /// Added when visitors are counted over more than one local day.
 const VISITORS_NOTE: &str = "visitors without their own id get a new hash each local day, so the count over several days is the sum of days";
 /// Added when no replica in contact with its group could be reached.
-const STALE_NOTE: &str =
-    "no node with the site's latest events could be reached; the numbers are current only up to as_of";
+const STALE_NOTE: &str = "no node with the site's latest events could be reached; the numbers are current only up to as_of";
 /// Added when a visit, usually a bot, had more events in an hour than are stored individually.
 const OVERFLOW_NOTE: &str = "for visits with more than 1,000 events in an hour, filters and combined dimensions only see the first 1,000";
 /// Added when a result has money in several currencies.
@@ -139,11 +138,7 @@ impl ReportEngine {
         };
         let skipped = usize::try_from(plan.pagination.offset).unwrap_or(usize::MAX);
         let taken = plan.pagination.limit as usize;
-        sort_rows(
-            &mut result.rows,
-            &plan.order,
-            skipped.saturating_add(taken),
-        );
+        sort_rows(&mut result.rows, &plan.order, skipped.saturating_add(taken));
         let total_rows = result.rows.len();
         let response = ResponseBuilder {
             plan,
@@ -220,7 +215,12 @@ impl ResponseBuilder<'_> {
         let cell = ringtail_analytics::Cell::new(ringtail_analytics::Precision::Value);
         let metrics = self.plan.metrics.iter();
         metrics
-            .map(|metric| metric.compute(MetricInputs::new(&cell, VisitorCount::default()), &Denominators::default()))
+            .map(|metric| {
+                metric.compute(
+                    MetricInputs::new(&cell, VisitorCount::default()),
+                    &Denominators::default(),
+                )
+            })
             .collect()
     }
 
@@ -239,7 +239,12 @@ impl ResponseBuilder<'_> {
             .collect()
     }
 
-    fn meta(&self, source: &dyn SiteSource, result: &SpanResult, compared: Option<&SpanResult>) -> ResponseMeta {
+    fn meta(
+        &self,
+        source: &dyn SiteSource,
+        result: &SpanResult,
+        compared: Option<&SpanResult>,
+    ) -> ResponseMeta {
         let plan = self.plan;
         let approximate = approximate_metrics(&plan.metrics, result, compared);
         let overflow_before = compared.map_or(0, |compared| compared.overflow_events);

@@ -103,7 +103,11 @@ impl SegmentResolver<'_> {
         if let Some(rest) = segment_arguments(parts) {
             let ids = match rest {
                 [Value::Array(ids)] if !ids.is_empty() => ids,
-                _ => return invalid("a segment filter must have the form [\"is\", \"segment\", [id, …]]"),
+                _ => {
+                    return invalid(
+                        "a segment filter must have the form [\"is\", \"segment\", [id, …]]",
+                    );
+                }
             };
             let any = ids.iter().map(|id| self.filters_of(id));
             // Avoid a needless `or`, because conversion rates exclude an entire `or` if it contains a goal.

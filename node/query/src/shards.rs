@@ -18,7 +18,8 @@ pub(crate) fn map_shards<T: Send, E: Send>(
             .map(|shard| scope.spawn(move || work(shard)))
             .collect();
         let output = running.into_iter().map(|thread| thread.join());
-        output.map(|output| output.unwrap_or_else(|panic| resume_unwind(panic)))
+        output
+            .map(|output| output.unwrap_or_else(|panic| resume_unwind(panic)))
             .collect()
     })
 }

@@ -1,7 +1,7 @@
 //! The interface through which reports read a site's hot state. Tests can implement it without a server.
 
 use ringtail_analytics::{
-    CellTable, GoalTrigger, Dimension, Goal, Minute, RangeVersion, ReadHours, RecentCell,
+    CellTable, Dimension, Goal, GoalTrigger, Minute, RangeVersion, ReadHours, RecentCell,
     RecentTable, SiteView, SiteVisits, Zone, fold_dimension,
 };
 use ringtail_proto::{

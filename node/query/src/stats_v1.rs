@@ -87,10 +87,15 @@ impl StatsV1 {
             let period = parameter("period").unwrap_or("30d");
             let ends = parameter("from").zip(parameter("to"));
             request.set_period(period, parameter("date"), ends)?;
-            request.set("filters", parse_filters(parameter("filters").unwrap_or(""))?);
+            request.set(
+                "filters",
+                parse_filters(parameter("filters").unwrap_or(""))?,
+            );
             match endpoint {
                 StatsV1Endpoint::Aggregate => request.set_comparison(parameter("compare"))?,
-                StatsV1Endpoint::Timeseries => request.set_interval(period, parameter("interval"))?,
+                StatsV1Endpoint::Timeseries => {
+                    request.set_interval(period, parameter("interval"))?
+                }
                 _ => {
                     request.set_property(parameter("property"))?;
                     request.set_page(parameter("limit"), parameter("page"))?;
@@ -183,10 +188,14 @@ impl StatsV1 {
 
     fn set_property(&mut self, property: Option<&str>) -> Result<(), QueryError> {
         let Some(property) = property else {
-            return invalid("parameter property is missing; it names the dimension to break down by");
+            return invalid(
+                "parameter property is missing; it names the dimension to break down by",
+            );
         };
         if property.starts_with("time") {
-            return invalid("property must be a visit or event property; use the timeseries endpoint for time");
+            return invalid(
+                "property must be a visit or event property; use the timeseries endpoint for time",
+            );
         }
         self.property = property.to_owned();
         self.set("dimensions", json!([property]));
@@ -207,7 +216,10 @@ impl StatsV1 {
             .and_then(|page| Some((page, page.checked_mul(limit)?.checked_add(1)?)))
             .filter(|(_, rows)| *rows <= rows_max)
         else {
-            return invalid(format!("page must be at least 1 and must not go beyond row {}", rows_max - 1));
+            return invalid(format!(
+                "page must be at least 1 and must not go beyond row {}",
+                rows_max - 1
+            ));
         };
         (self.page, self.limit) = (page, limit);
         self.set("pagination", json!({"limit": rows}));
@@ -283,7 +295,9 @@ impl StatsV1 {
     fn metrics_of(&self, row: Option<&Value>) -> Map<String, Value> {
         let metrics = self.metrics.iter().enumerate().map(|(index, metric)| {
             let value = match row {
-                Some(row) => row.pointer(&format!("/metrics/{index}")).map(integer_if_whole),
+                Some(row) => row
+                    .pointer(&format!("/metrics/{index}"))
+                    .map(integer_if_whole),
                 None if is_count(metric) => Some(json!(0)),
                 None => None,
             };
@@ -345,7 +359,10 @@ fn parse_condition(text: &str) -> Result<Value, QueryError> {
     };
     let values: Vec<String> = match has_wildcard {
         false => values,
-        true => values.iter().map(|value| wildcard_to_regex(value)).collect(),
+        true => values
+            .iter()
+            .map(|value| wildcard_to_regex(value))
+            .collect(),
     };
     Ok(json!([operator, property, values]))
 }

@@ -18,7 +18,7 @@ use tokio_rustls::TlsAcceptor;
 
 use crate::{
     config::Config,
-    exit::{ExitKind, ExitError},
+    exit::{ExitError, ExitKind},
 };
 
 /// A certificate and its key, as last loaded from their files.
@@ -68,7 +68,10 @@ impl ServerCertificate {
         };
         let mut last_failure = self.failure.write();
         if let Some(error) = failure.as_ref().filter(|_| *last_failure != failure) {
-            tracing::error!(error, "cannot reload the certificate; keeping the previous one");
+            tracing::error!(
+                error,
+                "cannot reload the certificate; keeping the previous one"
+            );
         }
         *last_failure = failure;
     }

@@ -20,7 +20,7 @@ use ringtail_metadata::FEATURE_LEVEL;
 
 use crate::{
     config::{Config, ConfigFlags, ConfigLayers, data_directory, parse_listen_address},
-    exit::{ExitKind, ExitError, exit_error},
+    exit::{ExitError, ExitKind, exit_error},
 };
 
 /// Web and product analytics: one binary, identical nodes.

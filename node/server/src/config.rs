@@ -21,7 +21,7 @@ use ringtail_metadata::FEATURE_LEVEL;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    exit::{ExitKind, ExitError},
+    exit::{ExitError, ExitKind},
     telemetry::{LogFormat, check_levels},
 };
 
@@ -215,8 +215,11 @@ impl Config {
 
     /// Validates all values. This runs before anything is written to disk.
     fn validate(&self) -> Result<(), ExitError> {
-        let checked = self.validate_ranges().and_then(|()| self.validate_strings());
-        checked.map_err(|message| ExitError::new(ExitKind::Usage, format!("configuration: {message}")))
+        let checked = self
+            .validate_ranges()
+            .and_then(|()| self.validate_strings());
+        checked
+            .map_err(|message| ExitError::new(ExitKind::Usage, format!("configuration: {message}")))
     }
 
     fn validate_ranges(&self) -> Result<(), String> {
@@ -256,7 +259,9 @@ impl Config {
             .into_iter()
             .find(|(_, value, min, max)| !(min..=max).contains(&value));
         invalid.map_or(Ok(()), |(name, value, min, max)| {
-            Err(format!("{name} is {value}, but must be between {min} and {max}"))
+            Err(format!(
+                "{name} is {value}, but must be between {min} and {max}"
+            ))
         })
     }
 
@@ -318,7 +323,10 @@ mod tests {
     fn invalid_settings_are_rejected() {
         for (text, expected) in [
             ("portitions = 4", "portitions"),
-            ("partitions = 0", "partitions is 0, but must be between 1 and 256"),
+            (
+                "partitions = 0",
+                "partitions is 0, but must be between 1 and 256",
+            ),
             ("http_address = \"nowhere\"", "as 127.0.0.1:8080"),
             ("trusted_proxies = [\"10.0.0.1/33\"]", "10.0.0.1/33"),
             ("peer_advertised = \"x\"", "HOST:PORT"),

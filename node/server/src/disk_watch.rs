@@ -6,7 +6,7 @@ use ringtail_checkpoint::{CheckpointStore, FreeSpace};
 use ringtail_router::IngestGate;
 use ringtail_runtime::{JobRunner, ticker};
 
-use crate::exit::{ExitKind, ExitError};
+use crate::exit::{ExitError, ExitKind};
 
 const INTERVAL: Duration = Duration::from_millis(500);
 /// The free space that a node needs to start, including a margin.
@@ -42,9 +42,15 @@ const fn startup_bytes_required(reserve_bytes: u64) -> u64 {
 
 /// Reclassifies a disk error as a general failure if the disk is full. That exit code permits a restart, which then
 /// waits for free space.
-pub(crate) fn classify_full_disk(error: ExitError, free_space: &dyn FreeSpace, reserve_bytes: u64) -> ExitError {
+pub(crate) fn classify_full_disk(
+    error: ExitError,
+    free_space: &dyn FreeSpace,
+    reserve_bytes: u64,
+) -> ExitError {
     let required_bytes = startup_bytes_required(reserve_bytes);
-    let is_full = free_space.free_bytes().is_ok_and(|bytes| bytes < required_bytes);
+    let is_full = free_space
+        .free_bytes()
+        .is_ok_and(|bytes| bytes < required_bytes);
     match error.exit {
         ExitKind::DataDirectory | ExitKind::Disk if is_full => {
             ExitError::failure(format!("the disk is full: {error}"))
@@ -62,7 +68,11 @@ pub(crate) fn watch(
     reserve_bytes: u64,
 ) {
     jobs.call_every("disk watch", INTERVAL, move || {
-        update_gate(&*free_space, &gate, reserve_bytes.max(store.required_bytes()));
+        update_gate(
+            &*free_space,
+            &gate,
+            reserve_bytes.max(store.required_bytes()),
+        );
     });
 }
 
@@ -80,7 +90,12 @@ pub(crate) fn update_gate(free_space: &dyn FreeSpace, gate: &IngestGate, reserve
             let is_full = bytes < needed;
             metrics::gauge!("ringtail_disk_free_bytes").set(bytes as f64);
             if is_full != was_full {
-                tracing::warn!(bytes, reserve_bytes, is_full, "free disk space crossed the reserve");
+                tracing::warn!(
+                    bytes,
+                    reserve_bytes,
+                    is_full,
+                    "free disk space crossed the reserve"
+                );
                 gate.set_storage_full(is_full);
             }
         }

@@ -1,6 +1,6 @@
 //! Maps the errors of membership and of the data directory to exit codes.
 
-pub(crate) use ringtail_cli::exit::{ExitKind, ExitError};
+pub(crate) use ringtail_cli::exit::{ExitError, ExitKind};
 use ringtail_membership::{MembershipError, MembershipErrorKind};
 
 /// Converts an error into the exit code and message with which the process ends.

@@ -2,10 +2,10 @@
 //!
 //! `RINGTAIL_PLANTED_BUG` selects a fault in a development build. A release build fails to start if it is set.
 
-mod truncated_snapshots;
-mod drops_dedup_state;
-mod ack_before_write;
 mod ack_before_quorum;
+mod ack_before_write;
+mod drops_dedup_state;
+mod truncated_snapshots;
 
 use std::{path::Path, sync::Arc};
 
@@ -16,7 +16,7 @@ use ringtail_proto::UnixMillis;
 use ringtail_raft::RaftOptions;
 use ringtail_router::{RaftLog, ReplicatedLog};
 
-use crate::exit::{ExitKind, ExitError};
+use crate::exit::{ExitError, ExitKind};
 
 const VARIABLE: &str = "RINGTAIL_PLANTED_BUG";
 
@@ -122,9 +122,11 @@ mod tests {
             InjectedFault::from_name("leader_restore", true),
             Ok(InjectedFault::LeaderRestore)
         );
-        let rejected = InjectedFault::from_name("leader_restore", false).expect_err("a release build rejects faults");
+        let rejected = InjectedFault::from_name("leader_restore", false)
+            .expect_err("a release build rejects faults");
         assert!(rejected.contains("release build"), "{rejected}");
-        let unknown = InjectedFault::from_name("no_such", true).expect_err("an unknown fault is rejected");
+        let unknown =
+            InjectedFault::from_name("no_such", true).expect_err("an unknown fault is rejected");
         assert!(unknown.contains("no_such"), "{unknown}");
     }
 }

@@ -1,7 +1,7 @@
 //! The client-facing servers: HTTP, gRPC and the Postgres protocol.
 
-mod connection;
 mod acceptor;
+mod connection;
 mod http_server;
 
 use std::{io, net::TcpListener, sync::Arc, time::Duration};
@@ -17,12 +17,12 @@ use tonic_health::{pb::health_server::HealthServer, server::HealthService};
 
 use self::{
     acceptor::ClientAcceptor,
-    http_server::{HttpOptions, HttpServer, HttpRoutes},
+    http_server::{HttpOptions, HttpRoutes, HttpServer},
 };
 use crate::{
     certificate::ServerCertificate,
     config::Config,
-    exit::{ExitKind, ExitError},
+    exit::{ExitError, ExitKind},
     proxy_protocol::ProxyProtocol,
     telemetry,
     wiring::RunningNode,

@@ -7,7 +7,8 @@ use ringtail_membership::{PeerHealth, follow_addresses};
 use ringtail_metadata::{
     MetadataCommand,
     reconcile::{
-        GroupControl, GroupReconciler, GroupReconcilerOptions, NodeHealthSource, OpenGroups, PlacementReconciler, PlacementReconcilerOptions,
+        GroupControl, GroupReconciler, GroupReconcilerOptions, NodeHealthSource, OpenGroups,
+        PlacementReconciler, PlacementReconcilerOptions,
     },
 };
 use ringtail_router::IngestGate;
@@ -92,16 +93,16 @@ fn start_ring_jobs(jobs: &mut JobRunner, node: &RunningNode) {
         Arc::clone(&node.raft),
         Arc::clone(&membership_guard),
     );
-    let health_polling = Arc::clone(&node.node_health).run(node.peers.clone(), Arc::clone(&membership_guard));
+    let health_polling =
+        Arc::clone(&node.node_health).run(node.peers.clone(), Arc::clone(&membership_guard));
     let peers = node.peers.clone();
     jobs.spawn(GROUP_RECONCILER, group_reconciler.run());
     jobs.spawn(PLACEMENT_RECONCILER, reconciler.run());
     jobs.spawn("peer addresses", addresses);
     jobs.spawn("node health", health_polling);
-    jobs.spawn(
-        "membership guard",
-        async move { membership_guard.run(&peers).await },
-    );
+    jobs.spawn("membership guard", async move {
+        membership_guard.run(&peers).await
+    });
     jobs.spawn(
         "replica manager",
         Arc::clone(&node.replica_manager).run(node.router.clone()),
@@ -174,10 +175,14 @@ fn flush_key_uses(jobs: &mut JobRunner, node: &RunningNode) {
 /// Advances the durable index of the metadata group so that its log can be purged.
 fn advance_metadata_durable_index(jobs: &mut JobRunner, node: &RunningNode) {
     let (metadata, store) = (node.metadata.clone(), Arc::clone(&node.store));
-    jobs.every("metadata checkpoint", METADATA_DURABLE_INDEX_INTERVAL, move || {
-        let (metadata, store) = (metadata.clone(), Arc::clone(&store));
-        async move { metadata.advance_durable_index(store).await }
-    });
+    jobs.every(
+        "metadata checkpoint",
+        METADATA_DURABLE_INDEX_INTERVAL,
+        move || {
+            let (metadata, store) = (metadata.clone(), Arc::clone(&store));
+            async move { metadata.advance_durable_index(store).await }
+        },
+    );
 }
 
 /// Creates the salts for upcoming days and deletes expired ones.

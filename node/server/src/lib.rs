@@ -7,18 +7,18 @@ mod certificate;
 mod cli;
 mod config;
 mod disk_watch;
-mod jobs;
 mod exit;
 pub mod faults;
 mod file_limit;
 mod frontend;
+mod jobs;
 mod notify;
 mod proxy_protocol;
 mod reload;
 mod restore;
 mod serve;
 mod shutdown;
-#[cfg_attr(not(feature = "sql"), path = "sql/absent.rs")]
+#[cfg_attr(not(feature = "sql"), path = "sql/disabled.rs")]
 mod sql;
 mod telemetry;
 mod wiring;

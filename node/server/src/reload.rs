@@ -55,7 +55,10 @@ impl ConfigReloader {
         let pending = differences(&self.config, &config).join(", ");
         match pending.as_str() {
             "" => tracing::info!(log = config.log, "reloaded"),
-            pending => tracing::warn!(pending, "reloaded; the pending settings take effect after a restart"),
+            pending => tracing::warn!(
+                pending,
+                "reloaded; the pending settings take effect after a restart"
+            ),
         }
         Ok(())
     }

@@ -9,7 +9,9 @@ use std::{
     sync::Arc,
 };
 
-use ringtail_archive::{Archive, ArchiveError, BackupStore, BackupManifest, GroupBackup, StoreLocation};
+use ringtail_archive::{
+    Archive, ArchiveError, BackupManifest, BackupStore, GroupBackup, StoreLocation,
+};
 use ringtail_backup::{BackupError, BackupRestorer};
 use ringtail_checkpoint::{CheckpointStore, EmbeddedOptions, EmbeddedStore};
 use ringtail_cli::group_document;
@@ -23,7 +25,7 @@ use uuid::Uuid;
 
 use crate::{
     config::{self, Config},
-    exit::{ExitKind, ExitError, exit_error},
+    exit::{ExitError, ExitKind, exit_error},
 };
 
 /// The result of a restore.
@@ -108,7 +110,8 @@ impl RestoreTarget {
             cluster,
             node: BOOTSTRAP_NODE,
         };
-        let directory = RestoreDirectory::begin(&config.data_directory, identity).map_err(exit_error)?;
+        let directory =
+            RestoreDirectory::begin(&config.data_directory, identity).map_err(exit_error)?;
         if let Some(salts) = salts {
             Salts::initialize_from(&directory.data.salts(), &salts).map_err(input_error)?;
         }
@@ -142,7 +145,10 @@ fn read_salts(path: &Path) -> Result<String, ExitError> {
     text.map_err(|error| input_error(format!("{}: {error}", path.display())))
 }
 
-async fn find_manifest(store_location: &BackupStore, backup: Option<&str>) -> Result<BackupManifest, ExitError> {
+async fn find_manifest(
+    store_location: &BackupStore,
+    backup: Option<&str>,
+) -> Result<BackupManifest, ExitError> {
     let names = store_location.names().await?;
     let name = backup.or(names.last().map(String::as_str));
     let none = || ArchiveError::NoBackups {
@@ -161,7 +167,10 @@ async fn restore_groups(
     for group in &manifest.groups {
         match group.group == METADATA_GROUP.0 {
             true => restore_metadata(restorer, manifest, group, cluster).await?,
-            false => restorer.restore_partition(group).await.map_err(to_exit_error)?,
+            false => restorer
+                .restore_partition(group)
+                .await
+                .map_err(to_exit_error)?,
         }
         on_group_done(group.group, group.bytes);
     }

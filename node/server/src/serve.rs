@@ -12,19 +12,21 @@ use metrics_exporter_prometheus::PrometheusHandle;
 use ringtail_checkpoint::DiskFreeSpace;
 use ringtail_gateway::Salts;
 use ringtail_membership::{
-    NodeLifecycle, JoinOptions, LifecycleState, check_advertised, check_same_ring,
-    data_directory::{ServingAddresses, DataDirectory, LockedDirectory, require_data, spooled_files},
+    JoinOptions, LifecycleState, NodeLifecycle, check_advertised, check_same_ring,
+    data_directory::{
+        DataDirectory, LockedDirectory, ServingAddresses, require_data, spooled_files,
+    },
 };
 use serde_json::json;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use crate::{
     certificate::ServerCertificate,
-    config::{self, Config, ConfigLayers, LoadedConfig, UnknownVariable, OBSOLETE_SETTINGS},
+    config::{self, Config, ConfigLayers, LoadedConfig, OBSOLETE_SETTINGS, UnknownVariable},
     disk_watch,
-    exit::{ExitKind, ExitError, exit_error},
+    exit::{ExitError, ExitKind, exit_error},
     file_limit,
-    frontend::{Frontend, ClientListeners, start_replay_server},
+    frontend::{ClientListeners, Frontend, start_replay_server},
     notify::{READY, STOPPING, notify},
     reload::ConfigReloader,
     sql,
@@ -43,11 +45,7 @@ pub(crate) fn serve(
     check_unknown_variables(&loaded.unknown_variables, &config)?;
     for key in OBSOLETE_SETTINGS {
         if let Some(origin) = loaded.origins.get(key) {
-            tracing::warn!(
-                key,
-                origin,
-                "this setting is obsolete and can be removed"
-            );
+            tracing::warn!(key, origin, "this setting is obsolete and can be removed");
         }
     }
     // Check the files that these settings name before anything is written to disk.
@@ -96,8 +94,13 @@ fn add_spool_instructions(error: ExitError, data: &Path) -> ExitError {
 
 /// Warns about unknown variables, which may belong to other programs. A misspelled `RINGTAIL_REQUIRES_DATA` still
 /// prevents the creation of a new ring.
-fn check_unknown_variables(unknown_variables: &[UnknownVariable], config: &Config) -> Result<(), ExitError> {
-    let mut misspelt = unknown_variables.iter().filter(|variable| variable.requires_data());
+fn check_unknown_variables(
+    unknown_variables: &[UnknownVariable],
+    config: &Config,
+) -> Result<(), ExitError> {
+    let mut misspelt = unknown_variables
+        .iter()
+        .filter(|variable| variable.requires_data());
     if let Some(misspelt) = misspelt.next()
         && require_data(&config.data_directory).is_err()
     {
@@ -109,7 +112,10 @@ fn check_unknown_variables(unknown_variables: &[UnknownVariable], config: &Confi
     }
     if !unknown_variables.is_empty() {
         let names: Vec<String> = unknown_variables.iter().map(ToString::to_string).collect();
-        tracing::warn!(variables = names.join(", "), "ignoring unknown environment variables");
+        tracing::warn!(
+            variables = names.join(", "),
+            "ignoring unknown environment variables"
+        );
     }
     Ok(())
 }
@@ -270,7 +276,9 @@ fn announce(addresses: &ServingAddresses, postgres: Option<&str>, data: &DataDir
         true => {
             tracing::info!(file = %token.display(), "local commands read the admin token from this file")
         }
-        false => tracing::info!("this node has no admin token; commands need --token or RINGTAIL_TOKEN"),
+        false => {
+            tracing::info!("this node has no admin token; commands need --token or RINGTAIL_TOKEN")
+        }
     }
     tracing::info!(%version, node = %data.identity.node, "ready");
     let line = json!({
@@ -309,9 +317,7 @@ fn bind_postgres(config: &Config) -> Result<Option<TcpListener>, ExitError> {
     let is_default = address == Config::default().postgres_address;
     if !sql::IS_BUILT {
         if !is_default && address.port() != 0 {
-            tracing::warn!(
-                "this binary was built without SQL; ignoring postgres_address"
-            );
+            tracing::warn!("this binary was built without SQL; ignoring postgres_address");
         }
         return Ok(None);
     }

@@ -30,7 +30,10 @@ impl RunningNode {
     /// nothing in a single-node ring.
     pub(crate) async fn hand_over(&self, time_limit: Duration) {
         if !self.is_single_node() {
-            tokio::join!(self.transfer_leadership(time_limit), sleep(NOTICE_MIN.min(time_limit)));
+            tokio::join!(
+                self.transfer_leadership(time_limit),
+                sleep(NOTICE_MIN.min(time_limit))
+            );
         }
     }
 
@@ -66,7 +69,12 @@ impl RunningNode {
     /// Failures are only logged, because the log on disk allows recovery.
     pub(crate) async fn stop(self, drain: Duration) {
         let uses = self.metadata.flush_key_uses(self.actor());
-        run_step("cannot record the last uses of keys", BOOKKEEPING_TIMEOUT, uses).await;
+        run_step(
+            "cannot record the last uses of keys",
+            BOOKKEEPING_TIMEOUT,
+            uses,
+        )
+        .await;
         // In-flight entries still need the background jobs that track the leaders.
         if !self.router.shutdown(drain).await {
             tracing::warn!(?drain, "entries were still in flight");
@@ -81,9 +89,19 @@ impl RunningNode {
         // Stop receiving entries that could no longer be applied. They are sent again after the next start.
         drop((self.peer_server, self.sql));
         let checkpoints = self.partitions.shutdown();
-        run_step("cannot checkpoint the sites", CHECKPOINT_TIMEOUT, checkpoints).await;
+        run_step(
+            "cannot checkpoint the sites",
+            CHECKPOINT_TIMEOUT,
+            checkpoints,
+        )
+        .await;
         let durable_index = self.metadata.advance_durable_index(Arc::clone(&self.store));
-        run_step("cannot advance the metadata's durable index", BOOKKEEPING_TIMEOUT, durable_index).await;
+        run_step(
+            "cannot advance the metadata's durable index",
+            BOOKKEEPING_TIMEOUT,
+            durable_index,
+        )
+        .await;
         run_step(
             "cannot stop the groups cleanly",
             CLOSE_TIMEOUT,

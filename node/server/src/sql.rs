@@ -11,15 +11,16 @@ use ringtail_partition::Partitions;
 use ringtail_peers::Peers;
 use ringtail_proto::{ErrorKind, GroupId, LogIndex, SiteId};
 use ringtail_services::{
-    ApiError, access::ApiCaller, archive::ArchiveService, read_path::LocalReplicas, reports::ReportService,
+    ApiError, access::ApiCaller, archive::ArchiveService, read_path::LocalReplicas,
+    reports::ReportService,
 };
-use ringtail_sql::{SqlEngine, SqlEngineOptions, RingAccess, SqlError};
+use ringtail_sql::{RingAccess, SqlEngine, SqlEngineOptions, SqlError};
 use tokio_rustls::TlsAcceptor;
 use tonic::service::{Interceptor as _, Routes};
 
 use crate::{
     config::Config,
-    exit::{ExitKind, ExitError},
+    exit::{ExitError, ExitKind},
 };
 
 /// Whether this binary includes SQL support.
@@ -92,13 +93,22 @@ impl SqlService {
 
 impl ringtail_sql::SqlHost for NodeSqlHost {
     fn caller(&self, secret: &str) -> Result<Arc<dyn ringtail_sql::SqlCaller>, SqlError> {
-        let caller = self.reports.access.authenticate(secret).map_err(sql_error)?;
+        let caller = self
+            .reports
+            .access
+            .authenticate(secret)
+            .map_err(sql_error)?;
         caller
             .require(Scope::Read, caller.site())
             .map_err(sql_error)?;
         let key = match &caller {
             ApiCaller::Key(key) => key.id.0,
-            ApiCaller::Link(_) => return Err(SqlError::new(ErrorKind::Forbidden, "a shared link cannot be used for SQL")),
+            ApiCaller::Link(_) => {
+                return Err(SqlError::new(
+                    ErrorKind::Forbidden,
+                    "a shared link cannot be used for SQL",
+                ));
+            }
         };
         let reports = self.reports.clone();
         Ok(Arc::new(AuthenticatedReader {

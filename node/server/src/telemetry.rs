@@ -11,7 +11,7 @@ use ringtail_api::MetricsRenderer;
 
 use crate::exit::ExitError;
 
-pub(crate) use logging::{LogFormat, LogFilterHandle, check_levels};
+pub(crate) use logging::{LogFilterHandle, LogFormat, check_levels};
 
 /// Installs the metrics recorder. Metrics are kept in memory and rendered on each scrape.
 pub(crate) fn start_metrics() -> Result<PrometheusHandle, ExitError> {

@@ -1,7 +1,7 @@
 //! The composition root, which creates the components of a node in dependency order.
 
-mod gateway;
 mod core_services;
+mod gateway;
 mod groups;
 mod peer_services;
 mod readiness;
@@ -13,26 +13,28 @@ use ringtail_api::HealthView;
 use ringtail_checkpoint::{CheckpointStore, DiskFreeSpace, FreeSpace};
 use ringtail_gateway::{CollectorService, Gateway};
 use ringtail_membership::{
-    NodeLifecycle, ReplicaManager, PeerServer, SaltStore, SaltsFollower, MembershipGuard, NodeHealthMonitor,
-    data_directory::{ServingAddresses, DataDirectory, NodeIdentity},
+    MembershipGuard, NodeHealthMonitor, NodeLifecycle, PeerServer, ReplicaManager, SaltStore,
+    SaltsFollower,
+    data_directory::{DataDirectory, NodeIdentity, ServingAddresses},
 };
-use ringtail_metadata::{
-    Actor, NodeInfo, FEATURE_LEVEL, METADATA_GROUP, Metadata, NodeAddresses,
-};
+use ringtail_metadata::{Actor, FEATURE_LEVEL, METADATA_GROUP, Metadata, NodeAddresses, NodeInfo};
 use ringtail_partition::Partitions;
 use ringtail_peers::Peers;
 use ringtail_proto::wire::v1::collector_server::CollectorServer;
 use ringtail_raft::RaftNode;
 use ringtail_router::Router;
 use ringtail_runtime::JobRunner;
-use ringtail_services::{ServiceDeps, NodeServices, admin::SettingsPusher, forecast::ForecastService};
+use ringtail_services::{
+    NodeServices, ServiceDeps, admin::SettingsPusher, forecast::ForecastService,
+};
 use tonic_health::server::HealthReporter;
 
 use self::{core_services::CoreServices, groups::PartitionServices};
 use crate::{
     config::{self, Config},
-    disk_watch, jobs,
-    exit::{ExitKind, ExitError, exit_error},
+    disk_watch,
+    exit::{ExitError, ExitKind, exit_error},
+    jobs,
     proxy_protocol::ProxyProtocol,
     sql::SqlService,
 };
@@ -79,7 +81,8 @@ impl RunningNode {
         let archive_service = config::archive::open(config, data).await?;
         let core = CoreServices::open(data, archive_service.is_enabled()).await?;
         let partitions = config.partitions;
-        core.bootstrap_or_join(data, partitions, peer, &node_info).await?;
+        core.bootstrap_or_join(data, partitions, peer, &node_info)
+            .await?;
         let mirror_service = config::mirror::open(config, data)?;
         mirror_service.enable_prefetch(&core.raft);
         let exporters = (&archive_service, &mirror_service);
@@ -217,7 +220,13 @@ fn node_health(
 ) -> Arc<NodeHealthMonitor> {
     let (clock, gate) = (Arc::clone(&core.clock), groups.router.gate());
     let (health, free_space) = (Arc::clone(health), Arc::clone(free_space));
-    Arc::new(NodeHealthMonitor::new(core.identity.node, clock, gate, health, free_space))
+    Arc::new(NodeHealthMonitor::new(
+        core.identity.node,
+        clock,
+        gate,
+        health,
+        free_space,
+    ))
 }
 
 fn node_info(config: &Config, addresses: &ServingAddresses) -> NodeInfo {

@@ -5,7 +5,7 @@ mod sign_in_links;
 use std::sync::Arc;
 
 use ringtail_api_model::{AccessPolicy, CallerScope};
-use ringtail_metadata::{Actor, MetadataView, Key, KeyRejection, SharedLinkRef, Scope, Site};
+use ringtail_metadata::{Actor, Key, KeyRejection, MetadataView, Scope, SharedLinkRef, Site};
 use ringtail_proto::{ErrorKind, SiteId};
 use ringtail_runtime::Clock;
 
@@ -47,7 +47,9 @@ impl AccessControl {
             }
             AccessPolicy::AnyKey if caller.has_key() => return Ok(()),
             AccessPolicy::ViewSite if !caller.has_key() => {
-                return domain.map_or(Ok(()), |domain| self.viewable_site(caller, domain).map(drop));
+                return domain.map_or(Ok(()), |domain| {
+                    self.viewable_site(caller, domain).map(drop)
+                });
             }
             AccessPolicy::AnyKey
             | AccessPolicy::ViewSite
@@ -73,7 +75,10 @@ impl AccessControl {
     }
 
     pub(crate) fn new(metadata_view: Arc<MetadataView>, clock: Arc<dyn Clock>) -> Self {
-        Self { metadata_view, clock }
+        Self {
+            metadata_view,
+            clock,
+        }
     }
 
     /// Authenticates the secret of a key or a shared link.
@@ -81,7 +86,10 @@ impl AccessControl {
         let now = self.clock.now();
         let caller = match SharedLinkRef::from_secret(&self.metadata_view, secret, now) {
             Some(link) => link.map(ApiCaller::Link),
-            None => self.metadata_view.key_by_secret(secret, now).map(ApiCaller::Key),
+            None => self
+                .metadata_view
+                .key_by_secret(secret, now)
+                .map(ApiCaller::Key),
         };
         caller.map_err(|rejection| ApiError::new(ErrorKind::Unauthenticated, rejection))
     }
@@ -109,7 +117,8 @@ impl AccessControl {
 
     fn accessible_site(&self, caller: &ApiCaller, domain: &str) -> Result<Arc<Site>, ApiError> {
         let site = self.metadata_view.site_by_domain(domain);
-        let is_accessible = |site: &Arc<Site>| caller.site().is_none_or(|allowed| allowed == site.id);
+        let is_accessible =
+            |site: &Arc<Site>| caller.site().is_none_or(|allowed| allowed == site.id);
         site.filter(is_accessible).ok_or_else(|| {
             ApiError::new(ErrorKind::NotFound, format!("there is no site {domain:?}"))
         })
@@ -183,11 +192,7 @@ impl ApiCaller {
         if key.permits(needed, site) {
             return Ok(());
         }
-        let reach = if site.is_some() {
-            ""
-        } else {
-            " for all sites"
-        };
+        let reach = if site.is_some() { "" } else { " for all sites" };
         Err(ApiError::new(
             ErrorKind::Forbidden,
             format!("key {} does not have {needed} permission{reach}", key.id),

@@ -12,8 +12,8 @@ use ringtail_api_model::{
     SitePatch,
 };
 use ringtail_metadata::{
-    MetadataCommand, MetadataView, Domain, GoalCondition, GoalId, KeyId, Metadata, MetadataError,
-    OptionsChange, CommandOutcome, Scope, Secret, Site,
+    CommandOutcome, Domain, GoalCondition, GoalId, KeyId, Metadata, MetadataCommand, MetadataError,
+    MetadataView, OptionsChange, Scope, Secret, Site,
 };
 use ringtail_proto::{ErrorKind, SiteId, UnixMillis};
 use ringtail_runtime::Clock;
@@ -25,7 +25,7 @@ use crate::{
 
 use documents::{describe_goal, describe_key, describe_site};
 pub(crate) use records::segment_filters;
-pub use records::{RecordDocument, EditableRecord};
+pub use records::{EditableRecord, RecordDocument};
 pub use settings_pusher::SettingsPusher;
 
 pub(crate) const DAY_MS: i64 = 86_400_000;
@@ -72,7 +72,11 @@ impl AdminService {
     }
 
     /// Returns a site with its settings.
-    pub fn site_document(&self, caller: &ApiCaller, domain: &str) -> Result<SiteDocument, ApiError> {
+    pub fn site_document(
+        &self,
+        caller: &ApiCaller,
+        domain: &str,
+    ) -> Result<SiteDocument, ApiError> {
         let site = self.access.viewable_site(caller, domain)?;
         Ok(self.document(&site))
     }
@@ -100,12 +104,18 @@ impl AdminService {
                 .await?;
         }
         if let Some(archive_days) = change.archive_days {
-            self.execute(caller, MetadataCommand::SetArchiveDays { site, archive_days })
-                .await?;
+            self.execute(
+                caller,
+                MetadataCommand::SetArchiveDays { site, archive_days },
+            )
+            .await?;
         }
         if let Some(keeps_source) = change.keep_source {
-            self.execute(caller, MetadataCommand::SetKeepsSource { site, keeps_source })
-                .await?;
+            self.execute(
+                caller,
+                MetadataCommand::SetKeepsSource { site, keeps_source },
+            )
+            .await?;
         }
         let options = options_change(change)?;
         if options != OptionsChange::default() {
@@ -127,7 +137,11 @@ impl AdminService {
         let condition = match (goal.event, goal.page) {
             (Some(name), None) => GoalCondition::EventName(name),
             (None, Some(pattern)) => GoalCondition::PagePattern(pattern),
-            _ => return Err(ApiError::invalid("a goal needs exactly one of `event` and `page`")),
+            _ => {
+                return Err(ApiError::invalid(
+                    "a goal needs exactly one of `event` and `page`",
+                ));
+            }
         };
         let name = goal.name;
         let command = MetadataCommand::AddGoal {
@@ -140,7 +154,9 @@ impl AdminService {
                 self.deliver_settings(site).await?;
                 self.goal(site, goal)
             }
-            other => Err(ApiError::internal(format!("unexpected outcome of adding a goal: {other:?}"))),
+            other => Err(ApiError::internal(format!(
+                "unexpected outcome of adding a goal: {other:?}"
+            ))),
         }
     }
 
@@ -197,12 +213,19 @@ impl AdminService {
             scope,
             site,
         };
-        let (key, secret) = self.metadata.add_key(key, &caller.actor(), AUDIT_REASON).await?;
+        let (key, secret) = self
+            .metadata
+            .add_key(key, &caller.actor(), AUDIT_REASON)
+            .await?;
         Ok((self.key_document(&key), secret))
     }
 
     /// Lists one page of keys.
-    pub fn keys(&self, caller: &ApiCaller, filter: &KeyListParameters) -> Result<KeyPage, ApiError> {
+    pub fn keys(
+        &self,
+        caller: &ApiCaller,
+        filter: &KeyListParameters,
+    ) -> Result<KeyPage, ApiError> {
         let site = match &filter.site {
             Some(domain) => Some(self.access.site(caller, Scope::Admin, domain)?.id),
             None => {
@@ -212,8 +235,7 @@ impl AdminService {
         };
         let count = filter.limit.unwrap_or(KEYS_LISTED_DEFAULT);
         if !(1..=KEYS_LISTED_MAX).contains(&count) {
-            let message =
-                format!("limit is {count}, but must be between 1 and {KEYS_LISTED_MAX}");
+            let message = format!("limit is {count}, but must be between 1 and {KEYS_LISTED_MAX}");
             return Err(ApiError::invalid(message));
         }
         let after = match &filter.after {
@@ -231,12 +253,20 @@ impl AdminService {
     pub async fn revoke_key(&self, caller: &ApiCaller, id: &str) -> Result<KeyDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         let key = key_id(id)?;
-        self.execute(caller, MetadataCommand::RevokeKey { key }).await?;
+        self.execute(caller, MetadataCommand::RevokeKey { key })
+            .await?;
         self.key(key)
     }
 
-    async fn execute(&self, caller: &ApiCaller, command: MetadataCommand) -> Result<CommandOutcome, ApiError> {
-        Ok(self.metadata.execute(command, &caller.actor(), AUDIT_REASON).await?)
+    async fn execute(
+        &self,
+        caller: &ApiCaller,
+        command: MetadataCommand,
+    ) -> Result<CommandOutcome, ApiError> {
+        Ok(self
+            .metadata
+            .execute(command, &caller.actor(), AUDIT_REASON)
+            .await?)
     }
 
     /// Delivers the site's latest settings to its partition's log, then returns the site.
@@ -251,19 +281,22 @@ impl AdminService {
     }
 
     pub(crate) fn site(&self, site: SiteId) -> Result<Arc<Site>, ApiError> {
-        let not_found = || ApiError::new(ErrorKind::NotFound, format!("site {site} no longer exists"));
+        let not_found =
+            || ApiError::new(ErrorKind::NotFound, format!("site {site} no longer exists"));
         self.metadata_view.site(site).ok_or_else(not_found)
     }
 
     fn goal(&self, site: SiteId, goal: GoalId) -> Result<GoalDocument, ApiError> {
-        let not_found = || ApiError::new(ErrorKind::NotFound, format!("goal {goal} no longer exists"));
+        let not_found =
+            || ApiError::new(ErrorKind::NotFound, format!("goal {goal} no longer exists"));
         let site = self.site(site)?;
         let found = site.goal(goal).map(|goal| describe_goal(goal, &site));
         found.ok_or_else(not_found)
     }
 
     fn key(&self, key: KeyId) -> Result<KeyDocument, ApiError> {
-        let not_found = || ApiError::new(ErrorKind::NotFound, format!("key {key} no longer exists"));
+        let not_found =
+            || ApiError::new(ErrorKind::NotFound, format!("key {key} no longer exists"));
         let key = self.metadata_view.key(key).ok_or_else(not_found)?;
         Ok(self.key_document(&key))
     }

@@ -1,9 +1,9 @@
 //! Archive administration: listing and verifying objects, and archiving on demand.
 
+mod desired_generations;
 mod erased_rows;
 mod removals;
 mod store;
-mod desired_generations;
 
 use std::{future::ready, sync::Arc};
 
@@ -69,7 +69,10 @@ impl ArchiveAdminService {
     pub async fn archive_now(&self, caller: &ApiCaller) -> Result<ArchiveRunDocument, ApiError> {
         caller.require(Scope::Admin, None)?;
         self.require_archive()?;
-        let archiver = self.archive_service.archiver().ok_or_else(unreachable_error)?;
+        let archiver = self
+            .archive_service
+            .archiver()
+            .ok_or_else(unreachable_error)?;
         let round = archiver.run_once(true).await;
         Ok(ArchiveRunDocument {
             seals: round.archived_ranges,

@@ -12,7 +12,9 @@ use std::{collections::BTreeSet, ops::ControlFlow, sync::Arc, time::Duration};
 use parking_lot::Mutex;
 use ringtail_analytics::{RowError, RuleSet, RuleSetError, has_unlisted_events};
 use ringtail_checkpoint::{CheckpointStore, FreeSpace, SiteReader, StoreError};
-use ringtail_metadata::{Actor, MetadataCommand, MetadataView, LEVEL_5, Metadata, Site, SiteGenerationSet};
+use ringtail_metadata::{
+    Actor, LEVEL_5, Metadata, MetadataCommand, MetadataView, Site, SiteGenerationSet,
+};
 use ringtail_partition::Partitions;
 use ringtail_proto::{
     ErrorKind, HourStart, RowReadError, RowReader as _, SiteGeneration, SiteId, SiteRow,
@@ -182,7 +184,8 @@ impl BackfillJob {
             }
             checked => checked?,
         }
-        let redacted = redacted_rules(generation_set.as_deref(), &[], true).map_err(ApiError::internal)?;
+        let redacted =
+            redacted_rules(generation_set.as_deref(), &[], true).map_err(ApiError::internal)?;
         tracing::info!(site = %site.domain, "backfill: rebuilding a site so that filters cover its whole history");
         self.execute(MetadataCommand::BeginErasure {
             site: site.id,
@@ -231,7 +234,11 @@ impl BackfillJob {
     }
 
     /// Returns a message if the successor has fewer events than the serving generation on any day.
-    async fn find_missing_events(&self, site: &Site, generation: u32) -> Result<Option<String>, ApiError> {
+    async fn find_missing_events(
+        &self,
+        site: &Site,
+        generation: u32,
+    ) -> Result<Option<String>, ApiError> {
         let serving = self.metadata.view().serving(site.id).generation.0;
         let reports = &self.reprocess.reports;
         let before = reports.events_by_day(site, serving).await?;
@@ -283,7 +290,10 @@ impl BackfillJob {
 }
 
 /// Returns the site's successor generation if it belongs to a backfill and not to an erasure.
-fn successor(metadata_view: &MetadataView, generation_set: Option<&SiteGenerationSet>) -> Option<u32> {
+fn successor(
+    metadata_view: &MetadataView,
+    generation_set: Option<&SiteGenerationSet>,
+) -> Option<u32> {
     let generation_set = generation_set?;
     let successor = generation_set.successor.as_ref()?;
     (!metadata_view.is_erasing(generation_set.site)).then_some(successor.generation)
@@ -296,15 +306,23 @@ fn keeps_events(generation_set: Option<&SiteGenerationSet>) -> Result<bool, Rule
 }
 
 /// Returns the reason why a backfill cannot start now, if there is one.
-fn blocking_reason(metadata_view: &MetadataView, site: SiteId, generation_set: Option<&SiteGenerationSet>) -> Option<&'static str> {
+fn blocking_reason(
+    metadata_view: &MetadataView,
+    site: SiteId,
+    generation_set: Option<&SiteGenerationSet>,
+) -> Option<&'static str> {
     let erasures = metadata_view.erasures();
     let mut erasures = erasures.iter();
     if erasures.any(|erasure| erasure.site == site && erasure.is_open()) {
         return Some("an erasure is in progress");
     }
     match generation_set? {
-        generation_set if generation_set.next.is_some() => Some("the site is being reprocessed; run `switch` or `cancel`"),
-        generation_set if generation_set.former.is_some() => Some("the site was reprocessed; run `accept`"),
+        generation_set if generation_set.next.is_some() => {
+            Some("the site is being reprocessed; run `switch` or `cancel`")
+        }
+        generation_set if generation_set.former.is_some() => {
+            Some("the site was reprocessed; run `accept`")
+        }
         _ => None,
     }
 }

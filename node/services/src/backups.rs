@@ -5,8 +5,8 @@
 //! one reuses the uploaded parts.
 
 mod job;
-mod tracker;
 mod service;
+mod tracker;
 mod upload;
 
 use std::sync::Arc;
@@ -49,8 +49,7 @@ impl BackupService {
     pub fn begin(&self, caller: &ApiCaller, request: &NewBackup) -> Result<LatestBackup, ApiError> {
         caller.require(Scope::Admin, None)?;
         if request.to.len() > BACKUP_LOCATION_BYTES_MAX {
-            let message =
-                format!("the backup URL exceeds {BACKUP_LOCATION_BYTES_MAX} bytes");
+            let message = format!("the backup URL exceeds {BACKUP_LOCATION_BYTES_MAX} bytes");
             return Err(ApiError::invalid(message));
         }
         let location = StoreLocation::parse(&request.to).map_err(ApiError::invalid)?;

@@ -11,8 +11,8 @@ use ringtail_api_model::{
 use ringtail_gateway::visitor_of_client_id;
 use ringtail_membership::NodeHealthMonitor;
 use ringtail_metadata::{
-    MetadataCommand, Domain, Erasure, ErasureId, ErasureLocation, ErasureStage, ErasureSubject, Metadata,
-    MetadataError, CommandOutcome, Scope, Site,
+    CommandOutcome, Domain, Erasure, ErasureId, ErasureLocation, ErasureStage, ErasureSubject,
+    Metadata, MetadataCommand, MetadataError, Scope, Site,
 };
 use ringtail_proto::ErrorKind;
 
@@ -24,7 +24,7 @@ use crate::{
     wire::api_time,
 };
 
-pub(crate) use job::{ErasureJob, SEARCHES_MAX, Residue, redacted_rules};
+pub(crate) use job::{ErasureJob, Residue, SEARCHES_MAX, redacted_rules};
 
 /// The reason recorded in the audit log.
 const AUDIT_REASON: &str = "asked through the API";
@@ -53,7 +53,8 @@ impl ErasureService {
         let subject = subject_of(&requested, &site)?;
         self.reprocess.check_history_available(&site).await?;
         let site = site.id;
-        self.begin(caller, MetadataCommand::Erase { site, subject }).await
+        self.begin(caller, MetadataCommand::Erase { site, subject })
+            .await
     }
 
     /// Deletes a site and all of its data. Its domain becomes available immediately.
@@ -68,15 +69,23 @@ impl ErasureService {
         // Require an exact match, so that deleting `www.example.com` twice does not delete `example.com`.
         let is_exact_match = |name: &Domain| *name.as_str() == *Domain::normalise(domain);
         if !site.domains().any(is_exact_match) {
-            let message = format!("there is no site {domain:?}; did you mean {:?}?", site.domain);
+            let message = format!(
+                "there is no site {domain:?}; did you mean {:?}?",
+                site.domain
+            );
             return Err(ApiError::new(ErrorKind::NotFound, message));
         }
         let site = site.id;
-        self.begin(caller, MetadataCommand::DeleteSite { site }).await
+        self.begin(caller, MetadataCommand::DeleteSite { site })
+            .await
     }
 
     /// Returns the progress of an erasure.
-    pub async fn document(&self, caller: &ApiCaller, id: &str) -> Result<ErasureDocument, ApiError> {
+    pub async fn document(
+        &self,
+        caller: &ApiCaller,
+        id: &str,
+    ) -> Result<ErasureDocument, ApiError> {
         let unknown = || ApiError::new(ErrorKind::NotFound, format!("there is no erasure {id:?}"));
         let id = id.parse().map(ErasureId).map_err(|_| unknown())?;
         let erasure = self.metadata.view().erasure(id);
@@ -100,10 +109,19 @@ impl ErasureService {
         })
     }
 
-    async fn begin(&self, caller: &ApiCaller, command: MetadataCommand) -> Result<ErasureDocument, ApiError> {
-        let outcome = self.metadata.execute(command, &caller.actor(), AUDIT_REASON).await?;
+    async fn begin(
+        &self,
+        caller: &ApiCaller,
+        command: MetadataCommand,
+    ) -> Result<ErasureDocument, ApiError> {
+        let outcome = self
+            .metadata
+            .execute(command, &caller.actor(), AUDIT_REASON)
+            .await?;
         let CommandOutcome::Erasure(id) = outcome else {
-            return Err(ApiError::internal(format!("unexpected outcome of starting an erasure: {outcome:?}")));
+            return Err(ApiError::internal(format!(
+                "unexpected outcome of starting an erasure: {outcome:?}"
+            )));
         };
         let erasure = self.metadata.view().erasure(id);
         let erasure = erasure.ok_or(MetadataError::UnknownErasure { erasure: id })?;
@@ -213,7 +231,9 @@ fn subject_of(request: &NewErasure, site: &Site) -> Result<ErasureSubject, ApiEr
             let hashes = visitors.map(ExclusionSubject::visitor_hash);
             Ok(ErasureSubject::Visitor(hashes.collect()))
         }
-        (None, Some(user)) => Ok(ErasureSubject::User(ExclusionSubject::user_hash(user.as_bytes()))),
+        (None, Some(user)) => Ok(ErasureSubject::User(ExclusionSubject::user_hash(
+            user.as_bytes(),
+        ))),
         _ => Err(ApiError::invalid(
             "an erasure needs exactly one of `visitor` and `user`",
         )),
@@ -241,7 +261,11 @@ mod tests {
     #[test]
     fn visitor_number_is_parsed_as_decimal_and_hex() {
         let check = |text: &str, expected: &[u64]| {
-            assert_eq!(visitor_numbers(text).collect::<Vec<_>>(), expected, "{text}");
+            assert_eq!(
+                visitor_numbers(text).collect::<Vec<_>>(),
+                expected,
+                "{text}"
+            );
         };
         check("18446744073709551615", &[u64::MAX]);
         check("ffffffffffffffff", &[u64::MAX]);

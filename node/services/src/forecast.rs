@@ -4,7 +4,10 @@ use std::{sync::Arc, time::Duration};
 
 use async_trait::async_trait;
 use ringtail_api_model::NodeFeature;
-use ringtail_forecast::{ForecastError, Forecaster, NotificationTransport, NotificationSender, SenderOptions, ReportSource};
+use ringtail_forecast::{
+    ForecastError, Forecaster, NotificationSender, NotificationTransport, ReportSource,
+    SenderOptions,
+};
 use ringtail_metadata::Site;
 use ringtail_proto::{ErrorKind, UnixMillis};
 use ringtail_runtime::{Clock, JobRunner};
@@ -59,13 +62,20 @@ impl ForecastService {
     }
 }
 
-fn report_adapter(reports: &ReportService, admin: &AdminService) -> Arc<dyn ringtail_forecast::ReportProvider> {
+fn report_adapter(
+    reports: &ReportService,
+    admin: &AdminService,
+) -> Arc<dyn ringtail_forecast::ReportProvider> {
     let (reports, clock) = (reports.clone(), Arc::clone(&admin.clock));
     Arc::new(ReportAdapter { reports, clock })
 }
 
 /// Returns the forecast data source for a site that the caller is authorized to read.
-pub fn source(reports: &ReportService, admin: &AdminService, site: Arc<Site>) -> Result<ReportSource, ApiError> {
+pub fn source(
+    reports: &ReportService,
+    admin: &AdminService,
+    site: Arc<Site>,
+) -> Result<ReportSource, ApiError> {
     Ok(ReportSource::new(&report_adapter(reports, admin), site)?)
 }
 

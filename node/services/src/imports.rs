@@ -3,8 +3,8 @@
 
 mod batches;
 mod counts;
-mod keys;
 mod cursor;
+mod keys;
 
 use std::sync::Arc;
 
@@ -128,9 +128,10 @@ impl ImportService {
         let importer = self.importer(&site, source, &chunk).await?;
         let source = Bytes::copy_from_slice(source.as_bytes());
         let is_dry_run = chunk.is_dry_run;
-        let (batches, mut counts) = spawn_blocking(move || build_batches(importer, &source, &chunk))
-            .await
-            .map_err(ApiError::internal)?;
+        let (batches, mut counts) =
+            spawn_blocking(move || build_batches(importer, &source, &chunk))
+                .await
+                .map_err(ApiError::internal)?;
         // Only the first chunk is checked: unrecognized lines later in a log do not stop the import.
         if position.lines == 0
             && let Some(error) = counts.format_error()
@@ -175,8 +176,13 @@ impl ImportService {
 
     /// Validates the site and the import source in a peer request. An unknown site is rejected as retryable, because it
     /// may be new.
-    pub(crate) fn validate_peer_request<'a>(&self, site: SiteId, source: &'a [u8]) -> Result<&'a str, ApiError> {
-        let source = str::from_utf8(source).map_err(|_| ApiError::invalid("the import source is not UTF-8"))?;
+    pub(crate) fn validate_peer_request<'a>(
+        &self,
+        site: SiteId,
+        source: &'a [u8],
+    ) -> Result<&'a str, ApiError> {
+        let source = str::from_utf8(source)
+            .map_err(|_| ApiError::invalid("the import source is not UTF-8"))?;
         check_source(source)?;
         if self.access.site_exists(site) {
             return Ok(source);

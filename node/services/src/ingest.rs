@@ -7,10 +7,10 @@ use std::sync::{
 
 use quick_cache::sync::Cache;
 use ringtail_gateway::{
-    EventSink, KeyGrant, SinkSubmission, Salts, SinkError, SiteRules, SiteRulesInput, SiteLookup,
+    EventSink, KeyGrant, Salts, SinkError, SinkSubmission, SiteLookup, SiteRules, SiteRulesInput,
 };
 use ringtail_membership::SaltStore;
-use ringtail_metadata::{MetadataView, LEVEL_5, Scope, Site};
+use ringtail_metadata::{LEVEL_5, MetadataView, Scope, Site};
 use ringtail_proto::{Event, EventFlags, SiteId, UnixMillis, Verdict};
 use ringtail_router::{Applied, Durability, RouteError, Router, Submission};
 

@@ -9,7 +9,7 @@ use tokio::sync::Semaphore;
 
 use crate::{
     backfill::BackfillJob,
-    erasure::{ErasureJob, SEARCHES_MAX, Residue},
+    erasure::{ErasureJob, Residue, SEARCHES_MAX},
     registry::NodeServices,
     reprocess::ReprocessService,
     ring::export_ring_metrics,
@@ -30,12 +30,8 @@ impl NodeServices {
             Arc::new(backfill_job(self, free_space, disk_reserve_bytes)).run(),
         );
         export_ring_metrics(jobs, self.status.ring.clone());
-        deps.archive.start(
-            jobs,
-            &deps.partitions,
-            deps.metadata.view(),
-            &deps.peers,
-        );
+        deps.archive
+            .start(jobs, &deps.partitions, deps.metadata.view(), &deps.peers);
         deps.mirror
             .start(jobs, &deps.partitions, &deps.metadata, &deps.raft);
     }
@@ -70,7 +66,11 @@ fn erasure_job(services: &NodeServices) -> ErasureJob {
     }
 }
 
-fn backfill_job(services: &NodeServices, free_space: Arc<dyn FreeSpace>, disk_reserve_bytes: u64) -> BackfillJob {
+fn backfill_job(
+    services: &NodeServices,
+    free_space: Arc<dyn FreeSpace>,
+    disk_reserve_bytes: u64,
+) -> BackfillJob {
     let deps = &services.deps;
     BackfillJob {
         actor: deps.actor.clone(),

@@ -31,4 +31,4 @@ pub mod subscriptions;
 mod wire;
 
 pub use error::ApiError;
-pub use registry::{ServiceDeps, NodeServices};
+pub use registry::{NodeServices, ServiceDeps};

@@ -20,7 +20,7 @@ use uuid::Uuid;
 use crate::{
     access::{AccessControl, ApiCaller},
     error::ApiError,
-    read_path::{Freshness, SMALL_READ_TIMEOUT, LocalReplicas, PeerReplicas, SiteViewAt},
+    read_path::{Freshness, LocalReplicas, PeerReplicas, SMALL_READ_TIMEOUT, SiteViewAt},
     wire::api_time,
 };
 

@@ -11,8 +11,8 @@ use std::{
 
 use ringtail_api_model::{GroupMirrorDocument, MirrorDocument};
 use ringtail_cassandra::{CassandraOptions, Mirror, MirrorState};
-use ringtail_metadata::{MetadataView, LEVEL_5, METADATA_GROUP, Metadata};
-use ringtail_mirror::{MirroredRows, MirrorJob, MirrorJobOptions, RingMirror};
+use ringtail_metadata::{LEVEL_5, METADATA_GROUP, Metadata, MetadataView};
+use ringtail_mirror::{MirrorJob, MirrorJobOptions, MirroredRows, RingMirror};
 use ringtail_partition::Partitions;
 use ringtail_proto::{Generation, SiteId, UnixMillis};
 use ringtail_raft::RaftNode;
@@ -61,7 +61,11 @@ impl MirrorService {
 
     /// Lets new replicas on this node prefetch their rows from the mirror.
     pub fn enable_prefetch(&self, raft: &RaftNode) {
-        if let Some(configured) = self.configured.as_ref().filter(|configured| configured.fills_replicas) {
+        if let Some(configured) = self
+            .configured
+            .as_ref()
+            .filter(|configured| configured.fills_replicas)
+        {
             let rows = MirroredRows::new(configured.mirror.clone());
             raft.set_snapshot_prefetch(Arc::new(rows));
         }

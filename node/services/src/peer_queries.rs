@@ -16,7 +16,7 @@ use crate::{
     lookup::EventLookupService,
     read_path::{Freshness, MergePolicy, from_wire},
     realtime::RealtimeService,
-    reports::{AuthorizedQuery, ReportService, ReadPolicy},
+    reports::{AuthorizedQuery, ReadPolicy, ReportService},
 };
 
 /// The maximum request size. The public API has a lower limit.

@@ -4,18 +4,18 @@
 //! read is forwarded, over at most one hop. If no replica is fresh, a stale one may respond, and the response is marked
 //! as stale.
 
+mod failover;
 mod local;
 mod peers;
-mod failover;
 
 use std::time::Duration;
 
 use ringtail_proto::{LogIndex, wire::peer};
 use ringtail_query::{ReadPosition, ReplicaPosition};
 
+pub(crate) use failover::FailoverError;
 pub use local::LocalReplicas;
 pub(crate) use peers::PeerReplicas;
-pub(crate) use failover::FailoverError;
 
 /// A view of a site, and the log position that it reflects.
 pub type SiteViewAt = ringtail_partition::ViewAt<ringtail_analytics::SiteView>;

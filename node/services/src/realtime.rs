@@ -13,11 +13,11 @@ use tokio::{
     time::{Instant, timeout_at},
 };
 
-use self::poller::{SitePollers, CountWatcher};
+use self::poller::{CountWatcher, SitePollers};
 use crate::{
     access::{AccessControl, ApiCaller},
     error::ApiError,
-    read_path::{Freshness, LocalReplicas, FailoverError, PeerReplicas},
+    read_path::{FailoverError, Freshness, LocalReplicas, PeerReplicas},
 };
 
 /// The maximum time between two messages of a stream, so that dead connections are detected.
@@ -95,7 +95,8 @@ impl RealtimeService {
     ) -> Result<impl Stream<Item = RealtimeCount> + Send + use<>, ApiError> {
         let site = self.access.viewable_site(caller, domain)?.id;
         let permit = Arc::clone(&self.streams).try_acquire_owned().map_err(|_| {
-            let message = format!("the limit of {STREAMS_MAX} open streams on this node is reached");
+            let message =
+                format!("the limit of {STREAMS_MAX} open streams on this node is reached");
             ApiError::new(ErrorKind::Overloaded, message)
         })?;
         let follower = CountStream {
@@ -127,7 +128,10 @@ impl VisitorCounter {
     /// replay would be outdated.
     async fn count(&self, site: SiteId) -> Result<RealtimeCount, ApiError> {
         if !self.health.is_ready() {
-            return Err(ApiError::new(ErrorKind::Unavailable, "the node is shutting down"));
+            return Err(ApiError::new(
+                ErrorKind::Unavailable,
+                "the node is shutting down",
+            ));
         }
         let deadline = Instant::now() + COUNT_TIMEOUT;
         let mut first_error = None;
@@ -198,10 +202,12 @@ impl CountStream {
     async fn next(&mut self) -> Option<RealtimeCount> {
         loop {
             let count = match self.last {
-                Some((_, at)) => match timeout_at(at + HEARTBEAT_INTERVAL, self.watcher.next()).await {
-                    Ok(count) => count?,
-                    Err(_elapsed) => self.watcher.current()?,
-                },
+                Some((_, at)) => {
+                    match timeout_at(at + HEARTBEAT_INTERVAL, self.watcher.next()).await {
+                        Ok(count) => count?,
+                        Err(_elapsed) => self.watcher.current()?,
+                    }
+                }
                 None => self.watcher.next().await?,
             };
             // An open stream would delay the node's shutdown.

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use ringtail_checkpoint::CheckpointStore;
 use ringtail_gateway::Gateway;
 use ringtail_membership::{
-    NodeLifecycle, ReplicaManager, MemberInterceptor, PeerHealth, MembershipGuard, NodeHealthMonitor, data_directory::NodeIdentity, fingerprint,
+    MemberInterceptor, MembershipGuard, NodeHealthMonitor, NodeLifecycle, PeerHealth,
+    ReplicaManager, data_directory::NodeIdentity, fingerprint,
 };
 use ringtail_metadata::{Actor, Metadata};
 use ringtail_partition::{LogSource, Partitions};
@@ -31,9 +32,9 @@ use crate::{
     realtime::RealtimeService,
     reports::ReportService,
     reprocess::ReprocessService,
-    ring::{NodeStatusService, ClusterOverview, RingAdminService, ClusterPoller},
+    ring::{ClusterOverview, ClusterPoller, NodeStatusService, RingAdminService},
     status::StatusService,
-    subscriptions::{EventStreamService, ARCHIVE_READS_MAX, SubscriptionService},
+    subscriptions::{ARCHIVE_READS_MAX, EventStreamService, SubscriptionService},
 };
 
 /// The services of the node. Clones share their state.

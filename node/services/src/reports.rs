@@ -9,7 +9,9 @@ use ringtail_membership::NodeLifecycle;
 use ringtail_metadata::{Metadata, Scope, Site, SiteGenerationSet};
 use ringtail_partition::PartitionError;
 use ringtail_proto::{ErrorKind, Generation, SiteGeneration, SiteId, UnixMillis};
-use ringtail_query::{QueryError, QueryRequest, ReplicaView, ReadPosition, ConsistencyToken, SiteInfo};
+use ringtail_query::{
+    ConsistencyToken, QueryError, QueryRequest, ReadPosition, ReplicaView, SiteInfo,
+};
 use ringtail_runtime::Clock;
 use serde_json::{Value, json};
 use tokio::{
@@ -22,7 +24,7 @@ use crate::{
     access::{AccessControl, ApiCaller},
     admin::segment_filters,
     error::ApiError,
-    read_path::{Freshness, LocalReplicas, MergePolicy, FailoverError, PeerReplicas, LocalView},
+    read_path::{FailoverError, Freshness, LocalReplicas, LocalView, MergePolicy, PeerReplicas},
 };
 
 /// The time limit for a report, local or remote.
@@ -65,7 +67,10 @@ pub(crate) struct ReadPolicy {
 /// Returns the read policies to try, in order. A replica that has already merged late events is preferred over a merge
 /// for a single reader. A request without a consistency token needs no merge.
 fn read_policies(read_position: ReadPosition) -> Vec<ReadPolicy> {
-    let policy = |freshness, merge_policy| ReadPolicy { freshness, merge_policy };
+    let policy = |freshness, merge_policy| ReadPolicy {
+        freshness,
+        merge_policy,
+    };
     let mut all = vec![
         policy(Freshness::Fresh, MergePolicy::Never),
         policy(Freshness::Fresh, MergePolicy::IfNeeded),
@@ -140,7 +145,9 @@ impl ReportService {
         let query = AuthorizedQuery {
             request,
             site,
-            read_position: consistency.map(|consistency| consistency.position).unwrap_or_default(),
+            read_position: consistency
+                .map(|consistency| consistency.position)
+                .unwrap_or_default(),
             now: consistency.map_or(clock, |consistency| consistency.now(clock)),
         };
         let deadline = Instant::now() + REPORT_TIMEOUT;
@@ -171,13 +178,19 @@ impl ReportService {
         switches_seen: u64,
     ) -> Result<SiteInfo, ApiError> {
         let metadata_view = self.metadata.view();
-        let switches = |generation_set: &Option<Arc<SiteGenerationSet>>| generation_set.as_ref().map_or(0, |generation_set| generation_set.switches);
+        let switches = |generation_set: &Option<Arc<SiteGenerationSet>>| {
+            generation_set
+                .as_ref()
+                .map_or(0, |generation_set| generation_set.switches)
+        };
         let mut generation_set = metadata_view.generation_set(site.id);
         if switches(&generation_set) < switches_seen {
             self.metadata.read_barrier().await?;
             generation_set = metadata_view.generation_set(site.id);
         }
-        let serving = generation_set.as_ref().map_or(0, |generation_set| generation_set.serving.generation);
+        let serving = generation_set
+            .as_ref()
+            .map_or(0, |generation_set| generation_set.serving.generation);
         Ok(SiteInfo {
             id: site.id,
             domain: site.domain.to_string(),
@@ -283,8 +296,15 @@ impl ReportService {
     }
 
     /// Returns the local replica's view of the site.
-    async fn local_view(&self, query: &AuthorizedQuery, policy: ReadPolicy) -> Result<LocalView, ApiError> {
-        let ReadPolicy { freshness, merge_policy } = policy;
+    async fn local_view(
+        &self,
+        query: &AuthorizedQuery,
+        policy: ReadPolicy,
+    ) -> Result<LocalView, ApiError> {
+        let ReadPolicy {
+            freshness,
+            merge_policy,
+        } = policy;
         let generation = SiteGeneration {
             site: query.site.id,
             generation: query.site.generation,
@@ -295,7 +315,11 @@ impl ReportService {
     }
 
     /// Computes the report on a blocking thread.
-    async fn compute(&self, replica_view: LocalView, query: AuthorizedQuery) -> Result<Bytes, ApiError> {
+    async fn compute(
+        &self,
+        replica_view: LocalView,
+        query: AuthorizedQuery,
+    ) -> Result<Bytes, ApiError> {
         let engine = Arc::clone(&self.engine);
         // Dropping this future drops the value, which cancels the computation.
         let alive = Arc::new(());

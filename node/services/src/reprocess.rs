@@ -10,7 +10,7 @@ use ringtail_api_model::{
     NewReprocess, NextGenerationDocument, ReprocessStep,
 };
 use ringtail_metadata::{
-    MetadataCommand, GenerationRecord, Metadata, MetadataError, Scope, Site, SiteGenerationSet,
+    GenerationRecord, Metadata, MetadataCommand, MetadataError, Scope, Site, SiteGenerationSet,
 };
 use ringtail_proto::{ErrorKind, SiteId};
 
@@ -83,14 +83,20 @@ impl ReprocessService {
         let site = self.access.site(caller, Scope::Admin, domain)?;
         let id = site.id;
         let generations = self.metadata.view().generation_set(id);
-        let next = generations.as_ref().and_then(|generations| generations.next.as_ref());
+        let next = generations
+            .as_ref()
+            .and_then(|generations| generations.next.as_ref());
         let next_rules = next.map(|next| &next.record.rules);
         let next = next.map(|next| next.record.generation);
         let next = next.ok_or(MetadataError::NotReprocessed { site: id });
-        let former = generations.as_ref().and_then(|generations| generations.former.as_ref());
+        let former = generations
+            .as_ref()
+            .and_then(|generations| generations.former.as_ref());
         let former = former.map(|former| former.generation);
         // A former generation that is newer than the serving one results from an undo.
-        let serving = generations.as_ref().map(|generations| generations.serving.generation);
+        let serving = generations
+            .as_ref()
+            .map(|generations| generations.serving.generation);
         let undone = former.filter(|former| Some(*former) > serving);
         let former = former.ok_or(MetadataError::NoFormerGeneration { site: id });
         let command = match action {
@@ -179,7 +185,10 @@ impl ReprocessService {
     }
 
     async fn execute(&self, caller: &ApiCaller, command: MetadataCommand) -> Result<(), ApiError> {
-        let executed = self.metadata.execute(command, &caller.actor(), AUDIT_REASON).await;
+        let executed = self
+            .metadata
+            .execute(command, &caller.actor(), AUDIT_REASON)
+            .await;
         Ok(executed.map(drop)?)
     }
 
@@ -191,12 +200,19 @@ impl ReprocessService {
 
     async fn replicas(&self, site: &Site) -> Result<SiteReplicas, ApiError> {
         let cluster_status = self.poller.poll_sites(&[site.id]).await;
-        Ok(SiteReplicas::new(site.id, &self.metadata.view(), &cluster_status))
+        Ok(SiteReplicas::new(
+            site.id,
+            &self.metadata.view(),
+            &cluster_status,
+        ))
     }
 
     async fn build_document(&self, site: &Site) -> Result<GenerationsDocument, ApiError> {
         let generations = self.metadata.view().generation_set(site.id);
-        let next = match generations.as_ref().and_then(|generations| generations.next.as_ref()) {
+        let next = match generations
+            .as_ref()
+            .and_then(|generations| generations.next.as_ref())
+        {
             Some(next) => Some(NextGenerationDocument {
                 generation: record_document(&next.record),
                 is_paused: next.is_paused,
@@ -204,8 +220,12 @@ impl ReprocessService {
             }),
             None => None,
         };
-        let former = generations.as_ref().and_then(|generations| generations.former.as_ref());
-        let serving = generations.as_ref().map(|generations| record_document(&generations.serving));
+        let former = generations
+            .as_ref()
+            .and_then(|generations| generations.former.as_ref());
+        let serving = generations
+            .as_ref()
+            .map(|generations| record_document(&generations.serving));
         Ok(GenerationsDocument {
             site: site.domain.to_string(),
             serving: serving.unwrap_or_default(),

@@ -1,11 +1,11 @@
 //! Ring administration: nodes, group placement, join tokens, and draining and removing nodes.
 
+mod cluster_status;
 mod document;
 mod gauges;
-mod removal_check;
 mod node_status;
 mod overview;
-mod cluster_status;
+mod removal_check;
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -16,7 +16,7 @@ use ringtail_api_model::{
 };
 use ringtail_membership::NodeHealthMonitor;
 use ringtail_metadata::{
-    MetadataCommand, Metadata, NodeState, PeerReachability, Scope, reconcile::drain_progress,
+    Metadata, MetadataCommand, NodeState, PeerReachability, Scope, reconcile::drain_progress,
 };
 use ringtail_partition::Partitions;
 use ringtail_peers::PeerState;
@@ -30,10 +30,10 @@ use crate::{
     wire::api_time,
 };
 
+pub(crate) use cluster_status::{ClusterPoller, ClusterStatus};
 pub(crate) use gauges::export_ring_metrics;
 pub(crate) use node_status::NodeStatusService;
 pub(crate) use overview::ClusterOverview;
-pub(crate) use cluster_status::{ClusterStatus, ClusterPoller};
 
 const HOUR_MS: u64 = 3_600_000;
 /// The default lifetime of a join token, in hours.
@@ -82,9 +82,9 @@ impl RingAdminService {
     /// Fails if a member has a wildcard peer address, because a new node could not connect to it.
     fn check_joinable(&self) -> Result<(), ApiError> {
         let nodes = self.metadata.view().nodes();
-        let unreachable = nodes
-            .iter()
-            .find(|node| node.is_member() && node.addresses.peer_reachability() == PeerReachability::Nowhere);
+        let unreachable = nodes.iter().find(|node| {
+            node.is_member() && node.addresses.peer_reachability() == PeerReachability::Nowhere
+        });
         let Some(node) = unreachable else {
             return Ok(());
         };
@@ -127,7 +127,9 @@ impl RingAdminService {
             let is_reachable = self.poller.peers.state(node) == PeerState::Reached;
             warnings.extend(check_spool_loss(node, status, is_reachable, is_forced)?);
         }
-        self.metadata.execute(command, &caller.actor(), AUDIT_REASON).await?;
+        self.metadata
+            .execute(command, &caller.actor(), AUDIT_REASON)
+            .await?;
         let found = self.metadata.view().node(node).ok_or_else(|| {
             ApiError::new(ErrorKind::NotFound, format!("there is no node {node}"))
         })?;
@@ -211,7 +213,9 @@ impl RingAdminService {
         caller.require(Scope::Admin, None)?;
         let replicas_max = change.replicas_max;
         let command = MetadataCommand::SetReplicationFactor { replicas_max };
-        self.metadata.execute(command, &caller.actor(), AUDIT_REASON).await?;
+        self.metadata
+            .execute(command, &caller.actor(), AUDIT_REASON)
+            .await?;
         Ok(RingSettingsDocument {
             replicas_max: self.metadata.view().replicas_max(),
         })

@@ -8,7 +8,9 @@ use ringtail_api_model::{
 };
 use ringtail_checkpoint::CheckpointStore;
 use ringtail_gateway::Gateway;
-use ringtail_membership::{NodeLifecycle, HealthSummary, data_directory::NodeIdentity, ingest_state};
+use ringtail_membership::{
+    HealthSummary, NodeLifecycle, data_directory::NodeIdentity, ingest_state,
+};
 use ringtail_metadata::{MetadataView, Scope};
 use ringtail_partition::{PartitionStatus, Partitions};
 use ringtail_proto::GroupId;

@@ -3,13 +3,13 @@
 //! A separate task follows each group, on a local or remote replica. One stream merges their output and maintains the
 //! cursor. A slow subscriber only blocks its own tasks.
 
+mod active;
+mod batches;
 mod cursor;
 mod event;
 mod export;
 mod follower;
 mod idle_streams;
-mod batches;
-mod active;
 mod service;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
@@ -30,10 +30,10 @@ use tokio::{
 };
 
 use self::{
+    active::{ActiveSubscription, SubscriptionPermit},
+    batches::{StreamRequest, SubscriptionBatch},
     cursor::SubscriptionCursor,
     follower::GroupFollower,
-    batches::{SubscriptionBatch, StreamRequest},
-    active::{SubscriptionPermit, ActiveSubscription},
 };
 use crate::{
     access::{AccessControl, ApiCaller},
@@ -162,7 +162,9 @@ impl SubscriptionService {
     /// Returns `true` if the local replica has lost contact with its group and may be stale.
     fn is_isolated(&self, group: GroupId) -> bool {
         let replica = self.partitions.group(group);
-        let age = replica.ok().and_then(|replica| replica.leader_contact_age());
+        let age = replica
+            .ok()
+            .and_then(|replica| replica.leader_contact_age());
         age.is_none_or(|age| age >= CONTACT_AGE_MAX)
     }
 

@@ -33,7 +33,7 @@ use url::Url;
 
 use crate::{
     RingAccess,
-    engine::{StatementRequest, EngineState},
+    engine::{EngineState, StatementRequest},
     error::{SqlErrorKind, unavailable},
     limits::interrupt,
     runtime::Deadline,
@@ -254,7 +254,9 @@ impl PhysicalExtensionCodec for ScanCodec {
         _: &dyn PhysicalProtoConverterExtension,
     ) -> EngineResult<()> {
         let exec = plan.downcast_ref::<ScanExec>();
-        let exec = exec.ok_or_else(|| exec_datafusion_err!("{} cannot be sent to another node", plan.name()))?;
+        let exec = exec.ok_or_else(|| {
+            exec_datafusion_err!("{} cannot be sent to another node", plan.name())
+        })?;
         bytes.extend(exec.scan.encode());
         Ok(())
     }

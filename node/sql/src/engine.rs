@@ -35,9 +35,9 @@ use tonic::{
 };
 
 use crate::{
-    SqlCaller, RingAccess,
+    RingAccess, SqlCaller,
     distributed::{self, Workers},
-    error::{SqlErrorKind, Result, SqlError},
+    error::{Result, SqlError, SqlErrorKind},
     flight::FlightSql,
     limits::{QuotaPermit, Quotas, expansion, growth, interrupt, window},
     postgres,
@@ -196,11 +196,15 @@ impl EngineState {
     }
 
     /// Starts a statement.
-    pub(crate) fn run(self: &Arc<Self>, statement: StatementRequest) -> BoxFuture<'static, Result<RowStream>> {
+    pub(crate) fn run(
+        self: &Arc<Self>,
+        statement: StatementRequest,
+    ) -> BoxFuture<'static, Result<RowStream>> {
         let (shared, deadline) = (Arc::clone(self), statement.deadline);
         // The caller holds this token. A task that is busy computing cannot be dropped, so it polls the token instead.
         let caller_token = Arc::new(());
-        let cancellation_check = interrupt::cancellation_check(deadline, Some(Arc::downgrade(&caller_token)));
+        let cancellation_check =
+            interrupt::cancellation_check(deadline, Some(Arc::downgrade(&caller_token)));
         let running = async move {
             let permit = shared.admit(&statement).await?;
             metrics::counter!("ringtail_sql_statements_total").increment(1);
@@ -282,7 +286,9 @@ impl EngineState {
         };
         match started.await {
             Ok(rows) => Ok(Some(rows)),
-            Err(error) if matches!(error.kind, SqlErrorKind::Memory | SqlErrorKind::Cancelled) => Err(error),
+            Err(error) if matches!(error.kind, SqlErrorKind::Memory | SqlErrorKind::Cancelled) => {
+                Err(error)
+            }
             Err(error) => {
                 tracing::debug!(%error, "distributed statement failed; rerunning it locally");
                 metrics::counter!("ringtail_sql_reruns_total").increment(1);
@@ -336,7 +342,9 @@ async fn plan(state: &SessionState, sql: &str) -> Result<LogicalPlan> {
         .with_allow_ddl(false)
         .with_allow_dml(false)
         .with_allow_statements(false);
-    read_only_options.verify_plan(&plan).map_err(|_| read_only())?;
+    read_only_options
+        .verify_plan(&plan)
+        .map_err(|_| read_only())?;
     expansion::check(&plan)?;
     Ok(plan)
 }

@@ -111,7 +111,9 @@ impl From<DataFusionError> for SqlError {
                      filter by site, narrow the time range or add a LIMIT",
                 );
             }
-            DataFusionError::Internal(_) | DataFusionError::ExecutionJoin(_) => SqlErrorKind::Internal,
+            DataFusionError::Internal(_) | DataFusionError::ExecutionJoin(_) => {
+                SqlErrorKind::Internal
+            }
             _ => SqlErrorKind::Invalid,
         };
         kind.error(root.message())

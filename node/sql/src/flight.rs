@@ -44,8 +44,8 @@ use tonic::{Request, Response, Status, Streaming, metadata::MetadataMap};
 use crate::{
     SqlCaller,
     catalog::{DATABASE, PUBLIC, UTC},
-    engine::{StatementRequest, RowStream, EngineState},
-    error::{SqlErrorKind, Result, SqlError},
+    engine::{EngineState, RowStream, StatementRequest},
+    error::{Result, SqlError, SqlErrorKind},
     statement::{parameters, tokens::Tokens},
     tables,
 };
@@ -68,7 +68,9 @@ struct StatementHandle {
 
 impl StatementHandle {
     fn encode(&self) -> Bytes {
-        serde_json::to_vec(self).expect("strings serialize to JSON").into()
+        serde_json::to_vec(self)
+            .expect("strings serialize to JSON")
+            .into()
     }
 
     fn decode(bytes: &[u8]) -> Result<Self> {
@@ -92,14 +94,22 @@ impl FlightSql {
     }
 
     /// Returns the schema of a statement and the ticket that runs it.
-    async fn statement_info(&self, request: Request<FlightDescriptor>, sql: String) -> Reply<FlightInfo> {
+    async fn statement_info(
+        &self,
+        request: Request<FlightDescriptor>,
+        sql: String,
+    ) -> Reply<FlightInfo> {
         let statement = self.statement_request(request.metadata(), sql.clone())?;
         let schema = self.0.describe(statement).await?.schema;
         let statement_handle = sql.into();
         let ticket = TicketStatementQuery { statement_handle }
             .as_any()
             .encode_to_vec();
-        flight_info(request.into_inner(), &portable_schema(&schema), ticket.into())
+        flight_info(
+            request.into_inner(),
+            &portable_schema(&schema),
+            ticket.into(),
+        )
     }
 
     /// Returns the schema and ticket of a catalog request. The request itself serves as the ticket.
@@ -221,7 +231,8 @@ impl FlightSqlService for FlightSql {
     ) -> Reply<BoxStream<'static, std::result::Result<HandshakeResponse, Status>>> {
         self.caller(request.metadata())?;
         let bearer = format!("Bearer {}", extract_secret(request.metadata())?).parse();
-        let bearer = bearer.map_err(|_| Status::unauthenticated("the key is not a valid header value"))?;
+        let bearer =
+            bearer.map_err(|_| Status::unauthenticated("the key is not a valid header value"))?;
         let mut response = Response::new(stream::iter([Ok(HandshakeResponse::default())]).boxed());
         response.metadata_mut().insert(AUTHORIZATION, bearer);
         Ok(response)
@@ -241,8 +252,12 @@ impl FlightSqlService for FlightSql {
         request: Request<Ticket>,
     ) -> Reply<FlightStream> {
         let sql = String::from_utf8(ticket.statement_handle.into());
-        let sql = sql.map_err(|_| SqlErrorKind::Invalid.error("the statement is not valid UTF-8"))?;
-        let rows = self.0.run(self.statement_request(request.metadata(), sql)?).await?;
+        let sql =
+            sql.map_err(|_| SqlErrorKind::Invalid.error("the statement is not valid UTF-8"))?;
+        let rows = self
+            .0
+            .run(self.statement_request(request.metadata(), sql)?)
+            .await?;
         Ok(encode(&self.0, rows))
     }
 
@@ -255,7 +270,10 @@ impl FlightSqlService for FlightSql {
         let placeholders = 1..=parameters::count(&Tokens::new(&query.query)?);
         let placeholders: Vec<String> = placeholders.map(|number| format!("${number}")).collect();
         let sql = parameters::bind(&query.query, &placeholders)?;
-        let described = self.0.describe(StatementRequest { sql, ..statement }).await?;
+        let described = self
+            .0
+            .describe(StatementRequest { sql, ..statement })
+            .await?;
         let inferred = placeholders.iter().map(|name| {
             let data_type = described.parameters.get(name).cloned().flatten();
             Field::new(name, data_type.unwrap_or(DataType::Utf8), true)

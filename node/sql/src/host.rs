@@ -70,7 +70,9 @@ impl RingAccess {
     /// Returns the nodes that host a group and are not known to be unreachable, with this node first.
     pub(crate) fn hosts_of(&self, group: GroupId) -> Vec<NodeId> {
         let placement = self.metadata.placement();
-        let hosts = placement.get(&group).map(|replica_set| replica_set.hosts.clone());
+        let hosts = placement
+            .get(&group)
+            .map(|replica_set| replica_set.hosts.clone());
         let mut hosts = hosts.unwrap_or_default();
         hosts.retain(|node| self.peers.state(*node) != PeerState::Unreachable);
         hosts.sort_by_key(|node| *node != self.node);
@@ -78,7 +80,11 @@ impl RingAccess {
     }
 
     /// Returns the sites that a caller may read, restricted to `domains` if given.
-    pub(crate) fn sites(&self, caller: &dyn SqlCaller, domains: Option<&[String]>) -> Vec<Arc<Site>> {
+    pub(crate) fn sites(
+        &self,
+        caller: &dyn SqlCaller,
+        domains: Option<&[String]>,
+    ) -> Vec<Arc<Site>> {
         let metadata = &self.metadata;
         let mut sites = match (caller.site(), domains) {
             (Some(site), _) => metadata.site(site).into_iter().collect(),

@@ -27,6 +27,6 @@ mod session;
 mod statement;
 mod tables;
 
-pub use engine::{SqlEngine, SqlEngineOptions, PeerGuard};
+pub use engine::{PeerGuard, SqlEngine, SqlEngineOptions};
 pub use error::SqlError;
-pub use host::{SqlCaller, SqlHost, RingAccess};
+pub use host::{RingAccess, SqlCaller, SqlHost};

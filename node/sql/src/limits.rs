@@ -26,7 +26,7 @@ use datafusion::{
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use crate::error::{SqlErrorKind, Result, unavailable};
+use crate::error::{Result, SqlErrorKind, unavailable};
 
 /// The maximum number of concurrently running statements on a node. Others wait.
 const RUNNING_MAX: usize = 32;
@@ -126,7 +126,11 @@ impl KeyQuota {
 }
 
 impl QuotaPermit {
-    fn new(quota: Arc<KeyQuota>, permits: Vec<OwnedSemaphorePermit>, gauge: metrics::Gauge) -> Self {
+    fn new(
+        quota: Arc<KeyQuota>,
+        permits: Vec<OwnedSemaphorePermit>,
+        gauge: metrics::Gauge,
+    ) -> Self {
         gauge.increment(1);
         Self {
             quota,
@@ -161,7 +165,10 @@ impl MemoryBudget {
     /// Reserves the bytes unconditionally. Returns false if that exceeds a limit.
     fn reserve(&self, bytes: usize) -> bool {
         let fits = self.used.fetch_add(bytes, Relaxed).saturating_add(bytes) <= self.bytes_max;
-        self.parent.as_ref().is_none_or(|parent| parent.reserve(bytes)) && fits
+        self.parent
+            .as_ref()
+            .is_none_or(|parent| parent.reserve(bytes))
+            && fits
     }
 
     fn release(&self, bytes: usize) {
@@ -240,7 +247,12 @@ mod tests {
     #[test]
     fn key_at_its_limit_waits_without_blocking_others() {
         let quotas = Quotas::new(0);
-        let run = |key| quotas.admit_statement(key).now_or_never().map(Result::unwrap);
+        let run = |key| {
+            quotas
+                .admit_statement(key)
+                .now_or_never()
+                .map(Result::unwrap)
+        };
         let mut slots: Vec<QuotaPermit> = std::iter::from_fn(|| run(1)).collect();
         assert_eq!(slots.len(), RUNNING_PER_KEY_MAX);
         assert!(run(2).is_some());

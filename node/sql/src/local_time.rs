@@ -81,7 +81,9 @@ impl ScalarUDFImpl for AtTimeZone {
         };
         let name = name.try_as_str().flatten().unwrap_or_default();
         let zone = TimeZone::get(name).map_err(|_| {
-            SqlErrorKind::Invalid.error(format!("unknown time zone {name:?}; use a name such as Europe/Berlin"))
+            SqlErrorKind::Invalid.error(format!(
+                "unknown time zone {name:?}; use a name such as Europe/Berlin"
+            ))
         })?;
         let is_to_local = *call.return_type() == LOCAL_TIMESTAMP;
         let convert = |nanos: i64| {

@@ -23,7 +23,11 @@ const CONNECTIONS_MAX: usize = 512;
 /// The delay after `accept` fails for lack of system resources.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-pub(crate) async fn serve(shared: Arc<EngineState>, listener: TcpListener, tls: Option<TlsAcceptor>) {
+pub(crate) async fn serve(
+    shared: Arc<EngineState>,
+    listener: TcpListener,
+    tls: Option<TlsAcceptor>,
+) {
     let acceptor = Arc::new(PostgresAcceptor::new(shared, tls));
     let slots = Arc::new(Semaphore::new(CONNECTIONS_MAX));
     loop {

@@ -26,7 +26,7 @@ use tonic::{
     server::NamedService,
 };
 
-use crate::error::{SqlErrorKind, Result, SqlError};
+use crate::error::{Result, SqlError, SqlErrorKind};
 
 /// Syntax trees are cloned and dropped recursively, so the stack must fit the deepest tree that the token limit allows.
 /// Only the used part occupies memory.

@@ -26,7 +26,7 @@ use tokio::{
 
 use crate::{
     RingAccess,
-    error::{SqlErrorKind, Result, unavailable},
+    error::{Result, SqlErrorKind, unavailable},
     tables::columns::{self, Column, Rowset},
 };
 
@@ -86,7 +86,9 @@ impl ScanSpec {
             serde_json::from_slice(bytes).map_err(|error| SqlErrorKind::Protocol.error(error))?;
         match scan.known_columns().len() == scan.columns.len() {
             true => Ok(scan),
-            false => Err(unavailable("this node does not support all requested columns")),
+            false => Err(unavailable(
+                "this node does not support all requested columns",
+            )),
         }
     }
 
@@ -134,12 +136,15 @@ impl Scanner {
                     false => remote::open(&self.ring, node, scan.for_groups(&[group])).await,
                 };
                 match opened {
-                    Err(error) if error.kind == SqlErrorKind::Unavailable => reason.get_or_insert(error),
+                    Err(error) if error.kind == SqlErrorKind::Unavailable => {
+                        reason.get_or_insert(error)
+                    }
                     opened => return opened,
                 };
             }
             if Instant::now() >= deadline {
-                let unreachable_error = || unavailable(format!("no node that hosts partition {group} is reachable"));
+                let unreachable_error =
+                    || unavailable(format!("no node that hosts partition {group} is reachable"));
                 return Err(reason.unwrap_or_else(unreachable_error));
             }
             sleep(REPLICA_RETRY).await;
@@ -198,7 +203,12 @@ impl GroupScan {
     }
 
     /// Returns the objects of a table that may contain matching rows, with the row selection.
-    fn objects(&self, manifest: &ArchiveManifest, table: TableKind, from_ms: i64) -> SelectedObjects {
+    fn objects(
+        &self,
+        manifest: &ArchiveManifest,
+        table: TableKind,
+        from_ms: i64,
+    ) -> SelectedObjects {
         let selection = ArchiveSelection {
             site: self.only_site(),
             times: UnixMillis(from_ms)..=UnixMillis(self.times.1),

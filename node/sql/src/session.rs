@@ -44,7 +44,9 @@ pub(crate) fn base_states(threads: usize) -> EngineResult<BaseStates> {
     local_state.register_udf(Arc::new(AtTimeZone::function(UTC)))?;
     local_state.register_udf(Arc::new(named_cast::function()))?;
     local_state.register_expr_planner(Arc::new(TimeArithmetic))?;
-    let distributed_state = distributed::distributed_state(SessionStateBuilder::new_from_existing(local_state.clone()))?;
+    let distributed_state = distributed::distributed_state(
+        SessionStateBuilder::new_from_existing(local_state.clone()),
+    )?;
     Ok(BaseStates {
         functions: local_state.scalar_functions().values().cloned().collect(),
         new_state: Box::new(move |is_distributed| match is_distributed {
@@ -55,7 +57,10 @@ pub(crate) fn base_states(threads: usize) -> EngineResult<BaseStates> {
 }
 
 /// Adds a statement's tables, time zone and start time to a state.
-pub(crate) fn for_reader(mut state: SessionState, reader: &TableReader) -> EngineResult<SessionState> {
+pub(crate) fn for_reader(
+    mut state: SessionState,
+    reader: &TableReader,
+) -> EngineResult<SessionState> {
     catalog::add_schema(&mut state, PUBLIC, tables::public_schema(reader)?)?;
     state.register_udtf(tables::REPORT, tables::report(reader));
     if &*reader.zone != UTC {

@@ -15,7 +15,7 @@ use datafusion::sql::sqlparser::{
 
 use crate::{
     catalog,
-    error::{SqlErrorKind, Result, SqlError},
+    error::{Result, SqlError, SqlErrorKind},
     tables,
 };
 use size::check_size;

@@ -27,7 +27,7 @@ use ringtail_proto::{GroupId, SiteId};
 
 use crate::{
     SqlCaller,
-    error::{SqlErrorKind, Result},
+    error::{Result, SqlErrorKind},
     scan::{ScanSpec, Scanner, exec::ScanExec},
 };
 use bounds::ScanBounds;
@@ -173,7 +173,9 @@ impl SiteTable {
                 let sites = self.loaded_sites(bounds)?;
                 reports::metrics(reader, sites, bounds.times, Arc::clone(&schema)).boxed()
             }
-            TableContent::Report(report) => report.clone().rows(reader, Arc::clone(&schema)).boxed(),
+            TableContent::Report(report) => {
+                report.clone().rows(reader, Arc::clone(&schema)).boxed()
+            }
             TableContent::Sites => {
                 let all = sites_batch(&self.sites(bounds), &self.schema)?;
                 let batch = projection.map_or(Ok(all.clone()), |it| all.project(&it))?;
@@ -258,7 +260,11 @@ impl TableProvider for SiteTable {
         Self: 'future,
     {
         let partitions = session.config().target_partitions();
-        let planned = self.plan(projection.cloned(), &ScanBounds::from_filters(filters), partitions);
+        let planned = self.plan(
+            projection.cloned(),
+            &ScanBounds::from_filters(filters),
+            partitions,
+        );
         Box::pin(async move { Ok(planned?.await?) })
     }
 }

@@ -6,7 +6,10 @@
 //! The TypeScript source is in `web/`, where tests enforce a size budget. The output of esbuild is checked in under
 //! `dist/`, so building the server does not require Node.js.
 
-#![allow(missing_docs, reason = "the derive macro generates undocumented functions")]
+#![allow(
+    missing_docs,
+    reason = "the derive macro generates undocumented functions"
+)]
 
 use rust_embed::RustEmbed;
 

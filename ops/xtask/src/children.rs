@@ -27,7 +27,10 @@ pub(crate) fn check_no_leftovers() -> anyhow::Result<()> {
         }
     }
     if !leftovers.is_empty() {
-        bail!("killed processes that were left running: {}", leftovers.join(", "));
+        bail!(
+            "killed processes that were left running: {}",
+            leftovers.join(", ")
+        );
     }
     Ok(())
 }

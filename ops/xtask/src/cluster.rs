@@ -14,7 +14,7 @@ use serde_json::Value;
 use crate::{
     build, children,
     interrupts::{Interrupts, ignore_interrupt},
-    node::{Addresses, POLL_INTERVAL, Node},
+    node::{Addresses, Node, POLL_INTERVAL},
     run::{command, read},
     workspace::Workspace,
 };

@@ -14,7 +14,7 @@ use serde_json::Value;
 use crate::{
     build,
     interrupts::{Interrupts, ignore_interrupt},
-    node::{Addresses, POLL_INTERVAL, Node},
+    node::{Addresses, Node, POLL_INTERVAL},
     run::{command, read},
     workspace::Workspace,
 };
@@ -34,7 +34,10 @@ pub(crate) fn demo(workspace: &Workspace, data_dir: &Path, once: bool) -> anyhow
     let binary = build::small_binary(workspace)?;
     // From here on ctrl-C is caught, so that the node can drain.
     let interrupts = Interrupts::listen()?;
-    eprintln!("[2/4] Starting the node with its data in {}/", data_dir.display());
+    eprintln!(
+        "[2/4] Starting the node with its data in {}/",
+        data_dir.display()
+    );
     let mut start = command(&workspace.root, &binary, &[]);
     if std::env::var_os(LOG_LEVEL).is_none() {
         // The node's informational logs would bury the results.

@@ -32,7 +32,9 @@ pub(crate) fn send(
     head += &format!("Content-Length: {}\r\n\r\n{body}", body.len());
     stream.write_all(head.as_bytes())?;
     let mut response = String::new();
-    stream.take(RESPONSE_BYTES_MAX).read_to_string(&mut response)?;
+    stream
+        .take(RESPONSE_BYTES_MAX)
+        .read_to_string(&mut response)?;
     let (head, body) = response
         .split_once("\r\n\r\n")
         .context("the response has no body")?;

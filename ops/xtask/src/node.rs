@@ -120,7 +120,10 @@ impl Node {
 
     /// Waits until the node prints its readiness line.
     pub(crate) fn wait_until_ready(&mut self, interrupts: &Interrupts) -> anyhow::Result<()> {
-        let stdout = self.stdout.take().context("the node's readiness line was already read")?;
+        let stdout = self
+            .stdout
+            .take()
+            .context("the node's readiness line was already read")?;
         // The thread keeps the pipe open until the line arrives. The node writes nothing to it afterwards.
         let reader = thread::spawn(move || {
             let mut line = String::new();
@@ -129,10 +132,16 @@ impl Node {
         while !reader.is_finished() {
             interrupts.pause(POLL_INTERVAL)?;
         }
-        let line = reader.join().ok().context("the thread that reads the node's output panicked")??;
+        let line = reader
+            .join()
+            .ok()
+            .context("the thread that reads the node's output panicked")??;
         if line.is_empty() {
             // The node has printed the reason to stderr.
-            bail!("the node exited before it was ready: {}", self.child.wait()?);
+            bail!(
+                "the node exited before it was ready: {}",
+                self.child.wait()?
+            );
         }
         self.addresses = Some(Addresses::parse(&line)?);
         Ok(())
@@ -165,7 +174,10 @@ impl Node {
     pub(crate) fn stop(mut self) -> anyhow::Result<()> {
         if self.child.try_wait()?.is_none() {
             let pid = i32::try_from(self.child.id()).ok().and_then(Pid::from_raw);
-            kill_process(pid.context("the node has an invalid process id")?, Signal::TERM)?;
+            kill_process(
+                pid.context("the node has an invalid process id")?,
+                Signal::TERM,
+            )?;
         }
         let status = self.child.wait()?;
         if !status.success() {

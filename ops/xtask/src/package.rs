@@ -103,7 +103,9 @@ fn libraries(folder: &Path, binary: &Path) -> anyhow::Result<String> {
     )?;
     let found = read(command(folder, "dpkg-shlibdeps", &["-O"]).arg(binary))?;
     let found = found.trim().strip_prefix("shlibs:Depends=");
-    Ok(found.context("dpkg-shlibdeps reported no libraries")?.to_owned())
+    Ok(found
+        .context("dpkg-shlibdeps reported no libraries")?
+        .to_owned())
 }
 
 /// Creates an empty folder, replacing an existing one.

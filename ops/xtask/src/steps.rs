@@ -120,7 +120,11 @@ impl fmt::Display for Steps {
                 Outcome::Skipped(reason) => ("SKIPPED", Some(reason)),
             };
             let seconds = step.duration.as_secs_f64();
-            writeln!(formatter, "{:width$}  {status:7} {seconds:8.1} s", step.name)?;
+            writeln!(
+                formatter,
+                "{:width$}  {status:7} {seconds:8.1} s",
+                step.name
+            )?;
             if let Some(reason) = reason {
                 writeln!(formatter, "{:width$}  {reason}", "")?;
             }

@@ -32,7 +32,9 @@ pub(crate) fn text<'a>(document: &'a Value, field: &str) -> anyhow::Result<&'a s
 /// Returns the directory of a workspace member.
 pub(crate) fn folder_of(package: &Value) -> anyhow::Result<&Path> {
     let manifest = Path::new(text(package, "manifest_path")?);
-    manifest.parent().context("the manifest has no parent directory")
+    manifest
+        .parent()
+        .context("the manifest has no parent directory")
 }
 
 impl Workspace {

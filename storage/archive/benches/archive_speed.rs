@@ -17,8 +17,8 @@ use bytes::Bytes;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use ringtail_archive::{
-    Archive, ArchiveOptions, BuiltObject, EntryHead, StoreLocation, MergeOptions, Replay, ReplayItem,
-    ArchiveBuilder, ArchiveSelection, TableKind, merge,
+    Archive, ArchiveBuilder, ArchiveOptions, ArchiveSelection, BuiltObject, EntryHead,
+    MergeOptions, Replay, ReplayItem, StoreLocation, TableKind, merge,
 };
 use ringtail_proto::{
     GroupId, LogIndex, SiteId, UnixMillis,

@@ -19,8 +19,8 @@ use tokio::{sync::watch, time::timeout};
 
 use crate::{
     cluster_file,
-    health::{HealthAspect, StoreHealth},
     error::ArchiveError,
+    health::{HealthAspect, StoreHealth},
     local_files,
     location::StoreLocation,
     object_path::ObjectPath,
@@ -196,7 +196,11 @@ impl Archive {
         Ok(archive)
     }
 
-    pub(crate) fn from_store(store: Arc<dyn ObjectStore>, prefix: Path, options: ArchiveOptions) -> Self {
+    pub(crate) fn from_store(
+        store: Arc<dyn ObjectStore>,
+        prefix: Path,
+        options: ArchiveOptions,
+    ) -> Self {
         let checked = Cache::with_weighter(CACHED_EXPECTED, options.cached_bytes_max, SizeWeighter);
         Self {
             store,
@@ -247,7 +251,8 @@ impl Archive {
 
     fn record_gone(&self) -> ArchiveError {
         let error = self.gone_error();
-        self.health.record_failure(HealthAspect::Presence, error.to_string());
+        self.health
+            .record_failure(HealthAspect::Presence, error.to_string());
         error
     }
 
@@ -322,7 +327,8 @@ impl Archive {
             return Ok(bytes);
         }
         let bytes = self.get(object).await?;
-        self.verified_cache.insert(object.hash.clone(), bytes.clone());
+        self.verified_cache
+            .insert(object.hash.clone(), bytes.clone());
         Ok(bytes)
     }
 
@@ -355,7 +361,10 @@ impl Archive {
         while let Some(chunk) = chunks.next().await {
             let chunk = chunk.map_err(|error| ArchiveError::damaged(path, error))?;
             if (content.len() + chunk.len()) as u64 > object.bytes {
-                return Err(ArchiveError::damaged(path, "more bytes were received than expected"));
+                return Err(ArchiveError::damaged(
+                    path,
+                    "more bytes were received than expected",
+                ));
             }
             content.extend_from_slice(&chunk);
         }
@@ -535,7 +544,14 @@ impl Archive {
     where
         Attempt: Future<Output = object_store::Result<T>>,
     {
-        with_retries(self.retry_policy(bytes), &self.health, action, path, attempt).await
+        with_retries(
+            self.retry_policy(bytes),
+            &self.health,
+            action,
+            path,
+            attempt,
+        )
+        .await
     }
 
     fn check_size(&self, path: &str, bytes: u64) -> Result<(), ArchiveError> {

@@ -9,9 +9,9 @@
 //! | `catalogues/` name | a backup's manifest, written last; a backup without one does not exist |
 //! | `leases/` | the processes that are currently writing or deleting |
 
-mod manifest;
 mod deletion;
 mod lease;
+mod manifest;
 mod part;
 mod verification;
 
@@ -22,9 +22,9 @@ use futures::TryStreamExt as _;
 use object_store::ObjectStore;
 use ringtail_runtime::boxed;
 
-pub use manifest::{BackupPosition, BackupManifest, GroupBackup, PartListing, BackedUpObject};
 pub use deletion::DeletedParts;
 pub use lease::BackupLease;
+pub use manifest::{BackedUpObject, BackupManifest, BackupPosition, GroupBackup, PartListing};
 pub use part::BackupPart;
 pub use verification::VerifiedBackup;
 
@@ -175,7 +175,11 @@ impl BackupStore {
     /// Returns [`ArchiveError::LeaseLost`] if parts may have been deleted in the meantime, or fails if the store stays
     /// unavailable.
     #[boxed]
-    pub async fn finish(&self, manifest: &BackupManifest, lease: &BackupLease) -> Result<(), ArchiveError> {
+    pub async fn finish(
+        &self,
+        manifest: &BackupManifest,
+        lease: &BackupLease,
+    ) -> Result<(), ArchiveError> {
         let bytes = manifest.encode()?;
         lease.renew().await?;
         self.store.write(&path_of(&manifest.name), &bytes).await

@@ -12,13 +12,13 @@ use prost::Message;
 use ringtail_proto::stored::{SiteCommand, SiteEvents, site_command::Change};
 
 use crate::{
+    builder::EntryHead,
     error::ArchiveError,
     event::{
-        columns::{DictionaryColumn, value_at, primitive, u32s, u64s},
+        columns::{DictionaryColumn, primitive, u32s, u64s, value_at},
         writer::{in_order, optional, required},
     },
     intern::Interned,
-    builder::EntryHead,
     table::{SortKey, TableKind},
 };
 
@@ -86,7 +86,13 @@ impl ChangeWriter {
         kind: &'static str,
         value: Vec<u8>,
     ) {
-        let key = (site, entry.leader_time.0, entry.index.0, slice.unwrap_or(0), 0);
+        let key = (
+            site,
+            entry.leader_time.0,
+            entry.index.0,
+            slice.unwrap_or(0),
+            0,
+        );
         self.keys.push(key);
         self.slices.push(slice);
         self.rule_versions.push(entry.version);

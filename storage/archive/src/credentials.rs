@@ -105,7 +105,10 @@ mod tests {
         let elsewhere = ("AWS_ENDPOINT_URL", "https://store.example");
         let amazon = "https://bucket.vpce-1a2b.s3.eu-central-1.vpce.amazonaws.com";
         check(&[elsewhere], Unavailable);
-        check(&[("AWS_ENDPOINT_URL_S3", "http://127.0.0.1:9000")], Unavailable);
+        check(
+            &[("AWS_ENDPOINT_URL_S3", "http://127.0.0.1:9000")],
+            Unavailable,
+        );
         check(&[elsewhere, ("AWS_SKIP_SIGNATURE", "false")], Unavailable);
         check(&[elsewhere, ("AWS_ROLE_ARN", "arn")], Unavailable);
         check(&[], InstanceRole);

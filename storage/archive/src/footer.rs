@@ -9,7 +9,8 @@ use ringtail_proto::stored::ArchiveObject;
 use ringtail_runtime::boxed;
 
 use crate::{
-    archive::Archive, error::ArchiveError, pruning::Pruner, selection::ArchiveSelection, table::TableKind,
+    archive::Archive, error::ArchiveError, pruning::Pruner, selection::ArchiveSelection,
+    table::TableKind,
 };
 
 /// The size of the first read, which covers the footer and page index of most objects.

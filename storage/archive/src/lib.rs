@@ -19,14 +19,16 @@
 //! crate that uses Parquet and the object store directly.
 
 mod archive;
+mod background_read;
 mod backups;
+mod builder;
 mod change;
 mod cluster_file;
-mod health;
 mod credentials;
 mod error;
 mod event;
 mod footer;
+mod health;
 mod intern;
 mod loaded_events;
 mod local_files;
@@ -38,12 +40,10 @@ mod object_reader;
 mod object_writer;
 mod orphans;
 mod pruning;
-mod background_read;
 mod replay;
 mod retry;
 mod rewrite;
 mod scan;
-mod builder;
 mod selection;
 mod table;
 mod upload;
@@ -55,21 +55,21 @@ pub use object_store;
 
 pub use archive::{Archive, ArchiveOptions, ListedObject};
 pub use backups::{
-    BackupStore, BackupPosition, BackupManifest, DeletedParts, GroupBackup, BackupLease, PartListing, BackupPart,
-    BackedUpObject, VerifiedBackup,
+    BackedUpObject, BackupLease, BackupManifest, BackupPart, BackupPosition, BackupStore,
+    DeletedParts, GroupBackup, PartListing, VerifiedBackup,
 };
+pub use builder::{ArchiveBuilder, EntryHead};
 pub use error::ArchiveError;
 pub use footer::may_contain;
 pub use location::{StoreCredentials, StoreLocation};
 pub use merge::merge;
-pub use merge_plan::{PlannedMerge, MergeOptions, MergePlan};
+pub use merge_plan::{MergeOptions, MergePlan, PlannedMerge};
 pub use object_path::{ObjectPath, received_date};
 pub use object_writer::BuiltObject;
 pub use orphans::OrphanPlan;
 pub use replay::{EventSlice, Replay, ReplayItem, ReplayStep};
 pub use rewrite::{RewriteOutcome, RowView, contains_row, rewrite};
 pub use scan::{RowGroup, event_rows};
-pub use builder::{EntryHead, ArchiveBuilder};
 pub use selection::ArchiveSelection;
 pub use table::{FORMAT, TableKind};
 pub use verify::{VerifiedObject, verify};

@@ -4,11 +4,11 @@ use ringtail_proto::{LogIndex, stored::SiteEvents};
 use tokio::sync::OwnedSemaphorePermit;
 
 use crate::{
+    builder::EntryHead,
     error::ArchiveError,
     event::{rows::EventRows, slice_builder::SliceBuilder},
     object_reader::ObjectReader,
     replay::EventSlice,
-    builder::EntryHead,
     selection::ArchiveSelection,
 };
 

@@ -76,7 +76,9 @@ impl StoreLocation {
             });
         }
         match url.scheme() {
-            "file" if url.query().is_some() => Err(invalid("a file: address cannot have parameters")),
+            "file" if url.query().is_some() => {
+                Err(invalid("a file: address cannot have parameters"))
+            }
             "file" => match url.to_file_path() {
                 Ok(path) => Ok(Self::Local(path)),
                 Err(()) => Err(invalid("the path must be absolute and local")),
@@ -98,9 +100,8 @@ impl StoreLocation {
                 "region" => region = Some(value.into_owned()),
                 "allow_http" => {
                     let allowed = value.parse::<bool>();
-                    allow_http = Some(
-                        allowed.map_err(|_| "allow_http must be true or false".to_owned())?,
-                    );
+                    allow_http =
+                        Some(allowed.map_err(|_| "allow_http must be true or false".to_owned())?);
                 }
                 _ => return Err(format!("unknown parameter `{name}`")),
             }
@@ -158,7 +159,9 @@ impl StoreLocation {
                 let prefix = Path::parse(prefix).map_err(|error| invalid(error.to_string()))?;
                 let builder = self.s3();
                 let source = credential_source(&builder, &self.to_string())?;
-                let store = builder.build().map_err(|error| invalid(error.to_string()))?;
+                let store = builder
+                    .build()
+                    .map_err(|error| invalid(error.to_string()))?;
                 if source == CredentialSource::InstanceRole {
                     check_role(store.credentials())
                         .await
@@ -222,7 +225,10 @@ impl StoreLocation {
 }
 
 /// Returns the credential source for a location, or fails without a request if there is none.
-fn credential_source(builder: &AmazonS3Builder, at: &str) -> Result<CredentialSource, ArchiveError> {
+fn credential_source(
+    builder: &AmazonS3Builder,
+    at: &str,
+) -> Result<CredentialSource, ArchiveError> {
     match CredentialSource::detect(builder) {
         CredentialSource::Unavailable => Err(ArchiveError::NoKeys {
             at: at.to_owned(),
@@ -289,7 +295,9 @@ mod tests {
     #[test]
     fn the_error_for_missing_keys_names_the_variables() {
         let builder = AmazonS3Builder::new().with_endpoint("http://127.0.0.1:9000");
-        let message = credential_source(&builder, "events").unwrap_err().to_string();
+        let message = credential_source(&builder, "events")
+            .unwrap_err()
+            .to_string();
         let expect = "no keys for events: the environment has none; set AWS_ACCESS_KEY_ID and";
         assert!(message.starts_with(expect), "{message}");
     }

@@ -111,8 +111,9 @@ impl ObjectReader {
         let schema = self.metadata().file_metadata().schema_descr();
         let mask = ProjectionMask::columns(schema, self.table.key_columns());
         let (table, owned_selection) = (self.table, selection.clone());
-        let predicate =
-            ArrowPredicateFn::new(mask, move |batch| Ok(selected_rows(table, &owned_selection, &batch)));
+        let predicate = ArrowPredicateFn::new(mask, move |batch| {
+            Ok(selected_rows(table, &owned_selection, &batch))
+        });
         let reader = self
             .builder()
             .with_batch_size(BATCH_ROWS_MAX)
@@ -154,7 +155,11 @@ impl Iterator for BatchIter {
     }
 }
 
-fn selected_rows(table: TableKind, selection: &ArchiveSelection, batch: &RecordBatch) -> BooleanArray {
+fn selected_rows(
+    table: TableKind,
+    selection: &ArchiveSelection,
+    batch: &RecordBatch,
+) -> BooleanArray {
     use crate::event::columns::{primitive, u64s};
     let columns = (|| {
         let times = primitive::<arrow_array::types::Int64Type>(batch, table.time_column())?;
@@ -175,10 +180,19 @@ pub(crate) fn check_file_metadata(
     metadata: &ParquetMetaData,
 ) -> Result<(), ArchiveError> {
     let entries = metadata.file_metadata().key_value_metadata();
-    let entry = |key: &str| entries?.iter().find(|entry| entry.key == key)?.value.as_deref();
+    let entry = |key: &str| {
+        entries?
+            .iter()
+            .find(|entry| entry.key == key)?
+            .value
+            .as_deref()
+    };
     let format: Option<u32> = entry(FORMAT_KEY).and_then(|format| format.parse().ok());
     match format {
-        None => Err(ArchiveError::damaged(path, "it is not a Ringtail archive file")),
+        None => Err(ArchiveError::damaged(
+            path,
+            "it is not a Ringtail archive file",
+        )),
         Some(found) if found > FORMAT => Err(ArchiveError::Newer {
             path: path.to_owned(),
             found,

@@ -94,7 +94,11 @@ struct Span {
 }
 
 impl ObjectWriter {
-    pub(crate) fn new(table: TableKind, group: GroupId, received: Date) -> Result<Self, ArchiveError> {
+    pub(crate) fn new(
+        table: TableKind,
+        group: GroupId,
+        received: Date,
+    ) -> Result<Self, ArchiveError> {
         // Omit the Arrow schema: text columns are dictionaries only in memory, and readers need not know that.
         let options = ArrowWriterOptions::new()
             .with_properties(properties(table)?)

@@ -95,7 +95,8 @@ impl Pruner<'_> {
         // Parquet stores unsigned numbers as signed numbers with the same bits.
         let unsigned = |name| bounds(name).map(|(low, high)| (low as u64, high as u64));
         unsigned("site").is_none_or(|(low, high)| selection.may_match_sites(low, high))
-            && unsigned("log_index").is_none_or(|(low, high)| selection.may_match_indexes(low, high))
+            && unsigned("log_index")
+                .is_none_or(|(low, high)| selection.may_match_indexes(low, high))
             && bounds(table.time_column())
                 .is_none_or(|(low, high)| selection.may_match_times(low, high))
     }
@@ -149,9 +150,9 @@ mod tests {
 
     use super::*;
     use crate::{
+        builder::{ArchiveBuilder, EntryHead},
         object_reader::ObjectReader,
         object_writer::{PAGE_ROWS_MAX, ROW_GROUP_ROWS_MAX},
-        builder::{EntryHead, ArchiveBuilder},
     };
 
     const SITES: u64 = 300;
@@ -171,7 +172,8 @@ mod tests {
                 import: None,
             };
             let codes = [0; EVENTS_PER_SITE];
-            builder.events(entry, 0, &EventBatch::default(), &events, &codes)
+            builder
+                .events(entry, 0, &EventBatch::default(), &events, &codes)
                 .unwrap();
         }
         let built = builder.finish().unwrap().swap_remove(0);
@@ -193,14 +195,12 @@ mod tests {
         let all: usize = SITES as usize * EVENTS_PER_SITE;
         assert_eq!(groups, all.div_ceil(ROW_GROUP_ROWS_MAX));
         for site in [0, 130, 131, SITES - 1] {
-            let selection = ArchiveSelection::for_site(SiteId(site), LogIndex(0)..=LogIndex(u64::MAX));
+            let selection =
+                ArchiveSelection::for_site(SiteId(site), LogIndex(0)..=LogIndex(u64::MAX));
             let every_group: Vec<usize> = (0..groups).collect();
             let decoded = pruning(&reader, &selection).pages(&every_group).row_count();
             assert!(decoded >= EVENTS_PER_SITE);
-            assert!(
-                decoded <= EVENTS_PER_SITE + 3 * PAGE_ROWS_MAX,
-                "{decoded}"
-            );
+            assert!(decoded <= EVENTS_PER_SITE + 3 * PAGE_ROWS_MAX, "{decoded}");
             let rows = reader.select(&selection).unwrap();
             let rows: usize = rows.map(|batch| batch.unwrap().num_rows()).sum();
             assert_eq!(rows, EVENTS_PER_SITE);
@@ -210,8 +210,10 @@ mod tests {
     #[test]
     fn a_selection_outside_all_pages_decodes_nothing() {
         let reader = many_sites();
-        let absent_site = ArchiveSelection::for_site(SiteId(SITES), LogIndex(0)..=LogIndex(u64::MAX));
-        let too_late = ArchiveSelection::for_site(SiteId(1), LogIndex(SITES + 1)..=LogIndex(u64::MAX));
+        let absent_site =
+            ArchiveSelection::for_site(SiteId(SITES), LogIndex(0)..=LogIndex(u64::MAX));
+        let too_late =
+            ArchiveSelection::for_site(SiteId(1), LogIndex(SITES + 1)..=LogIndex(u64::MAX));
         // Site 1 has entry 2 only.
         let never = ArchiveSelection::for_site(SiteId(1), LogIndex(250)..=LogIndex(260));
         for selection in [absent_site, too_late, never] {

@@ -12,12 +12,12 @@ use tokio::{sync::Semaphore, time::Instant};
 
 use crate::{
     archive::{Archive, path_of},
+    background_read::BackgroundRead,
+    builder::EntryHead,
     change::{self, ChangeRow},
     error::ArchiveError,
     loaded_events::LoadedEvents,
     object_reader::ObjectReader,
-    background_read::BackgroundRead,
-    builder::EntryHead,
     selection::ArchiveSelection,
     table::TableKind,
 };
@@ -259,9 +259,12 @@ impl Replay {
         let (archive, object) = (Arc::clone(&self.archive), object.clone());
         let selection = without_time_range(&self.selection);
         let read = async move {
-            read_object(&archive, TableKind::Changes, &object, move |path, reader| {
-                read_changes(path, reader, &selection)
-            })
+            read_object(
+                &archive,
+                TableKind::Changes,
+                &object,
+                move |path, reader| read_changes(path, reader, &selection),
+            )
             .await
         };
         self.changes = self.change_read.resume_or_start(&path, read).await?;

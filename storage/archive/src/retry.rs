@@ -6,8 +6,8 @@ use ringtail_runtime::Backoff;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::{
-    health::{HealthAspect, StoreHealth},
     error::ArchiveError,
+    health::{HealthAspect, StoreHealth},
 };
 
 /// The delay between attempts.
@@ -79,7 +79,11 @@ where
 }
 
 /// Converts a permanent failure. Returns `None` if the failure may be transient.
-fn permanent_error(action: &'static str, path: &str, error: &object_store::Error) -> Option<ArchiveError> {
+fn permanent_error(
+    action: &'static str,
+    path: &str,
+    error: &object_store::Error,
+) -> Option<ArchiveError> {
     use object_store::Error;
     let path = path.to_owned();
     let message = error.to_string();

@@ -10,7 +10,7 @@ use ringtail_proto::{Generation, LogIndex, SiteId, UnixMillis, VisitorId, stored
 use crate::{
     archive::path_of,
     error::ArchiveError,
-    event::columns::{DictionaryColumn, value_at, primitive, u32s, u64s},
+    event::columns::{DictionaryColumn, primitive, u32s, u64s, value_at},
     object_path::ObjectPath,
     object_reader::ObjectReader,
     object_writer::{BuiltObject, ObjectWriter},

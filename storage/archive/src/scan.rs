@@ -25,7 +25,7 @@ use ringtail_proto::stored::{ArchiveObject, EventBatch, SiteEvents};
 use ringtail_runtime::boxed;
 
 use crate::{
-    Archive, ArchiveError, EntryHead, ArchiveSelection, TableKind,
+    Archive, ArchiveError, ArchiveSelection, EntryHead, TableKind,
     archive::path_of,
     event::writer::EventWriter,
     object_reader::{BATCH_ROWS_MAX, check_file_metadata},

@@ -94,11 +94,7 @@ async fn abort(mut upload: Box<dyn MultipartUpload>) {
     for attempts in 1..=ABORT_ATTEMPTS_MAX {
         match timeout(ABORT_TIMEOUT, upload.abort()).await {
             Ok(Ok(()) | Err(Error::NotFound { .. })) => return,
-            outcome => tracing::debug!(
-                attempts,
-                ?outcome,
-                "cannot abort a failed upload"
-            ),
+            outcome => tracing::debug!(attempts, ?outcome, "cannot abort a failed upload"),
         }
         sleep(ABORT_BACKOFF.after(attempts)).await;
     }

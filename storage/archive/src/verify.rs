@@ -50,7 +50,10 @@ impl fmt::Display for VerifiedObject {
 /// Returns [`ArchiveError::Missing`], [`ArchiveError::Damaged`] with the mismatch, or [`ArchiveError::Newer`], or fails
 /// if the store stays unavailable.
 #[boxed]
-pub async fn verify(archive: &Archive, object: &ArchiveObject) -> Result<VerifiedObject, ArchiveError> {
+pub async fn verify(
+    archive: &Archive,
+    object: &ArchiveObject,
+) -> Result<VerifiedObject, ArchiveError> {
     let bytes = archive.get(object).await?;
     let owned_object = object.clone();
     let task = ringtail_runtime::spawn_background(move || verify_bytes(&owned_object, bytes));
@@ -92,7 +95,8 @@ impl Span {
 fn verify_bytes(object: &ArchiveObject, bytes: Bytes) -> Result<VerifiedObject, ArchiveError> {
     let text = path_of(object)?;
     let damaged = |message: &str| ArchiveError::damaged(text, message);
-    let path = ObjectPath::parse(text).ok_or_else(|| damaged("its path is not a valid object path"))?;
+    let path =
+        ObjectPath::parse(text).ok_or_else(|| damaged("its path is not a valid object path"))?;
     if TableKind::from_stored(object.table) != Some(path.table)
         || (path.first.0, path.last.0) != (object.first_index, object.last_index)
         || !object.hash.starts_with(&path.hash)
@@ -114,9 +118,7 @@ fn verify_bytes(object: &ArchiveObject, bytes: Bytes) -> Result<VerifiedObject, 
         indexes: (object.first_index, object.last_index),
     };
     if rows != object.rows || !is_same(span, declared) {
-        return Err(damaged(
-            "its rows do not match the manifest",
-        ));
+        return Err(damaged("its rows do not match the manifest"));
     }
     Ok(VerifiedObject {
         path,
@@ -146,7 +148,8 @@ fn verify_group(
             found = Some(found.map_or(row, |span| span.merged_with(row)));
         }
     }
-    let damaged = |message: &str| ArchiveError::damaged(path, format!("row group {position}: {message}"));
+    let damaged =
+        |message: &str| ArchiveError::damaged(path, format!("row group {position}: {message}"));
     let found = found.ok_or_else(|| damaged("it is empty"))?;
     match span_from_footer(reader, position) {
         Some(declared) if is_same(found, declared) => Ok(found),

@@ -61,8 +61,12 @@ pub fn visit_rows(mut rows: Vec<VisitRow>) -> Result<RecordBatch, ArchiveError> 
         optional::<UInt64Type>(parts().map(|part| part.map(|part| part.engaged_ms))),
     ];
     columns.extend(text_columns(&rows));
-    let is_bounce: BooleanArray = starts().map(|totals| totals.map(|totals| totals.is_bounce)).collect();
-    let is_engaged: BooleanArray = starts().map(|totals| totals.map(|totals| totals.is_engaged)).collect();
+    let is_bounce: BooleanArray = starts()
+        .map(|totals| totals.map(|totals| totals.is_bounce))
+        .collect();
+    let is_engaged: BooleanArray = starts()
+        .map(|totals| totals.map(|totals| totals.is_engaged))
+        .collect();
     columns.extend([
         optional::<UInt32Type>(starts().map(|totals| totals.map(|totals| totals.events))),
         optional::<UInt32Type>(starts().map(|totals| totals.map(|totals| totals.pageviews))),

@@ -4,7 +4,7 @@ use bytes::{BufMut as _, Bytes, BytesMut};
 use ringtail_proto::HourStart;
 use scylla::value::CqlTimestamp;
 
-use super::row_location::{UtcDay, EVENT_IDS, RowLocation};
+use super::row_location::{EVENT_IDS, RowLocation, UtcDay};
 
 /// The maximum chunk size. Servers hold several copies of a mutation in memory, and return whole pages of rows.
 pub(super) const CHUNK_BYTES_MAX: usize = 256 << 10;
@@ -27,7 +27,11 @@ pub(super) struct WriteCell {
 }
 
 /// Splits a row into chunks. A removed row is a single empty chunk.
-pub(super) fn split_into_cells(location: RowLocation, value: Option<Bytes>, write_time: i64) -> Vec<WriteCell> {
+pub(super) fn split_into_cells(
+    location: RowLocation,
+    value: Option<Bytes>,
+    write_time: i64,
+) -> Vec<WriteCell> {
     let mut rest = value.unwrap_or_default();
     let chunks = rest.len().div_ceil(CHUNK_BYTES_MAX).max(1) as i32;
     let cell = |chunk| WriteCell {
@@ -140,7 +144,8 @@ mod tests {
 
     fn written(hour: i64, bytes: usize, write_time: i64) -> Vec<ReadCell> {
         let site = SiteGeneration::first(SiteId(7));
-        let location = RowLocation::for_row(site, SiteRow::Rows(HourStart(hour))).expect("the row is mirrored");
+        let location = RowLocation::for_row(site, SiteRow::Rows(HourStart(hour)))
+            .expect("the row is mirrored");
         let value = (bytes > 0).then(|| Bytes::from(vec![write_time as u8; bytes]));
         let read = |cell: WriteCell| ReadCell {
             name: ClusteringKey {
@@ -154,7 +159,10 @@ mod tests {
             value: cell.value,
             write_time: cell.write_time,
         };
-        split_into_cells(location, value, write_time).into_iter().map(read).collect()
+        split_into_cells(location, value, write_time)
+            .into_iter()
+            .map(read)
+            .collect()
     }
 
     /// Asserts the length of each row (`None` if incomplete) and its write timestamp.

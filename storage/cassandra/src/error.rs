@@ -60,7 +60,9 @@ pub enum MirrorError {
         keyspace: String,
     },
     /// The keyspace exists, but tables are missing.
-    #[error("keyspace {keyspace} lacks the tables {missing:?}; run `ringtail store init` to create them")]
+    #[error(
+        "keyspace {keyspace} lacks the tables {missing:?}; run `ringtail store init` to create them"
+    )]
     NoTables {
         /// The keyspace.
         keyspace: String,
@@ -85,7 +87,9 @@ pub enum MirrorError {
         message: String,
     },
     /// The tables have a newer schema.
-    #[error("tables of keyspace {keyspace} have schema {found}, but this binary supports up to {known}")]
+    #[error(
+        "tables of keyspace {keyspace} have schema {found}, but this binary supports up to {known}"
+    )]
     NewerSchema {
         /// The keyspace.
         keyspace: String,
@@ -216,7 +220,11 @@ pub(super) fn from_pager_error(error: &PagerExecutionError, user: &str) -> Mirro
 }
 
 /// Classifies an error from creating a session.
-pub(super) fn from_new_session_error(error: NewSessionError, nodes: &[String], user: &str) -> MirrorError {
+pub(super) fn from_new_session_error(
+    error: NewSessionError,
+    nodes: &[String],
+    user: &str,
+) -> MirrorError {
     let message = error.to_string();
     if let NewSessionError::MetadataError(MetadataError::ConnectionPoolError(
         ConnectionPoolError::Broken {

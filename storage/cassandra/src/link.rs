@@ -213,7 +213,10 @@ impl MirrorLink {
         opened
     }
 
-    fn record_connect_result(&self, opened: Result<MirrorConnection, MirrorError>) -> Result<(), MirrorError> {
+    fn record_connect_result(
+        &self,
+        opened: Result<MirrorConnection, MirrorError>,
+    ) -> Result<(), MirrorError> {
         match opened {
             Ok(connection) => {
                 let _ = self.connection.set(connection);

@@ -84,7 +84,9 @@ impl CassandraOptions {
             || !name.iter().copied().all(is_later)
             || name.len() > KEYSPACE_BYTES_MAX
         {
-            return bad("a keyspace name must start with a letter and have at most 48 characters from a-z, 0-9 and _");
+            return bad(
+                "a keyspace name must start with a letter and have at most 48 characters from a-z, 0-9 and _",
+            );
         }
         Ok(())
     }
@@ -115,7 +117,9 @@ impl Replication {
                 let mut text = "{'class': 'NetworkTopologyStrategy'".to_owned();
                 for (name, factor) in datacenters {
                     if *factor == 0 || name.contains('\'') || name.is_empty() {
-                        return Err(bad(format!("invalid data centre {name:?} with {factor} replicas")));
+                        return Err(bad(format!(
+                            "invalid data centre {name:?} with {factor} replicas"
+                        )));
                     }
                     text.push_str(&format!(", '{name}': {factor}"));
                 }

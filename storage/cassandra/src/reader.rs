@@ -13,7 +13,7 @@ use ringtail_runtime::boxed;
 use super::{
     Mirror, MirrorError,
     cells::AssembledRow,
-    row_location::{DAY, UtcDay, GROUP, PartitionKey, RowLocation, SITE, row_from_columns},
+    row_location::{DAY, GROUP, PartitionKey, RowLocation, SITE, UtcDay, row_from_columns},
 };
 
 /// The number of days of a site that are read concurrently.
@@ -46,7 +46,10 @@ impl MirrorReader {
     /// # Errors
     /// Fails if the servers do not respond.
     #[boxed]
-    pub async fn written_index(&self, site: SiteGeneration) -> Result<Option<LogIndex>, MirrorError> {
+    pub async fn written_index(
+        &self,
+        site: SiteGeneration,
+    ) -> Result<Option<LogIndex>, MirrorError> {
         let partition = PartitionKey::for_site(site.site, UtcDay::NONE);
         let generation = site.generation.0 as i32;
         let values = (partition.site, partition.day.column(), generation, SITE);

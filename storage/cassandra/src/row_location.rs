@@ -78,7 +78,9 @@ impl RowLocation {
             SiteRow::IdFilter(hour) => (ID_FILTER, Some(hour), 0),
             // The import period is not the partition key, so the lines of one log are spread over its days.
             SiteRow::Lines(period, hour) => (LOG_LINES, Some(hour), period.0),
-            SiteRow::DayRollup(..) | SiteRow::MonthRollup(..) | SiteRow::ChangeRecord(..) => return None,
+            SiteRow::DayRollup(..) | SiteRow::MonthRollup(..) | SiteRow::ChangeRecord(..) => {
+                return None;
+            }
         };
         let day = hour.map_or(UtcDay::NONE, UtcDay::containing);
         Some(Self::new(site, day, kind, hour, number))
@@ -167,7 +169,12 @@ mod tests {
     #[test]
     fn the_hours_of_a_day_share_a_partition() {
         let site = SiteGeneration::first(SiteId(7));
-        let day = |row| RowLocation::for_row(site, row).expect("the row is mirrored").partition.day;
+        let day = |row| {
+            RowLocation::for_row(site, row)
+                .expect("the row is mirrored")
+                .partition
+                .day
+        };
         // 2026-11-22.
         let first = 1_795_305_600_000;
         for hour in 0..24 {

@@ -9,7 +9,7 @@ use uuid::Uuid;
 use super::{
     CassandraOptions, MirrorError, Replication,
     replicas::{check_existing, check_new},
-    session::{execute_unprepared, connect, unexpected_response},
+    session::{connect, execute_unprepared, unexpected_response},
 };
 
 /// The schema version that this binary creates and reads.
@@ -206,7 +206,9 @@ pub(super) async fn write_marker(
     let text =
         format!("INSERT INTO {keyspace}.clusters (name, cluster, schema_version) VALUES (?, ?, ?)");
     let marker = (MARKER, cluster, SCHEMA_VERSION);
-    execute_unprepared(session, options, &text, &marker).await.map(drop)
+    execute_unprepared(session, options, &text, &marker)
+        .await
+        .map(drop)
 }
 
 /// Drops the tables of older versions, or truncates them if the user may not drop them.
@@ -272,7 +274,9 @@ async fn check_write_permission(
         "DELETE FROM {}.checkpoints USING TIMESTAMP 0 WHERE site = -1 AND day = '1970-01-01'",
         options.keyspace
     );
-    execute_unprepared(session, options, &text, &()).await.map(drop)
+    execute_unprepared(session, options, &text, &())
+        .await
+        .map(drop)
 }
 
 fn collect_rows<R>(response: Option<QueryRowsResult>) -> Result<Vec<R>, MirrorError>

@@ -79,8 +79,8 @@ impl PreparedStatements {
         let texts = StatementTexts::new(&options.keyspace);
         let prepare = async |text: String| {
             let prepared = session.prepare(text).await;
-            let mut prepared =
-                prepared.map_err(|error| from_prepare_error(&error, error.to_string(), user(options)))?;
+            let mut prepared = prepared
+                .map_err(|error| from_prepare_error(&error, error.to_string(), user(options)))?;
             prepared.set_is_idempotent(true);
             prepared.set_page_size(PAGE_ROWS);
             Ok::<_, MirrorError>(prepared)

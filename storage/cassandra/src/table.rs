@@ -16,7 +16,7 @@ use scylla::{
 
 use super::{
     MirrorError,
-    cells::{WriteCell, AssembledRow, RowAssembler, ClusteringKey, ReadCell},
+    cells::{AssembledRow, ClusteringKey, ReadCell, RowAssembler, WriteCell},
     error::{from_execution_error, from_pager_error},
     link::{MirrorConnection, MirrorLink},
     row_location::PartitionKey,
@@ -139,8 +139,11 @@ impl MirrorLink {
                         let prepared = statements.partition.clone();
                         async move {
                             let pager = session.execute_iter(prepared, values).await;
-                            let pager = pager.map_err(|error| from_pager_error(&error, link.user()))?;
-                            pager.rows_stream::<CellColumns>().map_err(unexpected_response)
+                            let pager =
+                                pager.map_err(|error| from_pager_error(&error, link.user()))?;
+                            pager
+                                .rows_stream::<CellColumns>()
+                                .map_err(unexpected_response)
                         }
                     },
                 )

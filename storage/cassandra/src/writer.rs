@@ -8,9 +8,9 @@ use ringtail_runtime::boxed;
 
 use super::{
     Mirror, MirrorError,
-    cells::{WriteCell, AssembledRow, split_into_cells},
+    cells::{AssembledRow, WriteCell, split_into_cells},
     link::MirrorLink,
-    row_location::{DAY, UtcDay, PartitionKey, RowLocation},
+    row_location::{DAY, PartitionKey, RowLocation, UtcDay},
     table::BATCH_BYTES_MAX,
 };
 
@@ -56,7 +56,11 @@ impl MirrorWriter {
         at: LogIndex,
         value: Bytes,
     ) -> Result<(), MirrorError> {
-        let cells = split_into_cells(RowLocation::for_group(group), Some(value), write_timestamp(at)?);
+        let cells = split_into_cells(
+            RowLocation::for_group(group),
+            Some(value),
+            write_timestamp(at)?,
+        );
         self.mirror.link().put_all(cells).await
     }
 
@@ -132,7 +136,8 @@ impl SiteWrite {
         let (mut days, mut hours) = (Vec::new(), Vec::new());
         for (row, value) in rows {
             let location = RowLocation::for_row(self.site, row).filter(|_| row != SiteRow::Site);
-            let location = location.ok_or_else(|| bad_write(format!("row {row:?} cannot be written with put")))?;
+            let location = location
+                .ok_or_else(|| bad_write(format!("row {row:?} cannot be written with put")))?;
             let bytes = value.as_ref().map_or(0, Bytes::len);
             let (day, is_removed) = (location.partition.day, value.is_none());
             let cells = split_into_cells(location, value, self.at);
@@ -147,7 +152,8 @@ impl SiteWrite {
             } else if is_removed {
                 // Event ids expire through their TTL.
                 let needs_removal = !matches!(row, SiteRow::Ids(..));
-                self.removed.extend(cells.into_iter().filter(|_| needs_removal));
+                self.removed
+                    .extend(cells.into_iter().filter(|_| needs_removal));
             } else {
                 if self.days.insert(day) {
                     let listed = RowLocation::for_day_marker(self.site, day);
@@ -176,7 +182,8 @@ impl SiteWrite {
             ..
         } = self;
         let location = RowLocation::for_row(site, SiteRow::Site);
-        let location = location.ok_or_else(|| bad_write("the site row has no location in the table".to_owned()))?;
+        let location = location
+            .ok_or_else(|| bad_write("the site row has no location in the table".to_owned()))?;
         let is_small = site_row.len() <= BATCH_BYTES_MAX / 4;
         let site_row = split_into_cells(location, Some(site_row), at);
         if is_small && cells.len() < u16::MAX as usize / 2 {

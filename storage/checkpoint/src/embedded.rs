@@ -1,14 +1,14 @@
 //! The store on local disk: one fjall database with one keyspace per group. Replacing a group's rows creates a new
 //! keyspace.
 
+mod compaction_space;
 mod directory;
 mod engine;
-mod purge;
 mod full_disk;
 mod generations;
 mod group;
+mod purge;
 mod replacement;
-mod compaction_space;
 
 use std::{
     path::{Path, PathBuf},

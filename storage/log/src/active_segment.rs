@@ -10,7 +10,7 @@ use ringtail_proto::GroupId;
 use crate::disk::{Disk, DiskFile};
 use crate::error::LogError;
 use crate::group_head::GroupHead;
-use crate::record::{RecordLocation, RECORD_HEADER_BYTES, LogRecord};
+use crate::record::{LogRecord, RECORD_HEADER_BYTES, RecordLocation};
 use crate::segment::{self, SEGMENT_HEADER_BYTES, SegmentId};
 
 /// The segment that is being written, with its written and synced lengths.
@@ -42,8 +42,9 @@ impl ActiveSegment {
         let path = directory.join(id.file_name());
         disk.rename(&unfinished, &path)
             .map_err(|error| LogError::io("name", &path, error).into_fatal("name", &path))?;
-        disk.sync_directory(directory)
-            .map_err(|error| LogError::io("sync", directory, error).into_fatal("sync", directory))?;
+        disk.sync_directory(directory).map_err(|error| {
+            LogError::io("sync", directory, error).into_fatal("sync", directory)
+        })?;
         active.path = path;
         Ok(active)
     }
@@ -104,7 +105,8 @@ impl ActiveSegment {
             let location = RecordLocation {
                 segment: self.id,
                 offset: u32::try_from(end).expect("limits keep a segment below 4 GiB"),
-                synced_up_to: u32::try_from(self.synced_up_to).expect("the synced length never exceeds the offset"),
+                synced_up_to: u32::try_from(self.synced_up_to)
+                    .expect("the synced length never exceeds the offset"),
             };
             record.encode_header(location, &mut headers);
             offsets.push(location.offset);

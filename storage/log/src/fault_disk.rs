@@ -460,7 +460,9 @@ impl DiskFile for FaultFile {
             target.copy_from_slice(source);
         }
         let sectors = offset as usize / SECTOR_BYTES..end.div_ceil(SECTOR_BYTES);
-        content.dropped_sectors.retain(|sector| !sectors.contains(sector));
+        content
+            .dropped_sectors
+            .retain(|sector| !sectors.contains(sector));
         state.free_bytes = free_bytes.map(|free| free.saturating_sub(grows_by));
         if is_failing {
             return Err(io::Error::other("injected write failure"));
@@ -488,7 +490,11 @@ impl DiskFile for FaultFile {
             return Err(io::Error::other("injected sync failure"));
         }
         if std::mem::take(&mut state.next_sync_drops_data) {
-            state.contents.entry(self.file).or_default().drop_dirty_sectors();
+            state
+                .contents
+                .entry(self.file)
+                .or_default()
+                .drop_dirty_sectors();
             return Err(io::Error::other("injected sync failure"));
         }
         state.syncs += 1;

@@ -9,10 +9,10 @@ use ringtail_proto::{GroupId, LogIndex};
 
 use crate::disk::DiskFile;
 use crate::error::LogError;
-use crate::group_state::{GroupState, Location, EntrySource};
+use crate::group_state::{EntrySource, GroupState, Location};
 use crate::position::{GroupLogEntry, Position, Vote};
 use crate::queue::{OnDurable, WriteRequest};
-use crate::record::{self, RECORD_HEADER_BYTES, LogRecord, RecordKind};
+use crate::record::{self, LogRecord, RECORD_HEADER_BYTES, RecordKind};
 use crate::segment_log::SegmentLog;
 
 /// One group's part of the shared log. Clones refer to the same log.
@@ -53,7 +53,11 @@ impl GroupLog {
     /// so it must not block.
     ///
     /// The callback always runs, with the error if there is one, even if the append is rejected immediately.
-    pub fn append(&self, entries: Vec<GroupLogEntry>, on_durable: OnDurable) -> Result<(), LogError> {
+    pub fn append(
+        &self,
+        entries: Vec<GroupLogEntry>,
+        on_durable: OnDurable,
+    ) -> Result<(), LogError> {
         let mut state = self.state.lock();
         if let Err(error) = self.check_append(&state, &entries) {
             drop(state);
@@ -221,7 +225,9 @@ impl GroupLog {
         for (source, file) in sources.into_iter().zip(files) {
             entries.push(match source {
                 EntrySource::Memory(entry) => entry,
-                EntrySource::Disk(position, location) => self.read_record(position, location, file)?,
+                EntrySource::Disk(position, location) => {
+                    self.read_record(position, location, file)?
+                }
             });
         }
         Ok(entries)

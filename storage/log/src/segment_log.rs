@@ -296,7 +296,11 @@ impl SharedLogState {
                 && let Some(committed) = state.committed
             {
                 state.committed_is_unwritten = false;
-                records.push(LogRecord::positioned(RecordKind::Committed, *group, committed));
+                records.push(LogRecord::positioned(
+                    RecordKind::Committed,
+                    *group,
+                    committed,
+                ));
             }
         }
         records

@@ -51,7 +51,10 @@ mod tests {
         ] {
             assert_eq!(backoff.after(failures).as_millis(), expect);
             assert_eq!(backoff.after_with_jitter(failures, 0.0).as_millis(), expect);
-            assert_eq!(backoff.after_with_jitter(failures, 1.0).as_millis(), expect / 2);
+            assert_eq!(
+                backoff.after_with_jitter(failures, 1.0).as_millis(),
+                expect / 2
+            );
         }
     }
 }

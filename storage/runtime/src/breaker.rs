@@ -44,7 +44,9 @@ impl Breaker {
     pub fn admit(&mut self, now: Duration) -> Result<(), Duration> {
         match self.state {
             BreakerState::Closed { .. } => Ok(()),
-            BreakerState::Open { until, .. } | BreakerState::HalfOpen { until, .. } if now < until => {
+            BreakerState::Open { until, .. } | BreakerState::HalfOpen { until, .. }
+                if now < until =>
+            {
                 Err((until - now).min(self.cooldown.longest))
             }
             BreakerState::Open { trips, .. } | BreakerState::HalfOpen { trips, .. } => {
@@ -120,7 +122,11 @@ mod tests {
         }
         assert_eq!(breaker.admit(at(511)), Err(at(1)));
         assert_eq!(breaker.admit(at(512)), Ok(()), "the probe is admitted");
-        assert_eq!(breaker.admit(at(513)), Err(at(299)), "other calls wait for the probe");
+        assert_eq!(
+            breaker.admit(at(513)),
+            Err(at(299)),
+            "other calls wait for the probe"
+        );
         breaker.succeeded();
         assert_eq!(breaker.admit(at(514)), Ok(()));
         assert_eq!(breaker.admit(at(514)), Ok(()));
@@ -139,7 +145,11 @@ mod tests {
         }
         breaker.succeeded();
         breaker.failed(at(now), 1.0);
-        assert_eq!(breaker.admit(at(now)), Err(at(250)), "jitter halves the cooldown");
+        assert_eq!(
+            breaker.admit(at(now)),
+            Err(at(250)),
+            "jitter halves the cooldown"
+        );
     }
 
     #[test]

@@ -169,7 +169,9 @@ mod tests {
             let runtime = Builder::new_current_thread().build();
             runtime.expect("a runtime").block_on(work())
         };
-        thread::spawn(runs).join().expect("the thread does not panic")
+        thread::spawn(runs)
+            .join()
+            .expect("the thread does not panic")
     }
 
     #[test]
@@ -179,7 +181,8 @@ mod tests {
                 let here = thread::current().id();
                 let blocking = spawn_blocking(|| thread::current().id()).await;
                 let background = spawn_background(|| thread::current().id()).await;
-                [blocking, background].map(|worker| worker.expect("the thread does not panic") == here)
+                [blocking, background]
+                    .map(|worker| worker.expect("the thread does not panic") == here)
             });
             assert_eq!(workers, [is_inline; 2]);
         }
@@ -191,8 +194,14 @@ mod tests {
         let niceness = || getpriority_process(None).expect("the priority is readable");
         let base_niceness = niceness();
         let background = run(false, async move || spawn_background(niceness).await);
-        assert_eq!(background.expect("the thread does not panic"), (base_niceness + NICENESS).min(19));
-        assert_eq!(run_in_background(niceness), (base_niceness + NICENESS).min(19));
+        assert_eq!(
+            background.expect("the thread does not panic"),
+            (base_niceness + NICENESS).min(19)
+        );
+        assert_eq!(
+            run_in_background(niceness),
+            (base_niceness + NICENESS).min(19)
+        );
         let nested = run_in_background(|| run_in_background(niceness));
         assert_eq!(nested, (base_niceness + NICENESS).min(19));
         assert_eq!(niceness(), base_niceness);

@@ -97,7 +97,8 @@ async fn pass(mut client: TcpStream, server: u16, behavior: LinkBehavior) {
         LinkBehavior::Busy => {
             let mut head = [0; 8 << 10];
             let _ = client.read(&mut head).await;
-            let response = "HTTP/1.1 503 Slow Down\r\ncontent-length: 0\r\nconnection: close\r\n\r\n";
+            let response =
+                "HTTP/1.1 503 Slow Down\r\ncontent-length: 0\r\nconnection: close\r\n\r\n";
             let _ = client.write_all(response.as_bytes()).await;
             return;
         }

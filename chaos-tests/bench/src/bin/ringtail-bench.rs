@@ -10,7 +10,7 @@ use std::{fs, process::ExitCode};
 
 use anyhow::bail;
 use clap::Parser;
-use ringtail_bench::{Figure, BENCHMARKS, Benchmark, serve_echo};
+use ringtail_bench::{BENCHMARKS, Benchmark, Figure, serve_echo};
 use serde_json::{Value, json};
 
 #[derive(Parser)]
@@ -48,10 +48,7 @@ fn chosen(names: &[String]) -> anyhow::Result<Vec<&'static Benchmark>> {
             .find(|measurement| measurement.name == name)
         else {
             let known: Vec<&str> = BENCHMARKS.iter().map(|known| known.name).collect();
-            bail!(
-                "unknown benchmark {name}; available: {}",
-                known.join(", ")
-            );
+            bail!("unknown benchmark {name}; available: {}", known.join(", "));
         };
         chosen.push(found);
     }

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail};
 use tokio::{task::JoinSet, time::interval};
 
-use super::servers::{STREAM, NatsCluster, NatsSyncMode, can_always_sync, connect};
+use super::servers::{NatsCluster, NatsSyncMode, STREAM, can_always_sync, connect};
 use crate::Figure;
 
 const KILLS: usize = 5;
@@ -25,7 +25,11 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     for _ in 0..KILLS {
         let leader = servers.leader().await?;
         let killed = servers.kill(leader).await?;
-        gaps.push(wait_for_acknowledgement(&servers, killed).await?.as_secs_f64());
+        gaps.push(
+            wait_for_acknowledgement(&servers, killed)
+                .await?
+                .as_secs_f64(),
+        );
         servers.restart(leader).await?;
         servers.wait_until_healthy().await?;
     }
@@ -50,7 +54,10 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
 }
 
 /// Returns the time from the kill to the first acknowledgement of a message sent after it.
-async fn wait_for_acknowledgement(servers: &NatsCluster, killed: Instant) -> anyhow::Result<Duration> {
+async fn wait_for_acknowledgement(
+    servers: &NatsCluster,
+    killed: Instant,
+) -> anyhow::Result<Duration> {
     let up = servers.up();
     let stream = connect(up.first().context("a server is up")?).await?;
     let mut ticks = interval(PAUSE);

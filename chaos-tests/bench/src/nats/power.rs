@@ -47,7 +47,9 @@ async fn run(sync: NatsSyncMode, name: &'static str) -> anyhow::Result<Figure> {
     let payload = Bytes::from(vec![b'e'; EVENT_BYTES]);
     let sent = send(address, payload, DURATION, Some(PAUSE)).await?;
     servers.kill(*powered_off).await?;
-    let volume = volumes.get(*powered_off).context("each server has a volume")?;
+    let volume = volumes
+        .get(*powered_off)
+        .context("each server has a volume")?;
     volume.drop_unsynced()?;
     servers.kill(last).await?;
     servers.restart(*lagging).await?;

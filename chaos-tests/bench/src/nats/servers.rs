@@ -94,7 +94,11 @@ impl NatsCluster {
         Self::start_all(tempfile::tempdir_in(".")?, stores, sync).await
     }
 
-    async fn start_all(folder: TempDir, stores: Vec<PathBuf>, sync: NatsSyncMode) -> anyhow::Result<Self> {
+    async fn start_all(
+        folder: TempDir,
+        stores: Vec<PathBuf>,
+        sync: NatsSyncMode,
+    ) -> anyhow::Result<Self> {
         let (addresses, routes) = (free_addresses()?, free_addresses()?);
         let each = addresses.iter().zip(&routes).zip(stores);
         for (number, ((address, route), store)) in each.enumerate() {
@@ -232,7 +236,10 @@ impl NatsCluster {
             if used.as_secs_f64() < IDLE_CORES_MAX * IDLE_WINDOW.as_secs_f64() {
                 return Ok(());
             }
-            ensure!(started.elapsed() < WAIT_TIMEOUT, "the servers did not become idle");
+            ensure!(
+                started.elapsed() < WAIT_TIMEOUT,
+                "the servers did not become idle"
+            );
         }
     }
 

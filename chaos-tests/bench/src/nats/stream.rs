@@ -81,7 +81,11 @@ async fn run(
 }
 
 /// Sends over one connection per server, at full speed or at `rate` events per second.
-async fn load(servers: &NatsCluster, batch: usize, rate: Option<f64>) -> anyhow::Result<NatsThroughput> {
+async fn load(
+    servers: &NatsCluster,
+    batch: usize,
+    rate: Option<f64>,
+) -> anyhow::Result<NatsThroughput> {
     servers.wait_until_idle().await?;
     let payload = Bytes::from(vec![b'e'; EVENT_BYTES * batch]);
     let before = servers.processor_time()?;

@@ -127,7 +127,10 @@ async fn send(
             _ = stopped.changed() => return Ok(()),
         };
         let slot = slots.clone().try_acquire_owned();
-        ensure!(slot.is_ok(), "{IN_FLIGHT_MAX} requests are waiting for a response");
+        ensure!(
+            slot.is_ok(),
+            "{IN_FLIGHT_MAX} requests are waiting for a response"
+        );
         let (request_sender, outcome) = (request_sender.clone(), outcome.clone());
         tokio::spawn(async move {
             let request = request_sender.make_request(number);
@@ -148,7 +151,11 @@ async fn send(
 }
 
 /// Tries the nodes in turn until one accepts the request, and returns the number of attempts.
-async fn send_with_failover<D: RequestSender>(request_sender: &D, number: u64, request: &D::Request) -> anyhow::Result<usize> {
+async fn send_with_failover<D: RequestSender>(
+    request_sender: &D,
+    number: u64,
+    request: &D::Request,
+) -> anyhow::Result<usize> {
     let started = Instant::now();
     let nodes = request_sender.nodes();
     let first = (number % nodes as u64) as usize;

@@ -18,7 +18,7 @@ use tokio::time::sleep;
 use crate::probe;
 use ringtail_harness::{
     client::TestClient,
-    process::{WorkloadNode, TestNodeOptions},
+    process::{TestNodeOptions, WorkloadNode},
     ring_client::RingAdminClient,
 };
 
@@ -128,7 +128,9 @@ impl RingFixture {
     /// Returns the running nodes.
     fn nodes(&self) -> Vec<&WorkloadNode> {
         let member_list = self.members.iter();
-        member_list.filter_map(|member| member.node.as_ref()).collect()
+        member_list
+            .filter_map(|member| member.node.as_ref())
+            .collect()
     }
 
     /// Returns the admin token.
@@ -193,7 +195,9 @@ impl RingFixture {
     ) -> anyhow::Result<BTreeMap<String, u64>> {
         let adding = domains.iter().map(|domain| async move {
             let body = json!({ "domain": domain, "timezone": "UTC" });
-            let site = self.admin_request(0, Method::POST, "/api/v1/sites", body).await?;
+            let site = self
+                .admin_request(0, Method::POST, "/api/v1/sites", body)
+                .await?;
             let slot = SiteId(text(&site, "/id")?.parse()?).slot();
             anyhow::Ok((domain.clone(), u64::from(slot.0) % self.partitions + 1))
         });
@@ -229,7 +233,9 @@ impl RingFixture {
     /// Waits until every running node reports a converged ring, with voters and a leader for each group.
     pub(super) async fn wait_until_converged(&self) -> anyhow::Result<()> {
         let member_count = self.members.len();
-        self.client.wait_until_converged(&self.nodes(), member_count).await
+        self.client
+            .wait_until_converged(&self.nodes(), member_count)
+            .await
     }
 
     /// Returns the member that leads the most groups, according to the first running node, and the number of groups it
@@ -265,7 +271,10 @@ impl RingFixture {
             if used.as_secs_f64() < IDLE_CORES_MAX * IDLE_WINDOW.as_secs_f64() {
                 return Ok(());
             }
-            ensure!(started.elapsed() < WAIT_TIMEOUT, "the ring did not become idle");
+            ensure!(
+                started.elapsed() < WAIT_TIMEOUT,
+                "the ring did not become idle"
+            );
         }
     }
 
@@ -300,7 +309,10 @@ impl RingFixture {
     }
 
     fn take(&mut self, member: usize) -> anyhow::Result<WorkloadNode> {
-        let taken = self.members.get_mut(member).and_then(|member| member.node.take());
+        let taken = self
+            .members
+            .get_mut(member)
+            .and_then(|member| member.node.take());
         taken.with_context(|| format!("node {} is down", member + 1))
     }
 

@@ -17,7 +17,9 @@ use tokio::{
 };
 use uuid::Uuid;
 
-use super::{beacons::HttpBeaconSender, fixed_rate::FixedRateLoad, fixture::RingFixture, stream::domains};
+use super::{
+    beacons::HttpBeaconSender, fixed_rate::FixedRateLoad, fixture::RingFixture, stream::domains,
+};
 use crate::{Figure, FigureGoal};
 use ringtail_harness::client::USER_AGENT;
 
@@ -105,8 +107,10 @@ async fn wait_for_acknowledgement(
 ) -> anyhow::Result<Vec<Duration>> {
     let addresses = ring.http_addresses();
     let up = ring.up().into_iter();
-    let up: Arc<Vec<String>> =
-        Arc::new(up.filter_map(|member| addresses.get(member).cloned()).collect());
+    let up: Arc<Vec<String>> = Arc::new(
+        up.filter_map(|member| addresses.get(member).cloned())
+            .collect(),
+    );
     let probing = sites.values().map(|domain| {
         let prober = PartitionProber {
             http: ring.http().clone(),

@@ -13,7 +13,7 @@ use tokio::time::sleep;
 
 use super::{
     beacons::GrpcBatchSender,
-    fixed_rate::{FixedRateOutcome, FixedRateLoad},
+    fixed_rate::{FixedRateLoad, FixedRateOutcome},
     fixture::RingFixture,
     stream::{domains, load},
 };
@@ -40,13 +40,15 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     load(&ring, &domains, 1_000, EVENTS, 1, &mut BTreeMap::new()).await?;
     let filled = filling.elapsed();
     let drained = follower_to_drain(&ring).await?;
-    let request_sender = GrpcBatchSender::new(&ring.grpc_addresses(), ring.token(), domains, BATCH)?;
+    let request_sender =
+        GrpcBatchSender::new(&ring.grpc_addresses(), ring.token(), domains, BATCH)?;
     let steady_load = FixedRateLoad::start(request_sender, PAUSE);
     sleep(BASELINE_DURATION).await;
     let before = steady_load.take_outcome();
     let started = Instant::now();
     let path = format!("/api/v1/ring/nodes/{drained}/drain");
-    ring.admin_request(0, Method::POST, &path, json!({})).await?;
+    ring.admin_request(0, Method::POST, &path, json!({}))
+        .await?;
     wait_until_drained(&ring, drained).await?;
     let took = started.elapsed();
     let meanwhile = steady_load.take_outcome();

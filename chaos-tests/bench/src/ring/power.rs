@@ -32,7 +32,11 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let mut ring = RingFixture::start_in(data.collect(), 1).await?;
     ring.add_sites(&[SITE.to_owned()]).await?;
     let (last, _) = ring.busiest_leader().await?;
-    let others: Vec<usize> = ring.up().into_iter().filter(|member| *member != last).collect();
+    let others: Vec<usize> = ring
+        .up()
+        .into_iter()
+        .filter(|member| *member != last)
+        .collect();
     let [lagging, powered_off] = others.as_slice() else {
         anyhow::bail!("three nodes are expected");
     };
@@ -41,9 +45,15 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let batches = (0..BATCHES).map(|_| batches.next(SITE, BATCH)).collect();
     let grpc = ring.node(last)?.grpc.clone();
     let sent = send_closed(&grpc, ring.token(), batches).await?;
-    ensure!(sent.pending == 0, "{} batches were only spooled", sent.pending);
+    ensure!(
+        sent.pending == 0,
+        "{} batches were only spooled",
+        sent.pending
+    );
     ring.kill(*powered_off).await?;
-    let volume = volumes.get(*powered_off).context("each node has a volume")?;
+    let volume = volumes
+        .get(*powered_off)
+        .context("each node has a volume")?;
     volume.drop_unsynced()?;
     ring.kill(last).await?;
     ring.restart_all(&[*lagging, *powered_off]).await?;
@@ -62,13 +72,22 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
 }
 
 /// Returns the highest event count that the node reaches.
-async fn recovered_events(ring: &RingFixture, member: usize, acknowledged: u64) -> anyhow::Result<u64> {
+async fn recovered_events(
+    ring: &RingFixture,
+    member: usize,
+    acknowledged: u64,
+) -> anyhow::Result<u64> {
     let query = json!({ "site_id": SITE, "date_range": "all", "metrics": ["events"] });
     let started = Instant::now();
     let mut counted = None;
     while counted < Some(acknowledged) && started.elapsed() < RECOVERY_TIMEOUT {
         let response = ring
-            .admin_request(member, reqwest::Method::POST, "/api/v2/query", query.clone())
+            .admin_request(
+                member,
+                reqwest::Method::POST,
+                "/api/v2/query",
+                query.clone(),
+            )
             .await;
         let number = response.as_ref().ok().map(|response| {
             let number = response.pointer("/results/0/metrics/0");

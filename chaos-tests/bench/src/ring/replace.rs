@@ -70,7 +70,8 @@ async fn replace(ring: &mut RingFixture, domain: &str, events: u64) -> anyhow::R
     let started = Instant::now();
     ring.join(None).await?;
     let path = format!("/api/v1/ring/nodes/{id}/remove?force=true");
-    ring.admin_request(0, Method::POST, &path, json!({})).await?;
+    ring.admin_request(0, Method::POST, &path, json!({}))
+        .await?;
     ring.wait_until_converged().await?;
     let took = started.elapsed();
     let joined = *ring.up().last().context("a node is up")?;

@@ -30,7 +30,8 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let grpc = ring.grpc_addresses();
     let new_sender = || GrpcBatchSender::new(&grpc, ring.token(), domains.clone(), BATCH);
     let counting = new_sender()?;
-    let steady_load = FixedRateLoad::start(new_sender()?, Duration::from_secs_f64(BATCH as f64 / half));
+    let steady_load =
+        FixedRateLoad::start(new_sender()?, Duration::from_secs_f64(BATCH as f64 / half));
     let started = Instant::now();
     let mut stops = Vec::new();
     for member in ring.up() {

@@ -15,7 +15,7 @@ use std::{
 use clap::Parser;
 use ringtail_chaos::{
     ring::{
-        self, FaultKind, ChaosReport, TestRingOptions, ChaosRoundOptions,
+        self, ChaosReport, ChaosRoundOptions, FaultKind, TestRingOptions,
         sandbox::{self, Sandbox},
     },
     run::{KillRunOptions, random_seed, run_in},
@@ -150,7 +150,10 @@ async fn run_rounds(arguments: &Arguments, sandbox_kind: Sandbox) -> anyhow::Res
             .collect(),
         ..ChaosReport::default()
     };
-    anyhow::ensure!(!faults.is_empty(), "no fault can be injected here: {report}");
+    anyhow::ensure!(
+        !faults.is_empty(),
+        "no fault can be injected here: {report}"
+    );
     eprintln!("seed {seed}, {}", report.sandbox);
     let mut round: u32 = 0;
     loop {

@@ -219,7 +219,10 @@ mod tests {
         assert!(!is_comparable(&ahead, 1));
         let missing = two_nodes(hashes(5, &[("a", "x")]), BTreeMap::new());
         assert!(!is_comparable(&missing, 1));
-        assert!(!is_comparable(&two_nodes(BTreeMap::new(), BTreeMap::new()), 1));
+        assert!(!is_comparable(
+            &two_nodes(BTreeMap::new(), BTreeMap::new()),
+            1
+        ));
         let equal = two_nodes(hashes(5, &[("a", "x")]), hashes(5, &[("a", "x")]));
         assert!(is_comparable(&equal, 1) && differences(&equal).is_empty());
         assert!(

@@ -12,11 +12,11 @@ use serde_json::Value;
 use tokio::sync::watch;
 
 use super::{
-    GRPC_PORT, HTTP_PORT, PEER_PORT, bucket::TestBucket, network::TestNetwork, proxies::PeerProxies,
-    sandbox::Sandbox, volume::NodeVolume,
+    GRPC_PORT, HTTP_PORT, PEER_PORT, bucket::TestBucket, network::TestNetwork,
+    proxies::PeerProxies, sandbox::Sandbox, volume::NodeVolume,
 };
 use ringtail_harness::{
-    process::{WorkloadNode, TestNodeOptions},
+    process::{TestNodeOptions, WorkloadNode},
     ring_client::RingAdminClient,
     workload::NodeEndpoint,
 };
@@ -272,7 +272,9 @@ impl TestRing {
         path: &str,
         body: Value,
     ) -> anyhow::Result<Value> {
-        self.client.request_any(&self.up(), method, path, body).await
+        self.client
+            .request_any(&self.up(), method, path, body)
+            .await
     }
 
     /// Waits until every running node reports a converged ring in which every group has its voters and a leader.

@@ -193,9 +193,10 @@ impl FaultKind {
     pub(super) fn duration_range_ms(self) -> (u64, u64) {
         match self {
             Self::KillLeader | Self::KillFollower | Self::KillAll => (0, 0),
-            Self::JoinAndDrain | Self::RollingRestart | Self::LostData | Self::RemovedKeepsRunning => {
-                (0, 0)
-            }
+            Self::JoinAndDrain
+            | Self::RollingRestart
+            | Self::LostData
+            | Self::RemovedKeepsRunning => (0, 0),
             Self::KillAllUnsynced => (300, 900),
             Self::NoFault | Self::FreezePulses | Self::SlowDisk | Self::Flapping => (4_000, 8_000),
             Self::BucketRejects | Self::OldCopy => (6_000, 10_000),
@@ -210,7 +211,9 @@ impl FaultKind {
         match self {
             Self::NoFault => Box::new(NoFault),
             Self::KillLeader | Self::KillLeaderLate => Box::new(kill::KillNodes::leader()),
-            Self::KillFollower | Self::KillFollowerLate => Box::new(kill::KillNodes::follower(victim)),
+            Self::KillFollower | Self::KillFollowerLate => {
+                Box::new(kill::KillNodes::follower(victim))
+            }
             Self::KillAll | Self::KillAllLate => Box::new(kill::KillNodes::all()),
             Self::KillAllUnsynced => Box::new(kill::KillAllUnsynced),
             Self::CutOff => Box::new(partition::NetworkPartition::isolate(victim)),
@@ -222,7 +225,9 @@ impl FaultKind {
             Self::SlowDisk => Box::new(disk::SlowDisk::new(victim)),
             Self::FullDisk => Box::new(disk::FullDisk::below_reserve(victim)),
             Self::NoByteLeft => Box::new(disk::FullDisk::to_the_last_byte(Some(victim), coin_flip)),
-            Self::NoByteLeftOnAnyNode => Box::new(disk::FullDisk::to_the_last_byte(None, coin_flip)),
+            Self::NoByteLeftOnAnyNode => {
+                Box::new(disk::FullDisk::to_the_last_byte(None, coin_flip))
+            }
             Self::BucketRejects => Box::new(bucket::BucketRejection::new(coin_flip)),
             Self::ClockSkew => {
                 let minutes = random.random_range(1..=4);
@@ -234,7 +239,9 @@ impl FaultKind {
             Self::JoinAndDrain => Box::new(membership::JoinAndDrain::new(victim)),
             Self::RollingRestart => Box::new(membership::RollingRestart),
             Self::LostData => Box::new(membership::LostData::new(victim, coin_flip)),
-            Self::RemovedKeepsRunning => Box::new(membership::RemovedKeepsRunning::new(victim, coin_flip)),
+            Self::RemovedKeepsRunning => {
+                Box::new(membership::RemovedKeepsRunning::new(victim, coin_flip))
+            }
             Self::OldCopy => Box::new(membership::OldCopy::new(victim, coin_flip)),
         }
     }

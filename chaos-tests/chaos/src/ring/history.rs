@@ -6,7 +6,9 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::TestRing;
-use ringtail_harness::{checkers::Violation, client::TestClient, process::WorkloadNode, sample_log};
+use ringtail_harness::{
+    checkers::Violation, client::TestClient, process::WorkloadNode, sample_log,
+};
 
 const DOMAIN: &str = "history.example";
 
@@ -38,7 +40,11 @@ impl ImportedHistory {
     }
 
     /// Checks that a node counts every imported event exactly once.
-    pub(super) async fn check(self, node: &WorkloadNode, token: &str) -> anyhow::Result<Option<Violation>> {
+    pub(super) async fn check(
+        self,
+        node: &WorkloadNode,
+        token: &str,
+    ) -> anyhow::Result<Option<Violation>> {
         if self.accepted == 0 {
             return Ok(None);
         }

@@ -170,7 +170,12 @@ impl TestRing {
         let mut ended = Vec::new();
         for member in self.members.values_mut() {
             let id = member.id;
-            let exit = member.node.as_mut().map(WorkloadNode::try_exit).transpose()?.flatten();
+            let exit = member
+                .node
+                .as_mut()
+                .map(WorkloadNode::try_exit)
+                .transpose()?
+                .flatten();
             ended.extend(exit.map(|exit| format!("node {id} exited unexpectedly with {exit}")));
         }
         Ok(ended)

@@ -103,7 +103,11 @@ fn add_namespace(slot: u8) -> anyhow::Result<()> {
     let ip = |arguments: &[&str]| run_program("ip", arguments);
     ip(&["netns", "add", &namespace])?;
     let other_end = ["type", "veth", "peer", "name", "eth0", "netns", &namespace];
-    ip(&[&["link", "add", &veth, "group", DEVICE_GROUP][..], &other_end].concat())?;
+    ip(&[
+        &["link", "add", &veth, "group", DEVICE_GROUP][..],
+        &other_end,
+    ]
+    .concat())?;
     ip(&["link", "set", &veth, "master", "rt0", "up"])?;
     ip(&["-n", &namespace, "addr", "add", &address, "dev", "eth0"])?;
     ip(&["-n", &namespace, "link", "set", "eth0", "up"])?;

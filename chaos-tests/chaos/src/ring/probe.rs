@@ -228,7 +228,12 @@ impl Prober {
         series.entry(self.group).or_default().probes.push(probe);
     }
 
-    async fn try_send(&self, http: &str, id: Uuid, sequence: usize) -> anyhow::Result<ProbeOutcome> {
+    async fn try_send(
+        &self,
+        http: &str,
+        id: Uuid,
+        sequence: usize,
+    ) -> anyhow::Result<ProbeOutcome> {
         let body = json!({
             "site": self.domain,
             "events": [{

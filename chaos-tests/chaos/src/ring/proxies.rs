@@ -85,7 +85,8 @@ async fn forward(
     from: SocketAddr,
     node: SocketAddrV4,
 ) -> anyhow::Result<()> {
-    let caller_slot = tokio::task::spawn_blocking(move || slot_of_connection(from, *node.ip())).await?;
+    let caller_slot =
+        tokio::task::spawn_blocking(move || slot_of_connection(from, *node.ip())).await?;
     let caller_slot = caller_slot.context("no node opened this connection")?;
     let server = TcpStream::connect(node).await?;
     let (caller_reads, caller_writes) = caller.into_split();
@@ -138,7 +139,9 @@ fn slot_of_connection(from: SocketAddr, neighbour: Ipv4Addr) -> Option<u8> {
 
 /// Returns the slot of a node of this run, given its command line.
 fn slot_in(command_line: &str, neighbour: Ipv4Addr) -> Option<u8> {
-    let mut command_line = command_line.split('\0').skip_while(|word| *word != "--peer");
+    let mut command_line = command_line
+        .split('\0')
+        .skip_while(|word| *word != "--peer");
     let address: SocketAddrV4 = command_line.nth(1)?.parse().ok()?;
     let [.., slot] = address.ip().octets();
     let is_ours = address.ip().octets().get(..3) == neighbour.octets().get(..3);

@@ -15,7 +15,7 @@ use serde_json::json;
 use tokio::time::sleep;
 
 use super::{
-    FaultKind, ChaosReport, TestRing, TestRingOptions,
+    ChaosReport, FaultKind, TestRing, TestRingOptions,
     check::{FinalCheck, hashes, wait_until_spools_empty},
     cluster::POLL_INTERVAL,
     history::ImportedHistory,
@@ -23,14 +23,16 @@ use super::{
     sandbox::Sandbox,
 };
 use crate::{
-    run::{CountReader, whole_minutes},
     monotonic_reads::watch_counts,
+    run::{CountReader, whole_minutes},
 };
 use ringtail_harness::{
     checkers::Violation,
     client::TestClient,
     ring_client::CONVERGENCE_TIMEOUT,
-    workload::{WorkloadDriver, WorkloadDriverOptions, WorkloadOptions, EventOutcome, WorkloadSite},
+    workload::{
+        EventOutcome, WorkloadDriver, WorkloadDriverOptions, WorkloadOptions, WorkloadSite,
+    },
 };
 
 /// The probing time before the first fault and between two faults.
@@ -248,7 +250,10 @@ async fn wait_until_live(probes: &LivenessProbes, time_max: Duration) -> bool {
     true
 }
 
-async fn add_sites(ring: &TestRing, sites: &[WorkloadSite]) -> anyhow::Result<HashMap<String, String>> {
+async fn add_sites(
+    ring: &TestRing,
+    sites: &[WorkloadSite],
+) -> anyhow::Result<HashMap<String, String>> {
     let mut keys = HashMap::new();
     for site in sites {
         let body = json!({"domain": site.domain, "timezone": site.timezone});

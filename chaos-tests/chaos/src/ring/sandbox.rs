@@ -182,7 +182,8 @@ fn owner(folder: &Path) -> Option<u32> {
 #[must_use]
 pub fn faketime() -> Option<PathBuf> {
     let directories = fs::read_dir("/usr/lib").ok()?.flatten();
-    let directories = directories.map(|directory| directory.path().join("faketime/libfaketimeMT.so.1"));
+    let directories =
+        directories.map(|directory| directory.path().join("faketime/libfaketimeMT.so.1"));
     directories.into_iter().find(|library| library.exists())
 }
 

@@ -124,5 +124,6 @@ impl Drop for FreezeGuard {
 }
 
 fn text(path: &Path) -> anyhow::Result<&str> {
-    path.to_str().context("the temporary folder's path is not UTF-8")
+    path.to_str()
+        .context("the temporary folder's path is not UTF-8")
 }

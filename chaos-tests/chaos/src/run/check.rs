@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 
 use super::CountReader;
 use ringtail_harness::{
-    checkers::{Violation, check_site_counts, check_pages, predict_counts},
+    checkers::{Violation, check_pages, check_site_counts, predict_counts},
     workload::{EventLedger, WorkloadSite},
 };
 
@@ -33,8 +33,7 @@ impl CountReader {
         sites: &[WorkloadSite],
         ledger: &Mutex<EventLedger>,
     ) -> anyhow::Result<NodeCheckResult> {
-        self.wait_until_merged(http, sites, MERGE_TIMEOUT)
-            .await?;
+        self.wait_until_merged(http, sites, MERGE_TIMEOUT).await?;
         let mut pages = BTreeMap::new();
         let mut numbers = Vec::new();
         for site in sites {

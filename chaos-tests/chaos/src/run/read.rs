@@ -11,9 +11,9 @@ use serde_json::Value;
 use tokio::time::sleep;
 
 use ringtail_harness::{
-    report_queries,
     checkers::{PageCounts, SiteCounts},
     client::TestClient,
+    report_queries,
     workload::WorkloadSite,
 };
 
@@ -74,7 +74,8 @@ impl CountReader {
         let response = self.client.query(http, &self.token, &query).await?;
         let count = report_queries::parse_total(&response)?;
         let consistency_token = response.pointer("/meta/session").and_then(Value::as_str);
-        let consistency_token = consistency_token.with_context(|| format!("no consistency token in {response}"))?;
+        let consistency_token =
+            consistency_token.with_context(|| format!("no consistency token in {response}"))?;
         Ok((count, consistency_token.to_owned()))
     }
 
@@ -97,7 +98,8 @@ impl CountReader {
         site: &WorkloadSite,
     ) -> anyhow::Result<BTreeMap<(String, String), PageCounts>> {
         let metrics = &report_queries::PAGE_METRICS;
-        let mut query = report_queries::report_query(site, &Self::days(site), metrics, &["event:page"]);
+        let mut query =
+            report_queries::report_query(site, &Self::days(site), metrics, &["event:page"]);
         let mut response = self.client.query(http, &self.token, &query).await?;
         // Rollups keep only 1,000 pages per hour. A filter forces a scan of the visits, which keep 10,000.
         if response
@@ -137,7 +139,9 @@ impl CountReader {
         for site in sites {
             loop {
                 let response = self.query(http, site, &["events"], &[]).await?;
-                let pending = response.pointer("/meta/pending_late").and_then(Value::as_u64);
+                let pending = response
+                    .pointer("/meta/pending_late")
+                    .and_then(Value::as_u64);
                 match pending {
                     Some(0) => break,
                     pending => ensure!(

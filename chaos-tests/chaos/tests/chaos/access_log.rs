@@ -7,7 +7,7 @@ use std::{
     process::Command,
 };
 
-use ringtail_harness::process::{WorkloadNode, TestNodeOptions};
+use ringtail_harness::process::{TestNodeOptions, WorkloadNode};
 use serde_json::{Map, Value, json};
 
 const SITE: &str = "semicomplete.com";

@@ -7,7 +7,7 @@ use jiff::{SignedDuration, Timestamp};
 use ringtail_chaos::steady::BaselineSite;
 use ringtail_harness::{
     client::USER_AGENT,
-    process::{WorkloadNode, TestNodeOptions},
+    process::{TestNodeOptions, WorkloadNode},
 };
 use serde_json::{Value, json};
 
@@ -33,7 +33,13 @@ impl PublicApi {
         (response.status().as_u16(), response.text().await.unwrap())
     }
 
-    async fn check(&self, description: &str, path: &str, body: impl Into<Vec<u8>>, expected: &[u16]) {
+    async fn check(
+        &self,
+        description: &str,
+        path: &str,
+        body: impl Into<Vec<u8>>,
+        expected: &[u16],
+    ) {
         let (status, text) = self.post(path, &[], body.into()).await;
         assert!(
             expected.contains(&status),
@@ -74,31 +80,26 @@ async fn malformed_bodies_are_rejected_with_a_reason() {
         api.check("invalid JSON", path, "{", &[400]).await;
         api.check("an empty body", path, "", &[400]).await;
         api.check("an array", path, "[]", &[400]).await;
-        api
-            .check(
-                "a wrong type",
-                path,
-                r#"{"domain":1,"site":2,"events":3}"#,
-                &[400],
-            )
+        api.check(
+            "a wrong type",
+            path,
+            r#"{"domain":1,"site":2,"events":3}"#,
+            &[400],
+        )
+        .await;
+        api.check(
+            "broken UTF-8",
+            path,
+            b"{\"domain\":\"\xff\xfe\"}".to_vec(),
+            &[400],
+        )
+        .await;
+        api.check("deep nesting", path, "[".repeat(100_000), &[400])
             .await;
-        api
-            .check(
-                "broken UTF-8",
-                path,
-                b"{\"domain\":\"\xff\xfe\"}".to_vec(),
-                &[400],
-            )
-            .await;
-        api
-            .check("deep nesting", path, "[".repeat(100_000), &[400])
-            .await;
-        api
-            .check("a large body", path, vec![b' '; 16 << 20], &[413])
+        api.check("a large body", path, vec![b' '; 16 << 20], &[413])
             .await;
     }
-    api
-        .check("a wrong query", "/api/v2/query", "{}", &[400, 401])
+    api.check("a wrong query", "/api/v2/query", "{}", &[400, 401])
         .await;
     baseline.check(&api.node).await.unwrap();
     api.node.terminate().await.unwrap();

@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path};
 
-use ringtail_harness::process::{NodeExit, WorkloadNode, TestNodeOptions};
+use ringtail_harness::process::{NodeExit, TestNodeOptions, WorkloadNode};
 
 const DATA_DIRECTORY_EXIT_CODE: Option<i32> = Some(5);
 const ADDRESS_EXIT_CODE: Option<i32> = Some(6);
@@ -16,7 +16,10 @@ async fn initialized_directory(folder: &Path, name: &str) -> TestNodeOptions {
 
 fn check(rejection: &NodeExit, code: Option<i32>, expected: &str) {
     assert_eq!(rejection.status.code(), code, "{}", rejection.message);
-    let printed = rejection.message.lines().find(|line| line.contains(expected));
+    let printed = rejection
+        .message
+        .lines()
+        .find(|line| line.contains(expected));
     assert!(
         printed.is_some(),
         "nothing about `{expected}` in: {}",
@@ -85,9 +88,14 @@ async fn ports_in_use_are_rejected_and_named() {
         .await
         .unwrap();
     for (flag, address) in [("--http", &node.http), ("--grpc", &node.grpc)] {
-        let mut options = TestNodeOptions::new(folder.path().join(format!("second{flag}"))).unwrap();
+        let mut options =
+            TestNodeOptions::new(folder.path().join(format!("second{flag}"))).unwrap();
         options.arguments = vec![flag.to_owned(), address.clone()];
-        check(&options.start_expecting_failure().await.unwrap(), ADDRESS_EXIT_CODE, address);
+        check(
+            &options.start_expecting_failure().await.unwrap(),
+            ADDRESS_EXIT_CODE,
+            address,
+        );
     }
     node.terminate().await.unwrap();
 }

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use ringtail_chaos::steady::BaselineSite;
 use ringtail_harness::{
     client::TestClient,
-    process::{WorkloadNode, TestNodeOptions},
+    process::{TestNodeOptions, WorkloadNode},
 };
 use ringtail_testkit::SmallDisk;
 

@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path};
 
-use ringtail_harness::process::{WorkloadNode, TestNodeOptions};
+use ringtail_harness::process::{TestNodeOptions, WorkloadNode};
 use serde_json::{Value, json};
 
 const SITE: &str = "shop.example";
@@ -80,7 +80,10 @@ async fn broken_lines_are_counted_and_the_rest_is_imported() {
         .values()
         .filter_map(Value::as_u64)
         .sum();
-    assert_eq!(dropped, 4, "every line must be accepted or dropped: {counted}");
+    assert_eq!(
+        dropped, 4,
+        "every line must be accepted or dropped: {counted}"
+    );
     assert_eq!(pageviews(&node).await, json!(2));
     node.terminate().await.unwrap();
 }

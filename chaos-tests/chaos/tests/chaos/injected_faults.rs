@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ringtail_chaos::run::{KillRunReport, KillRunOptions, run_in};
+use ringtail_chaos::run::{KillRunOptions, KillRunReport, run_in};
 use ringtail_harness::{checkers::Violation, process::TestNodeOptions};
 
 async fn run_with_bug(seed: u64, bug: &str) -> KillRunReport {

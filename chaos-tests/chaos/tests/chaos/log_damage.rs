@@ -8,7 +8,7 @@ use std::{
 };
 
 use ringtail_chaos::steady::BaselineSite;
-use ringtail_harness::process::{WorkloadNode, TestNodeOptions};
+use ringtail_harness::process::{TestNodeOptions, WorkloadNode};
 
 /// The exit code for a data directory that cannot be used.
 const DATA_DIRECTORY_EXIT_CODE: Option<i32> = Some(5);
@@ -68,7 +68,9 @@ async fn damage_below_the_durable_mark_is_rejected_and_reported() {
     let mut baseline = BaselineSite::start(&node).await.unwrap();
     baseline.send(&node, 20).await.unwrap();
     // The restart records how far the log was valid.
-    let node = WorkloadNode::start(node.kill().await.unwrap()).await.unwrap();
+    let node = WorkloadNode::start(node.kill().await.unwrap())
+        .await
+        .unwrap();
     baseline.send(&node, 20).await.unwrap();
     let options = node.kill().await.unwrap();
     let segment = newest_segment(&options.data_dir);
@@ -78,8 +80,17 @@ async fn damage_below_the_durable_mark_is_rejected_and_reported() {
         *bad.get_mut(position).unwrap() ^= 0x40;
         fs::write(&segment, &bad).unwrap();
         let rejection = options.start_expecting_failure().await.unwrap();
-        assert_eq!(rejection.status.code(), DATA_DIRECTORY_EXIT_CODE, "{}", rejection.message);
-        assert!(rejection.message.contains("segment"), "{}", rejection.message);
+        assert_eq!(
+            rejection.status.code(),
+            DATA_DIRECTORY_EXIT_CODE,
+            "{}",
+            rejection.message
+        );
+        assert!(
+            rejection.message.contains("segment"),
+            "{}",
+            rejection.message
+        );
         assert_eq!(
             fs::read(&segment).unwrap(),
             bad,
@@ -104,7 +115,12 @@ async fn log_without_its_segments_is_rejected() {
     let options = node.terminate().await.unwrap();
     fs::remove_file(newest_segment(&options.data_dir)).unwrap();
     let rejection = options.start_expecting_failure().await.unwrap();
-    assert_eq!(rejection.status.code(), DATA_DIRECTORY_EXIT_CODE, "{}", rejection.message);
+    assert_eq!(
+        rejection.status.code(),
+        DATA_DIRECTORY_EXIT_CODE,
+        "{}",
+        rejection.message
+    );
 }
 
 /// Returns pseudorandom bytes that are the same in every run.

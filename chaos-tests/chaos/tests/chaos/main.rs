@@ -4,9 +4,9 @@
 
 mod access_log;
 mod bad_input;
+mod failed_start;
 mod full_disk;
 mod import_input;
+mod injected_faults;
 mod kill_restart;
 mod log_damage;
-mod injected_faults;
-mod failed_start;

@@ -52,7 +52,10 @@ fn assert_injected(report: &Value, faults: &[&str]) {
         .map(|row| row["fault"].as_str().unwrap())
         .collect();
     for fault in faults {
-        assert!(injected.contains(fault), "{fault} was not injected: {report}");
+        assert!(
+            injected.contains(fault),
+            "{fault} was not injected: {report}"
+        );
     }
 }
 

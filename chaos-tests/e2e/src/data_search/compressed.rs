@@ -57,8 +57,13 @@ fn decompress_block(compressed: &[u8]) -> Option<Vec<u8>> {
         let bytes = compressed.get(at..)?.first_chunk::<4>()?;
         Some(u32::from_le_bytes(*bytes) as usize)
     };
-    let (compressed_bytes, bytes) = (length(BLOCK_LENGTHS_OFFSET)?, length(BLOCK_LENGTHS_OFFSET + 4)?);
-    let compressed = compressed.get(BLOCK_HEADER_BYTES..)?.get(..compressed_bytes)?;
+    let (compressed_bytes, bytes) = (
+        length(BLOCK_LENGTHS_OFFSET)?,
+        length(BLOCK_LENGTHS_OFFSET + 4)?,
+    );
+    let compressed = compressed
+        .get(BLOCK_HEADER_BYTES..)?
+        .get(..compressed_bytes)?;
     let decompressed = (compressed_bytes != bytes).then(|| lz4(compressed))?;
     decompressed.filter(|decompressed| decompressed.len() == bytes)
 }

@@ -3,9 +3,9 @@
 use reqwest::Method;
 
 use crate::{
+    fixture::{MirrorFixture, assert_success, start, start_joining, store_init},
     load::Load,
     rows,
-    fixture::{MirrorFixture, assert_success, start, start_joining, store_init},
     support::ring::{is_converged, wait_for_ring},
 };
 
@@ -26,7 +26,9 @@ pub(crate) fn three_nodes(fixture: &mut MirrorFixture) {
     let nodes = [first, second, third];
     let token = nodes[0].token();
     for node in &nodes {
-        let converged = wait_for_ring(node, &token, "converged on three nodes", |ring| is_converged(ring, 3));
+        let converged = wait_for_ring(node, &token, "converged on three nodes", |ring| {
+            is_converged(ring, 3)
+        });
         fixture.runtime.block_on(converged);
     }
     for round in 0..6 {

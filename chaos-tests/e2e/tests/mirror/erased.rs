@@ -10,12 +10,12 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use crate::{
+    fixture::{MirrorFixture, POLL_INTERVAL, TIMEOUT, assert_success, start, store_init},
     load::Load,
-    fixture::{POLL_INTERVAL, TIMEOUT, MirrorFixture, assert_success, start, store_init},
     support::{
         TestNode,
-        ring::{BROWSER, wait_for_ring, visitor_of},
         data_search::DataSearch,
+        ring::{BROWSER, visitor_of, wait_for_ring},
     },
 };
 
@@ -124,7 +124,10 @@ fn wait_for_matches_in_files(search: &DataSearch, files: &Path, count: usize) {
         if matches.collect::<BTreeSet<_>>().len() == count {
             return;
         }
-        assert!(started_at.elapsed() < TIMEOUT, "expected {count} matches: {found:#?}");
+        assert!(
+            started_at.elapsed() < TIMEOUT,
+            "expected {count} matches: {found:#?}"
+        );
         thread::sleep(POLL_INTERVAL);
     }
 }

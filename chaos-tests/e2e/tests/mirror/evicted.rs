@@ -11,8 +11,8 @@ use ringtail_proto::{GroupId, HourStart, SiteGeneration, SiteRow};
 use serde_json::{Value, json};
 
 use crate::{
+    fixture::{MirrorFixture, POLL_INTERVAL, TIMEOUT, borrow_environment, start},
     load::Load,
-    fixture::{POLL_INTERVAL, TIMEOUT, MirrorFixture, borrow_environment, start},
     support::{TestNode, serve},
 };
 
@@ -60,7 +60,11 @@ pub(crate) fn upgrades_old_mirror(fixture: &mut MirrorFixture) {
     load.wait_until_mirrored(fixture, std::slice::from_ref(&node), KEYSPACE);
     let started_at = Instant::now();
     while fixture.tables(KEYSPACE) != ["checkpoints", "clusters"] {
-        assert!(started_at.elapsed() < TIMEOUT, "{:?}", fixture.tables(KEYSPACE));
+        assert!(
+            started_at.elapsed() < TIMEOUT,
+            "{:?}",
+            fixture.tables(KEYSPACE)
+        );
         thread::sleep(POLL_INTERVAL);
     }
     let printed = std::fs::read_to_string(log.path()).unwrap();
@@ -107,7 +111,11 @@ fn pageviews_by_hour(fixture: &MirrorFixture, node: &TestNode) -> (StatusCode, V
     run_query(fixture, node, &query)
 }
 
-pub(crate) fn run_query(fixture: &MirrorFixture, node: &TestNode, query: &Value) -> (StatusCode, Value) {
+pub(crate) fn run_query(
+    fixture: &MirrorFixture,
+    node: &TestNode,
+    query: &Value,
+) -> (StatusCode, Value) {
     let (token, query) = (node.token(), query.to_string());
     let request = node.send(Method::POST, "/api/v2/query", Some(&token), query);
     fixture.runtime.block_on(request)

@@ -99,14 +99,22 @@ impl MirrorFixture {
     }
 
     /// Waits until the mirror section of the node's status satisfies `predicate`.
-    pub(crate) fn wait_for_mirror(&self, node: &TestNode, description: &str, predicate: impl Fn(&Value) -> bool) {
+    pub(crate) fn wait_for_mirror(
+        &self,
+        node: &TestNode,
+        description: &str,
+        predicate: impl Fn(&Value) -> bool,
+    ) {
         let started_at = Instant::now();
         loop {
             let mirror = &self.status(node)["mirror"];
             if predicate(mirror) {
                 return;
             }
-            assert!(started_at.elapsed() < TIMEOUT, "timed out waiting for the mirror ({description}): {mirror:#}");
+            assert!(
+                started_at.elapsed() < TIMEOUT,
+                "timed out waiting for the mirror ({description}): {mirror:#}"
+            );
             thread::sleep(POLL_INTERVAL);
         }
     }
@@ -114,7 +122,11 @@ impl MirrorFixture {
 
 /// Starts a node with this environment.
 pub(crate) fn start(environment: &Environment) -> TestNode {
-    TestNode::start_with(tempfile::tempdir().unwrap(), &[], &borrow_environment(environment))
+    TestNode::start_with(
+        tempfile::tempdir().unwrap(),
+        &[],
+        &borrow_environment(environment),
+    )
 }
 
 /// Starts a node that joins another one's ring.

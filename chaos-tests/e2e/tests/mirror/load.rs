@@ -16,7 +16,7 @@ use ringtail_proto::{GroupId, SiteGeneration, SiteId};
 use serde_json::{Value, json};
 
 use crate::{
-    fixture::{POLL_INTERVAL, TIMEOUT, MirrorFixture},
+    fixture::{MirrorFixture, POLL_INTERVAL, TIMEOUT},
     support::{TestNode, ring::BROWSER},
 };
 
@@ -103,14 +103,26 @@ impl Load {
     }
 
     /// Waits until the nodes and the mirror hold the same state for all sites.
-    pub(crate) fn wait_until_mirrored(&self, fixture: &MirrorFixture, nodes: &[TestNode], keyspace: &str) {
+    pub(crate) fn wait_until_mirrored(
+        &self,
+        fixture: &MirrorFixture,
+        nodes: &[TestNode],
+        keyspace: &str,
+    ) {
         let mirror = fixture.mirror(&nodes[0], keyspace);
         let started_at = Instant::now();
         loop {
-            let node_hashes: Vec<Hashes> = nodes.iter().map(|node| self.node_hashes(fixture, node)).collect();
-            let mirrored = fixture.runtime.block_on(mirrored_hashes(&mirror, self.sites));
+            let node_hashes: Vec<Hashes> = nodes
+                .iter()
+                .map(|node| self.node_hashes(fixture, node))
+                .collect();
+            let mirrored = fixture
+                .runtime
+                .block_on(mirrored_hashes(&mirror, self.sites));
             let mirrored = mirrored.unwrap();
-            let is_equal = node_hashes.iter().all(|node_hashes| *node_hashes == mirrored);
+            let is_equal = node_hashes
+                .iter()
+                .all(|node_hashes| *node_hashes == mirrored);
             if is_equal && mirrored.len() as u64 == self.sites {
                 return;
             }

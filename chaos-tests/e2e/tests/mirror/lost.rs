@@ -10,10 +10,10 @@ use serde_json::{Value, json};
 use crate::{
     erased::{JANES_PAGE, run_until_done, send_janes_visit},
     evicted::run_query,
+    fixture::{MirrorFixture, POLL_INTERVAL, TIMEOUT, assert_success, start, store_init},
     load::Load,
     restored::{restore, restore_until},
-    fixture::{POLL_INTERVAL, TIMEOUT, MirrorFixture, assert_success, start, store_init},
-    support::{PARTITIONS, TestNode, ring::wait_for_latest_features, data_search::DataSearch},
+    support::{PARTITIONS, TestNode, data_search::DataSearch, ring::wait_for_latest_features},
 };
 
 /// Rules that rewrite all pages of the load to one page.
@@ -55,7 +55,10 @@ fn wait_until_metadata_is_mirrored(fixture: &MirrorFixture, node: &TestNode, key
     fixture.runtime.block_on(added);
     let started_at = Instant::now();
     while mirrored_index() == before {
-        assert!(started_at.elapsed() < TIMEOUT, "the metadata change was not mirrored");
+        assert!(
+            started_at.elapsed() < TIMEOUT,
+            "the metadata change was not mirrored"
+        );
         thread::sleep(POLL_INTERVAL);
     }
 }
@@ -149,7 +152,11 @@ pub(crate) fn during_and_after_an_erasure(fixture: &mut MirrorFixture) {
     let expected = pages(fixture, &node, "site0.test");
     drop(node.kill());
     let restored = restore(fixture, KEYSPACE).unwrap();
-    assert!(!restored.stderr.contains("site0.test"), "{}", restored.stderr);
+    assert!(
+        !restored.stderr.contains("site0.test"),
+        "{}",
+        restored.stderr
+    );
     assert!(jane.find(restored.data.path()).is_empty());
     let node = TestNode::start_in(restored.data, &[]);
     assert_eq!(pages(fixture, &node, "site0.test"), expected);

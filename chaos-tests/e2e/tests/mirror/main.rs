@@ -4,20 +4,20 @@
 mod equal;
 mod erased;
 mod evicted;
+mod fixture;
 mod load;
 mod lost;
 mod outage;
 mod replaced;
 mod restored;
 mod rows;
-mod fixture;
 mod startup;
 
 use std::process::ExitCode;
 
+use fixture::MirrorFixture;
 use ringtail_e2e as support;
 use ringtail_testkit::shared_server::{self, SharedTest, TestGroup};
-use fixture::MirrorFixture;
 
 const SMOKE_TESTS: &[SharedTest<MirrorFixture>] = &[(
     "a_node_serves_before_the_keyspace_is_made_and_mirrors_afterwards",

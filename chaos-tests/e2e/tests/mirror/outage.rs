@@ -7,8 +7,11 @@ use serde_json::{Value, json};
 
 use crate::{
     evicted::metric,
+    fixture::{
+        MirrorFixture, TIMEOUT, assert_success, borrow_environment, start, start_joining,
+        store_init,
+    },
     load::Load,
-    fixture::{TIMEOUT, MirrorFixture, assert_success, borrow_environment, start, start_joining, store_init},
     support::{
         TestNode,
         ring::{is_converged, wait_for_ring},
@@ -44,7 +47,11 @@ pub(crate) fn under_load(fixture: &mut MirrorFixture) {
     // The current leader cannot write, so the next leader finds the same change records.
     let killed = nodes.remove(1).kill();
     load.send(fixture, &nodes[0], 500);
-    nodes.push(TestNode::start_with(killed, &[], &borrow_environment(&environment)));
+    nodes.push(TestNode::start_with(
+        killed,
+        &[],
+        &borrow_environment(&environment),
+    ));
     wait_until_converged(fixture, &nodes);
     fixture.cassandra.node(0).thaw().unwrap();
     load.send(fixture, &nodes[2], 500);
@@ -75,7 +82,9 @@ pub(crate) fn under_load(fixture: &mut MirrorFixture) {
 pub(crate) fn wait_until_converged(fixture: &MirrorFixture, nodes: &[TestNode]) {
     let token = token(nodes);
     for node in nodes {
-        let converged = wait_for_ring(node, &token, "converged on three nodes", |ring| is_converged(ring, 3));
+        let converged = wait_for_ring(node, &token, "converged on three nodes", |ring| {
+            is_converged(ring, 3)
+        });
         fixture.runtime.block_on(converged);
     }
 }
@@ -86,7 +95,12 @@ fn token(nodes: &[TestNode]) -> String {
 }
 
 /// Sends events to all nodes and checks that no request needs a retry.
-fn send_without_an_error(fixture: &MirrorFixture, load: &mut Load, nodes: &[TestNode], events: u64) {
+fn send_without_an_error(
+    fixture: &MirrorFixture,
+    load: &mut Load,
+    nodes: &[TestNode],
+    events: u64,
+) {
     let rejected = load.retries;
     for part in 0..events / 100 {
         load.send(fixture, &nodes[part as usize % nodes.len()], 100);
@@ -144,7 +158,9 @@ fn provoke_write_timeouts(fixture: &mut MirrorFixture, load: &mut Load, nodes: &
     server.set("write_request_timeout", Some("10ms"));
     server.start().unwrap();
     let failures = |fixture: &MirrorFixture| {
-        let failures = nodes.iter().map(|node| metric(fixture, node, TIMEOUTS_METRIC));
+        let failures = nodes
+            .iter()
+            .map(|node| metric(fixture, node, TIMEOUTS_METRIC));
         failures.sum::<u64>()
     };
     let (before, started_at) = (failures(fixture), Instant::now());

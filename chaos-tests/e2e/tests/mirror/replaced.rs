@@ -4,9 +4,12 @@ use std::time::{Duration, Instant};
 
 use crate::{
     evicted::metric,
+    fixture::{
+        Environment, MirrorFixture, assert_success, borrow_environment, start, start_joining,
+        store_init,
+    },
     load::Load,
     outage::wait_until_converged,
-    fixture::{Environment, MirrorFixture, assert_success, borrow_environment, start, start_joining, store_init},
     support::TestNode,
 };
 
@@ -71,7 +74,9 @@ fn replace(
     let address = lost.peer.clone();
     drop(lost.kill());
     let sent = |nodes: &[TestNode]| {
-        let sent = nodes.iter().map(|node| metric(fixture, node, SENT_BYTES_METRIC));
+        let sent = nodes
+            .iter()
+            .map(|node| metric(fixture, node, SENT_BYTES_METRIC));
         sent.sum::<u64>()
     };
     let before = sent(nodes);
@@ -92,5 +97,9 @@ fn replace(
     wait_until_converged(fixture, nodes);
     let took = started_at.elapsed();
     let (replacement, others) = nodes.split_last().unwrap();
-    (took, sent(others) - before, metric(fixture, replacement, MIRROR_BYTES_METRIC))
+    (
+        took,
+        sent(others) - before,
+        metric(fixture, replacement, MIRROR_BYTES_METRIC),
+    )
 }

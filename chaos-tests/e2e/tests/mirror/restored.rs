@@ -7,8 +7,8 @@ use tempfile::TempDir;
 
 use crate::{
     evicted::wait_for_count,
+    fixture::{MirrorFixture, POLL_INTERVAL, TIMEOUT, assert_success, start, store_init},
     load::Load,
-    fixture::{POLL_INTERVAL, TIMEOUT, MirrorFixture, assert_success, start, store_init},
     support::{TestNode, ringtail},
 };
 
@@ -22,7 +22,10 @@ pub(crate) fn from_the_mirror(fixture: &mut MirrorFixture) {
     let mut load = Load::new(fixture, &node, 5);
     load.send(fixture, &node, 4_000);
     load.wait_until_mirrored(fixture, std::slice::from_ref(&node), KEYSPACE);
-    let (held, hours) = (load.node_hashes(fixture, &node), wait_for_count(fixture, &node, 800));
+    let (held, hours) = (
+        load.node_hashes(fixture, &node),
+        wait_for_count(fixture, &node, 800),
+    );
     let data = restore_until(fixture, KEYSPACE, |restored| restored.sites == load.sites);
     // The old node's data is not used from here on.
     drop(node.kill());
@@ -60,7 +63,11 @@ pub(crate) fn restore(fixture: &MirrorFixture, keyspace: &str) -> Result<Restore
     let document: Value = serde_json::from_slice(&output.stdout).unwrap();
     let groups = document["groups"].as_array().unwrap().iter();
     let sites = groups.map(|group| group["parts"].as_u64().unwrap()).sum();
-    Ok(Restored { data, sites, stderr: printed })
+    Ok(Restored {
+        data,
+        sites,
+        stderr: printed,
+    })
 }
 
 /// Repeats the restore until `predicate` holds. Groups mirror their site list only every ten seconds.

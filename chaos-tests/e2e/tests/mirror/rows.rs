@@ -14,15 +14,23 @@ use ringtail_cassandra::{Mirror, MirrorError, MirroredRow};
 use ringtail_checkpoint::{CheckpointStore as _, EmbeddedOptions, EmbeddedStore, GroupKey};
 use ringtail_proto::{GroupId, HourStart, SiteGeneration, SiteId, SiteRow};
 
-use crate::fixture::{TIMEOUT, MirrorFixture};
+use crate::fixture::{MirrorFixture, TIMEOUT};
 
 type Rows = BTreeMap<Bytes, Bytes>;
 
 /// Waits until the mirror has the same deterministic rows as a stopped node, and returns their number.
-pub(crate) fn wait_until_rows_match(fixture: &MirrorFixture, data: &Path, mirror: &Mirror, sites: u64) -> usize {
+pub(crate) fn wait_until_rows_match(
+    fixture: &MirrorFixture,
+    data: &Path,
+    mirror: &Mirror,
+    sites: u64,
+) -> usize {
     let (ours, started_at) = (stored_rows(data), Instant::now());
     loop {
-        let theirs = fixture.runtime.block_on(mirrored_rows(mirror, sites)).unwrap();
+        let theirs = fixture
+            .runtime
+            .block_on(mirrored_rows(mirror, sites))
+            .unwrap();
         match compare(&ours, &theirs) {
             Ok(()) => return ours.len(),
             Err(different) => assert!(started_at.elapsed() < TIMEOUT, "{different}"),
@@ -38,17 +46,25 @@ fn compare(ours: &Rows, theirs: &Rows) -> Result<(), String> {
     };
     let (here, there) = (unmatched(ours, theirs), unmatched(theirs, ours));
     if here.is_some() || there.is_some() {
-        return Err(format!("only in the store: {here:?}, only in the mirror: {there:?}"));
+        return Err(format!(
+            "only in the store: {here:?}, only in the mirror: {there:?}"
+        ));
     }
     let different = ours.iter().find(|(key, value)| theirs[*key] != **value);
     different.map_or(Ok(()), |(key, _)| {
-        Err(format!("row {:?} differs in the mirror", GroupKey::decode(key)))
+        Err(format!(
+            "row {:?} differs in the mirror",
+            GroupKey::decode(key)
+        ))
     })
 }
 
 /// Returns whether the row depends on the log alone. The layout of other rows differs between replicas.
 fn is_deterministic(key: &GroupKey) -> bool {
-    matches!(key, GroupKey::Site(_, SiteRow::Rows(_) | SiteRow::HourRollup(_)))
+    matches!(
+        key,
+        GroupKey::Site(_, SiteRow::Rows(_) | SiteRow::HourRollup(_))
+    )
 }
 
 fn stored_rows(data: &Path) -> Rows {

@@ -3,8 +3,8 @@
 use serde_json::json;
 
 use crate::{
-    load::Load,
     fixture::{MirrorFixture, assert_success, start, store_init},
+    load::Load,
     support::{TestNode, failed_start_in},
 };
 

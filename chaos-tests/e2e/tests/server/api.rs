@@ -90,7 +90,10 @@ async fn keys_grant_only_their_scope_on_their_site() {
         .unwrap();
     assert_eq!(revoked["revoked"], true);
     assert!(revoked["last_used"].is_string(), "{revoked}");
-    assert!(!keys.to_string().contains(&read), "a secret must be shown only once");
+    assert!(
+        !keys.to_string().contains(&read),
+        "a secret must be shown only once"
+    );
 }
 
 #[tokio::test]
@@ -308,7 +311,10 @@ async fn health_metrics_and_files_need_no_key() {
         metrics.contains("ringtail_enrich_dropped_total"),
         "{metrics}"
     );
-    assert!(!metrics.contains("secret-name"), "no metric may name a site");
+    assert!(
+        !metrics.contains("secret-name"),
+        "no metric may name a site"
+    );
     for path in ["/", "/secret-name.test", "/js/ringtail.js"] {
         let (status, _) = node.send(Method::GET, path, None, "").await;
         assert_eq!(status, StatusCode::OK, "{path}");

@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::support::{
     TestNode, WITHOUT_ARCHIVE, failed_start_in,
-    ring::{POLL_INTERVAL, TIMEOUT, SITE, ring_of_three_with, send, wait_for_count},
+    ring::{POLL_INTERVAL, SITE, TIMEOUT, ring_of_three_with, send, wait_for_count},
 };
 use ringtail_testkit::s3::{BUCKET, S3Server, SECRET};
 use ringtail_testkit::wire::{FaultProxy, LinkBehavior};
@@ -57,7 +57,10 @@ async fn wait_until_archived(nodes: &[TestNode], token: &str, events: u64) -> Va
         if found == events {
             return archive;
         }
-        assert!(found < events && started_at.elapsed() < TIMEOUT, "{archive:#}");
+        assert!(
+            found < events && started_at.elapsed() < TIMEOUT,
+            "{archive:#}"
+        );
         sleep(POLL_INTERVAL).await;
     }
 }
@@ -168,7 +171,10 @@ async fn archiving_continues_after_a_restart() {
         .collect();
     ends.sort_unstable();
     let is_disjoint = |pair: &[(u64, u64)]| pair[0].1 < pair[1].0;
-    assert!(ends.len() >= 2 && ends.windows(2).all(is_disjoint), "{ends:?}");
+    assert!(
+        ends.len() >= 2 && ends.windows(2).all(is_disjoint),
+        "{ends:?}"
+    );
 }
 
 #[tokio::test]
@@ -339,7 +345,10 @@ async fn wait_for_archive_health(node: &TestNode, is_reached: bool) {
         if predicate {
             return;
         }
-        assert!(started_at.elapsed() < TIMEOUT, "expected is_reached = {is_reached}: {archive:#}");
+        assert!(
+            started_at.elapsed() < TIMEOUT,
+            "expected is_reached = {is_reached}: {archive:#}"
+        );
         sleep(POLL_INTERVAL).await;
     }
 }

@@ -9,7 +9,7 @@ use std::{
 };
 
 use reqwest::{Method, StatusCode};
-use ringtail_archive::{BackupStore, StoreLocation, BackupPart};
+use ringtail_archive::{BackupPart, BackupStore, StoreLocation};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::{
@@ -20,8 +20,8 @@ use tokio::{
 use crate::support::{
     PARTITIONS, TestNode,
     ring::{
-        BROWSER, POLL_INTERVAL, TIMEOUT, SITE, beacon, count, is_converged, send, wait_for_latest_features,
-        wait_for_count, wait_for_ring,
+        BROWSER, POLL_INTERVAL, SITE, TIMEOUT, beacon, count, is_converged, send, wait_for_count,
+        wait_for_latest_features, wait_for_ring,
     },
     ringtail,
 };
@@ -166,7 +166,10 @@ async fn ring_of_three() -> (Vec<TestNode>, String) {
 
 async fn wait_until_converged(nodes: &[TestNode], token: &str) {
     for node in nodes {
-        wait_for_ring(node, token, "converged on three nodes", |ring| is_converged(ring, 3)).await;
+        wait_for_ring(node, token, "converged on three nodes", |ring| {
+            is_converged(ring, 3)
+        })
+        .await;
     }
 }
 
@@ -251,7 +254,10 @@ async fn backup_under_traffic_restores_to_its_recorded_indexes_in_a_ring_of_anot
         let entry = entry_of(&nodes[0], &token, number).await.unwrap();
         is_included.push(entry <= backup_index);
     }
-    let expected = is_included.iter().filter(|is_included| **is_included).count() as u64;
+    let expected = is_included
+        .iter()
+        .filter(|is_included| **is_included)
+        .count() as u64;
     assert!(
         before <= expected && expected < sent,
         "{before} {expected} {sent}"
@@ -377,7 +383,12 @@ async fn invalid_restore_is_rejected_and_leaves_no_data() {
     fs::write(full.path().join("holiday.jpg"), "").unwrap();
     let path = full.path().to_str().unwrap();
     let output = ringtail(&["restore", "--from", &from, "--data-dir", path], &[]);
-    assert_eq!(output.status.code(), Some(5), "{}", combined_output(&output));
+    assert_eq!(
+        output.status.code(),
+        Some(5),
+        "{}",
+        combined_output(&output)
+    );
     assert!(combined_output(&output).contains("is not empty"));
     assert!(full.path().join("holiday.jpg").exists());
     restore(&from, &[]);
@@ -412,7 +423,8 @@ async fn second_backup_is_incremental_and_survives_deletion_of_the_first() {
     let (first, second) = (name(&first), name(&second));
     assert_eq!(backup_names(&at), [first.clone(), second.clone()]);
 
-    let on = |subcommand: &str, name: &str| ringtail(&["backup", subcommand, "--from", &at, name], &[]);
+    let on =
+        |subcommand: &str, name: &str| ringtail(&["backup", subcommand, "--from", &at, name], &[]);
     assert!(on("verify", &first).status.success());
     assert!(on("delete", &first).status.success());
     assert_eq!(on("delete", &first).status.code(), Some(8));
@@ -477,7 +489,10 @@ async fn wait_until_archived(node: &TestNode, token: &str, expected: u64) {
         if rows == expected {
             return;
         }
-        assert!(rows < expected && started.elapsed() < TIMEOUT, "{archive:#}");
+        assert!(
+            rows < expected && started.elapsed() < TIMEOUT,
+            "{archive:#}"
+        );
         sleep(POLL_INTERVAL).await;
     }
 }
@@ -494,7 +509,10 @@ async fn backup_survives_a_leader_crash_but_not_a_crash_of_its_own_node() {
     let data = nodes.remove(0).kill();
     nodes.push(TestNode::start_with(data, &[], S3_ENVIRONMENT));
     for node in &nodes {
-        wait_for_ring(node, &token, "converged on three nodes", |ring| is_converged(ring, 3)).await;
+        wait_for_ring(node, &token, "converged on three nodes", |ring| {
+            is_converged(ring, 3)
+        })
+        .await;
     }
 
     start_backup(&nodes[0], &token, &at).await;
@@ -516,7 +534,11 @@ async fn failed_backup_reports_the_reason() {
     let failed = |to: &str, reason: &str| {
         let output = block_in_place(|| node.cli(&["backup", "--to", to]));
         assert!(!output.status.success(), "{to}");
-        assert!(combined_output(&output).contains(reason), "{reason}: {}", combined_output(&output));
+        assert!(
+            combined_output(&output).contains(reason),
+            "{reason}: {}",
+            combined_output(&output)
+        );
     };
     failed("ftp://somewhere", "neither with file: nor with s3:");
     failed(&bucket.url, "the object store refuses");

@@ -140,7 +140,11 @@ async fn filters_can_be_written_as_text() {
         REJECTED_EXIT_CODE,
         "pageviews",
     );
-    assert_failure(run_query(&node, &["--csv", "--json"]), USAGE_EXIT_CODE, "--json");
+    assert_failure(
+        run_query(&node, &["--csv", "--json"]),
+        USAGE_EXIT_CODE,
+        "--json",
+    );
     let soon = ["query", "--site", SITE, "--range", "soon", "--csv"];
     assert_failure(node.cli(&soon), REJECTED_EXIT_CODE, "soon");
 }
@@ -159,7 +163,11 @@ async fn segments_are_stored_and_queried_by_name() {
         "visit:source is Google,Bing",
     ];
     assert_eq!(stdout_of(segment(&searchers)), "added segment 1\n");
-    assert_failure(segment(&searchers), REJECTED_EXIT_CODE, "has this name already");
+    assert_failure(
+        segment(&searchers),
+        REJECTED_EXIT_CODE,
+        "has this name already",
+    );
     assert_failure(segment(&["add", "All"]), REJECTED_EXIT_CODE, "filters");
     let list = stdout_of(segment(&["list"]));
     let filters = r#"[["is","visit:source",["Google","Bing"]]]"#;
@@ -184,7 +192,11 @@ async fn segments_are_stored_and_queried_by_name() {
     );
     assert_eq!(stdout_of(segment(&["remove", "1"])), "removed segment 1\n");
     assert_failure(segment(&["remove", "1"]), REJECTED_EXIT_CODE, "404");
-    assert_failure(segment(&["remove", "Searchers"]), USAGE_EXIT_CODE, "Searchers");
+    assert_failure(
+        segment(&["remove", "Searchers"]),
+        USAGE_EXIT_CODE,
+        "Searchers",
+    );
 }
 
 #[tokio::test]
@@ -199,7 +211,11 @@ async fn goal_applies_retroactively_until_it_is_removed() {
     let buyers = ["--filter", "event:goal is Bought"];
     assert_eq!(stdout_of(run_query(&node, &buyers)), "visitors\n1\n");
     assert_eq!(stdout_of(goal(&["remove", "1"])), "removed goal 1\n");
-    assert_failure(run_query(&node, &buyers), REJECTED_EXIT_CODE, "there is no goal \"Bought\"");
+    assert_failure(
+        run_query(&node, &buyers),
+        REJECTED_EXIT_CODE,
+        "there is no goal \"Bought\"",
+    );
     assert_failure(goal(&["remove", "1"]), REJECTED_EXIT_CODE, "404");
 }
 

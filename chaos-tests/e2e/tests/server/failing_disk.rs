@@ -17,7 +17,8 @@ async fn node_exits_on_write_errors_and_keeps_acknowledged_events() {
     let usual = serve(data.path(), &[]);
     // With this signal ignored, a write beyond the file size limit returns an error.
     let mut ignoring_xfsz = Command::new("env");
-    ignoring_xfsz.arg("--ignore-signal=XFSZ")
+    ignoring_xfsz
+        .arg("--ignore-signal=XFSZ")
         .arg(usual.get_program())
         .args(usual.get_args())
         .envs(

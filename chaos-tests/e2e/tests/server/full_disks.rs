@@ -13,8 +13,8 @@ use tokio::{
 use crate::support::{
     TestNode,
     ring::{
-        BROWSER, POLL_INTERVAL, TIMEOUT, SITE, count, is_converged, send, try_to_send_to, wait_for_count,
-        wait_for_ring,
+        BROWSER, POLL_INTERVAL, SITE, TIMEOUT, count, is_converged, send, try_to_send_to,
+        wait_for_count, wait_for_ring,
     },
     serve,
 };
@@ -41,7 +41,10 @@ async fn completely_full_disks_lose_no_node_and_no_event() {
     let third = first.start_joining_in(data(), SETTINGS);
     let mut nodes = vec![first, second, third];
     for node in &nodes {
-        wait_for_ring(node, &token, "converged on three nodes", |ring| is_converged(ring, 3)).await;
+        wait_for_ring(node, &token, "converged on three nodes", |ring| {
+            is_converged(ring, 3)
+        })
+        .await;
     }
     // Fill the disk under traffic, so that checkpoints are due when it becomes full.
     for number in 0..30 {
@@ -95,12 +98,18 @@ async fn disks_filling_during_flush_and_compaction_lose_no_node_and_no_event() {
     let (mut nodes, mut logs) = (vec![first], vec![log]);
     for _ in 0..2 {
         let join_token = String::from_utf8(nodes[0].cli(&["token", "create"]).stdout).unwrap();
-        let (node, log) = start_logged(&disk, &["--join", &nodes[0].peer, "--token", join_token.trim()]);
+        let (node, log) = start_logged(
+            &disk,
+            &["--join", &nodes[0].peer, "--token", join_token.trim()],
+        );
         nodes.push(node);
         logs.push(log);
     }
     for node in &nodes {
-        wait_for_ring(node, &token, "converged on three nodes", |ring| is_converged(ring, 3)).await;
+        wait_for_ring(node, &token, "converged on three nodes", |ring| {
+            is_converged(ring, 3)
+        })
+        .await;
     }
     send_long_views(&nodes[0], &token).await;
 
@@ -188,7 +197,10 @@ async fn wait_until_logged(log: &NamedTempFile, any: &[&str]) {
         if any.iter().any(|words| printed.contains(words)) {
             return;
         }
-        assert!(started_at.elapsed() < TIMEOUT, "none of {any:?} in:\n{printed}");
+        assert!(
+            started_at.elapsed() < TIMEOUT,
+            "none of {any:?} in:\n{printed}"
+        );
         sleep(POLL_INTERVAL).await;
     }
 }
@@ -269,7 +281,10 @@ async fn freeze_in_table(
     };
     let started_at = Instant::now();
     loop {
-        for position in among.iter().filter(|position| is_writing_table(&nodes[**position])) {
+        for position in among
+            .iter()
+            .filter(|position| is_writing_table(&nodes[**position]))
+        {
             let node = &nodes[*position];
             node.freeze();
             // A signal takes a moment to stop all threads.
@@ -279,7 +294,10 @@ async fn freeze_in_table(
             }
             node.go_on();
         }
-        assert!(started_at.elapsed() < 4 * TIMEOUT, "no node started writing such a table");
+        assert!(
+            started_at.elapsed() < 4 * TIMEOUT,
+            "no node started writing such a table"
+        );
         sleep(Duration::from_millis(1)).await;
     }
 }
@@ -288,7 +306,8 @@ async fn wait_until_rejected(node: &TestNode, token: &str, number: u64) {
     let started_at = Instant::now();
     loop {
         let (status, response) = try_to_send_to(node, token, SITE, number).await;
-        if status == StatusCode::SERVICE_UNAVAILABLE && response.to_string().contains("storage_full")
+        if status == StatusCode::SERVICE_UNAVAILABLE
+            && response.to_string().contains("storage_full")
         {
             return;
         }
@@ -322,7 +341,10 @@ async fn erasure_waits_for_disk_space_and_reports_it() {
             if predicate(&erasure) {
                 return;
             }
-            assert!(started_at.elapsed() < 4 * TIMEOUT, "the erasure is not {description}: {erasure:#}");
+            assert!(
+                started_at.elapsed() < 4 * TIMEOUT,
+                "the erasure is not {description}: {erasure:#}"
+            );
             sleep(POLL_INTERVAL).await;
         }
     };

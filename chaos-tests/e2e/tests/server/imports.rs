@@ -63,7 +63,8 @@ impl<'a> ImportFixture<'a> {
 
     /// Returns visitors, visits and page views.
     async fn totals(&self) -> Value {
-        self.query_metrics(json!(["visitors", "visits", "pageviews"])).await
+        self.query_metrics(json!(["visitors", "visits", "pageviews"]))
+            .await
     }
 
     async fn query_metrics(&self, metrics: Value) -> Value {
@@ -120,8 +121,12 @@ async fn log_gives_the_same_numbers_however_it_is_split() {
         assert_eq!(rotated.totals().await, expected, "{site}");
     }
     assert_eq!(
-        at_once.query_metrics(json!(["bounce_rate", "visit_duration"])).await,
-        growing.query_metrics(json!(["bounce_rate", "visit_duration"])).await
+        at_once
+            .query_metrics(json!(["bounce_rate", "visit_duration"]))
+            .await,
+        growing
+            .query_metrics(json!(["bounce_rate", "visit_duration"]))
+            .await
     );
 }
 
@@ -135,7 +140,10 @@ async fn half_written_line_is_deferred_and_repeated_lines_are_counted() {
     let result = fixture.run(&[&fixture.write("log", &whole[..whole.len() - 60])]);
     assert_eq!(result.counts["accepted"], 4, "{}", result.stderr);
     assert_eq!(result.counts["unfinished"], 1, "{}", result.stderr);
-    assert_eq!(fixture.import(&[&fixture.write("log", &whole)])["accepted"], 1);
+    assert_eq!(
+        fixture.import(&[&fixture.write("log", &whole)])["accepted"],
+        1
+    );
     // The newline of the last line may be written later than the line itself.
     let repeat = line(10, 5, "192.0.2.1", "/");
     assert_eq!(
@@ -143,9 +151,13 @@ async fn half_written_line_is_deferred_and_repeated_lines_are_counted() {
         1
     );
     let log = format!("{whole}{repeat}{repeat}{repeat}");
-    assert_eq!(fixture.import(&[&fixture.write("log", &log)])["accepted"], 2);
     assert_eq!(
-        fixture.import(&[&fixture.write("copy", format!("{}{log}", line(9, 0, "192.0.2.1", "/")))])["accepted"],
+        fixture.import(&[&fixture.write("log", &log)])["accepted"],
+        2
+    );
+    assert_eq!(
+        fixture.import(&[&fixture.write("copy", format!("{}{log}", line(9, 0, "192.0.2.1", "/")))])
+            ["accepted"],
         1
     );
     assert_eq!(fixture.totals().await, json!([1, 2, 9]));
@@ -180,7 +192,10 @@ async fn import_resumes_only_from_its_recorded_position() {
         (&counts["accepted"], &counts["duplicates"]),
         (&json!(4), &json!(1))
     );
-    assert_eq!(fixture.query_metrics(json!(["pageviews"])).await, json!([7]));
+    assert_eq!(
+        fixture.query_metrics(json!(["pageviews"])).await,
+        json!([7])
+    );
     let path = "/api/v1/imports/lines?site=log.test&source=s&after_line=5&after_hash=";
     let path = format!("{path}{}", "0".repeat(64));
     let (status, _) = node
@@ -341,7 +356,11 @@ async fn unrecognized_log_fails_and_can_be_imported_with_a_custom_format() {
         (&trial["accepted"], &trial["form"]),
         (&json!(3), &json!("own format"))
     );
-    assert_eq!(fixture.totals().await, json!([0, 0, 0]), "nothing is stored");
+    assert_eq!(
+        fixture.totals().await,
+        json!([0, 0, 0]),
+        "nothing is stored"
+    );
     assert_eq!(fixture.import(&["--format", format, &file])["accepted"], 3);
     assert_eq!(fixture.totals().await, json!([1, 1, 3]));
 }
@@ -372,7 +391,11 @@ async fn overlong_lines_and_unreadable_files_are_reported() {
     ] {
         let result = fixture.run(&[&fixture.write(name, bytes)]);
         assert_eq!(result.code, Some(8), "{name}: {}", result.stderr);
-        assert!(result.stderr.contains(expected), "{name}: {}", result.stderr);
+        assert!(
+            result.stderr.contains(expected),
+            "{name}: {}",
+            result.stderr
+        );
     }
     assert!(Path::new(&fixture.write("empty", "")).exists());
     assert_eq!(fixture.import(&[&fixture.write("empty", "")])["lines"], 0);

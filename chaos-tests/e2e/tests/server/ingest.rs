@@ -41,7 +41,10 @@ async fn wait_for_count(node: &TestNode, name: &str, events: u64) {
     });
     let started_at = Instant::now();
     while node.metrics(query.clone()).await[0].as_u64() < Some(events) {
-        assert!(started_at.elapsed() < TIMEOUT, "fewer than {events} events named {name}");
+        assert!(
+            started_at.elapsed() < TIMEOUT,
+            "fewer than {events} events named {name}"
+        );
         sleep(POLL_INTERVAL).await;
     }
 }
@@ -64,7 +67,10 @@ async fn untrusted_proxy_is_reported_to_administrators() {
         assert_eq!(beacon(&node, &view(), &headers).await, 202);
     }
     wait_for_count(&node, "pageview", 2).await;
-    assert_eq!(metrics_of_today(&node, &["visitors", "pageviews"]).await, json!([1, 2]));
+    assert_eq!(
+        metrics_of_today(&node, &["visitors", "pageviews"]).await,
+        json!([1, 2])
+    );
     let log = std::fs::read_to_string(log.path()).unwrap();
     assert_eq!(log.matches("X-Forwarded-For").count(), 1, "{log}");
     let status = String::from_utf8(node.cli(&["status"]).stdout).unwrap();
@@ -113,7 +119,10 @@ async fn proxy_protocol_distinguishes_visitors() {
         assert!(response.starts_with("HTTP/1.1 202"), "{response}");
     }
     wait_for_count(&node, "pageview", 3).await;
-    assert_eq!(metrics_of_today(&node, &["visitors", "pageviews"]).await, json!([3, 3]));
+    assert_eq!(
+        metrics_of_today(&node, &["visitors", "pageviews"]).await,
+        json!([3, 3])
+    );
 }
 
 #[tokio::test]

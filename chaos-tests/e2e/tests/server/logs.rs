@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::support::{
     TestNode,
-    ring::{BROWSER, POLL_INTERVAL, TIMEOUT, SITE, beacon, wait_for_count},
+    ring::{BROWSER, POLL_INTERVAL, SITE, TIMEOUT, beacon, wait_for_count},
     serve,
 };
 

@@ -72,9 +72,15 @@ async fn query_results_match_sql_over_the_raw_events() {
         wait_until_merged(node, &token).await;
     }
     let mut oracle_queries = OracleQuery::generate(&shop, RANDOM_QUERIES * 3 / 4, &mut random);
-    oracle_queries.extend(OracleQuery::generate(&sample, RANDOM_QUERIES / 4, &mut random));
+    oracle_queries.extend(OracleQuery::generate(
+        &sample,
+        RANDOM_QUERIES / 4,
+        &mut random,
+    ));
     for (number, oracle_query) in oracle_queries.iter_mut().enumerate().step_by(4) {
-        oracle_query.save_filters(&nodes[0], number.to_string()).await;
+        oracle_query
+            .save_filters(&nodes[0], number.to_string())
+            .await;
     }
     wait_for_segments(&nodes, &token).await;
     oracle_queries.extend(OracleQuery::with_every_metric(&shop));
@@ -105,7 +111,11 @@ async fn create_shop(nodes: &[TestNode], random: &mut ChaCha8Rng) -> OracleSite 
     let now = Timestamp::now().as_millisecond();
     let end_ms = now - now % HOUR_MS;
     let offset_hours = LAST_HOUR - end_ms / HOUR_MS % 24;
-    let offset_hours = if offset_hours > 12 { offset_hours - 24 } else { offset_hours };
+    let offset_hours = if offset_hours > 12 {
+        offset_hours - 24
+    } else {
+        offset_hours
+    };
     // In `Etc/GMT` names, positive offsets are west of UTC.
     add_site(&nodes[0], SHOP, &format!("Etc/GMT{:+}", -offset_hours)).await;
     let events = shop::events(SHOP, end_ms, random);
@@ -241,7 +251,10 @@ async fn wait_for_segments(nodes: &[TestNode], token: &str) {
         let known = async |node: &TestNode| node.send(Method::GET, &path, Some(token), "").await;
         for node in nodes {
             while known(node).await != known(&nodes[0]).await {
-                assert!(started_at.elapsed() < TIMEOUT, "the segments were not replicated");
+                assert!(
+                    started_at.elapsed() < TIMEOUT,
+                    "the segments were not replicated"
+                );
                 sleep(POLL_INTERVAL).await;
             }
         }
@@ -266,21 +279,25 @@ fn expected_rows(sites: &[&OracleSite], oracle_queries: &[OracleQuery<'_>]) -> V
         .map(|(name, event, _, page)| json!({"goal": name, "event": event, "page": page}));
     write("goals.json", &mut goals);
     let queries = oracle_queries.iter().enumerate();
-    let queries = queries.map(|(number, oracle_query)| (number.to_string(), json!(oracle_query.sql())));
+    let queries =
+        queries.map(|(number, oracle_query)| (number.to_string(), json!(oracle_query.sql())));
     let found = duckdb(
         folder.path(),
         &Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/server/oracle/visits.sql"),
         &queries.collect(),
     );
-    let rows = oracle_queries.iter().enumerate().map(|(number, oracle_query)| {
-        let rows = found[number.to_string()].as_array().unwrap().iter();
-        let rows = rows.map(|row| {
-            let row = row.as_array().unwrap();
-            let (values, metrics) = row.split_at(row.len() - oracle_query.metrics.len());
-            (values.to_vec(), metrics.to_vec())
+    let rows = oracle_queries
+        .iter()
+        .enumerate()
+        .map(|(number, oracle_query)| {
+            let rows = found[number.to_string()].as_array().unwrap().iter();
+            let rows = rows.map(|row| {
+                let row = row.as_array().unwrap();
+                let (values, metrics) = row.split_at(row.len() - oracle_query.metrics.len());
+                (values.to_vec(), metrics.to_vec())
+            });
+            by_values(rows)
         });
-        by_values(rows)
-    });
     rows.collect()
 }
 
@@ -300,22 +317,29 @@ fn by_values(rows: impl Iterator<Item = (Vec<Value>, Vec<Value>)>) -> Rows {
 }
 
 /// Runs the queries on a node and compares the responses with the expected rows.
-async fn check(stage: &str, node: &TestNode, token: &str, oracle_queries: &[(&OracleQuery<'_>, &Rows)]) {
-    let checks = oracle_queries.iter().map(|(oracle_query, expected)| async move {
-        let body = oracle_query.body();
-        let (status, response) = node
-            .send(Method::POST, "/api/v2/query", Some(token), body.to_string())
-            .await;
-        if !status.is_success() {
-            return Some(format!("{body}\n    {response}"));
-        }
-        let rows = response["results"].as_array().unwrap().iter().map(|row| {
-            let of = |name: &str| row[name].as_array().unwrap().clone();
-            (of("dimensions"), of("metrics"))
+async fn check(
+    stage: &str,
+    node: &TestNode,
+    token: &str,
+    oracle_queries: &[(&OracleQuery<'_>, &Rows)],
+) {
+    let checks = oracle_queries
+        .iter()
+        .map(|(oracle_query, expected)| async move {
+            let body = oracle_query.body();
+            let (status, response) = node
+                .send(Method::POST, "/api/v2/query", Some(token), body.to_string())
+                .await;
+            if !status.is_success() {
+                return Some(format!("{body}\n    {response}"));
+            }
+            let rows = response["results"].as_array().unwrap().iter().map(|row| {
+                let of = |name: &str| row[name].as_array().unwrap().clone();
+                (of("dimensions"), of("metrics"))
+            });
+            let differences = differences(&oracle_query.metrics, &by_values(rows), expected);
+            (!differences.is_empty()).then(|| format!("{body}\n    {}", differences.join("\n    ")))
         });
-        let differences = differences(&oracle_query.metrics, &by_values(rows), expected);
-        (!differences.is_empty()).then(|| format!("{body}\n    {}", differences.join("\n    ")))
-    });
     let wrong: Vec<String> = stream::iter(checks)
         .buffered(4)
         .filter_map(|wrong| async move { wrong })

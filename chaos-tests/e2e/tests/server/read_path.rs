@@ -11,7 +11,11 @@ use tokio::time::{Instant, sleep};
 use crate::support::{PARTITIONS, TestNode, ring::*};
 
 /// Queries the site's page views and visitors over all time, optionally with a consistency token.
-async fn report(node: &TestNode, token: &str, consistency_token: Option<&Value>) -> (StatusCode, Value) {
+async fn report(
+    node: &TestNode,
+    token: &str,
+    consistency_token: Option<&Value>,
+) -> (StatusCode, Value) {
     let mut query =
         json!({"site_id": SITE, "metrics": ["pageviews", "visitors"], "date_range": "all"});
     if let Some(consistency_token) = consistency_token {
@@ -293,7 +297,9 @@ async fn number_of_forwarded_reports_is_bounded() {
         shed += u64::from(response["kind"] == json!("overloaded"));
     }
     assert!(shed > 0, "none of the 400 reports was shed");
-    let (_, metrics) = nodes[queried_node].send(Method::GET, "/metrics", None, "").await;
+    let (_, metrics) = nodes[queried_node]
+        .send(Method::GET, "/metrics", None, "")
+        .await;
     let counted = format!("\nringtail_query_forwards_refused_total {shed}\n");
     assert!(metrics.as_str().unwrap().contains(&counted), "{counted}");
     // The node has capacity again.
@@ -314,7 +320,11 @@ async fn isolated_replica_marks_its_results_as_stale() {
     let stale = loop {
         let (status, response) = report(&nodes[0], &token, Some(&seen["meta"]["session"])).await;
         assert_eq!(status, StatusCode::OK, "{response}");
-        assert_eq!(response["results"][0]["metrics"][0], json!(10), "{response}");
+        assert_eq!(
+            response["results"][0]["metrics"][0],
+            json!(10),
+            "{response}"
+        );
         if response["meta"]["is_fresh"] == json!(false) {
             break response;
         }
@@ -342,7 +352,10 @@ async fn isolated_replica_marks_its_results_as_stale() {
     nodes[2].go_on();
     let started_at = Instant::now();
     while report(&nodes[0], &token, None).await.1["meta"]["is_fresh"] != json!(true) {
-        assert!(started_at.elapsed() < TIMEOUT, "the results did not become fresh again");
+        assert!(
+            started_at.elapsed() < TIMEOUT,
+            "the results did not become fresh again"
+        );
         sleep(POLL_INTERVAL).await;
     }
 }

@@ -59,7 +59,10 @@ async fn segments_and_goals_record_their_creator() {
     assert_eq!(status, StatusCode::CREATED, "{created}");
     let (id, by) = (created["id"].as_u64().unwrap(), created["made_by"].as_str());
     assert!(by.unwrap().ends_with("(team)"), "{created}");
-    assert!(created["made_at"].as_str().unwrap().ends_with('Z'), "{created}");
+    assert!(
+        created["made_at"].as_str().unwrap().ends_with('Z'),
+        "{created}"
+    );
     let one = format!("{SEGMENTS}/{id}");
     let (_, listed) = send(&reader, Method::GET, SEGMENTS, json!({})).await;
     assert_eq!(listed, json!({"segments": [created]}));
@@ -238,7 +241,10 @@ async fn http_and_grpc_share_the_same_records() {
     let bearer = format!("Bearer {}", node.token().trim());
     let domain = || "one.test".to_owned();
     let request = v1::ListAnnotationsRequest { domain: domain() };
-    let found = client.list_annotations(authorized_request(&bearer, request)).await.unwrap();
+    let found = client
+        .list_annotations(authorized_request(&bearer, request))
+        .await
+        .unwrap();
     let found = &found.into_inner().annotations[0];
     assert_eq!((&*found.text, &*found.link), (text, "https://one.test/"));
     let segment = v1::AddSegmentRequest {
@@ -246,7 +252,9 @@ async fn http_and_grpc_share_the_same_records() {
         name: "Buyers".into(),
         filters_json: buyers()["filters"].to_string(),
     };
-    let added = client.add_segment(authorized_request(&bearer, segment.clone())).await;
+    let added = client
+        .add_segment(authorized_request(&bearer, segment.clone()))
+        .await;
     let added = added.unwrap().into_inner();
     let listed = node.admin(Method::GET, SEGMENTS, json!({})).await;
     assert_eq!(listed["segments"][0]["id"], added.id);
@@ -267,7 +275,10 @@ async fn http_and_grpc_share_the_same_records() {
         .unwrap();
     let goals = node.admin(Method::GET, GOALS, json!({})).await;
     assert_eq!(goals, json!({"goals": []}));
-    let again = client.remove_goal(authorized_request(&bearer, goal)).await.unwrap_err();
+    let again = client
+        .remove_goal(authorized_request(&bearer, goal))
+        .await
+        .unwrap_err();
     assert_eq!(again.code(), tonic::Code::NotFound, "{again}");
 }
 
@@ -296,7 +307,9 @@ async fn http_and_grpc_reports_accept_segments_and_filters() {
             "dimensions": ["visit:source", "event:page"], "filters": [filter],
         });
         let json = query.to_string();
-        let report = client.query(authorized_request(&bearer, v1::QueryRequest { json })).await;
+        let report = client
+            .query(authorized_request(&bearer, v1::QueryRequest { json }))
+            .await;
         report.map(|report| {
             let report: Value = serde_json::from_str(&report.get_ref().json).unwrap();
             report["results"].clone()
@@ -316,6 +329,10 @@ async fn http_and_grpc_reports_accept_segments_and_filters() {
     let rejection = rows(json!(["is", "visit:color", ["red"]]))
         .await
         .unwrap_err();
-    assert_eq!(rejection.code(), tonic::Code::InvalidArgument, "{rejection}");
+    assert_eq!(
+        rejection.code(),
+        tonic::Code::InvalidArgument,
+        "{rejection}"
+    );
     assert!(rejection.message().contains("visit:color"), "{rejection}");
 }

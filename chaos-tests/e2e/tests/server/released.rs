@@ -144,7 +144,11 @@ async fn check_responses(name: &str, node: &TestNode, events: &[u32]) {
             continue;
         }
         let found = restrict_to_expected_fields(&expected, &found[&request_name]);
-        assert_eq!(without_generation_details(found), without_generation_details(expected), "{request_name}");
+        assert_eq!(
+            without_generation_details(found),
+            without_generation_details(expected),
+            "{request_name}"
+        );
     }
 }
 
@@ -164,7 +168,12 @@ fn restrict_to_expected_fields(expected: &Value, found: &Value) -> Value {
                 .iter()
                 .filter(|(name, _)| expected.contains_key(*name));
             known
-                .map(|(name, value)| (name.clone(), restrict_to_expected_fields(&expected[name], value)))
+                .map(|(name, value)| {
+                    (
+                        name.clone(),
+                        restrict_to_expected_fields(&expected[name], value),
+                    )
+                })
                 .collect()
         }
         (Value::Array(expected), Value::Array(found)) if expected.len() == found.len() => {
@@ -195,7 +204,12 @@ async fn released_backup_restores_the_same_data() {
     let restored = ringtail(&["restore", "--from", &from, "--data-dir", to], &[]);
     assert!(restored.status.success(), "{restored:?}");
     // A restore gives the sites today's leader timestamp, and event ids are kept for only 72 hours.
-    check_responses("stopped", &TestNode::start_with(data, &[], FAST_CHECKPOINTS), &[]).await;
+    check_responses(
+        "stopped",
+        &TestNode::start_with(data, &[], FAST_CHECKPOINTS),
+        &[],
+    )
+    .await;
 }
 
 /// Returns one page of the site and its page views.
@@ -277,7 +291,10 @@ async fn upgrade_backfills_old_data_automatically_and_survives_a_kill() {
 async fn history_without_an_archive_is_not_backfilled() {
     let without_archive = [FAST_CHECKPOINTS[0], WITHOUT_ARCHIVE[0]];
     let node = TestNode::start_with(unpack_fixture("stopped"), &[], &without_archive);
-    let rejected = wait_for_backfill(&node, |backfills| backfills["refused"] == json!(SITES.len())).await;
+    let rejected = wait_for_backfill(&node, |backfills| {
+        backfills["refused"] == json!(SITES.len())
+    })
+    .await;
     let reason = rejected["sites"][0]["reason"].as_str().unwrap();
     assert!(reason.contains("archives nothing"), "{reason}");
     let shown = String::from_utf8(node.cli(&["status"]).stdout).unwrap();

@@ -11,8 +11,8 @@ use tokio::time::{Instant, sleep};
 use crate::support::{
     PARTITIONS, TestNode, WITHOUT_ARCHIVE,
     ring::{
-        BROWSER, POLL_INTERVAL, TIMEOUT, SITE, beacon, count, is_converged, send, wait_for_latest_features,
-        wait_for_count, wait_for_ring,
+        BROWSER, POLL_INTERVAL, SITE, TIMEOUT, beacon, count, is_converged, send, wait_for_count,
+        wait_for_latest_features, wait_for_ring,
     },
 };
 
@@ -114,7 +114,11 @@ fn combined_output(output: &Output) -> String {
 /// Runs a CLI command that must succeed, and returns its output.
 fn cli(node: &TestNode, arguments: &[&str]) -> String {
     let output = node.cli(arguments);
-    assert!(output.status.success(), "{arguments:?}: {}", combined_output(&output));
+    assert!(
+        output.status.success(),
+        "{arguments:?}: {}",
+        combined_output(&output)
+    );
     combined_output(&output)
 }
 
@@ -150,7 +154,11 @@ async fn wrong_bot_rule_is_fixed_compared_switched_and_undone() {
     let rules = rules.to_str().unwrap();
     let built = cli(&node, &["reprocess", "--site", SITE, "--rules", rules]);
     assert!(built.contains("kiosks.toml"), "{built}");
-    assert_eq!(count(&node, &token).await, Some(4), "the old generation must still serve");
+    assert_eq!(
+        count(&node, &token).await,
+        Some(4),
+        "the old generation must still serve"
+    );
 
     let diff = cli(&node, &["reprocess", "diff", "--site", SITE, "--json"]);
     let diff: Value = serde_json::from_str(&diff).unwrap();
@@ -158,7 +166,10 @@ async fn wrong_bot_rule_is_fixed_compared_switched_and_undone() {
     let value_of = |name: &str| {
         let position = metrics.iter().position(|metric| metric == name).unwrap();
         let row = &diff["rows"][0];
-        (row["before"][position].clone(), row["after"][position].clone())
+        (
+            row["before"][position].clone(),
+            row["after"][position].clone(),
+        )
     };
     assert_eq!(value_of("pageviews"), (json!(4), json!(9)), "{diff:#}");
     assert_eq!(value_of("visitors"), (json!(1), json!(2)), "{diff:#}");
@@ -222,7 +233,11 @@ async fn imported_bot_events_are_all_kept_and_discarded_live_drops_are_reported(
     let mut metrics = json["metrics"].as_array().unwrap().iter();
     let pageviews = metrics.position(|metric| metric == "pageviews").unwrap();
     let value_of = |side: &str| json["rows"][0][side][pageviews].as_i64().unwrap();
-    assert_eq!(value_of("after") - value_of("before"), GOOGLEBOT_PAGE_VIEWS, "{json:#}");
+    assert_eq!(
+        value_of("after") - value_of("before"),
+        GOOGLEBOT_PAGE_VIEWS,
+        "{json:#}"
+    );
     assert_eq!(json["drops_not_kept"], json!(0));
 
     let robot =
@@ -477,7 +492,10 @@ async fn switch_requires_every_replica_to_be_ready() {
     let second = first.start_joining_with(LOCAL_ARCHIVE);
     let third = first.start_joining_with(LOCAL_ARCHIVE);
     for node in [&first, &second, &third] {
-        wait_for_ring(node, &token, "converged on three nodes", |ring| is_converged(ring, 3)).await;
+        wait_for_ring(node, &token, "converged on three nodes", |ring| {
+            is_converged(ring, 3)
+        })
+        .await;
     }
     send(&first, &token, 1).await;
     post(&second, &token, &reprocess_path(SITE)).await;
@@ -486,7 +504,10 @@ async fn switch_requires_every_replica_to_be_ready() {
     let path = format!("{}/switch", reprocess_path(SITE));
     let (status, response) = first.send(Method::POST, &path, Some(&token), "{}").await;
     assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE, "{response}");
-    assert!(response.to_string().contains("does not answer"), "{response}");
+    assert!(
+        response.to_string().contains("does not answer"),
+        "{response}"
+    );
     third.go_on();
     post(&first, &token, &path).await;
     // A client that has seen the new generation never sees the old one again, on any node.
@@ -603,7 +624,10 @@ async fn kill_leader_during_build(
     let is_led = |ring: &Value| leader(ring, group).is_some_and(|leader| leader != dying);
     wait_for_ring(&nodes[0], token, "led by another node", is_led).await;
     let built_by = complete_replicas(&nodes[0], token, domain).await;
-    assert!(built_by < nodes.len(), "the build finished before the leader was killed");
+    assert!(
+        built_by < nodes.len(),
+        "the build finished before the leader was killed"
+    );
 
     let path = reprocess_path(domain);
     post(&nodes[0], token, &format!("{path}/resume")).await;
@@ -629,7 +653,10 @@ async fn unchanged_rules_reproduce_the_same_state_on_every_replica() {
     let third = first.start_joining_with(LOCAL_ARCHIVE);
     let mut nodes = vec![first, second, third];
     for node in &nodes {
-        wait_for_ring(node, &token, "converged on three nodes", |ring| is_converged(ring, 3)).await;
+        wait_for_ring(node, &token, "converged on three nodes", |ring| {
+            is_converged(ring, 3)
+        })
+        .await;
     }
     for number in 0..4 {
         send_to_sites(&nodes[number as usize % 3], &token, sites, number).await;

@@ -165,7 +165,8 @@ async fn callers_without_a_certificate_can_only_reach_the_join_service() {
     let mut fingerprint = [0; 32];
     hex::decode_to_slice(digits, &mut fingerprint).unwrap();
     let channel = admission_channel(&first.peer, fingerprint).await.unwrap();
-    let assert_unauthenticated = |status: Status| assert_eq!(status.code(), Code::Unauthenticated, "{status}");
+    let assert_unauthenticated =
+        |status: Status| assert_eq!(status.code(), Code::Unauthenticated, "{status}");
     let mut raft = RaftClient::new(channel.clone());
     let vote = raft.vote(peer::VoteRequest::default()).await;
     assert_unauthenticated(vote.unwrap_err());

@@ -23,7 +23,7 @@ use tonic::{Code, transport::Channel};
 
 use crate::support::{
     TestNode,
-    ring::{POLL_INTERVAL, TIMEOUT, SITE, send, wait_for_count},
+    ring::{POLL_INTERVAL, SITE, TIMEOUT, send, wait_for_count},
 };
 
 /// A size above the message limit of every service.
@@ -40,7 +40,11 @@ fn noise(seed: u64, length: usize) -> Vec<u8> {
 }
 
 /// Writes the bytes and waits until the other end closes the connection.
-async fn send_until_closed(mut to: impl AsyncRead + AsyncWrite + Unpin, bytes: &[u8], description: &str) {
+async fn send_until_closed(
+    mut to: impl AsyncRead + AsyncWrite + Unpin,
+    bytes: &[u8],
+    description: &str,
+) {
     let exchange = async {
         // The other end may close the connection during the write.
         drop(to.write_all(bytes).await);
@@ -48,7 +52,10 @@ async fn send_until_closed(mut to: impl AsyncRead + AsyncWrite + Unpin, bytes: &
         drop(to.read_to_end(&mut Vec::new()).await);
     };
     let ended = timeout(TIMEOUT, exchange).await;
-    assert!(ended.is_ok(), "{description}: the node did not close the connection");
+    assert!(
+        ended.is_ok(),
+        "{description}: the node did not close the connection"
+    );
 }
 
 /// The credentials and address that a second node would use to reach a single-node ring.
@@ -119,7 +126,10 @@ async fn wait_until_rejected(node: &TestNode, connections: u64) {
         if rejected >= connections {
             return;
         }
-        assert!(started_at.elapsed() < TIMEOUT, "{rejected} of {connections}");
+        assert!(
+            started_at.elapsed() < TIMEOUT,
+            "{rejected} of {connections}"
+        );
         sleep(POLL_INTERVAL).await;
     }
 }
@@ -260,7 +270,8 @@ async fn invalid_certificates_are_rejected_and_logged() {
         ring.read_index(peer::ReadIndexRequest {}).await
     };
     calls(&fake_peer.credentials()).await.unwrap();
-    let expired = NodeCredentials::issue_for(fake_peer.second_identity(), fake_peer.authority(), -60);
+    let expired =
+        NodeCredentials::issue_for(fake_peer.second_identity(), fake_peer.authority(), -60);
     calls(&expired.unwrap()).await.unwrap_err();
 
     // A peer that trusts the ring but has a certificate with the same name from another authority.
@@ -285,7 +296,10 @@ async fn invalid_certificates_are_rejected_and_logged() {
     wait_until_rejected(&node, 2).await;
     let exchange = fs::read_to_string(stderr.path()).unwrap();
     for expected in ["certificate expired", "BadSignature"] {
-        assert!(exchange.contains(expected), "{expected} is missing in: {exchange}");
+        assert!(
+            exchange.contains(expected),
+            "{expected} is missing in: {exchange}"
+        );
     }
     calls(&fake_peer.credentials()).await.unwrap();
 }

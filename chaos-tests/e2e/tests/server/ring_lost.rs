@@ -90,7 +90,10 @@ async fn address_of_a_healthy_or_recently_seen_node_cannot_be_taken() {
         }
     };
     assert_eq!(rejection.code(), Code::PermissionDenied);
-    assert!(rejection.message().contains("node 2 is well"), "{rejection}");
+    assert!(
+        rejection.message().contains("node 2 is well"),
+        "{rejection}"
+    );
     // The node that handles the request does not give up its own address either.
     let own = join_at(&nodes[0], &join_token, &nodes[0].peer).await;
     assert!(own.unwrap_err().message().contains("node 1 is well"));
@@ -113,5 +116,8 @@ async fn only_holder_of_a_group_is_not_replaced() {
     let token = new_token(&first);
     let rejection = join_at(&first, &token, &first.peer).await.unwrap_err();
     assert_eq!(rejection.code(), Code::PermissionDenied, "{rejection}");
-    assert!(rejection.message().contains("belongs to node 1"), "{rejection}");
+    assert!(
+        rejection.message().contains("belongs to node 1"),
+        "{rejection}"
+    );
 }

@@ -13,7 +13,9 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::support::{
     TestNode,
-    ring::{POLL_INTERVAL, TIMEOUT, is_converged, ring_of_three, send, wait_for_count, wait_for_ring},
+    ring::{
+        POLL_INTERVAL, TIMEOUT, is_converged, ring_of_three, send, wait_for_count, wait_for_ring,
+    },
     serve,
 };
 
@@ -21,7 +23,9 @@ use crate::support::{
 async fn run_until_exit(data: &Path) -> (Option<i32>, String) {
     let printed = tempfile::NamedTempFile::new().unwrap();
     let mut command = serve(data, &[]);
-    command.stdout(Stdio::null()).stderr(printed.reopen().unwrap());
+    command
+        .stdout(Stdio::null())
+        .stderr(printed.reopen().unwrap());
     let mut child = command.spawn().unwrap();
     let started_at = Instant::now();
     let code = loop {
@@ -58,7 +62,10 @@ async fn only_the_old_copy_of_a_data_directory_exits() {
     let second = TestNode::start_in(data, &[]);
     let started_at = Instant::now();
     while incarnation(second.data.path()) == incarnation(copy.path()) {
-        assert!(started_at.elapsed() < TIMEOUT, "the incarnation did not advance");
+        assert!(
+            started_at.elapsed() < TIMEOUT,
+            "the incarnation did not advance"
+        );
         sleep(POLL_INTERVAL).await;
     }
     for number in 10..40 {

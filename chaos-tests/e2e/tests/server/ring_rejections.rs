@@ -46,7 +46,10 @@ fn node_without_a_reachable_address_cannot_join_or_be_joined() {
         .unwrap();
     let printed = text(&wrong_address.stderr);
     assert_eq!(wrong_address.status.code(), Some(6), "{printed}");
-    assert!(printed.contains("--join takes the peer address"), "{printed}");
+    assert!(
+        printed.contains("--join takes the peer address"),
+        "{printed}"
+    );
     // The failed attempts did not use up the token.
     let second = TestNode::start_in(tempfile::tempdir().unwrap(), &join);
     drop(second);
@@ -84,7 +87,10 @@ async fn nodes_on_different_machines_can_share_client_addresses() {
     let token = new_token(&first);
     let taken = joining.join(request(&token, &first.peer)).await;
     let rejection = taken.unwrap_err();
-    assert!(rejection.message().contains("belongs to node 1"), "{rejection}");
+    assert!(
+        rejection.message().contains("belongs to node 1"),
+        "{rejection}"
+    );
     let unused_address = joining.join(request(&token, "127.0.0.1:9")).await;
     assert_eq!(unused_address.unwrap().into_inner().node, 2);
     // The joiner lost the response, crashed and retried from another address. It keeps its node id and gets the new
@@ -190,22 +196,33 @@ async fn removed_node_is_denied_despite_its_certificate() {
         .unwrap();
     let channel = peers.channel(NodeId(1)).unwrap();
     let mut status_client = LookClient::new(channel.clone());
-    status_client.vitals(peer::VitalsRequest::default()).await.unwrap();
+    status_client
+        .vitals(peer::VitalsRequest::default())
+        .await
+        .unwrap();
 
     let removed = nodes[0].cli(&["remove", "3", "--force"]);
     assert!(removed.status.success(), "{}", text(&removed.stderr));
     let printed = text(&removed.stderr);
-    assert!(printed.contains("warning: with 2 active nodes left"), "{printed}");
+    assert!(
+        printed.contains("warning: with 2 active nodes left"),
+        "{printed}"
+    );
 
     let started_at = Instant::now();
-    while status_client.vitals(peer::VitalsRequest::default()).await.is_ok() {
+    while status_client
+        .vitals(peer::VitalsRequest::default())
+        .await
+        .is_ok()
+    {
         assert!(started_at.elapsed() < TIMEOUT, "node 3 is still accepted");
         sleep(POLL_INTERVAL).await;
     }
     let denied =
         |status: tonic::Status| assert_eq!(status.code(), Code::PermissionDenied, "{status}");
     denied(
-        status_client.vitals(peer::VitalsRequest::default())
+        status_client
+            .vitals(peer::VitalsRequest::default())
             .await
             .unwrap_err(),
     );
@@ -295,7 +312,10 @@ async fn new_features_wait_until_all_nodes_are_upgraded() {
     let output = replicas();
     let printed = text(&output.stderr);
     assert!(!output.status.success());
-    assert!(printed.contains("feature level 1 on all nodes"), "{printed}");
+    assert!(
+        printed.contains("feature level 1 on all nodes"),
+        "{printed}"
+    );
     let data = timeout(TIMEOUT, second.terminate()).await.unwrap();
     let _second = TestNode::start_in(data, &[]);
     wait_for_ring(&first, &token, "at the newest level", |ring| {
@@ -313,7 +333,10 @@ fn node_of_one_ring_rejects_the_join_token_of_another() {
     let join = ["--join", &first.peer, "--token", &token];
     let data = TestNode::start().kill();
     let printed = failed_start_in(&data, &join);
-    assert!(printed.contains("the join token is another ring's"), "{printed}");
+    assert!(
+        printed.contains("the join token is another ring's"),
+        "{printed}"
+    );
     // The node's data is unchanged and the token is still unused.
     let own = TestNode::start_in(data, &[]);
     let joined = TestNode::start_in(tempfile::tempdir().unwrap(), &join);
@@ -326,7 +349,8 @@ async fn joiner_that_crashed_early_resumes_at_another_address() {
     let token = first.token();
     let join = new_token(&first);
     let join = ["--join", &first.peer, "--token", &join];
-    let data = crate::support::kill_when_file_exists(tempfile::tempdir().unwrap(), &join, "node.id");
+    let data =
+        crate::support::kill_when_file_exists(tempfile::tempdir().unwrap(), &join, "node.id");
     // The joiner already has the ring's salts, so it can never lead with salts of its own.
     let salts = |path: std::path::PathBuf| std::fs::read_to_string(path).unwrap();
     assert_eq!(salts(data.path().join("salts")), salts(first.path("salts")));
@@ -344,7 +368,10 @@ async fn joiner_that_crashed_early_resumes_at_another_address() {
     let (status, response) = second
         .send(Method::GET, "/api/v1/status", Some(&token), "")
         .await;
-    assert_eq!((status, &response["node"]["id"]), (StatusCode::OK, &json!(2)));
+    assert_eq!(
+        (status, &response["node"]["id"]),
+        (StatusCode::OK, &json!(2))
+    );
     let nodes: &Value = &first.admin(Method::GET, "/api/v1/ring", json!({})).await["nodes"];
     assert_eq!(nodes.as_array().unwrap().len(), 2);
 }

@@ -8,7 +8,9 @@ use tokio::time::{Instant, sleep};
 
 use crate::support::{
     TestNode,
-    ring::{POLL_INTERVAL, TIMEOUT, is_converged, ring_of_three, send, wait_for_count, wait_for_ring},
+    ring::{
+        POLL_INTERVAL, TIMEOUT, is_converged, ring_of_three, send, wait_for_count, wait_for_ring,
+    },
 };
 
 /// Exit codes of `ringtail status`.
@@ -92,7 +94,10 @@ async fn draining_one_of_three_requires_force_and_leaves_two_replicas() {
     wait_until_converged(&nodes[0], &token, 2).await;
     let status = wait_for_status_code(&nodes[0], &token, AT_RISK).await;
     let printed = text(&status.stdout);
-    assert!(printed.contains("5 of 5 groups have fewer replicas"), "{printed}");
+    assert!(
+        printed.contains("5 of 5 groups have fewer replicas"),
+        "{printed}"
+    );
     assert_command_succeeds(&nodes[1], &token, &["activate", "3"]);
     wait_until_converged(&nodes[0], &token, 3).await;
     wait_for_status_code(&nodes[0], &token, 0).await;
@@ -223,5 +228,8 @@ async fn status_reports_a_full_disk_first() {
     let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &reserve);
     let status = wait_for_status_code(&node, &node.token(), STOPPED).await;
     let printed = text(&status.stdout);
-    assert!(printed.starts_with("No disk has room for events"), "{printed}");
+    assert!(
+        printed.starts_with("No disk has room for events"),
+        "{printed}"
+    );
 }

@@ -14,7 +14,7 @@ use tonic::Request;
 
 use crate::support::{
     TestNode,
-    ring::{BROWSER, TIMEOUT, SITE, is_converged, ring_of_three, wait_for_count, wait_for_ring},
+    ring::{BROWSER, SITE, TIMEOUT, is_converged, ring_of_three, wait_for_count, wait_for_ring},
 };
 
 #[tokio::test]
@@ -56,9 +56,7 @@ async fn stopping_node_transfers_leadership_and_ends_open_streams() {
     assert!(first.starts_with(b"event: realtime"), "{first:?}");
     let visitors = tokio::spawn(visitors.text());
 
-    let _data = timeout(TIMEOUT, nodes.remove(0).terminate())
-        .await
-        .unwrap();
+    let _data = timeout(TIMEOUT, nodes.remove(0).terminate()).await.unwrap();
     // The server ended the stream: the client's side stayed open throughout.
     assert_eq!(responses.message().await.unwrap(), None);
     // The stream ended cleanly. A truncated one would be an error.
@@ -95,7 +93,10 @@ async fn draining_node_does_not_lead_even_when_leaders_fail() {
     let slow = [("RINGTAIL_DRAIN_SECONDS_MAX", "600")];
     nodes.insert(0, TestNode::start_with(data, &[], &slow));
     for node in &nodes {
-        wait_for_ring(node, &token, "converged again", |ring| is_converged(ring, 3)).await;
+        wait_for_ring(node, &token, "converged again", |ring| {
+            is_converged(ring, 3)
+        })
+        .await;
     }
     let request = unfinished_request(&nodes[0]).await;
     nodes[0].request_shutdown();
@@ -132,7 +133,11 @@ async fn router_is_flushed_before_background_jobs_end() {
 
 /// Sends numbered page views until `is_over` is set, each to the first node that accepts the connection, like a load
 /// balancer. Returns the number of accepted events.
-async fn send_through_balancer(nodes: mpsc::Receiver<Vec<String>>, token: String, is_over: Arc<AtomicBool>) -> u64 {
+async fn send_through_balancer(
+    nodes: mpsc::Receiver<Vec<String>>,
+    token: String,
+    is_over: Arc<AtomicBool>,
+) -> u64 {
     let mut nodes = nodes;
     let mut addresses = nodes.recv().await.unwrap();
     // Use one connection per request. Closing kept-alive connections in time is the load balancer's job.
@@ -188,15 +193,20 @@ async fn rolling_restart_rejects_and_loses_no_event() {
     let (address_sender, address_receiver) = mpsc::channel(16);
     let addresses = |nodes: &[TestNode]| nodes.iter().map(|node| node.http.clone()).collect();
     address_sender.send(addresses(&nodes)).await.unwrap();
-    let visitor = tokio::spawn(send_through_balancer(address_receiver, token.clone(), Arc::clone(&is_over)));
+    let visitor = tokio::spawn(send_through_balancer(
+        address_receiver,
+        token.clone(),
+        Arc::clone(&is_over),
+    ));
     for _ in 0..3 {
-        let data = timeout(TIMEOUT, nodes.remove(0).terminate())
-            .await
-            .unwrap();
+        let data = timeout(TIMEOUT, nodes.remove(0).terminate()).await.unwrap();
         nodes.push(TestNode::start_in(data, &[]));
         address_sender.send(addresses(&nodes)).await.unwrap();
         for node in &nodes {
-            wait_for_ring(node, &token, "converged again", |ring| is_converged(ring, 3)).await;
+            wait_for_ring(node, &token, "converged again", |ring| {
+                is_converged(ring, 3)
+            })
+            .await;
         }
     }
     is_over.store(true, Ordering::Relaxed);

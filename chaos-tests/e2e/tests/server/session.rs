@@ -36,7 +36,8 @@ pub(crate) async fn send_with_headers(
 
 /// Signs in, and returns the cookie's `name=value` pair and the full `Set-Cookie` value.
 pub(crate) async fn sign_in(node: &TestNode, credentials: Value) -> (String, String) {
-    let (status, headers, response) = send_with_headers(node, Method::POST, SIGN_IN, &[], credentials).await;
+    let (status, headers, response) =
+        send_with_headers(node, Method::POST, SIGN_IN, &[], credentials).await;
     assert_eq!(status, StatusCode::OK, "{response}");
     let cookie = headers[SET_COOKIE].to_str().unwrap().to_owned();
     (cookie.split(';').next().unwrap().to_owned(), cookie)
@@ -68,14 +69,18 @@ async fn browser_stays_signed_in_until_its_key_is_revoked() {
         "{set_cookie}"
     );
     let own_headers = [("cookie", &*cookie), ("sec-fetch-site", "same-origin")];
-    let (status_now, headers, session) = send_with_headers(&node, Method::GET, SESSION, &own_headers, json!({})).await;
+    let (status_now, headers, session) =
+        send_with_headers(&node, Method::GET, SESSION, &own_headers, json!({})).await;
     assert_eq!(status_now, StatusCode::OK, "{session}");
     assert_eq!(
         (&session["scope"], &session["site"]),
         (&json!("admin"), &Value::Null)
     );
     assert!(session["name"].as_str().unwrap().contains("Ada"));
-    assert_eq!(headers[SET_COOKIE], set_cookie, "the cookie's lifetime must be renewed");
+    assert_eq!(
+        headers[SET_COOKIE], set_cookie,
+        "the cookie's lifetime must be renewed"
+    );
 
     // Sessions survive a restart because the node stores no session state.
     let node = TestNode::start_in(node.kill(), &[]);
@@ -141,7 +146,8 @@ async fn signing_out_clears_the_cookie_and_keeps_the_key() {
     let node = TestNode::start();
     let (cookie, _) = sign_in(&node, json!({"key": node.token()})).await;
     let own_headers = [("cookie", &*cookie), ("origin", &*node.http)];
-    let (status, headers, _) = send_with_headers(&node, Method::DELETE, SESSION, &own_headers, json!({})).await;
+    let (status, headers, _) =
+        send_with_headers(&node, Method::DELETE, SESSION, &own_headers, json!({})).await;
     assert_eq!(status, StatusCode::NO_CONTENT);
     let gone = headers[SET_COOKIE].to_str().unwrap();
     let (name, _) = cookie.split_once('=').unwrap();
@@ -154,7 +160,8 @@ async fn signing_out_clears_the_cookie_and_keeps_the_key() {
         json!({"key": "an unknown key, but long enough"}),
         json!({"key": ""}),
     ] {
-        let (status, headers, _) = send_with_headers(&node, Method::POST, SIGN_IN, &[], credentials).await;
+        let (status, headers, _) =
+            send_with_headers(&node, Method::POST, SIGN_IN, &[], credentials).await;
         assert_eq!(status, StatusCode::UNAUTHORIZED);
         assert!(!headers.contains_key(SET_COOKIE));
     }
@@ -168,7 +175,8 @@ async fn cookie_is_secure_behind_tls() {
     let host = node.http.strip_prefix("http://").unwrap();
     let origin = format!("https://{host}");
     for header in [("origin", &*origin), ("x-forwarded-proto", "https")] {
-        let (_, headers, _) = send_with_headers(&node, Method::POST, SIGN_IN, &[header], credentials.clone()).await;
+        let (_, headers, _) =
+            send_with_headers(&node, Method::POST, SIGN_IN, &[header], credentials.clone()).await;
         let cookie = headers[SET_COOKIE].to_str().unwrap();
         assert!(cookie.ends_with("; Secure"), "{header:?}: {cookie}");
     }

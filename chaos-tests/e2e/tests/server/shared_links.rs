@@ -113,7 +113,10 @@ async fn link_grants_one_dashboard_and_nothing_else() {
         let (status, response) = response.await;
         assert_eq!(status, expected, "{method} {path} {body}: {response}");
         let response = response.to_string();
-        assert!(!response.contains("key ") || status != ok, "{path}: {response}");
+        assert!(
+            !response.contains("key ") || status != ok,
+            "{path}: {response}"
+        );
         assert!(
             !response.contains("two.test") || status == unknown,
             "{path}: {response}"
@@ -148,7 +151,14 @@ async fn opening_a_link_does_not_replace_a_key_session() {
     let sign_in_again = async |cookie: &str, key: &str| {
         let headers = [("cookie", cookie), origin];
         let credentials = json!({"key": key});
-        let (status, ..) = send_with_headers(&node, Method::POST, "/api/v1/sign-in", &headers, credentials).await;
+        let (status, ..) = send_with_headers(
+            &node,
+            Method::POST,
+            "/api/v1/sign-in",
+            &headers,
+            credentials,
+        )
+        .await;
         status
     };
     assert_eq!(sign_in_again(&cookie, &secret).await, StatusCode::OK);

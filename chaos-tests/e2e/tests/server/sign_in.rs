@@ -50,7 +50,12 @@ async fn link_grants_its_creators_permissions_once() {
     assert_eq!(signed_in["token"], key);
     let (status, rejection) = exchange(&node, json!({"code": code})).await;
     assert_eq!(status, StatusCode::UNAUTHORIZED);
-    assert!(rejection["error"].as_str().unwrap().contains("used already"));
+    assert!(
+        rejection["error"]
+            .as_str()
+            .unwrap()
+            .contains("used already")
+    );
 
     let log = std::fs::read_to_string(log.path()).unwrap();
     assert!(!log.contains(&code) && !log.contains(key), "{log}");
@@ -103,7 +108,8 @@ async fn the_command_prints_the_link() {
     let printed = String::from_utf8(printed.stdout).unwrap();
     assert!(printed.starts_with(&format!("{}/one.test#sign-in=", node.http)));
     assert_eq!(printed.lines().count(), 1, "{printed}");
-    let created: Value = serde_json::from_slice(&node.cli(&["dashboard", "--json"]).stdout).unwrap();
+    let created: Value =
+        serde_json::from_slice(&node.cli(&["dashboard", "--json"]).stdout).unwrap();
     let (status, signed_in) = exchange(&node, json!({"code": code(&created)})).await;
     assert_eq!(status, StatusCode::OK);
     assert_eq!(signed_in["token"], node.token().trim());

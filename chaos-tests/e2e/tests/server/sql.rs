@@ -75,7 +75,11 @@ async fn assert_sql_error(client: &Client, sql: &str, expected_text: &str) {
     let Err(error) = client.simple_query(sql).await else {
         panic!("the statement succeeded: {short}");
     };
-    assert!(error_text(&error).contains(expected_text), "{short}: {}", error_text(&error));
+    assert!(
+        error_text(&error).contains(expected_text),
+        "{short}: {}",
+        error_text(&error)
+    );
     assert_eq!(rows(client, "SELECT 1").await, ["1"]);
 }
 
@@ -123,7 +127,10 @@ async fn metric(node: &TestNode, name: &str) -> f64 {
 async fn wait_for_running_statements(node: &TestNode, statements: f64) {
     let started_at = Instant::now();
     while metric(node, "ringtail_sql_statements_running").await != statements {
-        assert!(started_at.elapsed() < TIMEOUT, "expected {statements} running statements");
+        assert!(
+            started_at.elapsed() < TIMEOUT,
+            "expected {statements} running statements"
+        );
         sleep(POLL_INTERVAL).await;
     }
 }

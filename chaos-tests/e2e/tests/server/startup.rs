@@ -7,7 +7,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use crate::support::{
-    TestNode, kill_when_file_exists, failed_start_in,
+    TestNode, failed_start_in, kill_when_file_exists,
     ring::{POLL_INTERVAL, TIMEOUT},
     ringtail, serve,
 };
@@ -60,7 +60,10 @@ async fn invalid_token_file_prevents_startup_and_an_empty_key_is_rejected() {
     let node = TestNode::run(command, data);
     node.admin(Method::GET, "/api/v1/keys", "".into()).await;
     let result = fs::read_to_string(log.path()).unwrap();
-    assert!(result.contains("`ringtail key revoke 1` ends it"), "{result}");
+    assert!(
+        result.contains("`ringtail key revoke 1` ends it"),
+        "{result}"
+    );
 }
 
 #[tokio::test]

@@ -21,7 +21,10 @@ use tonic::{Code, Request, Status, Streaming};
 
 use crate::support::{
     PARTITIONS, TestNode,
-    ring::{BROWSER, POLL_INTERVAL, TIMEOUT, SITE, is_converged, send, send_to, wait_for_count, wait_for_ring},
+    ring::{
+        BROWSER, POLL_INTERVAL, SITE, TIMEOUT, is_converged, send, send_to, wait_for_count,
+        wait_for_ring,
+    },
 };
 
 /// Gives each node its own archive directory and frequent checkpoints.
@@ -64,7 +67,10 @@ async fn read_events(
     let (mut events, mut cursor) = (Vec::new(), Vec::new());
     while events.len() < count_min {
         let response = timeout(TIMEOUT, stream.message()).await;
-        let response = response.expect("events should arrive").unwrap().expect("the stream should stay open");
+        let response = response
+            .expect("events should arrive")
+            .unwrap()
+            .expect("the stream should stay open");
         events.extend(response.events);
         cursor = response.cursor;
     }
@@ -116,7 +122,10 @@ pub(crate) async fn wait_until_archived(nodes: &[TestNode], token: &str, count_m
         if archived >= count_min {
             return;
         }
-        assert!(started_at.elapsed() < TIMEOUT, "only {archived} of {count_min} events are archived");
+        assert!(
+            started_at.elapsed() < TIMEOUT,
+            "only {archived} of {count_min} events are archived"
+        );
         sleep(POLL_INTERVAL).await;
     }
 }
@@ -134,7 +143,10 @@ async fn each_event_arrives_once_from_archive_and_log_on_any_node_despite_a_cras
     }
     // With four nodes, one does not hold the site.
     for node in &nodes {
-        wait_for_ring(node, &token, "converged on three replicas", |ring| is_converged(ring, 3)).await;
+        wait_for_ring(node, &token, "converged on three replicas", |ring| {
+            is_converged(ring, 3)
+        })
+        .await;
     }
     for event in (0..20).chain(5..10) {
         send(&nodes[event as usize % 4], &token, event).await;
@@ -170,7 +182,11 @@ async fn each_event_arrives_once_from_archive_and_log_on_any_node_despite_a_cras
     }
     let mut sorted = numbers(&seen);
     let (all_events, _) = read_events(&nodes[1], &token, site_request(None), 50).await;
-    assert_eq!(sorted, numbers(&all_events), "all subscribers must see the same order");
+    assert_eq!(
+        sorted,
+        numbers(&all_events),
+        "all subscribers must see the same order"
+    );
     sorted.sort_unstable();
     assert_eq!(sorted, (0..50).collect::<Vec<_>>());
     // A bounded stream ends, even on the node that does not hold the site.
@@ -275,7 +291,9 @@ async fn subscriptions_are_authorized_and_limited_per_key() {
     for _ in 0..8 {
         open.push(subscribe(&node, reader, site_request(None)).await.unwrap());
     }
-    let rejected = subscribe(&node, reader, site_request(None)).await.unwrap_err();
+    let rejected = subscribe(&node, reader, site_request(None))
+        .await
+        .unwrap_err();
     assert_eq!(rejected.code(), Code::ResourceExhausted, "{rejected}");
     let other = subscribe(&node, &token, site_request(None)).await;
     assert!(other.is_ok(), "the limit must not affect another key");
@@ -326,7 +344,10 @@ async fn wait_for_subscriptions(node: &TestNode, expected: usize) {
         if shown == Some(&expected.to_string()) {
             return;
         }
-        assert!(started_at.elapsed() < TIMEOUT, "{shown:?} instead of {expected}");
+        assert!(
+            started_at.elapsed() < TIMEOUT,
+            "{shown:?} instead of {expected}"
+        );
         sleep(POLL_INTERVAL).await;
     }
 }
@@ -395,7 +416,10 @@ async fn large_events_arrive_in_responses_of_bounded_size() {
     let mut seen = Vec::new();
     while seen.len() < 80 {
         let response = timeout(TIMEOUT, stream.message()).await;
-        let response = response.expect("events should arrive").unwrap().expect("the stream should stay open");
+        let response = response
+            .expect("events should arrive")
+            .unwrap()
+            .expect("the stream should stay open");
         let bytes = response.encoded_len();
         assert!(bytes < 1_200_000, "{bytes}");
         seen.extend(numbers(&response.events));
@@ -429,7 +453,9 @@ async fn cli_prints_json_lines_and_resumes_from_a_cursor() {
         });
         let (mut events, mut last) = (Vec::new(), String::new());
         loop {
-            let line = lines_read.recv_timeout(TIMEOUT).expect("another line should arrive");
+            let line = lines_read
+                .recv_timeout(TIMEOUT)
+                .expect("another line should arrive");
             let line: Value = serde_json::from_str(&line).unwrap();
             match line["cursor"].as_str() {
                 Some(cursor) => last = cursor.to_owned(),

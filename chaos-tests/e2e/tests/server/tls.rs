@@ -29,7 +29,11 @@ pub(crate) fn issue(certificate: &Path, key: &Path) -> Vec<u8> {
         let text = BASE64_STANDARD.encode(der);
         format!("-----BEGIN {kind}-----\n{text}\n-----END {kind}-----\n")
     };
-    fs::write(key, pem("PRIVATE KEY", &generated.signing_key.serialize_der())).unwrap();
+    fs::write(
+        key,
+        pem("PRIVATE KEY", &generated.signing_key.serialize_der()),
+    )
+    .unwrap();
     fs::write(certificate, pem("CERTIFICATE", generated.cert.der())).unwrap();
     generated.cert.der().to_vec()
 }

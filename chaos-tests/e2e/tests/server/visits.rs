@@ -122,7 +122,11 @@ async fn sql_over_the_archive_matches_the_reports() {
         .await;
     let joined = "SELECT count(*) FROM events JOIN visits USING (site, visitor)";
     let empty = sql(&node, &json!({"joined": joined}));
-    assert_eq!(empty["joined"], json!([[0]]), "an empty archive must have tables");
+    assert_eq!(
+        empty["joined"],
+        json!([[0]]),
+        "an empty archive must have tables"
+    );
     let log = root().join("ops/sample/access.log.gz");
     let imported = node.cli(&[
         "import",

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use jiff::{SignedDuration, Timestamp, tz::TimeZone};
 
-use crate::workload::{WorkloadBatch, PlannedEventName, PlannedEvent, WorkloadSite};
+use crate::workload::{PlannedEvent, PlannedEventName, WorkloadBatch, WorkloadSite};
 
 /// A gap of more than this ends a visit.
 const GAP_MAX: SignedDuration = SignedDuration::from_mins(30);
@@ -35,7 +35,10 @@ pub struct SiteCounts {
 
 /// Predicts the counts of a site if exactly these batches are counted.
 #[must_use]
-pub fn predict_counts<'a>(site: &WorkloadSite, batches: impl Iterator<Item = &'a WorkloadBatch>) -> SiteCounts {
+pub fn predict_counts<'a>(
+    site: &WorkloadSite,
+    batches: impl Iterator<Item = &'a WorkloadBatch>,
+) -> SiteCounts {
     let mut counts = SiteCounts::default();
     let mut visitors_of_hour: BTreeMap<String, BTreeSet<u32>> = BTreeMap::new();
     let mut by_visitor: HashMap<u32, Vec<&PlannedEvent>> = HashMap::new();

@@ -77,7 +77,9 @@ fn build(profile_folder: &Path) -> anyhow::Result<()> {
 /// Fails if the path of the running program is unknown.
 pub fn profile_folder() -> anyhow::Result<PathBuf> {
     let current_exe = std::env::current_exe()?;
-    let folder = current_exe.parent().context("the current executable has no parent folder")?;
+    let folder = current_exe
+        .parent()
+        .context("the current executable has no parent folder")?;
     let is_test = folder.ends_with("deps");
     let profile = if is_test {
         folder.parent()

@@ -10,7 +10,7 @@ use tokio::{
     time::{Instant, MissedTickBehavior, interval, sleep, timeout},
 };
 
-use super::{WorkloadBatch, WorkloadGenerator, WorkloadOptions, EventLedger, grpc};
+use super::{EventLedger, WorkloadBatch, WorkloadGenerator, WorkloadOptions, grpc};
 use crate::client::TestClient;
 
 /// The maximum number of requests in flight.
@@ -91,7 +91,11 @@ impl DriverContext {
             .with_context(|| format!("no key for {}", batch.domain))
     }
 
-    pub(super) fn record_response(&self, batch: &WorkloadBatch, response: &crate::client::BatchResponse) {
+    pub(super) fn record_response(
+        &self,
+        batch: &WorkloadBatch,
+        response: &crate::client::BatchResponse,
+    ) {
         let mut ledger = self.ledger.lock();
         ledger.record_response(batch, response);
         self.progress.send_replace(ledger.acknowledged_batches());
@@ -138,13 +142,10 @@ impl WorkloadDriver {
     /// Fails after one minute.
     pub async fn wait_for_acknowledgements(&mut self, batches: u64) -> anyhow::Result<()> {
         let goal = *self.progress.borrow() + batches;
-        timeout(
-            ACK_TIMEOUT,
-            self.progress.wait_for(|now| *now >= goal),
-        )
-        .await
-        .context("batches are no longer being acknowledged")?
-        .context("the clients have ended")?;
+        timeout(ACK_TIMEOUT, self.progress.wait_for(|now| *now >= goal))
+            .await
+            .context("batches are no longer being acknowledged")?
+            .context("the clients have ended")?;
         Ok(())
     }
 

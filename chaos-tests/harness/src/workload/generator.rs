@@ -1,6 +1,6 @@
 //! The workload plan: an endless, seeded sequence of batches.
 
-use super::{WorkloadBatch, PlannedEventName, PlannedEvent, WorkloadSite};
+use super::{PlannedEvent, PlannedEventName, WorkloadBatch, WorkloadSite};
 use jiff::{SignedDuration, Timestamp};
 use rand::{Rng, RngCore, SeedableRng};
 use rand_chacha::ChaCha8Rng;

@@ -12,7 +12,7 @@ use tokio::{
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Streaming, transport::Channel};
 
-use super::{WorkloadBatch, PlannedEventName, driver::DriverContext};
+use super::{PlannedEventName, WorkloadBatch, driver::DriverContext};
 use crate::client::{BatchResponse, USER_AGENT};
 
 /// The maximum number of unacknowledged batches on one stream.
@@ -21,7 +21,10 @@ const PENDING_MAX: usize = 64;
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Sends until the channel is closed and all retried batches are acknowledged.
-pub(super) async fn send_all(context: DriverContext, mut batches: Receiver<WorkloadBatch>) -> anyhow::Result<()> {
+pub(super) async fn send_all(
+    context: DriverContext,
+    mut batches: Receiver<WorkloadBatch>,
+) -> anyhow::Result<()> {
     let mut waiting = BTreeMap::new();
     let mut is_open = true;
     let mut attempt = 0;
@@ -129,10 +132,7 @@ fn handle_ack(
         anyhow::bail!("{}: {}", failure.kind, failure.message);
     }
     let Some(batch) = waiting.remove(&ack.sequence) else {
-        anyhow::bail!(
-            "unexpected acknowledgement of batch {}",
-            ack.sequence
-        );
+        anyhow::bail!("unexpected acknowledgement of batch {}", ack.sequence);
     };
     let dropped = ack
         .dropped

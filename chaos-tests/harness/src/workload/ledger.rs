@@ -39,13 +39,18 @@ pub struct EventLedger {
 impl EventLedger {
     /// Records an attempt before it is made. From then on its events are unknown rather than absent.
     pub fn record_attempt(&mut self, batch: &WorkloadBatch) {
-        let entry = self.entries.entry(batch.number).or_insert_with(|| LedgerEntry {
-            batch: batch.clone(),
-            attempts: 0,
-        });
+        let entry = self
+            .entries
+            .entry(batch.number)
+            .or_insert_with(|| LedgerEntry {
+                batch: batch.clone(),
+                attempts: 0,
+            });
         entry.attempts += 1;
         for event in &batch.events {
-            self.outcomes.entry(event.id).or_insert(EventOutcome::Unknown);
+            self.outcomes
+                .entry(event.id)
+                .or_insert(EventOutcome::Unknown);
         }
     }
 
@@ -58,7 +63,10 @@ impl EventLedger {
                 .dropped
                 .iter()
                 .find(|(dropped, _)| *dropped == position);
-            let outcome = self.outcomes.entry(event.id).or_insert(EventOutcome::Unknown);
+            let outcome = self
+                .outcomes
+                .entry(event.id)
+                .or_insert(EventOutcome::Unknown);
             match rejected {
                 _ if *outcome == EventOutcome::Acknowledged => {}
                 Some((_, reason)) => *outcome = EventOutcome::Rejected(reason.clone()),

@@ -7,7 +7,8 @@ use ringtail_membership::ReplicaManager;
 use ringtail_metadata::{
     Actor, Metadata,
     reconcile::{
-        GroupControl, GroupReconciler, GroupReconcilerOptions, OpenGroups, PlacementReconciler, PlacementReconcilerOptions, StepOptions,
+        GroupControl, GroupReconciler, GroupReconcilerOptions, OpenGroups, PlacementReconciler,
+        PlacementReconcilerOptions, StepOptions,
     },
 };
 use ringtail_router::Router;

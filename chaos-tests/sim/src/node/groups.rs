@@ -9,7 +9,7 @@ use ringtail_partition::{LocalSpawner, PartitionOptions, Partitions, SharedLog};
 use ringtail_proto::NodeId;
 use ringtail_raft::RaftNode;
 use ringtail_router::{
-    PeerNodes, Router, RouterOptions, RouterDeps, Executor, SpoolLocation, TonicLink,
+    Executor, PeerNodes, Router, RouterDeps, RouterOptions, SpoolLocation, TonicLink,
 };
 use tokio::task::JoinHandle;
 

@@ -25,8 +25,8 @@ pub(super) fn start_raft(
         segment_bytes_max: SEGMENT_BYTES_MAX,
         ..LogOptions::default()
     };
-    let (log, driver, report) =
-        SegmentLog::open_driven(disk.clone(), Path::new("/log"), options).context("cannot open the log")?;
+    let (log, driver, report) = SegmentLog::open_driven(disk.clone(), Path::new("/log"), options)
+        .context("cannot open the log")?;
     if report.torn_tail.is_some() {
         ring.record(format!("node {node} truncates a torn tail"));
     }

@@ -4,8 +4,8 @@ use std::{sync::Arc, time::Duration};
 
 use anyhow::Context as _;
 use ringtail_metadata::{
-    Actor, ClusterId, MetadataCommand, NodeInfo, FEATURE_LEVEL, JoinAttempt, Limits, METADATA_GROUP,
-    Metadata, NewNode, NodeAddresses,
+    Actor, ClusterId, FEATURE_LEVEL, JoinAttempt, Limits, METADATA_GROUP, Metadata,
+    MetadataCommand, NewNode, NodeAddresses, NodeInfo,
 };
 use ringtail_proto::NodeId;
 use ringtail_raft::RaftNode;
@@ -24,7 +24,10 @@ const JOIN_TIMEOUT: Duration = Duration::from_secs(10);
 const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Returns the node's identity. A node without one joins the ring with a token that a running node creates for it.
-pub(super) async fn load_identity_or_join(ring: &Arc<SimRing>, host: &Arc<SimHost>) -> anyhow::Result<SimIdentity> {
+pub(super) async fn load_identity_or_join(
+    ring: &Arc<SimRing>,
+    host: &Arc<SimHost>,
+) -> anyhow::Result<SimIdentity> {
     if let Some(identity) = host.identity() {
         return Ok(identity);
     }
@@ -45,9 +48,10 @@ pub(super) async fn load_identity_or_join(ring: &Arc<SimRing>, host: &Arc<SimHos
                 let secret = match &token {
                     Some(secret) => secret,
                     None => {
-                        let created = other
-                            .metadata
-                            .create_join_token("", TOKEN_LIFETIME_MS, &actor, "");
+                        let created =
+                            other
+                                .metadata
+                                .create_join_token("", TOKEN_LIFETIME_MS, &actor, "");
                         token.insert(created.await?.1)
                     }
                 };
@@ -95,7 +99,9 @@ pub(super) async fn bootstrap(
     if directory.cluster().is_some() && directory.node(BOOTSTRAP_NODE).is_some() {
         return Ok(());
     }
-    let group = raft.group(METADATA_GROUP).context("the metadata group is not open")?;
+    let group = raft
+        .group(METADATA_GROUP)
+        .context("the metadata group is not open")?;
     group.initialize_single().await?;
     group.ready().await?;
     if directory.cluster().is_none() {

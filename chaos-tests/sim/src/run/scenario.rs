@@ -19,10 +19,10 @@ use tokio::{
 use super::SimOptions;
 use crate::{
     checks::SimChecks,
-    plan::{SimFault, NODES, FaultPlan},
+    plan::{FaultPlan, NODES, SimFault},
+    raft_checks::LogChecker,
     ring::SimRing,
     visitors::{SimClients, spawn_reader},
-    raft_checks::LogChecker,
 };
 use ringtail_harness::workload::WorkloadSite;
 
@@ -137,12 +137,14 @@ impl SimScenario {
         loop {
             sleep(POLL_INTERVAL).await;
             let running = self.ring.running();
-            let first = running.first().context("the bootstrap node is not running")?;
+            let first = running
+                .first()
+                .context("the bootstrap node is not running")?;
             let directory = first.1.metadata.view();
             let placement = directory.placement();
-            let is_converged = placement
-                .iter()
-                .all(|(group, replica_set)| replica_set.is_converged(*group) && replica_set.voters.len() == 3);
+            let is_converged = placement.iter().all(|(group, replica_set)| {
+                replica_set.is_converged(*group) && replica_set.voters.len() == 3
+            });
             if running.len() == NODES as usize
                 && is_converged
                 && directory.awaiting_settings_count() == 0

@@ -21,9 +21,9 @@ use crate::{
     clock::EPOCH_MS,
     host::SimHost,
     node,
-    plan::{SimFault, LATE_NODE, NODES, FaultPlan},
-    ring::SimRing,
+    plan::{FaultPlan, LATE_NODE, NODES, SimFault},
     raft_checks::SimLeaderTracker,
+    ring::SimRing,
 };
 
 /// The time step of the hosts and the network.

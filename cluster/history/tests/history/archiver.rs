@@ -10,9 +10,9 @@ use ringtail_proto::{
 };
 
 use crate::support::{
-    GROUP, Ring, eager,
-    faults::{ALWAYS, StoreFault, FaultStore},
-    add_two_voters, tidy, wait_until,
+    GROUP, Ring, add_two_voters, eager,
+    faults::{ALWAYS, FaultStore, StoreFault},
+    tidy, wait_until,
 };
 
 fn bucket() -> ArchiveOptions {
@@ -48,7 +48,8 @@ async fn archiving_survives_leader_changes_and_every_node_has_every_object() {
         wait_until("the node has all objects", async || {
             node.archiver.run_once(false).await;
             let objects = node.objects();
-            objects == leader.objects() && node.partitions().missing_objects(GROUP).unwrap().is_empty()
+            objects == leader.objects()
+                && node.partitions().missing_objects(GROUP).unwrap().is_empty()
         })
         .await;
         for object in node.objects().values() {
@@ -80,7 +81,10 @@ async fn log_is_purged_only_when_the_node_has_the_archived_objects() {
         second.partitions().archive_state(GROUP).unwrap().archived == Some(archived)
     })
     .await;
-    assert!(durable_index(&second) < archived, "the second node does not have the objects yet");
+    assert!(
+        durable_index(&second) < archived,
+        "the second node does not have the objects yet"
+    );
     let round = second.archiver.run_once(false).await;
     assert!(round.copies > 0 && round.failures == 0, "{round:?}");
     wait_until("the second node's durable index advances", async || {
@@ -127,7 +131,12 @@ async fn a_damaged_object_is_fetched_again() {
     first.archive_all().await;
     wait_until("the second node has all objects", async || {
         second.archiver.run_once(false).await;
-        second.objects() == first.objects() && second.partitions().missing_objects(GROUP).unwrap().is_empty()
+        second.objects() == first.objects()
+            && second
+                .partitions()
+                .missing_objects(GROUP)
+                .unwrap()
+                .is_empty()
     })
     .await;
     second.checkpoint().await;
@@ -184,7 +193,11 @@ async fn a_merged_object_that_was_lost_with_its_leader_is_merged_again() {
             second.archiver.run_once(false).await;
             second.checkpoint().await;
             second.objects() == first.objects()
-                && second.partitions().missing_objects(GROUP).unwrap().is_empty()
+                && second
+                    .partitions()
+                    .missing_objects(GROUP)
+                    .unwrap()
+                    .is_empty()
         },
     )
     .await;
@@ -205,10 +218,18 @@ async fn a_merged_object_that_was_lost_with_its_leader_is_merged_again() {
     for id in 1..=3 {
         ring.peers.remove(id);
     }
-    wait_until("the second node recreates the merged object without a peer", async || {
-        second.archiver.run_once(false).await;
-        second.objects() == first.objects() && second.partitions().missing_objects(GROUP).unwrap().is_empty()
-    })
+    wait_until(
+        "the second node recreates the merged object without a peer",
+        async || {
+            second.archiver.run_once(false).await;
+            second.objects() == first.objects()
+                && second
+                    .partitions()
+                    .missing_objects(GROUP)
+                    .unwrap()
+                    .is_empty()
+        },
+    )
     .await;
     second.assert_archived(1..4).await;
     drop(third);
@@ -237,7 +258,9 @@ async fn permanently_lost_object_does_not_block_garbage_collection() {
             node.checkpoint().await;
             node.archiver.run_once(true).await;
             let state = node.partitions().archive_state(GROUP).unwrap();
-            state.first_unarchived.is_none() && node.objects().len() == 2 && node.listed().await.len() == 1
+            state.first_unarchived.is_none()
+                && node.objects().len() == 2
+                && node.listed().await.len() == 1
         },
     )
     .await;
@@ -248,7 +271,9 @@ async fn rejected_archive_change_leaves_no_objects() {
     let ring = Ring::new(eager());
     let store = FaultStore::new();
     let archive = Archive::open_store(std::sync::Arc::new(store.clone()), bucket(), "ring");
-    let node = ring.start_with_archive(1, &[GROUP], archive.await.unwrap()).await;
+    let node = ring
+        .start_with_archive(1, &[GROUP], archive.await.unwrap())
+        .await;
     node.initialize().await;
     node.submit(1..3).await;
     node.checkpoint().await;
@@ -299,7 +324,8 @@ async fn archive_change_from_an_earlier_term_is_rejected_and_leaves_no_objects()
             ..bucket()
         };
         let archive = Archive::open_store(std::sync::Arc::new(store.clone()), options, "ring");
-        ring.start_with_archive(id, hosted, archive.await.unwrap()).await
+        ring.start_with_archive(id, hosted, archive.await.unwrap())
+            .await
     };
     let first = node(1, &[GROUP]).await;
     first.initialize().await;
@@ -333,7 +359,9 @@ async fn gc_deletes_orphans_of_earlier_leaders_and_keeps_referenced_objects() {
     let ring = Ring::new(tidy());
     let store = FaultStore::new();
     let archive = Archive::open_store(std::sync::Arc::new(store.clone()), bucket(), "ring");
-    let node = ring.start_with_archive(1, &[GROUP], archive.await.unwrap()).await;
+    let node = ring
+        .start_with_archive(1, &[GROUP], archive.await.unwrap())
+        .await;
     node.initialize().await;
     node.submit(1..3).await;
     node.archive_all().await;
@@ -363,7 +391,9 @@ async fn unavailable_bucket_delays_archiving_without_data_loss() {
     let ring = Ring::new(eager());
     let store = FaultStore::new();
     let archive = Archive::open_store(std::sync::Arc::new(store.clone()), bucket(), "ring");
-    let node = ring.start_with_archive(1, &[GROUP], archive.await.unwrap()).await;
+    let node = ring
+        .start_with_archive(1, &[GROUP], archive.await.unwrap())
+        .await;
     node.initialize().await;
     node.submit(1..2).await;
     node.archive_all().await;
@@ -392,7 +422,9 @@ async fn full_archive_delays_archiving_without_data_loss() {
     let ring = Ring::new(eager());
     let store = FaultStore::new();
     let archive = Archive::open_store(std::sync::Arc::new(store.clone()), bucket(), "ring");
-    let node = ring.start_with_archive(1, &[GROUP], archive.await.unwrap()).await;
+    let node = ring
+        .start_with_archive(1, &[GROUP], archive.await.unwrap())
+        .await;
     node.initialize().await;
     node.submit(1..3).await;
     node.checkpoint().await;
@@ -456,7 +488,12 @@ async fn unreadable_object_is_fetched_again_and_does_not_block_merges() {
     let damaged = first.objects().into_values().next().unwrap();
     wait_until("the second node has the object", async || {
         second.archiver.run_once(false).await;
-        second.objects() == first.objects() && second.partitions().missing_objects(GROUP).unwrap().is_empty()
+        second.objects() == first.objects()
+            && second
+                .partitions()
+                .missing_objects(GROUP)
+                .unwrap()
+                .is_empty()
     })
     .await;
     let file = |node: &crate::support::RingNode, object: &ArchiveObject| {
@@ -469,13 +506,16 @@ async fn unreadable_object_is_fetched_again_and_does_not_block_merges() {
         first.submit(visitor..visitor + 1).await;
         first.archive_all().await;
     }
-    wait_until("the other objects are merged and the damaged one is repaired", async || {
-        first.archiver.run_once(false).await;
-        let objects = first.objects();
-        let is_repaired = fs::read(file(&first, &damaged)).is_ok_and(|bytes| bytes == good);
-        let is_unmerged = objects.contains_key(&damaged.path);
-        is_repaired && is_unmerged && objects.len() == 2
-    })
+    wait_until(
+        "the other objects are merged and the damaged one is repaired",
+        async || {
+            first.archiver.run_once(false).await;
+            let objects = first.objects();
+            let is_repaired = fs::read(file(&first, &damaged)).is_ok_and(|bytes| bytes == good);
+            let is_unmerged = objects.contains_key(&damaged.path);
+            is_repaired && is_unmerged && objects.len() == 2
+        },
+    )
     .await;
     first.assert_archived(1..4).await;
     drop((second, third));

@@ -4,7 +4,10 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use ringtail_history::{GenerationBuilder, GenerationReconciler, DesiredSiteState, DesiredGeneration, DesiredGenerations};
+use ringtail_history::{
+    DesiredGeneration, DesiredGenerations, DesiredSiteState, GenerationBuilder,
+    GenerationReconciler,
+};
 use ringtail_proto::{Generation, SiteGeneration, SiteId};
 
 use crate::support::{Ring, eager};
@@ -58,7 +61,8 @@ async fn paused_build_stops_and_later_resumes() {
     });
     let (partitions, archive) = (node.partitions(), node.archive.clone());
     let reconciler = GenerationReconciler::new(partitions.clone(), desired_state.clone(), eager());
-    let builder = GenerationBuilder::new(partitions.clone(), archive, desired_state.clone(), eager());
+    let builder =
+        GenerationBuilder::new(partitions.clone(), archive, desired_state.clone(), eager());
     let built_events = || builder.progress(second).map(|progress| progress.events);
     node.submit(1..3).await;
     node.archive_all().await;

@@ -8,8 +8,10 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use ringtail_archive::{Archive, ArchiveOptions, StoreLocation, Replay, ReplayItem, ArchiveSelection};
-use ringtail_history::{EventStream, EventPosition, StreamItem, StreamSource, HistoryError};
+use ringtail_archive::{
+    Archive, ArchiveOptions, ArchiveSelection, Replay, ReplayItem, StoreLocation,
+};
+use ringtail_history::{EventPosition, EventStream, HistoryError, StreamItem, StreamSource};
 use ringtail_partition::PartitionError;
 use ringtail_proto::{LogIndex, SiteId, stored::ArchiveObject};
 use tokio::{
@@ -17,7 +19,9 @@ use tokio::{
     time::{Instant, timeout},
 };
 
-use crate::support::{GROUP, Ring, RingNode, eager, faults::FaultStore, with_batch_events_max, tidy, wait_until};
+use crate::support::{
+    GROUP, Ring, RingNode, eager, faults::FaultStore, tidy, wait_until, with_batch_events_max,
+};
 
 /// A delivered event, as index, slice, offset, site and visitor.
 type SeenEvent = (u64, u32, u32, u64, u64);
@@ -160,8 +164,7 @@ async fn archived_events(node: &RingNode, site: Option<u64>) -> Vec<SeenEvent> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn resuming_subscriber_sees_each_event_once_during_merges_and_log_purges()
- {
+async fn resuming_subscriber_sees_each_event_once_during_merges_and_log_purges() {
     let ring = Ring::new(tidy());
     let node = ring.bootstrap().await;
     let mut random = Random::new();
@@ -195,7 +198,9 @@ async fn resuming_subscriber_sees_each_event_once_during_merges_and_log_purges()
             }
         );
         wait_until("the subscriber has caught up", async || {
-            take_events(&node, site, position, seen, 1_000).await.unwrap();
+            take_events(&node, site, position, seen, 1_000)
+                .await
+                .unwrap();
             seen.len() >= expected.len()
         })
         .await;
@@ -270,7 +275,10 @@ async fn waiting_subscriber_receives_new_events() {
         }
     };
     let submit = async {
-        wait_until("the subscriber is waiting", async || waits.load(Ordering::Relaxed)).await;
+        wait_until("the subscriber is waiting", async || {
+            waits.load(Ordering::Relaxed)
+        })
+        .await;
         node.submit(1..2).await;
     };
     timeout(crate::support::TIMEOUT, async {
@@ -383,5 +391,8 @@ async fn position_after_the_last_event_is_the_end_of_the_entry() {
         ends.push(items);
         node.archive_all().await;
     }
-    assert_eq!(ends[0], ends[1], "positions from the log and from the archive are equal");
+    assert_eq!(
+        ends[0], ends[1],
+        "positions from the log and from the archive are equal"
+    );
 }

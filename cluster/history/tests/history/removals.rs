@@ -100,7 +100,9 @@ async fn expired_rows_are_removed_incrementally_without_rereading_objects() {
     let store = FaultStore::new();
     let options = ArchiveOptions::new(StoreLocation::parse("s3://bucket").unwrap());
     let archive = Archive::open_store(Arc::new(store.clone()), options, "ring");
-    let node = ring.start_with_archive(1, &[GROUP], archive.await.unwrap()).await;
+    let node = ring
+        .start_with_archive(1, &[GROUP], archive.await.unwrap())
+        .await;
     node.initialize().await;
     archive_each(&node, 1..6).await;
     let site = node.sites()[0];
@@ -112,14 +114,23 @@ async fn expired_rows_are_removed_incrementally_without_rereading_objects() {
         wait_until("the removal is recorded", async || {
             node.archiver.run_once(false).await;
             let manifest = node.partitions().archive_manifest(GROUP).unwrap();
-            let recorded = manifest.removal_progress.get(&(SiteId(site), Removal::RETENTION));
+            let recorded = manifest
+                .removal_progress
+                .get(&(SiteId(site), Removal::RETENTION));
             recorded.is_some_and(|recorded| recorded.has_taken && recorded.before_ms == before)
         })
         .await;
-        assert_eq!(node.archived_counts().await, counts_except(&node, 1..6, gone));
+        assert_eq!(
+            node.archived_counts().await,
+            counts_except(&node, 1..6, gone)
+        );
         let _gate = store.hold_reads().await;
         let again = tokio::time::timeout(Duration::from_secs(60), node.archiver.run_once(false));
-        assert_eq!(again.await.unwrap().failures, 0, "the round reads no objects");
+        assert_eq!(
+            again.await.unwrap().failures,
+            0,
+            "the round reads no objects"
+        );
     }
     assert!(
         node.listed().await.len() > node.objects().len(),
@@ -128,5 +139,9 @@ async fn expired_rows_are_removed_incrementally_without_rereading_objects() {
     ring.removals.0.lock().clear();
     node.archiver.run_once(false).await;
     let manifest = node.partitions().archive_manifest(GROUP).unwrap();
-    assert_eq!(manifest.removal_progress.len(), 1, "the truncation stays recorded");
+    assert_eq!(
+        manifest.removal_progress.len(),
+        1,
+        "the truncation stays recorded"
+    );
 }

@@ -117,7 +117,11 @@ async fn visits_that_were_lost_with_their_leader_are_written_again() {
     wait_until("the visits are written again", async || {
         nodes[1].checkpoint().await;
         nodes[1].archiver.run_once(true).await;
-        nodes[1].partitions().missing_objects(GROUP).unwrap().is_empty()
+        nodes[1]
+            .partitions()
+            .missing_objects(GROUP)
+            .unwrap()
+            .is_empty()
     })
     .await;
     assert_eq!(newest(&nodes[1]).await.len(), nodes[1].sites().len());

@@ -3,8 +3,8 @@
 use std::{fs, path::Path};
 
 use super::{
-    DataDirectory, DataDirectoryError, FORMAT, FORMAT_FILE, IDENTITY_FILE, NodeIdentity, LOCK_FILE, io_error,
-    has_foreign_files, take_lock, write_durably, write_json,
+    DataDirectory, DataDirectoryError, FORMAT, FORMAT_FILE, IDENTITY_FILE, LOCK_FILE, NodeIdentity,
+    has_foreign_files, io_error, take_lock, write_durably, write_json,
 };
 
 /// A marker that replaces the format file until the restore is complete. It prevents a node from starting.
@@ -76,8 +76,8 @@ impl Drop for RestoreDirectory {
 /// Fails unless the directory is empty or contains an interrupted restore.
 fn check_empty(path: &Path) -> Result<(), DataDirectoryError> {
     let marker = fs::read_to_string(path.join(UNFINISHED_FILE));
-    let is_left_over =
-        marker.is_ok_and(|marker| marker.starts_with("ringtail ")) && !path.join(FORMAT_FILE).exists();
+    let is_left_over = marker.is_ok_and(|marker| marker.starts_with("ringtail "))
+        && !path.join(FORMAT_FILE).exists();
     match !is_left_over && has_foreign_files(path).map_err(io_error(path))? {
         true => Err(DataDirectoryError::NotEmpty {
             path: path.to_owned(),
@@ -91,7 +91,10 @@ fn clear(path: &Path) -> Result<(), DataDirectoryError> {
     let preserved = [LOCK_FILE, UNFINISHED_FILE, "lost+found"];
     for entry in fs::read_dir(path).map_err(io_error(path))? {
         let entry = entry.map_err(io_error(path))?;
-        if preserved.iter().any(|preserved| entry.file_name() == *preserved) {
+        if preserved
+            .iter()
+            .any(|preserved| entry.file_name() == *preserved)
+        {
             continue;
         }
         let found = entry.path();

@@ -89,7 +89,8 @@ impl FromStr for JoinSecret {
     type Err = MetadataError;
 
     fn from_str(text: &str) -> Result<Self, MetadataError> {
-        let invalid = || MetadataError::invalid("join token", "it does not have the form `id.secret`");
+        let invalid =
+            || MetadataError::invalid("join token", "it does not have the form `id.secret`");
         let text = text.trim();
         if text.len() > Self::BYTES_MAX {
             return Err(invalid());

@@ -34,7 +34,12 @@ impl KeyIndex {
     }
 
     /// Returns up to `count_max` ids starting at `first`, of one site or of all sites, in creation order.
-    pub(crate) fn ids_from(&self, site: Option<SiteId>, first: KeyId, count_max: usize) -> Vec<KeyId> {
+    pub(crate) fn ids_from(
+        &self,
+        site: Option<SiteId>,
+        first: KeyId,
+        count_max: usize,
+    ) -> Vec<KeyId> {
         match site {
             Some(site) => {
                 let of_site = self.by_site.range((site, first)..=(site, KeyId(u64::MAX)));

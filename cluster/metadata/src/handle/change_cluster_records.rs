@@ -5,7 +5,7 @@ use tokio::time::Instant;
 use crate::{
     error::MetadataError,
     handle::metadata::{Actor, Metadata, unexpected_outcome},
-    machine::command::{MetadataCommand, CommandOutcome},
+    machine::command::{CommandOutcome, MetadataCommand},
     records::{
         cluster_record::{ClusterRecord, ClusterRecordWrite},
         record::Stored,

@@ -10,7 +10,11 @@ use crate::{error::MetadataError, handle::consensus::AppliedMetadataEntry};
 #[async_trait]
 pub trait MetadataLeaderLink: Send + Sync + 'static {
     /// Proposes an entry through the leader.
-    async fn propose(&self, leader: NodeId, entry: Bytes) -> Result<AppliedMetadataEntry, MetadataLinkError>;
+    async fn propose(
+        &self,
+        leader: NodeId,
+        entry: Bytes,
+    ) -> Result<AppliedMetadataEntry, MetadataLinkError>;
 
     /// Requests the index that this node must apply for a linearizable read.
     async fn read_index(&self, leader: NodeId) -> Result<LogIndex, MetadataLinkError>;
@@ -35,7 +39,11 @@ pub(crate) struct NoLink;
 
 #[async_trait]
 impl MetadataLeaderLink for NoLink {
-    async fn propose(&self, leader: NodeId, _entry: Bytes) -> Result<AppliedMetadataEntry, MetadataLinkError> {
+    async fn propose(
+        &self,
+        leader: NodeId,
+        _entry: Bytes,
+    ) -> Result<AppliedMetadataEntry, MetadataLinkError> {
         Err(no_connection_error(leader))
     }
 

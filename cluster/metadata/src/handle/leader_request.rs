@@ -25,8 +25,7 @@ const CONTACT_AGE_MAX: Duration = Duration::from_secs(3);
 /// An isolated node keeps retrying for this long, about two elections. A node that was paused or has just lost the
 /// leadership only appears to be isolated.
 const ISOLATED_RETRY_MAX: Duration = Duration::from_secs(2);
-const NO_MAJORITY: &str =
-    "a majority of the ring's nodes is unreachable; find them with `ringtail status` and start them";
+const NO_MAJORITY: &str = "a majority of the ring's nodes is unreachable; find them with `ringtail status` and start them";
 
 /// The error of a single attempt.
 enum AttemptError {
@@ -38,24 +37,31 @@ enum AttemptError {
 
 impl Metadata {
     /// Sends the request, with retries, until its result is visible in this node's view or the deadline expires.
-    pub(crate) async fn request_leader(&self, request: &LeaderRequest) -> Result<AppliedMetadataEntry, MetadataError> {
+    pub(crate) async fn request_leader(
+        &self,
+        request: &LeaderRequest,
+    ) -> Result<AppliedMetadataEntry, MetadataError> {
         let deadline = Instant::now() + self.deadline;
         let (mut pause, mut is_in_doubt) = (PAUSE_MIN, false);
         // The number and time of the first of the consecutive attempts during which this node was isolated.
         let mut isolated_since: Option<(usize, Instant)> = None;
         for attempt in 0.. {
             let leader = self.group.leader();
-            let (error, is_final) = match timeout_at(deadline, self.request_leader_once(request, attempt)).await {
-                Ok(Ok(written)) => return self.wait_until_applied(request, written, deadline).await,
-                Ok(Err(AttemptError::Final(error))) => (error, true),
-                Ok(Err(AttemptError::Retryable(error))) => (error, false),
-                Err(_elapsed) => (
-                    request.timeout_error("the leader did not respond in time".to_owned()),
-                    true,
-                ),
-            };
+            let (error, is_final) =
+                match timeout_at(deadline, self.request_leader_once(request, attempt)).await {
+                    Ok(Ok(written)) => {
+                        return self.wait_until_applied(request, written, deadline).await;
+                    }
+                    Ok(Err(AttemptError::Final(error))) => (error, true),
+                    Ok(Err(AttemptError::Retryable(error))) => (error, false),
+                    Err(_elapsed) => (
+                        request.timeout_error("the leader did not respond in time".to_owned()),
+                        true,
+                    ),
+                };
             tracing::debug!(%error, "metadata request attempt failed");
-            is_in_doubt |= matches!(request, LeaderRequest::Write { .. }) && error.kind() == ErrorKind::InDoubt;
+            is_in_doubt |= matches!(request, LeaderRequest::Write { .. })
+                && error.kind() == ErrorKind::InDoubt;
             let now = Instant::now();
             isolated_since = self
                 .is_isolated()
@@ -91,7 +97,8 @@ impl Metadata {
     fn voters(&self) -> Vec<NodeId> {
         let placement = self.view().placement();
         let group_placement = placement.get(&METADATA_GROUP);
-        let voters = group_placement.map_or(&*self.seed_nodes, |group_placement| &group_placement.voters);
+        let voters =
+            group_placement.map_or(&*self.seed_nodes, |group_placement| &group_placement.voters);
         voters.to_vec()
     }
 
@@ -102,28 +109,44 @@ impl Metadata {
         voters.get(attempt % voters.len().max(1)).copied()
     }
 
-    async fn request_leader_once(&self, request: &LeaderRequest, attempt: usize) -> Result<AppliedMetadataEntry, AttemptError> {
+    async fn request_leader_once(
+        &self,
+        request: &LeaderRequest,
+        attempt: usize,
+    ) -> Result<AppliedMetadataEntry, AttemptError> {
         let is_isolated = self.is_isolated();
         if self.group.is_leader() {
             // An entry appended now would have an unknown outcome until the other nodes return.
             if is_isolated {
                 let message = NO_MAJORITY.to_owned();
-                return Err(AttemptError::Retryable(MetadataError::Unavailable { message }));
+                return Err(AttemptError::Retryable(MetadataError::Unavailable {
+                    message,
+                }));
             }
             let response = match request {
                 LeaderRequest::Write { entry, .. } => self.group.propose(entry.clone()).await,
-                LeaderRequest::Read => self.group.read_index().await.map(AppliedMetadataEntry::for_read),
+                LeaderRequest::Read => self
+                    .group
+                    .read_index()
+                    .await
+                    .map(AppliedMetadataEntry::for_read),
             };
             return response.map_err(|error| request.classify_local_error(error));
         }
         let known_leader = self.group.leader().filter(|_| !is_isolated);
         let Some(leader) = known_leader.or_else(|| self.guess_leader(attempt)) else {
             let message = "group 0 has no leader now".to_owned();
-            return Err(AttemptError::Retryable(MetadataError::Unavailable { message }));
+            return Err(AttemptError::Retryable(MetadataError::Unavailable {
+                message,
+            }));
         };
         let response = match request {
             LeaderRequest::Write { entry, .. } => self.link.propose(leader, entry.clone()).await,
-            LeaderRequest::Read => self.link.read_index(leader).await.map(AppliedMetadataEntry::for_read),
+            LeaderRequest::Read => self
+                .link
+                .read_index(leader)
+                .await
+                .map(AppliedMetadataEntry::for_read),
         };
         response.map_err(|error| request.classify_link_error(error))
     }

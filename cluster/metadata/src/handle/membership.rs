@@ -13,11 +13,11 @@ use crate::{
     error::MetadataError,
     handle::metadata::{Actor, Metadata, unexpected_outcome},
     machine::{
-        command::{MetadataCommand, CommandOutcome},
+        command::{CommandOutcome, MetadataCommand},
         decide_ring::NodeJoinRequest,
         decision::CommandRules,
     },
-    ring::node::{NodeInfo, Node},
+    ring::node::{Node, NodeInfo},
 };
 
 /// A node that requests to join the ring.
@@ -85,7 +85,11 @@ impl Metadata {
     /// # Errors
     /// See [`Self::execute`].
     #[boxed]
-    pub async fn join(&self, join_request: NewNode, by: &Actor) -> Result<Arc<Node>, MetadataError> {
+    pub async fn join(
+        &self,
+        join_request: NewNode,
+        by: &Actor,
+    ) -> Result<Arc<Node>, MetadataError> {
         let command = MetadataCommand::JoinNode {
             token: join_request.secret.token,
             secret_hash: join_request.secret.hash(),

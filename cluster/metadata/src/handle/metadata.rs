@@ -13,21 +13,21 @@ use crate::{
         audit::AuditRecord,
         key::{Key, Scope, Secret},
     },
-    view::MetadataView,
     domain::Domain,
     error::MetadataError,
     handle::{
-        consensus::{Consensus, AppliedMetadataEntry, from_raft},
+        consensus::{AppliedMetadataEntry, Consensus, from_raft},
         leader_link::{LeaderRequest, MetadataLeaderLink, NoLink},
     },
     machine::{
         MetadataMachine,
-        command::{MetadataCommand, MetadataEntry, CommandOutcome},
+        command::{CommandOutcome, MetadataCommand, MetadataEntry},
         decision::CommandRules,
         validate::{HOUSEKEEPING_ROWS_MAX, validate, validate_reason},
         validate_records,
     },
     site::{Site, zone},
+    view::MetadataView,
 };
 
 /// The maximum size of an entry from a peer, which is many times the size of the largest command.
@@ -117,10 +117,7 @@ impl Metadata {
     #[must_use]
     pub fn with_seed_nodes(self, nodes: impl IntoIterator<Item = NodeId>) -> Self {
         let seed_nodes = nodes.into_iter().collect();
-        Self {
-            seed_nodes,
-            ..self
-        }
+        Self { seed_nodes, ..self }
     }
 
     /// Sets the timeout of changes and reads.
@@ -172,10 +169,7 @@ impl Metadata {
         validate(command)?;
         let view = self.view();
         let at = self.deps.now();
-        let rules = CommandRules {
-            view: &view,
-            at,
-        };
+        let rules = CommandRules { view: &view, at };
         rules.check_feature_level(command)?;
         validate_records::check(&view, command)
     }
@@ -196,7 +190,10 @@ impl Metadata {
     /// # Errors
     /// Fails if the entry is malformed or invalid for this ring, or if this node is not the leader.
     #[boxed]
-    pub async fn propose_for_peer(&self, entry: Bytes) -> Result<AppliedMetadataEntry, MetadataError> {
+    pub async fn propose_for_peer(
+        &self,
+        entry: Bytes,
+    ) -> Result<AppliedMetadataEntry, MetadataError> {
         if entry.len() > ENTRY_BYTES_MAX {
             let reason = format!(
                 "it has {} bytes; the maximum is {ENTRY_BYTES_MAX}",
@@ -340,8 +337,12 @@ impl Metadata {
     ) -> Result<(), MetadataError> {
         for chunk in delivered.chunks(HOUSEKEEPING_ROWS_MAX) {
             let delivered = chunk.to_vec();
-            self.execute(MetadataCommand::ConfirmSettingsDelivered { delivered }, by, "")
-                .await?;
+            self.execute(
+                MetadataCommand::ConfirmSettingsDelivered { delivered },
+                by,
+                "",
+            )
+            .await?;
         }
         Ok(())
     }
@@ -358,7 +359,8 @@ impl Metadata {
         let used = used.map_err(MetadataError::storage)?;
         let count = used.len();
         if count > 0 {
-            self.execute(MetadataCommand::TouchKeys { used }, by, "").await?;
+            self.execute(MetadataCommand::TouchKeys { used }, by, "")
+                .await?;
         }
         Ok(count)
     }
@@ -369,7 +371,10 @@ impl Metadata {
     /// # Errors
     /// Fails if the store fails or the group rejects the durable index.
     #[boxed]
-    pub async fn advance_durable_index(&self, store: Arc<dyn CheckpointStore>) -> Result<(), MetadataError> {
+    pub async fn advance_durable_index(
+        &self,
+        store: Arc<dyn CheckpointStore>,
+    ) -> Result<(), MetadataError> {
         let durable_index = self.machine.current_durable_index();
         let Some(position) = durable_index.position else {
             return Ok(());
@@ -378,7 +383,10 @@ impl Metadata {
             .await
             .map_err(MetadataError::storage)?
             .map_err(MetadataError::storage)?;
-        self.group.advance_durable_index(position).await.map_err(from_raft)
+        self.group
+            .advance_durable_index(position)
+            .await
+            .map_err(from_raft)
     }
 
     /// Returns the metadata as applied on this node.

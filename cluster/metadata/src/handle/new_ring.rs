@@ -13,7 +13,7 @@ use crate::{
     error::MetadataError,
     handle::metadata::Metadata,
     ids::ClusterId,
-    machine::rows::{self, RowFamily, Head, site_from_row, site_to_row},
+    machine::rows::{self, Head, RowFamily, site_from_row, site_to_row},
     ring::{cluster::Cluster, group_placement::METADATA_GROUP, ring_state::RingState},
     site::{
         Site,
@@ -49,10 +49,14 @@ impl Metadata {
     ///
     /// # Errors
     /// Fails if no leader is found in time or the ring is not bootstrapped.
-    pub async fn consistent_snapshot(&self) -> Result<(MetadataSnapshotView, Box<dyn SnapshotSource>), MetadataError> {
+    pub async fn consistent_snapshot(
+        &self,
+    ) -> Result<(MetadataSnapshotView, Box<dyn SnapshotSource>), MetadataError> {
         self.read_barrier().await?;
         let (durable_index, at, source) = self.machine.snapshot_source_with_time();
-        let position = durable_index.position.ok_or(MetadataError::NotInitialised)?;
+        let position = durable_index
+            .position
+            .ok_or(MetadataError::NotInitialised)?;
         Ok((MetadataSnapshotView { position, at }, Box::new(source)))
     }
 }
@@ -65,7 +69,9 @@ impl Metadata {
 pub fn row_for_new_ring((key, value): RawRow) -> Result<Option<RawRow>, MetadataError> {
     let name = match GroupKey::decode(&key).map_err(MetadataError::storage)? {
         GroupKey::Group(name) => name,
-        GroupKey::Site(..) => return Err(MetadataError::unreadable("row", "it is a site-scoped row")),
+        GroupKey::Site(..) => {
+            return Err(MetadataError::unreadable("row", "it is a site-scoped row"));
+        }
     };
     let is_node_specific = [RowFamily::Nodes, RowFamily::Tokens, RowFamily::Placements]
         .iter()
@@ -181,7 +187,9 @@ mod tests {
         ] {
             let key = rows::erasure_row(ErasureId(3)).encode();
             let row = row_for_new_ring((key.clone(), encode(&erasure(stage))));
-            let (kept, value) = row.expect("the row is valid").expect("the row is not node-specific");
+            let (kept, value) = row
+                .expect("the row is valid")
+                .expect("the row is not node-specific");
             let found: Erasure = decode("erasure row", &value).expect("just encoded");
             assert_eq!(
                 (kept, found.stage, found.cleared),

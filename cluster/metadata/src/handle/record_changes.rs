@@ -11,7 +11,7 @@ use crate::{
     records::{
         outbox::Outbox,
         recipients::Notifier,
-        record::{Record, RecordRow, Stored, SiteRecords},
+        record::{Record, RecordRow, SiteRecords, Stored},
         stored_config::StoredConfig,
     },
 };
@@ -135,9 +135,7 @@ impl Metadata {
     ) -> Result<S, MetadataError> {
         if patch.is_empty() {
             let view = self.view();
-            view
-                .site(site)
-                .ok_or(MetadataError::UnknownSite { site })?;
+            view.site(site).ok_or(MetadataError::UnknownSite { site })?;
             return StoredConfig::of(&view.records(site))?.parse();
         }
         let made_at = self.deps.now();
@@ -180,7 +178,11 @@ impl Metadata {
         loop {
             self.read_barrier().await?;
             let records = self.view().records(site);
-            let RecordChange { rows, summary: what, result } = decide(&records)?;
+            let RecordChange {
+                rows,
+                summary: what,
+                result,
+            } = decide(&records)?;
             let command = MetadataCommand::WriteRecords {
                 site,
                 revision: records.revision,

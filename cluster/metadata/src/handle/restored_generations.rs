@@ -8,7 +8,6 @@ use ringtail_checkpoint::{CheckpointStore, GroupBatch};
 use ringtail_proto::{Generation, SiteGeneration};
 
 use crate::{
-    view::MetadataView,
     error::MetadataError,
     machine::{
         self,
@@ -21,6 +20,7 @@ use crate::{
         generation_set::SiteGenerationSet,
     },
     versioned::encode,
+    view::MetadataView,
 };
 
 /// The reason for rejecting an erasure that the restored rows do not reflect.
@@ -51,8 +51,9 @@ pub fn restrict_to_restored_generations(
             ..first
         };
         let restored = restored.range(first..=last);
-        let restored: BTreeMap<u32, &Bytes> =
-            restored.map(|(at, rules)| (at.generation.0, rules)).collect();
+        let restored: BTreeMap<u32, &Bytes> = restored
+            .map(|(at, rules)| (at.generation.0, rules))
+            .collect();
         if restored.is_empty() {
             continue;
         }
@@ -64,7 +65,10 @@ pub fn restrict_to_restored_generations(
         let mut after = before.clone();
         after.restrict_to(&restored);
         if after != before {
-            batch.put(&rows::generation_set_row(site.id), generation_set_to_row(&after));
+            batch.put(
+                &rows::generation_set_row(site.id),
+                generation_set_to_row(&after),
+            );
         }
         warnings.extend(lost_generation_warning(&site, &before, &after));
         let erasures = view.erasures().into_iter();
@@ -90,7 +94,11 @@ pub fn restrict_to_restored_generations(
 }
 
 /// Returns a warning if the site was supposed to have a newer generation than the restored one.
-fn lost_generation_warning(site: &Site, before: &SiteGenerationSet, after: &SiteGenerationSet) -> Option<String> {
+fn lost_generation_warning(
+    site: &Site,
+    before: &SiteGenerationSet,
+    after: &SiteGenerationSet,
+) -> Option<String> {
     let next = before.next.as_ref().map(|next| &next.record);
     let kept = after.desired_generations();
     let mut desired = std::iter::once(&before.serving).chain(next);
@@ -116,7 +124,10 @@ fn restored_stage(
     generation_set: &SiteGenerationSet,
     excludes_subject: impl Fn(&[u8], &Erasure) -> bool,
 ) -> Option<ErasureStage> {
-    let latest = generation_set.successor.as_ref().unwrap_or(&generation_set.serving);
+    let latest = generation_set
+        .successor
+        .as_ref()
+        .unwrap_or(&generation_set.serving);
     let stage = match excludes_subject(&latest.rules, erasure) {
         // The successor is complete and will become the serving generation.
         true if generation_set.successor.is_some() => return None,
@@ -216,11 +227,16 @@ mod tests {
         expect: (&str, Option<&str>, &[&str]),
     ) {
         let store = MemoryStore::default();
-        let group = store.group(METADATA_GROUP).expect("the memory store does not fail");
+        let group = store
+            .group(METADATA_GROUP)
+            .expect("the memory store does not fail");
         let mut batch = GroupBatch::new();
         batch.put(&rows::site_row(ID), site_to_row(&site()));
         if let Some(generation_set) = &before {
-            batch.put(&rows::generation_set_row(ID), generation_set_to_row(generation_set));
+            batch.put(
+                &rows::generation_set_row(ID),
+                generation_set_to_row(generation_set),
+            );
         }
         if let Some(stage) = erasing {
             batch.put(&rows::erasure_row(ErasureId(9)), encode(&erasure(9, stage)));
@@ -233,8 +249,10 @@ mod tests {
             };
             (site, Bytes::from_static(rules))
         });
-        let excludes_subject = |rules: &[u8], erasure: &Erasure| rules.contains(&(erasure.id.0 as u8));
-        let warnings = restrict_to_restored_generations(&store, &restored.collect(), excludes_subject);
+        let excludes_subject =
+            |rules: &[u8], erasure: &Erasure| rules.contains(&(erasure.id.0 as u8));
+        let warnings =
+            restrict_to_restored_generations(&store, &restored.collect(), excludes_subject);
         let warnings = warnings.expect("the memory store does not fail");
         let view = MetadataView::new();
         machine::load(&*group.snapshot(), &view).expect("just written");
@@ -281,7 +299,8 @@ mod tests {
             ("1 0 - -", None, &[]),
         );
         check(switched(), None, &[(1, b"")], ("1 - - -", None, &[]));
-        let lost: &[&str] = &["shop.example is restored to its state before it was reprocessed with the rules v1"];
+        let lost: &[&str] =
+            &["shop.example is restored to its state before it was reprocessed with the rules v1"];
         check(switched(), None, &[(0, b"")], ("0 - - -", None, lost));
         let accepted = Some(generation_set(of(1), None, None, None));
         check(accepted, None, &[(0, b"")], ("0 - - -", None, lost));

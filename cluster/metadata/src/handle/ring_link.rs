@@ -58,7 +58,11 @@ impl RingLink {
 
 #[async_trait]
 impl MetadataLeaderLink for RingLink {
-    async fn propose(&self, leader: NodeId, entry: Bytes) -> Result<AppliedMetadataEntry, MetadataLinkError> {
+    async fn propose(
+        &self,
+        leader: NodeId,
+        entry: Bytes,
+    ) -> Result<AppliedMetadataEntry, MetadataLinkError> {
         let mut request = Request::new(ProposeRequest { entry });
         request.set_timeout(REQUEST_TIMEOUT);
         let response = self.client(leader)?.propose(request).await;
@@ -119,11 +123,15 @@ fn from_status(status: Status) -> MetadataLinkError {
     let message = status.message().to_owned();
     match status.code() {
         Code::FailedPrecondition => MetadataLinkError::NotWritten(message),
-        Code::ResourceExhausted => MetadataLinkError::Rejected(MetadataError::StorageFull { message }),
+        Code::ResourceExhausted => {
+            MetadataLinkError::Rejected(MetadataError::StorageFull { message })
+        }
         Code::InvalidArgument
         | Code::Unimplemented
         | Code::Unauthenticated
-        | Code::PermissionDenied => MetadataLinkError::Rejected(MetadataError::invalid("command", message)),
+        | Code::PermissionDenied => {
+            MetadataLinkError::Rejected(MetadataError::invalid("command", message))
+        }
         _ if never_connected(&status) => MetadataLinkError::NotWritten(status.to_string()),
         _ => MetadataLinkError::InDoubt(status.to_string()),
     }

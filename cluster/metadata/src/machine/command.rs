@@ -73,9 +73,7 @@ pub enum MetadataCommand {
         limits: Limits,
     },
     /// Changes the limits. Existing data above a new limit is kept but cannot grow.
-    SetLimits {
-        limits: Limits,
-    },
+    SetLimits { limits: Limits },
     /// Adds the first node of a ring, or changes its HTTP and gRPC addresses.
     RegisterNode {
         node: NodeId,
@@ -110,10 +108,7 @@ pub enum MetadataCommand {
         is_paused: bool,
     },
     /// Changes options of a site.
-    SetSiteOptions {
-        site: SiteId,
-        change: OptionsChange,
-    },
+    SetSiteOptions { site: SiteId, change: OptionsChange },
     /// Adds a goal.
     AddGoal {
         site: SiteId,
@@ -123,10 +118,7 @@ pub enum MetadataCommand {
         condition: GoalCondition,
     },
     /// Removes a goal.
-    RemoveGoal {
-        site: SiteId,
-        goal: GoalId,
-    },
+    RemoveGoal { site: SiteId, goal: GoalId },
     /// Adds a key.
     AddKey {
         /// The display name.
@@ -140,9 +132,7 @@ pub enum MetadataCommand {
         expires: Option<UnixMillis>,
     },
     /// Revokes a key.
-    RevokeKey {
-        key: KeyId,
-    },
+    RevokeKey { key: KeyId },
     /// Records when keys were last used.
     TouchKeys {
         /// Keys and times.
@@ -163,9 +153,7 @@ pub enum MetadataCommand {
         expires: UnixMillis,
     },
     /// Deletes a join token.
-    RevokeJoinToken {
-        token: JoinTokenId,
-    },
+    RevokeJoinToken { token: JoinTokenId },
     /// Consumes a join token and adds a node.
     JoinNode {
         token: JoinTokenId,
@@ -270,9 +258,7 @@ pub enum MetadataCommand {
         subject: ErasureSubject,
     },
     /// Deletes a site and all its data.
-    DeleteSite {
-        site: SiteId,
-    },
+    DeleteSite { site: SiteId },
     /// Records the visitors that an erasure covers, before any of their data is deleted.
     ResolveErasure {
         erasure: ErasureId,
@@ -282,10 +268,7 @@ pub enum MetadataCommand {
         until: UnixMillis,
     },
     /// Abandons an erasure that cannot be completed.
-    RejectErasure {
-        erasure: ErasureId,
-        reason: String,
-    },
+    RejectErasure { erasure: ErasureId, reason: String },
     /// Rebuilds a site's generations without the erasures' subjects. With no erasures, this is a backfill that stores
     /// all events individually.
     BeginErasure {
@@ -499,7 +482,11 @@ impl fmt::Display for MetadataCommand {
                 write!(formatter, "record the last use of {} keys", used.len())
             }
             Self::ConfirmSettingsDelivered { delivered } => {
-                write!(formatter, "confirm the settings of {} sites as delivered", delivered.len())
+                write!(
+                    formatter,
+                    "confirm the settings of {} sites as delivered",
+                    delivered.len()
+                )
             }
             Self::CreateJoinToken { name, expires, .. } => {
                 write!(formatter, "create join token {name:?} until {expires}")

@@ -8,15 +8,14 @@ use ringtail_ring::SlotTable;
 
 use crate::{
     access::key::Key,
-    view::MetadataView,
     domain::Domain,
     error::MetadataError,
     feature_level::LEVEL_5,
     ids::{ClusterId, GoalId, KeyId},
     machine::{
-        command::{MetadataCommand, CommandOutcome},
+        command::{CommandOutcome, MetadataCommand},
         decide_ring::NodeJoinRequest,
-        decision::{Change, Decision, CommandRules, is_at_limit},
+        decision::{Change, CommandRules, Decision, is_at_limit},
         rows::Head,
     },
     records::record::RecordRow,
@@ -25,8 +24,10 @@ use crate::{
         node::NodeInfo,
     },
     site::{
-        SiteGoal, GoalCondition, Site, SiteOptions, generation_set::SiteGenerationSet, site_retention::SiteRetention,
+        GoalCondition, Site, SiteGoal, SiteOptions, generation_set::SiteGenerationSet,
+        site_retention::SiteRetention,
     },
+    view::MetadataView,
 };
 
 /// Computes the effect of one command. New ids are allocated from `head`, and only if the command succeeds.
@@ -36,10 +37,7 @@ pub(crate) fn decide(
     actor: &str,
     command: MetadataCommand,
 ) -> Result<Decision, MetadataError> {
-    let rules = CommandRules {
-        view,
-        at: head.at,
-    };
+    let rules = CommandRules { view, at: head.at };
     rules.check_feature_level(&command)?;
     match command {
         MetadataCommand::InitCluster {
@@ -95,7 +93,9 @@ pub(crate) fn decide(
         ),
         MetadataCommand::RevokeKey { key } => rules.revoke_key(key),
         MetadataCommand::TouchKeys { used } => rules.touch_keys(&used),
-        MetadataCommand::ConfirmSettingsDelivered { delivered } => rules.confirm_settings_delivered(&delivered),
+        MetadataCommand::ConfirmSettingsDelivered { delivered } => {
+            rules.confirm_settings_delivered(&delivered)
+        }
         MetadataCommand::CreateJoinToken {
             name,
             secret_hash,
@@ -182,7 +182,9 @@ pub(crate) fn decide(
             rows,
             ..
         } => rules.write_records(site, revision, rows),
-        MetadataCommand::WriteClusterRecord { kind, write, .. } => rules.write_cluster_record(&kind, write),
+        MetadataCommand::WriteClusterRecord { kind, write, .. } => {
+            rules.write_cluster_record(&kind, write)
+        }
         MetadataCommand::RecordBackup { .. } => Decision::unchanged(CommandOutcome::Done),
         MetadataCommand::Erase { site, subject } => rules.erase(site, subject),
         MetadataCommand::DeleteSite { site } => rules.delete_site(site),
@@ -197,7 +199,9 @@ pub(crate) fn decide(
             erasures,
             redacted_rules,
         } => rules.begin_erasure(site, &erasures, redacted_rules),
-        MetadataCommand::ActivateErasure { site, generation } => rules.activate_erasure(site, generation),
+        MetadataCommand::ActivateErasure { site, generation } => {
+            rules.activate_erasure(site, generation)
+        }
         MetadataCommand::RecordCleared {
             erasure,
             node,
@@ -209,12 +213,14 @@ pub(crate) fn decide(
 impl CommandRules<'_> {
     /// Fails unless all nodes support the command. This is also checked before the command enters the log, because an
     /// older binary could not even decode it in order to reject it.
-    pub(crate) fn check_feature_level(&self, command: &MetadataCommand) -> Result<(), MetadataError> {
+    pub(crate) fn check_feature_level(
+        &self,
+        command: &MetadataCommand,
+    ) -> Result<(), MetadataError> {
         if self.view.cluster().is_none() {
             return Ok(());
         }
-        self.view
-            .check_feature_level(command.feature_level())
+        self.view.check_feature_level(command.feature_level())
     }
 
     fn init(&self, id: ClusterId, groups: u32, limits: Limits) -> Result<Decision, MetadataError> {
@@ -421,7 +427,10 @@ impl CommandRules<'_> {
         })
     }
 
-    fn confirm_settings_delivered(&self, delivered: &[(SiteId, u64)]) -> Result<Decision, MetadataError> {
+    fn confirm_settings_delivered(
+        &self,
+        delivered: &[(SiteId, u64)],
+    ) -> Result<Decision, MetadataError> {
         let mut changes = Vec::with_capacity(delivered.len());
         for (id, revision) in max_by_id(delivered) {
             // The site may have been deleted since its settings were sent to the partition.
@@ -463,7 +472,10 @@ impl CommandRules<'_> {
     ) -> Result<Decision, MetadataError> {
         let mut generations = self.generation_set(site)?;
         change(&mut generations)?;
-        Decision::change(CommandOutcome::Site(site), Change::GenerationSet(Arc::new(generations)))
+        Decision::change(
+            CommandOutcome::Site(site),
+            Change::GenerationSet(Arc::new(generations)),
+        )
     }
 
     pub(crate) fn generation_set(&self, site: SiteId) -> Result<SiteGenerationSet, MetadataError> {
@@ -476,9 +488,7 @@ impl CommandRules<'_> {
     }
 
     pub(crate) fn cluster(&self) -> Result<Arc<Cluster>, MetadataError> {
-        self.view
-            .cluster()
-            .ok_or(MetadataError::NotInitialised)
+        self.view.cluster().ok_or(MetadataError::NotInitialised)
     }
 
     pub(crate) fn limits(&self) -> Result<Limits, MetadataError> {
@@ -492,7 +502,11 @@ impl CommandRules<'_> {
         }
     }
 
-    fn check_domain_available(&self, domain: &Domain, owner: Option<SiteId>) -> Result<(), MetadataError> {
+    fn check_domain_available(
+        &self,
+        domain: &Domain,
+        owner: Option<SiteId>,
+    ) -> Result<(), MetadataError> {
         match self.view.site_by_exact_domain(domain) {
             Some(site) if Some(site.id) != owner => Err(MetadataError::SiteExists {
                 domain: domain.clone(),

@@ -1,13 +1,13 @@
 //! The rules for writes of cluster records.
 
 use crate::{
-    view::cluster_records::Owner,
     error::MetadataError,
     machine::{
         command::CommandOutcome,
-        decision::{Change, Decision, CommandRules, is_at_limit},
+        decision::{Change, CommandRules, Decision, is_at_limit},
     },
     records::cluster_record::{ClusterRecordWrite, ClusterRow},
+    view::cluster_records::Owner,
 };
 
 impl CommandRules<'_> {

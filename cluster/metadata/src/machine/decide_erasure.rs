@@ -5,17 +5,17 @@ use std::{collections::BTreeMap, sync::Arc};
 use ringtail_proto::{NodeId, SiteId, UnixMillis};
 
 use crate::{
-    view::cluster_records::Owner,
     error::MetadataError,
     ids::ErasureId,
     machine::{
         command::CommandOutcome,
-        decision::{Change, Decision, CommandRules},
+        decision::{Change, CommandRules, Decision},
     },
     site::{
         erasure::{ERASURES_MAX, Erasure, ErasureLocation, ErasureStage, ErasureSubject},
         generation_set::RedactedRules,
     },
+    view::cluster_records::Owner,
 };
 
 impl CommandRules<'_> {
@@ -204,7 +204,9 @@ impl CommandRules<'_> {
         let nodes = self.view.nodes();
         let others = || {
             let members = nodes.iter().filter(|node| node.is_member());
-            members.map(|node| &**node).filter(|node| node.id != leaving)
+            members
+                .map(|node| &**node)
+                .filter(|node| node.id != leaving)
         };
         let mut finished = self.view.erasures();
         finished.retain(|erasure| {

@@ -6,7 +6,7 @@ use crate::{
     error::MetadataError,
     machine::{
         command::CommandOutcome,
-        decision::{Change, Decision, CommandRules},
+        decision::{Change, CommandRules, Decision},
     },
     ring::{
         group_placement::{GroupPlacement, METADATA_GROUP, METADATA_VOTERS_MAX, set_of},

@@ -13,11 +13,11 @@ use crate::{
     ids::JoinTokenId,
     machine::{
         command::CommandOutcome,
-        decision::{Change, Decision, CommandRules, is_at_limit},
+        decision::{Change, CommandRules, Decision, is_at_limit},
     },
     node_state::NodeState,
     ring::{
-        node::{NodeInfo, Node, NodeAddresses, PeerReachability},
+        node::{Node, NodeAddresses, NodeInfo, PeerReachability},
         ring_state::RingState,
     },
 };
@@ -148,7 +148,10 @@ impl CommandRules<'_> {
         }
     }
 
-    pub(crate) fn join_node(&self, join_request: NodeJoinRequest) -> Result<Decision, MetadataError> {
+    pub(crate) fn join_node(
+        &self,
+        join_request: NodeJoinRequest,
+    ) -> Result<Decision, MetadataError> {
         let max = self.limits()?.nodes_max;
         let id = join_request.token;
         let token = self.view.join_token(id);
@@ -252,7 +255,9 @@ impl CommandRules<'_> {
         })?;
         if state == NodeState::Left {
             decision.changes.extend(self.evict_oldest_left_node());
-            decision.changes.extend(self.erasures_completed_by_removal(id));
+            decision
+                .changes
+                .extend(self.erasures_completed_by_removal(id));
         }
         Ok(decision)
     }
@@ -328,10 +333,7 @@ impl CommandRules<'_> {
         node_info: &NodeInfo,
         existing_node: Option<NodeId>,
     ) -> Result<(), MetadataError> {
-        let (level, needed) = (
-            node_info.feature_level,
-            self.view.ring_state().feature_gate,
-        );
+        let (level, needed) = (node_info.feature_level, self.view.ring_state().feature_gate);
         if level < needed {
             return Err(MetadataError::FeatureLevelTooLow { level, needed });
         }

@@ -6,13 +6,15 @@ use ringtail_proto::{GroupId, NodeId, SiteId, UnixMillis};
 
 use crate::{
     access::{join_token::JoinToken, key::Key},
-    view::MetadataView,
     error::MetadataError,
     ids::{ErasureId, JoinTokenId, KeyId},
     machine::command::CommandOutcome,
     records::{cluster_record::ClusterRow, record::RecordRow},
     ring::{cluster::Cluster, group_placement::GroupPlacement, node::Node, ring_state::RingState},
-    site::{Site, erasure::Erasure, generation_set::SiteGenerationSet, site_retention::SiteRetention},
+    site::{
+        Site, erasure::Erasure, generation_set::SiteGenerationSet, site_retention::SiteRetention,
+    },
+    view::MetadataView,
 };
 
 /// One change to the state and to the row that stores it.
@@ -77,7 +79,10 @@ impl Decision {
     }
 
     pub(crate) fn placement(group: GroupId, place: GroupPlacement) -> Result<Self, MetadataError> {
-        Self::change(CommandOutcome::Done, Change::Placement(group, Arc::new(place)))
+        Self::change(
+            CommandOutcome::Done,
+            Change::Placement(group, Arc::new(place)),
+        )
     }
 }
 

@@ -242,10 +242,16 @@ pub(crate) fn read_generation_sets(
     mut visit: impl FnMut(SiteGenerationSet),
 ) -> Result<(), MetadataError> {
     let decode = |row: &[u8]| decode_extended::<_, 1>("generation set row", row);
-    read_family_with(snapshot, RowFamily::GenerationSets, 0, decode, |_, generation_set| {
-        visit(generation_set);
-        ControlFlow::Continue(())
-    })
+    read_family_with(
+        snapshot,
+        RowFamily::GenerationSets,
+        0,
+        decode,
+        |_, generation_set| {
+            visit(generation_set);
+            ControlFlow::Continue(())
+        },
+    )
 }
 
 /// Reads the records of all sites.
@@ -361,7 +367,10 @@ pub(crate) fn site_from_row(row: &[u8]) -> Result<Site, MetadataError> {
 
 /// Encodes a value whose last `FIELDS` fields were added in version 2. If they are all empty, each encodes as one zero
 /// byte; these bytes are dropped to produce a version 1 row.
-fn encode_extended<T: Serialize, const FIELDS: usize>(value: &T, has_extended_fields: bool) -> Bytes {
+fn encode_extended<T: Serialize, const FIELDS: usize>(
+    value: &T,
+    has_extended_fields: bool,
+) -> Bytes {
     if has_extended_fields {
         return versioned::encode_as(EXTENDED_VERSION, value);
     }

@@ -13,7 +13,7 @@ use ringtail_runtime::spawn_blocking;
 
 use crate::{
     error::MetadataError,
-    machine::{ApplyState, MetadataMachine, MachineState},
+    machine::{ApplyState, MachineState, MetadataMachine},
     ring::group_placement::METADATA_GROUP,
 };
 
@@ -38,7 +38,9 @@ impl MetadataMachine {
     }
 
     /// Like [`Self::snapshot_source`], but also returns the time of that position.
-    pub(crate) fn snapshot_source_with_time(&self) -> (DurableIndex, UnixMillis, MetadataSnapshotSource) {
+    pub(crate) fn snapshot_source_with_time(
+        &self,
+    ) -> (DurableIndex, UnixMillis, MetadataSnapshotSource) {
         let apply_state = self.shared.apply_state.lock();
         let source = MetadataSnapshotSource {
             rows: apply_state.rows.snapshot(),

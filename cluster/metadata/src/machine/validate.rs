@@ -208,7 +208,10 @@ fn is_host_and_port(address: &str) -> bool {
 /// three nodes remain.
 fn check_replica_set(field: &str, nodes: &[NodeId]) -> Result<(), MetadataError> {
     if nodes.is_empty() || nodes.len() > usize::from(REPLICAS_MAX) {
-        let reason = format!("it has {} nodes, but must have 1 to {REPLICAS_MAX}", nodes.len());
+        let reason = format!(
+            "it has {} nodes, but must have 1 to {REPLICAS_MAX}",
+            nodes.len()
+        );
         return Err(MetadataError::invalid(field, reason));
     }
     check_distinct(field, nodes.iter())

@@ -1,7 +1,6 @@
 //! Validates a write of records before it enters the log.
 
 use crate::{
-    view::MetadataView,
     error::MetadataError,
     fields::{check_list_length, check_text},
     machine::command::MetadataCommand,
@@ -10,6 +9,7 @@ use crate::{
         kinds::KINDS,
         record::RECORD_BYTES_MAX,
     },
+    view::MetadataView,
 };
 
 /// The maximum number of rows in one change.
@@ -45,8 +45,9 @@ pub(crate) fn check(view: &MetadataView, command: &MetadataCommand) -> Result<()
             continue;
         }
         let known = KINDS.iter().find(|(kind, ..)| *kind == row.kind);
-        let (_, level, check) = known
-            .ok_or_else(|| MetadataError::invalid("kind", format!("{:?} is not a known kind", row.kind)))?;
+        let (_, level, check) = known.ok_or_else(|| {
+            MetadataError::invalid("kind", format!("{:?} is not a known kind", row.kind))
+        })?;
         view.check_feature_level(*level)?;
         check(&after, row.id)?;
     }

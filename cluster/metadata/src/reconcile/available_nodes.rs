@@ -41,7 +41,10 @@ impl AvailableNodes<'_> {
 
     /// Returns true if the group must leave a node of its target.
     pub(super) fn targets_inactive_node(&self, placement: &GroupPlacement) -> bool {
-        placement.target.iter().any(|node| !self.active.contains(node))
+        placement
+            .target
+            .iter()
+            .any(|node| !self.active.contains(node))
     }
 
     /// Returns how many of these nodes are reachable.

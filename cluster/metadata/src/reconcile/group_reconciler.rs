@@ -13,7 +13,10 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-use super::{GroupControl, NodeHealthSource, GroupObservation, OpenGroups, ReconcileStep, StepOptions, next_step};
+use super::{
+    GroupControl, GroupObservation, NodeHealthSource, OpenGroups, ReconcileStep, StepOptions,
+    next_step,
+};
 use crate::{
     handle::metadata::{Actor, Metadata},
     machine::command::MetadataCommand,
@@ -204,7 +207,12 @@ impl GroupReconciler {
         }
     }
 
-    fn spawn_step(&mut self, group: Arc<dyn GroupControl>, revision: u64, step: ReconcileStep) -> task::Id {
+    fn spawn_step(
+        &mut self,
+        group: Arc<dyn GroupControl>,
+        revision: u64,
+        step: ReconcileStep,
+    ) -> task::Id {
         let (metadata, actor) = (self.metadata.clone(), self.actor.clone());
         let deadline = self.options.step_deadline;
         let task = self.steps.spawn(async move {

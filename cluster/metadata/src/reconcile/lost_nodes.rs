@@ -25,8 +25,11 @@ pub fn next_lost_node_transition(
     let active = nodes.iter().filter(|node| node.is_active()).count();
     let is_replaceable = |id: NodeId| {
         let others = |voters: &[NodeId]| voters.iter().filter(|voter| **voter != id).count();
-        let remaining_voters = placement.values().map(|group_placement| others(&group_placement.voters));
-        active > 1 && replication_factor(active - 1, replicas_max) >= remaining_voters.max().unwrap_or(0)
+        let remaining_voters = placement
+            .values()
+            .map(|group_placement| others(&group_placement.voters));
+        active > 1
+            && replication_factor(active - 1, replicas_max) >= remaining_voters.max().unwrap_or(0)
     };
     let mut lost = nodes
         .iter()
@@ -100,7 +103,12 @@ mod tests {
         check(&with_joining, &[1, 2, 3], None);
         let with_replacement = [three.as_slice(), &[healthy(Active)]].concat();
         check(&with_replacement, &[1, 2, 3], Some((3, Draining)));
-        let draining = [healthy(Active), healthy(Active), lost(Draining), healthy(Active)];
+        let draining = [
+            healthy(Active),
+            healthy(Active),
+            lost(Draining),
+            healthy(Active),
+        ];
         check(&draining, &[1, 2, 3, 4], None);
         check(&draining, &[1, 2, 4], Some((3, Left)));
         check(&[healthy(Active), lost(Left), healthy(Active)], &[1], None);

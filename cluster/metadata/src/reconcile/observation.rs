@@ -49,7 +49,11 @@ impl GroupObservation {
     /// Returns the desired learners: all non-voting nodes for the metadata group, and none for a partition.
     pub(super) fn desired_learners(&self) -> BTreeSet<NodeId> {
         match self.group {
-            METADATA_GROUP => self.hosts.difference(&self.target_voters()).copied().collect(),
+            METADATA_GROUP => self
+                .hosts
+                .difference(&self.target_voters())
+                .copied()
+                .collect(),
             _ => BTreeSet::new(),
         }
     }

@@ -170,7 +170,9 @@ impl PlacementReconciler {
             return Ok(());
         }
         let command = MetadataCommand::RaiseFeatureGate { level };
-        let raised = self.metadata.execute(command, &self.actor, "all nodes support it");
+        let raised = self
+            .metadata
+            .execute(command, &self.actor, "all nodes support it");
         raised.await.map(drop)
     }
 
@@ -202,7 +204,10 @@ impl PlacementReconciler {
 
     /// Returns the time until the set of nodes is stable, or the poll interval if it already is.
     fn next_poll_delay(&self) -> Duration {
-        let stable_in = self.options.stable_for.saturating_sub(self.active.1.elapsed());
+        let stable_in = self
+            .options
+            .stable_for
+            .saturating_sub(self.active.1.elapsed());
         if stable_in.is_zero() || !self.metadata.is_leader() {
             self.options.interval
         } else {
@@ -213,7 +218,8 @@ impl PlacementReconciler {
     fn log(&mut self, plan: &ReconcilePlan) {
         metrics::gauge!("ringtail_replicate_placement_moves_wanted")
             .set(plan.all.moves.len() as f64);
-        metrics::gauge!("ringtail_replicate_placement_unsettled").set(plan.unconverged.len() as f64);
+        metrics::gauge!("ringtail_replicate_placement_unsettled")
+            .set(plan.unconverged.len() as f64);
         let text = plan.to_string();
         // Do not log the first plan after startup if there is nothing to do.
         if text != self.logged && !(plan.is_done() && self.logged.is_empty()) {

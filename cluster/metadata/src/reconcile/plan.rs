@@ -8,8 +8,8 @@ use ringtail_ring::{
 };
 
 use super::{
-    replica_count::{replicas_max_of, desired_replicas},
     available_nodes::AvailableNodes,
+    replica_count::{desired_replicas, replicas_max_of},
 };
 use crate::ring::{
     group_placement::{GroupPlacement, METADATA_GROUP, METADATA_VOTERS_MAX},
@@ -96,7 +96,10 @@ pub fn plan(
         };
         let replicas_max = replicas_max_of(*group, options.placement.replicas_max);
         let replicas = desired_replicas(active.len(), replicas_max, place.voters.len());
-        let others = available.active.iter().filter(|node| !target.contains(node));
+        let others = available
+            .active
+            .iter()
+            .filter(|node| !target.contains(node));
         let missing = replicas.saturating_sub(target.len());
         let others: Vec<NodeId> = others.take(missing).copied().collect();
         target.extend(others);
@@ -114,7 +117,13 @@ pub fn plan(
         .filter(|(group, place)| !place.is_converged(**group))
         .map(|(group, _)| *group)
         .collect();
-    let next = select_moves(&all, placements, &available, &unconverged, options.moves_max);
+    let next = select_moves(
+        &all,
+        placements,
+        &available,
+        &unconverged,
+        options.moves_max,
+    );
     ReconcilePlan {
         all,
         next,
@@ -122,7 +131,11 @@ pub fn plan(
     }
 }
 
-fn desired_placement(active: &[&Arc<Node>], placements: &PlacementMap, options: &PlanOptions) -> Placement {
+fn desired_placement(
+    active: &[&Arc<Node>],
+    placements: &PlacementMap,
+    options: &PlanOptions,
+) -> Placement {
     let ring: Vec<RingNode> = active
         .iter()
         .map(|node| RingNode::new(node.id).in_zone(&node.zone))
@@ -171,21 +184,29 @@ fn select_moves(
     unconverged: &[GroupId],
     moves_max: usize,
 ) -> Vec<GroupMove> {
-    let can_begin = |change: &&GroupMove| available.count_reachable(&change.add) == change.add.len();
+    let can_begin =
+        |change: &&GroupMove| available.count_reachable(&change.add) == change.add.len();
     let moves = all.moves.iter().filter(can_begin);
     let moves = moves.filter_map(|change| Some((change, placements.get(&change.group)?)));
     let mut moves: Vec<(&GroupMove, &GroupPlacement)> = moves.collect();
     moves.sort_by_key(|(change, place)| {
         let is_copy = !change.add.is_empty() || !change.remove.is_empty();
-        (!available.targets_inactive_node(place), !is_copy, change.group)
+        (
+            !available.targets_inactive_node(place),
+            !is_copy,
+            change.group,
+        )
     });
     // Converged groups are never blocked.
-    let waiting = placements.values().filter(|place| available.is_blocked(place));
+    let waiting = placements
+        .values()
+        .filter(|place| available.is_blocked(place));
     let mut free_slots = (moves_max + waiting.count()).saturating_sub(unconverged.len());
     let mut next = Vec::new();
     for (change, place) in moves {
         let is_blocked = available.is_blocked(place);
-        let gains_replicas = is_blocked && available.count_reachable(&change.target) > available.count_reachable(&place.voters);
+        let gains_replicas = is_blocked
+            && available.count_reachable(&change.target) > available.count_reachable(&place.voters);
         let is_moving = unconverged.contains(&change.group);
         if is_moving && !available.targets_inactive_node(place) && !gains_replicas {
             continue;

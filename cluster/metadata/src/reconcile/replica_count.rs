@@ -46,7 +46,8 @@ pub fn under_replicated(
     let groups = placements.iter().filter(|(group, place)| {
         let current = place.voters.len();
         let reachable_voters = place.voters.iter().filter(|node| reachable.contains(node));
-        reachable_voters.count() < desired_replicas(count, replicas_max_of(**group, replicas_max), current)
+        reachable_voters.count()
+            < desired_replicas(count, replicas_max_of(**group, replicas_max), current)
     });
     groups.map(|(group, _)| *group).collect()
 }

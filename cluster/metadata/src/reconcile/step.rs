@@ -36,7 +36,9 @@ impl fmt::Display for ReconcileStep {
             }
             Self::TransferLeader(node) => write!(formatter, "transfer leader to {node}"),
             Self::RemoveLearner(node) => write!(formatter, "remove learner {node}"),
-            Self::ConfirmConverged(voters) => write!(formatter, "confirm convergence on {}", list(voters)),
+            Self::ConfirmConverged(voters) => {
+                write!(formatter, "confirm convergence on {}", list(voters))
+            }
         }
     }
 }
@@ -113,7 +115,8 @@ impl StepPlanner<'_> {
     /// Transfers the leadership to a target voter if this leader is unfit or about to lose its replica.
     fn step_down(&self) -> Option<ReconcileStep> {
         let local_node = self.observed.node;
-        let must_step_down = self.observed.unfit.contains(&local_node) || !self.target_voters.contains(&local_node);
+        let must_step_down =
+            self.observed.unfit.contains(&local_node) || !self.target_voters.contains(&local_node);
         if !must_step_down || self.observed.since_transfer < self.options.transfer_pause {
             return None;
         }
@@ -147,7 +150,8 @@ impl StepPlanner<'_> {
     fn remove_learner(&self) -> Option<ReconcileStep> {
         let desired = self.observed.desired_learners();
         let mut learners = self.observed.learners.iter();
-        let surplus = learners.find(|node| !desired.contains(node) && !self.target_voters.contains(node))?;
+        let surplus =
+            learners.find(|node| !desired.contains(node) && !self.target_voters.contains(node))?;
         Some(ReconcileStep::RemoveLearner(*surplus))
     }
 
@@ -175,7 +179,10 @@ impl StepPlanner<'_> {
             .target_voters
             .iter()
             .all(|node| voters.contains(node) || self.observed.learners.contains(node));
-        if *voters == self.target_voters || !are_members || !self.target_voters.iter().all(is_voter_or_ready) {
+        if *voters == self.target_voters
+            || !are_members
+            || !self.target_voters.iter().all(is_voter_or_ready)
+        {
             return None;
         }
         // Wait for the leadership transfer: the next leader can remove this node in the same change.
@@ -236,7 +243,8 @@ impl StepPlanner<'_> {
 
     fn confirm_converged(&self) -> Option<ReconcileStep> {
         let has_arrived = self.observed.voters == self.target_voters;
-        (has_arrived && !self.observed.is_converged).then(|| ReconcileStep::ConfirmConverged(self.target_voters.clone()))
+        (has_arrived && !self.observed.is_converged)
+            .then(|| ReconcileStep::ConfirmConverged(self.target_voters.clone()))
     }
 
     fn prefer_leader(&self) -> Option<ReconcileStep> {

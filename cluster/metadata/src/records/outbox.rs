@@ -11,7 +11,7 @@ use crate::{
     records::{
         alert::Alert,
         mailed_report::MailedReport,
-        record::{Record, Stored, SiteRecords},
+        record::{Record, SiteRecords, Stored},
     },
 };
 

@@ -66,7 +66,10 @@ impl Muted {
 pub(crate) fn check_recipients(record: &impl Notifier) -> Result<(), MetadataError> {
     let mail = record.mail();
     if mail.is_empty() && record.webhook().is_none() {
-        return Err(MetadataError::invalid("mail", "an email address or a webhook is required"));
+        return Err(MetadataError::invalid(
+            "mail",
+            "an email address or a webhook is required",
+        ));
     }
     check_list_length("mail addresses", mail.len(), ADDRESSES_MAX)?;
     for (index, address) in mail.iter().enumerate() {

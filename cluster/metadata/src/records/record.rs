@@ -136,7 +136,8 @@ impl<T: Serialize + DeserializeOwned> Stored<T> {
     /// Returns the stored form: a version byte, then JSON.
     pub(crate) fn encode(&self) -> Vec<u8> {
         let mut value = vec![FORMAT_VERSION];
-        serde_json::to_writer(&mut value, self).expect("writing to memory cannot fail, and all map keys are strings");
+        serde_json::to_writer(&mut value, self)
+            .expect("writing to memory cannot fail, and all map keys are strings");
         value
     }
 

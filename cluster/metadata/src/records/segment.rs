@@ -35,7 +35,10 @@ impl Record for Segment {
     fn check(&self, others: &[Stored<Self>]) -> Result<(), MetadataError> {
         check_name("segment name", &self.name)?;
         if self.filters.is_empty() {
-            return Err(MetadataError::invalid("filters", "at least one filter is required"));
+            return Err(MetadataError::invalid(
+                "filters",
+                "at least one filter is required",
+            ));
         }
         check_filters(&self.filters)?;
         check_name_unique(&self.name, others)
@@ -46,7 +49,9 @@ impl Record for Segment {
 pub(crate) fn check_filters(filters: &[Value]) -> Result<(), MetadataError> {
     let depth = 1 + filters.iter().map(depth).max().unwrap_or(0);
     if depth > SEGMENT_FILTERS_DEPTH_MAX {
-        let reason = format!("they are nested {depth} levels deep; the maximum is {SEGMENT_FILTERS_DEPTH_MAX}");
+        let reason = format!(
+            "they are nested {depth} levels deep; the maximum is {SEGMENT_FILTERS_DEPTH_MAX}"
+        );
         return Err(MetadataError::invalid("filters", reason));
     }
     let bytes = serde_json::to_vec(filters).map_or(usize::MAX, |json| json.len());

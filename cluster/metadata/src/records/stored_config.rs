@@ -9,7 +9,7 @@ use crate::{
     error::MetadataError,
     feature_level::LEVEL_7,
     fields::NAME_BYTES_MAX,
-    records::record::{Record, Stored, SiteRecords},
+    records::record::{Record, SiteRecords, Stored},
 };
 
 /// The settings of a site that were set explicitly, by name.

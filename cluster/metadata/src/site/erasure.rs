@@ -110,7 +110,10 @@ impl Erasure {
     /// Returns true until the erasure is done or rejected.
     #[must_use]
     pub const fn is_open(&self) -> bool {
-        !matches!(self.stage, ErasureStage::Done(_) | ErasureStage::Rejected(_))
+        !matches!(
+            self.stage,
+            ErasureStage::Done(_) | ErasureStage::Rejected(_)
+        )
     }
 
     /// Returns true while queries can still find the subject.

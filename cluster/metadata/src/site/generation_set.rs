@@ -193,7 +193,11 @@ impl SiteGenerationSet {
     ) -> Result<u32, MetadataError> {
         let next = self.next.as_ref().map(|next| next.record.generation);
         let is_current = redacted_rules.serving == self.serving.generation
-            && redacted_rules.next.as_ref().map(|(generation, _)| *generation) == next;
+            && redacted_rules
+                .next
+                .as_ref()
+                .map(|(generation, _)| *generation)
+                == next;
         if !is_current || self.successor.is_some() {
             return Err(MetadataError::GenerationsChanged { site: self.site });
         }

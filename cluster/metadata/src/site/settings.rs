@@ -5,7 +5,7 @@ use ringtail_proto::{SiteId, stored};
 
 use crate::{
     error::MetadataError,
-    site::{SiteGoal, GoalCondition, Site, zone},
+    site::{GoalCondition, Site, SiteGoal, zone},
 };
 
 /// Settings that are waiting to be delivered to a partition's log.

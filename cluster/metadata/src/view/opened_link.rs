@@ -4,8 +4,8 @@ use ringtail_proto::{SiteId, UnixMillis};
 
 use crate::{
     access::key::{KeyRejection, SecretHash},
-    view::MetadataView,
     records::{record::Stored, shared_link::SharedLink},
+    view::MetadataView,
 };
 
 /// The prefix of a link's secret. It is followed by the site, the link id and 64 hexadecimal digits.

@@ -1,9 +1,9 @@
 //! Cluster records: unique names, concurrent writes, cascading deletion, limits and the stored format.
 
 use ringtail_metadata::{
-    CLUSTER_RECORD_NAME_BYTES_MAX, ClusterRecord, ClusterRecordKey, ClusterRecordWrite, MetadataCommand,
-    FEATURE_LEVEL, LEVEL_6, LEVEL_7, Limits, Metadata, MetadataError, CommandOutcome, RECORD_BYTES_MAX,
-    Stored,
+    CLUSTER_RECORD_NAME_BYTES_MAX, ClusterRecord, ClusterRecordKey, ClusterRecordWrite,
+    CommandOutcome, FEATURE_LEVEL, LEVEL_6, LEVEL_7, Limits, Metadata, MetadataCommand,
+    MetadataError, RECORD_BYTES_MAX, Stored,
 };
 use ringtail_proto::{ErrorKind, SiteId, UnixMillis};
 use serde::{Deserialize, Serialize};
@@ -11,7 +11,7 @@ use tokio::task::JoinSet;
 
 use crate::{
     forward::admin,
-    records::{setup_commands, copies_of, ring_at_level},
+    records::{copies_of, ring_at_level, setup_commands},
     support::{Replica, add_site, entry},
 };
 
@@ -339,7 +339,10 @@ fn commands_and_rows_keep_their_bytes() {
     for command in setup_commands() {
         replica.run(command).unwrap();
     }
-    assert_eq!(replica.run(stored_insert()), Ok(CommandOutcome::ClusterRecord(1)));
+    assert_eq!(
+        replica.run(stored_insert()),
+        Ok(CommandOutcome::ClusterRecord(1))
+    );
     let rows = replica.rows();
     let name = [&b"cluster-record/"[..], &1_u64.to_be_bytes()].concat();
     assert_eq!(

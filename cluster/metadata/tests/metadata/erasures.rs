@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use ringtail_metadata::{
-    RedactedRules, MetadataCommand, Erasure, ErasureId, ErasureLocation, ErasureStage, ErasureSubject, JoinAttempt,
-    JoinTokenId, Limits, MetadataError, NodeAddresses, NodeState, CommandOutcome, Scope,
+    CommandOutcome, Erasure, ErasureId, ErasureLocation, ErasureStage, ErasureSubject, JoinAttempt,
+    JoinTokenId, Limits, MetadataCommand, MetadataError, NodeAddresses, NodeState, RedactedRules,
+    Scope,
 };
 use ringtail_proto::{ErrorKind, NodeId, SiteId, UnixMillis};
 
@@ -110,7 +111,11 @@ fn erasure_advances_through_its_stages_and_cannot_be_undone() {
     let mut replica = replica();
     let started = Ok(CommandOutcome::Erasure(ErasureId(1)));
     assert_eq!(replica.run(erase(USER)), started);
-    assert_eq!(replica.run(erase(USER)), started, "a repeated request returns the same erasure");
+    assert_eq!(
+        replica.run(erase(USER)),
+        started,
+        "a repeated request returns the same erasure"
+    );
     replica.run(resolve(1, &[70, 71])).unwrap();
     replica.run(resolve(1, &[])).unwrap();
     assert_eq!(
@@ -138,14 +143,22 @@ fn erasure_advances_through_its_stages_and_cannot_be_undone() {
     };
     replica.run(undo).unwrap_err();
     for (count, location) in (1..).zip(ErasureLocation::ALL) {
-        assert_eq!(replica.run(erase(USER)), started, "the erasure is still open");
+        assert_eq!(
+            replica.run(erase(USER)),
+            started,
+            "the erasure is still open"
+        );
         replica.run(cleared(1, location)).unwrap();
         replica.run(cleared(1, location)).unwrap();
         assert_eq!(erasure(&replica, 1).cleared[&NodeId(1)].len(), count);
     }
     assert!(matches!(stage(&replica, 1), ErasureStage::Done(_)));
     let again = Ok(CommandOutcome::Erasure(ErasureId(2)));
-    assert_eq!(replica.run(erase(USER)), again, "a later request starts a new erasure");
+    assert_eq!(
+        replica.run(erase(USER)),
+        again,
+        "a later request starts a new erasure"
+    );
 }
 
 #[test]
@@ -174,7 +187,10 @@ fn erasure_extends_the_next_generation_and_discards_the_former_one() {
     assert_eq!(generation_set.serving.rules, b"without");
     let next = generation_set.next.clone().unwrap();
     assert_eq!(next.record.rules, b"next without");
-    assert_eq!((next.record.generation, generation_set.former.clone()), (4, None));
+    assert_eq!(
+        (next.record.generation, generation_set.former.clone()),
+        (4, None)
+    );
     replica.run(switch(4)).unwrap();
     replica.run(reprocess()).unwrap();
 }
@@ -200,7 +216,11 @@ fn backfill_yields_to_reprocessing_and_erasures() {
     replica.run(switch).unwrap();
     let rejected = replica.run(begin(&[], 2, None)).unwrap_err();
     assert!(matches!(rejected, MetadataError::GenerationsChanged { .. }));
-    assert_eq!(desired_generations(&replica), [0, 2], "the former generation is kept");
+    assert_eq!(
+        desired_generations(&replica),
+        [0, 2],
+        "the former generation is kept"
+    );
     let accept = MetadataCommand::AcceptGeneration {
         site: SITE,
         former: 0,
@@ -295,11 +315,17 @@ fn leave(replica: &mut Replica) {
 fn erasure_completes_when_the_last_pending_node_leaves() {
     let mut replica = replica();
     join(&mut replica);
-    replica.run(MetadataCommand::DeleteSite { site: SITE }).unwrap();
+    replica
+        .run(MetadataCommand::DeleteSite { site: SITE })
+        .unwrap();
     for location in ErasureLocation::ALL {
         replica.run(cleared(1, location)).unwrap();
     }
-    assert_eq!(stage(&replica, 1), ErasureStage::Clearing, "node 2 has not cleared its data");
+    assert_eq!(
+        stage(&replica, 1),
+        ErasureStage::Clearing,
+        "node 2 has not cleared its data"
+    );
     leave(&mut replica);
     assert!(matches!(stage(&replica, 1), ErasureStage::Done(_)));
 }
@@ -379,7 +405,9 @@ fn deleting_a_site_removes_its_domains_keys_and_generations() {
     }
     // The site's settings were being delivered when it was deleted.
     let delivered = vec![(SITE, 1)];
-    replica.run(MetadataCommand::ConfirmSettingsDelivered { delivered }).unwrap();
+    replica
+        .run(MetadataCommand::ConfirmSettingsDelivered { delivered })
+        .unwrap();
     let again = replica.run(add_site("a.example"));
     assert_eq!(again, Ok(CommandOutcome::Site(SiteId(2))));
     let rejected = replica.run(erase(USER)).unwrap_err();

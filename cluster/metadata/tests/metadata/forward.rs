@@ -11,12 +11,12 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use ringtail_checkpoint::MemoryStore;
 use ringtail_metadata::{
-    Actor, Channels, ClusterId, MetadataCommand, Consensus, Domain, ENTRY_BYTES_MAX, MetadataEntry, MetadataLeaderLink,
-    Limits, MetadataLinkError, Metadata, MetadataError, MetadataMachine, NodeAddresses, CommandOutcome, RingLink,
-    MetadataDeps, AppliedMetadataEntry,
+    Actor, AppliedMetadataEntry, Channels, ClusterId, CommandOutcome, Consensus, Domain,
+    ENTRY_BYTES_MAX, Limits, Metadata, MetadataCommand, MetadataDeps, MetadataEntry, MetadataError,
+    MetadataLeaderLink, MetadataLinkError, MetadataMachine, NodeAddresses, RingLink,
 };
 use ringtail_proto::{ErrorKind, GroupId, LogIndex, NodeId, SiteId, UnixMillis};
-use ringtail_raft::{EntryBody, CommittedEntry, LogPosition, Machine as _, RaftError};
+use ringtail_raft::{CommittedEntry, EntryBody, LogPosition, Machine as _, RaftError};
 use tokio::sync::watch;
 use tonic::transport::Endpoint;
 
@@ -61,7 +61,10 @@ impl Ring {
             index,
         };
         let body = EntryBody::Command(entry);
-        self.log.lock().unwrap().push(CommittedEntry { position, body });
+        self.log
+            .lock()
+            .unwrap()
+            .push(CommittedEntry { position, body });
         let mut reply = None;
         for node in (1..=self.machines.len() as u64).map(NodeId) {
             let is_lagging = *self.lagging.lock().unwrap() == Some(node);
@@ -200,10 +203,16 @@ impl DirectLink {
 
 #[async_trait]
 impl MetadataLeaderLink for DirectLink {
-    async fn propose(&self, leader: NodeId, entry: Bytes) -> Result<AppliedMetadataEntry, MetadataLinkError> {
+    async fn propose(
+        &self,
+        leader: NodeId,
+        entry: Bytes,
+    ) -> Result<AppliedMetadataEntry, MetadataLinkError> {
         let fault = self.next_fault();
         if matches!(fault, Some(Fault::NotWritten)) {
-            return Err(MetadataLinkError::NotWritten("injected connection failure".into()));
+            return Err(MetadataLinkError::NotWritten(
+                "injected connection failure".into(),
+            ));
         }
         let written = self.peer(leader).propose_for_peer(entry).await;
         if matches!(fault, Some(Fault::ResponseLost)) {
@@ -345,7 +354,10 @@ async fn isolated_node_fails_fast_for_interactive_requests_and_lets_background_j
     for node in [&leader, &follower] {
         let (outcome, seconds) = execute(node).await;
         let message = outcome.unwrap_err().to_string();
-        assert!(message.ends_with("and start them; nothing was changed"), "{message}");
+        assert!(
+            message.ends_with("and start them; nothing was changed"),
+            "{message}"
+        );
         assert_eq!((seconds, ring.len()), (2, before));
     }
     assert_eq!(execute(&nodes[1]).await.1, 4);
@@ -559,9 +571,15 @@ async fn service_errors_report_whether_the_entry_may_have_been_written() {
         "node 9 has no channel"
     );
     let garbage = sent(1, Bytes::from_static(b"garbage")).await;
-    assert!(matches!(garbage, Err(MetadataLinkError::Rejected(_))), "{garbage:?}");
+    assert!(
+        matches!(garbage, Err(MetadataLinkError::Rejected(_))),
+        "{garbage:?}"
+    );
     let huge = sent(1, Bytes::from(vec![1; ENTRY_BYTES_MAX + 1])).await;
-    assert!(matches!(huge, Err(MetadataLinkError::Rejected(_))), "{huge:?}");
+    assert!(
+        matches!(huge, Err(MetadataLinkError::Rejected(_))),
+        "{huge:?}"
+    );
     assert_eq!(ring.len(), 0);
     assert!(sent(1, entry.to_log()).await.is_ok());
     assert_eq!(link.read_index(NodeId(1)).await, Ok(LogIndex(1)));

@@ -1,6 +1,6 @@
 //! Tests of the commands for a site's generations.
 
-use ringtail_metadata::{MetadataCommand, Limits, MetadataError, NodeAddresses, CommandOutcome};
+use ringtail_metadata::{CommandOutcome, Limits, MetadataCommand, MetadataError, NodeAddresses};
 use ringtail_proto::{ErrorKind, NodeId, SiteId};
 
 use crate::support::{Replica, add_site};
@@ -36,7 +36,9 @@ fn replica() -> Replica {
 fn replica_with_generations_enabled() -> Replica {
     let mut replica = replica();
     let level = 2;
-    replica.run(MetadataCommand::RaiseFeatureGate { level }).unwrap();
+    replica
+        .run(MetadataCommand::RaiseFeatureGate { level })
+        .unwrap();
     replica
 }
 
@@ -78,8 +80,14 @@ fn generations(replica: &Replica) -> (u32, Option<u32>, Option<u32>, Vec<u32>) {
     let view = replica.view();
     let generation_set = view.generation_set(SITE).unwrap();
     assert_eq!(view.serving(SITE), generation_set.serving());
-    let former = generation_set.former.as_ref().map(|former| former.generation);
-    let next = generation_set.next.as_ref().map(|next| next.record.generation);
+    let former = generation_set
+        .former
+        .as_ref()
+        .map(|former| former.generation);
+    let next = generation_set
+        .next
+        .as_ref()
+        .map(|next| next.record.generation);
     let desired = generation_set.desired_generations();
     let desired = desired.iter().map(|record| record.generation).collect();
     (generation_set.serving.generation, former, next, desired)
@@ -90,20 +98,29 @@ fn site_switches_between_generations_in_both_directions() {
     let mut replica = replica_with_generations_enabled();
     assert_eq!(replica.view().generation_set(SITE), None);
     assert_eq!(replica.view().serving(SITE).generation.0, 0);
-    assert_eq!(replica.run(reprocess("one")), Ok(CommandOutcome::Generation(1)));
+    assert_eq!(
+        replica.run(reprocess("one")),
+        Ok(CommandOutcome::Generation(1))
+    );
     assert_eq!(generations(&replica), (0, None, Some(1), vec![0, 1]));
     replica.run(switch(1)).unwrap();
     assert_eq!(generations(&replica), (1, Some(0), None, vec![0, 1]));
     replica.run(switch(0)).unwrap();
     assert_eq!(generations(&replica), (0, Some(1), None, vec![0, 1]));
     replica.run(switch(1)).unwrap();
-    assert_eq!(replica.run(reprocess("two")), Ok(CommandOutcome::Generation(2)));
+    assert_eq!(
+        replica.run(reprocess("two")),
+        Ok(CommandOutcome::Generation(2))
+    );
     assert_eq!(generations(&replica), (1, Some(0), Some(2), vec![0, 1, 2]));
     replica.run(accept(0)).unwrap();
     assert_eq!(generations(&replica), (1, None, Some(2), vec![1, 2]));
     replica.run(cancel(2)).unwrap();
     assert_eq!(generations(&replica), (1, None, None, vec![1]));
-    assert_eq!(replica.run(reprocess("three")), Ok(CommandOutcome::Generation(3)));
+    assert_eq!(
+        replica.run(reprocess("three")),
+        Ok(CommandOutcome::Generation(3))
+    );
     replica.crash(usize::MAX);
     assert_eq!(generations(&replica), (1, None, Some(3), vec![1, 3]));
     let generation_set = replica.view().generation_set(SITE).unwrap();
@@ -144,7 +161,10 @@ fn invalid_generation_commands_are_rejected_and_change_nothing() {
         generation: 1,
     };
     let rejected = replica.run(unknown);
-    assert_eq!(rejected, Err(MetadataError::UnknownSite { site: SiteId(9) }));
+    assert_eq!(
+        rejected,
+        Err(MetadataError::UnknownSite { site: SiteId(9) })
+    );
 }
 
 #[test]

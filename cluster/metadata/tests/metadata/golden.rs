@@ -8,9 +8,9 @@ use std::path::PathBuf;
 use bytes::Bytes;
 use ringtail_checkpoint::{CheckpointStore as _, GroupBatch, GroupKey, MemoryStore};
 use ringtail_metadata::{
-    RedactedRules, ClusterId, MetadataCommand, MetadataEntry, ErasureId, ErasureLocation, ErasureSubject, FEATURE_LEVEL,
-    GoalCondition, GoalId, JoinAttempt, JoinTokenId, KeyId, Limits, NodeAddresses, NodeState,
-    OptionsChange, Scope,
+    ClusterId, ErasureId, ErasureLocation, ErasureSubject, FEATURE_LEVEL, GoalCondition, GoalId,
+    JoinAttempt, JoinTokenId, KeyId, Limits, MetadataCommand, MetadataEntry, NodeAddresses,
+    NodeState, OptionsChange, RedactedRules, Scope,
 };
 use ringtail_proto::{GroupId, NodeId, SiteId, UnixMillis};
 use ringtail_raft::EntryBody;
@@ -278,7 +278,10 @@ fn log_entries_match_the_golden_bytes() {
     let golden = golden("entries.hex", &lines);
     assert_eq!(golden, lines);
     for (line, expect) in golden.lines().zip(entries) {
-        assert_eq!(MetadataEntry::from_log(&hex::decode(line).unwrap()), Ok(expect));
+        assert_eq!(
+            MetadataEntry::from_log(&hex::decode(line).unwrap()),
+            Ok(expect)
+        );
     }
 }
 
@@ -332,7 +335,9 @@ fn site_that_keeps_sources_uses_row_version_2() {
     let before = site(&replica);
     replica.run(describe(1, FEATURE_LEVEL)).unwrap();
     let level = FEATURE_LEVEL;
-    replica.run(MetadataCommand::RaiseFeatureGate { level }).unwrap();
+    replica
+        .run(MetadataCommand::RaiseFeatureGate { level })
+        .unwrap();
     let keep = |keeps_source| MetadataCommand::SetKeepsSource {
         site: SiteId(1),
         keeps_source,
@@ -363,5 +368,8 @@ fn record_backup_command_matches_the_golden_bytes() {
     let golden = "0106746573746572e0ce05066120746573741d16323032362d31322d31382d3134353630392d39663363\
                   1373333a2f2f6275636b65742f6261636b757073";
     assert_eq!(hex::encode(backup.to_log()), golden);
-    assert_eq!(MetadataEntry::from_log(&hex::decode(golden).unwrap()), Ok(backup));
+    assert_eq!(
+        MetadataEntry::from_log(&hex::decode(golden).unwrap()),
+        Ok(backup)
+    );
 }

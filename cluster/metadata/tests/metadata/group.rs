@@ -11,8 +11,8 @@ use std::{
 use ringtail_checkpoint::{CheckpointStore, EmbeddedOptions, EmbeddedStore};
 use ringtail_log::{LocalDisk, LogOptions, SegmentLog};
 use ringtail_metadata::{
-    Actor, ClusterId, MetadataCommand, GoalCondition, KeyId, Limits, Metadata, MetadataError,
-    MetadataMachine, NewKey, CommandOutcome, Scope, MetadataDeps,
+    Actor, ClusterId, CommandOutcome, GoalCondition, KeyId, Limits, Metadata, MetadataCommand,
+    MetadataDeps, MetadataError, MetadataMachine, NewKey, Scope,
 };
 use ringtail_proto::{ErrorKind, GroupId, NodeId, SiteId, UnixMillis};
 use ringtail_raft::{Group, PeerTransport, RaftNode, RaftOptions};
@@ -44,7 +44,8 @@ impl Node {
         std::fs::create_dir_all(&log_directory).unwrap();
         let options = LogOptions::default();
         let (log, _) = SegmentLog::open(Arc::new(LocalDisk), &log_directory, options).unwrap();
-        let raft = RaftNode::start(RaftOptions::new(NodeId(1)), log, PeerTransport::none()).unwrap();
+        let raft =
+            RaftNode::start(RaftOptions::new(NodeId(1)), log, PeerTransport::none()).unwrap();
         let machine = MetadataMachine::open(store.clone()).unwrap();
         let machine = Arc::new(machine);
         let group = raft.open_group(GroupId(0), machine.clone()).await.unwrap();
@@ -104,7 +105,10 @@ async fn acknowledged_changes_survive_a_restart_without_a_persist() {
         .unwrap();
     assert_eq!((site.id, &*site.timezone), (SiteId(1), "Europe/Berlin"));
     let (key, secret) = metadata.add_key(admin_key(), &admin(), "").await.unwrap();
-    metadata.confirm_settings_delivered(vec![(site.id, 1)], &admin()).await.unwrap();
+    metadata
+        .confirm_settings_delivered(vec![(site.id, 1)], &admin())
+        .await
+        .unwrap();
     let sites = metadata.view().sites();
     let audit = metadata.audit(10).unwrap();
     node.stop().await;
@@ -138,10 +142,16 @@ async fn durable_index_advances_to_the_applied_index_and_the_state_survives() {
             .await
             .unwrap();
     }
-    node.metadata.advance_durable_index(node.store.clone()).await.unwrap();
+    node.metadata
+        .advance_durable_index(node.store.clone())
+        .await
+        .unwrap();
     assert_eq!(node.group.metrics().durable_index, node.group.applied());
     // The second call has nothing to do.
-    node.metadata.advance_durable_index(node.store.clone()).await.unwrap();
+    node.metadata
+        .advance_durable_index(node.store.clone())
+        .await
+        .unwrap();
     node.stop().await;
 
     let node = Node::start(data_dir.path()).await;

@@ -11,14 +11,15 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use ringtail_checkpoint::MemoryStore;
 use ringtail_metadata::{
-    Actor, ClusterId, MetadataCommand, Consensus, Limits, Metadata, MetadataMachine, NodeAddresses, MetadataDeps,
-    AppliedMetadataEntry,
+    Actor, AppliedMetadataEntry, ClusterId, Consensus, Limits, Metadata, MetadataCommand,
+    MetadataDeps, MetadataMachine, NodeAddresses,
     reconcile::{
-        GroupControl, GroupMembers, GroupReconciler, GroupReconcilerOptions, LogBounds, NodeHealthSource, OpenGroups,
+        GroupControl, GroupMembers, GroupReconciler, GroupReconcilerOptions, LogBounds,
+        NodeHealthSource, OpenGroups,
     },
 };
 use ringtail_proto::{GroupId, LogIndex, NodeId, UnixMillis};
-use ringtail_raft::{EntryBody, CommittedEntry, LogPosition, Machine as _, RaftError};
+use ringtail_raft::{CommittedEntry, EntryBody, LogPosition, Machine as _, RaftError};
 use tokio::{
     task::JoinHandle,
     time::{Instant, sleep},
@@ -116,10 +117,18 @@ struct SimulatedGroup {
 }
 
 impl SimulatedGroup {
-    async fn handle_step(&self, label: String, apply: impl FnOnce(&mut GroupState)) -> Result<(), RaftError> {
+    async fn handle_step(
+        &self,
+        label: String,
+        apply: impl FnOnce(&mut GroupState),
+    ) -> Result<(), RaftError> {
         let behavior = {
             let mut state = self.state.lock();
-            assert_eq!(state.in_progress, 0, "two steps at once: {:?}", state.requests);
+            assert_eq!(
+                state.in_progress, 0,
+                "two steps at once: {:?}",
+                state.requests
+            );
             state.requests.push((label, self.begin.elapsed()));
             state.in_progress += 1;
             state.behavior
@@ -140,7 +149,11 @@ impl SimulatedGroup {
 
     fn requests(&self) -> Vec<String> {
         let state = self.state.lock();
-        state.requests.iter().map(|(label, _)| label.clone()).collect()
+        state
+            .requests
+            .iter()
+            .map(|(label, _)| label.clone())
+            .collect()
     }
 
     fn times(&self) -> Vec<Duration> {
@@ -217,7 +230,11 @@ impl GroupControl for SimulatedGroup {
 async fn start_reconciler(behavior: Behavior) -> (Arc<SimulatedGroup>, Metadata, JoinHandle<()>) {
     let machine = MetadataMachine::open(Arc::new(MemoryStore::new())).unwrap();
     let machine = Arc::new(machine);
-    let metadata = Metadata::new(SingleNodeConsensus(machine.clone()), machine, Arc::new(FixedDeps));
+    let metadata = Metadata::new(
+        SingleNodeConsensus(machine.clone()),
+        machine,
+        Arc::new(FixedDeps),
+    );
     let init = MetadataCommand::InitCluster {
         cluster: ClusterId(1),
         groups: 1,

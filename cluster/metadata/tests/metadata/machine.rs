@@ -1,8 +1,8 @@
 //! Tests of how the state machine of group 0 applies commands.
 
 use ringtail_metadata::{
-    ClusterId, MetadataCommand, GoalCondition, GoalId, Key, KeyId, KeyRejection, Limits, MetadataError,
-    NodeAddresses, OptionsChange, CommandOutcome, Scope, Secret,
+    ClusterId, CommandOutcome, GoalCondition, GoalId, Key, KeyId, KeyRejection, Limits,
+    MetadataCommand, MetadataError, NodeAddresses, OptionsChange, Scope, Secret,
 };
 use ringtail_proto::{ErrorKind, NodeId, SiteId, UnixMillis};
 use ringtail_raft::{EntryBody, Machine as _};
@@ -245,17 +245,14 @@ fn revoked_key_is_evicted_at_the_limit() {
     });
     replica.run(add_key(1, None, None)).unwrap();
     replica.run(add_key(2, None, None)).unwrap();
-    replica.run(MetadataCommand::RevokeKey { key: KeyId(1) }).unwrap();
+    replica
+        .run(MetadataCommand::RevokeKey { key: KeyId(1) })
+        .unwrap();
     assert_eq!(
         replica.run(add_key(3, None, None)),
         Ok(CommandOutcome::Key(KeyId(3)))
     );
-    let ids: Vec<_> = replica
-        .view()
-        .keys()
-        .iter()
-        .map(|key| key.id)
-        .collect();
+    let ids: Vec<_> = replica.view().keys().iter().map(|key| key.id).collect();
     assert_eq!(ids, [KeyId(2), KeyId(3)]);
     assert_eq!(replica.view().key_of_hash(&hash(1)), None);
 }
@@ -352,12 +349,7 @@ fn options_change_individually_and_increment_the_revision() {
             change,
         })
         .unwrap();
-    let settings = replica
-        .view()
-        .site(SiteId(1))
-        .unwrap()
-        .settings
-        .clone();
+    let settings = replica.view().site(SiteId(1)).unwrap().settings.clone();
     assert_eq!(settings.visit_timeout_minutes, 60);
     assert_eq!(settings.property_keys, ["plan"]);
     assert!(settings.require_consent && !settings.obey_do_not_track);
@@ -379,21 +371,28 @@ fn expired_revoked_and_unknown_keys_are_rejected() {
     let exists = replica.run(add(&secret, None));
     assert_eq!(exists, Err(MetadataError::KeyExists { key: KeyId(1) }));
     let view = replica.view();
-    let look_up = |text: &str, now| {
-        view
-            .key_by_secret(text, UnixMillis(now))
-            .map(|key| key.id)
-    };
+    let look_up = |text: &str, now| view.key_by_secret(text, UnixMillis(now)).map(|key| key.id);
     assert_eq!(look_up(secret.expose(), 99), Ok(KeyId(1)));
     assert_eq!(
         look_up(secret.expose(), 100),
         Err(KeyRejection::Expired(KeyId(1)))
     );
     assert_eq!(look_up("", 99), Err(KeyRejection::Unknown));
-    assert_eq!(look_up(&secret.expose()[1..], 99), Err(KeyRejection::Unknown));
-    assert_eq!(look_up(&"x".repeat(100_000), 99), Err(KeyRejection::Unknown));
-    replica.run(MetadataCommand::RevokeKey { key: KeyId(1) }).unwrap();
-    assert_eq!(look_up(secret.expose(), 99), Err(KeyRejection::Revoked(KeyId(1))));
+    assert_eq!(
+        look_up(&secret.expose()[1..], 99),
+        Err(KeyRejection::Unknown)
+    );
+    assert_eq!(
+        look_up(&"x".repeat(100_000), 99),
+        Err(KeyRejection::Unknown)
+    );
+    replica
+        .run(MetadataCommand::RevokeKey { key: KeyId(1) })
+        .unwrap();
+    assert_eq!(
+        look_up(secret.expose(), 99),
+        Err(KeyRejection::Revoked(KeyId(1)))
+    );
     replica.reopen();
     let rejected = replica
         .view()
@@ -419,8 +418,7 @@ fn last_key_use_is_visible_immediately_and_persisted_in_one_batch() {
     }
     let view = replica.view();
     for (secret, now) in [(0, 70), (1, 50), (0, 60)] {
-        view
-            .key_by_secret(secrets[secret].expose(), UnixMillis(now))
+        view.key_by_secret(secrets[secret].expose(), UnixMillis(now))
             .unwrap();
     }
     let last_uses = |replica: &Replica| {
@@ -464,8 +462,7 @@ fn flushing_key_uses_in_small_batches_starves_no_key() {
         let view = replica.view();
         for number in 0..5 {
             let secret = secret(number);
-            view
-                .key_by_secret(secret.expose(), UnixMillis(now))
+            view.key_by_secret(secret.expose(), UnixMillis(now))
                 .unwrap();
         }
         let used = view.unwritten_uses(2);
@@ -498,10 +495,7 @@ fn settings_are_pending_until_their_delivery_is_confirmed() {
             delivered: vec![(SiteId(1), 1)],
         })
         .unwrap();
-    assert_eq!(
-        view.site_for_events("a.example").unwrap().id,
-        SiteId(1)
-    );
+    assert_eq!(view.site_for_events("a.example").unwrap().id, SiteId(1));
     assert_eq!(waiting(&replica), [(2, 1)]);
     replica.run(add_goal(1, "Signup", "signup")).unwrap();
     assert_eq!(waiting(&replica), [(1, 2), (2, 1)]);
@@ -517,11 +511,7 @@ fn settings_are_pending_until_their_delivery_is_confirmed() {
         .unwrap();
     assert_eq!(waiting(&replica), []);
     assert_eq!(
-        replica
-            .view()
-            .site(SiteId(2))
-            .unwrap()
-            .delivered_revision,
+        replica.view().site(SiteId(2)).unwrap().delivered_revision,
         1
     );
 }

@@ -5,12 +5,12 @@
 mod cluster_records;
 mod erasures;
 mod forward;
+mod generation_sets;
 mod golden;
 mod group;
 mod group_reconciler;
 mod machine;
 mod nodes;
-mod generation_sets;
 mod plan;
 mod records;
 mod replay;

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ringtail_metadata::{
-    MetadataCommand, GroupPlacement, JOIN_TOKEN_MS_MAX, JOIN_TOKENS_MAX, JoinAttempt, JoinTokenId,
-    LEFT_NODES_MAX, Limits, METADATA_GROUP, MetadataError, NodeAddresses, NodeState, CommandOutcome,
-    reconcile::drain_progress,
+    CommandOutcome, GroupPlacement, JOIN_TOKEN_MS_MAX, JOIN_TOKENS_MAX, JoinAttempt, JoinTokenId,
+    LEFT_NODES_MAX, Limits, METADATA_GROUP, MetadataCommand, MetadataError, NodeAddresses,
+    NodeState, reconcile::drain_progress,
 };
 use ringtail_proto::{ErrorKind, GroupId, NodeId, UnixMillis};
 
@@ -118,11 +118,7 @@ fn assert_rejected(replica: &mut Replica, cases: &[(MetadataCommand, &str)]) {
     for (command, expect) in cases {
         let seen = |replica: &Replica| {
             let view = replica.view();
-            (
-                view.nodes(),
-                view.join_tokens(),
-                view.placement(),
-            )
+            (view.nodes(), view.join_tokens(), view.placement())
         };
         let before = seen(replica);
         let error = replica.run(command.clone()).unwrap_err();
@@ -136,7 +132,10 @@ fn a_token_lets_one_node_in() {
     let mut replica = ring_of_one();
     let created = replica.run(token(1, HOUR));
     assert_eq!(created, Ok(CommandOutcome::JoinToken(JoinTokenId(1))));
-    assert_eq!(replica.run(join(1, 1, 9, 2)), Ok(CommandOutcome::Node(NodeId(2))));
+    assert_eq!(
+        replica.run(join(1, 1, 9, 2)),
+        Ok(CommandOutcome::Node(NodeId(2)))
+    );
     let view = replica.view();
     let node = view.node(NodeId(2)).unwrap();
     assert_eq!(
@@ -278,7 +277,10 @@ fn peer_address_of_another_node_is_rejected() {
     );
     // An address becomes available when its node moves or leaves the ring.
     replica.run(describe(2, 7, 1)).unwrap();
-    assert_eq!(replica.run(join(2, 9, 1, 2)), Ok(CommandOutcome::Node(NodeId(3))));
+    assert_eq!(
+        replica.run(join(2, 9, 1, 2)),
+        Ok(CommandOutcome::Node(NodeId(3)))
+    );
     replica.run(set(3, NodeState::Left)).unwrap();
     replica.run(describe(2, 2, 1)).unwrap();
     assert_rejected(
@@ -326,7 +328,10 @@ fn number_of_nodes_is_limited() {
     );
     // Removed nodes do not count, and the token is still usable.
     replica.run(set(2, NodeState::Left)).unwrap();
-    assert_eq!(replica.run(join(2, 9, 1, 3)), Ok(CommandOutcome::Node(NodeId(3))));
+    assert_eq!(
+        replica.run(join(2, 9, 1, 3)),
+        Ok(CommandOutcome::Node(NodeId(3)))
+    );
 }
 
 #[test]
@@ -399,7 +404,9 @@ fn node_with_groups_must_be_drained_before_removal() {
     );
     for group in 0..=16 {
         replica.run(move_group(group, &[1, 2, 3])).unwrap();
-        replica.run(confirm_converged(group, 1, &[1, 2, 3])).unwrap();
+        replica
+            .run(confirm_converged(group, 1, &[1, 2, 3]))
+            .unwrap();
     }
     let holds = "node 3 still holds 17 groups, group 0 among them; drain it first";
     assert_rejected(&mut replica, &[(set(3, NodeState::Left), holds)]);
@@ -420,7 +427,9 @@ fn removal_during_a_move_must_keep_a_quorum_of_old_and_new_voters() {
     let mut replica = ring_of(4);
     for group in 0..=16 {
         replica.run(move_group(group, &[1, 2, 3])).unwrap();
-        replica.run(confirm_converged(group, 1, &[1, 2, 3])).unwrap();
+        replica
+            .run(confirm_converged(group, 1, &[1, 2, 3]))
+            .unwrap();
     }
     replica.run(move_group(5, &[4])).unwrap();
     let quorum = "without node 4, 0 of 1 voters of group 5 would be left, fewer than a majority";
@@ -430,8 +439,7 @@ fn removal_during_a_move_must_keep_a_quorum_of_old_and_new_voters() {
     replica.run(move_group(5, &[1, 2, 3])).unwrap();
     assert_eq!(placement_of(&replica, 5).hosts, ids(&[1, 2, 3, 4]));
     assert!(!placement_of(&replica, 5).is_converged(GroupId(5)));
-    let diverted =
-        "group 5 was redirected during a move and may need node 4; wait until the move has finished";
+    let diverted = "group 5 was redirected during a move and may need node 4; wait until the move has finished";
     assert_rejected(
         &mut replica,
         &[
@@ -493,8 +501,14 @@ fn groups_move_only_to_active_members() {
             ),
             (move_group(17, &[1]), "there is no group 17"),
             (confirm_converged(17, 0, &[1]), "there is no group 17"),
-            (confirm_converged(1, 0, &[2]), "the move is outdated: group 1 is at placement revision 0"),
-            (confirm_converged(1, 1, &[1]), "the move is outdated: group 1 is at placement revision 0"),
+            (
+                confirm_converged(1, 0, &[2]),
+                "the move is outdated: group 1 is at placement revision 0",
+            ),
+            (
+                confirm_converged(1, 1, &[1]),
+                "the move is outdated: group 1 is at placement revision 0",
+            ),
         ],
     );
     replica.run(set(3, NodeState::Left)).unwrap();
@@ -512,14 +526,20 @@ fn confirmation_of_an_earlier_move_does_not_complete_the_current_one() {
     replica.run(move_group(2, &[2])).unwrap();
     assert_rejected(
         &mut replica,
-        &[(confirm_converged(2, 1, &[2]), "the move is outdated: group 2 is at placement revision 3")],
+        &[(
+            confirm_converged(2, 1, &[2]),
+            "the move is outdated: group 2 is at placement revision 3",
+        )],
     );
     assert_eq!(placement_of(&replica, 2).hosts, ids(&[1, 2, 3]));
     replica.run(confirm_converged(2, 3, &[2])).unwrap();
     let converged = placement_of(&replica, 2);
     assert_eq!((converged.hosts, converged.voters), (ids(&[2]), ids(&[2])));
     // The confirmation is idempotent.
-    assert_eq!(replica.run(confirm_converged(2, 3, &[2])), Ok(CommandOutcome::Done));
+    assert_eq!(
+        replica.run(confirm_converged(2, 3, &[2])),
+        Ok(CommandOutcome::Done)
+    );
 }
 
 #[test]
@@ -564,7 +584,9 @@ fn a_drain_is_done_when_nothing_is_left() {
     let mut replica = ring_of(3);
     for group in 0..=16 {
         replica.run(move_group(group, &[1, 2, 3])).unwrap();
-        replica.run(confirm_converged(group, 1, &[1, 2, 3])).unwrap();
+        replica
+            .run(confirm_converged(group, 1, &[1, 2, 3]))
+            .unwrap();
     }
     let leaders = BTreeMap::from([(GroupId(1), NodeId(3)), (GroupId(2), NodeId(1))]);
     let progress = |replica: &Replica, leaders: &BTreeMap<GroupId, NodeId>| {
@@ -640,7 +662,8 @@ fn wildcard_peer_address_is_allowed_only_in_a_single_node_ring() {
     let wildcard_v4 = describe_at(1, addresses_with(1, "0.0.0.0:7000"));
     replica.run(wildcard_v4.clone()).unwrap();
     replica.run(token(1, HOUR)).unwrap();
-    let reason = "other nodes cannot connect to peer address 0.0.0.0:7000; set peer_advertised on that node";
+    let reason =
+        "other nodes cannot connect to peer address 0.0.0.0:7000; set peer_advertised on that node";
     assert_rejected(&mut replica, &[(join(1, 1, 1, 2), reason)]);
     replica.run(describe_at(1, addresses(1))).unwrap();
     replica.run(join(1, 1, 1, 2)).unwrap();
@@ -690,8 +713,7 @@ fn command_is_rejected_until_the_feature_gate_allows_it() {
     let mut replica = ring_of(2);
     let newer = MetadataCommand::SetReplicationFactor { replicas_max: 1 };
     replica.run(describe(2, 2, 0)).unwrap();
-    let reason =
-        "the command requires feature level 1 on all nodes, but the ring is at 0; upgrade all nodes first";
+    let reason = "the command requires feature level 1 on all nodes, but the ring is at 0; upgrade all nodes first";
     assert_rejected(
         &mut replica,
         &[
@@ -705,6 +727,8 @@ fn command_is_rejected_until_the_feature_gate_allows_it() {
     replica.run(describe(2, 2, 1)).unwrap();
     // Support by all nodes is not enough: until the gate is raised, an older binary could return.
     assert_rejected(&mut replica, &[(newer.clone(), reason)]);
-    replica.run(MetadataCommand::RaiseFeatureGate { level: 1 }).unwrap();
+    replica
+        .run(MetadataCommand::RaiseFeatureGate { level: 1 })
+        .unwrap();
     replica.run(newer).unwrap();
 }

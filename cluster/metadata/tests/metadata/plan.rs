@@ -53,9 +53,15 @@ fn planned(nodes: &[Arc<Node>], placement: &PlacementMap) -> ReconcilePlan {
     planned_with_unreachable(&[], nodes, placement)
 }
 
-fn planned_with_unreachable(unreachable: &[u64], nodes: &[Arc<Node>], placement: &PlacementMap) -> ReconcilePlan {
+fn planned_with_unreachable(
+    unreachable: &[u64],
+    nodes: &[Arc<Node>],
+    placement: &PlacementMap,
+) -> ReconcilePlan {
     let reachable = nodes.iter().map(|node| node.id);
-    let reachable = reachable.filter(|node| !unreachable.contains(&node.0)).collect();
+    let reachable = reachable
+        .filter(|node| !unreachable.contains(&node.0))
+        .collect();
     plan(nodes, &reachable, placement, &PlanOptions::default())
 }
 
@@ -102,7 +108,10 @@ fn concurrent_moves_are_limited() {
     assert_eq!(plan.unconverged, [3, 4, 5].map(GroupId));
     assert_eq!(plan.next.len(), 1, "{plan}");
     assert_eq!(plan.next[0].group, METADATA_GROUP);
-    assert_eq!(execute_plan(&nodes, &mut all_on_first_node(16)), 17_usize.div_ceil(4));
+    assert_eq!(
+        execute_plan(&nodes, &mut all_on_first_node(16)),
+        17_usize.div_ceil(4)
+    );
 }
 
 #[test]
@@ -202,11 +211,20 @@ fn two_nodes_share_the_groups_and_a_third_doubles_the_copies() {
     let plan = planned(&active(3), &placement);
     assert_eq!(plan.all.copies(), 2 * 17);
     execute_plan(&active(3), &mut placement);
-    assert!(placement.values().all(|group_placement| group_placement.target.len() == 3));
+    assert!(
+        placement
+            .values()
+            .all(|group_placement| group_placement.target.len() == 3)
+    );
 }
 
 /// Checks the move planned for one partition and whether it starts now.
-fn check_move(nodes: &[Arc<Node>], unreachable: &[u64], group_placement: GroupPlacement, expect: (&str, bool)) {
+fn check_move(
+    nodes: &[Arc<Node>],
+    unreachable: &[u64],
+    group_placement: GroupPlacement,
+    expect: (&str, bool),
+) {
     let placement = PlacementMap::from([(GroupId(1), group_placement)]);
     let plan = planned_with_unreachable(unreachable, nodes, &placement);
     let printed = plan.all.to_string();
@@ -222,9 +240,19 @@ fn new_replicas_go_to_reachable_nodes_first() {
         ..converged_on(voters)
     };
     // The drain of a dead node was cancelled.
-    check_move(&active(3), &[3], converged_on(&[1]), ("group 1: +2 -> 1,2", true));
+    check_move(
+        &active(3),
+        &[3],
+        converged_on(&[1]),
+        ("group 1: +2 -> 1,2", true),
+    );
     check_move(&active(3), &[3], converged_on(&[1, 2]), nothing);
-    check_move(&active(3), &[], converged_on(&[1, 2]), ("group 1: +3 -> 1,2,3", true));
+    check_move(
+        &active(3),
+        &[],
+        converged_on(&[1, 2]),
+        ("group 1: +3 -> 1,2,3", true),
+    );
     // Another node substitutes for the unreachable one, but an existing replica on it is kept.
     check_move(
         &active(4),
@@ -249,7 +277,12 @@ fn draining_node_keeps_replicas_that_only_an_unreachable_node_could_take() {
     check_move(&nodes, &[], converged_on(&[1, 2, 3]), (moved, true));
     // An unreachable draining node has no usable replica, so the move starts.
     let group_placement = || converged_on(&[1, 2, 3]);
-    check_move(&nodes, &[3, 4], group_placement(), ("group 1: -3 -> 1,2", true));
+    check_move(
+        &nodes,
+        &[3, 4],
+        group_placement(),
+        ("group 1: -3 -> 1,2", true),
+    );
 }
 
 #[test]
@@ -260,7 +293,9 @@ fn two_replicas_stay_two_while_there_are_two_nodes() {
     nodes[2] = node(3, "", NodeState::Draining);
     execute_plan(&nodes, &mut placement);
     let replicas = |placement: &PlacementMap| {
-        let replicas = placement.values().map(|group_placement| group_placement.target.len());
+        let replicas = placement
+            .values()
+            .map(|group_placement| group_placement.target.len());
         replicas.collect::<BTreeSet<_>>()
     };
     assert_eq!(replicas(&placement), [2].into());
@@ -280,7 +315,9 @@ fn under_replicated_groups_are_reported() {
     let check = |nodes: &[Arc<Node>], unreachable: &[u64], replicas: &[u64], expect: bool| {
         let placement = PlacementMap::from([(GroupId(1), converged_on(replicas))]);
         let reachable = nodes.iter().map(|node| node.id);
-        let reachable = reachable.filter(|node| !unreachable.contains(&node.0)).collect();
+        let reachable = reachable
+            .filter(|node| !unreachable.contains(&node.0))
+            .collect();
         let found = under_replicated(nodes, &reachable, &placement, 3);
         assert_eq!(
             !found.is_empty(),

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use ringtail_metadata::{
-    Alert, Annotation, MetadataCommand, MetadataEntry, FEATURE_LEVEL, GoalCondition, GoalId, LEVEL_5, LEVEL_6,
-    Metadata, MetadataError, Muted, NodeAddresses, SharedLinkRef, Outbox, CommandOutcome, Record as _,
-    RecordRow, Stored, SEGMENT_FILTERS_BYTES_MAX, SEGMENT_FILTERS_DEPTH_MAX, Segment,
-    Notifier as _, SharedLink,
+    Alert, Annotation, CommandOutcome, FEATURE_LEVEL, GoalCondition, GoalId, LEVEL_5, LEVEL_6,
+    Metadata, MetadataCommand, MetadataEntry, MetadataError, Muted, NodeAddresses, Notifier as _,
+    Outbox, Record as _, RecordRow, SEGMENT_FILTERS_BYTES_MAX, SEGMENT_FILTERS_DEPTH_MAX, Segment,
+    SharedLink, SharedLinkRef, Stored,
 };
 use ringtail_proto::{ErrorKind, NodeId, SiteId, UnixMillis};
 use ringtail_raft::Machine as _;
@@ -74,16 +74,25 @@ async fn concurrent_changes_from_all_nodes_are_all_kept() {
         changes.spawn(async move { put(&node, segment(&format!("segment {number}"))).await });
     }
     let created = changes.join_all().await;
-    let mut created: Vec<u64> = created.into_iter().map(|created| created.unwrap().id).collect();
+    let mut created: Vec<u64> = created
+        .into_iter()
+        .map(|created| created.unwrap().id)
+        .collect();
     created.sort_unstable();
     assert_eq!(created, (1..=30).collect::<Vec<_>>());
-    assert!(ring.len() > before + 30, "no change conflicted with another");
+    assert!(
+        ring.len() > before + 30,
+        "no change conflicted with another"
+    );
     for node in &nodes {
         node.read_barrier().await.unwrap();
         assert_eq!(names(node).len(), 30);
         let audit = node.audit(1_000).unwrap();
         let rejected = audit.iter().find(|record| record.refused.is_some());
-        assert_eq!(rejected, None, "a retried change must not be audited as rejected");
+        assert_eq!(
+            rejected, None,
+            "a retried change must not be audited as rejected"
+        );
     }
     // Of two concurrent records with the same name, only one is added.
     let (one, other) = tokio::join!(
@@ -335,7 +344,9 @@ fn records_match_the_golden_bytes_and_are_deleted_with_their_site() {
     assert_eq!(other.visible(), visible);
     other.reopen();
 
-    replica.run(MetadataCommand::DeleteSite { site: SITE }).unwrap();
+    replica
+        .run(MetadataCommand::DeleteSite { site: SITE })
+        .unwrap();
     let mut rows = replica.rows();
     rows.retain(|name, _| name.starts_with(b"record/"));
     assert!(rows.is_empty(), "{rows:?}");
@@ -355,7 +366,10 @@ fn goal_creator_is_recorded_once_all_nodes_support_it() {
     }
     replica.reopen();
     let creators = |replica: &Replica| replica.view().site(SITE).unwrap().goal_creators.clone();
-    assert_eq!(creators(&replica), [(GoalId(2), "tester".to_owned())].into());
+    assert_eq!(
+        creators(&replica),
+        [(GoalId(2), "tester".to_owned())].into()
+    );
     let remove = MetadataCommand::RemoveGoal {
         site: SITE,
         goal: GoalId(2),

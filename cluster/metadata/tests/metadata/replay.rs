@@ -5,7 +5,7 @@ use bytes::Bytes;
 use proptest::{collection::vec, prelude::*};
 use ringtail_checkpoint::CheckpointStore as _;
 use ringtail_metadata::{
-    ClusterId, MetadataCommand, GoalCondition, GoalId, JoinAttempt, JoinTokenId, KeyId, Limits,
+    ClusterId, GoalCondition, GoalId, JoinAttempt, JoinTokenId, KeyId, Limits, MetadataCommand,
     NodeAddresses, NodeState, OptionsChange, Scope,
 };
 use ringtail_proto::{GroupId, NodeId, SiteId, UnixMillis};

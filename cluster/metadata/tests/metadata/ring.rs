@@ -14,12 +14,12 @@ use parking_lot::Mutex;
 use ringtail_checkpoint::{CheckpointStore, MemoryStore};
 use ringtail_log::{FaultDisk, LogOptions, SegmentLog};
 use ringtail_metadata::{
-    Actor, Channels, ClusterId, MetadataCommand, NodeInfo, MetadataView, JoinAttempt, Limits,
-    METADATA_GROUP, Metadata, MetadataError, MetadataMachine, NewNode, NodeAddresses, NodeState,
-    RingLink, MetadataDeps,
+    Actor, Channels, ClusterId, JoinAttempt, Limits, METADATA_GROUP, Metadata, MetadataCommand,
+    MetadataDeps, MetadataError, MetadataMachine, MetadataView, NewNode, NodeAddresses, NodeInfo,
+    NodeState, RingLink,
     reconcile::{
-        GroupControl, GroupReconciler, GroupReconcilerOptions, NodeHealthSource, OpenGroups, PlacementReconciler, PlacementReconcilerOptions,
-        StepOptions, drain_progress,
+        GroupControl, GroupReconciler, GroupReconcilerOptions, NodeHealthSource, OpenGroups,
+        PlacementReconciler, PlacementReconcilerOptions, StepOptions, drain_progress,
     },
 };
 use ringtail_proto::{GroupId, NodeId, UnixMillis};
@@ -72,7 +72,8 @@ impl Node {
         let disk = FaultDisk::new();
         let known = Arc::clone(connections);
         let channels: Channels = Arc::new(move |node| known.lock().get(&node).cloned());
-        let staging = SnapshotStaging::open(Arc::new(disk.clone()), Path::new("/snapshots")).unwrap();
+        let staging =
+            SnapshotStaging::open(Arc::new(disk.clone()), Path::new("/snapshots")).unwrap();
         let peer_transport = PeerTransport {
             channels: Arc::clone(&channels),
             staging: Some(staging),
@@ -116,8 +117,12 @@ impl Node {
             stable_for: short,
             ..PlacementReconcilerOptions::default()
         };
-        let placement_reconciler =
-            PlacementReconciler::new(metadata.clone(), health.clone(), placement_reconciler, actor.clone());
+        let placement_reconciler = PlacementReconciler::new(
+            metadata.clone(),
+            health.clone(),
+            placement_reconciler,
+            actor.clone(),
+        );
         let group_reconciler = GroupReconcilerOptions {
             step: StepOptions {
                 transfer_pause: Duration::from_secs(1),
@@ -135,7 +140,14 @@ impl Node {
                 .map(|group| Arc::new(group) as Arc<dyn GroupControl>)
                 .collect()
         });
-        let group_reconciler = GroupReconciler::new(NodeId(id), metadata.clone(), groups, health, group_reconciler, actor);
+        let group_reconciler = GroupReconciler::new(
+            NodeId(id),
+            metadata.clone(),
+            groups,
+            health,
+            group_reconciler,
+            actor,
+        );
         let tasks = vec![
             tokio::spawn(serving),
             tokio::spawn(placement_reconciler.run()),
@@ -156,11 +168,7 @@ impl Node {
         let view = self.metadata.view();
         let seen = changes.wait_for(|_| condition(&view));
         if timeout(TIMEOUT, seen).await.is_err() {
-            panic!(
-                "{label}: {:#?} {:#?}",
-                view.nodes(),
-                view.placement()
-            );
+            panic!("{label}: {:#?} {:#?}", view.nodes(), view.placement());
         }
     }
 
@@ -228,7 +236,12 @@ async fn first_start(node: &Node) {
 }
 
 /// Creates a token on one node, consumes it on another, and starts the new node.
-async fn join(issuing_node: &Node, admitting_node: &Node, id: u64, connections: &Connections) -> Node {
+async fn join(
+    issuing_node: &Node,
+    admitting_node: &Node,
+    id: u64,
+    connections: &Connections,
+) -> Node {
     let created = issuing_node
         .metadata
         .create_join_token("", 60_000, &admin(), "")
@@ -239,15 +252,14 @@ async fn join(issuing_node: &Node, admitting_node: &Node, id: u64, connections: 
         attempt: JoinAttempt([id as u8; 16]),
         node_info: describe(id),
     };
-    let admitted = admitting_node.metadata.join(join_request.clone(), &admin()).await;
+    let admitted = admitting_node
+        .metadata
+        .join(join_request.clone(), &admin())
+        .await;
     assert_eq!(admitted.unwrap().id, NodeId(id));
     let node = Node::start(id, connections).await;
     // Replaying the token and the attempt fails once the node is active.
-    let active = |view: &MetadataView| {
-        view
-            .node(NodeId(id))
-            .is_some_and(|node| node.is_active())
-    };
+    let active = |view: &MetadataView| view.node(NodeId(id)).is_some_and(|node| node.is_active());
     issuing_node.wait_for("the node is active", active).await;
     let replayed = admitting_node.metadata.join(join_request, &admin()).await;
     assert!(
@@ -263,7 +275,12 @@ fn is_converged_on(group: GroupId, nodes: &[u64]) -> impl Fn(&MetadataView) -> b
         let placement = view.placement();
         placement.get(&group).is_some_and(|group_placement| {
             group_placement.is_converged(group)
-                && group_placement.voters.iter().copied().collect::<BTreeSet<_>>() == expect
+                && group_placement
+                    .voters
+                    .iter()
+                    .copied()
+                    .collect::<BTreeSet<_>>()
+                    == expect
         })
     }
 }

@@ -10,11 +10,11 @@ use std::{
 
 use proptest::{collection::vec, prelude::*};
 use ringtail_metadata::{
-    ClusterId, MetadataCommand, GroupPlacement, JoinAttempt, JoinTokenId, Limits, METADATA_GROUP,
-    MetadataError, NodeAddresses, NodeState, CommandOutcome,
+    ClusterId, CommandOutcome, GroupPlacement, JoinAttempt, JoinTokenId, Limits, METADATA_GROUP,
+    MetadataCommand, MetadataError, NodeAddresses, NodeState,
     reconcile::{
-        LogBounds, GroupObservation, PlanOptions, ReconcilePlan, ReconcileStep, StepOptions, drain_progress,
-        next_step, plan,
+        GroupObservation, LogBounds, PlanOptions, ReconcilePlan, ReconcileStep, StepOptions,
+        drain_progress, next_step, plan,
     },
 };
 use ringtail_proto::{GroupId, LogIndex, NodeId, UnixMillis};
@@ -133,7 +133,10 @@ impl World {
     }
 
     /// Executes a command, or returns `None` if the metadata group has no quorum.
-    fn change(&mut self, command: MetadataCommand) -> Option<Result<CommandOutcome, MetadataError>> {
+    fn change(
+        &mut self,
+        command: MetadataCommand,
+    ) -> Option<Result<CommandOutcome, MetadataError>> {
         let has_quorum = self.groups[&METADATA_GROUP].has_quorum(&self.up);
         has_quorum.then(|| self.metadata.run(command))
     }
@@ -209,7 +212,9 @@ impl World {
         match event {
             Event::Join => self.join(),
             Event::Drain(number) => self.set_state(self.pick(number), NodeState::Draining, false),
-            Event::CancelDrain(number) => self.set_state(self.pick(number), NodeState::Active, false),
+            Event::CancelDrain(number) => {
+                self.set_state(self.pick(number), NodeState::Active, false)
+            }
             Event::Remove(number) => self.set_state(self.pick(number), NodeState::Left, false),
             Event::RemoveByForce(number) => {
                 self.set_state(self.pick(number), NodeState::Left, true);
@@ -364,7 +369,12 @@ impl World {
         }
     }
 
-    fn execute_step(&mut self, id: GroupId, placement: &GroupPlacement, step: ReconcileStep) -> bool {
+    fn execute_step(
+        &mut self,
+        id: GroupId,
+        placement: &GroupPlacement,
+        step: ReconcileStep,
+    ) -> bool {
         let up = self.up.clone();
         let group = self.groups.get_mut(&id).unwrap();
         let has_quorum = group.has_quorum(&up);
@@ -471,7 +481,11 @@ impl World {
                 return ticks;
             }
         }
-        panic!("the ring does not converge: {} {:#?}", self.plan(), self.groups);
+        panic!(
+            "the ring does not converge: {} {:#?}",
+            self.plan(),
+            self.groups
+        );
     }
 
     fn check_converged(&self) {

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use ringtail_metadata::{
-    MetadataCommand, FEATURE_LEVEL, LEVEL_6, LEVEL_7, Metadata, MetadataError, RECORD_BYTES_MAX, Segment,
+    FEATURE_LEVEL, LEVEL_6, LEVEL_7, Metadata, MetadataCommand, MetadataError, RECORD_BYTES_MAX,
+    Segment,
 };
 use ringtail_proto::{InvalidSetting, SettingsSchema, SiteConfig, SiteId};
 use serde::{Deserialize, Serialize};
@@ -160,10 +161,7 @@ async fn settings_are_in_snapshots_and_backups_and_are_deleted_with_their_site()
     let name = [&b"record/"[..], &1_u64.to_be_bytes(), b"config/", &[0; 8]].concat();
     for copy in copies_of(&node).await {
         assert!(copy.rows()[&name[..]].ends_with(br#""record":{"percent":5}}"#));
-        assert_eq!(
-            copy.view().records(SITE),
-            node.view().records(SITE)
-        );
+        assert_eq!(copy.view().records(SITE), node.view().records(SITE));
     }
     node.execute(MetadataCommand::DeleteSite { site: SITE }, &admin(), "")
         .await

@@ -1,9 +1,9 @@
 //! Tests that a snapshot of group 0 is installed completely or not at all.
 
 use bytes::Bytes;
-use ringtail_metadata::{MetadataCommand, JoinTokenId, KeyId, Limits, NodeAddresses, Scope};
+use ringtail_metadata::{JoinTokenId, KeyId, Limits, MetadataCommand, NodeAddresses, Scope};
 use ringtail_proto::{LogIndex, NodeId, SiteId, UnixMillis};
-use ringtail_raft::{EntryBody, DurableIndex, Machine as _, SnapshotPart};
+use ringtail_raft::{DurableIndex, EntryBody, Machine as _, SnapshotPart};
 
 use crate::support::{Replica, add_site, hash};
 

@@ -5,7 +5,9 @@ use std::{
     time::Duration,
 };
 
-use ringtail_metadata::reconcile::{LogBounds, GroupObservation, ReconcileStep, StepOptions, next_step};
+use ringtail_metadata::reconcile::{
+    GroupObservation, LogBounds, ReconcileStep, StepOptions, next_step,
+};
 use ringtail_proto::{GroupId, LogIndex, NodeId};
 
 const PARTITION: GroupId = GroupId(7);
@@ -109,7 +111,10 @@ impl Model {
             .filter(|node| self.is_up(node))
             .copied()
             .collect();
-        assert!(2 * up.len() > self.voters.len(), "the current voters have no quorum");
+        assert!(
+            2 * up.len() > self.voters.len(),
+            "the current voters have no quorum"
+        );
         let removed = up.difference(voters).count();
         assert!(
             2 * removed <= up.len(),
@@ -142,7 +147,10 @@ impl Model {
             self.execute_step(&step);
             self.catch_up();
             steps.push(step);
-            assert!(steps.len() < 40, "no convergence from {begin:#?}: {steps:#?}");
+            assert!(
+                steps.len() < 40,
+                "no convergence from {begin:#?}: {steps:#?}"
+            );
         }
         steps
     }
@@ -271,7 +279,11 @@ fn unfit_leader_transfers_leadership_first() {
             let steps = model.run();
             model.assert_converged();
             if let (true, Some(successor)) = (unfit.contains(&leader), successor) {
-                assert_eq!(steps[0], ReconcileStep::TransferLeader(successor), "{steps:?}");
+                assert_eq!(
+                    steps[0],
+                    ReconcileStep::TransferLeader(successor),
+                    "{steps:?}"
+                );
             }
         }
     }
@@ -303,7 +315,11 @@ fn one_of_three_is_replaced_in_three_steps() {
     let steps: Vec<String> = replacing().run().iter().map(ToString::to_string).collect();
     assert_eq!(
         steps,
-        ["add learner 4", "change voters to 1,2,4", "confirm convergence on 1,2,4"]
+        [
+            "add learner 4",
+            "change voters to 1,2,4",
+            "confirm convergence on 1,2,4"
+        ]
     );
 }
 

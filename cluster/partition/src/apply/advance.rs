@@ -72,7 +72,9 @@ impl Partition {
             (Some(command), Some(at)) => progress.history.apply(at, command),
             _ => false,
         };
-        if let Some(HistoryCommand::Archive(change)) = batch.history.as_ref().filter(|_| took_effect) {
+        if let Some(HistoryCommand::Archive(change)) =
+            batch.history.as_ref().filter(|_| took_effect)
+        {
             progress.on_objects_changed(change);
         }
         if took_effect {

@@ -8,7 +8,7 @@ use ringtail_runtime::spawn_blocking;
 use crate::{
     error::PartitionError,
     partition::Partition,
-    rows::{retention_bound::RetentionBound, durable_index_row::DurableIndexRow},
+    rows::{durable_index_row::DurableIndexRow, retention_bound::RetentionBound},
     state::last_data_index::LastDataIndex,
 };
 
@@ -57,7 +57,11 @@ impl Partition {
                 Some(since) => batch.put(&RetentionBound::KEY, since.encode()),
                 None => batch.remove(&RetentionBound::KEY),
             }
-            let last_data_row = self.progress.lock().last_data_index.row(durable_index.position.index);
+            let last_data_row = self
+                .progress
+                .lock()
+                .last_data_index
+                .row(durable_index.position.index);
             batch.put(&LastDataIndex::KEY, last_data_row);
         }
         self.rows().commit(batch)?;
@@ -84,7 +88,10 @@ impl Partition {
         let progress = self.progress.lock();
         let is_retained = progress.retention_bound.is_some();
         let unarchived = progress.unarchived.first().filter(|_| is_retained);
-        let written = progress.durable_index.as_ref().map(|durable_index| durable_index.position.index);
+        let written = progress
+            .durable_index
+            .as_ref()
+            .map(|durable_index| durable_index.position.index);
         let first_missing = match self.options.has_local_archive {
             true => progress.first_missing_above(written.unwrap_or_default()),
             false => None,
@@ -115,9 +122,15 @@ impl Partition {
     /// Updates the in-memory state after the durable index has been written to disk.
     fn set_durable_index(&self, durable_index: DurableIndexRow) {
         let mut progress = self.progress.lock();
-        progress.positions.forget_below(durable_index.position.index);
-        progress.memberships.forget_below(durable_index.position.index);
-        progress.last_data_index.advance(durable_index.position.index);
+        progress
+            .positions
+            .forget_below(durable_index.position.index);
+        progress
+            .memberships
+            .forget_below(durable_index.position.index);
+        progress
+            .last_data_index
+            .advance(durable_index.position.index);
         progress.durable_index = Some(durable_index);
     }
 }

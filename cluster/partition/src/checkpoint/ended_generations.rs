@@ -29,7 +29,8 @@ impl Partition {
                 let _building = self.building.lock().await;
                 let rows = self.rows();
                 let done = spawn_blocking(move || remove_rows(&*rows, site, first)).await;
-                let (batch, resume_at) = done.map_err(|_| PartitionError::Stopping(self.group))??;
+                let (batch, resume_at) =
+                    done.map_err(|_| PartitionError::Stopping(self.group))??;
                 removed += batch;
                 next = resume_at;
             }

@@ -8,11 +8,13 @@ use ringtail_raft::LogPosition;
 use ringtail_runtime::spawn_blocking;
 
 use crate::{
-    checkpoint::maintenance_plan::{MaintenancePlan, MaintenanceInput},
+    checkpoint::maintenance_plan::{MaintenanceInput, MaintenancePlan},
     error::{PartitionError, SiteError},
     log_source::DurableIndexSink,
     partition::Partition,
-    site::site_actor::{BeginRewrite, Checkpoint, FinishRewrite, Passivate, CheckpointSummary, catch_panic},
+    site::site_actor::{
+        BeginRewrite, Checkpoint, CheckpointSummary, FinishRewrite, Passivate, catch_panic,
+    },
 };
 
 /// The maximum number of rollup steps per site in one round. A long history takes several rounds.
@@ -60,7 +62,10 @@ pub struct MaintenanceReport {
 }
 
 impl Maintenance {
-    pub(crate) fn new(partition: Arc<Partition>, durable_index_sink: Arc<dyn DurableIndexSink>) -> Self {
+    pub(crate) fn new(
+        partition: Arc<Partition>,
+        durable_index_sink: Arc<dyn DurableIndexSink>,
+    ) -> Self {
         let last_advance = Mutex::new(LastAdvance {
             at_ms: partition.now_ms(),
             log_bytes: 0,
@@ -74,7 +79,10 @@ impl Maintenance {
     }
 
     /// Runs one round. A failed checkpoint is counted and retried in a later round.
-    pub(crate) async fn run_once(&self, is_shutdown: bool) -> Result<MaintenanceReport, PartitionError> {
+    pub(crate) async fn run_once(
+        &self,
+        is_shutdown: bool,
+    ) -> Result<MaintenanceReport, PartitionError> {
         let partition = &self.partition;
         let mut report = MaintenanceReport::default();
         let access = partition.acquire_shared().await?;
@@ -127,7 +135,10 @@ impl Maintenance {
     }
 
     /// Writes the durable index if that is due or forced.
-    async fn store_durable_index(&self, is_forced: bool) -> Result<Option<LogPosition>, PartitionError> {
+    async fn store_durable_index(
+        &self,
+        is_forced: bool,
+    ) -> Result<Option<LogPosition>, PartitionError> {
         let partition = &self.partition;
         if !is_forced && !self.is_durable_index_due() {
             return Ok(None);
@@ -145,7 +156,10 @@ impl Maintenance {
 
     /// Notifies Raft that the durable index is on disk, so the log below it can be purged.
     async fn notify_raft(&self, position: LogPosition) -> Result<(), PartitionError> {
-        let raised = self.durable_index_sink.advance_durable_index(position).await;
+        let raised = self
+            .durable_index_sink
+            .advance_durable_index(position)
+            .await;
         raised.map_err(|error| PartitionError::DurableIndex {
             group: self.partition.group,
             message: error.to_string(),
@@ -258,7 +272,8 @@ impl Maintenance {
         metrics::counter!("ringtail_checkpoint_site_failures_total")
             .increment(report.checkpoint_failures as u64);
         metrics::counter!("ringtail_checkpoint_roll_ups_total").increment(report.roll_ups as u64);
-        metrics::counter!("ringtail_aggregate_sites_rested_total").increment(report.passivations as u64);
+        metrics::counter!("ringtail_aggregate_sites_rested_total")
+            .increment(report.passivations as u64);
     }
 }
 

@@ -100,7 +100,11 @@ impl MaintenancePlan {
     }
 }
 
-fn checkpoint_reason(status: &SiteStatusSnapshot, input: MaintenanceInput, options: &PartitionOptions) -> Option<CheckpointReason> {
+fn checkpoint_reason(
+    status: &SiteStatusSnapshot,
+    input: MaintenanceInput,
+    options: &PartitionOptions,
+) -> Option<CheckpointReason> {
     status.dirty_since?;
     if is_backing_off(status, input) {
         return None;

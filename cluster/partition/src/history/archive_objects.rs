@@ -11,7 +11,7 @@ use crate::{
     history::ArchiveBatchLimits,
     partition::Partition,
     partitions::Partitions,
-    rows::{manifest::RemovalProgressMap, change_record::recorded_verdicts},
+    rows::{change_record::recorded_verdicts, manifest::RemovalProgressMap},
     site::entry::ArchivableEntry,
 };
 
@@ -112,7 +112,11 @@ impl Partitions {
     ///
     /// # Errors
     /// Fails if the partition is not on this node.
-    pub fn mark_objects_present(&self, group: GroupId, paths: &[Bytes]) -> Result<(), PartitionError> {
+    pub fn mark_objects_present(
+        &self,
+        group: GroupId,
+        paths: &[Bytes],
+    ) -> Result<(), PartitionError> {
         let partition = &self.replica(group)?.partition;
         let mut progress = partition.progress.lock();
         for path in paths {
@@ -126,7 +130,11 @@ impl Partitions {
     ///
     /// # Errors
     /// Fails if the partition is not on this node.
-    pub fn mark_object_missing(&self, group: GroupId, path: &Bytes) -> Result<bool, PartitionError> {
+    pub fn mark_object_missing(
+        &self,
+        group: GroupId,
+        path: &Bytes,
+    ) -> Result<bool, PartitionError> {
         let partition = &self.replica(group)?.partition;
         let mut progress = partition.progress.lock();
         let is_in_manifest = progress.history.manifest.objects().contains_key(path);
@@ -161,7 +169,9 @@ impl Partition {
         last: LogIndex,
         limits: ArchiveBatchLimits,
     ) -> Result<ArchivedEntries, PartitionError> {
-        let durable_index = self.durable_index().map(|durable_index| durable_index.position.index);
+        let durable_index = self
+            .durable_index()
+            .map(|durable_index| durable_index.position.index);
         if durable_index.is_some_and(|durable_index| first <= durable_index) {
             return Err(PartitionError::Log {
                 group: self.group,

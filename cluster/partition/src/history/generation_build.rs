@@ -14,7 +14,7 @@ use crate::{
     machine::{SiteMachineError, SiteMachineState},
     partition::Partition,
     partitions::Partitions,
-    rows::{complete_generations::complete_key, change_record::ChangeRecord},
+    rows::{change_record::ChangeRecord, complete_generations::complete_key},
     site::{entry::slices_of, lazy_rows::LazyRows, site_actor::catch_panic},
 };
 

@@ -12,7 +12,7 @@ use crate::{
     error::PartitionError,
     partition::Partition,
     partitions::Partitions,
-    rows::{retention_bound::RetentionBound, change_record::recorded_verdicts},
+    rows::{change_record::recorded_verdicts, retention_bound::RetentionBound},
     site::entry::decode_body,
     state::verdict_cache::Verdicts,
 };
@@ -81,7 +81,10 @@ impl Partitions {
 }
 
 impl Partition {
-    pub(crate) async fn log_range(&self, after: LogIndex) -> Result<Option<LogRange>, PartitionError> {
+    pub(crate) async fn log_range(
+        &self,
+        after: LogIndex,
+    ) -> Result<Option<LogRange>, PartitionError> {
         let Some(applied) = self.applied().0.map(|position| position.index) else {
             return Ok(None);
         };
@@ -152,22 +155,33 @@ impl Partition {
     }
 
     /// Reads the verdicts of these entries from the change records.
-    async fn read_recorded_verdicts(&self, first: LogIndex, last: LogIndex) -> Result<Verdicts, PartitionError> {
-        let checkpointed = self.highest_durable_index().map(|durable_index| durable_index.position.index);
+    async fn read_recorded_verdicts(
+        &self,
+        first: LogIndex,
+        last: LogIndex,
+    ) -> Result<Verdicts, PartitionError> {
+        let checkpointed = self
+            .highest_durable_index()
+            .map(|durable_index| durable_index.position.index);
         if let Some(checkpointed) = checkpointed.filter(|checkpointed| last <= *checkpointed) {
             return self.checkpointed_verdicts(first, last, checkpointed).await;
         }
         let rows = self.rows().snapshot();
         let recorded = spawn_blocking(move || recorded_verdicts(&*rows, first, last)).await;
         let recorded = recorded.map_err(|_| PartitionError::Stopping(self.group))??;
-        self.recent_verdicts.lock().set_inherited_through(recorded.through);
+        self.recent_verdicts
+            .lock()
+            .set_inherited_through(recorded.through);
         Ok(recorded.verdicts)
     }
 
     /// Returns the result for the entries after `after` if they may have been purged from the log.
     fn purged_range(&self, after: LogIndex) -> Option<LogRange> {
         let progress = self.progress.lock();
-        let durable_index = progress.durable_index.as_ref().map(|durable_index| durable_index.position.index);
+        let durable_index = progress
+            .durable_index
+            .as_ref()
+            .map(|durable_index| durable_index.position.index);
         let durable_index = durable_index.filter(|durable_index| *durable_index > after);
         let manifest = &progress.history.manifest;
         if manifest

@@ -78,7 +78,9 @@ impl MirrorRoundInput {
     /// Returns the group-level rows that describe the generations of its sites.
     #[must_use]
     pub fn group_rows(&self) -> Vec<RawRow> {
-        let complete = self.reprocessed().filter(|site| site.generation != Generation(0));
+        let complete = self
+            .reprocessed()
+            .filter(|site| site.generation != Generation(0));
         let complete = complete.map(|site| (complete_key(site).encode(), Bytes::new()));
         self.generations.rows().chain(complete).collect()
     }
@@ -91,7 +93,10 @@ impl Partitions {
     /// # Errors
     /// Fails if the partition is not on this node or its rows cannot be read.
     #[boxed]
-    pub async fn mirror_round_input(&self, group: GroupId) -> Result<Option<MirrorRoundInput>, PartitionError> {
+    pub async fn mirror_round_input(
+        &self,
+        group: GroupId,
+    ) -> Result<Option<MirrorRoundInput>, PartitionError> {
         let replica = self.replica(group)?;
         let partition = &replica.partition;
         let _access = partition.acquire_shared().await?;
@@ -102,7 +107,10 @@ impl Partitions {
             return Ok(None);
         };
         // Read the durable index and the site statuses before the rows, so that the rows are at least as recent.
-        let Some(checkpointed) = partition.highest_durable_index().map(|durable_index| durable_index.position.index) else {
+        let Some(checkpointed) = partition
+            .highest_durable_index()
+            .map(|durable_index| durable_index.position.index)
+        else {
             return Ok(None);
         };
         let statuses = partition.sites.statuses().into_iter();
@@ -125,7 +133,11 @@ impl Partitions {
             mirrored: progress.history.mirrored,
             dirty,
             recorded_since,
-            ended: progress.history.generations.ended_by(checkpointed).collect(),
+            ended: progress
+                .history
+                .generations
+                .ended_by(checkpointed)
+                .collect(),
             generations: progress.history.generations.clone(),
             active_generations,
             rows,

@@ -6,7 +6,8 @@ use bytes::Bytes;
 use ringtail_proto::{Generation, GroupId, LogIndex, SiteGeneration, SiteId};
 
 use crate::{
-    error::PartitionError, partition::Partition, partitions::Partitions, rows::generations::GenerationRecord,
+    error::PartitionError, partition::Partition, partitions::Partitions,
+    rows::generations::GenerationRecord,
 };
 
 /// A generation that this replica has to build.
@@ -67,7 +68,11 @@ impl Partitions {
         Ok(SiteGenerations {
             last: generations.last(site),
             live: live.map(GenerationRecord::generation).collect(),
-            complete: progress.active_generations.for_site(site).map(|active| active.generation).collect(),
+            complete: progress
+                .active_generations
+                .for_site(site)
+                .map(|active| active.generation)
+                .collect(),
         })
     }
 }

@@ -76,7 +76,9 @@ impl Partitions {
 }
 
 impl Partition {
-    pub(crate) async fn snapshot_view(self: &Arc<Self>) -> Result<GroupSnapshotView, PartitionError> {
+    pub(crate) async fn snapshot_view(
+        self: &Arc<Self>,
+    ) -> Result<GroupSnapshotView, PartitionError> {
         let _access = self.acquire_shared().await?;
         self.check_initialized()?;
         self.ensure_durable_index().await?;
@@ -211,7 +213,8 @@ pub fn rows_without_history(
     let durable_index = (DurableIndexRow::KEY.encode(), durable_index.encode());
     let has_site = |site: SiteId| {
         let mut from = sites.range(SiteGeneration::first(site)..);
-        from.next().is_some_and(|generation| generation.site == site)
+        from.next()
+            .is_some_and(|generation| generation.site == site)
     };
     let kept = kept.into_iter().filter(|(key, _)| {
         let Ok(key) = GroupKey::decode(key) else {
@@ -222,7 +225,9 @@ pub fn rows_without_history(
             None => generations::site_of(&key).is_some_and(has_site),
         }
     });
-    let markers = sites.iter().map(|generation| truncated_archive_row(generation.site));
+    let markers = sites
+        .iter()
+        .map(|generation| truncated_archive_row(generation.site));
     kept.chain([durable_index]).chain(markers).collect()
 }
 
@@ -236,5 +241,7 @@ pub fn rules_of_generations(
 ) -> Result<BTreeMap<SiteGeneration, Bytes>, StoreError> {
     let generations = Generations::load(rows)?;
     let later = generations.reprocessed();
-    Ok(later.map(|(site, active)| (site, active.rules.clone())).collect())
+    Ok(later
+        .map(|(site, active)| (site, active.rules.clone()))
+        .collect())
 }

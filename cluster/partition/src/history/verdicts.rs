@@ -30,7 +30,9 @@ impl Partition {
             return Ok(known);
         }
         let entries = last.0.saturating_sub(first.0) + 1;
-        let ahead = last.0.saturating_add(entries.saturating_mul(PREFETCH_BATCHES));
+        let ahead = last
+            .0
+            .saturating_add(entries.saturating_mul(PREFETCH_BATCHES));
         let through = LogIndex(ahead).min(checkpointed).max(last);
         let rows = self.rows().snapshot();
         let read = spawn_blocking(move || recorded_verdicts(&*rows, first, through)).await;

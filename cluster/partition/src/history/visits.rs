@@ -46,12 +46,18 @@ impl Partitions {
     /// # Errors
     /// Fails if the partition is not on this node or its rows cannot be read.
     #[boxed]
-    pub async fn pending_visits(&self, group: GroupId) -> Result<Option<PendingVisits>, PartitionError> {
+    pub async fn pending_visits(
+        &self,
+        group: GroupId,
+    ) -> Result<Option<PendingVisits>, PartitionError> {
         let partition = &self.replica(group)?.partition;
         // Read this before taking the snapshot, so that a generation that is complete by now is included in its rows.
         let (archived, first_build) = {
             let progress = partition.progress.lock();
-            let begin_index = progress.pending_builds().map(|(_, begin_index)| begin_index).min();
+            let begin_index = progress
+                .pending_builds()
+                .map(|(_, begin_index)| begin_index)
+                .min();
             (progress.history.manifest.visits(), begin_index)
         };
         let Some(input) = self.mirror_round_input(group).await? else {
@@ -60,7 +66,9 @@ impl Partitions {
         // A build records all its hours only when it completes. Stay below its first entry, because other replicas may
         // have removed their records by then.
         let through = first_build.map_or(input.checkpointed, |begin_index| {
-            input.checkpointed.min(LogIndex(begin_index.0.saturating_sub(1)))
+            input
+                .checkpointed
+                .min(LogIndex(begin_index.0.saturating_sub(1)))
         });
         let leader_time = partition.applied().1;
         let changed = spawn_blocking(move || {

@@ -87,7 +87,11 @@ impl ChangeRecord {
     }
 
     /// Records only the rows that contain an hour's visits, which are all that the archiver needs.
-    pub(crate) fn record_hours(&mut self, site: SiteGeneration, rows: impl Iterator<Item = SiteRow>) {
+    pub(crate) fn record_hours(
+        &mut self,
+        site: SiteGeneration,
+        rows: impl Iterator<Item = SiteRow>,
+    ) {
         self.record_rows(site, rows.filter(|row| matches!(row, SiteRow::Rows(_))));
     }
 
@@ -245,7 +249,8 @@ mod tests {
         let poisoned = Verdict::Dropped(DropReason::Poisoned).code();
         pending.record(LogIndex(4), 1, &[poisoned; 3]);
         pending.record(LogIndex(5), 0, &[ACCEPTED]);
-        let record = ChangeRecord::decode(&pending.to_change_record().encode()).expect("just encoded");
+        let record =
+            ChangeRecord::decode(&pending.to_change_record().encode()).expect("just encoded");
         let found: Vec<_> = record
             .verdicts
             .iter()
@@ -292,7 +297,9 @@ mod tests {
             (&newer, "version 2"),
             (&[VERSION, 9], "cannot be read"),
         ] {
-            let error = ChangeRecord::decode(bytes).expect_err("the record is invalid").to_string();
+            let error = ChangeRecord::decode(bytes)
+                .expect_err("the record is invalid")
+                .to_string();
             assert!(error.contains(expect), "{error}");
         }
     }

@@ -16,7 +16,8 @@ pub(crate) fn complete_generations(
 ) -> Result<BTreeSet<SiteGeneration>, StoreError> {
     let mut complete = BTreeSet::new();
     for_each_row(rows, COMPLETE, &mut |key, _| {
-        let site = site_of(&key).ok_or_else(|| corrupt(format!("key {key:?} does not name a generation")))?;
+        let site = site_of(&key)
+            .ok_or_else(|| corrupt(format!("key {key:?} does not name a generation")))?;
         complete.insert(site);
         Ok(())
     })?;

@@ -65,7 +65,8 @@ impl Generations {
     pub(crate) fn load(rows: &dyn GroupSnapshot) -> Result<Self, StoreError> {
         let mut sites = BTreeMap::new();
         for_each_row(rows, KEY_PREFIX, &mut |key, value| {
-            let site = site_of(&key).ok_or_else(|| corrupt(format!("key {key:?} does not name a site")))?;
+            let site = site_of(&key)
+                .ok_or_else(|| corrupt(format!("key {key:?} does not name a site")))?;
             let body = strip_version(&value, VERSION)?;
             let generations = postcard::from_bytes(&body).map_err(corrupt)?;
             sites.insert(site, generations);
@@ -82,7 +83,9 @@ impl Generations {
 
     /// Returns the active and recently ended generations of a site, sorted by number.
     pub(crate) fn records(&self, site: SiteId) -> &[GenerationRecord] {
-        self.sites.get(&site).map_or(&INITIAL, |found| &found.records)
+        self.sites
+            .get(&site)
+            .map_or(&INITIAL, |found| &found.records)
     }
 
     /// Returns the highest generation number ever assigned to a site.
@@ -99,7 +102,10 @@ impl Generations {
 
     /// Returns the deleted sites, whose entries are not applied to any generation.
     pub(crate) fn deleted(&self) -> impl Iterator<Item = SiteId> {
-        let deleted = self.sites.iter().filter(|(_, known)| known.records.is_empty());
+        let deleted = self
+            .sites
+            .iter()
+            .filter(|(_, known)| known.records.is_empty());
         deleted.map(|(site, _)| *site)
     }
 
@@ -154,7 +160,8 @@ impl Generations {
                 continue;
             }
             let before = generations.records.len();
-            let is_obsolete = |record: &GenerationRecord| record.ended.is_some_and(|ended| ended <= archived);
+            let is_obsolete =
+                |record: &GenerationRecord| record.ended.is_some_and(|ended| ended <= archived);
             generations.records.retain(|record| !is_obsolete(record));
             if generations.records.len() < before {
                 rows.push((key_of(*site), Some(generations.encode())));
@@ -210,7 +217,8 @@ impl GenerationList {
             return None;
         }
         let mut record = self.records.iter_mut();
-        let ending = record.find(|record| record.generation == generation && record.ended.is_none())?;
+        let ending =
+            record.find(|record| record.generation == generation && record.ended.is_none())?;
         ending.ended = Some(index);
         Some(())
     }
@@ -323,7 +331,11 @@ mod tests {
         assert!(generations.apply(LogIndex(1), &delete).is_some());
         assert!(generations.is_deleted(FIRST) && !generations.is_deleted(SiteId(8)));
         for invalid in [begin(1), end(0), delete] {
-            assert_eq!(generations.apply(LogIndex(2), &invalid), None, "{invalid:?}");
+            assert_eq!(
+                generations.apply(LogIndex(2), &invalid),
+                None,
+                "{invalid:?}"
+            );
         }
     }
 
@@ -343,12 +355,19 @@ mod tests {
             change: None,
         };
         for invalid in [begin(0), end(0), end(3), nothing] {
-            assert_eq!(generations.apply(LogIndex(1), &invalid), None, "{invalid:?}");
+            assert_eq!(
+                generations.apply(LogIndex(1), &invalid),
+                None,
+                "{invalid:?}"
+            );
         }
         for generation in 1..ACTIVE_GENERATIONS_MAX as u32 {
             let results = generations.apply(LogIndex(1), &begin(generation));
             assert!(results.is_some());
         }
-        assert_eq!(generations.apply(LogIndex(9), &begin(ACTIVE_GENERATIONS_MAX as u32)), None);
+        assert_eq!(
+            generations.apply(LogIndex(9), &begin(ACTIVE_GENERATIONS_MAX as u32)),
+            None
+        );
     }
 }

@@ -238,7 +238,8 @@ impl Manifest {
 }
 
 /// The maximum path length. The path and its prefix must fit into a row name.
-pub(crate) const PATH_BYTES_MAX: usize = ringtail_checkpoint::GROUP_NAME_BYTES_MAX - OBJECT_PREFIX.len();
+pub(crate) const PATH_BYTES_MAX: usize =
+    ringtail_checkpoint::GROUP_NAME_BYTES_MAX - OBJECT_PREFIX.len();
 
 fn archived_row(range: &Seal) -> DurableIndexRow {
     DurableIndexRow {

@@ -11,7 +11,10 @@ use crate::rows::codec::read_index;
 pub(crate) const RECORDED_SINCE_KEY: GroupKey = GroupKey::named("plainly-noted");
 
 /// Removes the marker row if mirroring is disabled, because the replica then stops recording its row changes.
-pub(crate) fn clear_recorded_since(rows: &dyn GroupStore, is_mirror_enabled: bool) -> Result<(), StoreError> {
+pub(crate) fn clear_recorded_since(
+    rows: &dyn GroupStore,
+    is_mirror_enabled: bool,
+) -> Result<(), StoreError> {
     if is_mirror_enabled || recorded_since(&*rows.snapshot())?.is_none() {
         return Ok(());
     }

@@ -10,7 +10,7 @@ use ringtail_proto::{
         partition_entry::{self, Body as EntryBody},
     },
 };
-use ringtail_raft::{EntryBody, CommittedEntry};
+use ringtail_raft::{CommittedEntry, EntryBody};
 
 use crate::{
     error::PartitionError,

@@ -1,8 +1,8 @@
 //! The actor of one site, which owns the in-memory state and handles each message type.
 
-mod response;
 mod messages;
 mod rebuild;
+mod response;
 
 use std::{
     any::Any,
@@ -28,13 +28,13 @@ use crate::{
     },
     state::context::PartitionContext,
 };
-use response::ActorResponse;
 use rebuild::ApplyFailure;
+use response::ActorResponse;
 
 pub(crate) use messages::{
     Apply, BeginRewrite, Checkpoint, FinishRewrite, Hash, HashAt, Passivate, View,
 };
-pub use messages::{ViewAt, CheckpointSummary};
+pub use messages::{CheckpointSummary, ViewAt};
 pub(crate) use rebuild::catch_panic;
 
 /// The maximum number of entries that a rebuild reads at a time.
@@ -141,7 +141,10 @@ impl SiteActor {
     fn run_on_state<T>(
         &mut self,
         stage: &'static str,
-        step: impl FnOnce(&mut dyn SiteMachineState, &LazyRows<'_>) -> Result<T, crate::SiteMachineError>,
+        step: impl FnOnce(
+            &mut dyn SiteMachineState,
+            &LazyRows<'_>,
+        ) -> Result<T, crate::SiteMachineError>,
     ) -> Result<T, SiteError> {
         let Some(mut state) = self.state.take() else {
             let message = "the site has no state".to_owned();
@@ -277,7 +280,8 @@ impl Handler<View> for SiteActor {
         self.with_state(|actor| {
             // Read this before the state, so that the site has applied every entry up to this index.
             let (applied, leader_time) = actor.partition.applied();
-            let view = actor.run_on_state("view", |state, _| Ok((state.view(), state.applied())))?;
+            let view =
+                actor.run_on_state("view", |state, _| Ok((state.view(), state.applied())))?;
             Ok(ViewAt {
                 view: view.0,
                 reader: actor.reader(),
@@ -322,7 +326,8 @@ impl Handler<Passivate> for SiteActor {
 
     fn handle(&mut self, message: Passivate, context: &mut Self::Context) -> bool {
         let status = self.status.read();
-        let can_passivate = status.dirty_since.is_none() && status.used_at_ms <= message.used_at_ms_max;
+        let can_passivate =
+            status.dirty_since.is_none() && status.used_at_ms <= message.used_at_ms_max;
         if can_passivate {
             context.stop();
         }

@@ -11,8 +11,8 @@ use ringtail_proto::{LogIndex, SiteGeneration};
 use crate::{
     error::{PartitionError, SiteError},
     site::{
-        site_actor::{SiteActor, CheckpointSummary},
-        site_status::{SiteStatusSnapshot, SiteStatus},
+        site_actor::{CheckpointSummary, SiteActor},
+        site_status::{SiteStatus, SiteStatusSnapshot},
     },
     state::context::PartitionContext,
 };

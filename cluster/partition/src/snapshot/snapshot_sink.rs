@@ -8,7 +8,9 @@ use std::sync::{
 use async_trait::async_trait;
 use bytes::{Bytes, BytesMut};
 use ringtail_checkpoint::{GroupKey, GroupReplacement, RawRow, VALUE_BYTES_MAX};
-use ringtail_raft::{DurableIndex, MachineError, SNAPSHOT_PART_BYTES_MAX, SnapshotPart, SnapshotSink};
+use ringtail_raft::{
+    DurableIndex, MachineError, SNAPSHOT_PART_BYTES_MAX, SnapshotPart, SnapshotSink,
+};
 use ringtail_runtime::spawn_blocking;
 
 use crate::{
@@ -115,7 +117,10 @@ impl StoreSink {
                 }
             }
             row if row == DurableIndexRow::KEY => {
-                self.durable_index = Some(DurableIndexRow::decode(self.partition.group, value.clone())?);
+                self.durable_index = Some(DurableIndexRow::decode(
+                    self.partition.group,
+                    value.clone(),
+                )?);
             }
             GroupKey::Group(_) => {}
         }
@@ -151,7 +156,9 @@ impl StoreSink {
             replacement.finish()?;
             store.group(group)
         };
-        self.partition.install_snapshot(durable_index.clone(), switch).await?;
+        self.partition
+            .install_snapshot(durable_index.clone(), switch)
+            .await?;
         tracing::info!(%group, floor = %durable_index.position, "checkpoint: replaced the rows with a snapshot");
         Ok(durable_index.into())
     }

@@ -14,7 +14,9 @@ use crate::{
 impl Partition {
     /// Returns a snapshot of the rows and the durable index stored in them. Individual sites may be ahead of that
     /// index; the receiver skips the entries that they already include.
-    pub(crate) async fn snapshot(self: &Arc<Self>) -> Result<(DurableIndex, StoreSource), PartitionError> {
+    pub(crate) async fn snapshot(
+        self: &Arc<Self>,
+    ) -> Result<(DurableIndex, StoreSource), PartitionError> {
         let _access = self.acquire_shared().await?;
         self.check_initialized()?;
         self.ensure_durable_index().await?;
@@ -34,13 +36,17 @@ impl Partition {
         let result = spawn_blocking(move || {
             let snapshot = rows.snapshot();
             let row = snapshot.get(&DurableIndexRow::KEY)?;
-            let durable_index = row.map(|row| DurableIndexRow::decode(group, row)).transpose()?;
+            let durable_index = row
+                .map(|row| DurableIndexRow::decode(group, row))
+                .transpose()?;
             Ok::<_, PartitionError>((snapshot, durable_index))
         });
         let result = result.await;
         let (snapshot, durable_index) = result.map_err(|_| PartitionError::Stopping(group))??;
         let durable_index = durable_index.ok_or_else(|| {
-            self.snapshot_error("cannot write a durable index because a site cannot be checkpointed".to_owned())
+            self.snapshot_error(
+                "cannot write a durable index because a site cannot be checkpointed".to_owned(),
+            )
         })?;
         Ok((snapshot, durable_index))
     }

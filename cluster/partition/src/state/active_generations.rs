@@ -47,7 +47,9 @@ impl ActiveGenerations {
         }
         for candidates in later.values_mut() {
             if candidates.iter().all(|candidate| candidate.until.is_some())
-                && let Some(last) = candidates.iter_mut().max_by_key(|candidate| candidate.until)
+                && let Some(last) = candidates
+                    .iter_mut()
+                    .max_by_key(|candidate| candidate.until)
             {
                 last.until = None;
             }
@@ -68,7 +70,9 @@ impl ActiveGenerations {
         let Some(candidates) = self.reprocessed.get(&site) else {
             return visit(SiteGeneration::first(site), true);
         };
-        let receivers = candidates.iter().filter(|candidate| candidate.receives(index));
+        let receivers = candidates
+            .iter()
+            .filter(|candidate| candidate.receives(index));
         for (position, candidate) in receivers.enumerate() {
             visit(candidate.site, position == 0);
         }
@@ -101,7 +105,9 @@ impl ActiveGenerations {
         let initial = later.is_none().then(|| SiteGeneration::first(site));
         let live = later.into_iter().flatten();
         let live = live.filter(|candidate| candidate.until.is_none());
-        initial.into_iter().chain(live.map(|candidate| candidate.site))
+        initial
+            .into_iter()
+            .chain(live.map(|candidate| candidate.site))
     }
 }
 

@@ -98,6 +98,8 @@ impl PartitionContext {
     pub(crate) fn rules(&self, site: SiteGeneration) -> Bytes {
         let progress = self.progress.lock();
         let active = progress.history.generations.get(site);
-        active.map(|active| active.rules.clone()).unwrap_or_default()
+        active
+            .map(|active| active.rules.clone())
+            .unwrap_or_default()
     }
 }

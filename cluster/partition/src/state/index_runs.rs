@@ -66,9 +66,16 @@ mod tests {
             (12, None),
         ] {
             let last = unarchived.last_through(LogIndex(through));
-            assert!(last.is_none_or(|last| last.0 <= through), "archived through {through}");
+            assert!(
+                last.is_none_or(|last| last.0 <= through),
+                "archived through {through}"
+            );
             unarchived.forget_through(LogIndex(through));
-            assert_eq!(unarchived.first(), first.map(LogIndex), "archived through {through}");
+            assert_eq!(
+                unarchived.first(),
+                first.map(LogIndex),
+                "archived through {through}"
+            );
         }
     }
 }

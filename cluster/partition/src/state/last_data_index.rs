@@ -24,7 +24,10 @@ impl LastDataIndex {
     pub(crate) const KEY: GroupKey = GroupKey::named("quiet");
 
     /// Loads the index from its row. Without a durable index, the whole log is replayed and the row is ignored.
-    pub(crate) fn load(row: Option<Bytes>, durable_index: Option<LogIndex>) -> Result<Self, StoreError> {
+    pub(crate) fn load(
+        row: Option<Bytes>,
+        durable_index: Option<LogIndex>,
+    ) -> Result<Self, StoreError> {
         let last = match (row, durable_index) {
             (Some(row), Some(_)) => {
                 let mut body = strip_version(&row, VERSION)?;
@@ -79,7 +82,8 @@ mod tests {
 
     #[test]
     fn last_data_index_survives_a_restart() {
-        let mut last_data_index = LastDataIndex::load(None, None).expect("loading without a row cannot fail");
+        let mut last_data_index =
+            LastDataIndex::load(None, None).expect("loading without a row cannot fail");
         for index in [3, 4, 9] {
             last_data_index.record(LogIndex(index));
         }
@@ -87,9 +91,13 @@ mod tests {
             let durable_index = LogIndex(durable_index);
             let row = last_data_index.row(durable_index);
             last_data_index.advance(durable_index);
-            assert!(last_data_index.has_no_data_after(LogIndex(last)), "{durable_index}");
+            assert!(
+                last_data_index.has_no_data_after(LogIndex(last)),
+                "{durable_index}"
+            );
             assert!(last == 0 || !last_data_index.has_no_data_after(LogIndex(last - 1)));
-            let reloaded = LastDataIndex::load(Some(row), Some(durable_index)).expect("the row was just encoded");
+            let reloaded = LastDataIndex::load(Some(row), Some(durable_index))
+                .expect("the row was just encoded");
             assert_eq!(reloaded.index, LogIndex(last));
         }
     }

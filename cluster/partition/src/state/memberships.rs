@@ -26,7 +26,11 @@ impl Memberships {
 
     /// Removes memberships that were superseded at or before the durable index.
     pub(crate) fn forget_below(&mut self, durable_index: LogIndex) {
-        while self.entries.get(1).is_some_and(|(next, _)| *next <= durable_index) {
+        while self
+            .entries
+            .get(1)
+            .is_some_and(|(next, _)| *next <= durable_index)
+        {
             self.entries.pop_front();
         }
     }

@@ -48,7 +48,11 @@ impl Positions {
 
     /// Removes the runs that end below the durable index.
     pub(crate) fn forget_below(&mut self, durable_index: LogIndex) {
-        while self.runs.get(1).is_some_and(|next| next.first <= durable_index) {
+        while self
+            .runs
+            .get(1)
+            .is_some_and(|next| next.first <= durable_index)
+        {
             self.runs.pop_front();
         }
     }

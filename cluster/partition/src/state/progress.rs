@@ -10,13 +10,16 @@ use ringtail_proto::{
 use ringtail_raft::LogPosition;
 
 use crate::{
-    rows::{retention_bound::RetentionBound, durable_index_row::DurableIndexRow, group_history::GroupHistory},
+    rows::{
+        durable_index_row::DurableIndexRow, group_history::GroupHistory,
+        retention_bound::RetentionBound,
+    },
     state::{
         active_generations::{ActiveGenerations, is_complete},
         index_runs::IndexRuns,
+        last_data_index::LastDataIndex,
         memberships::Memberships,
         positions::Positions,
-        last_data_index::LastDataIndex,
     },
 };
 
@@ -81,7 +84,10 @@ impl PartitionProgress {
 impl PartitionProgress {
     /// Starts retaining the log for the archive at the current durable index, unless it is already retained.
     pub(crate) fn retain_for_archive(&mut self) {
-        let durable_index = self.durable_index.as_ref().map(|durable_index| durable_index.position.index);
+        let durable_index = self
+            .durable_index
+            .as_ref()
+            .map(|durable_index| durable_index.position.index);
         self.retention_bound
             .get_or_insert(RetentionBound(durable_index.unwrap_or_default()));
     }
@@ -127,10 +133,17 @@ impl PartitionProgress {
 
     /// Returns the generations that ended at or below the durable index and may still have rows on this replica.
     pub(crate) fn removable_generations(&self) -> Vec<SiteGeneration> {
-        let durable_index = self.durable_index.as_ref().map(|durable_index| durable_index.position.index);
-        let ended = self.history.generations.ended_by(durable_index.unwrap_or_default());
-        let is_removable =
-            |site: &SiteGeneration| !self.removed.contains(site) && !self.active_generations.contains(*site);
+        let durable_index = self
+            .durable_index
+            .as_ref()
+            .map(|durable_index| durable_index.position.index);
+        let ended = self
+            .history
+            .generations
+            .ended_by(durable_index.unwrap_or_default());
+        let is_removable = |site: &SiteGeneration| {
+            !self.removed.contains(site) && !self.active_generations.contains(*site)
+        };
         ended.filter(is_removable).collect()
     }
 
@@ -153,8 +166,8 @@ impl PartitionProgress {
     /// Returns the generations that have begun but are not fully built on this replica.
     pub(crate) fn pending_builds(&self) -> impl Iterator<Item = (SiteGeneration, LogIndex)> {
         let later = self.history.generations.reprocessed();
-        let pending_builds =
-            later.filter(|(site, active)| active.ended.is_none() && !is_complete(&self.complete, *site));
+        let pending_builds = later
+            .filter(|(site, active)| active.ended.is_none() && !is_complete(&self.complete, *site));
         pending_builds.map(|(site, active)| (site, active.begin_index))
     }
 
@@ -171,8 +184,12 @@ impl PartitionProgress {
     /// ignored, because they can be rewritten from the rows.
     pub(crate) fn first_missing_above(&self, durable_index: LogIndex) -> Option<LogIndex> {
         let objects = self.history.manifest.objects();
-        let missing_objects = self.missing_objects.iter().filter_map(|path| objects.get(path));
-        let missing_objects = missing_objects.filter(|object| object.table() != ArchiveTable::Visits);
+        let missing_objects = self
+            .missing_objects
+            .iter()
+            .filter_map(|path| objects.get(path));
+        let missing_objects =
+            missing_objects.filter(|object| object.table() != ArchiveTable::Visits);
         let missing_objects = missing_objects.filter(|object| object.last_index > durable_index.0);
         let first = missing_objects.map(|object| object.first_index).min()?;
         Some(LogIndex(first.max(durable_index.0 + 1)))

@@ -71,7 +71,8 @@ impl RecentVerdicts {
             replies: replies
                 .map(|(index, reply)| (*index, reply.clone()))
                 .collect(),
-            is_complete: self.evicted < first && self.inherited_through.is_some_and(|older| older < first),
+            is_complete: self.evicted < first
+                && self.inherited_through.is_some_and(|older| older < first),
         }
     }
 }
@@ -90,7 +91,10 @@ mod tests {
         recent.record(LogIndex(9), &large);
         let is_complete =
             |recent: &RecentVerdicts, first| recent.range(LogIndex(first), LogIndex(9)).is_complete;
-        assert!(!is_complete(&recent, 9), "the range of inherited change records is unknown");
+        assert!(
+            !is_complete(&recent, 9),
+            "the range of inherited change records is unknown"
+        );
         recent.set_inherited_through(LogIndex(4));
         recent.set_inherited_through(LogIndex(8));
         for (first, expect) in [(4, false), (5, true), (9, true)] {

@@ -53,7 +53,11 @@ mod tests {
     fn senders_share_the_rate_and_idle_time_does_not_accumulate() {
         let throttle = Throttle::new(1_000);
         assert_eq!(throttle.spend(0, 500), Duration::from_millis(500));
-        assert_eq!(throttle.spend(0, 500), Duration::from_secs(1), "another sender");
+        assert_eq!(
+            throttle.spend(0, 500),
+            Duration::from_secs(1),
+            "another sender"
+        );
         assert_eq!(throttle.spend(900, 100), Duration::from_millis(200));
         assert_eq!(throttle.refund(900, 100), Duration::from_millis(100));
         assert_eq!(throttle.spend(60_000, 1_000), Duration::from_secs(1));

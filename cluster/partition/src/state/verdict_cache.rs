@@ -48,7 +48,11 @@ mod tests {
             (10, 20, Some(3)),
         ] {
             let cached = cache.range(LogIndex(first), LogIndex(last));
-            assert_eq!(cached.map(|cached| cached.len()), expect, "{first}..={last}");
+            assert_eq!(
+                cached.map(|cached| cached.len()),
+                expect,
+                "{first}..={last}"
+            );
         }
     }
 }

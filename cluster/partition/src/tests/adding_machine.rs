@@ -18,7 +18,7 @@ use ringtail_proto::{
 
 use super::world::take_one;
 use crate::machine::{
-    ApplyAt, SiteChange, DirtyState, SiteMachine, SiteMachineError, SiteMachineState,
+    ApplyAt, DirtyState, SiteChange, SiteMachine, SiteMachineError, SiteMachineState,
 };
 
 /// Actions that an event triggers in addition to adding. They are passed in the field `engaged_ms`.

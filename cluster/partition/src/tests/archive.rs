@@ -95,7 +95,11 @@ fn entries_without_site_data_need_no_archiving() {
         process.apply(change).await;
         process.apply(world.log.append(EntryBody::Blank)).await;
         run_checkpoint(&world, &process).await;
-        assert_eq!(durable_index(&world), 3, "the archive entry itself and the blank entry");
+        assert_eq!(
+            durable_index(&world),
+            3,
+            "the archive entry itself and the blank entry"
+        );
         assert_eq!(unarchived(&process).await, None);
     });
 }
@@ -261,7 +265,10 @@ fn archived_entries_are_not_archived_again_after_replay() {
         let archived = process.apply(world.log.append_change(change)).await;
         assert_eq!(archived, [Accepted]);
         let report = process.run_maintenance().await;
-        assert!(!report.has_advanced_durable_index, "the site is dirty since entry 1");
+        assert!(
+            !report.has_advanced_durable_index,
+            "the site is dirty since entry 1"
+        );
         process.kill().await;
         let process = world.start().await;
         run_checkpoint(&world, &process).await;
@@ -277,7 +284,11 @@ fn archive_batch_ends_at_the_last_checkpointed_entry() {
         let world = world_with_archive();
         let process = world.start().await;
         process.apply(world.log.append_events(&[add(1, 1)])).await;
-        assert_eq!(unarchived(&process).await, None, "the entry is not checkpointed yet");
+        assert_eq!(
+            unarchived(&process).await,
+            None,
+            "the entry is not checkpointed yet"
+        );
         run_checkpoint(&world, &process).await;
         process.apply(world.log.append_events(&[add(1, 2)])).await;
         let found = unarchived(&process).await.unwrap();
@@ -312,7 +323,11 @@ fn replica_with_purged_unarchived_entries_does_not_archive_across_the_gap() {
         let process = world.start().await;
         process.apply(world.log.append_events(&[add(1, 4)])).await;
         run_checkpoint(&world, &process).await;
-        let error = process.partition.unarchived_batch(LIMITS).await.unwrap_err();
+        let error = process
+            .partition
+            .unarchived_batch(LIMITS)
+            .await
+            .unwrap_err();
         assert!(error.to_string().contains("entries 2..=3"), "{error}");
     });
 }
@@ -333,7 +348,12 @@ fn archive_batch_is_bounded_and_has_at_least_one_entry() {
                 bytes_max,
                 events_max,
             };
-            let some = process.partition.unarchived_batch(limits).await.unwrap().unwrap();
+            let some = process
+                .partition
+                .unarchived_batch(limits)
+                .await
+                .unwrap()
+                .unwrap();
             assert_eq!(some.entries.len(), expect, "{limits:?}");
             assert_eq!(some.range.index, expect as u64);
         }

@@ -43,7 +43,10 @@ fn invalid_snapshot_is_rejected_and_leaves_the_replica_unchanged() {
                 assert!(error.contains(expect), "{error}");
             }
             assert!(!joined.partition.is_initialized());
-            assert_eq!(joined.raft.durable_index().await.unwrap(), DurableIndex::default());
+            assert_eq!(
+                joined.raft.durable_index().await.unwrap(),
+                DurableIndex::default()
+            );
             assert_eq!(rows_of(&*joined.partition.rows()), []);
             assert_eq!(lagging.sum(1).await.sum, 7);
         };

@@ -43,7 +43,9 @@ async fn check_convergence(entries: Vec<Vec<(u64, u64, u32)>>, steps: Vec<Step>)
             .map(|(site, id, action)| TestEvent(*site, *id, *id, *action))
             .collect();
         world.log.append_events(&events);
-        reference.apply(reference_world.log.append_events(&events)).await;
+        reference
+            .apply(reference_world.log.append_events(&events))
+            .await;
     }
     let last = entries.len() as u64;
     let mut process = world.start_unapplied().await;
@@ -67,7 +69,9 @@ async fn check_convergence(entries: Vec<Vec<(u64, u64, u32)>>, steps: Vec<Step>)
                 other.log.copy(&reference_world.log);
                 let joined = other.start_unapplied().await;
                 let durable_index = process.partition.durable_index();
-                let upto = durable_index.map_or(0, |durable_index| durable_index.position.index.0).min(lag);
+                let upto = durable_index
+                    .map_or(0, |durable_index| durable_index.position.index.0)
+                    .min(lag);
                 for entry in other.log.after(0).into_iter().take(upto as usize) {
                     if entry.position.index.0 == upto.div_ceil(2) {
                         other.advance_clock(20);
@@ -77,7 +81,10 @@ async fn check_convergence(entries: Vec<Vec<(u64, u64, u32)>>, steps: Vec<Step>)
                 }
                 let durable_index = transfer(&process, &joined).await;
                 other.log.copy(&world.log);
-                other.log.durable_index.store(durable_index, Ordering::Relaxed);
+                other
+                    .log
+                    .durable_index
+                    .store(durable_index, Ordering::Relaxed);
                 (world, process) = (other, joined);
             }
             Step::Snapshot(_) => {}

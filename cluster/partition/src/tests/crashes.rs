@@ -138,7 +138,10 @@ async fn check_history(steps: Vec<Step>) {
         let poisoned = model.poisoned.get(&site).copied().unwrap_or_default();
         assert_eq!(view.view.poisoned, poisoned);
         let mut ids = stored_ids(&view.reader).unwrap();
-        assert!(ids.is_disjoint(&view.view.new_ids), "an id is both in memory and in rows");
+        assert!(
+            ids.is_disjoint(&view.view.new_ids),
+            "an id is both in memory and in rows"
+        );
         ids.extend(&view.view.new_ids);
         assert!(ids.iter().eq(expected.keys()));
         let hashes = (process.hash(site).await, reference.hash(site).await);
@@ -180,7 +183,10 @@ fn embedded_store_preserves_a_site_across_kills_and_checkpoints() {
                 if entry == 5 && round % 2 == 0 {
                     world.advance_clock(20);
                     let report = process.run_maintenance().await;
-                    assert_eq!((report.checkpoints, report.has_advanced_durable_index), (2, true));
+                    assert_eq!(
+                        (report.checkpoints, report.has_advanced_durable_index),
+                        (2, true)
+                    );
                 }
             }
             assert_eq!(process.sum(1).await.sum, expected);

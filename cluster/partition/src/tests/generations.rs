@@ -152,7 +152,11 @@ fn ended_generation_is_removed_and_its_number_is_not_reused() {
         let verdicts = process
             .apply(world.log.append_events(&[add(SITE, 1), add(SITE, 2)]))
             .await;
-        assert_eq!(verdicts, [Duplicate, Accepted], "the new generation is now the primary");
+        assert_eq!(
+            verdicts,
+            [Duplicate, Accepted],
+            "the new generation is now the primary"
+        );
         world.advance_clock(10);
         let report = process.run_maintenance().await;
         assert!(report.removed_rows > 0);
@@ -183,7 +187,10 @@ fn build_resumes_at_the_start_of_the_log_and_skips_a_poisoned_entry_there() {
             .apply(world.log.append_generation(SITE, begin(1)))
             .await;
         let mut build = begin_build(&process).await.unwrap();
-        build.replay_and_checkpoint(LogIndex(1), LogIndex(1)).await.unwrap();
+        build
+            .replay_and_checkpoint(LogIndex(1), LogIndex(1))
+            .await
+            .unwrap();
         world.advance_clock(10);
         process.run_maintenance().await;
         let poisoned = [TestEvent(SITE, 2, 2, PANIC)];
@@ -210,7 +217,10 @@ fn build_finishes_if_only_entries_without_site_data_were_purged() {
             .apply(world.log.append_generation(SITE, begin(1)))
             .await;
         let mut build = begin_build(&process).await.unwrap();
-        build.replay_and_checkpoint(LogIndex(1), LogIndex(3)).await.unwrap();
+        build
+            .replay_and_checkpoint(LogIndex(1), LogIndex(3))
+            .await
+            .unwrap();
         for _ in 0..3 {
             process.apply(world.log.append(EntryBody::Blank)).await;
         }
@@ -255,7 +265,10 @@ fn build_of_an_ended_generation_leaves_no_rows() {
             .apply(world.log.append_generation(SITE, begin(1)))
             .await;
         let mut build = begin_build(&process).await.unwrap();
-        build.replay_and_checkpoint(LogIndex(1), LogIndex(1)).await.unwrap();
+        build
+            .replay_and_checkpoint(LogIndex(1), LogIndex(1))
+            .await
+            .unwrap();
         process
             .apply(world.log.append_generation(SITE, Change::End(1)))
             .await;

@@ -95,12 +95,20 @@ fn log_and_archive_report_the_same_verdicts() {
                 let index = entry.position.index.0;
                 expected.extend(codes.into_iter().map(|codes| (index, codes)));
                 process.apply(entry).await;
-                assert_eq!(codes_from_log(&process).await, expected, "verdicts from memory");
+                assert_eq!(
+                    codes_from_log(&process).await,
+                    expected,
+                    "verdicts from memory"
+                );
             }
             // The next process finds some of these verdicts in change records and has to recompute the others.
             if round % 2 == 0 {
                 run_checkpoint(&world, &process).await;
-                assert_eq!(codes_from_log(&process).await, expected, "verdicts from change records");
+                assert_eq!(
+                    codes_from_log(&process).await,
+                    expected,
+                    "verdicts from change records"
+                );
                 assert_eq!(codes_for_archive(&process).await, expected);
             }
             let more = world.log.append_events(&[add(1, 1), add(3, 7 + round)]);
@@ -109,7 +117,11 @@ fn log_and_archive_report_the_same_verdicts() {
             process.apply(more).await;
             process.kill().await;
             process = world.start().await;
-            assert_eq!(codes_from_log(&process).await, expected, "verdicts after a restart");
+            assert_eq!(
+                codes_from_log(&process).await,
+                expected,
+                "verdicts after a restart"
+            );
         }
         run_checkpoint(&world, &process).await;
         assert_eq!(codes_for_archive(&process).await, expected);

@@ -26,7 +26,10 @@ fn durable_index_stays_below_the_first_uncheckpointed_entry() {
         process.apply(world.log.append_events(&[add(1, 3)])).await;
         world.advance_clock(5);
         let report = process.run_maintenance().await;
-        assert_eq!((report.checkpoints, report.has_advanced_durable_index), (1, true));
+        assert_eq!(
+            (report.checkpoints, report.has_advanced_durable_index),
+            (1, true)
+        );
         assert_eq!(
             world.log.durable_index.load(Ordering::Relaxed),
             1,
@@ -36,7 +39,10 @@ fn durable_index_stays_below_the_first_uncheckpointed_entry() {
         process.run_maintenance().await;
         assert_eq!(world.log.durable_index.load(Ordering::Relaxed), 3);
         let report = process.run_maintenance().await;
-        assert!(!report.has_advanced_durable_index, "no new entries were applied");
+        assert!(
+            !report.has_advanced_durable_index,
+            "no new entries were applied"
+        );
     });
 }
 
@@ -156,7 +162,10 @@ fn explicit_checkpoint_merges_late_events_before_returning() {
             .unwrap();
         assert_eq!(again.rows, 0);
         let value_bytes = &process.partition.counters.value_bytes;
-        assert_eq!(value_bytes.load(Ordering::Relaxed), 52 + change_record_bytes);
+        assert_eq!(
+            value_bytes.load(Ordering::Relaxed),
+            52 + change_record_bytes
+        );
     });
 }
 
@@ -194,7 +203,10 @@ fn rollup_from_a_replaced_actor_is_discarded() {
             .request(SiteGeneration::first(SiteId(1)), finish)
             .await
             .unwrap();
-        assert!(!finished.unwrap(), "the day rollup would lack the newest hourly rollup");
+        assert!(
+            !finished.unwrap(),
+            "the day rollup would lack the newest hourly rollup"
+        );
     });
 }
 
@@ -208,7 +220,10 @@ fn durable_index_advances_after_the_node_wide_log_byte_limit() {
         process.apply(world.log.append_events(&[add(1, 1)])).await;
         world.advance_clock(20);
         let report = process.run_maintenance().await;
-        assert_eq!((report.checkpoints, report.has_advanced_durable_index), (1, false));
+        assert_eq!(
+            (report.checkpoints, report.has_advanced_durable_index),
+            (1, false)
+        );
         // Simulate log written by the node's other groups.
         let node_log_bytes = &process.partition.deps.node_log_bytes;
         node_log_bytes.fetch_add(1 << 20, Ordering::Relaxed);
@@ -216,7 +231,10 @@ fn durable_index_advances_after_the_node_wide_log_byte_limit() {
         process.apply(world.log.append_events(&[add(1, 2)])).await;
         world.advance_clock(20);
         let report = process.run_maintenance().await;
-        assert_eq!((report.checkpoints, report.has_advanced_durable_index), (1, false));
+        assert_eq!(
+            (report.checkpoints, report.has_advanced_durable_index),
+            (1, false)
+        );
     });
 }
 
@@ -234,7 +252,11 @@ fn remaining_rollups_run_in_later_rounds_and_an_idle_node_does_no_work() {
             reports.push(process.run_maintenance().await);
         }
         let roll_ups: Vec<_> = reports.iter().map(|report| report.roll_ups).collect();
-        assert_eq!(roll_ups, [1, 1, 1, 0, 0, 0], "each site is then checked once more");
+        assert_eq!(
+            roll_ups,
+            [1, 1, 1, 0, 0, 0],
+            "each site is then checked once more"
+        );
         for site in 1..=3 {
             let reader = process.view(site).await.reader;
             assert_eq!(rolled_up_pages(&reader), Some("1".to_owned()));
@@ -243,7 +265,10 @@ fn remaining_rollups_run_in_later_rounds_and_an_idle_node_does_no_work() {
         assert_eq!(process.run_maintenance().await.passivations, 3);
         let loads = process.machine.loads.load(Ordering::Relaxed);
         let unpersisted = world.memory.unpersisted();
-        assert_eq!(process.run_maintenance().await, crate::MaintenanceReport::default());
+        assert_eq!(
+            process.run_maintenance().await,
+            crate::MaintenanceReport::default()
+        );
         assert_eq!(process.partition.sites.len(), 0, "no actor was started");
         assert_eq!(process.machine.loads.load(Ordering::Relaxed), loads);
         assert_eq!(world.memory.unpersisted(), unpersisted);

@@ -9,9 +9,9 @@ use super::world::{Process, World, add, run};
 use crate::{
     options::PartitionOptions,
     rows::{
+        change_record::ChangeRecord,
         codec::index_row,
         recorded_since::{RECORDED_SINCE_KEY, recorded_since},
-        change_record::ChangeRecord,
     },
 };
 
@@ -111,7 +111,8 @@ fn disabling_the_mirror_clears_the_recorded_since_marker() {
         batch.put(&RECORDED_SINCE_KEY, index_row(LogIndex(1)));
         process.partition.rows().commit(batch).unwrap();
         process.kill().await;
-        let since = |process: &Process| recorded_since(&*process.partition.rows().snapshot()).unwrap();
+        let since =
+            |process: &Process| recorded_since(&*process.partition.rows().snapshot()).unwrap();
         let process = mirroring.start().await;
         assert_eq!(since(&process), Some(LogIndex(1)));
         process.kill().await;

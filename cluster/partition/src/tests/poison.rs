@@ -137,7 +137,10 @@ fn a_checkpoint_that_fails_half_way_loses_nothing() {
         assert_eq!(process.run_maintenance().await.checkpoints, 0, "too early");
         world.advance_clock(2_000);
         let report = process.run_maintenance().await;
-        assert_eq!((report.checkpoints, report.has_advanced_durable_index), (1, true));
+        assert_eq!(
+            (report.checkpoints, report.has_advanced_durable_index),
+            (1, true)
+        );
         assert_eq!(process.sum(1).await.sum, 3);
     });
 }
@@ -155,14 +158,20 @@ fn full_disk_keeps_states_in_memory_until_space_is_free() {
         world.advance_clock(20);
         let report = process.run_maintenance().await;
         assert_eq!(
-            (report.checkpoint_failures, report.has_advanced_durable_index),
+            (
+                report.checkpoint_failures,
+                report.has_advanced_durable_index
+            ),
             (1, false)
         );
         process.apply(world.log.append_events(&[add(1, 2)])).await;
         assert_eq!(process.sum(1).await.sum, 3);
         world.memory.fail_with(None);
         let report = process.run_maintenance().await;
-        assert_eq!((report.checkpoints, report.has_advanced_durable_index), (1, true));
+        assert_eq!(
+            (report.checkpoints, report.has_advanced_durable_index),
+            (1, true)
+        );
         assert_eq!(
             process.machine.loads.load(Ordering::Relaxed),
             1,
@@ -208,12 +217,16 @@ fn broken_entries_are_skipped_and_newer_ones_stop_the_partition() {
         let world = World::new();
         let process = world.start().await;
         for bytes in [&b""[..], b"\x01\xff\xff\xff", b"\x01"] {
-            let entry = world.log.append(EntryBody::Command(Bytes::from_static(bytes)));
+            let entry = world
+                .log
+                .append(EntryBody::Command(Bytes::from_static(bytes)));
             assert_eq!(process.apply(entry).await, []);
         }
         process.apply(world.log.append_events(&[add(1, 1)])).await;
         assert_eq!(process.sum(1).await.sum, 1);
-        let newer = world.log.append(EntryBody::Command(Bytes::from_static(b"\x63")));
+        let newer = world
+            .log
+            .append(EntryBody::Command(Bytes::from_static(b"\x63")));
         let error = process.raft.apply(vec![newer]).await.unwrap_err();
         assert!(error.to_string().contains("version 99"), "{error}");
         let failure = process.node.failure.wait().await;

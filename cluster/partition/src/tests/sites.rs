@@ -17,7 +17,11 @@ fn idle_clean_site_is_passivated_and_reloaded() {
             .apply(world.log.append_events(&[add(1, 1), add(2, 1)]))
             .await;
         world.advance_clock(20);
-        assert_eq!(process.run_maintenance().await.passivations, 0, "written, but not idle yet");
+        assert_eq!(
+            process.run_maintenance().await.passivations,
+            0,
+            "written, but not idle yet"
+        );
         world.advance_clock(60);
         process.apply(world.log.append_events(&[add(2, 2)])).await;
         world.advance_clock(60);
@@ -52,7 +56,10 @@ fn active_site_limit_is_enforced_without_data_loss() {
             assert_eq!((sum.sum, sum.count), (300 + 3 * site, 3));
         }
         process.run_maintenance().await;
-        assert!(process.partition.sites.len() <= 8, "sites activated by queries also count");
+        assert!(
+            process.partition.sites.len() <= 8,
+            "sites activated by queries also count"
+        );
     });
 }
 
@@ -90,7 +97,10 @@ fn view_is_immutable_and_reports_its_index() {
         process.apply(world.log.append_events(&[add(1, 1)])).await;
         process.apply(world.log.append_events(&[add(2, 1)])).await;
         let old = process.view(1).await;
-        assert_eq!((old.index, old.leader_time), (LogIndex(2), UnixMillis(1_001)));
+        assert_eq!(
+            (old.index, old.leader_time),
+            (LogIndex(2), UnixMillis(1_001))
+        );
         process.apply(world.log.append_events(&[add(1, 2)])).await;
         world.advance_clock(20);
         process.run_maintenance().await;

@@ -15,7 +15,9 @@ async fn entries(view: &GroupSnapshotView) -> Vec<ringtail_raft::CommittedEntry>
     let mut entries: Vec<ringtail_raft::CommittedEntry> = Vec::new();
     loop {
         let last = entries.last().map(|entry| entry.position.index);
-        let read = view.entries_after(last.unwrap_or(view.durable_index.index), 1).await;
+        let read = view
+            .entries_after(last.unwrap_or(view.durable_index.index), 1)
+            .await;
         let read = read.unwrap();
         if read.is_empty() {
             return entries;
@@ -66,7 +68,11 @@ fn rows_and_log_of_a_snapshot_reproduce_the_group_at_its_entry() {
             process.apply(world.log.append_events(&[add(1, id)])).await;
         }
         world.advance_clock(20);
-        assert_eq!(process.run_maintenance().await.checkpoints, 1, "the site is ahead of the durable index");
+        assert_eq!(
+            process.run_maintenance().await.checkpoints,
+            1,
+            "the site is ahead of the durable index"
+        );
         process
             .apply(world.log.append_events(&[add(2, 10), add(3, 1)]))
             .await;

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use futures::{FutureExt as _, future::join3};
 use ringtail_checkpoint::{GroupBatch, GroupKey, GroupStore, StoreError};
 use ringtail_proto::{GroupId, HourStart, LogIndex, SiteGeneration, SiteId, SiteRow};
-use ringtail_raft::{EntryBody, DurableIndex, Machine as _, SNAPSHOT_PART_BYTES_MAX, SnapshotPart};
+use ringtail_raft::{DurableIndex, EntryBody, Machine as _, SNAPSHOT_PART_BYTES_MAX, SnapshotPart};
 
 use super::{
     adding_machine::{PANIC, REJECT, stored_ids},
@@ -27,7 +27,10 @@ pub(super) async fn snapshot_parts(from: &Process) -> (DurableIndex, Vec<Snapsho
     (durable_index, parts)
 }
 
-pub(super) async fn receive(to: &Process, parts: Vec<SnapshotPart>) -> Result<DurableIndex, String> {
+pub(super) async fn receive(
+    to: &Process,
+    parts: Vec<SnapshotPart>,
+) -> Result<DurableIndex, String> {
     let sink = to.raft.receive_snapshot().await;
     let mut sink = sink.map_err(|error| error.to_string())?;
     for part in parts {
@@ -89,7 +92,10 @@ fn sites_ahead_of_the_durable_index_skip_entries_they_include() {
         process.apply(world.log.append_command(3)).await;
         world.advance_clock(20);
         let report = process.run_maintenance().await;
-        assert_eq!((report.checkpoints, report.has_advanced_durable_index), (3, false));
+        assert_eq!(
+            (report.checkpoints, report.has_advanced_durable_index),
+            (3, false)
+        );
         process
             .apply(world.log.append_events(&[add(1, 20), add(4, 1)]))
             .await;
@@ -140,7 +146,10 @@ fn a_received_snapshot_survives_a_crash_and_an_unfinished_one_leaves_nothing() {
         joined.kill().await;
         other.memory.crash(0);
         let joined = other.start().await;
-        assert_eq!(joined.raft.durable_index().await.unwrap(), DurableIndex::default());
+        assert_eq!(
+            joined.raft.durable_index().await.unwrap(),
+            DurableIndex::default()
+        );
         assert_eq!(rows_of(&*joined.partition.rows()), []);
         assert_eq!(joined.partition.received_bytes(), None);
 
@@ -279,7 +288,10 @@ fn snapshot_is_installed_during_maintenance_and_queries() {
             for _ in 0..50 {
                 let _access = joined.partition.acquire_shared().await.unwrap();
                 let sum = joined.sum(3).await.sum;
-                assert!(sum == 15 || sum == 210, "sum {sum} comes from a partially installed snapshot");
+                assert!(
+                    sum == 15 || sum == 210,
+                    "sum {sum} comes from a partially installed snapshot"
+                );
             }
         };
         let installed = receive(&joined, parts);
@@ -297,7 +309,8 @@ fn durable_index_never_has_the_membership_of_a_later_entry() {
     run(async {
         let world = World::new();
         let process = world.start().await;
-        let membership = |name: &'static str| EntryBody::Membership(Bytes::from_static(name.as_bytes()));
+        let membership =
+            |name: &'static str| EntryBody::Membership(Bytes::from_static(name.as_bytes()));
         let entries = vec![
             world.log.append(membership("first")),
             world.log.append_events(&[add(1, 1)]),

@@ -23,7 +23,7 @@ use ringtail_proto::{
         partition_entry::Body as EntryBody,
     },
 };
-use ringtail_raft::{EntryBody, CommittedEntry, LogPosition, Machine as _, MachineError};
+use ringtail_raft::{CommittedEntry, EntryBody, LogPosition, Machine as _, MachineError};
 use ringtail_ring::SlotTable;
 use ringtail_runtime::Clock;
 
@@ -94,7 +94,8 @@ impl LogSource for TestLog {
         let (mut read, mut bytes) = (Vec::new(), 0);
         for index in from.0..=to.0 {
             let entry = entries.get(&index).cloned();
-            let entry = entry.ok_or_else(|| MachineError::new(format!("entry {index} has been purged")))?;
+            let entry =
+                entry.ok_or_else(|| MachineError::new(format!("entry {index} has been purged")))?;
             if let EntryBody::Command(command) = &entry.body {
                 bytes += command.len() as u64;
             }

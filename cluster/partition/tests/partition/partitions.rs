@@ -33,7 +33,8 @@ async fn node_keeps_counting_after_a_restart() {
         assert_eq!(events, 2 * SITES + 2);
         let poisoned: u64 = status.iter().map(|group| group.poisoned_entries).sum();
         assert_eq!(poisoned, 1);
-        let leader_times = (1..=4).map(|group| node.partitions.leader_time(GroupId(group)).unwrap().0);
+        let leader_times =
+            (1..=4).map(|group| node.partitions.leader_time(GroupId(group)).unwrap().0);
         assert!(leader_times.min().unwrap() >= 1_000 + round as i64);
         node.stop().await;
     }

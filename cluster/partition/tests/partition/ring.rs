@@ -52,9 +52,7 @@ async fn bootstrap_node(nodes: &NodeChannels, path: &Path) -> PartitionNode {
                 tokio::task::yield_now().await;
             }
         };
-        timeout(TIMEOUT, purged)
-            .await
-            .expect("the log is purged");
+        timeout(TIMEOUT, purged).await.expect("the log is purged");
     }
     node
 }
@@ -105,7 +103,10 @@ async fn joining_replica_receives_rows_and_log_and_converges() {
             .await
             .err()
             .unwrap();
-        assert!(matches!(error, PartitionError::NotInitialized(_)), "{error}");
+        assert!(
+            matches!(error, PartitionError::NotInitialized(_)),
+            "{error}"
+        );
         let leader = first.partitions.group(group).unwrap();
         timeout(TIMEOUT, leader.add_learner(NodeId(2)))
             .await
@@ -132,7 +133,10 @@ async fn joining_replica_receives_rows_and_log_and_converges() {
     for status in second.partitions.status() {
         assert!(status.is_initialized && !status.is_leader);
         assert_eq!(status.received_bytes, None);
-        assert!(status.events <= 8, "the state arrived as a snapshot: {status:?}");
+        assert!(
+            status.events <= 8,
+            "the state arrived as a snapshot: {status:?}"
+        );
     }
     // The second node keeps its data across a restart, and both nodes converge again.
     second.stop().await;
@@ -178,9 +182,7 @@ async fn replica_behind_the_purged_log_catches_up_from_a_snapshot() {
             tokio::task::yield_now().await;
         }
     };
-    timeout(TIMEOUT, purged)
-        .await
-        .expect("the log is purged");
+    timeout(TIMEOUT, purged).await.expect("the log is purged");
     let second = start(&nodes, 2, directory.path(), groups()).await;
     assert_equal(&[&first, &second], group).await;
     let status = second.partitions.status();

@@ -40,7 +40,10 @@ impl Machine for RecordingMachine {
         let mut rejections = self.2.lock();
         if *rejections > 0 {
             *rejections -= 1;
-            return Err(MachineError::with_kind(ErrorKind::StorageFull, "no free space"));
+            return Err(MachineError::with_kind(
+                ErrorKind::StorageFull,
+                "no free space",
+            ));
         }
         Ok(Box::new(DurableIndexSink(self.1.clone())))
     }

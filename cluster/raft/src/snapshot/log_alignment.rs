@@ -30,9 +30,13 @@ pub(crate) async fn align_log_with_snapshot(log: &GroupLog, last: LogId) -> Resu
 
 /// Aligns the log with the rows as if they were a snapshot. This is needed if the process exited after the rows reached
 /// the disk but before the log replaced its conflicting tail with their entries.
-pub(crate) async fn align_log_with_rows(log: &GroupLog, durable_index: LogId) -> Result<(), RaftError> {
+pub(crate) async fn align_log_with_rows(
+    log: &GroupLog,
+    durable_index: LogId,
+) -> Result<(), RaftError> {
     let last = log.last().map(convert::log_id);
-    let has_conflicting_tail = last.is_some_and(|last| last < durable_index && last.index >= durable_index.index);
+    let has_conflicting_tail =
+        last.is_some_and(|last| last < durable_index && last.index >= durable_index.index);
     // Committed entries are never replaced, so a conflict with them means that the log belongs to another node.
     let committed = log.committed();
     let is_uncommitted = committed.is_none_or(|committed| committed.index.0 < durable_index.index);

@@ -104,7 +104,9 @@ impl Prefetcher {
         };
         let prefetched = {
             let mut groups = self.groups.lock();
-            let existing = groups.get(&group).filter(|existing| !existing.has_finished_empty());
+            let existing = groups
+                .get(&group)
+                .filter(|existing| !existing.has_finished_empty());
             match existing {
                 Some(existing) => existing.prefetched.clone(),
                 None if self.is_cooling_down() => return Some(Arc::default()),
@@ -122,7 +124,9 @@ impl Prefetcher {
     /// Returns a group's rows if its prefetch has finished. Cancels a prefetch that is still running.
     pub(super) fn take(&self, group: GroupId) -> Arc<PrefetchedRows> {
         let mut groups = self.groups.lock();
-        let prefetched = groups.get(&group).and_then(|existing| existing.prefetched.peek());
+        let prefetched = groups
+            .get(&group)
+            .and_then(|existing| existing.prefetched.peek());
         let prefetched = prefetched.cloned();
         if prefetched.is_none() {
             groups.remove(&group);
@@ -238,7 +242,12 @@ async fn read_source(
         }
         let time_budget = Duration::from_secs(prefetched.bytes / BYTES_PER_SECOND_MIN);
         if started.elapsed() > STARTUP_TIMEOUT + time_budget {
-            return (prefetched, Err(MachineError::new("the prefetch source is slower than a peer")));
+            return (
+                prefetched,
+                Err(MachineError::new(
+                    "the prefetch source is slower than a peer",
+                )),
+            );
         }
     }
 }

@@ -13,7 +13,7 @@ use tonic::Status;
 use super::send::hash_rows;
 use super::staged_file::PartHash;
 use super::staging::IncomingSnapshot;
-use super::{SNAPSHOT_PART_BYTES_MAX, SnapshotPart, StagedFile, SnapshotStaging};
+use super::{SNAPSHOT_PART_BYTES_MAX, SnapshotPart, SnapshotStaging, StagedFile};
 
 /// The maximum wait for the next chunk. After that, the sender is gone or cannot read its rows. This is longer than any
 /// throttling pause.
@@ -32,13 +32,19 @@ pub(crate) async fn receive_snapshot(
     let mut last_key = None;
     loop {
         let message = timeout(CHUNK_WAIT_MAX, chunks.try_next()).await;
-        let chunk = message.map_err(|_| Status::deadline_exceeded("timed out waiting for snapshot rows"))??;
+        let chunk = message
+            .map_err(|_| Status::deadline_exceeded("timed out waiting for snapshot rows"))??;
         let part = match chunk.and_then(|chunk| chunk.part) {
             Some(Part::Rows(part)) => pair_rows(part)?,
             Some(Part::Held(hashes)) => {
-                let (returned, part) = incoming.load_held_parts(parse_hashes(&hashes)?).await.map_err(io_error_status)?;
+                let (returned, part) = incoming
+                    .load_held_parts(parse_hashes(&hashes)?)
+                    .await
+                    .map_err(io_error_status)?;
                 incoming = returned;
-                part.ok_or_else(|| Status::failed_precondition("the referenced part is not held by this node"))?
+                part.ok_or_else(|| {
+                    Status::failed_precondition("the referenced part is not held by this node")
+                })?
             }
             Some(Part::End(end)) => {
                 if end.rows != rows || end.hash != hasher.finalize().as_bytes()[..] {
@@ -48,7 +54,9 @@ pub(crate) async fn receive_snapshot(
                 }
                 return incoming.finish().await.map_err(io_error_status);
             }
-            Some(Part::Head(_)) => return Err(Status::invalid_argument("the snapshot has a second header")),
+            Some(Part::Head(_)) => {
+                return Err(Status::invalid_argument("the snapshot has a second header"));
+            }
             None => return Err(Status::data_loss("the snapshot ended early")),
         };
         check_order(&part, &mut last_key)?;
@@ -61,14 +69,18 @@ pub(crate) async fn receive_snapshot(
 fn parse_hashes(bytes: &[u8]) -> Result<Vec<PartHash>, Status> {
     match bytes.as_chunks() {
         (hashes, []) if !hashes.is_empty() => Ok(hashes.to_vec()),
-        _ => Err(Status::invalid_argument("a part hash must be 16 bytes long")),
+        _ => Err(Status::invalid_argument(
+            "a part hash must be 16 bytes long",
+        )),
     }
 }
 
 /// Pairs keys with values. Fails if their counts differ or the part is too large.
 fn pair_rows(part: peer::SnapshotRows) -> Result<SnapshotPart, Status> {
     if part.keys.len() != part.values.len() {
-        return Err(Status::invalid_argument("the numbers of keys and values differ"));
+        return Err(Status::invalid_argument(
+            "the numbers of keys and values differ",
+        ));
     }
     let bytes = part.keys.iter().chain(&part.values).map(Bytes::len);
     if part.keys.len() > 1 && bytes.sum::<usize>() > 2 * SNAPSHOT_PART_BYTES_MAX {

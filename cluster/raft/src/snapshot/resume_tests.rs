@@ -17,7 +17,8 @@ use tonic::Status;
 use super::send::stream_rows;
 use super::staged_file::PartHash;
 use super::{
-    HeldParts, SnapshotPrefetch, SnapshotPart, SnapshotSource, StagedFile, SnapshotStaging, receive_snapshot,
+    HeldParts, SnapshotPart, SnapshotPrefetch, SnapshotSource, SnapshotStaging, StagedFile,
+    receive_snapshot,
 };
 use crate::machine::MachineError;
 use ringtail_runtime::block_inline_on_this_thread;
@@ -64,7 +65,10 @@ async fn held_parts(staging: &SnapshotStaging) -> HashSet<PartHash> {
 }
 
 /// Returns the chunks that a sender would send to this receiver, without the header, which the service reads.
-async fn chunks_to_send(staging: &SnapshotStaging, rows: VecDeque<(Bytes, Bytes)>) -> Vec<peer::SnapshotChunk> {
+async fn chunks_to_send(
+    staging: &SnapshotStaging,
+    rows: VecDeque<(Bytes, Bytes)>,
+) -> Vec<peer::SnapshotChunk> {
     let held = held_parts(staging).await;
     let (chunks, mut outgoing) = mpsc::channel(100_000);
     stream_rows(head(), Box::new(TestSource(rows)), held, chunks)
@@ -238,7 +242,10 @@ async fn prefetched_rows_are_not_sent_and_wrong_rows_are_harmless() {
     let mut batches: Vec<Vec<_>> = old.chunks(100).map(<[_]>::to_vec).collect();
     batches.push(unrelated.collect());
     let is_stalled = false;
-    receiver.set_prefetch_source(Arc::new(TestPrefetch { batches, is_stalled }));
+    receiver.set_prefetch_source(Arc::new(TestPrefetch {
+        batches,
+        is_stalled,
+    }));
     let chunks = chunks_to_send(&receiver, large_rows(2_700)).await;
     let sent_bytes = bytes_sent(&chunks);
     assert!(
@@ -264,7 +271,10 @@ async fn stalled_prefetch_source_delays_only_the_first_transfer_briefly() {
     let receiver = staging(&FaultDisk::new());
     let batches = vec![large_rows(u32::MAX).into_iter().take(100).collect()];
     let is_stalled = true;
-    receiver.set_prefetch_source(Arc::new(TestPrefetch { batches, is_stalled }));
+    receiver.set_prefetch_source(Arc::new(TestPrefetch {
+        batches,
+        is_stalled,
+    }));
     let begin = tokio::time::Instant::now();
     let chunks = chunks_to_send(&receiver, large_rows(u32::MAX)).await;
     let waited = begin.elapsed().as_secs();
@@ -274,5 +284,8 @@ async fn stalled_prefetch_source_delays_only_the_first_transfer_briefly() {
     receive(&receiver, &chunks).await.unwrap();
     let begin = tokio::time::Instant::now();
     let chunks = chunks_to_send(&receiver, large_rows(u32::MAX)).await;
-    assert_eq!((begin.elapsed().as_secs(), count_sent_and_held(&chunks).1), (0, 0));
+    assert_eq!(
+        (begin.elapsed().as_secs(), count_sent_and_held(&chunks).1),
+        (0, 0)
+    );
 }

@@ -12,8 +12,8 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 use tonic::transport::Channel;
 
-use super::splitter::PartSplitter;
 use super::prefetch::row_hash;
+use super::splitter::PartSplitter;
 use super::staged_file::{PartHash, part_bytes, part_hash};
 use super::{SnapshotData, SnapshotPart, SnapshotSource};
 use crate::convert;

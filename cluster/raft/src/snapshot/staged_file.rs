@@ -47,7 +47,9 @@ impl StagedFile {
     pub(crate) fn open(disk: &dyn Disk, path: PathBuf) -> io::Result<Self> {
         let file = disk.open(&path)?;
         let mut reader = FrameReader::new(&*file)?;
-        let meta = reader.frame()?.ok_or_else(|| damaged("the file is empty"))?;
+        let meta = reader
+            .frame()?
+            .ok_or_else(|| damaged("the file is empty"))?;
         let parts_offset = reader.offset;
         while let Some(frame) = reader.frame()? {
             parse_part(frame)?;
@@ -373,7 +375,12 @@ mod tests {
         assert_eq!(held, [hash_of(first)]);
         let part = partial.part(&hash_of(first)).expect("a healthy disk");
         assert_eq!(part.as_ref(), Some(first));
-        assert_eq!(partial.part(&hash_of(second)).expect("an unknown hash is not an error"), None);
+        assert_eq!(
+            partial
+                .part(&hash_of(second))
+                .expect("an unknown hash is not an error"),
+            None
+        );
     }
 
     #[test]

@@ -12,8 +12,8 @@ use ringtail_runtime::spawn_blocking;
 use parking_lot::Mutex;
 
 use super::prefetch::{PrefetchedRows, Prefetcher};
-use super::staged_file::{PartialFile, PartHash, StagedWriter};
-use super::{SnapshotPrefetch, SNAPSHOT_PART_BYTES_MAX, SnapshotPart, StagedFile};
+use super::staged_file::{PartHash, PartialFile, StagedWriter};
+use super::{SNAPSHOT_PART_BYTES_MAX, SnapshotPart, SnapshotPrefetch, StagedFile};
 
 /// A directory for incoming snapshots.
 #[derive(Clone)]
@@ -135,7 +135,11 @@ impl SnapshotStaging {
     }
 
     /// Starts receiving a group's snapshot. Parts of an interrupted transfer can be reused.
-    pub(crate) async fn begin(&self, group: GroupId, meta: Vec<u8>) -> io::Result<IncomingSnapshot> {
+    pub(crate) async fn begin(
+        &self,
+        group: GroupId,
+        meta: Vec<u8>,
+    ) -> io::Result<IncomingSnapshot> {
         let permit = ReceivePermit::acquire(self.clone(), group)?;
         let prefetched = self.prefetcher.take(group);
         spawn_blocking(move || {

@@ -24,9 +24,9 @@ use ringtail_proto::{GroupId, NodeId};
 use tonic::transport::Channel;
 
 use super::links::Links;
-use super::pipe::{ResponseReceiver, Pipe, AppendSession};
+use super::pipe::{AppendSession, Pipe, ResponseReceiver};
 use super::wire::{
-    SessionResponse, MESSAGE_BYTES_MAX, from_append, from_log_id, from_vote, to_log_id, to_vote,
+    MESSAGE_BYTES_MAX, SessionResponse, from_append, from_log_id, from_vote, to_log_id, to_vote,
 };
 use crate::snapshot::{SnapshotData, send_snapshot};
 use crate::types::{Snapshot, TypeConfig, Vote};
@@ -195,7 +195,8 @@ impl Connection {
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
         let opened = pipe.open(self.group.0);
-        let (session, mut responses) = opened.ok_or_else(|| self.unreachable("the stream is not connected"))?;
+        let (session, mut responses) =
+            opened.ok_or_else(|| self.unreachable("the stream is not connected"))?;
         let Some(request) = input.next().await else {
             return Ok(Box::pin(stream::empty()));
         };
@@ -218,7 +219,8 @@ impl Connection {
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
         let opened = pipe.open(self.group.0);
-        let (session, responses) = opened.ok_or_else(|| self.unreachable("the stream is not connected"))?;
+        let (session, responses) =
+            opened.ok_or_else(|| self.unreachable("the stream is not connected"))?;
         let run = AppendRun {
             session,
             responses,
@@ -282,7 +284,9 @@ where
 }
 
 /// Converts a response into openraft's result. Returns `None` when the run ends normally.
-fn append_result(response: Option<SessionResponse>) -> Option<Result<StreamAppendResult<TypeConfig>, RpcError>> {
+fn append_result(
+    response: Option<SessionResponse>,
+) -> Option<Result<StreamAppendResult<TypeConfig>, RpcError>> {
     match response {
         Some(SessionResponse::Append(result)) => Some(Ok(result)),
         Some(SessionResponse::Ended) => None,

@@ -34,7 +34,13 @@ pub(crate) async fn run(
     let mut watchers = tokio::task::JoinSet::new();
     while let Some((peer, is_up)) = opened.recv().await {
         while watchers.try_join_next().is_some() {}
-        watchers.spawn(watch_peer(node, peer, groups.clone(), is_up, failover_timeout));
+        watchers.spawn(watch_peer(
+            node,
+            peer,
+            groups.clone(),
+            is_up,
+            failover_timeout,
+        ));
     }
 }
 
@@ -80,8 +86,14 @@ impl OrphanedGroup {
     /// restarted node is no longer the leader.
     fn needs_leader(&self, peer: NodeId, lost_at: Instant, failover_timeout: Duration) -> bool {
         let leader = self.group.leader();
-        let since = lost_at.elapsed().saturating_sub(failover_timeout / LATE_MESSAGE_DIVISOR);
-        let has_new_heartbeat = || self.group.leader_contact_age().is_some_and(|age| age < since);
+        let since = lost_at
+            .elapsed()
+            .saturating_sub(failover_timeout / LATE_MESSAGE_DIVISOR);
+        let has_new_heartbeat = || {
+            self.group
+                .leader_contact_age()
+                .is_some_and(|age| age < since)
+        };
         leader.is_none_or(|leader| leader == peer && !has_new_heartbeat()) && self.group.is_voter()
     }
 

@@ -123,8 +123,11 @@ impl Inbound {
             Some(run) if run.session == session => run,
             // Close the outdated session so that its sender starts a new one instead of waiting for replies forever.
             Some(run) if run.session > session => {
-                self.close(session, "the session was replaced by a newer one".to_owned())
-                    .await;
+                self.close(
+                    session,
+                    "the session was replaced by a newer one".to_owned(),
+                )
+                .await;
                 return;
             }
             _ => {

@@ -15,7 +15,9 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::Streaming;
 
 use super::Channels;
-use super::wire::{SessionResponse, FRAMES_BYTES_MAX, MESSAGE_BYTES_MAX, append_bytes, to_response};
+use super::wire::{
+    FRAMES_BYTES_MAX, MESSAGE_BYTES_MAX, SessionResponse, append_bytes, to_response,
+};
 
 /// The maximum number of queued frames. Beyond that, the sending groups wait.
 const FRAMES_MAX: usize = 4096;
@@ -173,7 +175,13 @@ impl AppendSession {
     async fn send_frame(&self, frame: peer::AppendFrame) -> bool {
         let bytes = frame.append.as_ref().map_or(1, append_bytes);
         let permits = u32::try_from(bytes.min(WAITING_BYTES_MAX)).unwrap_or(u32::MAX);
-        let Ok(permit) = self.shared.byte_permits.clone().acquire_many_owned(permits).await else {
+        let Ok(permit) = self
+            .shared
+            .byte_permits
+            .clone()
+            .acquire_many_owned(permits)
+            .await
+        else {
             return false;
         };
         if !self.shared.sessions.lock().contains_key(&self.id) {

@@ -152,7 +152,9 @@ impl RaftRpc for RaftService {
         let mut chunks = request.into_inner();
         let first = chunks.message().await?.and_then(|chunk| chunk.part);
         let Some(Part::Head(head)) = first else {
-            return Err(Status::invalid_argument("a snapshot must start with a header"));
+            return Err(Status::invalid_argument(
+                "a snapshot must start with a header",
+            ));
         };
         let group = self.group(head.group)?;
         let vote = to_vote(head.vote).map_err(malformed)?;
@@ -160,10 +162,13 @@ impl RaftRpc for RaftService {
         // openraft assumes without checking that a snapshot and its vote are valid for a leader.
         let leader = meta.last_log_id.map(|id| id.leader_id);
         if leader.is_none_or(|leader| leader.term > vote.leader_id.term) || !vote.committed {
-            return Err(Status::invalid_argument("the snapshot is inconsistent with the sender's vote"));
+            return Err(Status::invalid_argument(
+                "the snapshot is inconsistent with the sender's vote",
+            ));
         }
         let staging = self.staging.as_ref();
-        let staging = staging.ok_or_else(|| Status::unimplemented("this node has no snapshot staging directory"))?;
+        let staging = staging
+            .ok_or_else(|| Status::unimplemented("this node has no snapshot staging directory"))?;
         let _permit = self.snapshots.acquire().await.map_err(stopped)?;
         tracing::info!(group = head.group, %meta, "receiving a snapshot");
         let file = receive_snapshot(staging, &head, chunks).await?;
@@ -184,7 +189,8 @@ impl RaftRpc for RaftService {
     ) -> Result<Response<peer::HeldPartsReply>, Status> {
         let group = self.group(request.into_inner().group)?;
         let staging = self.staging.as_ref();
-        let staging = staging.ok_or_else(|| Status::unimplemented("this node has no snapshot staging directory"))?;
+        let staging = staging
+            .ok_or_else(|| Status::unimplemented("this node has no snapshot staging directory"))?;
         let held = staging.held_parts(group.id()).await;
         let held = held.map_err(|error| Status::internal(error.to_string()))?;
         let (hashes, is_prefetching) = match held {

@@ -98,7 +98,8 @@ pub(super) fn to_append(
             )));
         }
         next = next.saturating_add(1);
-        let tag = u8::try_from(entry.kind).map_err(|_| malformed("an entry has an invalid kind"))?;
+        let tag =
+            u8::try_from(entry.kind).map_err(|_| malformed("an entry has an invalid kind"))?;
         entries.push(convert::entry(log::GroupLogEntry {
             position: stored_position(id),
             tag,
@@ -146,7 +147,9 @@ pub(super) enum SessionResponse {
 pub(super) fn to_response(outcome: Option<peer::append_reply::Outcome>) -> SessionResponse {
     use peer::append_reply::Outcome;
     match outcome {
-        Some(Outcome::Matched(matched)) => SessionResponse::Append(Ok(matched.up_to.map(to_log_id))),
+        Some(Outcome::Matched(matched)) => {
+            SessionResponse::Append(Ok(matched.up_to.map(to_log_id)))
+        }
         Some(Outcome::Conflict(id)) => {
             SessionResponse::Append(Err(StreamAppendError::Conflict(to_log_id(id))))
         }
@@ -220,7 +223,10 @@ mod tests {
             let error = to_append(sent).expect_err(expect).to_string();
             assert!(error.contains(expect), "{error}");
         };
-        check(append(Some(4), vec![entry(6, 1, b"")]), "entry 6 but expected 5");
+        check(
+            append(Some(4), vec![entry(6, 1, b"")]),
+            "entry 6 but expected 5",
+        );
         check(append(None, vec![entry(0, 7, b"")]), "unknown tag 7");
         check(append(None, vec![entry(0, 999, b"")]), "invalid kind");
         check(append(None, vec![entry(0, 2, b"junk")]), "membership");

@@ -76,7 +76,8 @@ async fn proposals_over_the_limit_wait_for_capacity() {
         group_proposals_max: 3,
         ..RaftOptions::new(NODE)
     };
-    let node = RaftNode::start(options, open_log(&FaultDisk::new()), PeerTransport::none()).unwrap();
+    let node =
+        RaftNode::start(options, open_log(&FaultDisk::new()), PeerTransport::none()).unwrap();
     let machine = TestMachine::open(&Store::default());
     let group = open_single(&node, &machine).await;
     machine.close_gate();
@@ -99,7 +100,8 @@ async fn bytes_over_the_limit_wait_for_capacity() {
         node_proposal_bytes_max: 150,
         ..RaftOptions::new(NODE)
     };
-    let node = RaftNode::start(options, open_log(&FaultDisk::new()), PeerTransport::none()).unwrap();
+    let node =
+        RaftNode::start(options, open_log(&FaultDisk::new()), PeerTransport::none()).unwrap();
     let machine = TestMachine::open(&Store::default());
     let group = open_single(&node, &machine).await;
     machine.close_gate();
@@ -120,7 +122,8 @@ async fn stalled_group_leaves_capacity_for_other_groups() {
         node_proposal_bytes_max: 400,
         ..RaftOptions::new(NODE)
     };
-    let node = RaftNode::start(options, open_log(&FaultDisk::new()), PeerTransport::none()).unwrap();
+    let node =
+        RaftNode::start(options, open_log(&FaultDisk::new()), PeerTransport::none()).unwrap();
     let mut slow = Vec::new();
     for id in 1..=4 {
         let machine = TestMachine::open(&Store::default());
@@ -285,7 +288,8 @@ async fn node_heartbeat_renews_the_lease_of_an_idle_leader() {
         election_timeout_max: Duration::from_millis(50),
         ..RaftOptions::new(NODE)
     };
-    let node = RaftNode::start(options, open_log(&FaultDisk::new()), PeerTransport::none()).unwrap();
+    let node =
+        RaftNode::start(options, open_log(&FaultDisk::new()), PeerTransport::none()).unwrap();
     let machine = TestMachine::open(&Store::default());
     let group = open_single(&node, &machine).await;
     let term = group.metrics().term;

@@ -106,7 +106,10 @@ async fn commands_lost_by_a_disk_that_ignores_syncs_are_detected() {
         let run = tokio::spawn(crash_repeatedly(seed, true));
         noticed += usize::from(!matches!(run.await, Ok(Ok(()))));
     }
-    assert!(noticed > 5, "only {noticed} of 10 disks that ignore syncs were detected");
+    assert!(
+        noticed > 5,
+        "only {noticed} of 10 disks that ignore syncs were detected"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -155,7 +158,10 @@ async fn advancing_the_durable_index_purges_the_log_and_a_restart_resumes_from_i
     assert_eq!(machine.commands().len() as u64, next);
     assert_eq!(group.metrics().voters, [NODE]);
     // Advance it again after the restart, when the group knows its membership only from the state machine.
-    group.advance_durable_index(machine.save().unwrap()).await.unwrap();
+    group
+        .advance_durable_index(machine.save().unwrap())
+        .await
+        .unwrap();
     assert_eq!(apply(&group, command(next)).await, next.to_string());
     node.shutdown().await.unwrap();
 }
@@ -282,7 +288,10 @@ async fn consecutive_durable_index_updates_all_take_effect() {
     let group = open_single(&node, &machine).await;
     for number in 0..50 {
         apply(&group, command(number)).await;
-        group.advance_durable_index(machine.save().unwrap()).await.unwrap();
+        group
+            .advance_durable_index(machine.save().unwrap())
+            .await
+            .unwrap();
     }
     assert_eq!(group.metrics().durable_index, group.applied());
     node.shutdown().await.unwrap();
@@ -306,7 +315,9 @@ async fn machine_that_lost_its_state_is_rejected() {
     let error = node.open_group(GROUP, empty).await.err().unwrap();
     assert_eq!(
         error.to_string(),
-        format!("state of group 1 is missing: log starts after {durable_index}, state ends at nothing")
+        format!(
+            "state of group 1 is missing: log starts after {durable_index}, state ends at nothing"
+        )
     );
     node.shutdown().await.unwrap();
 }

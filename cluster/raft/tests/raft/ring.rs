@@ -65,7 +65,8 @@ impl Ring {
     async fn start_on(&mut self, id: u64, disk: FaultDisk, store: Store) -> &Node {
         let channel_map = self.channels.clone();
         let channels: Channels = Arc::new(move |node| channel_map.lock().get(&node).cloned());
-        let staging = SnapshotStaging::open(Arc::new(disk.clone()), Path::new("/snapshots")).unwrap();
+        let staging =
+            SnapshotStaging::open(Arc::new(disk.clone()), Path::new("/snapshots")).unwrap();
         let peer_transport = PeerTransport {
             channels,
             staging: Some(staging),
@@ -204,7 +205,10 @@ impl Ring {
             let reached = applied.wait_for(|applied| *applied >= Some(position));
             match tokio::time::timeout(TIMEOUT, reached).await {
                 Ok(reached) => drop(reached.expect("the group runs")),
-                Err(_) => panic!("{position} was not applied in time: {:?}", node.group.metrics()),
+                Err(_) => panic!(
+                    "{position} was not applied in time: {:?}",
+                    node.group.metrics()
+                ),
             }
         }
     }
@@ -326,7 +330,10 @@ async fn rejoined_replica_leads_only_after_recovering_its_acknowledged_entries()
     apply_range(ring.group(1), 0..5).await;
     ring.wait_until_all_applied(1).await;
     let durable_index = ring.nodes[&3].machine.save().unwrap();
-    ring.group(3).advance_durable_index(durable_index).await.unwrap();
+    ring.group(3)
+        .advance_durable_index(durable_index)
+        .await
+        .unwrap();
     let (behind, behind_store) = ring.kill(2).await;
     apply_range(ring.group(1), 5..10).await;
     ring.wait_until_all_applied(1).await;
@@ -389,7 +396,10 @@ async fn replica_behind_the_log_receives_a_snapshot() {
     ring.group(1).ready().await.unwrap();
     apply_range(ring.group(1), 0..300).await;
     let durable_index = ring.nodes[&1].machine.save().unwrap();
-    ring.group(1).advance_durable_index(durable_index).await.unwrap();
+    ring.group(1)
+        .advance_durable_index(durable_index)
+        .await
+        .unwrap();
     apply_range(ring.group(1), 300..310).await;
     ring.start(2).await;
     ring.group(1).add_learner(NodeId(2)).await.unwrap();
@@ -558,7 +568,10 @@ async fn a_leader_without_a_majority_acknowledges_nothing() {
     let proposed = ring.group(1).propose(command(10)).await;
     if let Ok(mut proposal) = proposed {
         let committed = tokio::time::timeout(Duration::from_secs(3), proposal.committed()).await;
-        assert!(!matches!(committed, Ok(Ok(_))), "a command was acknowledged without a quorum");
+        assert!(
+            !matches!(committed, Ok(Ok(_))),
+            "a command was acknowledged without a quorum"
+        );
     }
     ring.stop().await;
 }

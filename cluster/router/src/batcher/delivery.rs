@@ -14,8 +14,8 @@ use tokio::time::{Instant, timeout, timeout_at};
 use super::Batcher;
 use crate::{
     Durability, Leader, Proposed, RouteError,
-    pending_batch::PendingBatch,
     entry::{EntryKind, InFlightEntry},
+    pending_batch::PendingBatch,
     retry::{self, RetryReason},
     spool::SpooledEntry,
 };
@@ -247,7 +247,12 @@ impl Batcher {
     }
 
     /// Spools or rejects an entry whose deadline has passed.
-    fn give_up(&mut self, in_flight: InFlightEntry, error: RouteError, context: &mut Context<Self>) {
+    fn give_up(
+        &mut self,
+        in_flight: InFlightEntry,
+        error: RouteError,
+        context: &mut Context<Self>,
+    ) {
         if in_flight.entry.kind != EntryKind::Live {
             self.reject(in_flight, error, context);
             return;

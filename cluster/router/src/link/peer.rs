@@ -24,7 +24,7 @@ use tokio::{
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::Channel;
 
-use super::forward_stream::{ResponseReceivers, ForwardStream};
+use super::forward_stream::{ForwardStream, ResponseReceivers};
 use crate::{Proposed, RouteError, RouterOptions};
 
 /// The size allowed for a reply in addition to its verdicts.
@@ -132,7 +132,8 @@ impl Peer {
     }
 
     pub(crate) fn record_success(&self) {
-        self.last_response_ms.store(self.now_ms(), Ordering::Relaxed);
+        self.last_response_ms
+            .store(self.now_ms(), Ordering::Relaxed);
         let mut breaker = self.breaker.lock();
         breaker.succeeded();
         self.breaker_gauge.set(breaker.gauge());

@@ -18,7 +18,9 @@ use tokio::{runtime::Handle, time::timeout};
 use tonic::{Status, transport::Channel};
 
 use super::peer::Peer;
-use crate::{SpoolFileStates, LeaderLink, LinkError, Proposed, RouteError, RouterOptions, SpoolLink};
+use crate::{
+    LeaderLink, LinkError, Proposed, RouteError, RouterOptions, SpoolFileStates, SpoolLink,
+};
 
 /// A function that returns the other nodes of the ring.
 pub type PeerNodes = Arc<dyn Fn() -> Vec<NodeId> + Send + Sync>;

@@ -8,7 +8,7 @@ use ringtail_proto::{
 };
 
 use super::*;
-use crate::{Submission, budget::Budget, admission::AdmissionLimit};
+use crate::{Submission, admission::AdmissionLimit, budget::Budget};
 
 const GROUP: GroupId = GroupId(3);
 
@@ -41,7 +41,8 @@ fn submit(queue: &mut SubmissionQueue, shape: Shape, first_id: u128) -> Submissi
     let (site, count, is_import) = shape;
     let options = RouterOptions::default();
     let budget_permit = Budget::new(&options).reserve(SiteId(site), count, 1);
-    let (reply_sender, submission) = ReplySender::for_events(GROUP, budget_permit.expect("the budget is empty"));
+    let (reply_sender, submission) =
+        ReplySender::for_events(GROUP, budget_permit.expect("the budget is empty"));
     queue.push(QueuedSubmission::Events {
         site: SiteId(site),
         events: (0..count as u128)
@@ -50,7 +51,9 @@ fn submit(queue: &mut SubmissionQueue, shape: Shape, first_id: u128) -> Submissi
         import: is_import.then(ImportMark::default),
         bytes: 10,
         reply_sender,
-        admission_permit: AdmissionLimit::new(GROUP, 1).acquire().expect("the line is empty"),
+        admission_permit: AdmissionLimit::new(GROUP, 1)
+            .acquire()
+            .expect("the line is empty"),
     });
     submission
 }
@@ -147,7 +150,9 @@ fn command_gets_its_own_entry_in_order() {
         site: 1,
         change: None,
     };
-    let admission_permit = AdmissionLimit::new(GROUP, 1).acquire().expect("the line is empty");
+    let admission_permit = AdmissionLimit::new(GROUP, 1)
+        .acquire()
+        .expect("the line is empty");
     queue.push(QueuedSubmission::Command {
         command,
         reply_sender,
@@ -199,6 +204,9 @@ fn error_of_a_dropped_submission_depends_on_whether_it_was_proposed() {
         .take_entry(&RouterOptions::default())
         .expect("one submission is queued");
     drop(pending.encode(GROUP, UnixMillis(1)));
-    let error = proposed.applied().now_or_never().expect("the submission has a response");
+    let error = proposed
+        .applied()
+        .now_or_never()
+        .expect("the submission has a response");
     assert!(error.expect_err("the entry was not applied").may_commit());
 }

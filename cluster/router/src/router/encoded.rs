@@ -11,8 +11,8 @@ use ringtail_proto::{
 use super::Router;
 use crate::{
     Leader, RouteError,
-    pending_batch::EncodedEntry,
     entry::{EntryKind, UntimedEntry},
+    pending_batch::EncodedEntry,
     queue::QueuedSubmission,
     spool::{Spool, SpooledEntry},
     submission::{EntrySubmission, ReplySender},
@@ -85,11 +85,15 @@ impl Router {
         let decoded = PartitionEntry::from_log(entry.clone());
         let decoded = decoded.map_err(|error| rejected(error.to_string()))?;
         if decoded.stamp_ms != 0 {
-            return Err(rejected("the entry already has a leader timestamp".to_owned()));
+            return Err(rejected(
+                "the entry already has a leader timestamp".to_owned(),
+            ));
         }
         let check_site = |site: u64| match self.group_of(SiteId(site)) == group {
             true => Ok(()),
-            false => Err(rejected(format!("site {site} does not belong to this group"))),
+            false => Err(rejected(format!(
+                "site {site} does not belong to this group"
+            ))),
         };
         match decoded.body {
             None => Err(rejected("the entry has no body".to_owned())),

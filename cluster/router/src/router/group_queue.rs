@@ -7,8 +7,8 @@ use ringtail_proto::GroupId;
 
 use crate::{
     GroupLeadership, RouteError,
-    batcher::{Batcher, Submit},
     admission::AdmissionLimit,
+    batcher::{Batcher, Submit},
     queue::QueuedSubmission,
 };
 

@@ -8,12 +8,12 @@ use parking_lot::Mutex;
 use ringtail_ring::SlotTable;
 use ringtail_runtime::boxed;
 
-use super::{GroupRoute, RouterInner, GroupQueue, Router, RouterDeps, Executor};
+use super::{Executor, GroupQueue, GroupRoute, Router, RouterDeps, RouterInner};
 use crate::{
     RouteError, RouterOptions,
+    admission::AdmissionLimit,
     batcher::{Batcher, BatcherDeps, Started},
     budget::Budget,
-    admission::AdmissionLimit,
     spool::{Spool, forward_spooled, maintain_copies},
     stage_metrics::{ReplicateMetrics, RouteMetrics},
 };

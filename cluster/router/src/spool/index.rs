@@ -256,7 +256,11 @@ mod tests {
         let key = index.next_file(UnixMillis(100));
         assert_eq!(index.is_lost(key.file), None);
         index.reserve(key, header().file_bytes());
-        assert_eq!(index.is_lost(key.file), Some(false), "the local write is still in progress");
+        assert_eq!(
+            index.is_lost(key.file),
+            Some(false),
+            "the local write is still in progress"
+        );
         index.insert(key, header());
         assert_eq!(index.is_lost(key.file), Some(false));
         assert_eq!(index.remove(key), Some(2));

@@ -8,12 +8,12 @@ use parking_lot::Mutex;
 use ringtail_log::{LocalDisk, LogOptions, SegmentLog};
 use ringtail_proto::{GroupId, NodeId, SiteId, UnixMillis, stored::PartitionEntry};
 use ringtail_raft::{
-    EntryBody, CommittedEntry, DurableIndex, Machine, MachineError, PeerTransport, RaftNode, RaftOptions, SnapshotSink,
-    SnapshotSource,
+    CommittedEntry, DurableIndex, EntryBody, Machine, MachineError, PeerTransport, RaftNode,
+    RaftOptions, SnapshotSink, SnapshotSource,
 };
 use ringtail_ring::SlotTable;
 use ringtail_router::{
-    Durability, GroupRoute, RaftLeadership, RaftLog, Router, RouterOptions, Executor,
+    Durability, Executor, GroupRoute, RaftLeadership, RaftLog, Router, RouterOptions,
 };
 use ringtail_runtime::SystemClock;
 
@@ -71,7 +71,8 @@ impl Node {
     async fn start(directory: &Path) -> Self {
         let options = LogOptions::default();
         let (log, _) = SegmentLog::open(Arc::new(LocalDisk), directory, options).unwrap();
-        let raft = RaftNode::start(RaftOptions::new(NodeId(1)), log, PeerTransport::none()).unwrap();
+        let raft =
+            RaftNode::start(RaftOptions::new(NodeId(1)), log, PeerTransport::none()).unwrap();
         let (mut machines, mut routes) = (Vec::new(), Vec::new());
         for group in (1..=GROUPS).map(GroupId) {
             let machine = Arc::new(RecordingMachine::default());

@@ -16,13 +16,13 @@ use ringtail_proto::{
     stored::{PartitionEntry, partition_entry::Body as EntryBody},
 };
 use ringtail_raft::{
-    EntryBody, Channels, CommittedEntry, DurableIndex, Group, Machine, MachineError, PeerTransport, RaftNode, RaftOptions,
-    SnapshotSink, SnapshotSource,
+    Channels, CommittedEntry, DurableIndex, EntryBody, Group, Machine, MachineError, PeerTransport,
+    RaftNode, RaftOptions, SnapshotSink, SnapshotSource,
 };
 use ringtail_ring::SlotTable;
 use ringtail_router::{
-    Applied, Durability, EventsService, GroupRoute, RaftLeadership, RaftLog, Router, RouterOptions,
-    RouterDeps, Executor, SpoolLocation, Submission, TonicLink,
+    Applied, Durability, EventsService, Executor, GroupRoute, RaftLeadership, RaftLog, Router,
+    RouterDeps, RouterOptions, SpoolLocation, Submission, TonicLink,
 };
 use ringtail_runtime::SystemClock;
 use tokio::{net::TcpListener, task::JoinHandle};

@@ -8,7 +8,7 @@ use ringtail_router::{Applied, Durability, Submission};
 
 use crate::support::{
     events,
-    ring::{TestRng, GROUPS, NODES, Ring, short_timeouts},
+    ring::{GROUPS, NODES, Ring, TestRng, short_timeouts},
 };
 
 const STEPS: usize = 120;

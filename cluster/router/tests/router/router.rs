@@ -9,7 +9,7 @@ use ringtail_proto::{
 };
 use ringtail_ring::SlotTable;
 use ringtail_router::{
-    Applied, Durability, RouteError, Router, RouterOptions, Executor, Submission,
+    Applied, Durability, Executor, RouteError, Router, RouterOptions, Submission,
 };
 use ringtail_runtime::SystemClock;
 
@@ -153,7 +153,10 @@ async fn leader_time_never_decreases_when_the_clock_does() {
         log.finish(number);
         submission.applied().await.unwrap();
     }
-    assert_eq!(leader_times, [1_000, 1_000, 2_000, 2_000, 3_000, 3_000, 4_000]);
+    assert_eq!(
+        leader_times,
+        [1_000, 1_000, 2_000, 2_000, 3_000, 3_000, 4_000]
+    );
     assert!(router.shutdown(DEADLINE).await);
 }
 
@@ -344,7 +347,11 @@ async fn without_a_quorum_events_are_spooled_and_forwarded_once_there_is_one() {
     );
     let mark = Some(ImportMark::default());
     let import = router.submit(SITE, events(1..2), mark).unwrap();
-    assert_eq!(import.applied().await, Err(unavailable), "an import is not spooled");
+    assert_eq!(
+        import.applied().await,
+        Err(unavailable),
+        "an import is not spooled"
+    );
     *log.rejection.lock() = None;
     let entry = log.proposed(1).await;
     assert_eq!(ids_of(&entry), [0]);

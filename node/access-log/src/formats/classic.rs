@@ -11,9 +11,9 @@ use ringtail_proto::UnixMillis;
 
 use crate::{
     Line,
-    addresses::{find_client, is_list, is_public, prefer_public, parse_hop},
-    line_builder::{build_line as whole_line, split_request},
+    addresses::{find_client, is_list, is_public, parse_hop, prefer_public},
     field::Field,
+    line_builder::{build_line as whole_line, split_request},
     text::{dash_to_empty, split_quoted, split_word, text, unescaped},
     time::parse_time,
 };
@@ -162,12 +162,7 @@ impl<'a> Head<'a> {
     fn with_address(words: &[&'a [u8]], last: usize) -> Option<Self> {
         let before = words.get(..last)?;
         let is_hop = |word: &&[u8]| is_hops(word) || matches!(*word, b"-" | b"-," | b"unknown,");
-        let mut first = last
-            - before
-                .iter()
-                .rev()
-                .take_while(|word| is_hop(word))
-                .count();
+        let mut first = last - before.iter().rev().take_while(|word| is_hop(word)).count();
         // In `198.51.100.4:443 192.0.2.1`, the first word is the server's own address, logged because its host has no
         // name.
         if first < last && has_port(words.get(first)?) && !has_port(words.get(last)?) {
@@ -220,7 +215,8 @@ pub(crate) fn is_host(word: &[u8]) -> bool {
         Some(colon) => word.get(..colon).unwrap_or_default(),
         None => word,
     };
-    let is_host_byte = |byte: &u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'-' | b'_');
+    let is_host_byte =
+        |byte: &u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'-' | b'_');
     !word.ends_with(b":")
         && name.iter().all(is_host_byte)
         && name.iter().any(u8::is_ascii_alphabetic)
@@ -292,7 +288,10 @@ impl<'a> Tail<'a> {
             }
             remaining = after;
         }
-        let last = remaining.rsplit(|byte| *byte == b' ').next().unwrap_or_default();
+        let last = remaining
+            .rsplit(|byte| *byte == b' ')
+            .next()
+            .unwrap_or_default();
         if tail.host.is_empty() && is_domain(last) {
             tail.host = last;
         }

@@ -6,8 +6,8 @@ use percent_encoding::percent_decode_str;
 
 use crate::{
     Line,
-    line_builder::LineBuilder,
     field::{Field, describe_missing},
+    line_builder::LineBuilder,
     text::text,
 };
 
@@ -45,9 +45,14 @@ impl Columns {
     pub(crate) fn from_csv_header(line: &[u8]) -> Option<Self> {
         b",;\t".iter().find_map(|delimiter| {
             let names = split_csv(line, *delimiter)?;
-            let fields: Vec<Option<Field>> = names.iter().map(|name| Field::from_name(name)).collect();
-            let has =
-                |alternatives: &[Field]| fields.iter().flatten().any(|field| alternatives.contains(field));
+            let fields: Vec<Option<Field>> =
+                names.iter().map(|name| Field::from_name(name)).collect();
+            let has = |alternatives: &[Field]| {
+                fields
+                    .iter()
+                    .flatten()
+                    .any(|field| alternatives.contains(field))
+            };
             let request_fields = [Field::Target, Field::RequestedTarget, Field::Request];
             (has(&[Field::Time]) && has(&request_fields)).then(|| Self {
                 fields,
@@ -240,7 +245,12 @@ mod tests {
     #[test]
     fn iis_log_without_a_header_uses_the_default_columns() {
         let line = "2026-03-10 10:00:06 198.51.100.4 GET / - 443 - 203.0.113.7 Mozilla/5.0+(Windows+NT+10.0)+Chrome/126.0 - 200 0 0 85";
-        check(&Columns::iis_default(line.as_bytes()).unwrap(), line, "", "/");
+        check(
+            &Columns::iis_default(line.as_bytes()).unwrap(),
+            line,
+            "",
+            "/",
+        );
         assert_eq!(Columns::iis_default(b"203.0.113.7 - - ["), None);
     }
 

@@ -7,8 +7,8 @@ use serde::de::{self, DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visit
 
 use crate::{
     Line,
-    line_builder::LineBuilder,
     field::{Field, describe_missing},
+    line_builder::LineBuilder,
 };
 
 /// The maximum nesting depth. Caddy's objects are three levels deep.
@@ -152,8 +152,8 @@ impl<'a> Visitor<'a> for FieldVisitor<'_, '_, 'a> {
                 map.next_value::<de::IgnoredAny>()?;
                 continue;
             }
-            let field =
-                Field::from_name(&name).or_else(|| Field::from_name(&format!("{}.{name}", self.name)));
+            let field = Field::from_name(&name)
+                .or_else(|| Field::from_name(&format!("{}.{name}", self.name)));
             map.next_value_seed(FieldVisitor {
                 builder: &mut *self.builder,
                 name: &name,

@@ -12,8 +12,8 @@ use ringtail_proto::UnixMillis;
 
 use crate::{
     Line,
-    line_builder::LineBuilder,
     field::Field,
+    line_builder::LineBuilder,
     text::{split_quoted, text, unescaped},
     time::parse_time,
 };
@@ -169,7 +169,9 @@ fn extract_format(written: &str) -> String {
     let written = written.trim();
     let (directive, rest) = written.split_once(char::is_whitespace).unwrap_or_default();
     let format = if directive.eq_ignore_ascii_case("log_format") {
-        let quote = rest.chars().find(|character| matches!(character, '\'' | '"'));
+        let quote = rest
+            .chars()
+            .find(|character| matches!(character, '\'' | '"'));
         rest.split(quote.unwrap_or('\''))
             .skip(1)
             .step_by(2)

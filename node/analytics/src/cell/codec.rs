@@ -101,7 +101,8 @@ impl<'a> ByteReader<'a> {
             self.0 = rest;
             return Ok(u64::from(*first));
         }
-        u64::try_from(self.varint_u128()?).map_err(|_| RollupDecodeError::Malformed("a number is too large"))
+        u64::try_from(self.varint_u128()?)
+            .map_err(|_| RollupDecodeError::Malformed("a number is too large"))
     }
 
     fn varint_u128(&mut self) -> Result<u128, RollupDecodeError> {
@@ -135,7 +136,10 @@ impl<'a> ByteReader<'a> {
     }
 
     pub(super) fn bytes(&mut self, count: usize) -> Result<&'a [u8], RollupDecodeError> {
-        let (taken, rest) = self.0.split_at_checked(count).ok_or(RollupDecodeError::Truncated)?;
+        let (taken, rest) = self
+            .0
+            .split_at_checked(count)
+            .ok_or(RollupDecodeError::Truncated)?;
         self.0 = rest;
         Ok(taken)
     }
@@ -182,7 +186,10 @@ pub(super) fn encode_table(table: &CellTable) -> Vec<u8> {
 }
 
 /// Decodes the output of [`encode_table`]. Fails if there are trailing bytes.
-pub(super) fn decode_table(bytes: &[u8], precision: Precision) -> Result<CellTable, RollupDecodeError> {
+pub(super) fn decode_table(
+    bytes: &[u8],
+    precision: Precision,
+) -> Result<CellTable, RollupDecodeError> {
     let mut reader = ByteReader(bytes);
     let count = reader.count()?;
     if count as u64 > TABLE_VALUES_MAX {
@@ -204,7 +211,9 @@ pub(super) fn decode_table(bytes: &[u8], precision: Precision) -> Result<CellTab
         cell.visitors = Uniques::decode(&mut reader, precision)?;
     }
     if !reader.0.is_empty() {
-        return Err(RollupDecodeError::Malformed("trailing bytes after the table"));
+        return Err(RollupDecodeError::Malformed(
+            "trailing bytes after the table",
+        ));
     }
     let remainder = (remainder_values > 0)
         .then(|| cells.pop())
@@ -218,13 +227,18 @@ pub(super) fn decode_table(bytes: &[u8], precision: Precision) -> Result<CellTab
 }
 
 /// Decodes the values, which must be sorted and distinct. They share one allocation.
-fn decode_values(reader: &mut ByteReader<'_>, count: usize) -> Result<Vec<Text>, RollupDecodeError> {
+fn decode_values(
+    reader: &mut ByteReader<'_>,
+    count: usize,
+) -> Result<Vec<Text>, RollupDecodeError> {
     let mut lengths = Vec::with_capacity(count);
     let mut total = 0_usize;
     for _ in 0..count {
         let length = reader.varint()?;
         let length = usize::try_from(length).map_err(|_| RollupDecodeError::Truncated)?;
-        total = total.checked_add(length).ok_or(RollupDecodeError::Truncated)?;
+        total = total
+            .checked_add(length)
+            .ok_or(RollupDecodeError::Truncated)?;
         lengths.push(length);
     }
     let mut shared = bytes::Bytes::copy_from_slice(reader.bytes(total)?);
@@ -243,11 +257,14 @@ fn decode_values(reader: &mut ByteReader<'_>, count: usize) -> Result<Vec<Text>,
     Ok(values)
 }
 
-fn decode_revenue(reader: &mut ByteReader<'_>) -> Result<SmallVec<[RevenueSum; 1]>, RollupDecodeError> {
+fn decode_revenue(
+    reader: &mut ByteReader<'_>,
+) -> Result<SmallVec<[RevenueSum; 1]>, RollupDecodeError> {
     let mut sums: SmallVec<[RevenueSum; 1]> = SmallVec::new();
     for _ in 0..reader.count()? {
-        let (currency, has_event_count) = decode_currency(reader.array()?)
-            .ok_or(RollupDecodeError::Malformed("a currency is not three letters"))?;
+        let (currency, has_event_count) = decode_currency(reader.array()?).ok_or(
+            RollupDecodeError::Malformed("a currency is not three letters"),
+        )?;
         let sum = RevenueSum {
             currency,
             amount_micros: reader.varint_i128()?,
@@ -257,7 +274,9 @@ fn decode_revenue(reader: &mut ByteReader<'_>) -> Result<SmallVec<[RevenueSum; 1
             },
         };
         if has_event_count != (sum.events > 0) {
-            return Err(RollupDecodeError::Malformed("a revenue sum has an event count of zero"));
+            return Err(RollupDecodeError::Malformed(
+                "a revenue sum has an event count of zero",
+            ));
         }
         if sums.last().is_some_and(|last| last.key() >= sum.key()) {
             return Err(RollupDecodeError::Malformed("currencies are not in order"));

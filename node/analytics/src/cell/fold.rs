@@ -11,7 +11,7 @@ use super::{
     table::{CellTable, Remainder},
     uniques::Uniques,
 };
-use crate::{Dimension, NO_VALUE, REMAINDER, DimensionHit, ValueId, VisitHour};
+use crate::{Dimension, DimensionHit, NO_VALUE, REMAINDER, ValueId, VisitHour};
 
 /// Resolves the value ids that a set of rows uses. An unknown id counts as "no value".
 pub trait Dictionary {

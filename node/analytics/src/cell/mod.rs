@@ -6,9 +6,9 @@
 
 mod codec;
 mod fold;
-mod rollup;
 mod registers;
 mod roll_up_job;
+mod rollup;
 mod sums;
 mod table;
 mod uniques;
@@ -17,8 +17,8 @@ mod uniques_stored;
 pub use codec::RollupDecodeError;
 pub use fold::{Dictionary, fold_dimension, fold_hour};
 pub(crate) use fold::{DimensionFold, value_text, with_version};
-pub use rollup::{DimensionRollup, HourRollup, rollup_dimensions};
 pub use roll_up_job::{RollUpError, remove_rollups_covering, roll_up};
+pub use rollup::{DimensionRollup, HourRollup, rollup_dimensions};
 pub use sums::{Cell, RevenueSum};
 pub use table::{CellTable, ROLLUP_VALUES_MAX, Remainder};
 pub use uniques::{Precision, Uniques};

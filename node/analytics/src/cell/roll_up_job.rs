@@ -158,7 +158,8 @@ impl RollUpPass<'_> {
             return Ok(HourRollup::new(Vec::new()));
         };
         if HourRollup::covers(rollup, Dimension::Page) {
-            return HourRollup::decode(rollup).map_err(|source| RollUpError::Decode { row, source });
+            return HourRollup::decode(rollup)
+                .map_err(|source| RollUpError::Decode { row, source });
         }
         let rows = self.rows.get(SiteRow::Rows(hour))?.unwrap_or_default();
         let rows = HourRows::decode(&rows).map_err(|source| RollUpError::Rows { hour, source })?;
@@ -182,7 +183,10 @@ pub fn remove_rollups_covering(
     let month = zone.month_of(start_time(hour));
     let mut writes = Vec::new();
     let spans = [
-        (SiteRow::DayRollup(day, 0), SiteRow::DayRollup(day, u32::MAX)),
+        (
+            SiteRow::DayRollup(day, 0),
+            SiteRow::DayRollup(day, u32::MAX),
+        ),
         (
             SiteRow::MonthRollup(month, 0),
             SiteRow::MonthRollup(month, u32::MAX),

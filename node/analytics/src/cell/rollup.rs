@@ -6,7 +6,7 @@ use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{
-    codec::{RollupDecodeError, ByteReader, ByteWriter, decode_table, encode_table},
+    codec::{ByteReader, ByteWriter, RollupDecodeError, decode_table, encode_table},
     table::{CellTable, ROLLUP_VALUES_MAX},
 };
 use crate::{
@@ -61,7 +61,10 @@ impl HourRollup {
     /// Returns the table of one dimension, or `None` if the dimension has no values.
     #[must_use]
     pub fn table(&self, dimension: Dimension) -> Option<&CellTable> {
-        let found = self.tables.iter().find(|(candidate, _)| *candidate == dimension);
+        let found = self
+            .tables
+            .iter()
+            .find(|(candidate, _)| *candidate == dimension);
         found.map(|(_, table)| table)
     }
 
@@ -97,7 +100,9 @@ impl HourRollup {
     /// [`ROLLUP_VALUES_MAX`] values of each dimension and merges the others into the remainder.
     #[must_use]
     pub fn encode(&self) -> Bytes {
-        self.encode_with_header(vec![required_version(self.tables.iter().map(|(_, table)| table))])
+        self.encode_with_header(vec![required_version(
+            self.tables.iter().map(|(_, table)| table),
+        )])
     }
 
     fn encode_with_header(&self, header: Vec<u8>) -> Bytes {
@@ -249,7 +254,10 @@ fn concat_tables(tables: &[(u32, Vec<u8>)]) -> Vec<u8> {
 }
 
 /// Returns the bytes of the table with this code.
-fn find_table<'a>(reader: &mut ByteReader<'a>, code: u32) -> Result<Option<&'a [u8]>, RollupDecodeError> {
+fn find_table<'a>(
+    reader: &mut ByteReader<'a>,
+    code: u32,
+) -> Result<Option<&'a [u8]>, RollupDecodeError> {
     let mut found = None;
     let mut offset = 0_usize;
     for _ in 0..reader.count()? {
@@ -258,7 +266,9 @@ fn find_table<'a>(reader: &mut ByteReader<'a>, code: u32) -> Result<Option<&'a [
         if candidate == u64::from(code) {
             found = Some((offset, length));
         }
-        offset = offset.checked_add(length).ok_or(RollupDecodeError::Truncated)?;
+        offset = offset
+            .checked_add(length)
+            .ok_or(RollupDecodeError::Truncated)?;
     }
     let Some((offset, length)) = found else {
         return Ok(None);

@@ -140,7 +140,9 @@ impl CellTable {
         let mut remainder: Option<Remainder> = None;
         for table in tables {
             for (value, cell) in &table.cells {
-                let existing = index_by_value.get(value).and_then(|index| cells.get_mut(*index));
+                let existing = index_by_value
+                    .get(value)
+                    .and_then(|index| cells.get_mut(*index));
                 match existing {
                     Some((_, existing)) => existing.merge(cell),
                     None => {
@@ -150,7 +152,12 @@ impl CellTable {
                 }
             }
             if let Some(other_remainder) = &table.remainder {
-                add_remainder(&mut remainder, precision, other_remainder.values, &other_remainder.cell);
+                add_remainder(
+                    &mut remainder,
+                    precision,
+                    other_remainder.values,
+                    &other_remainder.cell,
+                );
             }
         }
         Self::from_cells(cells, remainder, precision)

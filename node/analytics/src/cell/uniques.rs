@@ -5,7 +5,7 @@ use smallvec::SmallVec;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::{
-    codec::{RollupDecodeError, ByteReader, ByteWriter},
+    codec::{ByteReader, ByteWriter, RollupDecodeError},
     registers::Registers,
 };
 
@@ -165,7 +165,10 @@ impl Uniques {
         }
     }
 
-    pub(super) fn decode(reader: &mut ByteReader<'_>, precision: Precision) -> Result<Self, RollupDecodeError> {
+    pub(super) fn decode(
+        reader: &mut ByteReader<'_>,
+        precision: Precision,
+    ) -> Result<Self, RollupDecodeError> {
         let repr = match reader.varint()? {
             0 => {
                 let bytes = reader.bytes(1 << precision.lg_k())?;
@@ -176,7 +179,11 @@ impl Uniques {
             count_plus_one if count_plus_one <= precision.exact_hashes_max() as u64 + 1 => {
                 Repr::Exact(decode_hashes(reader, count_plus_one as usize - 1)?)
             }
-            _ => return Err(RollupDecodeError::Malformed("more exact hashes than allowed")),
+            _ => {
+                return Err(RollupDecodeError::Malformed(
+                    "more exact hashes than allowed",
+                ));
+            }
         };
         Ok(Self { precision, repr })
     }
@@ -216,13 +223,18 @@ impl Uniques {
 }
 
 /// Decodes exact hashes. Fails unless they are sorted and distinct.
-fn decode_hashes(reader: &mut ByteReader<'_>, count: usize) -> Result<SmallVec<[u64; 2]>, RollupDecodeError> {
+fn decode_hashes(
+    reader: &mut ByteReader<'_>,
+    count: usize,
+) -> Result<SmallVec<[u64; 2]>, RollupDecodeError> {
     let mut hashes = SmallVec::with_capacity(count);
     let mut last = None;
     for _ in 0..count {
         let hash = u64::from_le_bytes(reader.array()?);
         if last.is_some_and(|last| last >= hash) {
-            return Err(RollupDecodeError::Malformed("exact hashes are not in order"));
+            return Err(RollupDecodeError::Malformed(
+                "exact hashes are not in order",
+            ));
         }
         last = Some(hash);
         hashes.push(hash);

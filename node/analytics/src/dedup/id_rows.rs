@@ -88,7 +88,9 @@ impl<'a> IdRows<'a> {
 
 fn read_uint(bytes: &[u8], position: usize, width: usize) -> u64 {
     let mut value = [0; 8];
-    let found = bytes.get(position * width..(position + 1) * width).unwrap_or_default();
+    let found = bytes
+        .get(position * width..(position + 1) * width)
+        .unwrap_or_default();
     for (to, from) in value.iter_mut().zip(found) {
         *to = *from;
     }

@@ -41,13 +41,21 @@ impl SiteView {
             let hot = segments.filter(|(_, segment)| segment.hour >= self.hot_from());
             hot.filter_map(move |(position, segment)| {
                 let (sums, facts) = (visit.sums(position)?, visit.facts(position)?);
-                Some((segment.hour, export_segment(segment, sums, &facts, self.values())))
+                Some((
+                    segment.hour,
+                    export_segment(segment, sums, &facts, self.values()),
+                ))
             })
         })
     }
 }
 
-fn export_segment(segment: &VisitSegment, sums: &EventSums, facts: &VisitFacts, values: &Values) -> VisitPart {
+fn export_segment(
+    segment: &VisitSegment,
+    sums: &EventSums,
+    facts: &VisitFacts,
+    values: &Values,
+) -> VisitPart {
     let page = |id: ValueId| -> Option<Text> { values.text(id).cloned() };
     VisitPart {
         // A visit that crosses midnight continues under another visitor id. This is the id of the hour's events.

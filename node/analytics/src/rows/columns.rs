@@ -55,7 +55,10 @@ impl<'a> ColumnReader<'a> {
         let Some(lowest) = planes.next() else {
             return Ok(vec![T::from(0); self.len]);
         };
-        let mut numbers: Vec<T> = lowest.iter().map(|plane_byte| T::from(*plane_byte)).collect();
+        let mut numbers: Vec<T> = lowest
+            .iter()
+            .map(|plane_byte| T::from(*plane_byte))
+            .collect();
         for (byte, plane) in (1..).zip(planes) {
             for (number, plane_byte) in numbers.iter_mut().zip(plane) {
                 *number |= T::from(*plane_byte) << (8 * byte);

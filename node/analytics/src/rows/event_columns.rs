@@ -4,8 +4,8 @@ use bytes::Bytes;
 
 use super::{
     columns::{ColumnReader, ColumnWriter, PackedColumn},
-    dense_columns::{encode_two_bit, expand, encode_sparse},
-    hour_columns::{HourHeader, SegmentColumns, HourSection, elapsed_ms, encode_id},
+    dense_columns::{encode_sparse, encode_two_bit, expand},
+    hour_columns::{HourHeader, HourSection, SegmentColumns, elapsed_ms, encode_id},
     sections::Sections,
     stored_hour::RowError,
 };
@@ -81,7 +81,11 @@ impl EventsWriter {
 }
 
 /// Reads the event times as offsets from the start of the hour.
-fn read_times(sections: &Sections, header: &HourHeader, segments: &SegmentColumns) -> Result<Vec<u32>, RowError> {
+fn read_times(
+    sections: &Sections,
+    header: &HourHeader,
+    segments: &SegmentColumns,
+) -> Result<Vec<u32>, RowError> {
     let mut times = EventColumn::Time.read(sections, header)?;
     let mut rest = times.as_mut_slice();
     for (first, listed) in segments.first.iter().zip(&segments.listed) {
@@ -124,7 +128,11 @@ impl EventColumn {
 
     /// Returns the column in its stored form: value ids are [`encode_id`] numbers, and times are differences from the
     /// previous event.
-    pub(crate) fn packed(self, sections: &Sections, header: &HourHeader) -> Result<PackedColumn, RowError> {
+    pub(crate) fn packed(
+        self,
+        sections: &Sections,
+        header: &HourHeader,
+    ) -> Result<PackedColumn, RowError> {
         let column = PackedColumn::read(&self.unpack(sections, header)?, header.events as usize)?;
         if self.holds_value_ids() {
             header.check_value(column.largest())?;

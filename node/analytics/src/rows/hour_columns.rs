@@ -39,7 +39,8 @@ pub(crate) enum HourSection {
 }
 
 /// The index of the section after the event columns, which holds [`DictionaryBytes::short`].
-pub(crate) const SHORT_DICTIONARY: usize = HourSection::RareFields as usize + 1 + EventColumn::ALL.len();
+pub(crate) const SHORT_DICTIONARY: usize =
+    HourSection::RareFields as usize + 1 + EventColumn::ALL.len();
 
 /// The counts of an hour and the time span of its event runs.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -186,7 +187,9 @@ impl HourHeader {
         // Each value takes at least one byte.
         match header.values_end as usize <= sections.plain_len(HourSection::Dictionary as usize) {
             true => Ok(header),
-            false => Err(damaged("the header counts more values than the dictionary can hold")),
+            false => Err(damaged(
+                "the header counts more values than the dictionary can hold",
+            )),
         }
     }
 
@@ -289,16 +292,26 @@ fn merging_columns(rows: &[StoredRow]) -> Vec<u8> {
     let mut columns = ColumnWriter::default();
     columns.push(segments().map(|segment| segment.first.id));
     columns.push(rows.iter().map(|row| {
-        let others = row.ids.iter().filter(|id| **id != row.segment.first.visitor);
+        let others = row
+            .ids
+            .iter()
+            .filter(|id| **id != row.segment.first.visitor);
         others.copied().next().unwrap_or_default()
     }));
-    columns.push(segments().map(|segment| segment.origin.map_or(0, |origin| origin.id ^ segment.first.id)));
+    columns.push(segments().map(|segment| {
+        segment
+            .origin
+            .map_or(0, |origin| origin.id ^ segment.first.id)
+    }));
     columns.0
 }
 
 fn sums(rows: &[StoredRow]) -> Vec<TruncatedSegment> {
-    let segments = (0_u32..).zip(rows).map(|(number, row)| (number, &row.segment));
-    let truncated = segments.filter(|(_, segment)| segment.sums.is_some() || !segment.list.is_complete());
+    let segments = (0_u32..)
+        .zip(rows)
+        .map(|(number, row)| (number, &row.segment));
+    let truncated =
+        segments.filter(|(_, segment)| segment.sums.is_some() || !segment.list.is_complete());
     let truncated = truncated.map(|(number, segment)| {
         let sums = segment.sums.as_deref().cloned();
         (number, segment.list.until_ms(), sums)
@@ -319,7 +332,9 @@ fn rare(rows: &[StoredRow]) -> RareFields {
         if !is_usual {
             rare.ids.push((number, row.ids.clone()));
         }
-        if let Some((origin, inherited)) = row.segment.origin.and_then(|it| Some((it, it.inherited?))) {
+        if let Some((origin, inherited)) =
+            row.segment.origin.and_then(|it| Some((it, it.inherited?)))
+        {
             rare.inherited.push((number, origin.acquisition, inherited));
         }
         if let Some(facts) = &row.facts {
@@ -342,7 +357,8 @@ fn add_rare(sections: &Sections, rows: &mut [StoredRow]) -> Result<(), RowError>
     for (number, facts) in rare.facts {
         row(rows, number)?.facts = Some(facts);
     }
-    let sums: Vec<TruncatedSegment> = unpack_or_default(&sections.unpack(HourSection::Sums as usize)?)?;
+    let sums: Vec<TruncatedSegment> =
+        unpack_or_default(&sections.unpack(HourSection::Sums as usize)?)?;
     for (number, until_ms, sums) in sums {
         let segment = &mut row(rows, number)?.segment;
         segment.list.truncate_at(until_ms);
@@ -357,7 +373,8 @@ pub(crate) fn read_sums(
     sections: &Sections,
     header: &HourHeader,
 ) -> Result<Vec<(u32, SegmentSums, bool)>, RowError> {
-    let sums: Vec<TruncatedSegment> = unpack_or_default(&sections.unpack(HourSection::Sums as usize)?)?;
+    let sums: Vec<TruncatedSegment> =
+        unpack_or_default(&sections.unpack(HourSection::Sums as usize)?)?;
     let mut found = Vec::new();
     for (number, until_ms, sums) in sums {
         let Some(sums) = sums else {

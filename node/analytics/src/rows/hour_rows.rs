@@ -3,8 +3,8 @@
 use ringtail_proto::{Acquisition, ClientInfo, Geo, Text, VisitorId};
 
 use crate::{
-    Dimension, Money, DimensionHit, ValueId, Values, VisitHour, VisitTotals, cell,
-    visit::{derive::VisitFacts, sums::EventSums, hit_sum::HitKind},
+    Dimension, DimensionHit, Money, ValueId, Values, VisitHour, VisitTotals, cell,
+    visit::{derive::VisitFacts, hit_sum::HitKind, sums::EventSums},
 };
 
 /// The rows of one local hour with their dictionary. Both hot state and stored rows are converted to this form for

@@ -7,7 +7,7 @@ use ringtail_proto::Text;
 
 use super::{
     event_columns::EventColumn,
-    hour_columns::{encode_id, decode_id},
+    hour_columns::{decode_id, encode_id},
     packed_values::PackedValues,
     stored_values::{IdTranslation, look_up},
     texts::TextTable,

@@ -16,6 +16,6 @@ pub(crate) mod texts;
 pub(crate) mod version_1;
 
 pub use archived_visits::archived_visits;
-pub use hour_rows::{HourRows, HitSelection};
+pub use hour_rows::{HitSelection, HourRows};
 pub use minute::Minute;
 pub use stored_hour::{RowError, decode_minutes, fold_row, has_unlisted_events};

@@ -42,7 +42,10 @@ pub(crate) struct DictionaryBytes {
 }
 
 /// Encodes a dictionary.
-pub(crate) fn pack_values(dictionary: &StoredDictionary, remainder_counts: &RemainderCounts) -> DictionaryBytes {
+pub(crate) fn pack_values(
+    dictionary: &StoredDictionary,
+    remainder_counts: &RemainderCounts,
+) -> DictionaryBytes {
     let values = &dictionary.values;
     let table_lens = [
         values.texts.len(),
@@ -97,7 +100,8 @@ fn attribute_texts(dictionary: &StoredDictionary) -> Vec<&str> {
 
 /// Decodes a dictionary into the owned form that merging needs.
 pub(crate) fn unpack_values(bytes: &[u8]) -> Result<(StoredDictionary, RemainderCounts), RowError> {
-    let packed: PackedDictionary<'_, StoredDetails> = postcard::from_bytes(bytes).map_err(damaged)?;
+    let packed: PackedDictionary<'_, StoredDetails> =
+        postcard::from_bytes(bytes).map_err(damaged)?;
     let mut rest = packed.text;
     let mut texts = Vec::with_capacity(packed.lens.len());
     for len in packed.lens {

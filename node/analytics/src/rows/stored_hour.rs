@@ -15,12 +15,12 @@ use smallvec::SmallVec;
 use super::{
     event_columns::BUSY_EVENTS_MIN,
     hour_columns::{HourSection, read_rows, write_rows},
-    hour_rows::{RemainderCounts, HourRows, HitSelection},
+    hour_rows::{HitSelection, HourRows, RemainderCounts},
     minute::{Minute, Minutes, StoredMinute},
     packed_values::{pack_values, unpack_values},
     sections::{Sections, pack_sections},
     stored_values::{StoredDictionary, StoredValues, ValuesWriter},
-    version_1::{RunV1, RunsV1, RowV1},
+    version_1::{RowV1, RunV1, RunsV1},
 };
 use crate::{
     CellTable, Dimension, ROLLUP_VALUES_MAX, Values,
@@ -28,9 +28,9 @@ use crate::{
     fold_dimension,
     interner::Interner,
     visit::{
-        event_run::EventRun,
         derive::{Visit, VisitFacts, visits},
-        segment::{VisitSegment, Remap},
+        event_run::EventRun,
+        segment::{Remap, VisitSegment},
         sums::EventSums,
     },
 };
@@ -110,15 +110,19 @@ pub(crate) fn rows_of_run<'a>(
     visits(run).flat_map(move |visit| {
         let positions = visit.segments.iter().enumerate();
         let positions = positions.filter(|(_, segment)| selection(segment.hour));
-        let selection: Vec<(usize, &VisitSegment)> = positions.map(|(at, segment)| (at, *segment)).collect();
-        let summed = (!is_whole && !selection.is_empty()).then(|| visit.with_sums(values, HitSelection::All));
-        selection.into_iter().map(move |(position, segment)| StoredRow {
-            ids: run.ids.clone(),
-            run_first_ms: run.first_ms(),
-            run_last_ms: run.last_ms(),
-            segment: segment.clone(),
-            facts: summed.as_ref().and_then(|visit| visit.facts(position)),
-        })
+        let selection: Vec<(usize, &VisitSegment)> =
+            positions.map(|(at, segment)| (at, *segment)).collect();
+        let summed = (!is_whole && !selection.is_empty())
+            .then(|| visit.with_sums(values, HitSelection::All));
+        selection
+            .into_iter()
+            .map(move |(position, segment)| StoredRow {
+                ids: run.ids.clone(),
+                run_first_ms: run.first_ms(),
+                run_last_ms: run.last_ms(),
+                segment: segment.clone(),
+                facts: summed.as_ref().and_then(|visit| visit.facts(position)),
+            })
     })
 }
 
@@ -138,7 +142,9 @@ impl StoredRow {
         if let Some(facts) = &self.facts {
             return Some((self.segment.sums(values, selection), Cow::Borrowed(facts)));
         }
-        let visit = self.has_whole_run().then(|| Visit::from_segment(&self.segment))?;
+        let visit = self
+            .has_whole_run()
+            .then(|| Visit::from_segment(&self.segment))?;
         let (sums, facts) = visit.with_sums(values, selection).into_first()?;
         Some((sums, Cow::Owned(facts)))
     }
@@ -175,7 +181,11 @@ impl StoredHour {
                 let sections = Sections::read(&Bytes::copy_from_slice(packed))?;
                 let (values, remainder_counts) =
                     unpack_values(&sections.unpack(HourSection::Dictionary as usize)?)?;
-                (values.load(&mut interner), remainder_counts, read_rows(&sections)?)
+                (
+                    values.load(&mut interner),
+                    remainder_counts,
+                    read_rows(&sections)?,
+                )
             }
         };
         for row in &mut rows {
@@ -318,7 +328,10 @@ pub fn decode_minutes(bytes: &[u8]) -> Result<Vec<(u8, Minute)>, RowError> {
 /// Fails if the row is corrupt or has a newer version.
 pub fn has_unlisted_events(row: &[u8]) -> Result<bool, RowError> {
     let hour = StoredHour::decode(row)?;
-    let unlisted = hour.rows.iter().filter(|row| row.segment.list.is_unlisted());
+    let unlisted = hour
+        .rows
+        .iter()
+        .filter(|row| row.segment.list.is_unlisted());
     let mut sums = unlisted.filter_map(|row| row.segment.sums.as_ref());
     Ok(sums.any(|segment| segment.sums.events > 0))
 }
@@ -445,7 +458,11 @@ impl StoredRuns {
     /// Converts to the format of older binaries in a ring. Returns `None` if any events are listed.
     pub(crate) fn to_version_1(&self) -> Option<RunsV1> {
         Some(RunsV1 {
-            runs: self.runs.iter().map(RunV1::from_run).collect::<Option<_>>()?,
+            runs: self
+                .runs
+                .iter()
+                .map(RunV1::from_run)
+                .collect::<Option<_>>()?,
             values: self.dictionary.values.clone(),
         })
     }

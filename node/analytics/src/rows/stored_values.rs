@@ -9,8 +9,8 @@ use crate::{
     interner::Interner,
     visit::{
         details::{Detail, Details},
-        segment::Remap,
         hit_sum::HitKind,
+        segment::Remap,
     },
 };
 
@@ -87,7 +87,8 @@ impl<'a> ValuesWriter<'a> {
             geo_fields(values.geo(id).unwrap_or(&Geo::default())).map(index_of)
         });
         let acquisitions = assign_sorted_ids(&mut self.acquisitions, |id| {
-            acquisition_fields(values.acquisition(id).unwrap_or(&Acquisition::default())).map(index_of)
+            acquisition_fields(values.acquisition(id).unwrap_or(&Acquisition::default()))
+                .map(index_of)
         });
         StoredDictionary {
             details: self.finish_details(),
@@ -197,11 +198,7 @@ fn client_fields(client: &ClientInfo) -> [Text; 7] {
 }
 
 fn geo_fields(geo: &Geo) -> [Text; 3] {
-    [
-        geo.country.clone(),
-        geo.region.clone(),
-        geo.city.clone(),
-    ]
+    [geo.country.clone(), geo.region.clone(), geo.city.clone()]
 }
 
 fn acquisition_fields(acquisition: &Acquisition) -> [Text; 8] {

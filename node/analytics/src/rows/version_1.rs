@@ -6,20 +6,20 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
 use super::{
-    stored_hour::{StoredRun, StoredRow},
+    stored_hour::{StoredRow, StoredRun},
     stored_values::StoredValues,
 };
 use crate::{
     Money, ValueId, Values,
     rows::HitSelection,
     visit::{
-        derive::{StartFacts, HitFacts, VisitFacts},
+        derive::{HitFacts, StartFacts, VisitFacts},
         event_list::EventList,
+        hit_sum::HitSum,
         origin::Origin,
         segment::{FirstEvent, VisitSegment},
-        sums::{SegmentSums, EventSums},
-        hit_sum::HitSum,
-        views::{PageView, EntryExitViews},
+        sums::{EventSums, SegmentSums},
+        views::{EntryExitViews, PageView},
     },
 };
 
@@ -78,7 +78,10 @@ pub(crate) struct RunV1 {
 impl SegmentV1 {
     /// Converts a segment. Returns `None` if it has listed events.
     fn from_segment(segment: &VisitSegment) -> Option<Self> {
-        let sums = segment.sums.as_ref().filter(|_| segment.list.is_unlisted())?;
+        let sums = segment
+            .sums
+            .as_ref()
+            .filter(|_| segment.list.is_unlisted())?;
         let SegmentSums { sums, views } = SegmentSums::clone(sums);
         Some(Self {
             hour: segment.hour,
@@ -192,7 +195,11 @@ impl RunV1 {
         Some(Self {
             home: run.home,
             ids: run.ids.clone(),
-            segments: run.segments.iter().map(SegmentV1::from_segment).collect::<Option<_>>()?,
+            segments: run
+                .segments
+                .iter()
+                .map(SegmentV1::from_segment)
+                .collect::<Option<_>>()?,
         })
     }
 
@@ -200,7 +207,11 @@ impl RunV1 {
         StoredRun {
             home: self.home,
             ids: self.ids,
-            segments: self.segments.into_iter().map(SegmentV1::into_segment).collect(),
+            segments: self
+                .segments
+                .into_iter()
+                .map(SegmentV1::into_segment)
+                .collect(),
         }
     }
 }

@@ -4,7 +4,7 @@ use regex::bytes::RegexSet;
 use ringtail_proto::DropReason;
 
 use super::{
-    BotRules, RuleSet, RuleSetError, DefaultAction,
+    BotRules, DefaultAction, RuleSet, RuleSetError,
     error::check_list_len,
     pattern::{RegexBudget, pattern_set},
 };

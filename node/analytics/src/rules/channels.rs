@@ -27,7 +27,10 @@ struct ChannelRow {
 }
 
 impl ChannelTable {
-    pub(super) fn compile(rules: &[ChannelRule], budget: RegexBudget) -> Result<Self, RuleSetError> {
+    pub(super) fn compile(
+        rules: &[ChannelRule],
+        budget: RegexBudget,
+    ) -> Result<Self, RuleSetError> {
         check_list_len("channels", rules.len(), RuleSet::CHANNELS_MAX)?;
         let mut patterns: [Vec<(String, &Pattern)>; FIELDS] = Default::default();
         let mut rows = Vec::with_capacity(rules.len());
@@ -76,9 +79,13 @@ impl ChannelTable {
             }
         }
         let is_match = |row: &&ChannelRow| {
-            row.conditions.iter().zip(&found).all(|(candidates, found)| {
-                candidates.is_empty() || found.iter().any(|pattern| candidates.contains(pattern))
-            })
+            row.conditions
+                .iter()
+                .zip(&found)
+                .all(|(candidates, found)| {
+                    candidates.is_empty()
+                        || found.iter().any(|pattern| candidates.contains(pattern))
+                })
         };
         self.rows.iter().find(is_match).map(|row| &row.channel)
     }

@@ -7,7 +7,7 @@ use ringtail_proto::{
 };
 
 use super::{
-    GoalRule, RuleSet, RuleSetError, RewrittenEvents, SettingsRules, ZoneRule,
+    GoalRule, RewrittenEvents, RuleSet, RuleSetError, SettingsRules, ZoneRule,
     bots::BotMatcher,
     channels::ChannelTable,
     error::{check_list_len, check_text_len},
@@ -16,7 +16,7 @@ use super::{
     rewriter::Rewriter,
     subjects::ExcludedSubjects,
 };
-use crate::{GoalTrigger, AppliedSettings};
+use crate::{AppliedSettings, GoalTrigger};
 
 /// A compiled rule set. Applying it is a pure function of the rules, the entry's leader timestamp and the events.
 /// Compiling takes milliseconds and up to a few megabytes, so all sites and replicas on a node that have the same rules
@@ -61,11 +61,15 @@ impl CompiledRules {
         let pages = (!rules.pages.is_empty()).then_some(&rules.pages);
         Ok(Self {
             from_ms: rules.from.map_or(i64::MIN, |from| from.0),
-            bots: bots.map(|bots| BotMatcher::compile(bots, budget)).transpose()?,
+            bots: bots
+                .map(|bots| BotMatcher::compile(bots, budget))
+                .transpose()?,
             channels: channels
                 .map(|rows| ChannelTable::compile(rows, budget))
                 .transpose()?,
-            pages: pages.map(|rows| PageRewriter::compile(rows, budget)).transpose()?,
+            pages: pages
+                .map(|rows| PageRewriter::compile(rows, budget))
+                .transpose()?,
             subjects: ExcludedSubjects::compile(&rules.exclusions)?,
             rewrite_settings: rules.settings.clone(),
             flags: match rules.is_of_level_5 {
@@ -149,7 +153,9 @@ fn stored_goal(goal: &GoalRule) -> stored::Goal {
         since_ms: i64::MIN,
         condition: Some(match &goal.condition {
             GoalTrigger::EventName(name) => stored::goal::Condition::EventName(bytes(name)),
-            GoalTrigger::PagePattern(pattern) => stored::goal::Condition::PagePattern(bytes(pattern)),
+            GoalTrigger::PagePattern(pattern) => {
+                stored::goal::Condition::PagePattern(bytes(pattern))
+            }
         }),
     }
 }
@@ -219,7 +225,9 @@ fn check_zone(zone: &ZoneRule) -> Result<(), RuleSetError> {
     let path = "settings.zone.transitions";
     check_list_len(path, zone.transitions.len(), RuleSet::TRANSITIONS_MAX)?;
     if zone.transitions.is_empty() {
-        return Err(RuleSetError::Empty { path: path.to_owned() });
+        return Err(RuleSetError::Empty {
+            path: path.to_owned(),
+        });
     }
     let out_of_range = |found: String, allowed: &str| RuleSetError::OutOfRange {
         path: path.to_owned(),
@@ -232,9 +240,13 @@ fn check_zone(zone: &ZoneRule) -> Result<(), RuleSetError> {
             "strictly ascending times",
         ));
     }
-    let is_out_of_range = |(_, offset): &&(i64, i32)| offset.unsigned_abs() > OFFSET_SECONDS_MAX as u32;
+    let is_out_of_range =
+        |(_, offset): &&(i64, i32)| offset.unsigned_abs() > OFFSET_SECONDS_MAX as u32;
     match zone.transitions.iter().find(is_out_of_range) {
-        Some((_, offset)) => Err(out_of_range(format!("{offset} s"), "at most 18 hours from UTC")),
+        Some((_, offset)) => Err(out_of_range(
+            format!("{offset} s"),
+            "at most 18 hours from UTC",
+        )),
         None => Ok(()),
     }
 }

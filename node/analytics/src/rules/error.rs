@@ -86,7 +86,9 @@ pub(super) fn check_list_len(path: &str, found: usize, max: usize) -> Result<(),
 /// Fails if a string is empty or too long.
 pub(super) fn check_text_len(path: &str, text: &str, max: usize) -> Result<(), RuleSetError> {
     if text.is_empty() {
-        return Err(RuleSetError::Empty { path: path.to_owned() });
+        return Err(RuleSetError::Empty {
+            path: path.to_owned(),
+        });
     }
     match text.len() > max {
         true => Err(RuleSetError::TooLong {

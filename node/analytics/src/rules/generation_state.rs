@@ -79,12 +79,16 @@ impl GenerationState {
         rows: &dyn RowReader,
     ) -> Result<Vec<Verdict>, StateError> {
         let Some(rules) = &self.rules else {
-            return self.state.apply_events(index, leader_time, batch, events, rows);
+            return self
+                .state
+                .apply_events(index, leader_time, batch, events, rows);
         };
         // Events without their own time get the leader timestamp that the state will use for them.
         let leader_time = leader_time.max(self.state.leader_time());
         let rewritten = rules.rewrite_events(leader_time, batch, events);
-        let verdicts = self.state.apply_rewritten(index, leader_time, &rewritten, rows)?;
+        let verdicts = self
+            .state
+            .apply_rewritten(index, leader_time, &rewritten, rows)?;
         Ok(rewritten.verdicts(verdicts))
     }
 
@@ -107,7 +111,8 @@ impl GenerationState {
             site: command.site,
             change: Some(Change::Settings(rules.rewrite_settings(settings))),
         };
-        self.state.apply_command(index, leader_time, &rewritten, rows)
+        self.state
+            .apply_command(index, leader_time, &rewritten, rows)
     }
 
     /// Skips an entry that could not be applied.

@@ -5,27 +5,27 @@
 //! are ASCII-only). Every replica and every later version therefore rewrites the same events in the same way.
 
 mod bots;
-mod position_cache;
 mod channels;
 mod codec;
 mod compiled;
 mod error;
+mod generation_state;
 mod pages;
 mod pattern;
+mod position_cache;
 mod rewriter;
-mod rule_set;
 mod rewritten_events;
-mod generation_state;
+mod rule_set;
 mod subjects;
 mod template;
 
 pub use compiled::CompiledRules;
 pub use error::RuleSetError;
-pub use pattern::Pattern;
-pub use rule_set::{
-    BotRules, ChannelRule, GoalRule, PageRewrite, RuleSet, SettingsRules, ExclusionSubject, DefaultAction,
-    Exclusion, ZoneRule,
-};
-pub use rewritten_events::RewrittenEvents;
 pub use generation_state::GenerationState;
+pub use pattern::Pattern;
+pub use rewritten_events::RewrittenEvents;
+pub use rule_set::{
+    BotRules, ChannelRule, DefaultAction, Exclusion, ExclusionSubject, GoalRule, PageRewrite,
+    RuleSet, SettingsRules, ZoneRule,
+};
 pub use subjects::ExclusionFilter;

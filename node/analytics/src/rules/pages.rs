@@ -28,12 +28,17 @@ enum Rewrite {
 }
 
 impl PageRewriter {
-    pub(super) fn compile(rules: &[PageRewrite], budget: RegexBudget) -> Result<Self, RuleSetError> {
+    pub(super) fn compile(
+        rules: &[PageRewrite],
+        budget: RegexBudget,
+    ) -> Result<Self, RuleSetError> {
         check_list_len("pages", rules.len(), RuleSet::PAGES_MAX)?;
         let compiled = rules.iter().enumerate().map(|(position, rule)| {
             let path = format!("pages[{position}]");
             Ok(match rule {
-                PageRewrite::Replace { pattern, with } => compile_replace(&path, pattern, with, budget)?,
+                PageRewrite::Replace { pattern, with } => {
+                    compile_replace(&path, pattern, with, budget)?
+                }
                 PageRewrite::LowerCase => Rewrite::LowerCase,
                 PageRewrite::DropTrailingSlash => Rewrite::DropTrailingSlash,
                 PageRewrite::DropPrefix(prefix) => {
@@ -95,7 +100,12 @@ impl Rewrite {
     }
 }
 
-fn compile_replace(path: &str, pattern: &str, with: &str, budget: RegexBudget) -> Result<Rewrite, RuleSetError> {
+fn compile_replace(
+    path: &str,
+    pattern: &str,
+    with: &str,
+    budget: RegexBudget,
+) -> Result<Rewrite, RuleSetError> {
     let regex = expression(&format!("{path}.replace"), pattern, budget)?;
     let path = format!("{path}.with");
     if !with.is_empty() {

@@ -111,7 +111,11 @@ pub(super) fn pattern_set<'a>(
 }
 
 /// Validates and compiles a single case-sensitive expression.
-pub(super) fn expression(path: &str, text: &str, budget: RegexBudget) -> Result<Regex, RuleSetError> {
+pub(super) fn expression(
+    path: &str,
+    text: &str,
+    budget: RegexBudget,
+) -> Result<Regex, RuleSetError> {
     check_expression(path, text)?;
     compile(path, text, false, budget)
 }
@@ -139,8 +143,9 @@ fn check_expression(path: &str, text: &str) -> Result<(), RuleSetError> {
     match enables_unicode(text) {
         true => Err(RuleSetError::Pattern {
             path: path.to_owned(),
-            message: "the flag `u` is not allowed, because Unicode tables can change between versions"
-                .to_owned(),
+            message:
+                "the flag `u` is not allowed, because Unicode tables can change between versions"
+                    .to_owned(),
         }),
         false => Ok(()),
     }

@@ -6,7 +6,10 @@ use ringtail_proto::{
     stored::{Acquisition, EventBatch, SiteEvents, StoredEvent},
 };
 
-use super::{RewrittenEvents, CompiledRules, bots::AgentClass, position_cache::PositionCache, subjects::UserExclusionCache};
+use super::{
+    CompiledRules, RewrittenEvents, bots::AgentClass, position_cache::PositionCache,
+    subjects::UserExclusionCache,
+};
 use crate::state::effective_time;
 
 /// A position that is out of range in every table.
@@ -61,7 +64,11 @@ impl<'r, 'a> Rewriter<'r, 'a> {
         }
     }
 
-    pub(super) fn run(mut self, leader_time: UnixMillis, events: &'a SiteEvents) -> RewrittenEvents<'a> {
+    pub(super) fn run(
+        mut self,
+        leader_time: UnixMillis,
+        events: &'a SiteEvents,
+    ) -> RewrittenEvents<'a> {
         let mut kept: Option<Vec<StoredEvent>> = None;
         let mut excluded = Vec::new();
         for (position, event) in events.events.iter().enumerate() {

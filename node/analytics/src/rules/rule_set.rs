@@ -6,7 +6,7 @@ use ringtail_proto::{UnixMillis, VisitorId};
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use super::{Pattern, RuleSetError, CompiledRules, pattern::RegexBudget};
+use super::{CompiledRules, Pattern, RuleSetError, pattern::RegexBudget};
 use crate::GoalTrigger;
 
 /// The rules of one generation of a site. The empty set changes nothing.
@@ -246,8 +246,12 @@ impl RuleSet {
     pub fn exclude(&mut self, exclusion: Exclusion) {
         let mut existing = self.exclusions.iter_mut();
         let existing = existing.find(|existing| match (&existing.subject, &exclusion.subject) {
-            (ExclusionSubject::Visitor(existing), ExclusionSubject::Visitor(visitor)) => existing == visitor,
-            (ExclusionSubject::User { id: existing, .. }, ExclusionSubject::User { id, .. }) => existing == id,
+            (ExclusionSubject::Visitor(existing), ExclusionSubject::Visitor(visitor)) => {
+                existing == visitor
+            }
+            (ExclusionSubject::User { id: existing, .. }, ExclusionSubject::User { id, .. }) => {
+                existing == id
+            }
             _ => false,
         });
         let Some(existing) = existing else {

@@ -6,7 +6,10 @@ use ringtail_proto::{
     stored::{EventBatch, StoredEvent},
 };
 
-use super::{RuleSet, RuleSetError, ExclusionSubject, Exclusion, position_cache::PositionCache, error::check_list_len};
+use super::{
+    Exclusion, ExclusionSubject, RuleSet, RuleSetError, error::check_list_len,
+    position_cache::PositionCache,
+};
 
 /// The excluded subjects by hash, each with the latest event time that is excluded.
 #[derive(Clone, Debug, Default)]
@@ -66,7 +69,9 @@ impl ExcludedSubjects {
         for rule in rules {
             let until = rule.until.map_or(i64::MAX, |until| until.0);
             match &rule.subject {
-                ExclusionSubject::Visitor(visitor) => extend(&mut subjects.visitors, *visitor, until),
+                ExclusionSubject::Visitor(visitor) => {
+                    extend(&mut subjects.visitors, *visitor, until)
+                }
                 ExclusionSubject::User { id, visitors } => {
                     extend(&mut subjects.users, *id, until);
                     for visitor in visitors {
@@ -107,7 +112,9 @@ impl ExcludedSubjects {
             Some(_) if self.users.is_empty() => None,
             Some(position) => users.get_or_insert_with(position, || {
                 let user_id = batch.texts.get(position as usize)?;
-                self.users.get(&ExclusionSubject::user_hash(user_id)).copied()
+                self.users
+                    .get(&ExclusionSubject::user_hash(user_id))
+                    .copied()
             }),
         };
         by_visitor.max(by_user)
@@ -120,13 +127,21 @@ fn extend<K: std::hash::Hash + Eq>(exclusions: &mut HashMap<K, i64>, key: K, unt
 }
 
 /// Returns the exclusion end time of a visitor. `previous` is 0 if there is no previous id.
-fn visitor_excluded_until(exclusions: &HashMap<u64, i64>, visitor: u64, previous: u64) -> Option<i64> {
+fn visitor_excluded_until(
+    exclusions: &HashMap<u64, i64>,
+    visitor: u64,
+    previous: u64,
+) -> Option<i64> {
     if exclusions.is_empty() {
         return None;
     }
     let previous = (previous != 0).then_some(previous);
     std::iter::once(visitor)
         .chain(previous)
-        .filter_map(|visitor| exclusions.get(&ExclusionSubject::visitor_hash(visitor)).copied())
+        .filter_map(|visitor| {
+            exclusions
+                .get(&ExclusionSubject::visitor_hash(visitor))
+                .copied()
+        })
         .max()
 }

@@ -16,10 +16,12 @@ use crate::{
     rows::{
         columns::PackedColumn,
         event_columns::{EventColumn, kind_code},
-        hour_columns::{HourHeader, SegmentColumns, SHORT_DICTIONARY, HourSection, read_sums, decode_id},
+        hour_columns::{
+            HourHeader, HourSection, SHORT_DICTIONARY, SegmentColumns, decode_id, read_sums,
+        },
         packed_values::PackedValues,
         sections::Sections,
-        stored_hour::{StoredHour, split_minutes_and_visits, is_by_column},
+        stored_hour::{StoredHour, is_by_column, split_minutes_and_visits},
     },
     visit::{applied_event::EventKind, derive::SegmentTotals, details::Details, sums::SegmentSums},
     zone::HOUR_MS,
@@ -297,7 +299,11 @@ impl VisitBlock {
 
     /// Returns a bitmap, least significant bit first, of the events whose number in the column satisfies the predicate.
     /// The predicate runs once per distinct number and receives value ids in their stored form.
-    pub(super) fn match_bitmap(&self, column: EventColumn, is_needed: impl Fn(u32) -> bool) -> Vec<u64> {
+    pub(super) fn match_bitmap(
+        &self,
+        column: EventColumn,
+        is_needed: impl Fn(u32) -> bool,
+    ) -> Vec<u64> {
         match self.column(column) {
             Some(column) => column.match_bitmap(&is_needed),
             None => vec![0; self.events.div_ceil(u64::BITS as usize)],
@@ -368,7 +374,10 @@ impl VisitBlock {
         let unlisted = sums.filter_map(|(number, sums, predates_lists)| {
             let segment = self.segments().get(number as usize)?;
             let legacy_hour = predates_lists.then_some(self.hour);
-            Some((number, UnlistedEvents::new(self, segment, sums, legacy_hour)))
+            Some((
+                number,
+                UnlistedEvents::new(self, segment, sums, legacy_hour),
+            ))
         });
         unlisted.collect()
     }

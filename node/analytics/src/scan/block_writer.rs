@@ -8,7 +8,7 @@ use crate::{
     visit::{segment::VisitSegment, sums::SegmentSums},
 };
 
-use super::block::{BlockValues, NO_ORIGIN, VisitBlock, BlockSegment};
+use super::block::{BlockSegment, BlockValues, NO_ORIGIN, VisitBlock};
 
 /// Collects the segments of one hour. They are scattered in memory, so each is read only once.
 #[derive(Default)]

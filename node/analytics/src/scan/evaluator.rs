@@ -12,12 +12,12 @@ use super::{
     field::Field,
     filter::{Filter, Matcher},
     goals::GoalMatcher,
+    refs::{EventRef, FieldValue, PageRef, ValueRef, VisitRef},
     value_cache::ValueCache,
-    refs::{ValueRef, EventRef, PageRef, VisitRef, FieldValue},
     whole_visits::SegmentRef,
 };
 
-pub(super) use prefilter::{SegmentMatch, PrefilterResult};
+pub(super) use prefilter::{PrefilterResult, SegmentMatch};
 
 /// A compiled filter that caches its results.
 pub(super) struct FilterEvaluator {
@@ -75,12 +75,18 @@ impl FilterEvaluator {
             return self.compile_node(only, goals);
         }
         match filter {
-            Filter::All(items) => {
-                FilterNode::All(items.iter().map(|item| self.compile_node(item, goals)).collect())
-            }
-            Filter::Any(items) => {
-                FilterNode::Any(items.iter().map(|item| self.compile_node(item, goals)).collect())
-            }
+            Filter::All(items) => FilterNode::All(
+                items
+                    .iter()
+                    .map(|item| self.compile_node(item, goals))
+                    .collect(),
+            ),
+            Filter::Any(items) => FilterNode::Any(
+                items
+                    .iter()
+                    .map(|item| self.compile_node(item, goals))
+                    .collect(),
+            ),
             Filter::Not(item) => FilterNode::Not(Box::new(self.compile_node(item, goals))),
             Filter::HasDone(item) => {
                 let item = self.compile_node(item, goals);
@@ -111,10 +117,20 @@ impl FilterEvaluator {
 
     /// Returns the events of a visit that match.
     #[inline]
-    pub(super) fn matching(&mut self, events: EventSet, context: &mut FilterContext<'_>) -> EventSet {
+    pub(super) fn matching(
+        &mut self,
+        events: EventSet,
+        context: &mut FilterContext<'_>,
+    ) -> EventSet {
         match &self.root {
             FilterNode::All(items) if items.is_empty() => events,
-            root => matching(root, &mut self.tests, &mut self.has_done_cache, events, context),
+            root => matching(
+                root,
+                &mut self.tests,
+                &mut self.has_done_cache,
+                events,
+                context,
+            ),
         }
     }
 }
@@ -143,15 +159,19 @@ fn matching(
                 if remaining.is_empty() {
                     break;
                 }
-                remaining = remaining.difference(matching(item, tests, has_done_cache, remaining, context));
+                remaining =
+                    remaining.difference(matching(item, tests, has_done_cache, remaining, context));
             }
             events.difference(remaining)
         }
-        FilterNode::Not(item) => events.difference(matching(item, tests, has_done_cache, events, context)),
+        FilterNode::Not(item) => {
+            events.difference(matching(item, tests, has_done_cache, events, context))
+        }
         FilterNode::Goals(goals) => {
             let mut remaining = events;
             for goal in goals {
-                remaining = remaining.difference(context.goals.matching(*goal, remaining, context.blocks));
+                remaining =
+                    remaining.difference(context.goals.matching(*goal, remaining, context.blocks));
             }
             events.difference(remaining)
         }
@@ -201,7 +221,9 @@ impl ValueTest {
         }
         let event = EventRef::placeholder(context.page);
         let value_ref = field.value_ref(context.visit, &event, blocks);
-        let is_met = self.cache.get_or_insert_with(value_ref, || value_matches(field, matcher, value_ref, blocks));
+        let is_met = self.cache.get_or_insert_with(value_ref, || {
+            value_matches(field, matcher, value_ref, blocks)
+        });
         events.keep_if(is_met)
     }
 
@@ -226,7 +248,12 @@ impl ValueTest {
     }
 }
 
-fn value_matches(field: &Field, matcher: &Matcher, value_ref: ValueRef, blocks: &[Arc<VisitBlock>]) -> bool {
+fn value_matches(
+    field: &Field,
+    matcher: &Matcher,
+    value_ref: ValueRef,
+    blocks: &[Arc<VisitBlock>],
+) -> bool {
     let values = value_ref.values(blocks);
     match values.map(|values| field.value(values, value_ref.id)) {
         Some(FieldValue::Text(text)) => matcher.matches(&text),

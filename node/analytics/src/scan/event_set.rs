@@ -90,7 +90,11 @@ impl MatchBitmaps {
     /// Returns the events of a set that satisfy the predicate. `compute` returns the bitmap of the whole block, least
     /// significant bit first.
     #[inline]
-    pub(super) fn matching(&mut self, events: EventSet, compute: impl FnOnce() -> Vec<u64>) -> EventSet {
+    pub(super) fn matching(
+        &mut self,
+        events: EventSet,
+        compute: impl FnOnce() -> Vec<u64>,
+    ) -> EventSet {
         let word = self.word(events).or_else(|| {
             self.fill(events.block as usize, compute);
             self.word(events)

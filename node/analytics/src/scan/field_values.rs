@@ -14,8 +14,8 @@ use super::{
     field::Field,
     goals::GoalMatcher,
     groups::{GroupList, single_group},
+    refs::{EventRef, FieldValue, ValueRef, VisitRef},
     value_cache::ValueCache,
-    refs::{ValueRef, EventRef, VisitRef, FieldValue},
 };
 
 /// The number that represents the values folded into the remainder.
@@ -56,7 +56,12 @@ impl FieldValues {
     }
 
     /// Returns the number of a value in that column.
-    pub(super) fn number_for_stored(&mut self, block: u32, value: u32, blocks: &[Arc<VisitBlock>]) -> u32 {
+    pub(super) fn number_for_stored(
+        &mut self,
+        block: u32,
+        value: u32,
+        blocks: &[Arc<VisitBlock>],
+    ) -> u32 {
         let id = decode_id(value);
         self.number(ValueRef { block, id }, blocks)
     }
@@ -82,7 +87,8 @@ impl FieldValues {
             let Some(event) = event.to_set() else {
                 return GroupList::new();
             };
-            let met = (0..goals.len()).filter(|goal| !goals.matching(*goal, event, blocks).is_empty());
+            let met =
+                (0..goals.len()).filter(|goal| !goals.matching(*goal, event, blocks).is_empty());
             return met.map(|goal| goal as u32 + 1).collect();
         }
         let value_ref = self.field.value_ref(visit, event, blocks);

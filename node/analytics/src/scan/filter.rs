@@ -94,7 +94,9 @@ impl Filter {
     #[must_use]
     pub fn uses_field_directly(&self, predicate: &dyn Fn(&Field) -> bool) -> bool {
         match self {
-            Self::All(children) | Self::Any(children) => children.iter().any(|child| child.uses_field_directly(predicate)),
+            Self::All(children) | Self::Any(children) => children
+                .iter()
+                .any(|child| child.uses_field_directly(predicate)),
             Self::Not(child) => child.uses_field_directly(predicate),
             Self::HasDone(_) => false,
             Self::Value(field, _) => predicate(field),

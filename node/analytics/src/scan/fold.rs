@@ -11,15 +11,15 @@ use crate::{Dimension, visit::derive::SegmentTotals, zone::HOUR_MS};
 
 use super::{
     block::{ENGAGEMENT, PAGEVIEW, VisitBlock},
-    evaluator::{FilterContext, FilterEvaluator, SegmentMatch, PrefilterResult},
+    evaluator::{FilterContext, FilterEvaluator, PrefilterResult, SegmentMatch},
     event_set::EventSet,
     field::Field,
+    field_values::FieldValues,
     goals::GoalMatcher,
     groups::{GroupList, Groups},
-    field_values::FieldValues,
-    query::{Measure, ScanQuery, ScanError, ScanLimits, ScanResult},
-    rows::RowAccumulator,
+    query::{Measure, ScanError, ScanLimits, ScanQuery, ScanResult},
     refs::{EventRef, VisitRef},
+    rows::RowAccumulator,
     site_visits::row_error_for,
     unlisted::UnlistedEvents,
     whole_visits::SegmentRef,
@@ -67,7 +67,11 @@ impl<'a> ScanFold<'a> {
         let goals = GoalMatcher::new(&query.goals);
         let shares_groups = !query.group_by.iter().any(Field::is_event_field);
         let needs_events = !shares_groups || query.filter.needs_events();
-        let measures = [Measure::Revenue, Measure::Engagement, Measure::EngagedVisits];
+        let measures = [
+            Measure::Revenue,
+            Measure::Engagement,
+            Measure::EngagedVisits,
+        ];
         let (visit_filter, event_filter) = query.filter.split();
         Self {
             is_split: vec![None; blocks.len()],
@@ -82,7 +86,9 @@ impl<'a> ScanFold<'a> {
             tests_entries: query.filter.uses_field(Field::is_entry_or_exit_field),
             with_revenue: query.has_measure(Measure::Revenue),
             visit_metrics: VisitMetricOptions::for_query(query),
-            engagement: query.has_measure(Measure::Engagement).then(EngagementScratch::default),
+            engagement: query
+                .has_measure(Measure::Engagement)
+                .then(EngagementScratch::default),
             counts_all: !query.filter.uses_field(|_| true),
             needs_events,
             counts_segments: shares_groups && !measures.iter().any(|it| query.has_measure(*it)),
@@ -103,8 +109,12 @@ impl<'a> ScanFold<'a> {
         };
         let columns = self.query.columns(&block.span());
         block.unpack(&columns).map_err(row_error_for(block))?;
-        let visit_filter = self.visit_filter.prefilter(block_index, self.blocks, &mut self.goals);
-        let event_filter = self.event_filter.prefilter(block_index, self.blocks, &mut self.goals);
+        let visit_filter = self
+            .visit_filter
+            .prefilter(block_index, self.blocks, &mut self.goals);
+        let event_filter = self
+            .event_filter
+            .prefilter(block_index, self.blocks, &mut self.goals);
         let mut by_segment = match visit_filter.and(event_filter, block.segments()) {
             PrefilterResult::Uniform(passes) => vec![passes; block.segments().len()],
             PrefilterResult::BySegment(by_segment) => by_segment,
@@ -146,8 +156,9 @@ impl<'a> ScanFold<'a> {
     /// Prefetches segments, given by block and index, and then their events into the CPU cache. Short loops let the
     /// loads overlap, whereas counting would wait for each in turn.
     pub(super) fn prefetch(&self, locations: impl Iterator<Item = (u32, u32)> + Clone) {
-        let segments = locations
-            .filter_map(|(block_index, number)| SegmentRef::new(block_index, self.blocks.get(block_index as usize)?, number));
+        let segments = locations.filter_map(|(block_index, number)| {
+            SegmentRef::new(block_index, self.blocks.get(block_index as usize)?, number)
+        });
         let fetched = segments
             .clone()
             .map(|segment| segment.segment.events.0 ^ segment.segment.origin().unwrap_or_default());
@@ -176,7 +187,8 @@ impl<'a> ScanFold<'a> {
     #[inline(always)]
     fn count_visit(&mut self, segments: &[SegmentRef<'_>], all_match: bool) {
         segments.iter().for_each(|segment| self.open(segment));
-        let (Some(mut visit), Some(first)) = (VisitRef::from_segments(segments), segments.first()) else {
+        let (Some(mut visit), Some(first)) = (VisitRef::from_segments(segments), segments.first())
+        else {
             return;
         };
         if self.tests_entries {
@@ -293,7 +305,9 @@ impl<'a> ScanFold<'a> {
                 let revenue = details.flatten().and_then(|details| details.revenue);
                 let own = match shared {
                     Some(_) => GroupList::new(),
-                    None => self.groups.for_event(visit, &event, &mut self.goals, self.blocks),
+                    None => self
+                        .groups
+                        .for_event(visit, &event, &mut self.goals, self.blocks),
                 };
                 for group in shared.unwrap_or(&own) {
                     is_counted = true;
@@ -312,7 +326,8 @@ impl<'a> ScanFold<'a> {
     /// Returns the groups of an event.
     #[inline(always)]
     fn groups(&mut self, visit: &VisitRef, event: &EventRef) -> GroupList {
-        self.groups.for_event(visit, event, &mut self.goals, self.blocks)
+        self.groups
+            .for_event(visit, event, &mut self.goals, self.blocks)
     }
 
     /// Records the unlisted events, which a query on individual events cannot inspect.
@@ -331,7 +346,11 @@ impl<'a> ScanFold<'a> {
     fn count_segments(&mut self, segments: &[SegmentRef<'_>], groups: &[u32]) -> bool {
         let mut is_counted = false;
         for segment in segments {
-            is_counted |= self.count_sums(segment.time_ms(0), &segment.block.counts(segment.segment), groups);
+            is_counted |= self.count_sums(
+                segment.time_ms(0),
+                &segment.block.counts(segment.segment),
+                groups,
+            );
         }
         is_counted
     }

@@ -68,7 +68,9 @@ fn goal_bitmap(goal: &Goal, block: &VisitBlock) -> Vec<u64> {
             }),
         ),
         GoalTrigger::PagePattern(_) => (
-            block.match_bitmap(EventColumn::Page, |number| goal.matches_page(text(number), true)),
+            block.match_bitmap(EventColumn::Page, |number| {
+                goal.matches_page(text(number), true)
+            }),
             block.match_bitmap(EventColumn::Kind, is_kind(EventKind::Pageview)),
         ),
     };

@@ -11,8 +11,8 @@ use crate::rows::columns::PackedColumn;
 use super::{
     block::VisitBlock,
     field::{Attribute, Field},
-    goals::GoalMatcher,
     field_values::FieldValues,
+    goals::GoalMatcher,
     refs::{EventRef, VisitRef},
 };
 
@@ -39,7 +39,9 @@ pub(super) struct Groups {
 
 impl Groups {
     pub(super) fn new(fields: &[Field], goals: &GoalMatcher) -> Self {
-        let field_values = fields.iter().map(|field| FieldValues::new(field.clone(), goals));
+        let field_values = fields
+            .iter()
+            .map(|field| FieldValues::new(field.clone(), goals));
         Self {
             fields: field_values.collect(),
             attribute: fields.first().and_then(Field::attribute),
@@ -63,7 +65,9 @@ impl Groups {
     /// Returns the group of a value in that column.
     pub(super) fn for_value(&mut self, block: u32, value: u32, blocks: &[Arc<VisitBlock>]) -> u32 {
         let field_values = self.fields.first_mut();
-        field_values.map_or(0, |field_values| field_values.number_for_stored(block, value, blocks))
+        field_values.map_or(0, |field_values| {
+            field_values.number_for_stored(block, value, blocks)
+        })
     }
 
     /// Resolves all values of a block in advance.
@@ -84,7 +88,9 @@ impl Groups {
     ) -> GroupList {
         match (self.fields.as_mut_slice(), self.attribute) {
             ([], _) => single_group(0),
-            ([field_values], Some(attribute)) => single_group(field_values.number(visit.attribute(attribute), blocks)),
+            ([field_values], Some(attribute)) => {
+                single_group(field_values.number(visit.attribute(attribute), blocks))
+            }
             _ => self.for_event_slow(visit, event, goals, blocks),
         }
     }

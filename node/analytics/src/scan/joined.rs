@@ -15,7 +15,7 @@ use crate::{
 };
 
 use super::{
-    block::{BlockValues, ColumnSet, VisitBlock, BlockSegment},
+    block::{BlockSegment, BlockValues, ColumnSet, VisitBlock},
     unlisted::UnlistedEvents,
 };
 
@@ -29,9 +29,9 @@ impl VisitBlock {
     /// non-columnar rows, and hours around a half-hour clock change.
     pub(super) fn join(hours: &[Arc<Self>]) -> Option<Self> {
         let (first, last) = (hours.first()?, hours.last()?);
-        let bytes = hours
-            .iter()
-            .map(|hour| hour.segment_count() * size_of::<BlockSegment>() + hour.events * EVENT_BYTES);
+        let bytes = hours.iter().map(|hour| {
+            hour.segment_count() * size_of::<BlockSegment>() + hour.events * EVENT_BYTES
+        });
         let is_shifted = |hour: &Arc<Self>| (hour.hour.0 - first.hour.0) % HOUR_MS != 0;
         if hours.len() < 2 || bytes.sum::<usize>() > BYTES_MAX || hours.iter().any(is_shifted) {
             return None;
@@ -115,7 +115,8 @@ impl BlockJoiner {
                 .iter_mut()
                 .for_each(|segment| segment.first_hour = first_hour);
         }
-        self.segments.sort_by_cached_key(|segment| segment.first_hour);
+        self.segments
+            .sort_by_cached_key(|segment| segment.first_hour);
         let columns = EventColumn::ALL.map(|column| OnceLock::from(self.column(column, hours)));
         let (mut segments, mut unlisted) = (Vec::with_capacity(self.segments.len()), Vec::new());
         let mut events = 0;

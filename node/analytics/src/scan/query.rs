@@ -113,7 +113,8 @@ impl ScanQuery {
     /// Returns whether the query needs the entry or exit pages of visits.
     pub(super) fn needs_entry_or_exit_pages(&self) -> bool {
         let is_needed = |field: &Field| {
-            field.is_entry_or_exit_field() || self.has_measure(Measure::WholeVisits) && field.is_page_field()
+            field.is_entry_or_exit_field()
+                || self.has_measure(Measure::WholeVisits) && field.is_page_field()
         };
         self.group_by.iter().any(is_needed) || self.filter.uses_field(is_needed)
     }
@@ -189,7 +190,8 @@ impl ScanResult {
         }
         let mut merged = Self::default();
         let rows_max = shards.iter().map(|shard| shard.rows.len()).max();
-        let mut index_by_key: HashMap<RowKey, usize> = HashMap::with_capacity(rows_max.unwrap_or(0));
+        let mut index_by_key: HashMap<RowKey, usize> =
+            HashMap::with_capacity(rows_max.unwrap_or(0));
         for shard in shards {
             merged.unlisted_events += shard.unlisted_events;
             merged.last_unlisted_hour = merged.last_unlisted_hour.max(shard.last_unlisted_hour);

@@ -95,10 +95,15 @@ impl VisitRef {
 
     /// Finds the visit's entry page and, if requested, its exit page.
     pub(super) fn find_pages(&mut self, segments: &[SegmentRef<'_>], with_exit: bool) {
-        let entry = segments.iter().find_map(|segment| first_or_last_view(segment, false));
+        let entry = segments
+            .iter()
+            .find_map(|segment| first_or_last_view(segment, false));
         self.entry = entry.unwrap_or(PageRef::NONE);
         if with_exit {
-            let exit = segments.iter().rev().find_map(|segment| first_or_last_view(segment, true));
+            let exit = segments
+                .iter()
+                .rev()
+                .find_map(|segment| first_or_last_view(segment, true));
             self.exit = exit.unwrap_or(PageRef::NONE);
         }
     }
@@ -253,7 +258,9 @@ impl Field {
         };
         let of_money = |text: fn(Money) -> String| {
             let money = values.details(id).and_then(|details| details.revenue);
-            money.map_or(FieldValue::Missing, |money| FieldValue::Text(text(money).into()))
+            money.map_or(FieldValue::Missing, |money| {
+                FieldValue::Text(text(money).into())
+            })
         };
         match self {
             Self::Property(key) => {

@@ -13,7 +13,7 @@ use crate::{
 };
 
 use super::{
-    block::{VisitBlock, BlockSegment},
+    block::{BlockSegment, VisitBlock},
     block_writer::BlockWriter,
     stored_hours::{BlockLoader, ReadHours},
 };
@@ -48,7 +48,10 @@ impl Shard {
 
     /// Returns all `count` shards.
     pub fn all(count: usize) -> impl Iterator<Item = Self> {
-        (0..count).map(move |number| Self { index: number, count })
+        (0..count).map(move |number| Self {
+            index: number,
+            count,
+        })
     }
 
     /// Returns this shard's range out of `all` items.
@@ -112,7 +115,10 @@ impl SiteVisits {
         // Load neighbouring hours only as far as some visit extends beyond the range.
         let reach_ms = VISIT_HOURS_MAX * HOUR_MS;
         let run_spans = || loader.blocks.iter().map(|block| block.run_span);
-        let earliest = run_spans().map(|run_span| run_span.0).min().unwrap_or(first.0);
+        let earliest = run_spans()
+            .map(|run_span| run_span.0)
+            .min()
+            .unwrap_or(first.0);
         let latest = run_spans().map(|run_span| run_span.1).max().unwrap_or(end);
         let before = zone.hour_of(UnixMillis(earliest.max(first.0 - reach_ms)));
         let after = latest.saturating_add(1).min(end.saturating_add(reach_ms));

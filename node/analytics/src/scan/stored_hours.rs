@@ -69,7 +69,8 @@ impl BlockLoader<'_> {
         if from >= to {
             return Ok(());
         }
-        let (hour_reader, before, bytes_left) = (self.hour_reader, self.blocks.len(), self.bytes_left);
+        let (hour_reader, before, bytes_left) =
+            (self.hour_reader, self.blocks.len(), self.bytes_left);
         let joined = hour_reader.joined(hours, &mut || {
             self.load(from, to)?;
             let separate = self.blocks.get(before..).unwrap_or_default();

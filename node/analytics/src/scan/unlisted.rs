@@ -7,12 +7,12 @@ use crate::{
     Money, money,
     rows::event_columns::{EventColumn, kind_code},
     visit::{
-        applied_event::EventKind, derive::SegmentTotals, sums::SegmentSums, hit_sum::HitKind,
+        applied_event::EventKind, derive::SegmentTotals, hit_sum::HitKind, sums::SegmentSums,
         views::EntryExitViews,
     },
 };
 
-use super::block::{VisitBlock, BlockSegment};
+use super::block::{BlockSegment, VisitBlock};
 
 /// The unlisted events of one segment.
 #[derive(Clone, Debug)]

@@ -11,9 +11,16 @@ pub(super) struct ValueCache<T> {
 
 impl<T: Copy> ValueCache<T> {
     #[inline]
-    pub(super) fn get_or_insert_with(&mut self, value_ref: ValueRef, compute: impl FnOnce() -> T) -> T {
+    pub(super) fn get_or_insert_with(
+        &mut self,
+        value_ref: ValueRef,
+        compute: impl FnOnce() -> T,
+    ) -> T {
         // "No value" and the remainder are the two largest ids and map to 0 and 1.
-        let (block, position) = (value_ref.block as usize, value_ref.id.wrapping_add(2) as usize);
+        let (block, position) = (
+            value_ref.block as usize,
+            value_ref.id.wrapping_add(2) as usize,
+        );
         let cached = self
             .results
             .get(block)
@@ -26,11 +33,16 @@ impl<T: Copy> ValueCache<T> {
         if self.results.len() <= block {
             self.results.resize_with(block + 1, Vec::new);
         }
-        let cached = self.results.get_mut(block).expect("the vector was resized above");
+        let cached = self
+            .results
+            .get_mut(block)
+            .expect("the vector was resized above");
         if cached.len() <= position {
             cached.resize((position + 1).next_power_of_two(), None);
         }
-        let cached = cached.get_mut(position).expect("the vector was resized above");
+        let cached = cached
+            .get_mut(position)
+            .expect("the vector was resized above");
         *cached.insert(compute())
     }
 }

@@ -9,10 +9,10 @@ use super::{
     block::BlockSegment,
     evaluator::SegmentMatch,
     fold::ScanFold,
-    query::{ScanQuery, ScanError, ScanLimits, ScanResult},
+    query::{ScanError, ScanLimits, ScanQuery, ScanResult},
     returning::ReturningVisitors,
     site_visits::{Shard, SiteVisits},
-    whole_visits::{SegmentRef, SegmentLocation, for_each_visit},
+    whole_visits::{SegmentLocation, SegmentRef, for_each_visit},
 };
 
 /// The number of visits counted between two checks of the limits.
@@ -83,10 +83,14 @@ impl<'a> Scan<'a> {
         });
         let candidates = candidates.into_iter().map(Result::as_ref);
         let candidates: Vec<_> = candidates.collect::<Result<_, _>>().map_err(Clone::clone)?;
-        let returning = self.find_returning_visitors.get_or_init(|| find_returning_visitors(&candidates));
+        let returning = self
+            .find_returning_visitors
+            .get_or_init(|| find_returning_visitors(&candidates));
         let splits = compute_shared(&self.splits, &own, |index| {
             let candidates = candidates.get(index);
-            candidates.map_or_else(SplitCandidates::default, |it| self.split_candidates(index, it, returning))
+            candidates.map_or_else(SplitCandidates::default, |it| {
+                self.split_candidates(index, it, returning)
+            })
         });
         let linked = self.by_first_block(&splits, shard, &own);
         let all = (0..).zip(blocks).zip(splits).skip(own.start);
@@ -148,7 +152,12 @@ impl<'a> Scan<'a> {
         Candidates { passes, ..found }
     }
 
-    fn split_candidates(&self, block: usize, candidates: &Candidates, returning: &ReturningVisitors) -> SplitCandidates {
+    fn split_candidates(
+        &self,
+        block: usize,
+        candidates: &Candidates,
+        returning: &ReturningVisitors,
+    ) -> SplitCandidates {
         let mut standalone = Vec::with_capacity(candidates.whole.len());
         let mut numbers = Vec::new();
         for (visitor, number) in &candidates.whole {

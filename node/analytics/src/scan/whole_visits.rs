@@ -7,7 +7,7 @@ use smallvec::SmallVec;
 use crate::{ValueId, visit::derive::VISIT_HOURS_MAX, zone::HOUR_MS};
 
 use super::{
-    block::{VisitBlock, BlockSegment},
+    block::{BlockSegment, VisitBlock},
     event_set::EventSet,
     query::ScanError,
     refs::ValueRef,
@@ -77,7 +77,10 @@ impl<'a> SegmentRef<'a> {
 
     /// Returns a reference to a value in the block's dictionary.
     pub(super) const fn value_at(&self, id: ValueId) -> ValueRef {
-        ValueRef { block: self.block_index, id }
+        ValueRef {
+            block: self.block_index,
+            id,
+        }
     }
 }
 

@@ -7,9 +7,9 @@ use ringtail_proto::{HourStart, RowReader, RowWrite, SiteRow};
 
 use super::{
     error::StateError,
-    site_row::{SiteRowBody, StoredSettings, SiteRowTrailer, encode_hot},
-    site_state::{REBUILD_BYTES_MIN, SiteState},
     hour_cache::read_hour,
+    site_row::{SiteRowBody, SiteRowTrailer, StoredSettings, encode_hot},
+    site_state::{REBUILD_BYTES_MIN, SiteState},
 };
 use crate::{
     Dimension,
@@ -17,7 +17,7 @@ use crate::{
     interner::Interner,
     rows::{
         hour_rows::HitSelection,
-        stored_hour::{StoredRuns, StoredHour, rows_of_run},
+        stored_hour::{StoredHour, StoredRuns, rows_of_run},
         stored_values::ValueTransfer,
     },
     visit::event_run::EventRun,
@@ -100,7 +100,11 @@ impl SiteState {
     ) -> Result<(), StateError> {
         let mut runs: HashMap<HourStart, Vec<&EventRun>> = HashMap::new();
         for run in self.runs.iter() {
-            for segment in run.segments.iter().filter(|segment| stale.contains(&segment.hour)) {
+            for segment in run
+                .segments
+                .iter()
+                .filter(|segment| stale.contains(&segment.hour))
+            {
                 runs.entry(segment.hour).or_default().push(run);
             }
         }
@@ -143,7 +147,12 @@ impl SiteState {
 
     /// Returns the current rows of an hour: the stored rows, with those of in-memory runs replaced by their current
     /// segments.
-    fn merge_with_stored(&self, hour: HourStart, mut stored: StoredHour, runs: Vec<&EventRun>) -> StoredHour {
+    fn merge_with_stored(
+        &self,
+        hour: HourStart,
+        mut stored: StoredHour,
+        runs: Vec<&EventRun>,
+    ) -> StoredHour {
         stored.rows.retain(|row| {
             !self
                 .runs
@@ -182,11 +191,7 @@ impl SiteState {
         if self.hot_slots.len() >= HOT_ROWS_MAX {
             self.runs.set_unwritten();
         }
-        let used: BTreeSet<u8> = self
-            .runs
-            .iter()
-            .filter_map(|run| run.written_in)
-            .collect();
+        let used: BTreeSet<u8> = self.runs.iter().filter_map(|run| run.written_in).collect();
         let mut slots = Vec::new();
         for slot in std::mem::take(&mut self.hot_slots) {
             match used.contains(&slot) {
@@ -229,7 +234,13 @@ impl SiteState {
             hours: self
                 .hours
                 .iter()
-                .map(|(hour, sums)| (*hour, sums.minutes.to_stored(), sums.remainder_counts.clone()))
+                .map(|(hour, sums)| {
+                    (
+                        *hour,
+                        sums.minutes.to_stored(),
+                        sums.remainder_counts.clone(),
+                    )
+                })
                 .collect(),
             recent_values,
             recent,

@@ -9,7 +9,8 @@ use super::id_hash::{IdHash, IdMap};
 use crate::{
     Values,
     visit::{
-        applied_event::AppliedEvent, event_run::EventRun, derive::visits, origin::Origin, segment::Remap,
+        applied_event::AppliedEvent, derive::visits, event_run::EventRun, origin::Origin,
+        segment::Remap,
     },
 };
 
@@ -170,7 +171,9 @@ impl HotRuns {
         if !is_store_loaded && self.may_join_stored(&found, &ids, timeout_ms, hot_from) {
             return AddOutcome::NeedsStore;
         }
-        let home = found.first().map_or(event.visitor, |location| location.home);
+        let home = found
+            .first()
+            .map_or(event.visitor, |location| location.home);
         let mut run = self.take_all(found, values);
         match &mut run {
             Some(run) => run.add(hour, event, values),
@@ -341,12 +344,19 @@ impl HotRuns {
         timeout_ms: i64,
         hot_from: HourStart,
     ) -> bool {
-        found.iter().filter_map(|location| self.get(*location)).any(|run| {
-            run.first_ms().saturating_sub(timeout_ms) < hot_from.0 && run.ids.len() < ids.len()
-        })
+        found
+            .iter()
+            .filter_map(|location| self.get(*location))
+            .any(|run| {
+                run.first_ms().saturating_sub(timeout_ms) < hot_from.0 && run.ids.len() < ids.len()
+            })
     }
 
-    fn take_all(&mut self, mut found: SmallVec<[RunLocation; 2]>, values: &Values) -> Option<EventRun> {
+    fn take_all(
+        &mut self,
+        mut found: SmallVec<[RunLocation; 2]>,
+        values: &Values,
+    ) -> Option<EventRun> {
         // Remove from the back, so that positions within a home stay valid.
         found.sort_by_key(|location| std::cmp::Reverse((location.home, location.position)));
         let mut merged: Option<EventRun> = None;
@@ -467,8 +477,7 @@ impl HotRuns {
 }
 
 fn stale_hours(run: &EventRun, hot_from: HourStart) -> SmallVec<[HourStart; 2]> {
-    run
-        .segments
+    run.segments
         .iter()
         .map(|segment| segment.hour)
         .take_while(|hour| *hour < hot_from)

@@ -58,7 +58,9 @@ impl<'a> HourCache<'a> {
         if let Some(known) = self.hours.get(&hour) {
             return Ok(known.clone());
         }
-        let indexed = Rc::new(index_by_visitor(read_hour(self.rows, hour)?.unwrap_or_default()));
+        let indexed = Rc::new(index_by_visitor(
+            read_hour(self.rows, hour)?.unwrap_or_default(),
+        ));
         self.cached_rows += indexed.hour.rows.len();
         self.hours.insert(hour, indexed.clone());
         while self.cached_rows > CACHED_ROWS_MAX || self.hours.len() > CACHED_HOURS_MAX {
@@ -91,7 +93,10 @@ impl<'a> HourCache<'a> {
             });
             for other in same {
                 let mut segment = other.segment.clone();
-                segment.remap(&mut ValueTransfer::new(hour.hour.interner.values(), interner));
+                segment.remap(&mut ValueTransfer::new(
+                    hour.hour.interner.values(),
+                    interner,
+                ));
                 segments.push(segment);
             }
         }

@@ -13,18 +13,18 @@ use smallvec::SmallVec;
 use super::{
     error::StateError,
     hot_runs::RunLocation,
+    hour_cache::{HourCache, read_hour},
     id_hash::IdMap,
     site_state::SiteState,
-    hour_cache::{HourCache, read_hour},
 };
 use crate::{
     Dimension, NO_VALUE, ValueId,
     dedup::IdFilter,
     rows::{HitSelection, stored_hour::StoredHour, stored_values::ValueTransfer},
     visit::{
-        event_run::EventRun,
         derive::visits,
-        segment::{FirstEvent, VisitSegment, Remap},
+        event_run::EventRun,
+        segment::{FirstEvent, Remap, VisitSegment},
     },
     zone::{DAY_MS, HOUR_MS},
 };
@@ -152,11 +152,19 @@ impl SiteState {
             if !changed.days.contains(&hour.0.div_euclid(DAY_MS)) {
                 continue;
             }
-            if self.hour_visitors.has_none_of(hour, changed.until_ms.keys()) {
+            if self
+                .hour_visitors
+                .has_none_of(hour, changed.until_ms.keys())
+            {
                 continue;
             }
             let hour = store.get(hour)?;
-            for row in hour.hour.rows.iter().filter(|row| row.segment.keeps_source()) {
+            for row in hour
+                .hour
+                .rows
+                .iter()
+                .filter(|row| row.segment.keeps_source())
+            {
                 let (first_ms, last_ms) = (row.run_first_ms, row.run_last_ms);
                 if !changed.affects(&row.ids, first_ms) {
                     continue;
@@ -176,7 +184,8 @@ impl SiteState {
         if !self.ever_kept_source {
             return Ok(());
         }
-        let keeps_source = |run: &EventRun| run.segments.iter().any(|segment| segment.keeps_source());
+        let keeps_source =
+            |run: &EventRun| run.segments.iter().any(|segment| segment.keeps_source());
         let runs = self
             .runs
             .with_locations()
@@ -216,7 +225,11 @@ impl SiteState {
     }
 
     /// Searches the store for the previous visits, from the latest hour backwards, as long as one is missing.
-    fn find_stored_last_visits(&mut self, sales: &mut [Sale], rows: &dyn RowReader) -> Result<(), StateError> {
+    fn find_stored_last_visits(
+        &mut self,
+        sales: &mut [Sale],
+        rows: &dyn RowReader,
+    ) -> Result<(), StateError> {
         let earliest = sales.iter().map(|sale| sale.first_ms).min();
         let (Some(earliest_ms), Some(hot_from)) = (earliest, self.hot_from) else {
             return Ok(());
@@ -248,10 +261,16 @@ impl SiteState {
             let mut transfer = ValueTransfer::new(stored.interner.values(), &mut self.interner);
             for row in &stored.rows {
                 let selection = HitSelection::Of(Dimension::Total);
-                let Some((_, facts)) = row.sums_and_facts(stored.interner.values(), selection) else {
+                let Some((_, facts)) = row.sums_and_facts(stored.interner.values(), selection)
+                else {
                     continue;
                 };
-                for position in row.ids.iter().filter_map(|id| sales_by_visitor.get(id)).flatten() {
+                for position in row
+                    .ids
+                    .iter()
+                    .filter_map(|id| sales_by_visitor.get(id))
+                    .flatten()
+                {
                     let Some(sale) = sales.get_mut(*position) else {
                         continue;
                     };
@@ -288,7 +307,8 @@ impl SiteState {
         for visit in visits(run) {
             let opening = visit.origin();
             for segment in visit.segments {
-                let Some((origin, kept)) = segment.origin.and_then(|one| Some((one, one.inherited?)))
+                let Some((origin, kept)) =
+                    segment.origin.and_then(|one| Some((one, one.inherited?)))
                 else {
                     continue;
                 };
@@ -317,7 +337,10 @@ impl SiteState {
             return;
         };
         for (hour, new_acquisition) in changes {
-            if let Some(origin) = run.segment_mut(hour).and_then(|segment| segment.origin.as_mut()) {
+            if let Some(origin) = run
+                .segment_mut(hour)
+                .and_then(|segment| segment.origin.as_mut())
+            {
                 origin.inherited = Some(new_acquisition);
             }
         }

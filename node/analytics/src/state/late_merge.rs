@@ -3,7 +3,7 @@
 use ringtail_proto::{HourStart, RowReader, UnixMillis};
 
 use super::{
-    error::StateError, kept_sources::ChangedVisits, site_state::SiteState, hour_cache::HourCache,
+    error::StateError, hour_cache::HourCache, kept_sources::ChangedVisits, site_state::SiteState,
 };
 use crate::visit::applied_event::AppliedEvent;
 
@@ -25,9 +25,8 @@ impl SiteState {
             self.add_to_runs(hour, &event, true);
             self.count(hour, &event, hour < hot_from);
             if self.ever_kept_source {
-                let (ids, first_ms, last_ms) = self
-                    .runs
-                    .span_with(&event, self.settings.visit_timeout_ms);
+                let (ids, first_ms, last_ms) =
+                    self.runs.span_with(&event, self.settings.visit_timeout_ms);
                 changed.record(&ids, first_ms, last_ms);
             }
         }

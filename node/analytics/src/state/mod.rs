@@ -3,8 +3,8 @@
 mod batch_tables;
 mod checkpoint;
 pub(crate) mod error;
-mod value_overflow;
 pub(crate) mod hot_runs;
+mod hour_cache;
 mod hour_sums;
 pub(crate) mod id_hash;
 mod imports;
@@ -17,8 +17,8 @@ mod rewrite_log;
 mod site_row;
 mod site_state;
 mod state_hash;
-mod hour_cache;
 mod value_caps;
+mod value_overflow;
 mod view;
 
 pub(crate) use batch_tables::BatchTables;

@@ -13,8 +13,8 @@ use crate::{
     rows::stored_values::{StoredValues, ValuesWriter},
     visit::{
         applied_event::{AppliedEvent, EventKind},
-        segment::Remap,
         hit_sum::HitKind,
+        segment::Remap,
     },
 };
 

@@ -7,7 +7,7 @@ use ringtail_proto::{
 
 use super::batch_tables::BatchTables;
 use crate::{
-    Money, NO_VALUE, AppliedSettings, ValueId,
+    AppliedSettings, Money, NO_VALUE, ValueId,
     interner::Interner,
     visit::{
         applied_event::{AppliedEvent, EventKind},
@@ -206,9 +206,7 @@ pub(crate) fn resolve(
         client: positions
             .clients
             .get(event.client, || interner.stored_client(client)),
-        geo: positions
-            .geos
-            .get(event.place, || interner.stored_geo(geo)),
+        geo: positions.geos.get(event.place, || interner.stored_geo(geo)),
         acquisition: positions.acquisitions.get(event.acquisition, || {
             interner.stored_acquisition(acquisition)
         }),

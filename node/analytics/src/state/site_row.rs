@@ -11,11 +11,11 @@ use super::{imports::Imports, recent::StoredRecent};
 use crate::{
     AppliedSettings, Zone,
     dedup::StoredDedup,
-    goal::{GoalTrigger, Goal},
+    goal::{Goal, GoalTrigger},
     rows::{
         hour_rows::RemainderCounts,
         minute::StoredMinute,
-        stored_hour::{RowError, StoredRuns, damaged, pack, unpack, strip_version},
+        stored_hour::{RowError, StoredRuns, damaged, pack, strip_version, unpack},
         stored_values::StoredValues,
         version_1::RunsV1,
     },

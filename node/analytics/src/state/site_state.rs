@@ -24,7 +24,7 @@ use super::{
     rewrite_log::RewriteLog,
 };
 use crate::{
-    RewrittenEvents, AppliedSettings,
+    AppliedSettings, RewrittenEvents,
     cell::Uniques,
     dedup::{Dedup, ImportedLines},
     interner::Interner,
@@ -187,7 +187,13 @@ impl SiteState {
         events: &SiteEvents,
         rows: &dyn RowReader,
     ) -> Result<Vec<Verdict>, StateError> {
-        self.apply_slice(index, leader_time, BatchTables::from_batch(batch), events, rows)
+        self.apply_slice(
+            index,
+            leader_time,
+            BatchTables::from_batch(batch),
+            events,
+            rows,
+        )
     }
 
     /// Applies events that a generation's rules have rewritten, and returns one verdict per remaining event.
@@ -198,7 +204,13 @@ impl SiteState {
         rewritten: &RewrittenEvents<'_>,
         rows: &dyn RowReader,
     ) -> Result<Vec<Verdict>, StateError> {
-        self.apply_slice(index, leader_time, rewritten.tables(), rewritten.events(), rows)
+        self.apply_slice(
+            index,
+            leader_time,
+            rewritten.tables(),
+            rewritten.events(),
+            rows,
+        )
     }
 
     fn apply_slice(
@@ -337,7 +349,11 @@ impl SiteState {
             return Ok(Verdict::Duplicate);
         }
         let names_line = is_import && EventFlags(event.flags).names_line();
-        if names_line && self.lines.contains(id, event.time_ms, self.leader_time, rows)? {
+        if names_line
+            && self
+                .lines
+                .contains(id, event.time_ms, self.leader_time, rows)?
+        {
             return Ok(Verdict::Duplicate);
         }
         let flags = EventFlags(event.flags | self.flags);
@@ -381,7 +397,9 @@ impl SiteState {
         let hour = zone.hour_of(UnixMillis(event.time_ms));
         // The verdict depends only on the leader timestamp, because the in-memory hours differ between replicas.
         let late_before = zone.previous_hour(zone.hour_of(self.leader_time));
-        if event.kind != EventKind::Engagement && RecentMinutes::is_recent(event.time_ms, self.leader_time) {
+        if event.kind != EventKind::Engagement
+            && RecentMinutes::is_recent(event.time_ms, self.leader_time)
+        {
             let hash = self.visitor_hash(event.visitor);
             self.recent.add(&event, hash, self.leader_time);
         }

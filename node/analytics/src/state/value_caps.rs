@@ -9,8 +9,8 @@ use crate::{
     rows::{HitSelection, hour_rows::RemainderCounts},
     visit::{
         applied_event::{AppliedEvent, EventKind},
-        segment::{VisitSegment, Remap},
         hit_sum::HitKind,
+        segment::{Remap, VisitSegment},
     },
 };
 

@@ -13,20 +13,20 @@ use super::{
     error::StateError,
     hot_runs::RunChunk,
     imports::{ImportProgress, Imports},
-    recent::{RecentMinutes, RecentCell, RecentTable},
+    recent::{RecentCell, RecentMinutes, RecentTable},
     rewrite_log::RewriteLog,
     site_state::SiteState,
 };
 use crate::{
-    Dimension, AppliedSettings, StoredHoursKey, ValueId, Values, Zone,
+    AppliedSettings, Dimension, StoredHoursKey, ValueId, Values, Zone,
     dedup::DedupView,
     rows::{
-        HourRows, Minute, HitSelection, decode_minutes, hour_rows::RemainderCounts, minute::Minutes,
-        stored_hour::StoredHour,
+        HitSelection, HourRows, Minute, decode_minutes, hour_rows::RemainderCounts,
+        minute::Minutes, stored_hour::StoredHour,
     },
     visit::{
-        event_run::EventRun,
         derive::{VISIT_HOURS_MAX, visits},
+        event_run::EventRun,
         segment::VisitSegment,
     },
     zone::HOUR_MS,
@@ -231,8 +231,7 @@ impl SiteView {
         dimension: Dimension,
         rows: &dyn RowReader,
     ) -> Result<HourRows, StateError> {
-        let has_begun =
-            |segment: &VisitSegment| matches!(segment.origin, Some(origin) if origin.time_ms < until.0);
+        let has_begun = |segment: &VisitSegment| matches!(segment.origin, Some(origin) if origin.time_ms < until.0);
         let selection = HitSelection::Of(dimension);
         if hour >= self.hot_from() {
             return Ok(self.hot_rows(hour, selection, has_begun));
@@ -373,7 +372,10 @@ impl SiteView {
                     .segments
                     .first()
                     .map_or(i64::MAX, |segment| segment.first.time_ms);
-                let last = visit.segments.last().map_or(i64::MIN, |segment| segment.last_ms);
+                let last = visit
+                    .segments
+                    .last()
+                    .map_or(i64::MIN, |segment| segment.last_ms);
                 if (first..=last).contains(&time.0) {
                     return Ok(Some(VisitSpan {
                         visitor: VisitorId(visit.visitor),
@@ -391,8 +393,7 @@ impl SiteView {
         let stored =
             StoredHour::decode(&bytes).map_err(|source| StateError::Row { row, source })?;
         let found = stored.rows.iter().find(|row| {
-            row.ids.contains(&visitor.0)
-                && (row.run_first_ms..=row.run_last_ms).contains(&time.0)
+            row.ids.contains(&visitor.0) && (row.run_first_ms..=row.run_last_ms).contains(&time.0)
         });
         Ok(found.map(|row| VisitSpan {
             visitor: row

@@ -8,11 +8,11 @@ use smallvec::SmallVec;
 
 use super::{
     event_run::EventRun,
-    origin::Origin,
-    segment::{VisitSegment, Remap},
-    sums::EventSums,
     hit_sum::{HitKind, HitSum},
-    views::{PageView, EntryExitViews},
+    origin::Origin,
+    segment::{Remap, VisitSegment},
+    sums::EventSums,
+    views::{EntryExitViews, PageView},
 };
 use crate::{NO_VALUE, ValueId, Values, VisitTotals, rows::HitSelection, zone::HOUR_MS};
 

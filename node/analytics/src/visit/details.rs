@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use smallvec::SmallVec;
 
-use super::{segment::Remap, hit_sum::HitKind};
+use super::{hit_sum::HitKind, segment::Remap};
 use crate::{Money, ValueId};
 
 /// The data of an event besides its name and page. Equal details within a site share one dictionary entry.

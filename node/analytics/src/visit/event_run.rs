@@ -55,12 +55,16 @@ impl EventRun {
 
     /// Returns the time of the last event.
     pub(crate) fn last_ms(&self) -> i64 {
-        self.segments.last().map_or(i64::MIN, |segment| segment.last_ms)
+        self.segments
+            .last()
+            .map_or(i64::MIN, |segment| segment.last_ms)
     }
 
     /// Returns the visitor id of the earliest event, to which the run's visits are attributed.
     pub(crate) fn visitor(&self) -> u64 {
-        self.segments.first().map_or(0, |segment| segment.first.visitor)
+        self.segments
+            .first()
+            .map_or(0, |segment| segment.first.visitor)
     }
 
     /// Returns whether the span `first_ms..=last_ms` is within the timeout of this run's span.
@@ -123,7 +127,9 @@ impl EventRun {
     pub(crate) fn segment_mut(&mut self, hour: HourStart) -> Option<&mut VisitSegment> {
         self.written_in = None;
         let position = self.find(hour).ok()?;
-        self.segments.get_mut(position).map(|segment| &mut **segment)
+        self.segments
+            .get_mut(position)
+            .map(|segment| &mut **segment)
     }
 
     fn find(&self, hour: HourStart) -> Result<usize, usize> {
@@ -131,7 +137,9 @@ impl EventRun {
         match self.segments.last() {
             Some(segment) if segment.hour == hour => Ok(self.segments.len() - 1),
             Some(segment) if segment.hour < hour => Err(self.segments.len()),
-            _ => self.segments.binary_search_by_key(&hour, |segment| segment.hour),
+            _ => self
+                .segments
+                .binary_search_by_key(&hour, |segment| segment.hour),
         }
     }
 

@@ -5,12 +5,12 @@
 //! segments, so a late event that joins, extends or bridges runs needs nothing undone: merging is a union of lists.
 
 pub(crate) mod applied_event;
-pub(crate) mod event_run;
 pub(crate) mod derive;
 pub(crate) mod details;
 pub(crate) mod event_list;
+pub(crate) mod event_run;
+pub(crate) mod hit_sum;
 pub(crate) mod origin;
 pub(crate) mod segment;
 pub(crate) mod sums;
-pub(crate) mod hit_sum;
 pub(crate) mod views;

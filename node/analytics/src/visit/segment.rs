@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 use super::{
     applied_event::{AppliedEvent, EventKind},
     event_list::{EventList, LISTED_EVENTS_MAX},
-    origin::Origin,
-    sums::{SegmentSums, EventSums},
     hit_sum::HitKind,
+    origin::Origin,
+    sums::{EventSums, SegmentSums},
     views::{self, EntryExitViews},
 };
 use crate::{ValueId, Values, rows::HitSelection};
@@ -114,7 +114,11 @@ impl VisitSegment {
     pub(crate) fn sums(&self, values: &Values, selection: HitSelection) -> Cow<'_, EventSums> {
         match &self.sums {
             Some(sums) => Cow::Borrowed(&sums.sums),
-            None => Cow::Owned(EventSums::from_events(self.list.events(), values, selection)),
+            None => Cow::Owned(EventSums::from_events(
+                self.list.events(),
+                values,
+                selection,
+            )),
         }
     }
 

@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 use super::{
     applied_event::EventKind,
     event_list::ListedEvent,
-    segment::Remap,
     hit_sum::{HitKind, HitSum},
+    segment::Remap,
     views::EntryExitViews,
 };
 use crate::{Money, REMAINDER, ValueId, Values, money, rows::HitSelection};
@@ -58,7 +58,11 @@ impl SegmentSums {
 
 impl EventSums {
     /// Sums a list of events, with the selected hits.
-    pub(crate) fn from_events(events: &[ListedEvent], values: &Values, selection: HitSelection) -> Self {
+    pub(crate) fn from_events(
+        events: &[ListedEvent],
+        values: &Values,
+        selection: HitSelection,
+    ) -> Self {
         let mut sums = Self::default();
         for event in events {
             sums.add(event, values, selection);
@@ -103,9 +107,7 @@ impl EventSums {
             (HitKind::EVENT_NAME, event.name),
         ];
         for (kind, value) in fixed.into_iter().chain(details) {
-            self.goals = self
-                .goals
-                .saturating_add(u32::from(kind == HitKind::GOAL));
+            self.goals = self.goals.saturating_add(u32::from(kind == HitKind::GOAL));
             if kind == HitKind::UNCOUNTED || !selection.include(kind) {
                 continue;
             }
@@ -156,8 +158,7 @@ impl EventSums {
     }
 
     fn find(&self, kind: HitKind, value: ValueId) -> Result<usize, usize> {
-        self.hits
-            .binary_search_by_key(&(kind, value), HitSum::key)
+        self.hits.binary_search_by_key(&(kind, value), HitSum::key)
     }
 
     fn hit_mut(&mut self, kind: HitKind, value: ValueId) -> &mut HitSum {
@@ -170,8 +171,7 @@ impl EventSums {
             Err(_) => match self.find(kind, REMAINDER) {
                 Ok(position) => position,
                 Err(position) => {
-                    self.hits
-                        .insert(position, HitSum::new(kind, REMAINDER));
+                    self.hits.insert(position, HitSum::new(kind, REMAINDER));
                     position
                 }
             },

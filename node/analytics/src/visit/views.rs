@@ -7,8 +7,8 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::{
     applied_event::EventKind,
     event_list::ListedEvent,
-    segment::{Remap, earlier},
     hit_sum::HitKind,
+    segment::{Remap, earlier},
 };
 use crate::{ValueId, Values};
 
@@ -62,7 +62,11 @@ impl EntryExitViews {
     }
 
     /// Like [`Self::from_events`], but always with hashes, so the result can be merged with others of the same hour.
-    pub(crate) fn from_events_hashed(events: &[ListedEvent], hour: HourStart, values: &Values) -> Self {
+    pub(crate) fn from_events_hashed(
+        events: &[ListedEvent],
+        hour: HourStart,
+        values: &Values,
+    ) -> Self {
         let mut views = Self::default();
         for event in events {
             let page = values.text(event.page).map_or("", |page| page);

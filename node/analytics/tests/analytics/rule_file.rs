@@ -1,8 +1,8 @@
 //! Tests for parsing rule files and for their error messages.
 
 use ringtail_analytics::{
-    BotRules, ChannelRule, GoalTrigger, GoalRule, PageRewrite, Pattern, RuleFile, RuleFileError,
-    RuleSet, SettingsRules, DefaultAction, ZoneRule,
+    BotRules, ChannelRule, DefaultAction, GoalRule, GoalTrigger, PageRewrite, Pattern, RuleFile,
+    RuleFileError, RuleSet, SettingsRules, ZoneRule,
 };
 use ringtail_proto::stored::ZoneTransition;
 
@@ -166,7 +166,10 @@ fn errors_name_the_location_and_the_expected_input() {
         let expect = format!("pages[0]: {expect}; expected exactly ");
         assert!(error.to_string().starts_with(&expect), "{error}");
     };
-    page("lower_case = true\ndrop_query = true", "the entry has more than one rewrite");
+    page(
+        "lower_case = true\ndrop_query = true",
+        "the entry has more than one rewrite",
+    );
     page("lower_case = false", "a flag can only be true");
     page("replace = \"a\"", "`replace` needs `with`");
     page("lower_case = true\nwith = \"a\"", "`with` needs `replace`");

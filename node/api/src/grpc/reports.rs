@@ -36,7 +36,9 @@ impl Service for GrpcReportService {
         request: Request<RealtimeRequest>,
     ) -> Result<Response<Self::RealtimeStream>, Status> {
         let caller = caller(&request)?;
-        let counts = self.realtime.stream_counts(&caller, &request.into_inner().site)?;
+        let counts = self
+            .realtime
+            .stream_counts(&caller, &request.into_inner().site)?;
         let responses = counts.map(|count| {
             Ok(RealtimeResponse {
                 visitors: count.visitors,

@@ -9,13 +9,15 @@ use jiff::{Timestamp, tz::TimeZone};
 use ringtail_api_model::{DateRangeSpec, ExportParameters, StatsResponse};
 use ringtail_proto::{UnixMillis, wire::v1};
 use ringtail_query::{csv_table, harmless_cell};
-use ringtail_services::{ApiError, access::ApiCaller, reports::ReportService, subscriptions::SubscriptionService};
+use ringtail_services::{
+    ApiError, access::ApiCaller, reports::ReportService, subscriptions::SubscriptionService,
+};
 use serde_json::{Value, json};
 
 use super::{
     HttpError,
     query::{CSV, accepts_csv},
-    subscribe::{NDJSON, document, event_lines, error_line},
+    subscribe::{NDJSON, document, error_line, event_lines},
 };
 
 /// The CSV columns. Revenue has two: the amount and the currency.

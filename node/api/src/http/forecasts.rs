@@ -8,12 +8,12 @@ use ringtail_api_model::{
     ApiRoute, DeliveryDocument, DeliveryOutcome, NotificationDocument, NotifierActivity,
     NotifierState,
 };
-use ringtail_forecast::{Notification, ForecastRequest};
-use ringtail_metadata::{Alert, DeliveryState, MailedReport, Muted, Stored, Scope, Site};
+use ringtail_forecast::{ForecastRequest, Notification};
+use ringtail_metadata::{Alert, DeliveryState, MailedReport, Muted, Scope, Site, Stored};
 use ringtail_services::{
     ApiError,
     access::ApiCaller,
-    admin::{AdminService, RecordDocument, AUDIT_REASON},
+    admin::{AUDIT_REASON, AdminService, RecordDocument},
     forecast::{ForecastService, source},
     reports::ReportService,
 };
@@ -21,9 +21,8 @@ use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use super::{
-    HttpError,
+    HttpError, cancel_on_disconnect,
     records::{record_id, remove as remove_record},
-    cancel_on_disconnect,
 };
 
 #[derive(Deserialize)]
@@ -170,18 +169,21 @@ fn document<T: Notification>(
         false => NotifierState::Ok,
     };
     let notifications = outbox.notices.iter().map(|notification| {
-        let deliveries = notification.deliveries.iter().map(|delivery| DeliveryDocument {
-            to: delivery.to.clone(),
-            state: match delivery.state {
-                DeliveryState::Waiting => DeliveryOutcome::Waiting,
-                DeliveryState::Sent => DeliveryOutcome::Sent,
-                DeliveryState::Failed => DeliveryOutcome::Failed,
-                DeliveryState::Cancelled => DeliveryOutcome::Cancelled,
-            },
-            attempts: delivery.attempts,
-            due: (delivery.state == DeliveryState::Waiting).then(|| delivery.due.to_string()),
-            error: delivery.error.clone(),
-        });
+        let deliveries = notification
+            .deliveries
+            .iter()
+            .map(|delivery| DeliveryDocument {
+                to: delivery.to.clone(),
+                state: match delivery.state {
+                    DeliveryState::Waiting => DeliveryOutcome::Waiting,
+                    DeliveryState::Sent => DeliveryOutcome::Sent,
+                    DeliveryState::Failed => DeliveryOutcome::Failed,
+                    DeliveryState::Cancelled => DeliveryOutcome::Cancelled,
+                },
+                attempts: delivery.attempts,
+                due: (delivery.state == DeliveryState::Waiting).then(|| delivery.due.to_string()),
+                error: delivery.error.clone(),
+            });
         NotificationDocument {
             id: notification.id.clone(),
             at: notification.at.to_string(),

@@ -8,7 +8,7 @@ use ringtail_api_model::{
 use ringtail_services::{
     ApiError,
     access::ApiCaller,
-    imports::{LogChunk, ImportService},
+    imports::{ImportService, LogChunk},
 };
 
 use super::{HttpError, checked_body};

@@ -8,10 +8,12 @@ use futures::StreamExt as _;
 use ringtail_api_model::{ApiTime, RealtimeParameters, RealtimeUpdate};
 use ringtail_proto::ErrorKind;
 use ringtail_query::{StatsV1, StatsV1Endpoint, to_csv};
-use ringtail_services::{ApiError, access::ApiCaller, realtime::RealtimeService, reports::ReportService};
+use ringtail_services::{
+    ApiError, access::ApiCaller, realtime::RealtimeService, reports::ReportService,
+};
 use serde_json::{Value, json};
 
-use super::{HttpError, JSON_BYTES_MAX, json_response, cancel_on_disconnect, checked_body};
+use super::{HttpError, JSON_BYTES_MAX, cancel_on_disconnect, checked_body, json_response};
 
 /// The content type of CSV responses.
 pub(super) const CSV: &str = "text/csv; charset=utf-8; header=present";

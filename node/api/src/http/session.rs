@@ -13,7 +13,7 @@ use ringtail_services::{
     forecast::ForecastService,
 };
 
-use super::{TlsConnection, HttpError};
+use super::{HttpError, TlsConnection};
 
 /// How long a browser stays signed in after it last opened the page: 90 days.
 const AGE_SECONDS_MAX: u32 = 90 * 86_400;
@@ -27,7 +27,9 @@ pub(super) async fn show(
 ) -> Result<HttpResponse, HttpError> {
     let access = &admin.access;
 
-    let site = caller.site().and_then(|site| access.metadata_view.site(site));
+    let site = caller
+        .site()
+        .and_then(|site| access.metadata_view.site(site));
     let site = site.map(|site| site.domain.to_string());
     let mut response = HttpResponse::Ok();
     if !request.headers().contains_key(header::AUTHORIZATION)
@@ -73,7 +75,10 @@ pub(super) fn cookie(access: &AccessControl, request: &HttpRequest, secret: &str
 /// # Errors
 ///
 /// Fails if the request is cross-origin.
-pub(super) fn secret(access: &AccessControl, request: &HttpRequest) -> Result<Option<String>, ApiError> {
+pub(super) fn secret(
+    access: &AccessControl,
+    request: &HttpRequest,
+) -> Result<Option<String>, ApiError> {
     let name = cookie_name(access);
     let cookies = request.headers().get_all(header::COOKIE);
     let mut cookies = cookies
@@ -84,7 +89,8 @@ pub(super) fn secret(access: &AccessControl, request: &HttpRequest) -> Result<Op
         return Ok(None);
     };
     if !is_same_origin(request) {
-        let message = "the session cookie is not valid for cross-origin requests; send a key instead";
+        let message =
+            "the session cookie is not valid for cross-origin requests; send a key instead";
         return Err(ApiError::new(ErrorKind::Forbidden, message));
     }
     let secret = hex::decode(value).ok();

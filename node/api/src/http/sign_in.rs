@@ -11,9 +11,8 @@ use ringtail_services::{
 };
 
 use super::{
-    HttpError, JSON_BYTES_MAX, secret,
+    HttpError, JSON_BYTES_MAX, checked_body, secret,
     session::{self, base_url, cookie},
-    checked_body,
 };
 
 /// Creates a sign-in link for the caller's own key. The body is optional.
@@ -69,7 +68,8 @@ pub(super) async fn exchange(
     };
     let access = &admin.access;
     if !access.authenticate(&token)?.has_key() && is_signed_in_with_key(access, &request) {
-        let message = "the browser is already signed in with a key; a shared link cannot replace it";
+        let message =
+            "the browser is already signed in with a key; a shared link cannot replace it";
         return Err(ApiError::new(ErrorKind::Conflict, message).into());
     }
     Ok(HttpResponse::Ok()

@@ -21,7 +21,10 @@ const RATIO_EXEMPT_BYTES: u64 = 256 << 20;
 const TAR_MAGIC: (usize, &[u8]) = (257, b"ustar");
 
 /// Returns a reader of the decompressed file. `compressed` counts the bytes read from the file.
-pub(super) fn decompress(raw: CountingReader, compressed: &Arc<AtomicU64>) -> io::Result<Box<dyn BufRead>> {
+pub(super) fn decompress(
+    raw: CountingReader,
+    compressed: &Arc<AtomicU64>,
+) -> io::Result<Box<dyn BufRead>> {
     let mut raw = BufReader::with_capacity(BUFFER_BYTES, raw);
     let decompressed: Box<dyn Read> = match raw.fill_buf()? {
         [0x1f, 0x8b, ..] => Box::new(MultiGzDecoder::new(raw)),

@@ -42,7 +42,10 @@ pub(super) struct ImportCounts {
     first_unread: Option<UnparsedLine>,
 }
 
-#[allow(clippy::trivially_copy_pass_by_ref, reason = "serde requires this signature")]
+#[allow(
+    clippy::trivially_copy_pass_by_ref,
+    reason = "serde requires this signature"
+)]
 const fn is_zero(count: &u64) -> bool {
     *count == 0
 }

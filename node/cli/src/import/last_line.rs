@@ -65,7 +65,11 @@ mod tests {
         let before = format!("{}\n", LINE.replace("A \\\"b\\\" c", "Mozilla/5.0 (X11)"));
         for end in 0..LINE.len() {
             let part = LINE.get(..end).unwrap().as_bytes();
-            assert!(!is_complete_line(part, before.as_bytes()), "{}", &LINE[..end]);
+            assert!(
+                !is_complete_line(part, before.as_bytes()),
+                "{}",
+                &LINE[..end]
+            );
         }
         assert!(is_complete_line(LINE.as_bytes(), before.as_bytes()));
         assert!(is_complete_line(LINE.as_bytes(), b""));

@@ -15,7 +15,7 @@ use super::{
     counts::{ImportCounts, parse_counts},
     source_file::SourceFile,
 };
-use crate::exit::{ExitKind, ExitError};
+use crate::exit::{ExitError, ExitKind};
 
 /// The maximum number of different logs that have the same first line.
 const SAME_FIRST_LINE_MAX: usize = 20;
@@ -48,7 +48,11 @@ pub(super) struct LogImporter<'a> {
 
 impl LogImporter<'_> {
     /// Imports the lines of a log that the site does not have yet.
-    pub(super) async fn import(&self, site: &str, log: &mut Log<'_>) -> Result<ImportCounts, ExitError> {
+    pub(super) async fn import(
+        &self,
+        site: &str,
+        log: &mut Log<'_>,
+    ) -> Result<ImportCounts, ExitError> {
         let Some(first) = log.chunks.first_line()? else {
             return Ok(ImportCounts::default());
         };
@@ -153,7 +157,11 @@ impl LogImporter<'_> {
 
 /// Returns the candidate source names of a log. A given name belongs to the first log that used it; later logs with
 /// that name are distinguished by their first lines.
-fn candidate_names(given: Option<&str>, first: &[u8], all_hosts: bool) -> impl Iterator<Item = String> {
+fn candidate_names(
+    given: Option<&str>,
+    first: &[u8],
+    all_hosts: bool,
+) -> impl Iterator<Item = String> {
     let line_hash = default_source(first);
     // An import of all hosts needs its own name, because the lines of other hosts were skipped before.
     let hosts = if all_hosts { "~all" } else { "" };

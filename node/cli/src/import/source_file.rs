@@ -10,8 +10,8 @@ use std::{
     },
 };
 
-use super::{encoding, objects, compression};
-use crate::exit::{ExitKind, ExitError};
+use super::{compression, encoding, objects};
+use crate::exit::{ExitError, ExitKind};
 
 pub(super) const BUFFER_BYTES: usize = 256 << 10;
 

@@ -30,7 +30,9 @@ pub(super) fn clean(series: &[Option<f64>], seasons: &[usize], radius: usize) ->
     let limit = GROSS_DEVIATIONS
         * spread(residuals.iter().flatten().copied())
         * (cycles / (cycles - 1.0)).sqrt();
-    let kept = |((usual, residuals), value): ((&f64, &Option<f64>), &Option<f64>)| match (value, residuals) {
+    let kept = |((usual, residuals), value): ((&f64, &Option<f64>), &Option<f64>)| match (
+        value, residuals,
+    ) {
         (Some(value), Some(residuals)) if residuals.abs() <= limit => (*value, true),
         _ => (*usual, false),
     };
@@ -81,7 +83,9 @@ fn running_medians(series: &[Option<f64>], radius: usize) -> Vec<f64> {
         .collect();
     let mut before = 0_usize;
     let median = |value: &Option<f64>| {
-        let window = medians.get(before.saturating_sub(radius)).or(medians.last());
+        let window = medians
+            .get(before.saturating_sub(radius))
+            .or(medians.last());
         before += usize::from(value.is_some());
         window.copied().unwrap_or_default()
     };

@@ -1,6 +1,6 @@
 //! A transformation that makes seasonality additive and errors uniform in size.
 
-use super::{PredictionBand, MetricKind, Observation};
+use super::{MetricKind, Observation, PredictionBand};
 
 /// The inverse hyperbolic sine, which behaves like a logarithm but also accepts zero and negative values such as
 /// refunds.
@@ -24,7 +24,11 @@ impl Scale {
         };
         let has_refunds = values().any(|value| value < 0.0);
         let lower_limit = if has_refunds { f64::MIN } else { 0.0 };
-        Self { kind, knee, lower_limit }
+        Self {
+            kind,
+            knee,
+            lower_limit,
+        }
     }
 
     pub(super) fn transform(&self, value: f64) -> f64 {
@@ -47,8 +51,9 @@ impl Scale {
             MetricKind::Percent => 100.0,
             _ => 1e15,
         };
-        let [expected, lower, upper] = [expected, lower, upper]
-            .map(|value| (value.clamp(self.lower_limit.max(-upper_limit), upper_limit) * 100.0).round() / 100.0);
+        let [expected, lower, upper] = [expected, lower, upper].map(|value| {
+            (value.clamp(self.lower_limit.max(-upper_limit), upper_limit) * 100.0).round() / 100.0
+        });
         PredictionBand {
             expected,
             lower,

@@ -37,8 +37,9 @@ mod tests {
     #[test]
     fn site_at_its_limit_waits_for_the_next_hour() {
         let send_quota = SendQuota::default();
-        let take =
-            |site, second| send_quota.try_acquire(SiteId(site), Timestamp::from_second(second).unwrap());
+        let take = |site, second| {
+            send_quota.try_acquire(SiteId(site), Timestamp::from_second(second).unwrap())
+        };
         assert_eq!(
             (0..1_000).filter(|second| take(1, *second)).count(),
             ATTEMPTS_PER_HOUR_MAX as usize

@@ -5,7 +5,7 @@ use ringtail_metadata::{Delivery, DeliveryState, Notice, Outbox, Stored};
 use ringtail_proto::{ErrorKind, UnixMillis};
 
 use super::{NotificationSender, deliveries, record_failure};
-use crate::{ForecastError, Email, Notification, ReportSource, transport::DeliveryError, format};
+use crate::{Email, ForecastError, Notification, ReportSource, format, transport::DeliveryError};
 
 pub(super) struct RecordRound<'a, T> {
     pub(super) sender: &'a NotificationSender,
@@ -61,7 +61,9 @@ impl<T: Notification> RecordRound<'_, T> {
             Err(error) => {
                 next = self.outbox.clone();
                 match error.kind {
-                    ErrorKind::InvalidRequest => next.problem = Some(format::sanitize(&error.message)),
+                    ErrorKind::InvalidRequest => {
+                        next.problem = Some(format::sanitize(&error.message))
+                    }
                     _ => record_failure(&source.site, &error),
                 }
             }
@@ -93,21 +95,31 @@ impl<T: Notification> RecordRound<'_, T> {
             }
             let now = self.now()?;
             let started = deliveries::before_attempt(delivery, now);
-            self.write_delivery((notice_index, delivery_index), &started).await?;
+            self.write_delivery((notice_index, delivery_index), &started)
+                .await?;
             let outcome = match email.as_ref().filter(|_| is_mail) {
                 _ if started.state == DeliveryState::Failed => {
                     deliveries::record_metric(&started);
                     continue;
                 }
                 Some(Ok(email)) => {
-                    transport.send_email(email, &delivery.to, &format!("{}.{delivery_index}", notice.id))
+                    transport
+                        .send_email(
+                            email,
+                            &delivery.to,
+                            &format!("{}.{delivery_index}", notice.id),
+                        )
                         .await
                 }
                 Some(Err(failure)) => Err(failure.clone()),
                 None => transport.send_webhook(&site, &self.owner, &notice).await,
             };
-            let ended =
-                deliveries::after_attempt(started, outcome, self.now()?, self.sender.options.interval);
+            let ended = deliveries::after_attempt(
+                started,
+                outcome,
+                self.now()?,
+                self.sender.options.interval,
+            );
             deliveries::record_metric(&ended);
             if let Some(error) = &ended.error {
                 tracing::warn!(site = %self.source.site.id, record = self.owner.id, error, "delivery failed");
@@ -127,7 +139,8 @@ impl<T: Notification> RecordRound<'_, T> {
             if let Some(owner) = changed {
                 self.owner = owner;
             }
-            self.write_delivery((notice_index, delivery_index), &ended).await?;
+            self.write_delivery((notice_index, delivery_index), &ended)
+                .await?;
             if is_changed {
                 return Err(ForecastError::new(
                     ErrorKind::Conflict,
@@ -140,10 +153,10 @@ impl<T: Notification> RecordRound<'_, T> {
 
     async fn email(&self, notice: &Notice) -> Result<Email, DeliveryError> {
         let _permit = self.sender.evaluations.acquire().await;
-        let email =
-            self.owner
-                .record
-                .email(&self.source, &self.sender.options.forecaster, notice);
+        let email = self
+            .owner
+            .record
+            .email(&self.source, &self.sender.options.forecaster, notice);
         email.await.map_err(|error| match error.kind {
             ErrorKind::InvalidRequest => DeliveryError::permanent(error),
             _ => DeliveryError::temporary(error),

@@ -14,9 +14,10 @@ pub(super) struct ExtraAgents {
 
 impl ExtraAgents {
     pub(super) fn load() -> Self {
-        let (senders, expressions): (Vec<_>, Vec<_>) = EXTRA_AGENTS.lines().filter_map(parse_line).unzip();
-        let expressions =
-            RegexSet::new(expressions).expect("the list of extra user agents is compiled in and tested");
+        let (senders, expressions): (Vec<_>, Vec<_>) =
+            EXTRA_AGENTS.lines().filter_map(parse_line).unzip();
+        let expressions = RegexSet::new(expressions)
+            .expect("the list of extra user agents is compiled in and tested");
         Self {
             kinds: senders,
             expressions,

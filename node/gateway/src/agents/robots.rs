@@ -123,7 +123,10 @@ impl Crawler {
             is_program: self.tags.iter().any(|tag| tag == "http-library")
                 || self.pattern.starts_with("WordPress"),
             applies_to_browsers: ROBOT_WORDS.iter().any(|word| pattern.contains(word))
-                || self.instances.iter().any(|instance| is_browser_agent(instance)),
+                || self
+                    .instances
+                    .iter()
+                    .any(|instance| is_browser_agent(instance)),
         }
     }
 }
@@ -174,14 +177,19 @@ mod tests {
         assert!(crawlers.len() > 1_000);
         let known = crawlers.len();
         crawlers.retain(|crawler| !FALSE_POSITIVES.contains(&crawler.pattern.as_str()));
-        assert_eq!(crawlers.len(), known - FALSE_POSITIVES.len(), "an excluded pattern is no longer in the list");
+        assert_eq!(
+            crawlers.len(),
+            known - FALSE_POSITIVES.len(),
+            "an excluded pattern is no longer in the list"
+        );
         let missed: Vec<_> = crawlers
             .iter()
             .flat_map(|crawler| &crawler.instances)
             // A user agent that is truncated to 512 bytes may lose the bot's name.
             .filter(|instance| {
                 instance.len() <= USER_AGENT_BYTES_MAX
-                    && robots.classify(truncate(instance, USER_AGENT_BYTES_MAX)) == AgentKind::Person
+                    && robots.classify(truncate(instance, USER_AGENT_BYTES_MAX))
+                        == AgentKind::Person
             })
             .collect();
         assert_eq!(missed, Vec::<&String>::new());

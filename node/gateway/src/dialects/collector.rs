@@ -17,14 +17,14 @@ use tonic::{Request, Response, Status, Streaming, metadata::MetadataMap};
 
 use super::{fields::InvalidValue, money::parse_revenue};
 use crate::{
-    CollectError, CommittedBatch, RequestContext, Gateway, Hit, PrivacySignals,
-    responses::{DroppedEvent, EventError, EventIgnoredFields},
+    CollectError, CommittedBatch, Gateway, Hit, PrivacySignals, RequestContext,
     batch::InFlightBatch,
-    request_context::{forwarded_for, header_text, joined},
     event_ids::non_zero_id,
-    intake::Intake,
     ignored_fields::OptionalField,
-    sender::{VisitorClaims, BatchSender},
+    intake::Intake,
+    request_context::{forwarded_for, header_text, joined},
+    responses::{DroppedEvent, EventError, EventIgnoredFields},
+    sender::{BatchSender, VisitorClaims},
 };
 
 /// The gRPC collector service, backed by a [`Gateway`].
@@ -172,7 +172,11 @@ fn acknowledgement(sequence: u64, outcome: Result<CommittedBatch, CollectError>)
             is_pending: collected.is_pending,
             durable: collected.durable,
             dropped: collected.dropped.into_iter().map(dropped).collect(),
-            left_out: collected.ignored_fields.into_iter().map(ignored_fields).collect(),
+            left_out: collected
+                .ignored_fields
+                .into_iter()
+                .map(ignored_fields)
+                .collect(),
             failure: None,
         },
         Err(error) => CollectAck {
@@ -280,7 +284,8 @@ pub(crate) fn hit<'a>(
     let revenue = match &event.revenue {
         Some(revenue) => {
             let read = parse_revenue(&revenue.amount, &revenue.currency);
-            ignored_fields.value_or_ignore(OptionalField::Revenue, read.map(Some).ok_or(InvalidValue))
+            ignored_fields
+                .value_or_ignore(OptionalField::Revenue, read.map(Some).ok_or(InvalidValue))
         }
         None => None,
     };
@@ -333,7 +338,9 @@ mod tests {
     #[test]
     fn repeated_metadata_values_are_joined() {
         let mut metadata = MetadataMap::new();
-        let forwarded_list = |metadata: &MetadataMap| joined_values(metadata, "x-forwarded-for").map(Cow::into_owned);
+        let forwarded_list = |metadata: &MetadataMap| {
+            joined_values(metadata, "x-forwarded-for").map(Cow::into_owned)
+        };
         assert_eq!(forwarded_list(&metadata), None);
         for address in ["192.0.2.1, 192.0.2.2", "192.0.2.3"] {
             let address = AsciiMetadataValue::from_static(address);

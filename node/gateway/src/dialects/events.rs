@@ -8,9 +8,8 @@ use ringtail_proto::UnixMillis;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
-use super::fields::{JsonValue, InvalidValue};
+use super::fields::{InvalidValue, JsonValue};
 use crate::{
-    responses::{EventsResponse, EventError},
     batch::EnrichedBatch,
     body,
     dialect::Dialect,
@@ -18,10 +17,11 @@ use crate::{
     event_ids::parse_event_id,
     hit::{Hit, PrivacySignals},
     http::cors_response,
-    intake::Intake,
     ignored_fields::{IgnoredFields, OptionalField},
-    sender::VisitorClaims,
+    intake::Intake,
+    responses::{EventError, EventsResponse},
     sender::BatchSender,
+    sender::VisitorClaims,
     settings::GatewaySettings,
 };
 
@@ -38,7 +38,11 @@ impl Dialect for EventsDialect {
         settings.batch_body_bytes_max
     }
 
-    fn parse(_: &HttpRequest, body: &[u8], intake: &mut Intake<'_>) -> Result<EnrichedBatch, CollectError> {
+    fn parse(
+        _: &HttpRequest,
+        body: &[u8],
+        intake: &mut Intake<'_>,
+    ) -> Result<EnrichedBatch, CollectError> {
         let parsed = EventsBody::parse(body::text(body)?)?;
         let domain = parsed.site.as_ref();
         intake.batch(domain, parsed.events.iter(), |event, sender| {
@@ -103,7 +107,11 @@ impl<'a> BodyEvent<'a> {
 
     /// Converts the event to a hit. An invalid field that determines the event's identity, visitor or time rejects the
     /// event; other invalid fields are ignored.
-    pub(crate) fn into_hit(self, domain: &'a str, sender: &BatchSender<'a>) -> Result<Hit<'a>, EventError> {
+    pub(crate) fn into_hit(
+        self,
+        domain: &'a str,
+        sender: &BatchSender<'a>,
+    ) -> Result<Hit<'a>, EventError> {
         let text = |field: &str, value: JsonValue<'a>| {
             let text = value.text();
             text.map_err(|InvalidValue| EventError::malformed(field, "must be a string"))
@@ -117,12 +125,15 @@ impl<'a> BodyEvent<'a> {
         };
         let name = text("name", self.name)?;
         let mut ignored_fields = IgnoredFields::default();
-        let language = ignored_fields.value_or_ignore(OptionalField::Language, self.language.string());
-        let is_interactive = ignored_fields.value_or_ignore(OptionalField::Interactive, self.interactive.flag());
+        let language =
+            ignored_fields.value_or_ignore(OptionalField::Language, self.language.string());
+        let is_interactive =
+            ignored_fields.value_or_ignore(OptionalField::Interactive, self.interactive.flag());
         let mut hit = Hit {
             id: parse_event_id(&text("id", self.id)?, &name),
             name,
-            referrer: ignored_fields.value_or_ignore(OptionalField::Referrer, self.referrer.string()),
+            referrer: ignored_fields
+                .value_or_ignore(OptionalField::Referrer, self.referrer.string()),
             time: non_empty(text("time", self.time)?)
                 .map(|time| parse_time(&time))
                 .transpose()?,
@@ -143,8 +154,10 @@ impl<'a> BodyEvent<'a> {
             },
             ..Hit::new(domain, text("url", self.url)?)
         };
-        let scroll_depth = ignored_fields.value_or_ignore(OptionalField::ScrollDepth, self.scroll_depth.number());
-        let engaged_ms = ignored_fields.value_or_ignore(OptionalField::EngagedTime, self.engaged_ms.number());
+        let scroll_depth =
+            ignored_fields.value_or_ignore(OptionalField::ScrollDepth, self.scroll_depth.number());
+        let engaged_ms =
+            ignored_fields.value_or_ignore(OptionalField::EngagedTime, self.engaged_ms.number());
         hit.ignored_fields = ignored_fields;
         hit.set_engagement(scroll_depth, engaged_ms);
         sender.attribute(&mut hit, claims)?;
@@ -274,7 +287,11 @@ mod tests {
         let check = |json: &str, expected: &str| {
             let event_error = hit(json, &context, true).map(drop).unwrap_err();
             assert_eq!(event_error.reason, DropReason::Malformed);
-            assert!(event_error.error.starts_with(expected), "{json}: {}", event_error.error);
+            assert!(
+                event_error.error.starts_with(expected),
+                "{json}: {}",
+                event_error.error
+            );
         };
         check("1", "event: invalid type");
         check("null", "event: invalid type");
@@ -282,7 +299,10 @@ mod tests {
         check(r#"{"name":[]}"#, "name: must be a string");
         check(r#"{"visitor":{}}"#, "visitor: must be a string");
         check(r#"{"time":"yesterday"}"#, "time: must be a time like");
-        check(r#"{"time":"2026-11-21T09:30:00"}"#, "time: must be a time like");
+        check(
+            r#"{"time":"2026-11-21T09:30:00"}"#,
+            "time: must be a time like",
+        );
         check(r#"{"time":1e300}"#, "time: must be a time like");
         check(r#"{"ip":"300.1.1.1"}"#, "ip: must be an IP address");
     }

@@ -287,7 +287,11 @@ mod tests {
                 .iter()
                 .map(|(key, value)| format!("{key}={value}"));
             let shown = shown.collect::<Vec<_>>().join(" ");
-            assert_eq!((shown.as_str(), found_complete), (expected, is_complete), "{json}");
+            assert_eq!(
+                (shown.as_str(), found_complete),
+                (expected, is_complete),
+                "{json}"
+            );
         };
         check(
             r#"{"a":"x","b":2,"c":true,"d":null,"e":-1.5}"#,

@@ -33,7 +33,11 @@ fn parse_micros(text: &str, currency: CurrencyCode) -> Option<i64> {
     };
     let (is_negative, symbol) = split_sign(before.trim());
     let symbols = [symbol.trim(), suffix.trim()];
-    if !symbols.iter().all(|symbol| is_currency_symbol(symbol, currency)) || matches!(number, "" | "." | ",") {
+    if !symbols
+        .iter()
+        .all(|symbol| is_currency_symbol(symbol, currency))
+        || matches!(number, "" | "." | ",")
+    {
         return None;
     }
     let is_human_formatted = whole.is_some() || symbols.iter().any(|symbol| !symbol.is_empty());
@@ -81,7 +85,8 @@ fn split_decimals(number: &str, has_cents_at_most: bool) -> (&str, &str) {
         && !whole.starts_with('0')
         && whole.bytes().all(|digit| digit.is_ascii_digit());
     // `1,234` has a thousands separator, but `0,123` and `12,5` have a decimal comma.
-    let separates_thousands = whole.contains(sign) || (is_group && (sign == "," || has_cents_at_most));
+    let separates_thousands =
+        whole.contains(sign) || (is_group && (sign == "," || has_cents_at_most));
     if separates_thousands {
         (number, "")
     } else {

@@ -11,15 +11,15 @@ use url::Url;
 
 use super::fields::{parse_consent, parse_number};
 use crate::{
-    responses::PlausibleResponse,
     dialect::Dialect,
-    request_context::RequestContext,
     error::CollectError,
     gateway::Gateway,
     hit::{Hit, PrivacySignals},
-    http::{cors_response, add_outcome_headers},
-    intake::{Beacon, Intake},
+    http::{add_outcome_headers, cors_response},
     ignored_fields::{IgnoredFields, OptionalField},
+    intake::{Beacon, Intake},
+    request_context::RequestContext,
+    responses::PlausibleResponse,
 };
 
 /// A transparent image of one pixel, 43 bytes.
@@ -122,7 +122,9 @@ impl<'a> PixelQuery<'a> {
                 "n" | "name" => parsed.name = value,
                 "c" | "consent" => parsed.consent = parse_consent(&value),
                 "w" => {
-                    let width = parsed.ignored_fields.value_or_ignore(OptionalField::ScreenWidth, parse_number(&value));
+                    let width = parsed
+                        .ignored_fields
+                        .value_or_ignore(OptionalField::ScreenWidth, parse_number(&value));
                     parsed.width = width.unwrap_or_default();
                 }
                 _ => {}
@@ -196,7 +198,13 @@ mod tests {
             let hit = query.hit(&context);
             let ignored_fields = hit.ignored_fields.to_string();
             assert_eq!(hit.has_page, !ignored_fields.contains("url"));
-            let found = [hit.domain, &hit.url, &hit.referrer, &hit.name, &ignored_fields];
+            let found = [
+                hit.domain,
+                &hit.url,
+                &hit.referrer,
+                &hit.name,
+                &ignored_fields,
+            ];
             assert_eq!(found, expected);
         };
         check(
@@ -283,7 +291,11 @@ mod tests {
     fn only_an_affirmative_value_is_consent() {
         let check = |query: &str, expected: Option<bool>| {
             let context = RequestContext::default();
-            assert_eq!(PixelQuery::parse(query, &context).consent, expected, "{query}");
+            assert_eq!(
+                PixelQuery::parse(query, &context).consent,
+                expected,
+                "{query}"
+            );
         };
         check("c=1", Some(true));
         check("consent=true", Some(true));

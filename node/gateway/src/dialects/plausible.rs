@@ -13,17 +13,17 @@ use url::Url;
 
 use super::fields::{JsonValue, Properties};
 use crate::{
-    responses::PlausibleResponse,
     body,
     dialect::Dialect,
-    request_context::RequestContext,
     error::CollectError,
     event_ids::parse_event_id,
     gateway::Gateway,
     hit::{Hit, PrivacySignals},
-    http::{self, cors_response, add_outcome_headers},
-    intake::{Beacon, Intake},
+    http::{self, add_outcome_headers, cors_response},
     ignored_fields::{IgnoredFields, OptionalField},
+    intake::{Beacon, Intake},
+    request_context::RequestContext,
+    responses::PlausibleResponse,
     steps::limits::{NAME_CHARS_MAX, PROPERTY_KEY_CHARS_MAX, PROPERTY_VALUE_CHARS_MAX, is_longer},
 };
 
@@ -142,22 +142,33 @@ impl<'a> PlausibleBody<'a> {
         let properties = ignored_fields.partial_value(OptionalField::Props, props.properties());
         check_properties(&properties)?;
         let language = ignored_fields.value_or_ignore(OptionalField::Language, self.l.string());
-        let is_interactive = ignored_fields.value_or_ignore(OptionalField::Interactive, self.i.or(self.interactive).flag());
-        let is_hash_routed = ignored_fields.value_or_ignore(OptionalField::HashMode, self.h.or(self.hash_mode).flag());
+        let is_interactive = ignored_fields.value_or_ignore(
+            OptionalField::Interactive,
+            self.i.or(self.interactive).flag(),
+        );
+        let is_hash_routed = ignored_fields
+            .value_or_ignore(OptionalField::HashMode, self.h.or(self.hash_mode).flag());
         let mut hit = Hit {
             id: parse_event_id(&id, &name),
             name,
-            referrer: ignored_fields.value_or_ignore(OptionalField::Referrer, self.r.or(self.referrer).string()),
+            referrer: ignored_fields
+                .value_or_ignore(OptionalField::Referrer, self.r.or(self.referrer).string()),
             user_agent: context.user_agent.clone(),
             language: match language.is_empty() {
                 true => Cow::Borrowed(context.accept_language),
                 false => language,
             },
             screen_width: ignored_fields
-                .value_or_ignore(OptionalField::ScreenWidth, self.w.or(self.screen_width).number())
+                .value_or_ignore(
+                    OptionalField::ScreenWidth,
+                    self.w.or(self.screen_width).number(),
+                )
                 .unwrap_or_default(),
             properties,
-            revenue: ignored_fields.value_or_ignore(OptionalField::Revenue, self.money.or(self.revenue).revenue()),
+            revenue: ignored_fields.value_or_ignore(
+                OptionalField::Revenue,
+                self.money.or(self.revenue).revenue(),
+            ),
             is_interactive: is_interactive.unwrap_or(true),
             is_hash_routed: is_hash_routed.unwrap_or(false),
             origin: context.origin,
@@ -167,8 +178,10 @@ impl<'a> PlausibleBody<'a> {
             },
             ..Hit::new("", url)
         };
-        let scroll_depth = ignored_fields.value_or_ignore(OptionalField::ScrollDepth, self.sd.number());
-        let engaged_ms = ignored_fields.value_or_ignore(OptionalField::EngagedTime, self.e.number());
+        let scroll_depth =
+            ignored_fields.value_or_ignore(OptionalField::ScrollDepth, self.sd.number());
+        let engaged_ms =
+            ignored_fields.value_or_ignore(OptionalField::EngagedTime, self.e.number());
         hit.ignored_fields = ignored_fields;
         hit.set_engagement(scroll_depth, engaged_ms);
         Ok(hit)
@@ -389,7 +402,11 @@ mod tests {
         let id = |name: &str, id: &str| {
             let body = format!(r#"{{"d":"a.b","n":"{name}","u":"https://a.b/","id":{id}}}"#);
             let context = RequestContext::default();
-            PlausibleBody::parse(&body).unwrap().hit(&context).unwrap().id
+            PlausibleBody::parse(&body)
+                .unwrap()
+                .hit(&context)
+                .unwrap()
+                .id
         };
         assert_eq!(id("Purchase", "1001"), id("Purchase", "\"1001\""));
         assert_ne!(id("Purchase", "1001"), id("Purchase", "1002"));

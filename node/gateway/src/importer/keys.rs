@@ -20,7 +20,9 @@ pub(super) struct ImportKeys {
 impl ImportKeys {
     pub(super) fn load(enricher: &Enricher, site: SiteId) -> Result<Self, SaltsError> {
         let period = ImportPeriod::containing(enricher.clock.now());
-        let former = enricher.salts.existing_import_key(&key_name(site, period.previous()));
+        let former = enricher
+            .salts
+            .existing_import_key(&key_name(site, period.previous()));
         Ok(Self {
             current: enricher.salts.import_key(&key_name(site, period))?.0,
             former: former.map(|key| (key.0, UnixMillis(period.start().0))),
@@ -64,7 +66,10 @@ impl Gateway {
     /// Returns true if this node has a site's import key for a period.
     #[must_use]
     pub fn holds_import_key(&self, site: SiteId, period: ImportPeriod) -> bool {
-        let key = self.enricher.salts.existing_import_key(&key_name(site, period));
+        let key = self
+            .enricher
+            .salts
+            .existing_import_key(&key_name(site, period));
         key.is_some()
     }
 

@@ -2,7 +2,7 @@
 
 use std::{fmt::Write, path::Path};
 
-use super::{Secrets, SaltsError, Secret};
+use super::{SaltsError, Secret, Secrets};
 
 pub(super) const VERSION: u32 = 1;
 const TITLE: &str = "ringtail salts";

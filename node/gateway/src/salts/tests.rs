@@ -119,7 +119,11 @@ fn import_key_lasts_for_its_period_and_the_next() {
     fixture.set(start + weeks(10));
     reopened.maintain().unwrap();
     assert!(reopened.existing_import_key(&name).is_none());
-    assert!(!fs::read_to_string(fixture.path()).unwrap().contains("import"));
+    assert!(
+        !fs::read_to_string(fixture.path())
+            .unwrap()
+            .contains("import")
+    );
     assert!(matches!(
         reopened.import_key("with space"),
         Err(SaltsError::ImportName)
@@ -136,7 +140,11 @@ fn keys_without_an_expiry_are_removed_on_open() {
     )
     .unwrap();
     fixture.open().unwrap();
-    assert!(!fs::read_to_string(fixture.path()).unwrap().contains("import"));
+    assert!(
+        !fs::read_to_string(fixture.path())
+            .unwrap()
+            .contains("import")
+    );
 }
 
 #[test]

@@ -10,10 +10,10 @@ use crate::{
     agents::truncate,
     channel::{ChannelInput, channel, is_paid_medium},
     enricher::StepContext,
-    worker_cache::{CachedAcquisition, WorkerCache},
     page::{Campaign, Click, Page, masked_path},
     site_rules::without_www,
-    sources::{TrafficSource, Sources},
+    sources::{Sources, TrafficSource},
+    worker_cache::{CachedAcquisition, WorkerCache},
 };
 
 /// The maximum numbers of bytes of a referrer that are examined and that are stored.
@@ -100,7 +100,11 @@ impl Referrer {
     }
 }
 
-fn build_acquisition(sources: &Sources, campaign: &Campaign, referrer: Option<Referrer>) -> Acquisition {
+fn build_acquisition(
+    sources: &Sources,
+    campaign: &Campaign,
+    referrer: Option<Referrer>,
+) -> Acquisition {
     let host = referrer
         .as_ref()
         .map_or("", |referrer| referrer.host.as_str());
@@ -125,7 +129,11 @@ fn build_acquisition(sources: &Sources, campaign: &Campaign, referrer: Option<Re
     };
     let truncated = |text: String| Text::from(truncate(&text, REFERRER_STORED_BYTES_MAX));
     Acquisition {
-        referrer: truncated(referrer.as_ref().map_or_else(String::new, Referrer::display_name)),
+        referrer: truncated(
+            referrer
+                .as_ref()
+                .map_or_else(String::new, Referrer::display_name),
+        ),
         source: source_name,
         channel: Text::from_static(channel),
         utm_source: campaign.source.clone(),
@@ -171,7 +179,11 @@ mod tests {
     use super::*;
     use crate::{Hit, steps::fixture::StepFixture};
 
-    fn acquire_from<'a>(fixture: &StepFixture, url: &'a str, referrer: &'a str) -> Arc<Acquisition> {
+    fn acquire_from<'a>(
+        fixture: &StepFixture,
+        url: &'a str,
+        referrer: &'a str,
+    ) -> Arc<Acquisition> {
         let hit = Hit {
             referrer: referrer.into(),
             user_agent: fixture.browser(),

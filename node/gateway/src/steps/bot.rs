@@ -24,15 +24,16 @@ mod tests {
     #[test]
     fn bots_are_dropped_if_the_check_is_enabled() {
         let fixture = StepFixture::new();
-        let check =
-            |user_agent: &'static str, is_tested_for_bots: bool, expected: Result<(), DropReason>| {
-                let hit = Hit {
-                    user_agent: user_agent.into(),
-                    is_tested_for_bots,
-                    ..Hit::new("example.com", "https://example.com/")
-                };
-                assert_eq!(fixture.run(run, &hit).0, expected, "{user_agent}");
+        let check = |user_agent: &'static str,
+                     is_tested_for_bots: bool,
+                     expected: Result<(), DropReason>| {
+            let hit = Hit {
+                user_agent: user_agent.into(),
+                is_tested_for_bots,
+                ..Hit::new("example.com", "https://example.com/")
             };
+            assert_eq!(fixture.run(run, &hit).0, expected, "{user_agent}");
+        };
         let robot = Err(DropReason::Bot);
         check(
             "Mozilla/5.0 (X11; Linux x86_64; rv:127.0) Gecko/20100101 Firefox/127.0",

@@ -6,8 +6,8 @@ use ringtail_proto::{DropReason, Event, SiteId, UnixMillis};
 use ringtail_runtime::FixedClock;
 
 use crate::{
-    GatewaySettings, Hit, KeyGrant, Salts, SiteRules, SiteRulesInput, SiteLookup,
-    enricher::{EventBuilder, Enricher, EnrichMode, StepContext},
+    GatewaySettings, Hit, KeyGrant, Salts, SiteLookup, SiteRules, SiteRulesInput,
+    enricher::{EnrichMode, Enricher, EventBuilder, StepContext},
     pipeline,
 };
 
@@ -73,7 +73,8 @@ impl StepFixture {
     pub(crate) fn enrich(&self, hit: &Hit<'_>) -> Result<Event, DropReason> {
         self.enricher.caches.with(|cache| {
             let received_at = self.enricher.clock.now();
-            let enriched = pipeline::enrich(&self.enricher, cache, hit, received_at, EnrichMode::Live);
+            let enriched =
+                pipeline::enrich(&self.enricher, cache, hit, received_at, EnrichMode::Live);
             enriched.map(|enriched| enriched.event)
         })
     }

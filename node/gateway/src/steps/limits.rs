@@ -110,7 +110,7 @@ pub(crate) fn is_longer(text: &str, chars_max: usize) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::steps::fixture::{StepFixture, NOW};
+    use crate::steps::fixture::{NOW, StepFixture};
 
     #[test]
     fn values_at_the_limit_pass_and_larger_ones_are_dropped() {

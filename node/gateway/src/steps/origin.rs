@@ -43,7 +43,11 @@ mod tests {
                     origin,
                     ..Hit::new(domain, url)
                 };
-                assert_eq!(fixture.run(run, &hit).0, expected, "{domain} {url} {origin}");
+                assert_eq!(
+                    fixture.run(run, &hit).0,
+                    expected,
+                    "{domain} {url} {origin}"
+                );
             };
         let foreign = Err(DropReason::Origin);
         check("strict.example", "https://strict.example/", "", Ok(()));

@@ -14,10 +14,12 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
     }
     let site = context.site()?;
     let rate = context.enricher.settings.stored_drops_rate;
-    site.stored_drops.take(rate, context.received_at, 1).map_err(|_| {
-        context.enricher.counters.stored_drop_shed(site.id());
-        reason
-    })
+    site.stored_drops
+        .take(rate, context.received_at, 1)
+        .map_err(|_| {
+            context.enricher.counters.stored_drop_shed(site.id());
+            reason
+        })
 }
 
 #[cfg(test)]
@@ -38,7 +40,10 @@ mod tests {
         };
         let budget = fixture.enricher.settings.stored_drops_rate.burst_events;
         for _ in 0..budget {
-            assert_eq!(fixture.enrich(&robot).unwrap().dropped, Some(DropReason::Bot));
+            assert_eq!(
+                fixture.enrich(&robot).unwrap().dropped,
+                Some(DropReason::Bot)
+            );
         }
         assert_eq!(fixture.enrich(&robot).unwrap_err(), DropReason::Bot);
         let shed = fixture.enricher.counters.drops_not_stored();

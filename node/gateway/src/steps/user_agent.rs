@@ -5,7 +5,7 @@ use std::sync::Arc;
 use ringtail_proto::{ClientInfo, DropReason, Text};
 
 use crate::{
-    agents::{Agent, truncate, device::screen_class},
+    agents::{Agent, device::screen_class, truncate},
     enricher::StepContext,
     worker_cache::{CachedClient, WorkerCache},
 };

@@ -18,7 +18,11 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
         .visitor
         .as_deref()
         .filter(|visitor| !visitor.is_empty());
-    let agent = context.builder.agent.as_ref().map_or(0, |agent| agent.digest);
+    let agent = context
+        .builder
+        .agent
+        .as_ref()
+        .map_or(0, |agent| agent.digest);
     let address = context.hit.address;
     match (context.mode, client_id) {
         (EnrichMode::Live, None) => {}
@@ -31,7 +35,8 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
                 Some(visitor) => hash_text(key, visitor),
                 None => hash_address_and_agent(key, &site, address, agent),
             };
-            (context.builder.visitor, context.builder.visitor_previous) = (hash_with(key), previous.map(hash_with));
+            (context.builder.visitor, context.builder.visitor_previous) =
+                (hash_with(key), previous.map(hash_with));
             return Ok(());
         }
     }
@@ -67,7 +72,12 @@ fn hash_text(key: &Secret, text: &str) -> VisitorId {
 }
 
 /// Hashes the address and user agent with a secret that will expire.
-fn hash_address_and_agent(secret: &Secret, site: &SiteRules, address: Option<IpAddr>, agent: u128) -> VisitorId {
+fn hash_address_and_agent(
+    secret: &Secret,
+    site: &SiteRules,
+    address: Option<IpAddr>,
+    agent: u128,
+) -> VisitorId {
     let mut hasher = SipHasher13::new_with_key(secret);
     hasher.write_u64(site.id.0);
     match address {
@@ -88,7 +98,7 @@ fn to_visitor_id(hasher: &SipHasher13) -> VisitorId {
 mod tests {
     use crate::{
         Hit,
-        steps::fixture::{StepFixture, NOW},
+        steps::fixture::{NOW, StepFixture},
     };
 
     fn hit<'a>(fixture: &StepFixture, domain: &'a str, address: &str) -> Hit<'a> {

@@ -141,7 +141,10 @@ async fn a_batch_is_counted_and_its_drops_are_named() {
         ]
     );
     let ignored_fields = &response.left_out[0];
-    assert_eq!((ignored_fields.position, ignored_fields.parts.len()), (1, 1));
+    assert_eq!(
+        (ignored_fields.position, ignored_fields.parts.len()),
+        (1, 1)
+    );
     let events = harness.sink.events.lock().unwrap();
     let revenue = |event: &ringtail_proto::Event| event.revenue.map(|money| money.amount_micros);
     assert_eq!(events[0].1.geo.country.as_str(), "US");

@@ -143,7 +143,8 @@ async fn drops_return_202_with_their_count_and_reasons() {
         let response = node.beacon(view(domain)).await;
         assert_eq!(response.status(), 202);
         let headers = response.headers();
-        let reported = ["x-plausible-dropped", "x-ringtail-dropped"].map(|name| header(headers, name));
+        let reported =
+            ["x-plausible-dropped", "x-ringtail-dropped"].map(|name| header(headers, name));
         assert_eq!(reported.join(" "), dropped, "{domain}");
         assert_eq!(node.harness.sink.count(), sent, "{domain}");
     }

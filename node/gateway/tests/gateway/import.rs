@@ -80,10 +80,13 @@ fn ids_and_visitors_do_not_depend_on_how_the_log_is_split() {
     for split in ends {
         let (known, new) = LINES.split_at(split);
         let lines = known.matches('\n').count() as u64;
-        let mut from_parts = ids_and_visitors(&importer(&harness, "part").enrich(known.as_bytes(), 1));
+        let mut from_parts =
+            ids_and_visitors(&importer(&harness, "part").enrich(known.as_bytes(), 1));
         let mut importer = importer(&harness, "another");
         importer.replay(known.as_bytes());
-        from_parts.extend(ids_and_visitors(&importer.enrich(new.as_bytes(), 1 + lines)));
+        from_parts.extend(ids_and_visitors(
+            &importer.enrich(new.as_bytes(), 1 + lines),
+        ));
         assert_eq!(from_parts, whole, "split at {split}");
     }
 }
@@ -142,7 +145,9 @@ fn lines_of_other_hosts_are_skipped_and_counted() {
             .all(|(_, reason)| *reason == LineSkipReason::OtherHost)
     );
     let expected = [("foreign.example", 1), ("other.example", 2)];
-    let expected: BTreeMap<String, u64> = expected.map(|(host, lines)| (host.to_owned(), lines)).into();
+    let expected: BTreeMap<String, u64> = expected
+        .map(|(host, lines)| (host.to_owned(), lines))
+        .into();
     assert_eq!(*own.other_hosts(), expected);
     let site = harness.gateway.site(domain).unwrap();
     let options = ImportOptions {
@@ -165,7 +170,10 @@ fn visitors_behind_proxies_are_distinguished() {
         let chunk = importer(&harness, "log").enrich(log.as_bytes(), 1);
         let places = chunk.events.iter();
         let places = places.map(|event| event.geo.country.as_str().to_owned());
-        let visitors: BTreeSet<VisitorId> = ids_and_visitors(&chunk).into_iter().map(|ids| ids.1).collect();
+        let visitors: BTreeSet<VisitorId> = ids_and_visitors(&chunk)
+            .into_iter()
+            .map(|ids| ids.1)
+            .collect();
         (visitors.len(), places.collect::<Vec<_>>())
     };
     let (russian, american) = ("83.149.9.216", "50.16.19.13");
@@ -204,8 +212,9 @@ fn client_host_names_identify_visitors() {
 #[test]
 fn two_nodes_that_share_a_key_see_the_same_visitors() {
     let (first, second) = (TestGateway::new(), TestGateway::new());
-    let visitors =
-        |harness: &TestGateway| ids_and_visitors(&importer(harness, "access.log").enrich(LINES.as_bytes(), 1));
+    let visitors = |harness: &TestGateway| {
+        ids_and_visitors(&importer(harness, "access.log").enrich(LINES.as_bytes(), 1))
+    };
     let id = first.gateway.site("example.com").unwrap().id();
     let period = first.gateway.import_period();
     let key = first.gateway.import_key(id, period).unwrap();
@@ -221,7 +230,9 @@ fn two_nodes_that_share_a_key_see_the_same_visitors() {
 fn dry_run_stores_nothing() {
     let harness = TestGateway::new();
     let site = harness.gateway.site("example.com").unwrap();
-    let mut dry_run = harness.gateway.dry_run_importer(site, ImportOptions::default());
+    let mut dry_run = harness
+        .gateway
+        .dry_run_importer(site, ImportOptions::default());
     assert_eq!(dry_run.enrich(LINES.as_bytes(), 1).events.len(), 5);
     assert_eq!(dry_run.format(), Some("combined"));
     assert!(!harness.salts_file().contains("import"));

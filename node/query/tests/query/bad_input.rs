@@ -14,8 +14,7 @@ fn site() -> TestSite {
 
 /// Replaces keys of a valid query and asserts that it is rejected with a message containing `expected`.
 fn check(changes: Value, expected: &str) {
-    let mut query =
-        json!({"site_id": "example.com", "date_range": "day", "metrics": ["visitors"]});
+    let mut query = json!({"site_id": "example.com", "date_range": "day", "metrics": ["visitors"]});
     for (key, value) in changes.as_object().unwrap() {
         query[key] = value.clone();
     }
@@ -126,10 +125,20 @@ fn incompatible_combinations_are_rejected_as_in_plausible() {
 
 #[test]
 fn malformed_filters_are_rejected() {
-    let assert_rejected = |filter: Value, expected: &str| check(json!({"filters": [filter]}), expected);
-    assert_rejected(json!("DE"), "must have the form [operator, dimension, [values]]");
-    assert_rejected(json!([]), "must have the form [operator, dimension, [values]]");
-    assert_rejected(json!(["is"]), "must have the form [\"is\", dimension, [values]]");
+    let assert_rejected =
+        |filter: Value, expected: &str| check(json!({"filters": [filter]}), expected);
+    assert_rejected(
+        json!("DE"),
+        "must have the form [operator, dimension, [values]]",
+    );
+    assert_rejected(
+        json!([]),
+        "must have the form [operator, dimension, [values]]",
+    );
+    assert_rejected(
+        json!(["is"]),
+        "must have the form [\"is\", dimension, [values]]",
+    );
     assert_rejected(
         json!(["equals", "visit:country", ["DE"]]),
         "unknown filter operator \"equals\"",
@@ -144,7 +153,10 @@ fn malformed_filters_are_rejected() {
         "is not a string",
     );
     assert_rejected(json!(["is", "visit:shoe_size", ["44"]]), "visit:shoe_size");
-    assert_rejected(json!(["is", "time:day", ["2026-11-21"]]), "use date_range instead");
+    assert_rejected(
+        json!(["is", "time:day", ["2026-11-21"]]),
+        "use date_range instead",
+    );
     assert_rejected(
         json!(["is", "visit:country", ["DE"], {"case": false}]),
         "case_sensitive",
@@ -164,7 +176,8 @@ fn malformed_filters_are_rejected() {
 #[test]
 fn filters_have_limits() {
     let leaf = || json!(["is", "visit:country", ["DE"]]);
-    let assert_rejected = |filter: Value, expected: &str| check(json!({"filters": [filter]}), expected);
+    let assert_rejected =
+        |filter: Value, expected: &str| check(json!({"filters": [filter]}), expected);
     let deep = (0..30).fold(leaf(), |inner, _| json!(["not", inner]));
     assert_rejected(deep, "nested more than 16 levels deep");
     assert_rejected(json!(["or", vec![leaf(); 1_000]]), "more than 200 filters");
@@ -221,10 +234,7 @@ fn malformed_bodies_are_rejected() {
     ];
     for body in bodies {
         let error = QueryRequest::parse(body).unwrap_err();
-        assert!(
-            error.to_string().starts_with("invalid query"),
-            "{error}"
-        );
+        assert!(error.to_string().starts_with("invalid query"), "{error}");
     }
 }
 

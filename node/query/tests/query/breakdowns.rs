@@ -66,7 +66,10 @@ fn ties_are_ordered_by_value() {
     );
     let mut ascending = breakdown_query("visit:source", &["visitors"]);
     ascending["order_by"] = json!([["visitors", "asc"]]);
-    assert_eq!(site.table(ascending), "Direct / None: 1\nGoogle: 1\nBing: 2\n");
+    assert_eq!(
+        site.table(ascending),
+        "Direct / None: 1\nGoogle: 1\nBing: 2\n"
+    );
     let mut by_name = breakdown_query("visit:source", &["visitors"]);
     by_name["order_by"] = json!([["visit:source", "desc"]]);
     assert_eq!(
@@ -79,7 +82,10 @@ fn ties_are_ordered_by_value() {
 fn countries_have_codes_and_names() {
     let site = busy_site();
     assert_eq!(
-        site.table(breakdown_query("visit:country", &["visitors", "percentage"])),
+        site.table(breakdown_query(
+            "visit:country",
+            &["visitors", "percentage"]
+        )),
         "DE: 2 50.0\n(not set): 1 25.0\nUS: 1 25.0\n"
     );
     assert_eq!(
@@ -90,7 +96,10 @@ fn countries_have_codes_and_names() {
 
 #[test]
 fn goals_report_conversions_and_creation_time() {
-    let response = busy_site().query(breakdown_query("event:goal", &["visitors", "events", "conversion_rate"]));
+    let response = busy_site().query(breakdown_query(
+        "event:goal",
+        &["visitors", "events", "conversion_rate"],
+    ));
     assert_eq!(rows(&response), "Docs: 3 3 75.0\nSign up: 1 1 25.0\n");
     assert_eq!(
         response["meta"]["goals"],
@@ -117,7 +126,10 @@ fn breakdowns_by_event_and_property() {
         "example.com: 6\n"
     );
     assert_eq!(
-        site.table(breakdown_query("visit:entry_page", &["visits", "views_per_visit"])),
+        site.table(breakdown_query(
+            "visit:entry_page",
+            &["visits", "views_per_visit"]
+        )),
         "/: 2 1.5\n/docs/a: 1 1.0\n/docs/b: 1 1.0\n"
     );
     assert_eq!(
@@ -166,7 +178,10 @@ fn every_dimension_returns_rows() {
             "visit:language",
         ] {
             let response = site.query(breakdown_query(name, &["visitors", "events"]));
-            assert!(!response["results"].as_array().unwrap().is_empty(), "{name}");
+            assert!(
+                !response["results"].as_array().unwrap().is_empty(),
+                "{name}"
+            );
         }
     }
 }
@@ -187,7 +202,10 @@ fn paginated_results_add_up_to_the_full_list() {
         assert_eq!(response["meta"]["total_rows"], 25);
         listed += &rows(&response);
     }
-    assert_eq!(listed, site.table(breakdown_query("event:page", &["visitors"])));
+    assert_eq!(
+        listed,
+        site.table(breakdown_query("event:page", &["visitors"]))
+    );
 }
 
 #[test]
@@ -294,7 +312,11 @@ fn an_average_is_over_the_events_that_have_an_amount() {
 #[test]
 fn data_without_sale_counts_keeps_its_average() {
     let mut site = TestSite::new("UTC");
-    let sale = |time, amount| hit(time, 1, "/").named("signup").with_revenue("EUR", amount);
+    let sale = |time, amount| {
+        hit(time, 1, "/")
+            .named("signup")
+            .with_revenue("EUR", amount)
+    };
     site.send(&[
         sale("2026-11-21T10:00:00Z", 10_000_000).from_older_ring(),
         sale("2026-11-21T10:01:00Z", 20_000_000).from_older_ring(),
@@ -345,7 +367,10 @@ fn large_range_is_exact_on_request_or_when_visits_are_scanned() {
     let mut request_body = breakdown_query("event:page", &["visitors"]);
     assert_eq!(site.query(request_body.clone())["meta"]["is_exact"], false);
     request_body["include"] = json!({"exact": true});
-    for query in [request_body, breakdown_query("event:page", &["visitors", "time_on_page"])] {
+    for query in [
+        request_body,
+        breakdown_query("event:page", &["visitors", "time_on_page"]),
+    ] {
         let response = site.query(query);
         assert_eq!(response["meta"]["is_exact"], true);
         assert_eq!(response["results"][0]["metrics"][0], 400);
@@ -379,7 +404,11 @@ fn estimate_never_exceeds_exact_counts() {
     let mut sent = 0;
     for count in [260, 400, 600, 930, 1_500, 3_000] {
         let hits: Vec<_> = (sent..count)
-            .map(|n| hit("2026-11-21T10:00:00Z", n, "/").at("DE").from_older_ring())
+            .map(|n| {
+                hit("2026-11-21T10:00:00Z", n, "/")
+                    .at("DE")
+                    .from_older_ring()
+            })
             .collect();
         sent = count;
         site.send(&hits);

@@ -246,7 +246,8 @@ fn conversion_rates_are_relative_to_all_visitors_or_to_the_group() {
 
 #[test]
 fn text_operators_and_case_modifiers_match() {
-    let visitors = |filter: Value, expected: &str| check(&["visitors"], &[], json!([filter]), expected);
+    let visitors =
+        |filter: Value, expected: &str| check(&["visitors"], &[], json!([filter]), expected);
     visitors(
         json!(["contains", "event:page", ["pric", "nothing"]]),
         ": 1\n",
@@ -467,7 +468,10 @@ fn invalid_segment_is_rejected_with_the_filter_path() {
         "segment 3 refers to itself",
     );
     rejected(json!([["is", "segment", [9]]]), "unknown segment 9");
-    rejected(json!([["is", "segment", []]]), "a segment filter must have the form");
+    rejected(
+        json!([["is", "segment", []]]),
+        "a segment filter must have the form",
+    );
 }
 
 #[test]

@@ -21,7 +21,10 @@ fn responses(site: &mut TestSite) -> Vec<Value> {
         let response = site.at(NOON).query(json!({
             "site_id": "example.com", "date_range": "day", "metrics": metrics, "dimensions": dimensions,
         }));
-        results.push(json!([response["results"], response["meta"]["approximate"]]));
+        results.push(json!([
+            response["results"],
+            response["meta"]["approximate"]
+        ]));
     }
     results
 }

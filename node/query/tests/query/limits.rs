@@ -33,11 +33,7 @@ fn oversized_query_is_rejected_with_advice() {
         assert!(message.contains(expected), "{message}");
     };
     check(usize::MAX, 2, "more than 2 rows; narrow the range");
-    check(
-        10,
-        usize::MAX,
-        "too many events to scan; narrow the range",
-    );
+    check(10, usize::MAX, "too many events to scan; narrow the range");
 }
 
 #[test]
@@ -49,9 +45,16 @@ fn report_can_be_cancelled_at_every_step_without_affecting_later_ones() {
         match site.try_query_cancellable(&pages_by_source(), &is_cancelled) {
             Err(QueryError::TimedOut) => {}
             response => {
-                assert_eq!(polls.into_inner(), polls_max, "every poll could cancel the report");
+                assert_eq!(
+                    polls.into_inner(),
+                    polls_max,
+                    "every poll could cancel the report"
+                );
                 assert_eq!(rows(&response.unwrap()), expected);
-                assert!(polls_max > 6, "cancellation is polled twice for each of three rows");
+                assert!(
+                    polls_max > 6,
+                    "cancellation is polled twice for each of three rows"
+                );
                 break;
             }
         }

@@ -9,8 +9,8 @@ fn check(period: serde_json::Value, expected: [&str; 2]) {
     let mut site = TestSite::new("Europe/Berlin");
     site.send(&[hit("2026-08-03T12:00:00Z", 1, "/")]);
     site.at("2026-11-21T12:20:30Z");
-    let response =
-        site.query(json!({"site_id": "example.com", "date_range": period, "metrics": ["visitors"]}));
+    let response = site
+        .query(json!({"site_id": "example.com", "date_range": period, "metrics": ["visitors"]}));
     assert_eq!(response["meta"]["date_range"], json!(expected), "{period}");
 }
 
@@ -104,7 +104,10 @@ fn date_parameter_replaces_today() {
         range("month"),
         json!(["2026-02-01T00:00:00+00:00", "2026-03-01T00:00:00+00:00"])
     );
-    assert!(site.rejection(query("24h")).contains("date can only be used with"));
+    assert!(
+        site.rejection(query("24h"))
+            .contains("date can only be used with")
+    );
 }
 
 #[test]

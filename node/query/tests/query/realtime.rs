@@ -26,10 +26,7 @@ fn query(period: &str, metrics: &[&str], dimensions: &[&str]) -> serde_json::Val
 #[test]
 fn current_visitors_cover_five_minutes() {
     let mut site = site();
-    assert_eq!(
-        site.table(query("realtime", &["visitors"], &[])),
-        ": 2\n"
-    );
+    assert_eq!(site.table(query("realtime", &["visitors"], &[])), ": 2\n");
     assert_eq!(site.current_visitors(), 2);
     site.at("2026-11-21T12:04:00Z");
     assert_eq!(site.current_visitors(), 1);

@@ -47,7 +47,10 @@ fn day_of_25_hours_counts_the_repeated_hour() {
             crate::site::rows(&response),
             "2026-10-25 00:00:00: 1\n2026-10-25 02:00:00: 1\n2026-10-25 02:00:00: 1\n2026-10-25 23:00:00: 1\n"
         );
-        assert_eq!(response["meta"]["time_labels"].as_array().unwrap().len(), 25);
+        assert_eq!(
+            response["meta"]["time_labels"].as_array().unwrap().len(),
+            25
+        );
         assert_eq!(response["meta"]["interval"], "time:hour");
         query["dimensions"] = json!(["time:day"]);
         assert_eq!(site.table(query), "2026-10-25: 4\n");
@@ -69,7 +72,10 @@ fn the_day_of_23_hours_leaves_the_skipped_hour_out() {
         crate::site::rows(&response),
         "2026-03-29 01:00:00: 1\n2026-03-29 03:00:00: 1\n"
     );
-    assert_eq!(response["meta"]["time_labels"].as_array().unwrap().len(), 23);
+    assert_eq!(
+        response["meta"]["time_labels"].as_array().unwrap().len(),
+        23
+    );
 }
 
 #[test]

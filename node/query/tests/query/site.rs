@@ -14,7 +14,7 @@ use bytes::Bytes;
 use jiff::{Timestamp, tz::TimeZone};
 use ringtail_analytics::{HOUR_MS, SiteState, roll_up};
 use ringtail_proto::{
-    Acquisition, ClientInfo, CurrencyCode, Event, EventFlags, EventId, Generation, LogIndex, Geo,
+    Acquisition, ClientInfo, CurrencyCode, Event, EventFlags, EventId, Generation, Geo, LogIndex,
     Revenue, RowReadError, RowReader, RowWrite, SiteId, SiteRow, Text, UnixMillis, VisitorId,
     stored::{
         BatchWriter, Goal, SiteCommand, SiteSettings, ZoneTransition, goal::Condition,
@@ -22,7 +22,8 @@ use ringtail_proto::{
     },
 };
 use ringtail_query::{
-    QueryError, QueryRequest, ReplicaView, ReportEngine, SiteInfo, ReplicaPosition, realtime_visitors,
+    QueryError, QueryRequest, ReplicaPosition, ReplicaView, ReportEngine, SiteInfo,
+    realtime_visitors,
 };
 use serde_json::Value;
 

@@ -14,7 +14,11 @@ fn parameters(text: &str) -> BTreeMap<String, String> {
         .collect()
 }
 
-fn try_query_v1(site: &TestSite, endpoint: StatsV1Endpoint, text: &str) -> Result<Value, QueryError> {
+fn try_query_v1(
+    site: &TestSite,
+    endpoint: StatsV1Endpoint,
+    text: &str,
+) -> Result<Value, QueryError> {
     let request = StatsV1::parse(endpoint, &parameters(text))?;
     let query: Value = serde_json::from_str(&request.query()).unwrap();
     Ok(request.convert_response(&site.try_query(&query)?))
@@ -22,7 +26,8 @@ fn try_query_v1(site: &TestSite, endpoint: StatsV1Endpoint, text: &str) -> Resul
 
 fn check(site: &TestSite, endpoint: StatsV1Endpoint, text: &str, expected: Value) {
     let text = format!("site_id=example.com&{text}");
-    let found = try_query_v1(site, endpoint, &text).unwrap_or_else(|error| panic!("{text}: {error}"));
+    let found =
+        try_query_v1(site, endpoint, &text).unwrap_or_else(|error| panic!("{text}: {error}"));
     assert_eq!(found, expected, "{text}");
 }
 

@@ -10,7 +10,7 @@ use serde_json::json;
 
 use crate::{
     config::{self, Config, ConfigFlags},
-    exit::{ExitKind, ExitError, exit_error},
+    exit::{ExitError, ExitKind, exit_error},
 };
 
 #[derive(Args)]
@@ -71,7 +71,8 @@ impl Init {
             .enable_all()
             .build()
             .map_err(ExitError::failure)?;
-        let initialization = ringtail_cassandra::init(&options, &self.replication, identity.cluster);
+        let initialization =
+            ringtail_cassandra::init(&options, &self.replication, identity.cluster);
         runtime.block_on(initialization).map_err(to_exit_error)?;
         let result = json!({
             "keyspace": options.keyspace,

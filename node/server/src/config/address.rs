@@ -43,7 +43,11 @@ mod tests {
     #[test]
     fn listen_address_is_parsed_or_rejected_with_an_example() {
         let check = |text: &str, expected: &str| {
-            assert_eq!(parse_listen_address(text).unwrap().to_string(), expected, "{text}");
+            assert_eq!(
+                parse_listen_address(text).unwrap().to_string(),
+                expected,
+                "{text}"
+            );
         };
         check("127.0.0.1:80", "127.0.0.1:80");
         check("localhost:80", "127.0.0.1:80");

@@ -6,7 +6,7 @@ use ringtail_membership::data_directory::DataDirectory;
 use ringtail_services::archive::ArchiveService;
 
 use super::Config;
-use crate::exit::{ExitKind, ExitError};
+use crate::exit::{ExitError, ExitKind};
 
 /// The `archive` setting for a local archive in the data directory.
 pub(crate) const OWN: &str = "own";
@@ -28,7 +28,10 @@ pub(crate) fn options(
 }
 
 /// Opens the configured archive.
-pub(crate) async fn open(config: &Config, data: &DataDirectory) -> Result<ArchiveService, ExitError> {
+pub(crate) async fn open(
+    config: &Config,
+    data: &DataDirectory,
+) -> Result<ArchiveService, ExitError> {
     let history = HistoryOptions {
         archive_age_ms_max: config.archive_seal_seconds_max * 1_000,
         ..HistoryOptions::default()

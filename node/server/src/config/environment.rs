@@ -44,7 +44,9 @@ pub(super) fn variable_name(key: &str) -> String {
 }
 
 /// Returns the variables that have the `RINGTAIL_` prefix but match no setting.
-pub(super) fn unknown_variables(variables: impl Iterator<Item = (OsString, OsString)>) -> Vec<UnknownVariable> {
+pub(super) fn unknown_variables(
+    variables: impl Iterator<Item = (OsString, OsString)>,
+) -> Vec<UnknownVariable> {
     let defaults = serde_json::to_value(Config::default());
     let defaults = defaults.ok().and_then(|defaults| match defaults {
         Value::Object(defaults) => Some(defaults),
@@ -57,7 +59,9 @@ pub(super) fn unknown_variables(variables: impl Iterator<Item = (OsString, OsStr
             continue;
         };
         let key = bare.to_lowercase();
-        if NON_SETTING_VARIABLES.contains(&bare) || keys.iter().any(|known| name == *variable_name(known)) {
+        if NON_SETTING_VARIABLES.contains(&bare)
+            || keys.iter().any(|known| name == *variable_name(known))
+        {
             continue;
         }
         let similarity = |known: &String| jaro_winkler(known, &key);
@@ -163,7 +167,11 @@ mod tests {
         let check = |name: &str, text: &str, update: &dyn Fn(&mut Config)| {
             let mut expected = Config::default();
             update(&mut expected);
-            assert_eq!(config_with_variable(name, text), Ok(expected), "{name}={text}");
+            assert_eq!(
+                config_with_variable(name, text),
+                Ok(expected),
+                "{name}={text}"
+            );
         };
         check("RINGTAIL_ZONE", "12", &|config| {
             config.zone = "12".to_owned()

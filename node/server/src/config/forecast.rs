@@ -2,12 +2,14 @@
 
 use std::{fs, path::Path, time::Duration};
 
-use ringtail_forecast::{MailOptions, Mailer, NotificationTransport, SmtpSecurity, WebhookTargets, WebhookClient};
+use ringtail_forecast::{
+    MailOptions, Mailer, NotificationTransport, SmtpSecurity, WebhookClient, WebhookTargets,
+};
 use ringtail_gateway::Network;
 use ringtail_services::forecast::ForecastService;
 
 use super::Config;
-use crate::exit::{ExitKind, ExitError};
+use crate::exit::{ExitError, ExitKind};
 
 /// Reads the configured password and certificate files. It opens no connections and writes nothing.
 pub(crate) fn open(config: &Config) -> Result<ForecastService, ExitError> {
@@ -26,8 +28,9 @@ fn build_transport(config: &Config) -> Result<NotificationTransport, String> {
         .map(|network| network.parse());
     let networks: Result<Vec<Network>, String> = networks.collect();
     let networks = networks.map_err(|error| format!("webhook_networks: {error}"))?;
-    let targets =
-        WebhookTargets::new(move |address| networks.iter().any(|network| network.contains(address)));
+    let targets = WebhookTargets::new(move |address| {
+        networks.iter().any(|network| network.contains(address))
+    });
     let public_url = Some(config.public_url.clone()).filter(|url| !url.is_empty());
     let is_web = |url: &String| url.starts_with("https://") || url.starts_with("http://");
     if !public_url.as_ref().is_none_or(is_web) {
@@ -52,7 +55,9 @@ fn mail_options(config: &Config) -> Result<Option<MailOptions>, String> {
     let (host, port) = parts
         .and_then(|(host, port)| Some((host.trim_matches(['[', ']']), port.parse().ok()?)))
         .ok_or_else(|| {
-            format!("smtp_server is {server:?}, but must be HOST:PORT, such as mail.example.org:587")
+            format!(
+                "smtp_server is {server:?}, but must be HOST:PORT, such as mail.example.org:587"
+            )
         })?;
     let security = match config.smtp_security.as_str() {
         "starttls" => SmtpSecurity::StartTls,

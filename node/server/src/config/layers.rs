@@ -11,7 +11,7 @@ use super::{
     Config, UnknownVariable,
     environment::{self, unknown_variables},
 };
-use crate::exit::{ExitKind, ExitError};
+use crate::exit::{ExitError, ExitKind};
 
 /// The file, variable or flag that set each non-default setting, by key.
 pub(super) type SettingOrigins = BTreeMap<String, String>;
@@ -122,8 +122,9 @@ impl ConfigFlags {
 
 fn read(file: &Path, origins: &mut SettingOrigins) -> Result<Config, ExitError> {
     let name = file.display();
-    let text = fs::read_to_string(file)
-        .map_err(|error| usage_error(format!("configuration file {name} cannot be read: {error}")))?;
+    let text = fs::read_to_string(file).map_err(|error| {
+        usage_error(format!("configuration file {name} cannot be read: {error}"))
+    })?;
     let parse_error = |error: toml::de::Error| {
         let error = error.to_string();
         usage_error(format!("configuration file {name}: {}", error.trim_end()))

@@ -12,7 +12,7 @@ use rustls::{
 };
 
 use super::Config;
-use crate::exit::{ExitKind, ExitError};
+use crate::exit::{ExitError, ExitKind};
 
 /// Starts connecting to the configured mirror, if there is one.
 pub(crate) fn open(config: &Config, data: &DataDirectory) -> Result<MirrorService, ExitError> {
@@ -26,7 +26,8 @@ pub(crate) fn options(config: &Config) -> Result<Option<CassandraOptions>, ExitE
     if config.mirror_nodes.is_empty() {
         return Ok(None);
     }
-    let usage = |message: String| ExitError::new(ExitKind::Usage, format!("configuration: {message}"));
+    let usage =
+        |message: String| ExitError::new(ExitKind::Usage, format!("configuration: {message}"));
     let login = match config.mirror_user.as_str() {
         "" => None,
         user => {

@@ -5,7 +5,7 @@ use std::{any::Any, ops::ControlFlow};
 use bytes::Bytes;
 use ringtail_aggregator::Aggregator;
 use ringtail_partition::{
-    ApplyAt, SiteChange, DirtyState, SiteMachine, SiteMachineError, SiteMachineState,
+    ApplyAt, DirtyState, SiteChange, SiteMachine, SiteMachineError, SiteMachineState,
 };
 use ringtail_proto::{
     LogIndex, RowReadError, RowReader, RowWrite, SiteGeneration, SiteId, SiteRow, UnixMillis,

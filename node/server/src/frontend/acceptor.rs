@@ -12,7 +12,7 @@ use tokio_rustls::TlsAcceptor;
 use tokio_util::either::Either;
 use tonic::transport::server::TcpConnectInfo;
 
-use super::connection::{ClientStream, ClientConnection};
+use super::connection::{ClientConnection, ClientStream};
 use crate::proxy_protocol::ProxyProtocol;
 
 /// The first byte of a TLS handshake.
@@ -69,7 +69,9 @@ impl ClientAcceptor {
                 }
             }
         });
-        opened.buffer_unordered(PENDING_CONNECTIONS_MAX).filter_map(ready)
+        opened
+            .buffer_unordered(PENDING_CONNECTIONS_MAX)
+            .filter_map(ready)
     }
 }
 

@@ -11,12 +11,12 @@ use actix_web::{
     web::ServiceConfig,
 };
 use futures::future::join;
-use ringtail_api::{TlsConnection, DisconnectToken, close_when_stopping, handle_head_and_compress};
+use ringtail_api::{DisconnectToken, TlsConnection, close_when_stopping, handle_head_and_compress};
 use ringtail_membership::NodeLifecycle;
 use tokio::{net::TcpStream, task::JoinHandle, time::timeout};
 
-use super::{connection::ClientConnection, acceptor::ClientAcceptor};
-use crate::exit::{ExitKind, ExitError};
+use super::{acceptor::ClientAcceptor, connection::ClientConnection};
+use crate::exit::{ExitError, ExitKind};
 
 const KEEP_ALIVE: Duration = Duration::from_secs(75);
 const REQUEST_HEAD_TIMEOUT: Duration = Duration::from_secs(10);

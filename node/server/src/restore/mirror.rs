@@ -7,16 +7,16 @@ use ringtail_cassandra::{Mirror, MirrorError};
 use ringtail_cli::{print_note, time_text};
 use ringtail_membership::data_directory::BOOTSTRAP_NODE;
 use ringtail_metadata::{ClusterId, Erasure, restrict_to_restored_generations};
-use ringtail_mirror::{MirrorRestoreError, RestoredGroup, MirrorRestorer};
+use ringtail_mirror::{MirrorRestoreError, MirrorRestorer, RestoredGroup};
 use ringtail_proto::GroupId;
 use ringtail_runtime::{Clock as _, SystemClock};
 use ringtail_services::archive::exclusions;
 use serde_json::{Value, json};
 
-use super::{RestoreTarget, RestoreSummary, RestoreRequest, check_features, close};
+use super::{RestoreRequest, RestoreSummary, RestoreTarget, check_features, close};
 use crate::{
     config::{self, Config},
-    exit::{ExitKind, ExitError, exit_error},
+    exit::{ExitError, ExitKind, exit_error},
 };
 
 /// The URL scheme of a mirror.
@@ -36,11 +36,17 @@ pub(super) async fn restore(
         let message = "--backup cannot be used when restoring from a mirror";
         return Err(ExitError::new(ExitKind::Usage, message));
     }
-    let config = with_mirror_address(config, address).map_err(|message| ExitError::new(ExitKind::Usage, message))?;
+    let config = with_mirror_address(config, address)
+        .map_err(|message| ExitError::new(ExitKind::Usage, message))?;
     let Some(options) = config::mirror::options(&config)? else {
-        return Err(ExitError::new(ExitKind::Usage, "no mirror server is specified"));
+        return Err(ExitError::new(
+            ExitKind::Usage,
+            "no mirror server is specified",
+        ));
     };
-    let mirror = Mirror::open_to_read(options).await.map_err(mirror_exit_error)?;
+    let mirror = Mirror::open_to_read(options)
+        .await
+        .map_err(mirror_exit_error)?;
     let target = RestoreTarget::begin(&config, request)?;
     let restorer = MirrorRestorer {
         mirror,
@@ -69,7 +75,8 @@ pub(super) async fn restore(
         documents.push(document(group, &restored));
         generations.extend(restored.generations);
     }
-    let abandoned = restrict_to_restored_generations(&*restorer.store, &generations, excludes_subject);
+    let abandoned =
+        restrict_to_restored_generations(&*restorer.store, &generations, excludes_subject);
     for description in abandoned.map_err(ExitError::failure)? {
         print_note(&description);
     }
@@ -139,7 +146,9 @@ fn mirror_exit_error(error: MirrorError) -> ExitError {
     let exit = match &error {
         error if error.is_outage() => ExitKind::Unreachable,
         MirrorError::BadOptions { .. } => ExitKind::Usage,
-        MirrorError::NotAuthenticated { .. } | MirrorError::NoPermission { .. } => ExitKind::Rejected,
+        MirrorError::NotAuthenticated { .. } | MirrorError::NoPermission { .. } => {
+            ExitKind::Rejected
+        }
         _ => ExitKind::Input,
     };
     ExitError::new(exit, error)

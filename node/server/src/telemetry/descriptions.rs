@@ -318,8 +318,14 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
         "ringtail_replicate_entries_total",
         "Entries written by this node as a leader.",
     ),
-    ("ringtail_replicate_entry_bytes", "Size of an entry in bytes."),
-    ("ringtail_replicate_entry_events", "Number of events in an entry."),
+    (
+        "ringtail_replicate_entry_bytes",
+        "Size of an entry in bytes.",
+    ),
+    (
+        "ringtail_replicate_entry_events",
+        "Number of events in an entry.",
+    ),
     (
         "ringtail_replicate_failed_total",
         "Entries that were not committed, by kind of error.",

@@ -5,12 +5,12 @@ use std::{net::TcpListener, sync::Arc};
 use ringtail_checkpoint::{CheckpointStore, EmbeddedOptions, EmbeddedStore};
 use ringtail_log::{LocalDisk, LogOptions, SegmentLog};
 use ringtail_membership::{
-    MembershipGuard, check_advertised, check_feature_level, credentials,
-    data_directory::{DataDirectory, BOOTSTRAP_NODE, NodeIdentity},
-    bootstrap, wait_for_metadata,
+    MembershipGuard, bootstrap, check_advertised, check_feature_level, credentials,
+    data_directory::{BOOTSTRAP_NODE, DataDirectory, NodeIdentity},
+    wait_for_metadata,
 };
 use ringtail_metadata::{
-    Actor, ClusterId, NodeInfo, METADATA_GROUP, Metadata, MetadataMachine, RingLink, MetadataDeps,
+    Actor, ClusterId, METADATA_GROUP, Metadata, MetadataDeps, MetadataMachine, NodeInfo, RingLink,
 };
 use ringtail_peers::{NodeCredentials, Peers};
 use ringtail_proto::UnixMillis;
@@ -94,8 +94,7 @@ impl CoreServices {
         wait_for_metadata(node, raft, metadata, &self.credentials, peer, node_info)
             .await
             .map_err(exit_error)?;
-        check_feature_level(&metadata.view(), node_info.feature_level)
-            .map_err(exit_error)?;
+        check_feature_level(&metadata.view(), node_info.feature_level).map_err(exit_error)?;
         self.check_address(node_info)?;
         self.check_cluster(data)
     }

@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use ringtail_gateway::{Gateway, GatewaySettings, Rate, Salts};
 use ringtail_membership::{SaltStore, data_directory::DataDirectory};
-use ringtail_services::ingest::{MetadataSites, GatewaySalts, RouterSink};
+use ringtail_services::ingest::{GatewaySalts, MetadataSites, RouterSink};
 
 use super::{core_services::CoreServices, groups::PartitionServices};
 use crate::{
     config::Config,
-    exit::{ExitKind, ExitError},
+    exit::{ExitError, ExitKind},
 };
 
 /// Creates the gateway and opens the salts that it uses to hash visitors.

@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use ringtail_log::LocalDisk;
 use ringtail_membership::{
-    ReplicaManager, OrphanedGroups,
-    data_directory::{DataDirectory, BOOTSTRAP_NODE},
+    OrphanedGroups, ReplicaManager,
+    data_directory::{BOOTSTRAP_NODE, DataDirectory},
 };
 use ringtail_partition::{ArbiterSpawner, LogSource, PartitionOptions, Partitions, SharedLog};
 use ringtail_router::{
-    PeerNodes, Router, RouterOptions, RouterDeps, Executor, SpoolLocation, TonicLink,
+    Executor, PeerNodes, Router, RouterDeps, RouterOptions, SpoolLocation, TonicLink,
 };
 use ringtail_services::{archive::ArchiveService, mirror::MirrorService};
 use tokio::task::JoinHandle;
@@ -81,7 +81,10 @@ async fn open_partitions(
         node_log_bytes: Arc::default(),
     };
     let (node, metadata_view) = (core.identity.node, core.metadata.view());
-    let (hosted, slots) = (metadata_view.hosted_by(node), (*metadata_view.slots()).clone());
+    let (hosted, slots) = (
+        metadata_view.hosted_by(node),
+        (*metadata_view.slots()).clone(),
+    );
     let machine = core.fault.site_machine(core.clock.now());
     let opened = Partitions::open(&core.raft, slots, hosted, machine, deps, options).await;
     let partitions = opened.map_err(ExitError::damaged)?;

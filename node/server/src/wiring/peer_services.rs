@@ -2,10 +2,12 @@
 
 use std::{net::TcpListener, sync::Arc};
 
-use ringtail_membership::{AdmissionService, MemberInterceptor, PeerServer, PeerRingService, SaltStore};
+use ringtail_membership::{
+    AdmissionService, MemberInterceptor, PeerRingService, PeerServer, SaltStore,
+};
 use ringtail_peers::caller;
 use ringtail_router::EventsService;
-use ringtail_services::{ServiceDeps, NodeServices};
+use ringtail_services::{NodeServices, ServiceDeps};
 use tonic::service::Routes;
 
 use crate::{

@@ -6,7 +6,7 @@ use futures::future::{join_all, try_join_all};
 use ringtail_gateway::CollectorService;
 use ringtail_membership::{
     LifecycleState, check_feature_level,
-    data_directory::{DataDirectory, BOOTSTRAP_NODE},
+    data_directory::{BOOTSTRAP_NODE, DataDirectory},
 };
 use ringtail_metadata::{Actor, Key, Metadata, NewKey, Scope};
 use ringtail_proto::wire::v1::collector_server::CollectorServer;

@@ -48,7 +48,8 @@ impl SignInLinks {
         let mut unused = self.unused.lock();
         unused.retain(|_, link| link.expires > now);
         if unused.len() >= CODES_MAX {
-            let message = format!("{CODES_MAX} sign-in links are unused; use one or wait until they expire");
+            let message =
+                format!("{CODES_MAX} sign-in links are unused; use one or wait until they expire");
             return Err(ApiError::new(ErrorKind::RateLimited, message));
         }
         let expires = now + LIFETIME;
@@ -109,7 +110,10 @@ mod tests {
     #[test]
     fn code_is_single_use() {
         let (links, _) = links();
-        let (first, second) = (links.create(token()).unwrap(), links.create(token()).unwrap());
+        let (first, second) = (
+            links.create(token()).unwrap(),
+            links.create(token()).unwrap(),
+        );
         assert_ne!(first, second);
         assert_eq!(first.len(), 2 * CODE_BYTES);
         assert_eq!(links.exchange(&first).unwrap(), token());
@@ -121,7 +125,10 @@ mod tests {
     #[test]
     fn code_expires_after_five_minutes() {
         let (links, clock) = links();
-        let (early, late) = (links.create(token()).unwrap(), links.create(token()).unwrap());
+        let (early, late) = (
+            links.create(token()).unwrap(),
+            links.create(token()).unwrap(),
+        );
         clock.0.store(299, Ordering::Relaxed);
         assert_eq!(links.exchange(&early).unwrap(), token());
         clock.0.store(300, Ordering::Relaxed);

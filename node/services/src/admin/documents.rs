@@ -1,7 +1,7 @@
 //! Builds the API documents of sites, goals and keys.
 
 use ringtail_api_model::{GoalDocument, KeyDocument, SiteDocument, TextId};
-use ringtail_metadata::{Domain, SiteGoal, GoalCondition, Key, Site};
+use ringtail_metadata::{Domain, GoalCondition, Key, Site, SiteGoal};
 
 use crate::wire::{api_scope, api_time};
 

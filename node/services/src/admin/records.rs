@@ -2,15 +2,15 @@
 
 use ringtail_api_model::{ApiTime, LinkDocument, NewSharedLink, RecordOrigin};
 use ringtail_metadata::{
-    Annotation, GoalCondition, SharedLinkRef, Record, Stored, Scope, Segment, SharedLink, Site,
-    SiteRecords,
+    Annotation, GoalCondition, Record, Scope, Segment, SharedLink, SharedLinkRef, Site,
+    SiteRecords, Stored,
 };
 use ringtail_proto::{ErrorKind, UnixMillis};
 use ringtail_query::{GoalInfo, QueryError, check_segment};
 use serde::Serialize;
 use serde_json::Value;
 
-use super::{AdminService, DAY_MS, AUDIT_REASON};
+use super::{AUDIT_REASON, AdminService, DAY_MS};
 use crate::{access::ApiCaller, error::ApiError, wire::api_time};
 
 /// The maximum lifetime of an expiring link: ten years. A link without an expiry lasts until it is deleted.
@@ -106,7 +106,10 @@ impl AdminService {
         let (known, records) = (self.site(site)?, self.metadata_view.records(site));
         record.check_usable(id, &known, &records)?;
         let actor = caller.actor();
-        let put = self.metadata.put_record(site, id, record, &actor, AUDIT_REASON).await?;
+        let put = self
+            .metadata
+            .put_record(site, id, record, &actor, AUDIT_REASON)
+            .await?;
         Ok(put.into())
     }
 
@@ -119,7 +122,10 @@ impl AdminService {
     ) -> Result<(), ApiError> {
         let site = self.access.site(caller, Scope::Admin, domain)?.id;
         let actor = caller.actor();
-        Ok(self.metadata.remove_record::<T>(site, id, &actor, AUDIT_REASON).await?)
+        Ok(self
+            .metadata
+            .remove_record::<T>(site, id, &actor, AUDIT_REASON)
+            .await?)
     }
 
     /// Returns a site's shared links. Requires admin permission.
@@ -140,7 +146,10 @@ impl AdminService {
         let expires = expiry(&link, self.clock.now())?;
         let (link, random) = SharedLink::new(link.name, expires, self.metadata.random());
         let actor = caller.actor();
-        let link = self.metadata.put_record(site, None, link, &actor, AUDIT_REASON).await?;
+        let link = self
+            .metadata
+            .put_record(site, None, link, &actor, AUDIT_REASON)
+            .await?;
         let secret = SharedLinkRef { site, id: link.id }.secret(&random);
         Ok((link_document(link), secret))
     }

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use futures::{StreamExt as _, stream};
-use ringtail_metadata::{Actor, MetadataView, LEVEL_5, Metadata, SettingsPush, settings_of};
+use ringtail_metadata::{Actor, LEVEL_5, Metadata, MetadataView, SettingsPush, settings_of};
 use ringtail_proto::{ErrorKind, SiteId, stored::site_command::Change};
 use ringtail_router::{RouteError, Router};
 
@@ -47,7 +47,10 @@ impl SettingsPusher {
             return Ok(());
         }
         let delivered = self.send(settings_of(&site)?).await?;
-        Ok(self.metadata.confirm_settings_delivered(vec![delivered], &self.node).await?)
+        Ok(self
+            .metadata
+            .confirm_settings_delivered(vec![delivered], &self.node)
+            .await?)
     }
 
     /// Delivers all pending settings and returns the number of sites. Successful deliveries are recorded even if others
@@ -73,7 +76,9 @@ impl SettingsPusher {
                 }
             }
             count += delivered.len();
-            self.metadata.confirm_settings_delivered(delivered, &self.node).await?;
+            self.metadata
+                .confirm_settings_delivered(delivered, &self.node)
+                .await?;
             if let Some(error) = failure {
                 return Err(error.into());
             }

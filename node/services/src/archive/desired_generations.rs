@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use ringtail_history::{DesiredSiteState, DesiredGeneration, DesiredGenerations};
-use ringtail_metadata::{MetadataView, Erasure, ErasureSubject, SiteGenerationSet};
+use ringtail_history::{DesiredGeneration, DesiredGenerations, DesiredSiteState};
+use ringtail_metadata::{Erasure, ErasureSubject, MetadataView, SiteGenerationSet};
 use ringtail_proto::{Generation, SiteGeneration, SiteId};
 
 /// Derives the desired generations from the metadata.
@@ -16,8 +16,12 @@ impl DesiredGenerations for MetadataGenerations {
         let generation_sets = self.metadata_view.generation_sets();
         let deleted = self.metadata_view.erasures();
         let deleted = deleted.iter().filter(|erasure| is_deletion(erasure));
-        let generation_sets = generation_sets.iter().map(|generation_set| generation_set.site);
-        generation_sets.chain(deleted.map(|erasure| erasure.site)).collect()
+        let generation_sets = generation_sets
+            .iter()
+            .map(|generation_set| generation_set.site);
+        generation_sets
+            .chain(deleted.map(|erasure| erasure.site))
+            .collect()
     }
 
     fn for_site(&self, site: SiteId) -> Option<DesiredSiteState> {
@@ -36,7 +40,9 @@ impl DesiredGenerations for MetadataGenerations {
 
     fn is_paused(&self, site: SiteGeneration) -> bool {
         let generation_set = self.metadata_view.generation_set(site.site);
-        let next = generation_set.as_ref().and_then(|generation_set| generation_set.next.as_ref());
+        let next = generation_set
+            .as_ref()
+            .and_then(|generation_set| generation_set.next.as_ref());
         next.is_some_and(|next| next.is_paused && next.record.generation == site.generation.0)
     }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ringtail_analytics::{ExclusionFilter, ExclusionSubject, Exclusion};
+use ringtail_analytics::{Exclusion, ExclusionFilter, ExclusionSubject};
 use ringtail_archive::{RowView, TableKind};
 use ringtail_history::{Removal, RemovedRows};
 use ringtail_metadata::{Erasure, ErasureStage, ErasureSubject};
@@ -15,7 +15,10 @@ pub fn exclusions(erasure: &Erasure) -> Vec<Exclusion> {
     match &erasure.subject {
         ErasureSubject::Visitor(visitors) => {
             let visitors = visitors.iter().copied();
-            visitors.map(ExclusionSubject::Visitor).map(exclusion).collect()
+            visitors
+                .map(ExclusionSubject::Visitor)
+                .map(exclusion)
+                .collect()
         }
         ErasureSubject::User(id) => vec![exclusion(ExclusionSubject::User {
             id: *id,

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use ringtail_history::{Removal, RemovalSource, RemovedRows};
-use ringtail_metadata::{MetadataView, Erasure};
+use ringtail_metadata::{Erasure, MetadataView};
 use ringtail_proto::{SiteId, UnixMillis};
 
 use super::erased_rows::removal;
@@ -26,7 +26,8 @@ impl RemovalSource for MetadataRemovals {
             }
         }
         let removals = sites.iter();
-        let removals = removals.flat_map(|(site, erasures)| self.site_removals(*site, erasures, now));
+        let removals =
+            removals.flat_map(|(site, erasures)| self.site_removals(*site, erasures, now));
         removals.collect()
     }
 }
@@ -35,8 +36,9 @@ impl MetadataRemovals {
     fn site_removals(&self, site: SiteId, open: &[Arc<Erasure>], now: UnixMillis) -> Vec<Removal> {
         // Keep the events that a generation is being built from, or replicas would build different results.
         let generation_set = self.metadata_view.generation_set(site);
-        let is_needed = generation_set.is_some_and(|generation_set| generation_set.next.is_some() || generation_set.successor.is_some())
-            || open.iter().any(|erasure| erasure.is_visible());
+        let is_needed = generation_set.is_some_and(|generation_set| {
+            generation_set.next.is_some() || generation_set.successor.is_some()
+        }) || open.iter().any(|erasure| erasure.is_visible());
         let days = self.metadata_view.archive_days(site).filter(|_| !is_needed);
         let retention = days.map(|days| Removal {
             site,

@@ -10,8 +10,8 @@ use ringtail_api_model::ArchiveHealthDocument;
 use ringtail_archive::{Archive, ArchiveError, ArchiveOptions};
 use ringtail_checkpoint::DiskFreeSpace;
 use ringtail_history::{
-    Archiver, BuildProgress, GenerationBuilder, GenerationReconciler, HistoryOptions, ObjectsService,
-    PeerObjects, FreeSpaceGuard, DesiredGenerations,
+    Archiver, BuildProgress, DesiredGenerations, FreeSpaceGuard, GenerationBuilder,
+    GenerationReconciler, HistoryOptions, ObjectsService, PeerObjects,
 };
 use ringtail_membership::data_directory::{DataDirectory, read_archive, write_archive};
 use ringtail_metadata::MetadataView;
@@ -21,7 +21,7 @@ use ringtail_proto::{ErrorKind, SiteGeneration};
 use ringtail_runtime::JobRunner;
 use tokio::sync::watch;
 
-use super::{removals::MetadataRemovals, desired_generations::MetadataGenerations};
+use super::{desired_generations::MetadataGenerations, removals::MetadataRemovals};
 
 /// The interval between attempts to open an unreachable archive.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
@@ -179,10 +179,15 @@ impl ArchiveService {
         let removals = MetadataRemovals {
             metadata_view: Arc::clone(&directory),
         };
-        let desired: Arc<dyn DesiredGenerations> = Arc::new(MetadataGenerations { metadata_view: directory });
+        let desired: Arc<dyn DesiredGenerations> = Arc::new(MetadataGenerations {
+            metadata_view: directory,
+        });
         let options = self.history.clone();
-        let reconciler =
-            GenerationReconciler::new(Arc::clone(partitions), Arc::clone(&desired), options.clone());
+        let reconciler = GenerationReconciler::new(
+            Arc::clone(partitions),
+            Arc::clone(&desired),
+            options.clone(),
+        );
         jobs.spawn("generation reconciler", Arc::new(reconciler).run());
         self.start_archiving(jobs, partitions, (desired, removals), peers, options);
     }
@@ -198,7 +203,8 @@ impl ArchiveService {
         let Some(location) = self.options.clone() else {
             return;
         };
-        let (archive_service, partitions, peers) = (self.clone(), Arc::clone(partitions), peers.clone());
+        let (archive_service, partitions, peers) =
+            (self.clone(), Arc::clone(partitions), peers.clone());
         jobs.spawn("archive", async move {
             let archive = archive_service.wait_until_open(&location).await;
             let peers = Arc::new(PeerObjects { peers });
@@ -213,10 +219,16 @@ impl ArchiveService {
                 archiver = archiver.with_space_guard(disk_limit);
             }
             let archiver = Arc::clone(archive_service.archiver.get_or_init(|| Arc::new(archiver)));
-            let builder = GenerationBuilder::new(partitions, Arc::clone(&archive), desired, options);
+            let builder =
+                GenerationBuilder::new(partitions, Arc::clone(&archive), desired, options);
             let builder = Arc::clone(archive_service.builder.get_or_init(|| Arc::new(builder)));
             let watching = archive_service.watch_failures(archive.failure());
-            tokio::join!(archiver.run(), builder.run(), watching, poll_health(&archive));
+            tokio::join!(
+                archiver.run(),
+                builder.run(),
+                watching,
+                poll_health(&archive)
+            );
         });
     }
 
@@ -225,7 +237,10 @@ impl ArchiveService {
         while failure.changed().await.is_ok() {
             let failure = failure.borrow_and_update().clone();
             match &failure {
-                Some(error) => tracing::warn!(error, "archive: unreachable; the log is retained until it is back"),
+                Some(error) => tracing::warn!(
+                    error,
+                    "archive: unreachable; the log is retained until it is back"
+                ),
                 None => tracing::info!("archive: reachable again"),
             }
             metrics::gauge!("ringtail_archive_reached").set(f64::from(failure.is_none()));
@@ -256,8 +271,12 @@ impl ArchiveService {
         metrics::gauge!("ringtail_archive_reached").set(0.0);
         self.failure.send_replace(Some(error.to_string()));
         match is_unreachable(error) {
-            true => tracing::warn!(%error, "archive: unreachable; the log is retained until it is back"),
-            false => tracing::error!(%error, "archive: unusable; the log is retained until it is fixed"),
+            true => {
+                tracing::warn!(%error, "archive: unreachable; the log is retained until it is back")
+            }
+            false => {
+                tracing::error!(%error, "archive: unusable; the log is retained until it is fixed")
+            }
         }
     }
 

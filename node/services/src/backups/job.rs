@@ -3,9 +3,9 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use ringtail_archive::{BackupStore, BackupManifest, GroupBackup, BackupLease, StoreLocation};
-use ringtail_backup::{UploadProgress, Uploader, UploadTotals};
-use ringtail_metadata::{Actor, MetadataCommand, METADATA_GROUP, MetadataError, SiteGenerationSet};
+use ringtail_archive::{BackupLease, BackupManifest, BackupStore, GroupBackup, StoreLocation};
+use ringtail_backup::{UploadProgress, UploadTotals, Uploader};
+use ringtail_metadata::{Actor, METADATA_GROUP, MetadataCommand, MetadataError, SiteGenerationSet};
 use ringtail_proto::{
     ErrorKind, GroupId, NodeId,
     wire::peer::{UploadReply, UploadRequest, backups_client::BackupsClient},
@@ -16,7 +16,7 @@ use tonic::{Code, Status};
 
 use super::{
     BackupService, BackupTracker,
-    upload::{UploadUpdate, UploadUpdates, GroupUploadRequest},
+    upload::{GroupUploadRequest, UploadUpdate, UploadUpdates},
 };
 use crate::error::ApiError;
 
@@ -88,9 +88,15 @@ impl BackupJob {
         }
     }
 
-    async fn upload_all(&self, store: &BackupStore, lease: &BackupLease) -> Result<BackupManifest, ApiError> {
+    async fn upload_all(
+        &self,
+        store: &BackupStore,
+        lease: &BackupLease,
+    ) -> Result<BackupManifest, ApiError> {
         let metadata_view = self.backups.metadata.view();
-        let cluster = metadata_view.cluster().ok_or(MetadataError::NotInitialised)?;
+        let cluster = metadata_view
+            .cluster()
+            .ok_or(MetadataError::NotInitialised)?;
         self.tracker.expect_groups(cluster.groups as usize + 1);
         let mut due: Vec<GroupId> = (1..=cluster.groups).map(GroupId).collect();
         let mut stored = BTreeMap::new();
@@ -132,7 +138,8 @@ impl BackupJob {
     fn generation_sets(&self, group: GroupId) -> GenerationSets {
         let metadata_view = self.backups.metadata.view();
         let generation_sets = metadata_view.generation_sets().into_iter();
-        let of_group = generation_sets.filter(|generation_set| metadata_view.group_of(generation_set.site) == group);
+        let of_group = generation_sets
+            .filter(|generation_set| metadata_view.group_of(generation_set.site) == group);
         of_group.collect()
     }
 
@@ -150,7 +157,10 @@ impl BackupJob {
     }
 
     /// Uploads a group, with retries. Also returns the generation sets that its sites had before the upload.
-    async fn upload_partition(&self, group: GroupId) -> Result<(GroupId, (GenerationSets, GroupBackup)), ApiError> {
+    async fn upload_partition(
+        &self,
+        group: GroupId,
+    ) -> Result<(GroupId, (GenerationSets, GroupBackup)), ApiError> {
         let mut attempts = 1;
         loop {
             let generation_sets = self.generation_sets(group);
@@ -198,7 +208,11 @@ impl BackupJob {
         Err(ApiError::new(ErrorKind::Unavailable, message))
     }
 
-    async fn upload_at(&self, node: NodeId, upload: GroupUploadRequest) -> Result<UploadUpdates, ApiError> {
+    async fn upload_at(
+        &self,
+        node: NodeId,
+        upload: GroupUploadRequest,
+    ) -> Result<UploadUpdates, ApiError> {
         let unavailable = move |message: &str| {
             ApiError::new(ErrorKind::Unavailable, format!("node {node}: {message}"))
         };

@@ -12,7 +12,7 @@ use tonic::{Request, Response, Status};
 
 use super::{
     GroupUploader,
-    upload::{UploadUpdate, GroupUploadRequest},
+    upload::{GroupUploadRequest, UploadUpdate},
 };
 
 /// Handles upload requests from other nodes of the ring.

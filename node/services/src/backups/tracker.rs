@@ -80,7 +80,11 @@ impl BackupTracker {
     pub(super) fn document(&self) -> BackupDocument {
         let state = self.state.lock();
         let sum = |field: fn(&UploadTotals) -> u64| -> u64 {
-            state.groups.values().map(|group| field(&group.written)).sum()
+            state
+                .groups
+                .values()
+                .map(|group| field(&group.written))
+                .sum()
         };
         let done = state
             .groups

@@ -8,7 +8,7 @@ use futures::{
     stream::{self, BoxStream},
 };
 use ringtail_archive::{ArchiveError, BackupStore, GroupBackup, StoreLocation};
-use ringtail_backup::{BackupError, UploadProgress, Uploader, UploadTotals};
+use ringtail_backup::{BackupError, UploadProgress, UploadTotals, Uploader};
 use ringtail_partition::Partitions;
 use ringtail_proto::{ErrorKind, GroupId};
 use tokio::time::sleep;
@@ -88,9 +88,14 @@ impl GroupUploader {
         // The same path may refer to a different directory on each node.
         store.check_writing(&request.name).await?;
         let snapshot = self.partitions.snapshot_view(request.group).await?;
-        let uploader = Uploader { location: store, progress };
+        let uploader = Uploader {
+            location: store,
+            progress,
+        };
         let archive = self.archive_service.archive();
-        uploader.upload_partition(snapshot, archive.as_deref()).await
+        uploader
+            .upload_partition(snapshot, archive.as_deref())
+            .await
     }
 }
 

@@ -4,9 +4,9 @@
 //! All persistent state is in the metadata. A new leader therefore resumes the work, and a node that was down purges
 //! its data when it returns.
 
-mod purge;
 mod coordinator;
 mod identity;
+mod purge;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -21,8 +21,8 @@ use ringtail_archive::ArchiveError;
 use ringtail_checkpoint::{CheckpointStore, StoreError};
 use ringtail_history::HistoryError;
 use ringtail_log::{LogError, SegmentId};
-use ringtail_membership::{ReplicaManager, NodeHealthMonitor};
-use ringtail_metadata::{Actor, MetadataCommand, Erasure, ErasureId, Metadata, MetadataError};
+use ringtail_membership::{NodeHealthMonitor, ReplicaManager};
+use ringtail_metadata::{Actor, Erasure, ErasureId, Metadata, MetadataCommand, MetadataError};
 use ringtail_partition::{PartitionError, Partitions};
 use ringtail_proto::{LogIndex, NodeId};
 use ringtail_raft::RaftNode;
@@ -100,9 +100,12 @@ impl Residue {
         let now = Instant::now();
         let mut throttle = self.throttle.lock();
         let newest = erasures.last().map(|erasure| erasure.id);
-        let is_same = |throttle: &PurgeThrottle| throttle.purged == purged && throttle.newest == newest;
+        let is_same =
+            |throttle: &PurgeThrottle| throttle.purged == purged && throttle.newest == newest;
         let known = throttle.take().filter(is_same);
-        let (since, last) = known.map_or((now, None), |throttle| (throttle.since, Some(throttle.last)));
+        let (since, last) = known.map_or((now, None), |throttle| {
+            (throttle.since, Some(throttle.last))
+        });
         let is_due = last.is_none_or(|last| now - last >= (now - since) / 4);
         *throttle = Some(PurgeThrottle {
             newest,

@@ -6,7 +6,7 @@ use ringtail_api_model::UnparsedLineDocument;
 use ringtail_gateway::{Importer, LineSkipReason};
 use ringtail_proto::{Event, stored::ImportMark};
 
-use super::{LogChunk, ImportCounts};
+use super::{ImportCounts, LogChunk};
 
 /// The maximum number of lines, and therefore events, in one batch.
 const BATCH_LINES_MAX: usize = 2_000;
@@ -38,8 +38,10 @@ pub(super) fn build_batches(
             counts.request_lines += u64::from(enriched.lines);
             for (offset, reason) in &enriched.skipped {
                 counts.count_skipped(*reason);
-                counts.request_lines -=
-                    u64::from(matches!(reason, LineSkipReason::Blank | LineSkipReason::Comment));
+                counts.request_lines -= u64::from(matches!(
+                    reason,
+                    LineSkipReason::Blank | LineSkipReason::Comment
+                ));
                 counts.unparsed_lines += u64::from(reason.is_parse_error());
                 if reason.is_parse_error() && counts.first_unread.is_none() {
                     let line = lines.split(|byte| *byte == b'\n').nth(*offset as usize);

@@ -45,7 +45,10 @@ impl ImportCounts {
     pub(super) fn format_error(&self) -> Option<String> {
         let first = self.first_unread.as_ref()?;
         let (parsed, total) = (self.request_lines - self.unparsed_lines, self.request_lines);
-        let missing = first.lack.iter().map(|missing| format!(", which has {missing}"));
+        let missing = first
+            .lack
+            .iter()
+            .map(|missing| format!(", which has {missing}"));
         (parsed * 4 < total).then(|| {
             format!(
                 "only {parsed} of {total} lines could be parsed; the first failure is line {}: `{}`{}; \

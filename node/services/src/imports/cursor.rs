@@ -17,7 +17,11 @@ pub(crate) struct ImportCursor {
 
 impl ImportService {
     /// Reads an import's position from the partition's leader, so that it includes all acknowledged lines.
-    pub(super) async fn cursor(&self, site: SiteId, source: &str) -> Result<ImportCursor, ApiError> {
+    pub(super) async fn cursor(
+        &self,
+        site: SiteId,
+        source: &str,
+    ) -> Result<ImportCursor, ApiError> {
         match self.local_cursor(site, source).await {
             Err(error) if error.allows_failover() => {}
             local => return local,

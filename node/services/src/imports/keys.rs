@@ -51,7 +51,11 @@ impl ImportService {
     }
 
     /// Returns a site's import key if this node creates the keys. Older nodes send an import name instead of a period.
-    pub(crate) async fn local_import_key(&self, site: SiteId, requested: &str) -> Result<ImportKey, ApiError> {
+    pub(crate) async fn local_import_key(
+        &self,
+        site: SiteId,
+        requested: &str,
+    ) -> Result<ImportKey, ApiError> {
         if let Some(issuer) = self.key_issuer()? {
             let message = format!("import keys are created by node {issuer}");
             return Err(ApiError::new(ErrorKind::Unavailable, message));
@@ -85,7 +89,11 @@ impl ImportService {
     }
 
     /// Makes all events up to `read_position` visible on the local replica.
-    pub(crate) async fn finish_locally(&self, site: SiteId, read_position: ReadPosition) -> Result<(), ApiError> {
+    pub(crate) async fn finish_locally(
+        &self,
+        site: SiteId,
+        read_position: ReadPosition,
+    ) -> Result<(), ApiError> {
         match self.local.hosts(site) {
             true => self.local.merge_late(site, read_position).await,
             false => Ok(()),

@@ -105,12 +105,15 @@ mod tests {
         Rejects(Code),
     }
 
-    use Behavior::{Responds, RespondsLate, Hangs, Rejects};
+    use Behavior::{Hangs, Rejects, Responds, RespondsLate};
 
     const TIMEOUT: Duration = Duration::from_secs(60);
 
     /// Runs a failover and returns the nodes that were called and the result.
-    async fn run_failover(behaviors: &[Behavior], wait: Duration) -> (Vec<u64>, Result<u64, FailoverError>) {
+    async fn run_failover(
+        behaviors: &[Behavior],
+        wait: Duration,
+    ) -> (Vec<u64>, Result<u64, FailoverError>) {
         let called = RefCell::new(Vec::new());
         let nodes = (1..=behaviors.len() as u64).map(NodeId).collect();
         let response = call_with_failover(GroupId(4), nodes, Instant::now() + wait, |node| {
@@ -139,7 +142,10 @@ mod tests {
     #[tokio::test]
     async fn no_further_node_is_called_after_the_deadline() {
         let (called, response) = run_failover(&[Hangs, Responds], Duration::from_millis(20)).await;
-        assert!(matches!(response, Err(FailoverError::TimedOut(_))), "{response:?}");
+        assert!(
+            matches!(response, Err(FailoverError::TimedOut(_))),
+            "{response:?}"
+        );
         assert_eq!(called, [1]);
     }
 
@@ -148,8 +154,12 @@ mod tests {
         let no = [Rejects(Code::Unavailable), Rejects(Code::Internal)];
         let (called, response) = run_failover(&[no[0], no[1], Responds], TIMEOUT).await;
         assert_eq!((called, response.ok()), (vec![1, 2, 3], Some(3)));
-        let (called, response) = run_failover(&[Rejects(Code::InvalidArgument), Responds], TIMEOUT).await;
-        assert!(matches!(response, Err(FailoverError::Fatal(_))), "{response:?}");
+        let (called, response) =
+            run_failover(&[Rejects(Code::InvalidArgument), Responds], TIMEOUT).await;
+        assert!(
+            matches!(response, Err(FailoverError::Fatal(_))),
+            "{response:?}"
+        );
         assert_eq!(called, [1]);
         let (called, response) = run_failover(&no, TIMEOUT).await;
         let text = response.map_err(|reason| reason.to_string());

@@ -9,7 +9,7 @@ use ringtail_query::ReadPosition;
 use ringtail_raft::{Group, RaftError, RaftNode};
 use tokio::time::timeout;
 
-use super::{Freshness, MergePolicy, LocalView, SiteViewAt};
+use super::{Freshness, LocalView, MergePolicy, SiteViewAt};
 use crate::error::ApiError;
 
 /// The time without leader contact after which a replica may be stale.
@@ -88,7 +88,10 @@ impl LocalReplicas {
             at = self.partitions.view(generation).await?;
         }
         if !ReadPosition::new(at.index, &at.view).includes(read_position) {
-            return Err(replica_unavailable(&group, "has not reached the position of the consistency token"));
+            return Err(replica_unavailable(
+                &group,
+                "has not reached the position of the consistency token",
+            ));
         }
         Ok(LocalView { at, is_fresh })
     }
@@ -103,12 +106,19 @@ impl LocalReplicas {
     }
 
     /// Returns the local replica of a group and whether it is fresh. Fails if it does not satisfy `freshness`.
-    fn checked_replica(&self, group: GroupId, freshness: Freshness) -> Result<(Group, bool), ApiError> {
+    fn checked_replica(
+        &self,
+        group: GroupId,
+        freshness: Freshness,
+    ) -> Result<(Group, bool), ApiError> {
         let group = self.partitions.group(group)?;
         let contact = group.leader_contact_age();
         let is_fresh = contact.is_some_and(|age| age <= CONTACT_AGE_MAX);
         if !is_fresh && freshness == Freshness::Fresh {
-            return Err(replica_unavailable(&group, "has had no contact with its leader for a second"));
+            return Err(replica_unavailable(
+                &group,
+                "has had no contact with its leader for a second",
+            ));
         }
         Ok((group, is_fresh))
     }
@@ -122,7 +132,11 @@ impl LocalReplicas {
     }
 
     /// Merges all late events up to `read_position` into the site's results.
-    pub(crate) async fn merge_late(&self, site: SiteId, read_position: ReadPosition) -> Result<(), ApiError> {
+    pub(crate) async fn merge_late(
+        &self,
+        site: SiteId,
+        read_position: ReadPosition,
+    ) -> Result<(), ApiError> {
         let group = self.group(site)?;
         self.catch_up(&group, read_position.index).await?;
         self.partitions.checkpoint_site(site).await?;
@@ -149,7 +163,10 @@ impl LocalReplicas {
         let committed = group.committed().map(|position| position.index);
         let known = committed.unwrap_or_default().0;
         if index.0.saturating_sub(known) > AHEAD_ENTRIES_MAX {
-            return Err(replica_unavailable(group, "is too far behind the consistency token"));
+            return Err(replica_unavailable(
+                group,
+                "is too far behind the consistency token",
+            ));
         }
         let target = committed.max(Some(index)).filter(|index| index.0 > 0);
         let mut applied = group.watch_applied();
@@ -157,13 +174,19 @@ impl LocalReplicas {
         match timeout(CATCH_UP_TIMEOUT, reached).await {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(_)) => Err(replica_unavailable(group, "is closed")),
-            Err(_elapsed) => Err(replica_unavailable(group, "has not applied its committed entries yet")),
+            Err(_elapsed) => Err(replica_unavailable(
+                group,
+                "has not applied its committed entries yet",
+            )),
         }
     }
 }
 
 fn replica_unavailable(group: &Group, reason: &str) -> ApiError {
-    let message = format!("the replica of partition {} on this node {reason}", group.id());
+    let message = format!(
+        "the replica of partition {} on this node {reason}",
+        group.id()
+    );
     ApiError::new(ErrorKind::Unavailable, message)
 }
 

@@ -34,7 +34,11 @@ pub(crate) struct PeerReplicas {
 }
 
 impl PeerReplicas {
-    pub(crate) fn new(metadata_view: Arc<MetadataView>, local: LocalReplicas, peers: Peers) -> Self {
+    pub(crate) fn new(
+        metadata_view: Arc<MetadataView>,
+        local: LocalReplicas,
+        peers: Peers,
+    ) -> Self {
         Self {
             metadata_view,
             local,
@@ -117,7 +121,9 @@ impl PeerReplicas {
     /// Returns the other hosts of a group. Reachable nodes come first, and the leader comes first among them.
     fn candidate_hosts(&self, group: GroupId) -> Vec<NodeId> {
         let placement = self.metadata_view.placement();
-        let hosts = placement.get(&group).map(|group_placement| group_placement.hosts.clone());
+        let hosts = placement
+            .get(&group)
+            .map(|group_placement| group_placement.hosts.clone());
         let mut hosts = hosts.unwrap_or_default();
         hosts.retain(|node| *node != self.local.node());
         let leader = self.local.leader(group);

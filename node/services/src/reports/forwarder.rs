@@ -9,7 +9,7 @@ use tokio::{sync::Semaphore, time::Instant};
 use super::{AuthorizedQuery, ReadPolicy};
 use crate::{
     error::ApiError,
-    read_path::{Freshness, MergePolicy, FailoverError, PeerReplicas, to_wire},
+    read_path::{FailoverError, Freshness, MergePolicy, PeerReplicas, to_wire},
 };
 
 /// The maximum number of concurrently forwarded reports. Each uses memory on this node while it waits.
@@ -57,10 +57,12 @@ impl ReportForwarder {
             generation: query.site.generation.0,
             switches: query.site.switches,
         };
-        let call = self.peers.call_replicas(query.site.id, deadline, |mut client| {
-            let request = request.clone();
-            Box::pin(async move { client.report(request).await })
-        });
+        let call = self
+            .peers
+            .call_replicas(query.site.id, deadline, |mut client| {
+                let request = request.clone();
+                Box::pin(async move { client.report(request).await })
+            });
         Ok(call.await?.response)
     }
 }

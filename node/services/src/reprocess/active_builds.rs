@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ringtail_api_model::{ActiveBuildDocument, BuildReason};
-use ringtail_metadata::{MetadataView, GenerationRecord, SiteGenerationSet};
+use ringtail_metadata::{GenerationRecord, MetadataView, SiteGenerationSet};
 use ringtail_proto::SiteId;
 
 use super::SiteReplicas;
@@ -18,12 +18,17 @@ pub(crate) struct ActiveBuilds(Vec<Arc<SiteGenerationSet>>);
 impl ActiveBuilds {
     pub(crate) fn from_metadata(metadata_view: &MetadataView) -> Self {
         let generation_sets = metadata_view.generation_sets().into_iter();
-        let built = generation_sets.filter(|generation_set| generation_set.next.is_some() || generation_set.successor.is_some());
+        let built = generation_sets.filter(|generation_set| {
+            generation_set.next.is_some() || generation_set.successor.is_some()
+        });
         Self(built.take(SITES_MAX).collect())
     }
 
     pub(crate) fn sites(&self) -> Vec<SiteId> {
-        self.0.iter().map(|generation_set| generation_set.site).collect()
+        self.0
+            .iter()
+            .map(|generation_set| generation_set.site)
+            .collect()
     }
 
     /// Returns the progress of each generation, as reported by the nodes.
@@ -33,7 +38,9 @@ impl ActiveBuilds {
         cluster_status: &ClusterStatus,
     ) -> Vec<ActiveBuildDocument> {
         let generation_sets = self.0.iter();
-        let documents = generation_sets.flat_map(|generation_set| site_documents(generation_set, metadata_view, cluster_status));
+        let documents = generation_sets.flat_map(|generation_set| {
+            site_documents(generation_set, metadata_view, cluster_status)
+        });
         documents.collect()
     }
 }

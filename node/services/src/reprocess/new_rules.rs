@@ -2,7 +2,7 @@
 
 use jiff::{Timestamp, civil::Date, tz::TimeZone};
 use ringtail_analytics::{PageRewrite, RuleFile, RuleSet, RuleSetError};
-use ringtail_metadata::{MetadataView, LEVEL_5, Site, zone};
+use ringtail_metadata::{LEVEL_5, MetadataView, Site, zone};
 use ringtail_proto::{ErrorKind, UnixMillis};
 
 use super::NewReprocess;
@@ -24,9 +24,7 @@ pub(super) fn encode_rules(
         .unwrap_or_default();
     let Some(text) = &request.rules else {
         return match request.from {
-            Some(_) => Err(ApiError::invalid(
-                "`from` requires `rules`",
-            )),
+            Some(_) => Err(ApiError::invalid("`from` requires `rules`")),
             None => upgraded_rules(serving, metadata_view).map_err(ApiError::invalid),
         };
     };

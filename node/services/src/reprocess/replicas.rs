@@ -21,7 +21,11 @@ pub(super) struct SiteReplicas {
 }
 
 impl SiteReplicas {
-    pub(super) fn new(site: SiteId, metadata_view: &MetadataView, cluster_status: &ClusterStatus) -> Self {
+    pub(super) fn new(
+        site: SiteId,
+        metadata_view: &MetadataView,
+        cluster_status: &ClusterStatus,
+    ) -> Self {
         let group = metadata_view.group_of(site);
         let placement = metadata_view.placement();
         let group_placement = placement.get(&group);
@@ -49,7 +53,9 @@ impl SiteReplicas {
     pub(super) fn check_history_available(&self, site: &Site) -> Result<(), ApiError> {
         self.check_hosted()?;
         for (node, status) in &self.statuses {
-            let status = status.as_ref().map_err(|reason| self.unresponsive_error(*node, reason))?;
+            let status = status
+                .as_ref()
+                .map_err(|reason| self.unresponsive_error(*node, reason))?;
             let Some(archive) = status.archive else {
                 return Err(conflict(format!(
                     "node {node} has no archive, so the history cannot be rebuilt; set `archive` on all nodes"
@@ -87,9 +93,11 @@ impl SiteReplicas {
     pub(super) fn check_complete(&self, generation: u32) -> Result<(), ApiError> {
         self.check_hosted()?;
         for (node, status) in &self.statuses {
-            let status = status.as_ref().map_err(|reason| self.unresponsive_error(*node, reason))?;
-            let is_complete =
-                find_generation(status, self.site, generation).is_some_and(|status| status.is_complete);
+            let status = status
+                .as_ref()
+                .map_err(|reason| self.unresponsive_error(*node, reason))?;
+            let is_complete = find_generation(status, self.site, generation)
+                .is_some_and(|status| status.is_complete);
             if !is_complete {
                 return Err(conflict(format!(
                     "node {node} has not built generation {generation} of site {} yet",

@@ -47,7 +47,8 @@ impl ClusterPoller {
         };
         let nodes = self.metadata.view().nodes();
         let members = nodes.iter().filter(|node| node.is_member());
-        let requests = members.map(|node| async { (node.id, self.request_status(node.id, &request).await) });
+        let requests =
+            members.map(|node| async { (node.id, self.request_status(node.id, &request).await) });
         let nodes = join_all(requests).await.into_iter().collect();
         ClusterStatus { nodes }
     }
@@ -57,7 +58,11 @@ impl ClusterPoller {
         self.request_status(node, &NodeLookRequest::default()).await
     }
 
-    async fn request_status(&self, node: NodeId, request: &NodeLookRequest) -> Result<NodeLookReply, String> {
+    async fn request_status(
+        &self,
+        node: NodeId,
+        request: &NodeLookRequest,
+    ) -> Result<NodeLookReply, String> {
         if node == self.node {
             return Ok(self.own.status(request));
         }

@@ -9,7 +9,7 @@ use ringtail_api_model::{
 use ringtail_membership::NodeHealthMonitor;
 use ringtail_metadata::{
     GroupPlacement, METADATA_GROUP, Metadata, Node, NodeState,
-    reconcile::{PlanOptions, PlacementReconciler, drain_progress, under_replicated},
+    reconcile::{PlacementReconciler, PlanOptions, drain_progress, under_replicated},
 };
 use ringtail_proto::{GroupId, NodeId, wire::peer::GroupLook};
 
@@ -31,12 +31,24 @@ impl RingSnapshot<'_> {
         let responsive = self.cluster_status.responsive_nodes();
         let plan = PlacementReconciler::plan(self.metadata, &responsive, PlanOptions::default());
         let nodes = metadata_view.nodes();
-        let under_replicated_groups = under_replicated(&nodes, &responsive, &placement, metadata_view.replicas_max());
+        let under_replicated_groups = under_replicated(
+            &nodes,
+            &responsive,
+            &placement,
+            metadata_view.replicas_max(),
+        );
         let nodes = nodes.iter().map(|node| self.node(node));
         let groups = placement.iter();
-        let groups = groups.map(|(group, group_placement)| self.group(*group, group_placement, under_replicated_groups.contains(group)));
+        let groups = groups.map(|(group, group_placement)| {
+            self.group(
+                *group,
+                group_placement,
+                under_replicated_groups.contains(group),
+            )
+        });
         let moves = plan.unconverged.iter();
-        let moves = moves.filter_map(|group| Some(self.move_progress(*group, placement.get(group)?)));
+        let moves =
+            moves.filter_map(|group| Some(self.move_progress(*group, placement.get(group)?)));
         RingDocument {
             replicas_max: metadata_view.replicas_max(),
             feature_level: metadata_view.feature_level(),
@@ -74,7 +86,9 @@ impl RingSnapshot<'_> {
             joined: api_time(node.joined),
             feature_level: node.feature_level,
             heard: reply.is_some(),
-            silent_because: response.and_then(|response| response.as_ref().err()).cloned(),
+            silent_because: response
+                .and_then(|response| response.as_ref().err())
+                .cloned(),
             answered: self.node_health.last_response_time(node.id).map(api_time),
             health: reply.map(|reply| &reply.state).cloned(),
             version: reply.map(|reply| &reply.version).cloned(),
@@ -96,9 +110,10 @@ impl RingSnapshot<'_> {
     ) -> RingGroupDocument {
         let led = self.cluster_status.leader_of(group);
         let (leader, status) = (led.map(|(node, _)| node), led.map(|(_, status)| status));
-        let unknown = led
-            .is_none()
-            .then(|| self.cluster_status.explain_unknown_leader(group, &group_placement.voters));
+        let unknown = led.is_none().then(|| {
+            self.cluster_status
+                .explain_unknown_leader(group, &group_placement.voters)
+        });
         let members = |is_voter: bool| {
             let replicas = status.into_iter().flat_map(|status| &status.replicas);
             let members = replicas.filter(|replica| replica.is_voter == is_voter);
@@ -158,7 +173,10 @@ impl RingSnapshot<'_> {
 
     /// Describes a group's move: how much of the leader's log each target node has.
     fn move_progress(&self, group: GroupId, group_placement: &GroupPlacement) -> GroupMoveDocument {
-        let status = self.cluster_status.leader_of(group).map(|(_, status)| status);
+        let status = self
+            .cluster_status
+            .leader_of(group)
+            .map(|(_, status)| status);
         let node_progress = |node: &NodeId| {
             let replicas = status.into_iter().flat_map(|status| &status.replicas);
             let replica = replicas.clone().find(|replica| replica.node == node.0);

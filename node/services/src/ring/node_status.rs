@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ringtail_gateway::Gateway;
 use ringtail_history::Removal;
-use ringtail_membership::{NodeLifecycle, MembershipGuard, NodeHealthMonitor};
+use ringtail_membership::{MembershipGuard, NodeHealthMonitor, NodeLifecycle};
 use ringtail_partition::Partitions;
 use ringtail_peers::caller;
 use ringtail_proto::{
@@ -81,12 +81,18 @@ impl NodeStatusService {
         })
     }
 
-    fn sites_with_expired_events(&self, group: GroupId, request: &peer::NodeLookRequest) -> Vec<u64> {
+    fn sites_with_expired_events(
+        &self,
+        group: GroupId,
+        request: &peer::NodeLookRequest,
+    ) -> Vec<u64> {
         let Ok(manifest) = self.partitions.archive_manifest(group) else {
             return Vec::new();
         };
         let has_expired_events = |site: &u64| {
-            let retention = manifest.removal_progress.get(&(SiteId(*site), Removal::RETENTION));
+            let retention = manifest
+                .removal_progress
+                .get(&(SiteId(*site), Removal::RETENTION));
             retention.is_some_and(|retention| retention.has_taken)
         };
         let sites = request.sites.iter().take(SITES_MAX).copied();
@@ -111,7 +117,10 @@ impl NodeStatusService {
                     generation: *generation,
                 };
                 let is_complete = generations.complete.contains(generation);
-                let progress = self.archive_service.build_progress(site).unwrap_or_default();
+                let progress = self
+                    .archive_service
+                    .build_progress(site)
+                    .unwrap_or_default();
                 peer::GenerationLook {
                     site: site.site.0,
                     generation: generation.0,

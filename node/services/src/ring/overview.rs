@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use ringtail_membership::{ExportFailures, HealthInput, PeerHealth, VoterCounts};
 use ringtail_metadata::{
     Metadata, Node, NodeState,
-    reconcile::{NodeHealthSource as _, PlanOptions, PlacementReconciler, under_replicated},
+    reconcile::{NodeHealthSource as _, PlacementReconciler, PlanOptions, under_replicated},
 };
 use ringtail_proto::{GroupId, NodeId};
 use ringtail_raft::{Group, RaftNode};

@@ -23,7 +23,10 @@ impl RemovalCheck<'_> {
         if others.is_empty() || others.len() == active.clone().count() {
             return None;
         }
-        let voters = self.placement.values().map(|group_placement| group_placement.voters.len());
+        let voters = self
+            .placement
+            .values()
+            .map(|group_placement| group_placement.voters.len());
         let held = voters.max().unwrap_or_default();
         let left = others.iter().filter(|node| self.responsive.contains(node));
         let left = left.count();
@@ -91,7 +94,9 @@ mod tests {
         };
         let nodes: Vec<_> = states.iter().zip(1..).map(node).collect();
         let responsive = nodes.iter().map(|node| node.id);
-        let responsive = responsive.filter(|node| !unresponsive.contains(&node.0)).collect();
+        let responsive = responsive
+            .filter(|node| !unresponsive.contains(&node.0))
+            .collect();
         let group_placement = GroupPlacement {
             voters: (1..=replicas).map(NodeId).collect(),
             ..GroupPlacement::default()

@@ -11,7 +11,9 @@ use tokio::{
     time::{Instant, timeout},
 };
 
-use super::{AccessControl, ApiCaller, POLL_INTERVAL, cursor::SubscriptionCursor, follower::FollowerMessage};
+use super::{
+    AccessControl, ApiCaller, POLL_INTERVAL, cursor::SubscriptionCursor, follower::FollowerMessage,
+};
 use crate::error::ApiError;
 
 /// The interval at which an idle subscriber is sent its cursor.
@@ -100,7 +102,10 @@ impl ActiveSubscription {
             }
             Ok(Some(Err(error))) => Err(error),
             // All followers have ended, and one of them has already sent its error.
-            Ok(None) => Err(ApiError::new(ErrorKind::Unavailable, "the event stream has ended; resume from the last cursor")),
+            Ok(None) => Err(ApiError::new(
+                ErrorKind::Unavailable,
+                "the event stream has ended; resume from the last cursor",
+            )),
         }
     }
 

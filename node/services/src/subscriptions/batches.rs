@@ -3,7 +3,9 @@
 use std::{sync::Arc, time::Duration};
 
 use prost::Message as _;
-use ringtail_history::{EventStream, EventPosition, StreamItem, StreamSlice, StreamSource, HistoryError};
+use ringtail_history::{
+    EventPosition, EventStream, HistoryError, StreamItem, StreamSlice, StreamSource,
+};
 use ringtail_metadata::MetadataView;
 use ringtail_proto::{GroupId, SiteId, wire::v1};
 use tokio::time::Instant;
@@ -134,7 +136,9 @@ impl SubscriptionReader {
                 StreamItem::Progress(through) => {
                     let was_mid_entry = !self.position.is_end();
                     self.position = self.position.max(through);
-                    let has_caught_up = self.initial_end.take_if(|initial_end| *initial_end <= self.position);
+                    let has_caught_up = self
+                        .initial_end
+                        .take_if(|initial_end| *initial_end <= self.position);
                     // Report the end of the entry: a cursor inside an entry cannot resume once that entry is purged.
                     if !batch.events.is_empty()
                         || has_caught_up.is_some()

@@ -101,13 +101,10 @@ mod tests {
             (&bytes[..], Some(SiteId(8)), "another site"),
             (&[], site, "invalid cursor"),
             (&[9, 1], site, "invalid cursor"),
-            (
-                &bytes[..bytes.len() - 1],
-                site,
-                "invalid cursor",
-            ),
+            (&bytes[..bytes.len() - 1], site, "invalid cursor"),
         ] {
-            let error = SubscriptionCursor::decode(bytes, site).expect_err("the cursor is rejected");
+            let error =
+                SubscriptionCursor::decode(bytes, site).expect_err("the cursor is rejected");
             assert!(error.message.contains(expected), "{error}");
         }
     }

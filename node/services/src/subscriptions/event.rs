@@ -77,7 +77,11 @@ fn verdict_names(code: u8) -> (&'static str, &'static str) {
 }
 
 fn text(batch: &EventBatch, index: u32) -> String {
-    batch.texts.get(index as usize).map(lossy_string).unwrap_or_default()
+    batch
+        .texts
+        .get(index as usize)
+        .map(lossy_string)
+        .unwrap_or_default()
 }
 
 fn lossy_string(bytes: &Bytes) -> String {

@@ -11,7 +11,9 @@ use ringtail_history::EventPosition;
 use ringtail_metadata::Scope;
 use ringtail_proto::{ErrorKind, GroupId, LogIndex, SiteId, UnixMillis, wire::v1};
 
-use super::{StartPosition, ApiCaller, SubscriptionRequest, SubscriptionService, cursor::SubscriptionCursor};
+use super::{
+    ApiCaller, StartPosition, SubscriptionRequest, SubscriptionService, cursor::SubscriptionCursor,
+};
 use crate::error::ApiError;
 
 /// A running export.
@@ -61,7 +63,12 @@ impl SubscriptionService {
     }
 
     /// Returns a start position that skips the archive objects outside the time range, according to the local manifest.
-    fn start_position(&self, site: SiteId, group: GroupId, times: &Range<UnixMillis>) -> StartPosition {
+    fn start_position(
+        &self,
+        site: SiteId,
+        group: GroupId,
+        times: &Range<UnixMillis>,
+    ) -> StartPosition {
         let Ok(manifest) = self.partitions.archive_manifest(group) else {
             return StartPosition::First;
         };
@@ -71,7 +78,8 @@ impl SubscriptionService {
             ..ArchiveSelection::default()
         };
         let objects = manifest.objects.values().filter(|object| {
-            TableKind::from_stored(object.table) == Some(TableKind::Events) && selection.may_match(object)
+            TableKind::from_stored(object.table) == Some(TableKind::Events)
+                && selection.may_match(object)
         });
         let first = objects.map(|object| object.first_index).min();
         let before = first.map(|first| LogIndex(first.saturating_sub(1)));
@@ -106,7 +114,10 @@ async fn next_response(
     group: GroupId,
 ) -> Result<(EventPosition, Vec<v1::SubscribedEvent>), ApiError> {
     let Some(response) = responses.next().await else {
-        return Err(ApiError::new(ErrorKind::Unavailable, "the node is shutting down"));
+        return Err(ApiError::new(
+            ErrorKind::Unavailable,
+            "the node is shutting down",
+        ));
     };
     let response = response?;
     let cursor = SubscriptionCursor::decode(&response.cursor, Some(site))?;

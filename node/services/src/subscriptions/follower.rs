@@ -19,9 +19,9 @@ use tokio::{
 use tonic::{Code, Status, transport::Channel};
 
 use super::{
-    SubscriptionBatch, SubscriptionService, from_wire,
-    batches::{BATCH_WAIT_MAX, SubscriptionReader, StreamRequest},
-    to_wire,
+    SubscriptionBatch, SubscriptionService,
+    batches::{BATCH_WAIT_MAX, StreamRequest, SubscriptionReader},
+    from_wire, to_wire,
 };
 use crate::error::ApiError;
 
@@ -156,8 +156,10 @@ impl GroupFollower {
 
     async fn follow_local(&mut self) -> Result<(), StopReason> {
         if self.after.is_none() {
-            let through = SubscriptionReader::end_position(&self.subscriptions, self.request.group)?;
-            self.send(SubscriptionBatch::empty_at(through), None).await?;
+            let through =
+                SubscriptionReader::end_position(&self.subscriptions, self.request.group)?;
+            self.send(SubscriptionBatch::empty_at(through), None)
+                .await?;
         }
         let after = self.after.unwrap_or_default();
         let mut batches = SubscriptionReader::open(&self.subscriptions, self.request, after);
@@ -167,7 +169,9 @@ impl GroupFollower {
                 () = self.sender.closed() => return Err(StopReason::SubscriberGone),
             };
             if batch.events.is_empty() && self.subscriptions.is_isolated(self.request.group) {
-                return Err(StopReason::Interrupted("the local replica has lost contact with its group".to_owned()));
+                return Err(StopReason::Interrupted(
+                    "the local replica has lost contact with its group".to_owned(),
+                ));
             }
             self.send(batch, Some(&mut batches)).await?;
         }
@@ -183,7 +187,10 @@ impl GroupFollower {
         }
     }
 
-    async fn page(&self, client: &mut FeedsClient<Channel>) -> Result<SubscriptionBatch, StopReason> {
+    async fn page(
+        &self,
+        client: &mut FeedsClient<Channel>,
+    ) -> Result<SubscriptionBatch, StopReason> {
         let request = FollowRequest {
             group: self.request.group.0,
             site: self.request.site.map_or(0, |site| site.0),
@@ -201,12 +208,18 @@ impl GroupFollower {
         let through = reply.through.map(from_wire);
         Ok(SubscriptionBatch {
             events: events.events,
-            through: through.ok_or_else(|| StopReason::Interrupted("the response has no position".to_owned()))?,
+            through: through.ok_or_else(|| {
+                StopReason::Interrupted("the response has no position".to_owned())
+            })?,
         })
     }
 
     /// Sends a batch, waiting while the queue is full. During a long wait, the reader's buffers are released.
-    async fn send(&mut self, batch: SubscriptionBatch, batches: Option<&mut SubscriptionReader>) -> Result<(), StopReason> {
+    async fn send(
+        &mut self,
+        batch: SubscriptionBatch,
+        batches: Option<&mut SubscriptionReader>,
+    ) -> Result<(), StopReason> {
         let through = batch.through;
         let permit = match timeout(BATCH_WAIT_MAX, self.sender.reserve()).await {
             Ok(permit) => permit,

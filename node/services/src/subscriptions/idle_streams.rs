@@ -6,7 +6,7 @@ use parking_lot::Mutex;
 use ringtail_history::EventPosition;
 use tokio::time::{Instant, sleep};
 
-use super::batches::{SubscriptionReader, StreamRequest};
+use super::batches::{StreamRequest, SubscriptionReader};
 
 /// The maximum number of cached streams. An uncached stream must reread the object or entry that contains its position.
 const IDLE_STREAMS_MAX: usize = 256;

@@ -19,9 +19,10 @@ use tokio::{sync::Semaphore, time::sleep};
 use tonic::{Request, Response, Status};
 
 use super::{
-    POLL_INTERVAL, SubscriptionService, from_wire,
+    POLL_INTERVAL, SubscriptionService,
+    batches::{StreamRequest, SubscriptionBatch, SubscriptionReader},
+    from_wire,
     idle_streams::IdleStreams,
-    batches::{SubscriptionBatch, SubscriptionReader, StreamRequest},
     to_wire,
 };
 
@@ -49,9 +50,15 @@ impl EventStreamService {
         FeedsServer::new(self)
     }
 
-    async fn page(&self, stream_request: StreamRequest, after: EventPosition) -> Result<SubscriptionBatch, Status> {
+    async fn page(
+        &self,
+        stream_request: StreamRequest,
+        after: EventPosition,
+    ) -> Result<SubscriptionBatch, Status> {
         let cached = self.idle_streams.take((stream_request, after));
-        let mut batches = cached.unwrap_or_else(|| SubscriptionReader::open(&self.subscriptions, stream_request, after));
+        let mut batches = cached.unwrap_or_else(|| {
+            SubscriptionReader::open(&self.subscriptions, stream_request, after)
+        });
         let page = {
             let mut next = std::pin::pin!(batches.next());
             loop {
@@ -67,9 +74,12 @@ impl EventStreamService {
         };
         let page = page.map_err(|error| to_status(&error))?;
         if page.events.is_empty() && self.subscriptions.is_isolated(stream_request.group) {
-            return Err(Status::unavailable("the replica has lost contact with its group"));
+            return Err(Status::unavailable(
+                "the replica has lost contact with its group",
+            ));
         }
-        self.idle_streams.put((stream_request, page.through), batches);
+        self.idle_streams
+            .put((stream_request, page.through), batches);
         Ok(page)
     }
 }
@@ -81,7 +91,8 @@ impl Feeds for EventStreamService {
         request: Request<FollowRequest>,
     ) -> Result<Response<FollowReply>, Status> {
         let Ok(_permit) = self.pages.try_acquire() else {
-            let message = format!("{CONCURRENT_PAGES_MAX} page requests are already waiting on this node");
+            let message =
+                format!("{CONCURRENT_PAGES_MAX} page requests are already waiting on this node");
             return Err(Status::resource_exhausted(message));
         };
         let asked = request.into_inner();
@@ -93,7 +104,8 @@ impl Feeds for EventStreamService {
         let page = match asked.after {
             Some(after) => self.page(stream_request, from_wire(after)).await?,
             None => {
-                let through = SubscriptionReader::end_position(&self.subscriptions, stream_request.group);
+                let through =
+                    SubscriptionReader::end_position(&self.subscriptions, stream_request.group);
                 SubscriptionBatch::empty_at(through.map_err(|error| to_status(&error))?)
             }
         };

@@ -123,7 +123,9 @@ fn multiply_interval(arguments: &[ColumnarValue]) -> EngineResult<ColumnarValue>
 fn extract_property(arguments: &[ColumnarValue]) -> EngineResult<ColumnarValue> {
     let arrays = ColumnarValue::values_to_arrays(arguments)?;
     let [objects, keys] = arrays.as_slice() else {
-        return Err(SqlErrorKind::Invalid.error("->> requires a JSON object and a key").into());
+        return Err(SqlErrorKind::Invalid
+            .error("->> requires a JSON object and a key")
+            .into());
     };
     let pairs = objects.as_string_view().iter().zip(keys.as_string_view());
     let values = pairs.map(|(object, key)| {

@@ -83,7 +83,11 @@ pub(super) fn build(tables: &[(&str, SchemaRef)]) -> EngineResult<Arc<dyn Schema
             ),
             columns.collect(),
         ),
-        ("views", format!("{TABLE_COLUMNS} view_definition"), Vec::new()),
+        (
+            "views",
+            format!("{TABLE_COLUMNS} view_definition"),
+            Vec::new(),
+        ),
         (
             "table_constraints",
             format!("{CONSTRAINT_COLUMNS} {TABLE_COLUMNS} constraint_type"),

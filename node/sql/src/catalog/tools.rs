@@ -94,7 +94,10 @@ fn replace_phrases(tokens: &Tokens<'_>) -> String {
 
 /// Rewrites a query about keys or indexes into one with the same columns and no rows.
 fn as_empty_query(query: &Query) -> Option<String> {
-    let select = query.body.as_select().filter(|_| selects_from_keys(query))?;
+    let select = query
+        .body
+        .as_select()
+        .filter(|_| selects_from_keys(query))?;
     let columns = select
         .projection
         .iter()

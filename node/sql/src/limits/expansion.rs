@@ -61,8 +61,7 @@ fn term_count(expression: &Expr, columns: &TermCounts) -> EngineResult<usize> {
     if terms <= TERMS_MAX {
         return Ok(terms);
     }
-    let message = format!(
-        "an expression has more than {TERMS_MAX} terms after its columns are inlined"
-    );
+    let message =
+        format!("an expression has more than {TERMS_MAX} terms after its columns are inlined");
     Err(SqlErrorKind::Limit.error(message).into())
 }

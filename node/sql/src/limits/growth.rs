@@ -24,7 +24,7 @@ use datafusion::{
     },
 };
 
-use crate::error::{SqlErrorKind, SqlError};
+use crate::error::{SqlError, SqlErrorKind};
 
 /// The name of the function that wraps every computed value to check its size.
 pub(crate) const BOUNDED: &str = "bounded";
@@ -91,7 +91,9 @@ pub(crate) fn register(state: &mut SessionState) -> EngineResult<()> {
     for function in functions {
         let name = function.name();
         let is_nested = name.starts_with("array") || name.starts_with("map");
-        if is_nested && !ALLOWED_ARRAY_FUNCTIONS.contains(&name) || UNBOUNDED_FUNCTIONS.contains(&name) {
+        if is_nested && !ALLOWED_ARRAY_FUNCTIONS.contains(&name)
+            || UNBOUNDED_FUNCTIONS.contains(&name)
+        {
             state.deregister_udf(name)?;
         }
     }
@@ -180,10 +182,12 @@ impl ScalarUDFImpl for Bounded {
     ) -> EngineResult<ExprSimplifyResult> {
         let argument = first_argument(&arguments)?;
         let data_type = context.get_data_type(argument)?;
-        Ok(match data_type.is_primitive() || data_type == DataType::Boolean {
-            true => ExprSimplifyResult::Simplified(argument.clone()),
-            false => ExprSimplifyResult::Original(arguments),
-        })
+        Ok(
+            match data_type.is_primitive() || data_type == DataType::Boolean {
+                true => ExprSimplifyResult::Simplified(argument.clone()),
+                false => ExprSimplifyResult::Original(arguments),
+            },
+        )
     }
 
     fn invoke_with_args(&self, call: ScalarFunctionArgs) -> EngineResult<ColumnarValue> {

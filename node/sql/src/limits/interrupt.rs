@@ -33,7 +33,10 @@ thread_local! {
 
 /// Creates a function that returns true, or fails once the deadline has passed or `caller_token` is dropped. Plans
 /// refer to it only by name, and each worker registers its own.
-pub(crate) fn cancellation_check(deadline: Deadline, caller_token: Option<Weak<()>>) -> Arc<ScalarUDF> {
+pub(crate) fn cancellation_check(
+    deadline: Deadline,
+    caller_token: Option<Weak<()>>,
+) -> Arc<ScalarUDF> {
     let signature = Signature::nullary(Volatility::Volatile);
     Arc::new(
         CancellationCheck {
@@ -46,7 +49,10 @@ pub(crate) fn cancellation_check(deadline: Deadline, caller_token: Option<Weak<(
 }
 
 /// Adds a call to `cancellation_check` to every operator that multiplies rows in an optimized plan.
-pub(crate) fn interruptible(plan: LogicalPlan, cancellation_check: &ScalarUDF) -> EngineResult<LogicalPlan> {
+pub(crate) fn interruptible(
+    plan: LogicalPlan,
+    cancellation_check: &ScalarUDF,
+) -> EngineResult<LogicalPlan> {
     let call = || cancellation_check.call(Vec::new());
     let transformed = plan.transform_up_with_subqueries(|node| {
         Ok(match node {
@@ -91,9 +97,9 @@ impl ScalarUDFImpl for CancellationCheck {
         }
         self.deadline.check()?;
         match &self.caller_token {
-            Some(caller_token) if caller_token.strong_count() == 0 => {
-                Err(SqlErrorKind::Cancelled.error("the client is no longer waiting for the result").into())
-            }
+            Some(caller_token) if caller_token.strong_count() == 0 => Err(SqlErrorKind::Cancelled
+                .error("the client is no longer waiting for the result")
+                .into()),
             _ => Ok(ColumnarValue::Scalar(true.into())),
         }
     }

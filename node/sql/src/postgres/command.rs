@@ -2,7 +2,7 @@
 
 use crate::{
     catalog::settings::TIME_ZONE,
-    error::{SqlErrorKind, Result},
+    error::{Result, SqlErrorKind},
     statement::tokens::Tokens,
 };
 
@@ -76,7 +76,9 @@ impl Command {
                         .any(|pair| *pair == ["with", "hold"]),
                 }
             }
-            ["fetch", direction @ .., name] => Self::Fetch((*name).to_owned(), fetch_count(direction)?),
+            ["fetch", direction @ .., name] => {
+                Self::Fetch((*name).to_owned(), fetch_count(direction)?)
+            }
             _ => Self::Query(sql.to_owned()),
         })
     }
@@ -105,7 +107,10 @@ fn fetch_count(direction: &[&str]) -> Result<Option<usize>> {
     let words = direction
         .iter()
         .filter(|word| !["forward", "from", "in"].contains(word));
-    let forward_only = || SqlErrorKind::Invalid.error("cursors can only move forward; use FETCH [count | ALL] FROM name");
+    let forward_only = || {
+        SqlErrorKind::Invalid
+            .error("cursors can only move forward; use FETCH [count | ALL] FROM name")
+    };
     match words.copied().collect::<Vec<_>>().as_slice() {
         [] | ["next"] => Ok(Some(1)),
         ["all"] => Ok(None),
@@ -120,7 +125,8 @@ mod tests {
 
     #[test]
     fn commands_are_distinguished_from_queries() {
-        let check = |sql: &str, expected: Command| assert_eq!(Command::parse(sql).unwrap(), expected);
+        let check =
+            |sql: &str, expected: Command| assert_eq!(Command::parse(sql).unwrap(), expected);
         let zone = |value: Option<&str>| Command::Set(TIME_ZONE.into(), value.map(Into::into));
         check("/* ping */ ;", Command::Empty);
         check(

@@ -23,8 +23,8 @@ use super::{
     wire::{MessageReader, MessageWriter},
 };
 use crate::{
-    engine::{RowStream, EngineState},
-    error::{SqlErrorKind, Result},
+    engine::{EngineState, RowStream},
+    error::{Result, SqlErrorKind},
     statement::tokens::Tokens,
 };
 
@@ -74,7 +74,11 @@ impl Portal {
 }
 
 impl Connection {
-    pub(super) fn new(shared: Arc<EngineState>, session: PostgresSession, writer: MessageWriter) -> Self {
+    pub(super) fn new(
+        shared: Arc<EngineState>,
+        session: PostgresSession,
+        writer: MessageWriter,
+    ) -> Self {
         Self {
             shared,
             session,
@@ -91,7 +95,8 @@ impl Connection {
         let (sender, mut messages) = mpsc::channel(READ_AHEAD_MAX);
         let reading = async {
             while let Some(message) = reader.try_next().await? {
-                if matches!(message, Frontend::Terminate(_)) || sender.send(message).await.is_err() {
+                if matches!(message, Frontend::Terminate(_)) || sender.send(message).await.is_err()
+                {
                     break;
                 }
             }
@@ -154,7 +159,9 @@ impl Connection {
 
     async fn send_ready(&mut self) -> Result<()> {
         for status in self.session.take_changed_settings() {
-            self.writer.enqueue(Backend::ParameterStatus(status)).await?;
+            self.writer
+                .enqueue(Backend::ParameterStatus(status))
+                .await?;
         }
         let status = match self.in_transaction {
             true => TransactionStatus::Transaction,
@@ -178,7 +185,9 @@ impl Connection {
             let mut portal = Portal::new(Command::parse(sql)?);
             if let Some(schema) = self.start(&mut portal).await? {
                 let columns = values::description(&values::fields(&schema, &[])?);
-                self.writer.enqueue(Backend::RowDescription(columns)).await?;
+                self.writer
+                    .enqueue(Backend::RowDescription(columns))
+                    .await?;
             }
             self.run_portal(&mut portal, None).await?;
         }
@@ -208,7 +217,8 @@ impl Connection {
 
     /// Removes and returns a portal, so that it is discarded if the next operation fails.
     pub(super) fn take_portal(&mut self, name: &str) -> Result<Portal> {
-        let unknown = || SqlErrorKind::Unknown.error(format!("portal or cursor {name:?} does not exist"));
+        let unknown =
+            || SqlErrorKind::Unknown.error(format!("portal or cursor {name:?} does not exist"));
         self.portals.remove(name).ok_or_else(unknown)
     }
 
@@ -345,7 +355,10 @@ impl Connection {
                 "CLOSE CURSOR"
             }
             Command::NoOp(tag) => tag,
-            _ => return Err(SqlErrorKind::Internal.error("the command does not change the connection state")),
+            _ => {
+                return Err(SqlErrorKind::Internal
+                    .error("the command does not change the connection state"));
+            }
         })
     }
 

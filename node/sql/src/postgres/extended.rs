@@ -22,7 +22,7 @@ use super::{
     values,
 };
 use crate::{
-    error::{SqlErrorKind, Result},
+    error::{Result, SqlErrorKind},
     statement::{parameters, tokens::Tokens},
 };
 
@@ -40,7 +40,10 @@ pub(super) struct PreparedStatement {
 
 impl PreparedStatement {
     fn bytes(&self) -> usize {
-        let columns = self.described_schema.as_ref().map_or(0, |described_schema| described_schema.fields().size());
+        let columns = self
+            .described_schema
+            .as_ref()
+            .map_or(0, |described_schema| described_schema.fields().size());
         self.sql.len() + size_of_val(self.types.as_slice()) + columns
     }
 }
@@ -80,7 +83,8 @@ impl Connection {
     }
 
     fn statement(&self, name: &str) -> Result<&PreparedStatement> {
-        let unknown = || SqlErrorKind::Unknown.error(format!("prepared statement {name:?} does not exist"));
+        let unknown =
+            || SqlErrorKind::Unknown.error(format!("prepared statement {name:?} does not exist"));
         self.prepared.get(name).ok_or_else(unknown)
     }
 
@@ -93,7 +97,9 @@ impl Connection {
         let sql = parameters::bind(&prepared.sql, &expressions.collect::<Result<Vec<_>>>()?)?;
         let mut portal = Portal::new(Command::parse(&sql)?);
         portal.formats = bind.result_column_format_codes;
-        portal.described_schema.clone_from(&prepared.described_schema);
+        portal
+            .described_schema
+            .clone_from(&prepared.described_schema);
         self.store_portal(bind.portal_name.unwrap_or_default(), portal)?;
         self.writer
             .enqueue(Backend::BindComplete(BindComplete::new()))
@@ -124,8 +130,9 @@ impl Connection {
         let PreparedStatement { sql, types, .. } = self.statement(&name)?;
         let (sql, mut types) = (sql.clone(), types.clone());
         let placeholders = (1..).zip(&types);
-        let placeholders = placeholders
-            .map(|(number, kind): (usize, _)| values::with_cast(&format!("${number}"), kind.as_ref()));
+        let placeholders = placeholders.map(|(number, kind): (usize, _)| {
+            values::with_cast(&format!("${number}"), kind.as_ref())
+        });
         let typed = parameters::bind(&sql, &placeholders.collect::<Vec<_>>())?;
         let (columns, described_schema) = match Command::parse(&typed)? {
             Command::Query(typed) => {
@@ -146,7 +153,14 @@ impl Connection {
             .iter()
             .map(|kind| kind.as_ref().unwrap_or(&Type::TEXT).oid());
         let parameters = ParameterDescription::new(oids.collect());
-        self.store_prepared(name, PreparedStatement { sql, types, described_schema })?;
+        self.store_prepared(
+            name,
+            PreparedStatement {
+                sql,
+                types,
+                described_schema,
+            },
+        )?;
         self.writer
             .enqueue(Backend::ParameterDescription(parameters))
             .await?;

@@ -12,8 +12,8 @@ use pgwire::messages::startup::ParameterStatus;
 use crate::{
     SqlCaller,
     catalog::settings::{self, SETTINGS, STATEMENT_TIMEOUT, Setting, TIME_ZONE},
-    engine::{StatementRequest, EngineState},
-    error::{SqlErrorKind, Result},
+    engine::{EngineState, StatementRequest},
+    error::{Result, SqlErrorKind},
     runtime::Deadline,
 };
 
@@ -136,7 +136,9 @@ impl PostgresSession {
             sql,
             caller: Arc::clone(&self.caller),
             zone: value(TIME_ZONE).into(),
-            deadline: Deadline::after(timeout.map_or(duration_max, |timeout| timeout.min(duration_max))),
+            deadline: Deadline::after(
+                timeout.map_or(duration_max, |timeout| timeout.min(duration_max)),
+            ),
         }
     }
 

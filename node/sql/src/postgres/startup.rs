@@ -29,7 +29,7 @@ use crate::{
     SqlCaller,
     catalog::DATABASE,
     engine::EngineState,
-    error::{SqlErrorKind, Result},
+    error::{Result, SqlErrorKind},
     limits::QuotaPermit,
 };
 
@@ -73,8 +73,11 @@ impl PostgresAcceptor {
     pub(super) async fn serve_connection(&self, socket: TcpStream, from: IpAddr) -> Result<()> {
         let is_local = from.to_canonical().is_loopback() || from == socket.local_addr()?.ip();
         let deadline = Instant::now() + STARTUP_WAIT_MAX;
-        let timed_out =
-            |_| SqlErrorKind::Protocol.error(format!("no password was received within {STARTUP_WAIT_MAX:?}"));
+        let timed_out = |_| {
+            SqlErrorKind::Protocol.error(format!(
+                "no password was received within {STARTUP_WAIT_MAX:?}"
+            ))
+        };
         let negotiated = timeout_at(deadline, negotiate_tls::<()>(socket, self.tls.clone())).await;
         let Some(socket) = negotiated.map_err(timed_out)?? else {
             return Ok(());
@@ -143,7 +146,10 @@ impl PostgresAcceptor {
         };
         let caller = self.authenticate(&password.into_password()?.password, from)?;
         let permit = self.shared.quotas.admit_connection(caller.key())?;
-        Ok(Some((PostgresSession::new(caller, &startup.parameters), permit)))
+        Ok(Some((
+            PostgresSession::new(caller, &startup.parameters),
+            permit,
+        )))
     }
 
     fn authenticate(&self, password: &str, from: IpAddr) -> Result<Arc<dyn SqlCaller>> {
@@ -183,7 +189,11 @@ impl<'a> CancelRegistration<'a> {
         let key = ((random >> 33) as i32, random as i32);
         let signal = Arc::new(Notify::new());
         acceptor.cancels.lock().insert(key, Arc::clone(&signal));
-        Ok(Self { acceptor, key, signal })
+        Ok(Self {
+            acceptor,
+            key,
+            signal,
+        })
     }
 }
 

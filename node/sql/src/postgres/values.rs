@@ -28,7 +28,7 @@ use pgwire::{
 
 use crate::{
     casts::zone_of,
-    error::{SqlErrorKind, Result},
+    error::{Result, SqlErrorKind},
     statement::parameters::{literal, quoted},
 };
 
@@ -40,7 +40,10 @@ pub(super) fn formats(codes: &[i16], values: usize) -> Result<Vec<i16>> {
         [] => Ok(vec![0; values]),
         [code] => Ok(vec![*code; values]),
         codes if codes.len() == values => Ok(codes.to_vec()),
-        codes => Err(SqlErrorKind::Protocol.error(format!("received {} format codes for {values} values", codes.len()))),
+        codes => Err(SqlErrorKind::Protocol.error(format!(
+            "received {} format codes for {values} values",
+            codes.len()
+        ))),
     }
 }
 

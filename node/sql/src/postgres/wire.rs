@@ -20,14 +20,15 @@ use tokio::{
 use tokio_util::codec::{Decoder, Encoder, FramedRead, FramedWrite};
 
 use crate::{
-    error::{SqlErrorKind, Result, SqlError},
+    error::{Result, SqlError, SqlErrorKind},
     statement::tokens::TEXT_BYTES_MAX,
 };
 
 /// Rows are buffered and written in chunks of this size.
 const WRITE_BYTES: usize = 64 << 10;
 
-pub(super) type MessageReader = FramedRead<Chain<Cursor<BytesMut>, ReadHalf<MaybeTls>>, MessageCodec>;
+pub(super) type MessageReader =
+    FramedRead<Chain<Cursor<BytesMut>, ReadHalf<MaybeTls>>, MessageCodec>;
 
 /// Writes messages to the client.
 pub(super) struct MessageWriter {
@@ -40,7 +41,11 @@ pub(super) struct MessageWriter {
 pub(super) struct MessageCodec(DecodeContext);
 
 /// Splits a socket into a reader and a writer. `buffered` holds the bytes that were already read.
-pub(super) fn open(socket: MaybeTls, buffered: BytesMut, write_timeout: Duration) -> (MessageReader, MessageWriter) {
+pub(super) fn open(
+    socket: MaybeTls,
+    buffered: BytesMut,
+    write_timeout: Duration,
+) -> (MessageReader, MessageWriter) {
     let codec = || {
         let mut context = DecodeContext::new(ProtocolVersion::PROTOCOL3_0);
         context.awaiting_frontend_ssl = false;
@@ -67,7 +72,8 @@ impl Decoder for MessageCodec {
         let length = bytes.get(usize::from(!self.0.awaiting_frontend_startup)..);
         let length = length.and_then(<[u8]>::first_chunk).copied();
         if length.is_some_and(|length| u32::from_be_bytes(length) as usize > TEXT_BYTES_MAX) {
-            return Err(SqlErrorKind::Limit.error(format!("a message can have at most {TEXT_BYTES_MAX} bytes")));
+            return Err(SqlErrorKind::Limit
+                .error(format!("a message can have at most {TEXT_BYTES_MAX} bytes")));
         }
         let message = PgWireFrontendMessage::decode(bytes, &self.0)?;
         self.0.awaiting_frontend_startup &= message.is_none();
@@ -108,8 +114,9 @@ impl MessageWriter {
     }
 
     fn record_outcome(&mut self, outcome: Option<Result<()>>) -> Result<()> {
-        let outcome =
-            outcome.unwrap_or_else(|| Err(SqlErrorKind::Cancelled.error("timed out waiting for the client to read")));
+        let outcome = outcome.unwrap_or_else(|| {
+            Err(SqlErrorKind::Cancelled.error("timed out waiting for the client to read"))
+        });
         self.is_broken |= outcome.is_err();
         outcome
     }

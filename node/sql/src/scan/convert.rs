@@ -22,7 +22,7 @@ use uuid::Uuid;
 
 use super::GroupScan;
 use crate::{
-    error::{SqlErrorKind, Result, SqlError},
+    error::{Result, SqlError, SqlErrorKind},
     tables::columns::ColumnSource,
 };
 
@@ -91,7 +91,9 @@ impl GroupScan {
                 Arc::new(micros.with_data_type(data_type.clone()))
             }
             ColumnSource::Hash => Arc::new(unsigned().unary::<_, Int64Type>(u64::cast_signed)),
-            ColumnSource::Seconds => Arc::new(unsigned().unary::<_, Float64Type>(|ms| ms as f64 / 1e3)),
+            ColumnSource::Seconds => {
+                Arc::new(unsigned().unary::<_, Float64Type>(|ms| ms as f64 / 1e3))
+            }
             ColumnSource::Count | ColumnSource::Flag => cast(stored, data_type)?,
             ColumnSource::Text => texts(stored.as_dictionary())?,
             ColumnSource::Id => {
@@ -159,7 +161,8 @@ fn site_runs(mut sites: &[u64]) -> impl Iterator<Item = (SiteId, usize)> {
 /// Converts a dictionary column to string views without copying. Empty strings become NULL.
 fn texts(stored: &DictionaryArray<Int32Type>) -> Result<ArrayRef> {
     let values: &StringArray = stored.values().as_string();
-    let is_empty = BooleanBuffer::collect_bool(values.len(), |index| values.value_length(index) == 0);
+    let is_empty =
+        BooleanBuffer::collect_bool(values.len(), |index| values.value_length(index) == 0);
     let values: ArrayRef = match is_empty.count_set_bits() {
         0 => Arc::new(StringViewArray::from(values)),
         _ => nullif(&StringViewArray::from(values), &is_empty.into())?,

@@ -13,13 +13,13 @@ use datafusion::arrow::{array::RecordBatch, buffer::BooleanBuffer};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use ringtail_analytics::CompiledRules;
 use ringtail_archive::{Archive, EntryHead, TableKind, event_rows};
-use ringtail_history::{EventStream, EventPosition, StreamItem, StreamSlice, StreamSource};
+use ringtail_history::{EventPosition, EventStream, StreamItem, StreamSlice, StreamSource};
 use ringtail_partition::ArchiveManifest;
 use ringtail_proto::{DropReason, LogIndex, SiteId, Verdict, stored::EventBatch};
 use tokio::time::Instant;
 
-use super::{GroupScan, Chunk, Chunks, convert};
-use crate::error::{SqlErrorKind, Result, unavailable};
+use super::{Chunk, Chunks, GroupScan, convert};
+use crate::error::{Result, SqlErrorKind, unavailable};
 
 /// The columns that determine whether a row is included.
 const FILTER_COLUMNS: [&str; 3] = ["site", "verdict", "name"];
@@ -37,14 +37,29 @@ pub(super) fn chunks(scan: &Arc<GroupScan>) -> Result<Chunks> {
             unmodified_sites.insert(site);
             continue;
         };
-        let event_stream = open_event_stream(scan, &archive, Some(site), index_before_range(scan, &manifest));
-        streamed.push(Ok(EventStreamReader::chunk(scan, event_stream, [site].into(), Some(rules))));
+        let event_stream = open_event_stream(
+            scan,
+            &archive,
+            Some(site),
+            index_before_range(scan, &manifest),
+        );
+        streamed.push(Ok(EventStreamReader::chunk(
+            scan,
+            event_stream,
+            [site].into(),
+            Some(rules),
+        )));
     }
     if unmodified_sites.is_empty() {
         return Ok(stream::iter(streamed).boxed());
     }
     let tail = open_event_stream(scan, &archive, scan.only_site(), manifest.archived);
-    streamed.push(Ok(EventStreamReader::chunk(scan, tail, unmodified_sites.clone(), None)));
+    streamed.push(Ok(EventStreamReader::chunk(
+        scan,
+        tail,
+        unmodified_sites.clone(),
+        None,
+    )));
     let objects = scan.objects(&manifest, TableKind::Events, scan.times.0);
     let archived = objects.chunks(&archive, &scan.archive_columns(&FILTER_COLUMNS));
     let (scan, sites) = (Arc::clone(scan), Arc::new(unmodified_sites));
@@ -62,13 +77,16 @@ fn rules_of(scan: &GroupScan, site: SiteId) -> Result<Option<CompiledRules>> {
     let Some(generations) = scan.ring().metadata.generation_set(site) else {
         return Ok(None);
     };
-    let rules = CompiledRules::decode(&generations.serving.rules).map_err(|error| SqlErrorKind::Internal.error(error))?;
+    let rules = CompiledRules::decode(&generations.serving.rules)
+        .map_err(|error| SqlErrorKind::Internal.error(error))?;
     Ok(rules.filter(CompiledRules::changes_events))
 }
 
 /// Returns the last entry before the objects that may contain events in the scan's time range.
 fn index_before_range(scan: &GroupScan, manifest: &ArchiveManifest) -> Option<LogIndex> {
-    let objects = scan.objects(manifest, TableKind::Events, scan.times.0).objects;
+    let objects = scan
+        .objects(manifest, TableKind::Events, scan.times.0)
+        .objects;
     let first = objects.iter().map(|object| object.first_index).min();
     let before = first.map(|first| LogIndex(first.saturating_sub(1)));
     before.or(manifest.archived)
@@ -90,7 +108,11 @@ fn open_event_stream(
 }
 
 /// Returns the rows of these sites that the `events` metric counts.
-fn counted_rows(scan: &GroupScan, sites: &BTreeSet<SiteId>, batch: &RecordBatch) -> Result<RecordBatch> {
+fn counted_rows(
+    scan: &GroupScan,
+    sites: &BTreeSet<SiteId>,
+    batch: &RecordBatch,
+) -> Result<RecordBatch> {
     let is_counted = convert::mask(batch, "verdict", |it| it == "accepted" || it == "late")?;
     let is_event = convert::mask(batch, "name", |name| name != "engagement")?;
     let is_selected: BooleanBuffer = convert::site_mask(batch, |site| sites.contains(&site))?;
@@ -138,7 +160,9 @@ impl EventStreamReader {
                 Some((slice.entry, &*slice.batch, slice.events()?, &*slice.codes))
             })),
             Some(rules) => {
-                let rewritten = slices.iter().filter_map(|slice| self.apply_rules(&rules, slice));
+                let rewritten = slices
+                    .iter()
+                    .filter_map(|slice| self.apply_rules(&rules, slice));
                 let rewritten: Vec<_> = rewritten.collect();
                 self.rules = Some(rules);
                 event_rows(rewritten.iter().filter_map(|(entry, batch, codes)| {
@@ -154,7 +178,10 @@ impl EventStreamReader {
         let (mut slices, mut events) = (Vec::new(), 0);
         let end = EventPosition::end_of(self.scan.applied);
         while self.events.position() < end && events < EVENTS_PER_BATCH {
-            let streamed = self.events.next(Instant::now() + STREAM_POLL_INTERVAL).await;
+            let streamed = self
+                .events
+                .next(Instant::now() + STREAM_POLL_INTERVAL)
+                .await;
             if let StreamItem::Slice(slice) = streamed.map_err(unavailable)?
                 && slice
                     .events()

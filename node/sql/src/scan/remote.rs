@@ -18,8 +18,8 @@ use tonic::{Request, Response, Status};
 use super::{Chunks, ScanSpec};
 use crate::{
     RingAccess,
-    engine::{RowStream, EngineState, cast_batch},
-    error::{SqlErrorKind, Result, unavailable},
+    engine::{EngineState, RowStream, cast_batch},
+    error::{Result, SqlErrorKind, unavailable},
     flight::{FlightStream, encode},
 };
 
@@ -35,7 +35,8 @@ pub(super) async fn open(ring: &RingAccess, node: NodeId, scan: ScanSpec) -> Res
     let response = response
         .map_err(|status| fail(status.message()))?
         .into_inner();
-    let batches = FlightRecordBatchStream::new_from_flight_data(response.map_err(FlightError::from));
+    let batches =
+        FlightRecordBatchStream::new_from_flight_data(response.map_err(FlightError::from));
     let schema = scan.schema();
     let batches = batches.map(move |batch| match batch {
         Ok(batch) => cast_batch(&batch, &schema),

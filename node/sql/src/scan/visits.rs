@@ -24,7 +24,7 @@ use ringtail_proto::{
     HourStart, LogIndex, RowReader as _, SiteGeneration, SiteId, SiteRow, VisitPart,
 };
 
-use super::{PREFETCH_COUNT, GroupScan, Chunk, Chunks, convert};
+use super::{Chunk, Chunks, GroupScan, PREFETCH_COUNT, convert};
 use crate::error::{Result, unavailable};
 
 /// The columns that identify the version of an hour's rows.
@@ -95,7 +95,10 @@ async fn read_site(
         changed: changed.clone(),
     };
     let mut hours = changed.into_iter();
-    let mut is_hot_due = snapshot.view.hot_hours().any(|hour| hour_range.contains(&hour));
+    let mut is_hot_due = snapshot
+        .view
+        .hot_hours()
+        .any(|hour| hour_range.contains(&hour));
     let batches = std::iter::from_fn(move || {
         let mut visits = Vec::new();
         if std::mem::take(&mut is_hot_due) {
@@ -131,7 +134,11 @@ fn stored_hours(
 }
 
 fn stored_visits(snapshot: &ViewAt<SiteView>, hour: HourStart) -> Result<Vec<VisitPart>> {
-    match snapshot.reader.get(SiteRow::Rows(hour)).map_err(unavailable)? {
+    match snapshot
+        .reader
+        .get(SiteRow::Rows(hour))
+        .map_err(unavailable)?
+    {
         Some(row) => archived_visits(&row).map_err(unavailable),
         None => Ok(Vec::new()),
     }
@@ -154,10 +161,15 @@ fn batch_of(
     scan.convert(&batch, BooleanBuffer::new_set(batch.num_rows()))
 }
 
-async fn read_archive(scan: Arc<GroupScan>, local_hours: HashMap<SiteId, LocalHours>) -> Result<Chunks> {
+async fn read_archive(
+    scan: Arc<GroupScan>,
+    local_hours: HashMap<SiteId, LocalHours>,
+) -> Result<Chunks> {
     let (archive, manifest) = (scan.ring().host.archive()?, scan.manifest()?);
     if manifest.visits.is_none() {
-        return Err(unavailable("visits are being archived again; retry the statement"));
+        return Err(unavailable(
+            "visits are being archived again; retry the statement",
+        ));
     }
     let objects = scan.objects(&manifest, TableKind::Visits, first_hour(&scan).0);
     let mut newest = NewestIndexes::new();
@@ -189,7 +201,11 @@ async fn read_archive(scan: Arc<GroupScan>, local_hours: HashMap<SiteId, LocalHo
 }
 
 /// Returns the rows that start a visit and belong to the newest version of their hour.
-fn current_rows(scan: &GroupScan, newest: &NewestIndexes, batch: &RecordBatch) -> Result<RecordBatch> {
+fn current_rows(
+    scan: &GroupScan,
+    newest: &NewestIndexes,
+    batch: &RecordBatch,
+) -> Result<RecordBatch> {
     let mut is_current = BooleanBufferBuilder::new(batch.num_rows());
     for_each_run(batch, |hour, index, rows| {
         is_current.append_n(rows, newest.get(&hour) == Some(&index));
@@ -202,7 +218,10 @@ fn current_rows(scan: &GroupScan, newest: &NewestIndexes, batch: &RecordBatch) -
 }
 
 /// Calls `each` with the hour, index and length of every run of rows with the same hour and index.
-fn for_each_run(batch: &RecordBatch, mut each: impl FnMut((u64, u32, i64), u64, usize)) -> Result<()> {
+fn for_each_run(
+    batch: &RecordBatch,
+    mut each: impl FnMut((u64, u32, i64), u64, usize),
+) -> Result<()> {
     let sites = convert::numbers::<UInt64Type>(batch, "site")?.iter();
     let generations = convert::numbers::<UInt32Type>(batch, "generation")?;
     let hours = convert::numbers::<Int64Type>(batch, "hour_ms")?;

@@ -6,7 +6,7 @@ use datafusion::{
 };
 
 use super::tokens::Tokens;
-use crate::error::{SqlErrorKind, Result};
+use crate::error::{Result, SqlErrorKind};
 
 /// The protocol stores the parameter count in 16 bits.
 const PARAMETERS_MAX: usize = u16::MAX as usize;

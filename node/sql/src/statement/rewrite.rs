@@ -16,7 +16,7 @@ use datafusion::sql::sqlparser::ast::{
 use super::last_part;
 use crate::{
     catalog::functions::{INTERVAL_MUL, JSON_EXTRACT_TEXT},
-    error::{SqlErrorKind, Result, SqlError},
+    error::{Result, SqlError, SqlErrorKind},
     limits::growth::BOUNDED,
     named_cast::NAMED_CAST,
 };
@@ -67,7 +67,10 @@ impl VisitorMut for Rewriter {
             as_property,
             as_interval_product,
         ];
-        if let Some(rewritten) = rewrites.iter().find_map(|rewrite_fn| rewrite_fn(expression)) {
+        if let Some(rewritten) = rewrites
+            .iter()
+            .find_map(|rewrite_fn| rewrite_fn(expression))
+        {
             *expression = rewritten;
         }
         synonyms::translate(expression);
@@ -120,7 +123,10 @@ fn as_property(expression: &Expr) -> Option<Expr> {
         Expr::Cast { expr, .. } => expr,
         _ => left,
     };
-    Some(call(JSON_EXTRACT_TEXT, vec![(**object).clone(), (**right).clone()]))
+    Some(call(
+        JSON_EXTRACT_TEXT,
+        vec![(**object).clone(), (**right).clone()],
+    ))
 }
 
 /// Rewrites `3 * INTERVAL '1 day'`, which Tableau and Metabase use to compute weeks and quarters.

@@ -8,7 +8,7 @@ use datafusion::sql::sqlparser::ast::{
 
 use super::last_part;
 use crate::{
-    error::{SqlErrorKind, Result, SqlError},
+    error::{Result, SqlError, SqlErrorKind},
     limits::growth::{VALUE_BYTES_MAX, too_long},
 };
 
@@ -86,7 +86,12 @@ impl Visitor for SizeVisitor {
     }
 
     fn pre_visit_relation(&mut self, relation: &ObjectName) -> ControlFlow<SqlError> {
-        self.add(self.cte_sources.get(&last_part(relation)).copied().unwrap_or(1))
+        self.add(
+            self.cte_sources
+                .get(&last_part(relation))
+                .copied()
+                .unwrap_or(1),
+        )
     }
 
     fn pre_visit_expr(&mut self, expression: &Expr) -> ControlFlow<SqlError> {

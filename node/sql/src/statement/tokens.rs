@@ -7,7 +7,7 @@ use datafusion::sql::sqlparser::{
     tokenizer::{Location, Token, Tokenizer},
 };
 
-use crate::error::{SqlErrorKind, Result};
+use crate::error::{Result, SqlErrorKind};
 
 /// The maximum size of a statement with its parameters, and of any Postgres protocol message.
 pub(crate) const TEXT_BYTES_MAX: usize = 256 << 10;

@@ -43,7 +43,11 @@ pub(crate) enum ColumnSource {
 }
 
 const fn column(name: &'static str, archive_name: &'static str, source: ColumnSource) -> Column {
-    Column { name, archive_name, source }
+    Column {
+        name,
+        archive_name,
+        source,
+    }
 }
 
 const fn text(name: &'static str) -> Column {

@@ -21,8 +21,8 @@ use ringtail_metadata::Site;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::{TableContent, TableReader, SiteTable, columns::instant};
-use crate::error::{SqlErrorKind, Result};
+use super::{SiteTable, TableContent, TableReader, columns::instant};
+use crate::error::{Result, SqlErrorKind};
 
 /// The metrics of the `metrics` table. The first five are integers.
 const METRICS: [&str; 8] = [
@@ -89,7 +89,11 @@ pub(super) fn metrics_schema() -> SchemaRef {
 }
 
 fn metric_field(metric: &str) -> Field {
-    match METRICS.iter().take(INTEGER_METRICS).any(|count| *count == metric) {
+    match METRICS
+        .iter()
+        .take(INTEGER_METRICS)
+        .any(|count| *count == metric)
+    {
         true => Field::new(metric, DataType::Int64, true),
         false => Field::new(metric, DataType::Float64, true),
     }
@@ -165,7 +169,11 @@ fn check_rows(rows: usize) -> Result<()> {
 
 impl Report {
     /// Runs the report and returns the columns in `schema`.
-    pub(super) async fn rows(self, reader: TableReader, schema: SchemaRef) -> Result<Vec<RecordBatch>> {
+    pub(super) async fn rows(
+        self,
+        reader: TableReader,
+        schema: SchemaRef,
+    ) -> Result<Vec<RecordBatch>> {
         // Paginate by dimension values, because new events change the order by metrics.
         let order: Vec<_> = self
             .dimensions
@@ -206,7 +214,11 @@ impl Report {
         Ok(batches)
     }
 
-    fn column(&self, field: &Field, ReportResponse { results, meta }: &ReportResponse) -> Result<ArrayRef> {
+    fn column(
+        &self,
+        field: &Field,
+        ReportResponse { results, meta }: &ReportResponse,
+    ) -> Result<ArrayRef> {
         let (name, data_type, rows) = (field.name(), field.data_type(), results.iter());
         if let Some(index) = self.metrics.iter().position(|metric| metric == name) {
             let values = rows.map(|row| row.metrics.get(index));
@@ -261,7 +273,8 @@ impl Report {
                 .filter(|word| !word.is_empty());
             words.map(str::to_owned).collect()
         };
-        let not_json = |error| SqlErrorKind::Invalid.error(format!("the filters are not valid JSON: {error}"));
+        let not_json =
+            |error| SqlErrorKind::Invalid.error(format!("the filters are not valid JSON: {error}"));
         Ok(Self {
             site: site.to_owned(),
             range: if range.contains(',') {
@@ -286,7 +299,8 @@ impl Report {
                  time:day instead of time",
             ));
         }
-        if MONEY_METRICS.iter().any(|it| has(&self.metrics, it)) && !has(&self.dimensions, "event:currency")
+        if MONEY_METRICS.iter().any(|it| has(&self.metrics, it))
+            && !has(&self.dimensions, "event:currency")
         {
             return Err(SqlErrorKind::Invalid.error(
                 "currencies are never summed; add the dimension event:currency to request revenue",

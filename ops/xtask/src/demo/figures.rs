@@ -61,7 +61,9 @@ fn figure(name: &str, value: &Value) -> String {
     match (name, value.as_f64()) {
         ("bounce_rate", Some(percent)) => format!("{percent} %"),
         ("visit_duration", Some(seconds)) => format!("{seconds} s"),
-        _ => value.as_u64().map_or_else(|| value.to_string(), with_separators),
+        _ => value
+            .as_u64()
+            .map_or_else(|| value.to_string(), with_separators),
     }
 }
 

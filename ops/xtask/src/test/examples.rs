@@ -77,8 +77,9 @@ mod tests {
 
     #[test]
     fn only_blocks_in_rust_are_examples() {
-        let block =
-            |attributes: &str| format!("/// Text.\n///\n/// ```{attributes}\n/// let a = 1;\n/// ```\n");
+        let block = |attributes: &str| {
+            format!("/// Text.\n///\n/// ```{attributes}\n/// let a = 1;\n/// ```\n")
+        };
         assert!(contains_example(&block("")));
         assert!(contains_example(&block("no_run,edition2024")));
         assert!(!contains_example(&block("text")));

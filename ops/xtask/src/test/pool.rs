@@ -99,7 +99,9 @@ impl Pool {
             }
             match exits.recv_timeout(POLL_INTERVAL) {
                 Ok((number, status)) => {
-                    let case = running.remove(&number).context("the finished case is not in the list of running cases")?;
+                    let case = running
+                        .remove(&number)
+                        .context("the finished case is not in the list of running cases")?;
                     results.push(self.finish(case, status?)?);
                 }
                 Err(RecvTimeoutError::Timeout | RecvTimeoutError::Disconnected) => {}
@@ -128,7 +130,12 @@ impl Pool {
         }
     }
 
-    fn start(&self, number: usize, case: Case, exits: &Sender<Exit>) -> anyhow::Result<RunningCase> {
+    fn start(
+        &self,
+        number: usize,
+        case: Case,
+        exits: &Sender<Exit>,
+    ) -> anyhow::Result<RunningCase> {
         let Case {
             package,
             name,
@@ -137,7 +144,8 @@ impl Pool {
             ..
         } = case;
         let output_path = output_file(&self.folder, &package, &name);
-        let output = File::create(&output_path).with_context(|| output_path.display().to_string())?;
+        let output =
+            File::create(&output_path).with_context(|| output_path.display().to_string())?;
         command
             .stdin(Stdio::null())
             .stdout(output.try_clone()?)

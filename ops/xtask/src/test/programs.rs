@@ -94,7 +94,9 @@ pub(super) fn build(workspace: &Workspace) -> anyhow::Result<Vec<Program>> {
 
 fn program(package: &Value, message: &Value, path: &str) -> anyhow::Result<Program> {
     let (package_name, folder) = (text(package, "name")?, folder_of(package)?);
-    let target = message.get("target").context("cargo reported no target for the program")?;
+    let target = message
+        .get("target")
+        .context("cargo reported no target for the program")?;
     let name = text(target, "name")?;
     let context = || format!("test program {name} of {package_name}");
     let tests = list(folder, Path::new(path)).with_context(context)?;

@@ -84,7 +84,8 @@ mod tests {
             failure: failure.map(str::to_owned),
             skip_reason: None,
         };
-        record(&[ended("quick", 1, None), ended("slow", 5, None)], &file).expect("the times are written");
+        record(&[ended("quick", 1, None), ended("slow", 5, None)], &file)
+            .expect("the times are written");
         record(&[ended("quick", 9, Some("stuck"))], &file).expect("the times are written");
         let mut cases = ["quick", "new", "slow"].map(|name| Case {
             package: "log".to_owned(),

@@ -114,7 +114,9 @@ fn check_internal(package: &Package, target: &Package) -> Option<String> {
         return None;
     }
     if from == "node/cli" && layer(to) == layer("cluster") {
-        return Some(format!("{from} is a client of running nodes and may not import {to}"));
+        return Some(format!(
+            "{from} is a client of running nodes and may not import {to}"
+        ));
     }
     match (layer(from), layer(to)) {
         (Some(own), Some(other)) if other <= own => None,

@@ -88,8 +88,9 @@ mod tests {
             std::fs::write(folder.path().join(name), text).expect("a file");
         }
         let files = ["a.sh", "b", "c", "d.rs", "e"].map(str::to_owned);
-        let found =
-            |interpreters: &[&str], extension| scripts(folder.path(), &files, interpreters, extension);
+        let found = |interpreters: &[&str], extension| {
+            scripts(folder.path(), &files, interpreters, extension)
+        };
         assert_eq!(found(&["sh"], ".sh").expect("two"), ["a.sh", "b"]);
         assert_eq!(found(&["python3"], ".py").expect("one"), ["c"]);
         assert!(found(&["perl"], ".pl").is_err());

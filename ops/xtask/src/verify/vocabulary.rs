@@ -83,7 +83,8 @@ fn check_prose(text: &str, first_line: usize) -> Vec<(usize, String)> {
             .split_whitespace()
             .filter(|word_with_punctuation| word_with_punctuation.matches('"').count() < 2)
         {
-            let word = word_with_punctuation.trim_matches(|letter| "\"'`*().,:;!?".contains(letter));
+            let word =
+                word_with_punctuation.trim_matches(|letter| "\"'`*().,:;!?".contains(letter));
             let word = word.trim_end_matches("'s").to_lowercase();
             if VAGUE_WORDS.contains(&word.as_str()) {
                 found.push((

@@ -21,7 +21,9 @@ pub(crate) fn violations(root: &Path) -> anyhow::Result<Vec<String>> {
         found.extend(messages.iter().map(|each| format!("{front_end}/{each}")));
     }
     if !found.is_empty() {
-        found.push("run `cargo xtask build --web` to rebuild the web files; it requires Node".to_owned());
+        found.push(
+            "run `cargo xtask build --web` to rebuild the web files; it requires Node".to_owned(),
+        );
     }
     Ok(found)
 }
@@ -104,7 +106,10 @@ mod tests {
         let hashes = read(&mut command(folder, "sha256sum", &files)).expect("hashes");
         fs::write(folder.join(HASHES), hashes).expect("a file");
         change(folder);
-        assert_eq!(front_end_violations(folder).expect("a list of hashes"), expected);
+        assert_eq!(
+            front_end_violations(folder).expect("a list of hashes"),
+            expected
+        );
     }
 
     #[test]

@@ -6,7 +6,7 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 use ringtail_runtime::boxed;
 
 use super::{
-    BackupStore, BackupLease,
+    BackupLease, BackupStore,
     part::{PARTS, hash_from_path},
     path_of,
 };
@@ -41,7 +41,11 @@ impl BackupStore {
         deleted
     }
 
-    async fn delete_with_lease(&self, name: &str, lease: &BackupLease) -> Result<DeletedParts, ArchiveError> {
+    async fn delete_with_lease(
+        &self,
+        name: &str,
+        lease: &BackupLease,
+    ) -> Result<DeletedParts, ArchiveError> {
         let names = self.names().await?;
         if !names.iter().any(|other| other == name) {
             return Err(ArchiveError::Missing {

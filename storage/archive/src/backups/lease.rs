@@ -95,7 +95,11 @@ impl BackupStore {
         self.acquire_lease(LeaseKind::Delete, path).await
     }
 
-    async fn acquire_lease(&self, kind: LeaseKind, path: String) -> Result<BackupLease, ArchiveError> {
+    async fn acquire_lease(
+        &self,
+        kind: LeaseKind,
+        path: String,
+    ) -> Result<BackupLease, ArchiveError> {
         self.store.write(&path, &Bytes::from_static(b"\n")).await?;
         let lease = BackupLease::new(Arc::clone(&self.store), path);
         match self.find_conflicting_lease(kind, &lease.path).await {
@@ -113,7 +117,11 @@ impl BackupStore {
     }
 
     /// Returns the name of a conflicting lease, if any, and deletes expired leases.
-    async fn find_conflicting_lease(&self, kind: LeaseKind, own: &str) -> Result<Option<String>, ArchiveError> {
+    async fn find_conflicting_lease(
+        &self,
+        kind: LeaseKind,
+        own: &str,
+    ) -> Result<Option<String>, ArchiveError> {
         let leases: Vec<_> = self.store.list(LEASES).try_collect().await?;
         if !leases.iter().any(|lease| lease.path == own) {
             let at = self.location().to_string();

@@ -185,10 +185,19 @@ mod tests {
         let written = manifest().encode().unwrap();
         let good = std::str::from_utf8(&written).unwrap();
         for (text, expect) in [
-            (good.replace("\"index\":9", "\"index\":8"), "it was altered: its checksum does not match"),
+            (
+                good.replace("\"index\":9", "\"index\":8"),
+                "it was altered: its checksum does not match",
+            ),
             (good.replace("\"format\":1", "\"format\":2"), "has format 2"),
-            (good[..good.len() / 2].to_owned(), "its checksum line is missing"),
-            (good[..good.len() - 9].to_owned(), "it was altered: its checksum does not match"),
+            (
+                good[..good.len() / 2].to_owned(),
+                "its checksum line is missing",
+            ),
+            (
+                good[..good.len() - 9].to_owned(),
+                "it was altered: its checksum does not match",
+            ),
             (String::new(), "its checksum line is missing"),
         ] {
             let error = BackupManifest::decode("c", text.as_bytes()).unwrap_err();

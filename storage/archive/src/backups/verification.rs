@@ -3,7 +3,7 @@
 use futures::{StreamExt as _, stream};
 use ringtail_runtime::boxed;
 
-use super::{BackupStore, BackupPart};
+use super::{BackupPart, BackupStore};
 use crate::error::ArchiveError;
 
 /// The number of parts that are read concurrently. Each is held in memory.
@@ -73,7 +73,11 @@ impl BackupStore {
 }
 
 impl VerifiedBackup {
-    fn record(&mut self, part: BackupPart, read: Result<(), ArchiveError>) -> Result<(), ArchiveError> {
+    fn record(
+        &mut self,
+        part: BackupPart,
+        read: Result<(), ArchiveError>,
+    ) -> Result<(), ArchiveError> {
         self.parts += 1;
         match read {
             Ok(()) => {}

@@ -9,7 +9,7 @@ use arrow_array::{
 use bytes::Bytes;
 
 use super::{
-    columns::{DictionaryColumn, value_at, primitive, shared_texts, u32s, u64s},
+    columns::{DictionaryColumn, primitive, shared_texts, u32s, u64s, value_at},
     verdict,
 };
 use crate::table::{ACQUISITION_COLUMNS, CLIENT_COLUMNS, GEO_COLUMNS, TextField};

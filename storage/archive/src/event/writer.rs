@@ -16,9 +16,9 @@ use ringtail_proto::{
 
 use super::verdict;
 use crate::{
+    builder::EntryHead,
     error::ArchiveError,
     intern::Interned,
-    builder::EntryHead,
     table::{ACQUISITION_COLUMNS, CLIENT_COLUMNS, GEO_COLUMNS, SortKey, TableKind},
 };
 
@@ -140,8 +140,10 @@ impl EventWriter {
         self.visitors_previous
             .push((event.visitor_previous != 0).then_some(event.visitor_previous));
         let (texts, positions) = (&batch.texts, &mut self.batch_positions);
-        self.names.push_shared(&mut positions.names, texts, event.name);
-        self.pages.push_shared(&mut positions.pages, texts, event.page);
+        self.names
+            .push_shared(&mut positions.names, texts, event.name);
+        self.pages
+            .push_shared(&mut positions.pages, texts, event.page);
         self.hostnames
             .push_shared(&mut positions.hostnames, texts, event.hostname);
         self.clients

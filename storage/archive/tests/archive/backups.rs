@@ -5,7 +5,8 @@ use std::{fs, path::PathBuf, sync::Arc, time::SystemTime};
 
 use bytes::Bytes;
 use ringtail_archive::{
-    ArchiveError, BackupStore, BackupPosition, BackupManifest, GroupBackup, PartListing, StoreLocation, BackupPart,
+    ArchiveError, BackupManifest, BackupPart, BackupPosition, BackupStore, GroupBackup,
+    PartListing, StoreLocation,
 };
 
 use crate::common::{
@@ -95,7 +96,10 @@ async fn shared_parts_outlive_a_backup(backups: &BackupStore) {
 }
 
 async fn parts_without_a_manifest_are_deleted(backups: &BackupStore) {
-    let (left, _) = backups.put(&Bytes::from_static(b"left over")).await.unwrap();
+    let (left, _) = backups
+        .put(&Bytes::from_static(b"left over"))
+        .await
+        .unwrap();
     assert_eq!(backups.names().await.unwrap(), ["2"]);
     back_up(backups, "3", &["three"]).await;
     backups.delete_backup("3").await.unwrap();
@@ -210,7 +214,10 @@ async fn a_store_without_list_after_write_consistency_is_rejected() {
         backups.begin_writing("2").await.map(drop).unwrap_err(),
         backups.delete_backup("1").await.map(drop).unwrap_err(),
     ] {
-        assert!(matches!(error, ArchiveError::InconsistentListing { .. }), "{error}");
+        assert!(
+            matches!(error, ArchiveError::InconsistentListing { .. }),
+            "{error}"
+        );
     }
     store.set_lists_lag(false);
     assert!(backups.verify("1").await.unwrap().errors.is_empty());

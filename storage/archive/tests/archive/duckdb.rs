@@ -6,7 +6,9 @@ use std::{
     process::Command,
 };
 
-use ringtail_archive::{Archive, ArchiveOptions, StoreLocation, ArchiveBuilder, TableKind, VisitRow, merge};
+use ringtail_archive::{
+    Archive, ArchiveBuilder, ArchiveOptions, StoreLocation, TableKind, VisitRow, merge,
+};
 use ringtail_proto::{
     Generation, GroupId, HourStart, LogIndex, SiteId, UnixMillis, VisitAttributes, VisitPart,
     VisitTotals, VisitorId,
@@ -14,7 +16,7 @@ use ringtail_proto::{
 };
 use serde_json::{Value, json};
 
-use crate::common::log::{TestEntry, LogGenerator, NOON_MS, add};
+use crate::common::log::{LogGenerator, NOON_MS, TestEntry, add};
 
 const SITES: u64 = 3;
 

@@ -7,15 +7,15 @@ use std::{sync::Arc, time::Duration};
 use bytes::Bytes;
 use futures::TryStreamExt;
 use ringtail_archive::{
-    Archive, ArchiveError, ArchiveOptions, BuiltObject, StoreLocation, Replay, ArchiveSelection,
+    Archive, ArchiveError, ArchiveOptions, ArchiveSelection, BuiltObject, Replay, StoreLocation,
 };
 use ringtail_proto::{LogIndex, SiteId, stored::ArchiveObject};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::{
     common::{
-        faults::{ALWAYS, StoreFault, FaultStore},
-        log::{TestEntry, LogGenerator, ResolvedItem, items_of_site, resolve_item, build_objects},
+        faults::{ALWAYS, FaultStore, StoreFault},
+        log::{LogGenerator, ResolvedItem, TestEntry, build_objects, items_of_site, resolve_item},
     },
     stores::large,
 };
@@ -36,7 +36,10 @@ async fn open(store: &FaultStore) -> Arc<Archive> {
 
 fn log_and_objects(seed: u64) -> (Vec<TestEntry>, Vec<BuiltObject>) {
     let log = LogGenerator::new(seed, 2).entries(50);
-    let built = log.chunks(10).flat_map(|part| build_objects(1, part)).collect();
+    let built = log
+        .chunks(10)
+        .flat_map(|part| build_objects(1, part))
+        .collect();
     (log, built)
 }
 
@@ -73,7 +76,14 @@ async fn transient_faults_are_retried_transparently() {
     for fault in transient {
         let store = FaultStore::new();
         // A truncated cluster file is a permanent error that needs an operator, so skip that fault while opening.
-        store.set(fault, if fault == StoreFault::HalfWritten { 0 } else { 2 });
+        store.set(
+            fault,
+            if fault == StoreFault::HalfWritten {
+                0
+            } else {
+                2
+            },
+        );
         let archive = open(&store).await;
         let (log, built) = log_and_objects(1);
         for object in &built {
@@ -89,7 +99,11 @@ async fn transient_faults_are_retried_transparently() {
 
 #[tokio::test(start_paused = true)]
 async fn a_persistent_outage_fails_within_the_retry_limit() {
-    for fault in [StoreFault::Unavailable, StoreFault::ResponseLost, StoreFault::HalfWritten] {
+    for fault in [
+        StoreFault::Unavailable,
+        StoreFault::ResponseLost,
+        StoreFault::HalfWritten,
+    ] {
         let store = FaultStore::new();
         let archive = open(&store).await;
         let (_, built) = log_and_objects(2);
@@ -103,7 +117,8 @@ async fn a_persistent_outage_fails_within_the_retry_limit() {
         };
         let single_part_archive = {
             store.set(fault, 0);
-            let archive = Archive::open_store(Arc::new(store.clone()), single_part_options, "ring").await;
+            let archive =
+                Archive::open_store(Arc::new(store.clone()), single_part_options, "ring").await;
             store.set(fault, ALWAYS);
             archive.unwrap()
         };
@@ -144,7 +159,11 @@ async fn an_interrupted_upload_leaves_no_object() {
 #[tokio::test(start_paused = true)]
 async fn an_upload_that_fails_or_hangs_is_aborted() {
     let object = large(20 << 10);
-    for fault in [StoreFault::PartRejected, StoreFault::PartHangs, StoreFault::ResponseLost] {
+    for fault in [
+        StoreFault::PartRejected,
+        StoreFault::PartHangs,
+        StoreFault::ResponseLost,
+    ] {
         let store = FaultStore::new();
         let archive = open(&store).await;
         store.set(fault, ALWAYS);
@@ -288,9 +307,10 @@ async fn a_full_store_fails_without_retries() {
         part_bytes_max: 1 << 20,
         ..options()
     };
-    let single_part_archive = Archive::open_store(Arc::new(store.clone()), single_part_options, "ring")
-        .await
-        .unwrap();
+    let single_part_archive =
+        Archive::open_store(Arc::new(store.clone()), single_part_options, "ring")
+            .await
+            .unwrap();
     let before = store.writes();
     store.set(StoreFault::Full, ALWAYS);
     let error = single_part_archive.put(&built[0]).await.unwrap_err();

@@ -82,7 +82,8 @@ async fn opening_the_archive_removes_partial_files_left_by_a_crash() {
     let directory = tempfile::tempdir().unwrap();
     let location = || options(StoreLocation::Local(directory.path().into()));
     let archive = Archive::open(location(), "ring").await.unwrap();
-    let built = crate::common::log::build_objects(1, &LogGenerator::new(1, 1).entries(5)).swap_remove(0);
+    let built =
+        crate::common::log::build_objects(1, &LogGenerator::new(1, 1).entries(5)).swap_remove(0);
     archive.put(&built).await.unwrap();
     let file = directory.path().join(listed_path(&built));
     fs::write(format!("{}#1", file.display()), "half").unwrap();

@@ -5,8 +5,9 @@ use std::{collections::BTreeMap, sync::Arc};
 use bytes::Bytes;
 use object_store::{ObjectStoreExt, memory::InMemory, path::Path};
 use ringtail_archive::{
-    Archive, ArchiveError, BuiltObject, StoreLocation, MergeOptions, MergePlan, OrphanPlan, Replay,
-    RewriteOutcome, RowView, ArchiveBuilder, ArchiveSelection, TableKind, VisitRow, merge, rewrite, verify,
+    Archive, ArchiveBuilder, ArchiveError, ArchiveSelection, BuiltObject, MergeOptions, MergePlan,
+    OrphanPlan, Replay, RewriteOutcome, RowView, StoreLocation, TableKind, VisitRow, merge,
+    rewrite, verify,
 };
 use ringtail_proto::{
     Generation, GroupId, HourStart, LogIndex, SiteId, UnixMillis, VisitAttributes, VisitPart,
@@ -14,7 +15,9 @@ use ringtail_proto::{
     stored::{ArchiveObject, ImportMark},
 };
 
-use crate::common::log::{TestEntry, LogGenerator, NOON_MS, ResolvedItem, items_of_site, resolve_item, build_objects};
+use crate::common::log::{
+    LogGenerator, NOON_MS, ResolvedItem, TestEntry, build_objects, items_of_site, resolve_item,
+};
 
 struct Setup {
     store: Arc<InMemory>,
@@ -69,7 +72,10 @@ async fn merged_objects_replay_like_their_inputs() {
     for seed in 0..6 {
         let setup = Setup::new().await;
         let log = LogGenerator::new(seed, 4).entries(80);
-        let parts: Vec<BuiltObject> = log.chunks(9).flat_map(|part| build_objects(2, part)).collect();
+        let parts: Vec<BuiltObject> = log
+            .chunks(9)
+            .flat_map(|part| build_objects(2, part))
+            .collect();
         let mut objects = Vec::new();
         for table in [TableKind::Events, TableKind::Changes] {
             let parts = objects_of_table(&parts, table);
@@ -99,10 +105,16 @@ fn incompatible_objects_are_not_merged() {
     ];
     for other in incompatible {
         let error = merge(&[one.clone(), other].concat()).unwrap_err();
-        assert!(matches!(error, ArchiveError::Incompatible { .. }), "{error}");
+        assert!(
+            matches!(error, ArchiveError::Incompatible { .. }),
+            "{error}"
+        );
     }
     let error = merge(&[]).unwrap_err();
-    assert!(matches!(error, ArchiveError::Incompatible { .. }), "{error}");
+    assert!(
+        matches!(error, ArchiveError::Incompatible { .. }),
+        "{error}"
+    );
     let again = objects_of_table(&build_objects(2, &log[20..]), TableKind::Events);
     let error = merge(&[one, again].concat()).unwrap_err();
     assert!(matches!(error, ArchiveError::Overlapping { .. }), "{error}");
@@ -189,7 +201,9 @@ async fn erasing_a_visitor_leaves_other_rows_unchanged() {
                     .await
                     .unwrap();
             }
-            RewriteOutcome::Unchanged => objects.extend(setup.put(std::slice::from_ref(built)).await),
+            RewriteOutcome::Unchanged => {
+                objects.extend(setup.put(std::slice::from_ref(built)).await)
+            }
             RewriteOutcome::Empty { .. } => panic!("other visitors stay"),
         }
     }
@@ -287,7 +301,10 @@ fn visit_rows_are_erased_like_events() {
     let (object, bytes) = objects_of_table(&built, TableKind::Visits).remove(0);
     let keep = |row: &RowView<'_>| row.visitor != Some(VisitorId(7));
     let rewritten = rewrite(&object, bytes, &keep).unwrap();
-    assert!(matches!(rewritten, RewriteOutcome::Changed { removed: 1, .. }));
+    assert!(matches!(
+        rewritten,
+        RewriteOutcome::Changed { removed: 1, .. }
+    ));
 }
 
 fn visit(generation: u32, index: u64, visitor: Option<u64>) -> VisitRow {
@@ -385,8 +402,12 @@ async fn invalid_files_are_rejected_even_if_their_hash_matches() {
         setup.put(std::slice::from_ref(&fake)).await;
         let error = verify(&setup.archive, &fake.object).await.unwrap_err();
         assert!(matches!(error, ArchiveError::Damaged { .. }), "{error}");
-        let mut replay =
-            Replay::new(setup.archive.clone(), &[fake.object], ArchiveSelection::default()).unwrap();
+        let mut replay = Replay::new(
+            setup.archive.clone(),
+            &[fake.object],
+            ArchiveSelection::default(),
+        )
+        .unwrap();
         let error = replay.next().await.unwrap_err();
         assert!(matches!(error, ArchiveError::Damaged { .. }), "{error}");
     }
@@ -492,7 +513,11 @@ fn a_merged_object_spans_no_entries_of_another_one() {
     let long = MergePlan::new(&objects[8..], "2026-11-23".parse().unwrap(), options);
     assert_eq!(long.merges.len(), 1);
     let remaining = long.excluding(|object| object.first_index == 80);
-    assert_eq!(remaining, MergePlan::default(), "a single object is not merged");
+    assert_eq!(
+        remaining,
+        MergePlan::default(),
+        "a single object is not merged"
+    );
 }
 
 #[test]

@@ -47,7 +47,9 @@ async fn setup(retry_ms_max: u64) -> Setup {
 
 fn objects() -> Vec<BuiltObject> {
     let log = LogGenerator::new(5, 3).entries(120);
-    log.chunks(40).flat_map(|part| build_objects(1, part)).collect()
+    log.chunks(40)
+        .flat_map(|part| build_objects(1, part))
+        .collect()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -77,7 +79,9 @@ async fn intermittent_network_faults_lose_nothing() {
     for (object, behaviors) in objects().iter().zip(broken.iter().cycle()) {
         setup.proxy.plan(behaviors);
         setup.archive.put(object).await.unwrap();
-        let is_slow = behaviors.iter().all(|behavior| matches!(behavior, LinkBehavior::Slow(_)));
+        let is_slow = behaviors
+            .iter()
+            .all(|behavior| matches!(behavior, LinkBehavior::Slow(_)));
         assert!(
             is_slow || setup.proxy.is_plan_done(),
             "all of {behaviors:?} were used"
@@ -93,7 +97,11 @@ async fn intermittent_network_faults_lose_nothing() {
     let parquet = listed
         .iter()
         .filter(|listed| listed.path.ends_with("parquet"));
-    assert_eq!(parquet.count(), objects().len(), "no partial object is left");
+    assert_eq!(
+        parquet.count(),
+        objects().len(),
+        "no partial object is left"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -132,7 +140,9 @@ async fn large_objects_transfer_both_ways_at_five_megabits() {
     };
     let archive = Archive::open(short_timeout, "ring").await.unwrap();
     // One KiB per 1.6 ms, which the timer rounds up to at least 2 ms.
-    setup.proxy.always(LinkBehavior::Slow(Duration::from_micros(1_600)));
+    setup
+        .proxy
+        .always(LinkBehavior::Slow(Duration::from_micros(1_600)));
     archive.put(&large(2 << 20)).await.unwrap();
     // This takes over 30 seconds, the S3 client's default timeout.
     let object = large(16 << 20);

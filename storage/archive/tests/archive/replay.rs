@@ -5,15 +5,17 @@ use std::sync::Arc;
 use object_store::memory::InMemory;
 use proptest::prelude::*;
 use ringtail_archive::{
-    Archive, ArchiveError, BuiltObject, EntryHead, StoreLocation, Replay, ReplayItem, ArchiveBuilder,
-    ArchiveSelection,
+    Archive, ArchiveBuilder, ArchiveError, ArchiveSelection, BuiltObject, EntryHead, Replay,
+    ReplayItem, StoreLocation,
 };
 use ringtail_proto::{
     DropReason, GroupId, LogIndex, SiteId, UnixMillis, Verdict,
     stored::{ArchiveObject, EventBatch, SiteEvents},
 };
 
-use crate::common::log::{TestEntry, LogGenerator, ResolvedItem, items_of_site, resolve_item, build_objects};
+use crate::common::log::{
+    LogGenerator, ResolvedItem, TestEntry, build_objects, items_of_site, resolve_item,
+};
 
 async fn archive() -> Arc<Archive> {
     let options = crate::common::options(StoreLocation::parse("s3://memory").unwrap());
@@ -197,7 +199,8 @@ fn the_builder_requires_one_day_and_a_verdict_per_event() {
     };
     let batch = EventBatch::default();
     let slice = SiteEvents::default();
-    builder.events(head(1, 86_399_999), 0, &batch, &slice, &[])
+    builder
+        .events(head(1, 86_399_999), 0, &batch, &slice, &[])
         .unwrap();
     let error = builder.events(head(2, 86_400_000), 0, &batch, &slice, &[]);
     assert!(matches!(error, Err(ArchiveError::Entry { index: 2, .. })));
@@ -229,7 +232,8 @@ fn erased_events_have_no_rows_and_other_events_are_kept() {
         let objects = put_all(&archive, build_objects(7, &log)).await;
         let mut found = 0;
         for site in 0..3 {
-            let selection = ArchiveSelection::for_site(SiteId(site), LogIndex(0)..=LogIndex(u64::MAX));
+            let selection =
+                ArchiveSelection::for_site(SiteId(site), LogIndex(0)..=LogIndex(u64::MAX));
             let replay = Replay::new(archive.clone(), &objects, selection).unwrap();
             for item in drain(replay).await {
                 if let ReplayItem::Events(slice) = item {

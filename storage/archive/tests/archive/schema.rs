@@ -90,7 +90,8 @@ fn rows(bytes: Bytes, columns: &[&str]) -> Vec<Vec<Option<i128>>> {
     let schema = file.metadata().file_metadata().schema();
     let fields = schema.get_fields().iter();
     let projection = fields.filter(|field| columns.contains(&field.name()));
-    let projection = Type::group_type_builder(schema.name()).with_fields(projection.cloned().collect());
+    let projection =
+        Type::group_type_builder(schema.name()).with_fields(projection.cloned().collect());
     let number = |field: &Field| match field {
         Field::Null => None,
         Field::UInt(number) => Some(i128::from(*number)),
@@ -98,7 +99,9 @@ fn rows(bytes: Bytes, columns: &[&str]) -> Vec<Vec<Option<i128>>> {
         Field::Long(number) => Some(i128::from(*number)),
         other => panic!("{other} is not a number"),
     };
-    let rows = file.get_row_iter(Some(projection.build().unwrap())).unwrap();
+    let rows = file
+        .get_row_iter(Some(projection.build().unwrap()))
+        .unwrap();
     rows.map(|row| {
         let row = row.unwrap();
         row.get_column_iter()

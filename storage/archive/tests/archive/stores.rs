@@ -4,7 +4,9 @@ use std::{collections::BTreeSet, fs};
 
 use bytes::Bytes;
 use futures::{TryStreamExt, stream};
-use ringtail_archive::{Archive, ArchiveError, ArchiveOptions, BackupStore, BuiltObject, StoreLocation};
+use ringtail_archive::{
+    Archive, ArchiveError, ArchiveOptions, BackupStore, BuiltObject, StoreLocation,
+};
 use ringtail_proto::stored::ArchiveObject;
 
 use crate::common::{

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use ringtail_cassandra::{CassandraOptions, Mirror, MirrorState};
 use ringtail_proto::{LogIndex, SiteGeneration, SiteRow};
 
-use crate::server::{CLUSTER, Changes, Server, rollup, site, wait_until, value};
+use crate::server::{CLUSTER, Changes, Server, rollup, site, value, wait_until};
 
 fn changes(at: u64) -> Changes {
     vec![(rollup(at as i64 % 10), value(format!("at {at}")))]

@@ -5,9 +5,9 @@ mod encrypted;
 mod faults;
 mod open_errors;
 mod released;
-mod upgrade;
 mod rows;
 mod server;
+mod upgrade;
 
 use std::process::ExitCode;
 

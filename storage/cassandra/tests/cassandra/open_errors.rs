@@ -7,7 +7,7 @@ use ringtail_cassandra::{
 };
 use uuid::Uuid;
 
-use crate::server::{CLUSTER, Server, rollup, site, wait_until, value};
+use crate::server::{CLUSTER, Server, rollup, site, value, wait_until};
 
 fn with_keyspace(server: &Server, keyspace: &str) -> CassandraOptions {
     CassandraOptions {
@@ -21,7 +21,11 @@ fn open(server: &Server, options: &CassandraOptions, cluster: Uuid) -> Result<()
     server.runtime.block_on(opened).map(drop)
 }
 
-fn initialize(server: &Server, options: &CassandraOptions, cluster: Uuid) -> Result<(), MirrorError> {
+fn initialize(
+    server: &Server,
+    options: &CassandraOptions,
+    cluster: Uuid,
+) -> Result<(), MirrorError> {
     let initialized = init(options, &Replication::Everywhere(1), cluster);
     server.runtime.block_on(initialized)
 }
@@ -65,8 +69,13 @@ pub(crate) fn reasons(server: &mut Server) {
         &session,
         "CREATE KEYSPACE reasons WITH replication = {'class': 'NetworkTopologyStrategy', 'datacenter1': 3}",
     );
-    let initialized = initialize(server, &options, CLUSTER).unwrap_err().to_string();
-    assert!(initialized.contains("ALTER KEYSPACE reasons"), "{initialized}");
+    let initialized = initialize(server, &options, CLUSTER)
+        .unwrap_err()
+        .to_string();
+    assert!(
+        initialized.contains("ALTER KEYSPACE reasons"),
+        "{initialized}"
+    );
     server.run(&session, "DROP KEYSPACE reasons");
     // An operator may create the keyspace manually to choose its replication.
     server.run(
@@ -94,7 +103,10 @@ pub(crate) fn reasons(server: &mut Server) {
     assert!(error.to_string().contains(newer), "{error}");
     set(SCHEMA_VERSION);
     server.run(&session, "DROP TABLE reasons.checkpoints");
-    check(&options, "keyspace reasons lacks the tables [\"checkpoints\"]");
+    check(
+        &options,
+        "keyspace reasons lacks the tables [\"checkpoints\"]",
+    );
     initialize(server, &options, CLUSTER).unwrap();
     server.run(&session, "TRUNCATE reasons.clusters");
     check(&options, "keyspace reasons belongs to no cluster yet");
@@ -124,10 +136,15 @@ pub(crate) fn other_cluster(server: &mut Server) {
                 init(&options, &replication, other)
             )
         });
-        let owners = [(CLUSTER, left), (other, right)]
-            .map(|(cluster, initialized)| (initialized.is_ok(), open(server, &options, cluster).is_ok()));
+        let owners = [(CLUSTER, left), (other, right)].map(|(cluster, initialized)| {
+            (initialized.is_ok(), open(server, &options, cluster).is_ok())
+        });
         assert!(
-            owners.iter().filter(|(initialized, _)| *initialized).count() <= 1,
+            owners
+                .iter()
+                .filter(|(initialized, _)| *initialized)
+                .count()
+                <= 1,
             "round {round}: {owners:?}"
         );
         for (initialized, opened) in owners {

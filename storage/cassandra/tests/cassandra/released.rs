@@ -117,7 +117,11 @@ pub(crate) fn nodes(server: &mut Server) {
         });
         succeeding.count()
     };
-    assert_eq!(succeeding(), prepared.len(), "all statements succeed before the upgrade");
+    assert_eq!(
+        succeeding(),
+        prepared.len(),
+        "all statements succeed before the upgrade"
+    );
 
     let options = CassandraOptions {
         keyspace: KEYSPACE.to_owned(),
@@ -131,7 +135,11 @@ pub(crate) fn nodes(server: &mut Server) {
     let changes = vec![(SiteRow::Hot(1), value("open"))];
     server.write(&mirror, site(7), 3, &changes).unwrap();
     let ours = server.read_all(&mirror, site(7));
-    assert_eq!(succeeding(), prepared.len(), "both versions work side by side");
+    assert_eq!(
+        succeeding(),
+        prepared.len(),
+        "both versions work side by side"
+    );
     assert_eq!(versions(server, &session), [VERSION]);
 
     server.runtime.block_on(mirror.remove_old_tables()).unwrap();

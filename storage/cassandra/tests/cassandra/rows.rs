@@ -224,7 +224,10 @@ pub(crate) fn bad_writes(server: &mut Server) {
     let writer = mirror.writer();
     for at in [0, i64::MAX as u64, u64::MAX] {
         let rejected = writer.begin(site, LogIndex(at)).map(drop);
-        assert!(matches!(rejected, Err(MirrorError::BadWrite { .. })), "{at}");
+        assert!(
+            matches!(rejected, Err(MirrorError::BadWrite { .. })),
+            "{at}"
+        );
     }
     for row in [
         SiteRow::Site,

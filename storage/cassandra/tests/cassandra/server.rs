@@ -160,7 +160,10 @@ pub(crate) fn value(text: impl Into<String>) -> Option<Bytes> {
 pub(crate) fn wait_until(description: &str, mut condition: impl FnMut() -> bool) {
     let started = Instant::now();
     while !condition() {
-        assert!(started.elapsed() < TIMEOUT, "timed out waiting until {description}");
+        assert!(
+            started.elapsed() < TIMEOUT,
+            "timed out waiting until {description}"
+        );
         thread::sleep(Duration::from_millis(50));
     }
 }

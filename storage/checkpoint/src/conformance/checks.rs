@@ -66,7 +66,11 @@ fn a_batch_is_visible_atomically(store: &dyn CheckpointStore) {
 
 fn the_last_change_in_a_batch_wins(store: &dyn CheckpointStore) {
     let group = open(store);
-    let mut batch = batch_of(&[(rollup(1), "first"), (rollup(1), "second"), (rollup(2), "gone")]);
+    let mut batch = batch_of(&[
+        (rollup(1), "first"),
+        (rollup(1), "second"),
+        (rollup(2), "gone"),
+    ]);
     batch.remove(&rollup(2));
     batch.remove(&rollup(3));
     batch.put(&rollup(3), Bytes::from_static(b"back"));
@@ -103,9 +107,18 @@ fn ranges_are_inclusive_and_in_order(store: &dyn CheckpointStore) {
     ]);
     group.commit(batch).expect("commit");
     let snapshot = group.snapshot();
-    let all = [GroupKey::named("floor"), rollup(1), rollup(2), rollup(3), rollup(4)];
+    let all = [
+        GroupKey::named("floor"),
+        rollup(1),
+        rollup(2),
+        rollup(3),
+        rollup(4),
+    ];
     assert_eq!(keys(&*snapshot, &first(), &last()), all);
-    assert_eq!(keys(&*snapshot, &rollup(2), &rollup(3)), [rollup(2), rollup(3)]);
+    assert_eq!(
+        keys(&*snapshot, &rollup(2), &rollup(3)),
+        [rollup(2), rollup(3)]
+    );
     assert_eq!(keys(&*snapshot, &rollup(3), &rollup(3)), [rollup(3)]);
     assert_eq!(keys(&*snapshot, &rollup(5), &rollup(9)), []);
     assert_eq!(keys(&*snapshot, &rollup(3), &rollup(2)), [], "inverted");
@@ -247,7 +260,10 @@ fn limits_are_typed_errors(store: &dyn CheckpointStore) {
 
 fn rows_are_read_in_bounded_chunks_and_in_order(store: &dyn CheckpointStore) {
     let group = open(store);
-    assert_eq!(raw_chunks(&*group.snapshot(), 100), Vec::<Vec<RawRow>>::new());
+    assert_eq!(
+        raw_chunks(&*group.snapshot(), 100),
+        Vec::<Vec<RawRow>>::new()
+    );
     let mut batch = GroupBatch::new();
     for hour in -5..5 {
         batch.put(&rollup(hour), Bytes::from(vec![1; 10]));
@@ -304,7 +320,9 @@ fn replacement_is_atomic(store: &dyn CheckpointStore) {
     assert_eq!(keys(&*now, &first(), &last()), expected);
     assert_eq!(get(&*now, &rollup(2)).as_deref(), Some(&b"new"[..]));
     assert_eq!(keys(&*other.snapshot(), &first(), &last()).len(), 3);
-    other.commit(batch_of(&old)).expect("another group still accepts commits");
+    other
+        .commit(batch_of(&old))
+        .expect("another group still accepts commits");
     open(store)
         .commit(batch_of(&old))
         .expect("the replaced group accepts commits");
@@ -312,7 +330,9 @@ fn replacement_is_atomic(store: &dyn CheckpointStore) {
 
 fn an_abandoned_replacement_changes_nothing(store: &dyn CheckpointStore) {
     let group = open(store);
-    group.commit(batch_of(&[(rollup(1), "old")])).expect("commit");
+    group
+        .commit(batch_of(&[(rollup(1), "old")]))
+        .expect("commit");
     for group in [GROUP, GroupId(5)] {
         let mut replacement = store.replace_group(group).expect("begin");
         put(&mut *replacement, &[(rollup(7), "new")]);
@@ -324,7 +344,9 @@ fn an_abandoned_replacement_changes_nothing(store: &dyn CheckpointStore) {
     put(&mut *kept, &[(rollup(1), "kept")]);
     kept.finish().expect("finish");
     drop(abandoned);
-    group.commit(batch_of(&[(rollup(2), "old")])).expect("commit");
+    group
+        .commit(batch_of(&[(rollup(2), "old")]))
+        .expect("commit");
     assert_eq!(
         keys(&*open(store).snapshot(), &first(), &last()),
         [rollup(1), rollup(2)]
@@ -414,7 +436,8 @@ pub(super) fn replace_before_crash(store: &dyn CheckpointStore) -> Vec<Box<dyn G
         let group = GroupId(group);
         if group.0 <= 2 {
             let rows = store.group(group).expect("open a group");
-            rows.commit(batch_of(&[(rollup(1), "old")])).expect("commit");
+            rows.commit(batch_of(&[(rollup(1), "old")]))
+                .expect("commit");
         }
         let mut replacement = store.replace_group(group).expect("begin");
         put(&mut *replacement, &[(rollup(2), "new"), (rollup(3), "new")]);

@@ -165,7 +165,11 @@ mod tests {
     #[test]
     fn compaction_size_is_bounded_by_the_keyspace_and_by_a_fixed_maximum() {
         let check = |keyspace: u64, expect: u64| {
-            assert_eq!(compaction_bytes_max(keyspace << 20), expect << 20, "{keyspace}");
+            assert_eq!(
+                compaction_bytes_max(keyspace << 20),
+                expect << 20,
+                "{keyspace}"
+            );
         };
         check(0, 0);
         check(300, 300);

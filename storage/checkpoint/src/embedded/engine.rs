@@ -15,7 +15,7 @@ use fjall::{
 use parking_lot::{Mutex, RwLock};
 use ringtail_proto::GroupId;
 
-use super::{EmbeddedOptions, generations, compaction_space::CompactionSpace};
+use super::{EmbeddedOptions, compaction_space::CompactionSpace, generations};
 use crate::{FreeSpace, StoreError};
 
 /// New values by encoded key. `None` deletes the row.
@@ -57,7 +57,9 @@ impl Engine {
             .worker_threads(options.worker_threads.max(1))
             // Rollups and rows are already compressed.
             .journal_compression(CompressionType::None)
-            .with_compaction_filter_factories(Arc::new(move |_: &str| Some(filter_space.filter_factory())))
+            .with_compaction_filter_factories(Arc::new(move |_: &str| {
+                Some(filter_space.filter_factory())
+            }))
             .open()?;
         Ok(Self {
             database,

@@ -10,11 +10,11 @@ use std::{
 use fjall::Keyspace;
 
 use super::{
-    SharedStoreState, directory,
-    engine::{Changes, Engine},
-    open_error, read_error,
+    SharedStoreState,
     compaction_space::without_waiting,
-    write_error,
+    directory,
+    engine::{Changes, Engine},
+    open_error, read_error, write_error,
 };
 use crate::StoreError;
 

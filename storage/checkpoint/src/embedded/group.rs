@@ -26,7 +26,11 @@ pub(super) struct EmbeddedGroup {
 }
 
 impl EmbeddedGroup {
-    pub(super) const fn new(shared: Arc<SharedStoreState>, group: GroupId, generation: u64) -> Self {
+    pub(super) const fn new(
+        shared: Arc<SharedStoreState>,
+        group: GroupId,
+        generation: u64,
+    ) -> Self {
         Self {
             shared,
             group,
@@ -54,7 +58,9 @@ impl GroupStore for EmbeddedGroup {
         let shared = &self.shared;
         shared.check_poison()?;
         let engine = shared.engine()?;
-        let _current = shared.generations.lock_current(self.group, self.generation)?;
+        let _current = shared
+            .generations
+            .lock_current(self.group, self.generation)?;
         let value_bytes = batch.value_bytes();
         let is_small = value_bytes <= SMALL_BATCH_BYTES_MAX && !shared.is_waiting();
         if !is_small && self.group != METADATA {

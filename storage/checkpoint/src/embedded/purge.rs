@@ -9,8 +9,8 @@ use std::{thread, time::Duration};
 use fjall::{Keyspace, KeyspaceCreateOptions, PersistMode};
 
 use super::{
-    SharedStoreState, directory::journals, engine::Engine, generations::delete_keyspace,
-    compaction_space::without_waiting,
+    SharedStoreState, compaction_space::without_waiting, directory::journals, engine::Engine,
+    generations::delete_keyspace,
 };
 use crate::StoreError;
 

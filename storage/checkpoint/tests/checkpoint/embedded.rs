@@ -181,7 +181,10 @@ fn purge_deletes_removed_values_from_all_files() {
     let mut batch = GroupBatch::new();
     batch.remove(&GroupKey::named("removed"));
     rows.commit(batch).unwrap();
-    assert!(!store.purge_removed().unwrap(), "a snapshot still references the rows");
+    assert!(
+        !store.purge_removed().unwrap(),
+        "a snapshot still references the rows"
+    );
     let old = reader.get(&GroupKey::named("removed")).unwrap();
     assert_eq!(old.unwrap(), "the secret of another row");
     drop(reader);

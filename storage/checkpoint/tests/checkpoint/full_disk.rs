@@ -111,7 +111,10 @@ fn is_full(result: &Result<(), StoreError>) -> bool {
 fn wait_while(mut is_full: impl FnMut() -> bool) {
     let started = Instant::now();
     while is_full() {
-        assert!(started.elapsed() < RECOVERY_TIMEOUT, "the store did not notice the free space");
+        assert!(
+            started.elapsed() < RECOVERY_TIMEOUT,
+            "the store did not notice the free space"
+        );
         thread::yield_now();
     }
 }
@@ -162,7 +165,8 @@ fn a_store_on_a_full_disk_waits_and_recovers_by_itself() {
         let has_recovered = AtomicBool::new(false);
         thread::scope(|scope| {
             scope.spawn(|| {
-                while !has_recovered.load(Ordering::Relaxed) && cleared.elapsed() < RECOVERY_TIMEOUT {
+                while !has_recovered.load(Ordering::Relaxed) && cleared.elapsed() < RECOVERY_TIMEOUT
+                {
                     let snapshot = group.snapshot();
                     thread::sleep(READ_FOR);
                     assert!(snapshot.get(&Rows::key(0)).unwrap().is_some());

@@ -64,7 +64,8 @@ fn any_key() -> impl Strategy<Value = GroupKey> {
         hour().prop_map(SiteRow::Rows),
         hour().prop_map(SiteRow::HourRollup),
         (hour(), any::<u32>()).prop_map(|(day, dimension)| SiteRow::DayRollup(day, dimension)),
-        (hour(), any::<u32>()).prop_map(|(month, dimension)| SiteRow::MonthRollup(month, dimension)),
+        (hour(), any::<u32>())
+            .prop_map(|(month, dimension)| SiteRow::MonthRollup(month, dimension)),
         (hour(), any::<u64>()).prop_map(|(hour, index)| SiteRow::Ids(hour, LogIndex(index))),
         hour().prop_map(SiteRow::IdFilter),
         (any::<u64>(), any::<u32>())

@@ -39,7 +39,11 @@ pub(crate) struct NodeTopology {
 }
 
 /// Returns the node's `cassandra.yaml`. Entries in `settings` are added, or override the defaults of the same name.
-pub(crate) fn yaml(folder: &Path, topology: &NodeTopology, settings: &BTreeMap<String, String>) -> String {
+pub(crate) fn yaml(
+    folder: &Path,
+    topology: &NodeTopology,
+    settings: &BTreeMap<String, String>,
+) -> String {
     let folder = folder.display();
     let own = topology.native.ip();
     let mut lines: BTreeMap<String, String> = BTreeMap::new();

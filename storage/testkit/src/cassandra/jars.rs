@@ -109,7 +109,9 @@ mod tests {
 
     #[test]
     fn only_java_17_is_accepted() {
-        let check = |version_output, expect| assert_eq!(is_java_17(version_output), expect, "{version_output}");
+        let check = |version_output, expect| {
+            assert_eq!(is_java_17(version_output), expect, "{version_output}")
+        };
         check("openjdk version \"17.0.15\" 2025-04-15", true);
         check("openjdk version \"17\" 2021-09-14", true);
         check("openjdk version \"21.0.1\" 2023-10-17", false);

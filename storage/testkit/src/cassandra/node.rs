@@ -250,7 +250,8 @@ impl RunningProcess {
 
     fn send(&mut self, signal: Signal) -> anyhow::Result<()> {
         let pid = i32::try_from(self.child.id()).ok().and_then(Pid::from_raw);
-        kill_process(pid.context("the child's process id is invalid")?, signal).context("the process is gone")
+        kill_process(pid.context("the child's process id is invalid")?, signal)
+            .context("the process is gone")
     }
 }
 

@@ -66,7 +66,10 @@ async fn wait_for_archive_progress(ring: &TestRing, node: &WorkloadNode) -> anyh
 }
 
 /// Returns the last archived log index of each group.
-async fn archived_indexes(ring: &TestRing, node: &WorkloadNode) -> anyhow::Result<BTreeMap<u64, u64>> {
+async fn archived_indexes(
+    ring: &TestRing,
+    node: &WorkloadNode,
+) -> anyhow::Result<BTreeMap<u64, u64>> {
     let archive = ring
         .admin_request_to(node, Method::GET, "/api/v1/archive", Value::Null)
         .await?;

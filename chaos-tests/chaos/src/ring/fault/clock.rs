@@ -27,7 +27,10 @@ impl ClockSkew {
         slot: u8,
         environment: Vec<(String, String)>,
     ) -> anyhow::Result<()> {
-        let member = ring.members.get_mut(&slot).context("the slot has no node")?;
+        let member = ring
+            .members
+            .get_mut(&slot)
+            .context("the slot has no node")?;
         let options = &mut member.options.environment;
         options.retain(|(name, _)| name != "LD_PRELOAD" && !name.starts_with("FAKETIME"));
         options.extend(environment);

@@ -156,9 +156,14 @@ impl RingFault for OldCopy {
         wait_until_spools_empty(ring).await?;
         ring.kill(victim).await?;
         ring.volume(victim)?.restore_copy()?;
-        let end = ring.member(victim)?.options.start_expecting_failure().await?;
+        let end = ring
+            .member(victim)?
+            .options
+            .start_expecting_failure()
+            .await?;
         ensure!(
-            end.status.code() == Some(DATA_DIRECTORY_EXIT_CODE) && end.message.contains("is an old copy"),
+            end.status.code() == Some(DATA_DIRECTORY_EXIT_CODE)
+                && end.message.contains("is an old copy"),
             "node {id} started from an old copy and exited with {end}"
         );
         ring.volume(victim)?.erase_data()?;

@@ -16,7 +16,12 @@ pub(crate) async fn erasure(node: &TestNode, token: &str, id: &str) -> Value {
 }
 
 /// Waits until an erasure is in one of `states`, and returns its report.
-pub(crate) async fn wait_for_state(node: &TestNode, token: &str, id: &str, states: &[&str]) -> Value {
+pub(crate) async fn wait_for_state(
+    node: &TestNode,
+    token: &str,
+    id: &str,
+    states: &[&str],
+) -> Value {
     let started_at = Instant::now();
     loop {
         let erasure = erasure(node, token, id).await;
@@ -24,7 +29,10 @@ pub(crate) async fn wait_for_state(node: &TestNode, token: &str, id: &str, state
         if states.contains(&state) {
             return erasure;
         }
-        assert!(started_at.elapsed() < TIMEOUT, "expected one of {states:?}: {erasure:#}");
+        assert!(
+            started_at.elapsed() < TIMEOUT,
+            "expected one of {states:?}: {erasure:#}"
+        );
         sleep(POLL_INTERVAL).await;
     }
 }
@@ -32,7 +40,11 @@ pub(crate) async fn wait_for_state(node: &TestNode, token: &str, id: &str, state
 /// Runs a CLI command that must succeed, and returns its JSON output.
 pub(crate) fn cli(node: &TestNode, arguments: &[&str]) -> Value {
     let output = node.cli(&[arguments, &["--json"]].concat());
-    assert!(output.status.success(), "{arguments:?}: {}", combined_output(&output));
+    assert!(
+        output.status.success(),
+        "{arguments:?}: {}",
+        combined_output(&output)
+    );
     serde_json::from_slice(&output.stdout).unwrap()
 }
 

@@ -11,10 +11,13 @@ use ringtail_proto::GroupId;
 use tokio::time::{Instant, sleep};
 
 use super::TIMEOUT;
-use crate::support::{TestNode, ring::POLL_INTERVAL, data_search::DataSearch};
+use crate::support::{TestNode, data_search::DataSearch, ring::POLL_INTERVAL};
 
 /// Returns the matches, grouped by top-level folder of the data directory.
-pub(crate) fn matches_by_folder(search: &DataSearch, node: &TestNode) -> BTreeMap<String, BTreeSet<usize>> {
+pub(crate) fn matches_by_folder(
+    search: &DataSearch,
+    node: &TestNode,
+) -> BTreeMap<String, BTreeSet<usize>> {
     let root = node.data.path();
     let mut folders: BTreeMap<String, BTreeSet<usize>> = BTreeMap::new();
     for (path, found) in search.find(root) {
@@ -39,7 +42,10 @@ pub(crate) async fn wait_until_stored(search: &DataSearch, nodes: &[&TestNode], 
             let path = "/api/v1/archive/seal";
             node.send(Method::POST, path, Some(token), "{}").await;
         }
-        let found: Vec<_> = nodes.iter().map(|node| matches_by_folder(search, node)).collect();
+        let found: Vec<_> = nodes
+            .iter()
+            .map(|node| matches_by_folder(search, node))
+            .collect();
         let is_complete = |matches: &BTreeSet<usize>| matches.len() == search.count;
         let is_everywhere = found.iter().all(|found| {
             let mut folders = ["archive", "log", "store"].into_iter();

@@ -8,16 +8,16 @@ use tokio::time::{Duration, sleep};
 
 use super::{
     add_site,
-    erasures::{cli, assert_command_fails, wait_for_state},
-    events::{JANE, PageView, unrelated_view, send, view},
+    erasures::{assert_command_fails, cli, wait_for_state},
+    events::{JANE, PageView, send, unrelated_view, view},
     files::{assert_clean, matches_by_folder, wait_until_stored},
-    reports::{site_metrics, query, wait_for_expected_metrics, wait_for_metrics},
+    reports::{query, site_metrics, wait_for_expected_metrics, wait_for_metrics},
     start,
 };
 use crate::support::{
     TestNode,
-    ring::{BROWSER, SITE, visitor_of},
     data_search::DataSearch,
+    ring::{BROWSER, SITE, visitor_of},
 };
 
 const OTHER: &str = "other.test";
@@ -94,7 +94,10 @@ async fn erased_people_and_a_deleted_site_leave_no_data_in_files() {
     send(&node, &token, &back).await;
     let back = DataSearch::new(&["/jane-is-back"], &[visitors[2]]);
     wait_until_stored(&back, &[&node], &token).await;
-    assert_ne!(site_metrics(&node, &token, SITE).await, Some(expected.clone()));
+    assert_ne!(
+        site_metrics(&node, &token, SITE).await,
+        Some(expected.clone())
+    );
     let again = erase("--user", JANE);
     // The erasure takes a minute, so test site deletion in the meantime.
     assert_site_deletion(&node, &token, &before["id"], &of_other).await;

@@ -20,7 +20,11 @@ pub(crate) fn query(site: &str, dimension: Option<&str>) -> Value {
 }
 
 /// Returns a site's metrics in total and by page, or `None` if the query fails.
-pub(crate) async fn site_metrics(node: &TestNode, token: &str, site: &str) -> Option<(Value, Value)> {
+pub(crate) async fn site_metrics(
+    node: &TestNode,
+    token: &str,
+    site: &str,
+) -> Option<(Value, Value)> {
     let mut reports = Vec::new();
     for dimension in [None, Some("event:page")] {
         let query = query(site, dimension).to_string();
@@ -47,7 +51,12 @@ pub(crate) async fn wait_for_metrics(node: &TestNode, token: &str) -> (Value, Va
 }
 
 /// Waits until both sites have `views` page views and identical metrics.
-pub(crate) async fn wait_until_sites_match(node: &TestNode, token: &str, sites: [&str; 2], views: u64) {
+pub(crate) async fn wait_until_sites_match(
+    node: &TestNode,
+    token: &str,
+    sites: [&str; 2],
+    views: u64,
+) {
     let started_at = Instant::now();
     loop {
         let one = site_metrics(node, token, sites[0]).await;
@@ -56,12 +65,19 @@ pub(crate) async fn wait_until_sites_match(node: &TestNode, token: &str, sites: 
         if one == other && counted == Some(&json!(views)) {
             return;
         }
-        assert!(started_at.elapsed() < TIMEOUT, "{views}: {one:#?} {other:#?}");
+        assert!(
+            started_at.elapsed() < TIMEOUT,
+            "{views}: {one:#?} {other:#?}"
+        );
         sleep(POLL_INTERVAL).await;
     }
 }
 
-pub(crate) async fn wait_for_expected_metrics(node: &TestNode, token: &str, expected: &(Value, Value)) {
+pub(crate) async fn wait_for_expected_metrics(
+    node: &TestNode,
+    token: &str,
+    expected: &(Value, Value),
+) {
     let started_at = Instant::now();
     loop {
         let found = site_metrics(node, token, SITE).await;

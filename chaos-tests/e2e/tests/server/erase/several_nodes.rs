@@ -7,15 +7,15 @@ use tokio::time::{Duration, sleep};
 use super::{
     LOCAL_ARCHIVE, add_site,
     erasures::{cli, erasure, wait_for_state},
-    events::{JANE, PageView, unrelated_view, send, view},
+    events::{JANE, PageView, send, unrelated_view, view},
     files::{assert_clean, matches_by_folder, wait_until_stored},
     reports::wait_until_sites_match,
     start,
 };
 use crate::support::{
     TestNode,
-    ring::{SITE, is_converged, wait_for_ring, visitor_of},
     data_search::DataSearch,
+    ring::{SITE, is_converged, visitor_of, wait_for_ring},
 };
 
 /// A control site that gets the same traffic except for Jane's events.
@@ -28,7 +28,10 @@ const JANES_PAGES: [&str; 3] = [
 
 async fn wait_until_converged(nodes: &[&TestNode], token: &str) {
     for node in nodes {
-        wait_for_ring(node, token, "converged on three nodes", |ring| is_converged(ring, 3)).await;
+        wait_for_ring(node, token, "converged on three nodes", |ring| {
+            is_converged(ring, 3)
+        })
+        .await;
     }
 }
 
@@ -37,7 +40,10 @@ async fn user_is_erased_from_every_disk_despite_traffic_and_a_node_crash() {
     let (first, token) = start().await;
     add_site(&first, SITE).await;
     add_site(&first, CONTROL_SITE).await;
-    let (second, third) = (first.start_joining_with(LOCAL_ARCHIVE), first.start_joining_with(LOCAL_ARCHIVE));
+    let (second, third) = (
+        first.start_joining_with(LOCAL_ARCHIVE),
+        first.start_joining_with(LOCAL_ARCHIVE),
+    );
     wait_until_converged(&[&first, &second, &third], &token).await;
     let janes = [
         view(900, JANES_PAGES[0], "phone of jane", JANE),
@@ -66,7 +72,11 @@ async fn user_is_erased_from_every_disk_despite_traffic_and_a_node_crash() {
     // The last event arrives while the other nodes are down. It is spooled first, and later exists only in the log.
     let others = [second.kill(), third.kill()];
     let status = send(&first, &token, &janes[2]).await;
-    assert_eq!(status, StatusCode::ACCEPTED, "the event cannot be counted without a quorum");
+    assert_eq!(
+        status,
+        StatusCode::ACCEPTED,
+        "the event cannot be counted without a quorum"
+    );
     let found = matches_by_folder(&DataSearch::new(&JANES_PAGES[2..], &[]), &first);
     assert!(found.contains_key("spool"), "{found:?}");
     let [second, mut third] = others.map(|data| TestNode::start_with(data, &[], LOCAL_ARCHIVE));
@@ -76,14 +86,22 @@ async fn user_is_erased_from_every_disk_despite_traffic_and_a_node_crash() {
     let erase = ["erase", "--site", SITE, "--user", JANE, "--detach"];
     let started = cli(&first, &erase);
     let id = started["id"].as_str().unwrap();
-    assert_eq!(cli(&first, &erase)["id"], started["id"], "a repeated request must return the same erasure");
+    assert_eq!(
+        cli(&first, &erase)["id"],
+        started["id"],
+        "a repeated request must return the same erasure"
+    );
     for state in ["looking", "clearing"] {
         wait_for_state(&first, &token, id, &[state]).await;
         let data = third.kill();
         send_traffic(&[&first, &second], 10).await;
         sleep(Duration::from_secs(3)).await;
         let report = erasure(&first, &token, id).await;
-        assert_ne!(report["state"], json!("done"), "the erasure must wait for the stopped node: {report:#}");
+        assert_ne!(
+            report["state"],
+            json!("done"),
+            "the erasure must wait for the stopped node: {report:#}"
+        );
         third = TestNode::start_with(data, &[], LOCAL_ARCHIVE);
         send_traffic(&[&first, &second, &third], 10).await;
     }

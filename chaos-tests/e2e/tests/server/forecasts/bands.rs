@@ -59,7 +59,11 @@ async fn anomalies_are_found_and_explained_for_any_metric_and_segment() {
     // The past values match those of reports.
     let query = json!({"site_id": SITE, "metrics": ["visitors"], "dimensions": ["time:day"]});
     let report = node
-        .admin(Method::POST, "/api/v2/query", with_fields(range.clone(), query))
+        .admin(
+            Method::POST,
+            "/api/v2/query",
+            with_fields(range.clone(), query),
+        )
         .await;
     let values = |rows: &Value, pointer| -> Vec<f64> {
         let rows = rows.as_array().unwrap().iter();
@@ -96,7 +100,8 @@ async fn anomalies_are_found_and_explained_for_any_metric_and_segment() {
         ("visit_duration", json!([]), 8.0..15.0),
         ("conversion_rate", goal, 28.0..48.0),
     ] {
-        let response = forecast_with(json!({"metric": metric, "filters": filters, "explain": true})).await;
+        let response =
+            forecast_with(json!({"metric": metric, "filters": filters, "explain": true})).await;
         assert!(
             usual.contains(&values(&response["forecast"], "/expected")[0]),
             "{response:#}"
@@ -104,7 +109,9 @@ async fn anomalies_are_found_and_explained_for_any_metric_and_segment() {
     }
 
     // On this day 02:00 occurs twice. That hour is not evaluated, and the other hours keep their positions.
-    let hours = forecast_with(json!({"date_range": ["2025-10-26", "2025-10-26"], "interval": "hour"})).await;
+    let hours =
+        forecast_with(json!({"date_range": ["2025-10-26", "2025-10-26"], "interval": "hour"}))
+            .await;
     assert_eq!(
         (times(&hours["past"]).len(), times(&hours["forecast"])[0]),
         (24, "2025-10-27 00:00:00")
@@ -114,7 +121,10 @@ async fn anomalies_are_found_and_explained_for_any_metric_and_segment() {
     let short_history = forecast_with(json!({"date_range": ["2025-09-29", "2025-10-03"]})).await;
     let message = "too little history: 5 of the 14 finished days that it takes";
     assert_eq!(
-        (&short_history["unavailable"]["message"], &short_history["forecast"]),
+        (
+            &short_history["unavailable"]["message"],
+            &short_history["forecast"]
+        ),
         (&json!(message), &json!([]))
     );
     let printed = cli(
@@ -140,7 +150,11 @@ async fn revenue_is_forecast_per_currency_and_averages_are_explained() {
     for ago in 1..=60 {
         for buyer in 0..12 {
             let is_anomaly = ago == 2 && buyer % 2 == 0;
-            let amount = if is_anomaly { 200 } else { 20 + (ago + buyer) % 5 };
+            let amount = if is_anomaly {
+                200
+            } else {
+                20 + (ago + buyer) % 5
+            };
             events.push(json!({
                 "name": "Purchase",
                 "url": format!("https://{SITE}/thanks"),
@@ -169,7 +183,11 @@ async fn revenue_is_forecast_per_currency_and_averages_are_explained() {
     }
     let request = json!({"date_range": [hour(24), hour(0)], "interval": "hour", "filters": filters, "explain": true});
     for metric in ["total_revenue", "average_revenue"] {
-        let euros = forecast(&node, with_fields(request.clone(), json!({"metric": metric}))).await;
+        let euros = forecast(
+            &node,
+            with_fields(request.clone(), json!({"metric": metric})),
+        )
+        .await;
         assert_eq!(
             (&euros["currency"], times(&euros["odd"]).len()),
             (&json!("EUR"), 1),

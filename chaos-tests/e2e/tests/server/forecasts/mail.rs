@@ -192,7 +192,8 @@ async fn untrusted_certificate_or_wrong_password_fails_delivery_with_a_reason() 
         .await;
         let delivery = delivery(&alert);
         assert!(
-            delivery["state"] == "waiting" && delivery["error"].as_str().unwrap().contains(expected),
+            delivery["state"] == "waiting"
+                && delivery["error"].as_str().unwrap().contains(expected),
             "{delivery}"
         );
     }

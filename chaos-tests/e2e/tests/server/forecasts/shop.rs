@@ -88,8 +88,11 @@ impl Shop {
                     }
                     let start = date.at(hour, minute as i8, 0, 0).in_tz(&self.zone).unwrap();
                     let usual_referrer = *REFERRERS.choose(&mut random).unwrap();
-                    let usual_referrer = (usual_referrer != GOOGLE || self.without_google != Some(date)).then_some(usual_referrer);
-                    let forum = (self.forum_spike == Some(date)).then_some("https://forum.example/");
+                    let usual_referrer = (usual_referrer != GOOGLE
+                        || self.without_google != Some(date))
+                    .then_some(usual_referrer);
+                    let forum =
+                        (self.forum_spike == Some(date)).then_some("https://forum.example/");
                     for referrer in usual_referrer.into_iter().chain(forum).chain(forum) {
                         visitor += 1;
                         let (address, agent) = (

@@ -82,12 +82,13 @@ fn random_comparison(field: &Field, random: &mut ChaCha8Rng) -> Value {
 
 /// Escapes a text so that the pattern matches it literally.
 fn escaped(text: &str) -> String {
-    let escaped = text
-        .chars()
-        .map(|character| match character.is_alphanumeric() || character == ' ' {
-            true => character.to_string(),
-            false => format!("[{character}]"),
-        });
+    let escaped =
+        text.chars().map(
+            |character| match character.is_alphanumeric() || character == ' ' {
+                true => character.to_string(),
+                false => format!("[{character}]"),
+            },
+        );
     escaped.collect()
 }
 
@@ -145,7 +146,11 @@ fn comparison_sql(site: &OracleSite, operator: &str, filter: &Value, page: PageS
             let operand = quoted(operand.as_str().unwrap());
             match comparison {
                 "is" => format!("{} = {}", folded(value.to_owned()), folded(operand)),
-                "contains" => format!("contains({}, {})", folded(value.to_owned()), folded(operand)),
+                "contains" => format!(
+                    "contains({}, {})",
+                    folded(value.to_owned()),
+                    folded(operand)
+                ),
                 _ => {
                     let options = if ignores_case { "i" } else { "c" };
                     format!("regexp_matches({value}, {operand}, '{options}')")
@@ -177,14 +182,20 @@ pub(super) fn without_conversions(site: &OracleSite, filters: &[Value]) -> Vec<V
         .iter()
         .flat_map(|filter| match filter[0] == json!("and") {
             true => without_conversions(site, filter[1].as_array().unwrap()),
-            false if refers_to(site, filter, &|field| field.is_conversion_dimension()) => Vec::new(),
+            false if refers_to(site, filter, &|field| field.is_conversion_dimension()) => {
+                Vec::new()
+            }
             false => vec![filter.clone()],
         });
     kept.collect()
 }
 
 /// Returns whether a condition outside `has_done` refers to a field that satisfies `predicate`.
-pub(super) fn refers_to(site: &OracleSite, filter: &Value, predicate: &dyn Fn(&Field) -> bool) -> bool {
+pub(super) fn refers_to(
+    site: &OracleSite,
+    filter: &Value,
+    predicate: &dyn Fn(&Field) -> bool,
+) -> bool {
     let recurse = |filter: &Value| refers_to(site, filter, predicate);
     match filter[0].as_str().unwrap() {
         "and" | "or" => filter[1].as_array().unwrap().iter().any(recurse),

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::{
     fields::{Field, OracleSite},
-    filters::{PageScope, random_filter, condition, quoted, refers_to, without_conversions},
+    filters::{PageScope, condition, quoted, random_filter, refers_to, without_conversions},
 };
 use crate::support::TestNode;
 
@@ -42,7 +42,11 @@ pub(super) struct OracleQuery<'a> {
 
 impl<'a> OracleQuery<'a> {
     /// Generates queries for random pairs of dimension and period, with random filters and extra dimensions.
-    pub(super) fn generate(site: &'a OracleSite, count: usize, random: &mut ChaCha8Rng) -> Vec<Self> {
+    pub(super) fn generate(
+        site: &'a OracleSite,
+        count: usize,
+        random: &mut ChaCha8Rng,
+    ) -> Vec<Self> {
         let names = dimensions(site);
         let mut pairs: Vec<_> = pairs(site).collect();
         pairs.shuffle(random);
@@ -52,7 +56,9 @@ impl<'a> OracleQuery<'a> {
                 dimensions.push(names.choose(random).unwrap());
             }
             let filters = random.random_range(0..4);
-            let filters = (0..filters).map(|_| random_filter(site, random, 2)).collect();
+            let filters = (0..filters)
+                .map(|_| random_filter(site, random, 2))
+                .collect();
             Self::new(site, period, &dimensions, filters)
         });
         queries.collect()
@@ -181,7 +187,10 @@ impl<'a> OracleQuery<'a> {
                 .map(|(position, _)| format!("key{position},"))
                 .collect::<String>()
         };
-        let (all, others) = (|_: &Field| true, |field: &Field| !field.is_conversion_dimension());
+        let (all, others) = (
+            |_: &Field| true,
+            |field: &Field| !field.is_conversion_dimension(),
+        );
         let passing = |filters: &[Value], page: PageScope| {
             let site = quoted(self.site.domain);
             format!(

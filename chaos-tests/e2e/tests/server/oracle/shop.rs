@@ -356,7 +356,8 @@ impl<'a> Visitor<'a> {
             Some((last_ms, _)) if at_ms - last_ms < HOUR_MS && random.random_ratio(9, 10) => 0,
             _ => self.traffic_source,
         };
-        let ([referrer, query], [shown, source, channel, utm @ ..]) = TRAFFIC_SOURCES[traffic_source];
+        let ([referrer, query], [shown, source, channel, utm @ ..]) =
+            TRAFFIC_SOURCES[traffic_source];
         let ip = format!("{address}{}", self.number + 1);
         let id = format!("shop's {}", self.number);
         let mut sent = extra_fields.clone();

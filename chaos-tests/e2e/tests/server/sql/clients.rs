@@ -4,7 +4,7 @@ use std::{path::Path, process::Command};
 
 use serde_json::{Value, json};
 
-use super::{FAST_CHECKPOINTS, SAMPLE, SHOP, connect, report_rows, rows, start, node_with_data};
+use super::{FAST_CHECKPOINTS, SAMPLE, SHOP, connect, node_with_data, report_rows, rows, start};
 use crate::{support::TestNode, tls::issue};
 
 const SCRIPT_DIRECTORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/server/sql");

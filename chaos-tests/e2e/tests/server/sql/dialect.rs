@@ -1,6 +1,9 @@
 //! Tests that statements have the same semantics as in Postgres.
 
-use super::{FAST_CHECKPOINTS, SAMPLE, SHOP, connect, assert_sql_error, report_rows, rows, start, node_with_data};
+use super::{
+    FAST_CHECKPOINTS, SAMPLE, SHOP, assert_sql_error, connect, node_with_data, report_rows, rows,
+    start,
+};
 
 /// The first instant falls on a different day in New York than in UTC. The second is in daylight saving time.
 const ROWS: &str = "(VALUES (timestamptz '2026-03-08 03:07:58Z', date '2026-03-08', '/blog/a', 3::bigint, 17.0::float8), \

@@ -34,7 +34,10 @@ async fn stalled_client_releases_its_resources_at_the_timeout() {
     let stalled = execute(&mut connect(&node).await, ENDLESS_ROWS).await;
     wait_for_running_statements(&node, 0.0).await;
     let printed = count(stalled).await.unwrap_err();
-    assert!(printed.contains("not answered and read within 5s"), "{printed}");
+    assert!(
+        printed.contains("not answered and read within 5s"),
+        "{printed}"
+    );
 }
 
 #[tokio::test]

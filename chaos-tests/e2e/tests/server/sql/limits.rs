@@ -12,8 +12,8 @@ use tokio::{
 use tokio_postgres::NoTls;
 
 use super::{
-    ENDLESS_ROWS, ENDLESS_SUM, SHOP, command, connect, metric, assert_sql_error, rows, send_visits, start,
-    error_text, try_to_connect, wait_for_running_statements,
+    ENDLESS_ROWS, ENDLESS_SUM, SHOP, assert_sql_error, command, connect, error_text, metric, rows,
+    send_visits, start, try_to_connect, wait_for_running_statements,
 };
 use crate::support::{TestNode, failed_start, ring::TIMEOUT};
 
@@ -163,7 +163,10 @@ async fn key_reads_only_its_own_site_until_it_is_revoked() {
         .collect();
     for secret in [key(&node, "write", SHOP), link] {
         let error = try_to_connect(&node, &secret).await.unwrap_err();
-        assert!(error_text(&error).contains("a key that may read"), "{error:?}");
+        assert!(
+            error_text(&error).contains("a key that may read"),
+            "{error:?}"
+        );
     }
 }
 
@@ -321,7 +324,10 @@ async fn stalled_client_releases_its_resources_at_the_timeout() {
     wait_for_running_statements(&node, 0.0).await;
     let started_at = std::time::Instant::now();
     while metric(&node, "ringtail_sql_connections").await > 0.0 {
-        assert!(started_at.elapsed() < TIMEOUT, "the connection was not closed");
+        assert!(
+            started_at.elapsed() < TIMEOUT,
+            "the connection was not closed"
+        );
         tokio::time::sleep(crate::support::ring::POLL_INTERVAL).await;
     }
     assert!(
@@ -471,7 +477,10 @@ async fn cursors_connections_and_messages_are_bounded() {
     ] {
         let mut socket = connect_raw(&node).await;
         socket.write_all(bytes).await.unwrap();
-        assert!(read_until_closed(socket).await.contains(expected_text), "{expected_text}");
+        assert!(
+            read_until_closed(socket).await.contains(expected_text),
+            "{expected_text}"
+        );
     }
     let mut browser = TcpStream::connect(&node.postgres).await.unwrap();
     browser.write_all(b"GET / HTTP/1.1\r\n\r\n").await.unwrap();

@@ -3,7 +3,8 @@
 use tokio_postgres::Client;
 
 use super::{
-    FAST_CHECKPOINTS, SAMPLE, SHOP, command, connect, metric, assert_sql_error, report_rows, rows, send_visits, node_with_data,
+    FAST_CHECKPOINTS, SAMPLE, SHOP, assert_sql_error, command, connect, metric, node_with_data,
+    report_rows, rows, send_visits,
 };
 use crate::support::{TestNode, WITHOUT_ARCHIVE};
 

@@ -128,7 +128,15 @@ async fn node_serves_sites_that_it_does_not_hold() {
         let before = peer_scans(&nodes).await;
         assert_eq!(rows(&client, &counted).await, ["40"]);
         if peer_scans(&nodes).await > before {
-            return assert_matches_reports("at another node", &nodes[3], &key, &client, &site, &ALL_TABLES).await;
+            return assert_matches_reports(
+                "at another node",
+                &nodes[3],
+                &key,
+                &client,
+                &site,
+                &ALL_TABLES,
+            )
+            .await;
         }
     }
     panic!("the fourth node holds every site");

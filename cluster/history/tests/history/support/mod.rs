@@ -18,12 +18,13 @@ use bytes::Bytes;
 use futures::{StreamExt as _, TryStreamExt as _, stream::BoxStream};
 use parking_lot::Mutex;
 use ringtail_archive::{
-    Archive, ArchiveOptions, StoreLocation, MergeOptions, Replay, ReplayItem, ArchiveSelection, verify,
+    Archive, ArchiveOptions, ArchiveSelection, MergeOptions, Replay, ReplayItem, StoreLocation,
+    verify,
 };
 use ringtail_checkpoint::FreeSpace;
 use ringtail_cluster_testkit::{NodeChannels, PartitionNode, SITES};
 use ringtail_history::{
-    Archiver, HistoryOptions, ObjectPeers, ObjectsService, Removal, RemovalSource, FreeSpaceGuard,
+    Archiver, FreeSpaceGuard, HistoryOptions, ObjectPeers, ObjectsService, Removal, RemovalSource,
 };
 use ringtail_partition::{PartitionOptions, Partitions};
 use ringtail_proto::{
@@ -405,7 +406,8 @@ impl RingNode {
     /// Returns the number of archived events for each site and visitor.
     pub(crate) async fn archived_counts(&self) -> BTreeMap<(u64, u64), usize> {
         let objects: Vec<ArchiveObject> = self.objects().into_values().collect();
-        let mut replay = Replay::new(self.archive.clone(), &objects, ArchiveSelection::default()).unwrap();
+        let mut replay =
+            Replay::new(self.archive.clone(), &objects, ArchiveSelection::default()).unwrap();
         let mut counts = BTreeMap::new();
         let mut last = LogIndex(0);
         while let Some(item) = replay.next().await.unwrap() {

@@ -7,11 +7,11 @@ use std::{collections::BTreeMap, ops::ControlFlow, sync::Arc};
 use bytes::Bytes;
 use ringtail_checkpoint::{CheckpointStore, GroupKey, MemoryStore};
 use ringtail_metadata::{
-    ClusterId, MetadataCommand, MetadataView, Domain, MetadataEntry, Limits, MetadataError, MetadataMachine, CommandOutcome,
-    SecretHash,
+    ClusterId, CommandOutcome, Domain, Limits, MetadataCommand, MetadataEntry, MetadataError,
+    MetadataMachine, MetadataView, SecretHash,
 };
 use ringtail_proto::{GroupId, LogIndex, NodeId, SiteId, UnixMillis};
-use ringtail_raft::{EntryBody, CommittedEntry, LogPosition, Machine as _};
+use ringtail_raft::{CommittedEntry, EntryBody, LogPosition, Machine as _};
 
 pub(crate) const GROUP: GroupId = GroupId(0);
 
@@ -61,7 +61,10 @@ impl Replica {
     }
 
     /// Appends a command to the log and applies it, one second after the previous one.
-    pub(crate) fn run(&mut self, command: MetadataCommand) -> Result<CommandOutcome, MetadataError> {
+    pub(crate) fn run(
+        &mut self,
+        command: MetadataCommand,
+    ) -> Result<CommandOutcome, MetadataError> {
         let at = UnixMillis(1_000 * (self.log.len() as i64 + 1));
         self.run_at(at, command)
     }
@@ -142,18 +145,10 @@ impl Replica {
             .sites()
             .iter()
             .flat_map(|site| site.domains().cloned().collect::<Vec<_>>())
-            .map(|domain| {
-                (
-                    view.site_by_domain(&domain).map(|site| site.id),
-                    domain,
-                )
-            })
+            .map(|domain| (view.site_by_domain(&domain).map(|site| site.id), domain))
             .collect();
         let sites = view.sites();
-        let records: Vec<_> = sites
-            .iter()
-            .map(|site| view.records(site.id))
-            .collect();
+        let records: Vec<_> = sites.iter().map(|site| view.records(site.id)).collect();
         format!(
             "{records:#?}\n{:#?}\n{:#?}\n{:#?}\n{domains:#?}\n{:#?}\n{:#?}\n{:#?}\n{:#?}\n{:#?}\n{:#?}\n{} {} {} {} {} {}\n{:?}",
             view.cluster(),

@@ -37,6 +37,8 @@ impl Ring for Service {
         &self,
         _request: Request<FetchSaltsRequest>,
     ) -> Result<Response<FetchSaltsReply>, Status> {
-        Err(Status::unimplemented("the test service does not serve salts"))
+        Err(Status::unimplemented(
+            "the test service does not serve salts",
+        ))
     }
 }

@@ -91,7 +91,11 @@ fn change_during_a_write_is_included_in_the_next_write() {
     history.mark_written(written);
     let mut batch = GroupBatch::new();
     history.write(&mut batch);
-    assert_eq!(batch.len(), 3, "one row each for the object, the site and the index");
+    assert_eq!(
+        batch.len(),
+        3,
+        "one row each for the object, the site and the index"
+    );
 }
 
 #[test]

@@ -48,7 +48,11 @@ fn paths(manifest: &Manifest) -> Vec<&[u8]> {
 #[test]
 fn invalid_change_has_no_partial_effect() {
     let mut manifest = Manifest::default();
-    assert!(manifest.apply(TERM, &archive_range(0, 9, &["a", "b"])).is_some());
+    assert!(
+        manifest
+            .apply(TERM, &archive_range(0, 9, &["a", "b"]))
+            .is_some()
+    );
     let before = manifest.clone();
     for invalid in [
         archive_range(0, 12, &["c"]),
@@ -80,7 +84,10 @@ fn invalid_change_has_no_partial_effect() {
     assert_eq!(archived.position.index, LogIndex(14));
     assert_eq!(archived.membership.as_deref(), Some(&b"members"[..]));
     let start = manifest.start().expect("began");
-    assert_eq!((start.after, start.leader_time), (LogIndex(4), UnixMillis(55)));
+    assert_eq!(
+        (start.after, start.leader_time),
+        (LogIndex(4), UnixMillis(55))
+    );
 }
 
 #[test]

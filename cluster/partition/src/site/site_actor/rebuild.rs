@@ -105,7 +105,11 @@ impl SiteActor {
     }
 
     /// Applies all slices of one entry, or applies none and marks the entry as poisoned.
-    fn apply_entry(&mut self, slices: &[Slice], codes: &mut Vec<u8>) -> Result<(), ApplyInterruption> {
+    fn apply_entry(
+        &mut self,
+        slices: &[Slice],
+        codes: &mut Vec<u8>,
+    ) -> Result<(), ApplyInterruption> {
         let (Some(state), Some(first)) = (&mut self.state, slices.first()) else {
             return Ok(());
         };

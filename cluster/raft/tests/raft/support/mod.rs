@@ -12,8 +12,8 @@ use parking_lot::Mutex;
 use ringtail_log::{FaultDisk, LogOptions, SegmentLog};
 use ringtail_proto::{GroupId, LogIndex, NodeId};
 use ringtail_raft::{
-    EntryBody, CommittedEntry, DurableIndex, Group, LogPosition, Machine, MachineError, PeerTransport, RaftNode,
-    RaftOptions, SnapshotPart, SnapshotSink, SnapshotSource,
+    CommittedEntry, DurableIndex, EntryBody, Group, LogPosition, Machine, MachineError,
+    PeerTransport, RaftNode, RaftOptions, SnapshotPart, SnapshotSink, SnapshotSource,
 };
 use tokio::sync::Semaphore;
 
@@ -151,7 +151,10 @@ impl Machine for TestMachine {
         let parts: Vec<_> = rows.chunks(7).map(<[_]>::to_vec).collect();
         // The last row holds the durable index.
         let durable_index = SnapshotPart {
-            rows: vec![(Bytes::from_static(&[0xff; 9]), encode_durable_index(&saved.durable_index))],
+            rows: vec![(
+                Bytes::from_static(&[0xff; 9]),
+                encode_durable_index(&saved.durable_index),
+            )],
         };
         let parts = parts.into_iter().map(|rows| SnapshotPart { rows });
         let source = TestSnapshotSource(parts.chain([durable_index]).collect());
@@ -256,7 +259,12 @@ pub(crate) fn open_log(disk: &FaultDisk) -> Arc<SegmentLog> {
 }
 
 pub(crate) fn start_node(disk: &FaultDisk) -> RaftNode {
-    RaftNode::start(RaftOptions::new(NODE), open_log(disk), PeerTransport::none()).unwrap()
+    RaftNode::start(
+        RaftOptions::new(NODE),
+        open_log(disk),
+        PeerTransport::none(),
+    )
+    .unwrap()
 }
 
 /// Opens the group with this node as its only member and waits until it is ready.

@@ -21,8 +21,8 @@ use ringtail_proto::{
 };
 use ringtail_ring::SlotTable;
 use ringtail_router::{
-    Applied, GroupRoute, Leader, NoPeers, Proposed, ReplicatedLog, RouteError, Router,
-    RouterOptions, RouterDeps, Executor, SpoolLocation,
+    Applied, Executor, GroupRoute, Leader, NoPeers, Proposed, ReplicatedLog, RouteError, Router,
+    RouterDeps, RouterOptions, SpoolLocation,
 };
 use ringtail_runtime::Clock;
 use tokio::sync::{oneshot, watch};

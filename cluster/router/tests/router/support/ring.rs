@@ -12,8 +12,8 @@ use ringtail_log::FaultDisk;
 use ringtail_proto::{GroupId, NodeId, SiteId, wire::peer::events_client::EventsClient};
 use ringtail_ring::SlotTable;
 use ringtail_router::{
-    Channels, EventsService, GroupRoute, HintedLeadership, PeerNodes, Router, RouterOptions,
-    RouterDeps, Executor, SpoolLocation, TonicLink,
+    Channels, EventsService, Executor, GroupRoute, HintedLeadership, PeerNodes, Router, RouterDeps,
+    RouterOptions, SpoolLocation, TonicLink,
 };
 use ringtail_runtime::SystemClock;
 use tokio::{

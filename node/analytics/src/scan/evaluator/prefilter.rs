@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use super::{
     super::{
-        block::{VisitBlock, BlockSegment},
+        block::{BlockSegment, VisitBlock},
         event_set::EventSet,
         goals::GoalMatcher,
         refs::ValueRef,
@@ -48,10 +48,15 @@ impl PrefilterResult {
         }
     }
 
-    fn combine(self, other: Self, both: impl Fn(SegmentMatch, SegmentMatch) -> SegmentMatch) -> Self {
+    fn combine(
+        self,
+        other: Self,
+        both: impl Fn(SegmentMatch, SegmentMatch) -> SegmentMatch,
+    ) -> Self {
         match (self, other) {
             (Self::Uniform(one), Self::Uniform(other)) => Self::Uniform(both(one, other)),
-            (Self::BySegment(all), Self::Uniform(other)) | (Self::Uniform(other), Self::BySegment(all)) => {
+            (Self::BySegment(all), Self::Uniform(other))
+            | (Self::Uniform(other), Self::BySegment(all)) => {
                 Self::BySegment(all.into_iter().map(|one| both(one, other)).collect())
             }
             (Self::BySegment(all), Self::BySegment(others)) => {
@@ -98,7 +103,9 @@ impl Prefilter<'_> {
         match (node, expected) {
             (FilterNode::All(nodes), true) | (FilterNode::Any(nodes), false) => {
                 let each = nodes.iter().map(|node| self.evaluate_node(node, expected));
-                each.fold(PrefilterResult::Uniform(SegmentMatch::Yes), |all, one| all.and(one, segments))
+                each.fold(PrefilterResult::Uniform(SegmentMatch::Yes), |all, one| {
+                    all.and(one, segments)
+                })
             }
             (FilterNode::Any(nodes), true) | (FilterNode::All(nodes), false) => {
                 let each = nodes.iter().map(|node| self.evaluate_node(node, expected));
@@ -107,7 +114,9 @@ impl Prefilter<'_> {
                 })
             }
             (FilterNode::Not(node), _) => self.evaluate_node(node, !expected),
-            (FilterNode::HasDone(_, node), true) => self.evaluate_node(node, true).and(UNKNOWN, segments),
+            (FilterNode::HasDone(_, node), true) => {
+                self.evaluate_node(node, true).and(UNKNOWN, segments)
+            }
             (FilterNode::HasDone(..) | FilterNode::Goals(_), false) => UNKNOWN,
             (FilterNode::Goals(goals), true) => {
                 let each = goals.iter().map(|goal| {

@@ -12,7 +12,7 @@ use super::{
         refs::{EventRef, VisitRef},
         whole_visits::SegmentRef,
     },
-    ScanFold, EventTimes,
+    EventTimes, ScanFold,
 };
 
 /// The maximum number of distinct pages to which the search within a visit is restricted.
@@ -73,7 +73,8 @@ impl ScanFold<'_> {
             let groups = view.map_or(&own, |view| &view.groups);
             for group in groups.iter().flatten() {
                 let row_key = (sample.bucket, *group);
-                let is_new_engaged_visit = sample.engaged_ms > 0 && !engaged_rows.contains(&row_key);
+                let is_new_engaged_visit =
+                    sample.engaged_ms > 0 && !engaged_rows.contains(&row_key);
                 if let Some(row) = self.rows.extra(sample.bucket, *group) {
                     row.cell.engaged_ms += u64::from(sample.engaged_ms);
                     row.engaged_time_visits += u64::from(is_new_engaged_visit);
@@ -90,7 +91,8 @@ impl ScanFold<'_> {
             }
         }
         for (group, depth) in deepest {
-            let has_group = |view: &&ViewedPage| view.groups.iter().flatten().any(|it| *it == group);
+            let has_group =
+                |view: &&ViewedPage| view.groups.iter().flatten().any(|it| *it == group);
             let first = views.iter().find(has_group).and_then(|view| view.bucket);
             if let Some(row) = self.rows.extra(first, group) {
                 row.cell.scroll_sum += u64::from(depth - 1);
@@ -183,7 +185,12 @@ impl ScanFold<'_> {
 
     /// Returns an id that distinguishes the pages of a visit. Within one hour the value id suffices, which avoids a
     /// string lookup.
-    fn page_id(&mut self, segment: &SegmentRef<'_>, position: usize, segments: &[SegmentRef<'_>]) -> u32 {
+    fn page_id(
+        &mut self,
+        segment: &SegmentRef<'_>,
+        position: usize,
+        segments: &[SegmentRef<'_>],
+    ) -> u32 {
         let page = segment.block.value(EventColumn::Page, position);
         match segments {
             [_] => page,

@@ -30,7 +30,8 @@ impl VisitMetricOptions {
     /// for which they are undefined.
     pub(super) fn for_query(query: &ScanQuery) -> Option<Self> {
         let by = &query.group_by;
-        let is_non_page_event_field = |field: &Field| field.is_event_field() && !field.is_page_field();
+        let is_non_page_event_field =
+            |field: &Field| field.is_event_field() && !field.is_page_field();
         let is_needed = query.has_measure(Measure::WholeVisits);
         (is_needed && !by.iter().any(is_non_page_event_field)).then(|| Self {
             is_by_page: by.iter().any(Field::is_page_field),
@@ -63,7 +64,8 @@ impl ScanFold<'_> {
             return;
         }
         let has_page = visit.entry.page.id != NO_VALUE || !(is_by_page || tests_pages);
-        let enters = has_page && (all_match || !tests_pages || self.passes_by_entry(visit, segments));
+        let enters =
+            has_page && (all_match || !tests_pages || self.passes_by_entry(visit, segments));
         if !enters && (is_by_page || !tests_pages) {
             return;
         }
@@ -127,7 +129,10 @@ fn totals(visit: &VisitRef, segments: &[SegmentRef<'_>], with_engaged: bool) -> 
     });
     let unlisted = segments.iter().filter_map(SegmentRef::unlisted);
     let unlisted = unlisted.map(|unlisted| unlisted.totals);
-    let last_ms = segments.iter().map(|segment| segment.time_ms(segment.segment.last)).max();
+    let last_ms = segments
+        .iter()
+        .map(|segment| segment.time_ms(segment.segment.last))
+        .max();
     VisitTotals::from(StartFacts::new(
         visit.first_ms,
         last_ms.unwrap_or(visit.first_ms),

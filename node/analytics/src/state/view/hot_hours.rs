@@ -8,8 +8,8 @@ use super::SiteView;
 use crate::{
     CellTable, Dimension,
     cell::DimensionFold,
-    rows::{HourRows, HitSelection},
-    visit::{event_run::EventRun, derive::visit_of_hour, segment::VisitSegment},
+    rows::{HitSelection, HourRows},
+    visit::{derive::visit_of_hour, event_run::EventRun, segment::VisitSegment},
 };
 
 /// The segments and events of this many runs fit into the L1 cache.
@@ -26,7 +26,9 @@ impl SiteView {
             return HourRows::default();
         };
         let mut rows = HourRows::new(self.values.clone(), remainder_counts.clone());
-        self.for_each_run_batch(|runs| self.push_rows(runs, hour, selection, &is_included, &mut rows));
+        self.for_each_run_batch(|runs| {
+            self.push_rows(runs, hour, selection, &is_included, &mut rows)
+        });
         rows
     }
 
@@ -70,7 +72,10 @@ impl SiteView {
             let Some(visit) = visit_of_hour(run, hour) else {
                 continue;
             };
-            let position = visit.segments.iter().position(|segment| segment.hour == hour);
+            let position = visit
+                .segments
+                .iter()
+                .position(|segment| segment.hour == hour);
             if let (Some(segment), Some(position)) = (run.segment(hour), position)
                 && is_included(segment)
             {

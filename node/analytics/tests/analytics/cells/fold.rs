@@ -44,9 +44,7 @@ fn table(table: &CellTable) -> String {
 #[test]
 fn page_bounces_count_visits_that_enter_on_the_page() {
     let mut reader = OwnedRow::bounce(1, 0);
-    reader
-        .hits
-        .push(OwnedRow::bounce(1, 1).hits.remove(0));
+    reader.hits.push(OwnedRow::bounce(1, 1).hits.remove(0));
     reader.start = Some(VisitTotals {
         pageviews: 2,
         is_bounce: false,

@@ -3,7 +3,9 @@
 use std::{collections::BTreeMap, ops::ControlFlow};
 
 use bytes::Bytes;
-use ringtail_analytics::{Dimension, DimensionRollup, HOUR_MS, Zone, remove_rollups_covering, roll_up};
+use ringtail_analytics::{
+    Dimension, DimensionRollup, HOUR_MS, Zone, remove_rollups_covering, roll_up,
+};
 use ringtail_proto::{
     HourStart, RowReadError, RowReader, RowWrite, SiteRow, stored::ZoneTransition,
 };

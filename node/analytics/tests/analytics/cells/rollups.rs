@@ -4,7 +4,8 @@ use std::path::Path;
 
 use proptest::prelude::*;
 use ringtail_analytics::{
-    CellTable, Dimension, DimensionRollup, HourRollup, ROLLUP_VALUES_MAX, RollupDecodeError, rollup_dimensions,
+    CellTable, Dimension, DimensionRollup, HourRollup, ROLLUP_VALUES_MAX, RollupDecodeError,
+    rollup_dimensions,
 };
 
 use super::{
@@ -25,7 +26,10 @@ fn golden_rollup() -> HourRollup {
     rows[1].hits[0].dimension = Dimension::Property(15);
     let mut tables = fold_all(&rows).tables().to_vec();
     let many: Vec<OwnedRow> = (0..40).map(|page| OwnedRow::bounce(1, page)).collect();
-    tables.push((Dimension::Hostname, fold(&many, Dimension::Page).truncate(2)));
+    tables.push((
+        Dimension::Hostname,
+        fold(&many, Dimension::Page).truncate(2),
+    ));
     HourRollup::new(tables)
 }
 
@@ -69,7 +73,10 @@ fn rollups_of_a_newer_version_are_rejected() {
     bytes[0] = 9;
     let expect = RollupDecodeError::Version { found: 9, known: 3 };
     assert_eq!(HourRollup::decode(&bytes), Err(expect.clone()));
-    assert_eq!(DimensionRollup::decode(&bytes, Dimension::Total), Err(expect));
+    assert_eq!(
+        DimensionRollup::decode(&bytes, Dimension::Total),
+        Err(expect)
+    );
     assert_eq!(HourRollup::decode(&[]), Err(RollupDecodeError::Truncated));
 }
 

@@ -2,7 +2,7 @@
 
 use proptest::prelude::*;
 use ringtail_analytics::{
-    Dictionary, Dimension, Money, NO_VALUE, DimensionHit, ValueId, VisitHour, VisitTotals,
+    Dictionary, Dimension, DimensionHit, Money, NO_VALUE, ValueId, VisitHour, VisitTotals,
 };
 use ringtail_proto::{Acquisition, ClientInfo, CurrencyCode, Geo, Text, VisitorId};
 
@@ -164,15 +164,17 @@ fn any_hit() -> impl Strategy<Value = DimensionHit> {
         any_money(),
     )
         .prop_map(
-            |(dimension, value, events, is_first, scroll_depth, engaged_ms, revenue)| DimensionHit {
-                dimension,
-                value,
-                events,
-                pageviews: events,
-                is_first,
-                scroll_depth,
-                engaged_ms,
-                revenue,
+            |(dimension, value, events, is_first, scroll_depth, engaged_ms, revenue)| {
+                DimensionHit {
+                    dimension,
+                    value,
+                    events,
+                    pageviews: events,
+                    is_first,
+                    scroll_depth,
+                    engaged_ms,
+                    revenue,
+                }
             },
         )
 }

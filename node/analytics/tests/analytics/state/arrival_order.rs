@@ -51,7 +51,8 @@ pub fn hit() -> impl Strategy<Value = Hit> {
             };
             let hit = match kind {
                 0..=3 => view(visitor, time, page),
-                4 => custom(visitor, time, "signup").with_property("plan", ["free", "pro"][source % 2]),
+                4 => custom(visitor, time, "signup")
+                    .with_property("plan", ["free", "pro"][source % 2]),
                 5 => {
                     let mut hit = custom(visitor, time, "scrolled far");
                     hit.is_interactive = false;
@@ -76,7 +77,10 @@ pub fn arrival() -> impl Strategy<Value = Arrival> {
         2 => 0..90 * MINUTE,
         2 => 0..36 * HOUR,
     ];
-    (delay, 0..12_u8).prop_map(|(delay_ms, follow_up)| Arrival { delay_ms, follow_up })
+    (delay, 0..12_u8).prop_map(|(delay_ms, follow_up)| Arrival {
+        delay_ms,
+        follow_up,
+    })
 }
 
 pub fn with_unique_ids(mut hits: Vec<Hit>) -> Vec<Hit> {

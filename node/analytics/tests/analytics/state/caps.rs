@@ -129,11 +129,7 @@ fn a_big_site_writes_only_the_visits_that_changed() {
         assert_ne!(before, after);
     }
     let sizes = hot_rows(&site);
-    assert_eq!(
-        sizes.len(),
-        2,
-        "superseded hot rows are removed"
-    );
+    assert_eq!(sizes.len(), 2, "superseded hot rows are removed");
     assert!(sizes[1] * 20 < sizes[0], "{sizes:?}");
     assert_eq!(site.total(|cell| cell.pageviews), 3_005);
     site.apply(&[view(1, MONDAY + 6 * HOUR, "/1")]);

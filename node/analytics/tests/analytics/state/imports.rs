@@ -217,8 +217,13 @@ fn shortest_finished_source_is_evicted_for_a_new_one() {
         import_lines(&mut site, "next", &[9_999], MONDAY),
         [Verdict::Late]
     );
-    let has_source = |site: &TestSite, name: &str| site.state().view().import(name.as_bytes()).is_some();
-    assert!(has_source(&site, "next") && has_source(&site, "log 0000") && !has_source(&site, "log 0007"));
+    let has_source =
+        |site: &TestSite, name: &str| site.state().view().import(name.as_bytes()).is_some();
+    assert!(
+        has_source(&site, "next")
+            && has_source(&site, "log 0000")
+            && !has_source(&site, "log 0007")
+    );
     // The lines of the evicted source are still deduplicated.
     assert_eq!(
         import_lines(&mut site, "log 0007", &[7], MONDAY),

@@ -85,7 +85,11 @@ fn events_that_the_pipeline_dropped_are_counted_by_reason_only() {
     batch.sites[0].events[0].dropped = u32::from(DropReason::Bot.code());
     let bot = Verdict::Dropped(DropReason::Bot);
     assert_eq!(apply(&mut site, &batch), [bot]);
-    assert_eq!(apply(&mut site, &batch), [bot], "the id of a dropped event is not recorded");
+    assert_eq!(
+        apply(&mut site, &batch),
+        [bot],
+        "the id of a dropped event is not recorded"
+    );
     batch.sites[0].events[0].dropped = 0;
     assert_eq!(apply(&mut site, &batch), [Verdict::Accepted]);
     let view = site.state().view();

@@ -78,7 +78,11 @@ fn only_sales_and_goals_without_a_source_keep_the_previous_one() {
     site.apply(&[visit]);
     site.apply(&[sale(1, MONDAY + DAY)]);
     site.checkpoint();
-    assert_eq!(sources(&site), "Google,", "keeping sources is off by default");
+    assert_eq!(
+        sources(&site),
+        "Google,",
+        "keeping sources is off by default"
+    );
 }
 
 #[test]

@@ -5,12 +5,12 @@ use std::{collections::HashMap, sync::Arc};
 use bytes::Bytes;
 use proptest::prelude::*;
 use ringtail_analytics::{
-    Dimension, Field, Filter, Measure, ScanQuery, Scan, ScanLimits, Shard, SiteVisits, VisitBlock,
+    Dimension, Field, Filter, Measure, Scan, ScanLimits, ScanQuery, Shard, SiteVisits, VisitBlock,
 };
 use ringtail_proto::{SiteRow, UnixMillis};
 
 use super::{
-    arrival_order::{arrival, with_unique_ids, hit},
+    arrival_order::{arrival, hit, with_unique_ids},
     support::{HOUR, MONDAY, TestSite, keeping_sources},
 };
 
@@ -28,11 +28,7 @@ impl SeenResults {
             let version = view.version(range[0], range[1]);
             let result = query_rows(site, range);
             let seen = self.0.entry(format!("{hours:?} {version:?}"));
-            assert_eq!(
-                seen.or_insert_with(|| result.clone()),
-                &result,
-                "{hours:?}"
-            );
+            assert_eq!(seen.or_insert_with(|| result.clone()), &result, "{hours:?}");
         }
     }
 }

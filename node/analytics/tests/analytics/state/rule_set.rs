@@ -2,8 +2,9 @@
 
 use proptest::prelude::*;
 use ringtail_analytics::{
-    BotRules, ChannelRule, GoalTrigger, GoalRule, ExclusionFilter, PageRewrite, Pattern, RuleSet,
-    RuleSetError, CompiledRules, SettingsRules, ExclusionSubject, DefaultAction, Exclusion, ZoneRule,
+    BotRules, ChannelRule, CompiledRules, DefaultAction, Exclusion, ExclusionFilter,
+    ExclusionSubject, GoalRule, GoalTrigger, PageRewrite, Pattern, RuleSet, RuleSetError,
+    SettingsRules, ZoneRule,
 };
 use ringtail_proto::{UnixMillis, VisitorId};
 
@@ -133,7 +134,11 @@ fn encoded_exclusion_does_not_contain_its_subject() {
         ..RuleSet::default()
     };
     let bytes = rules.encode().unwrap();
-    let contains = |substring: &[u8]| bytes.windows(substring.len()).any(|window| window == substring);
+    let contains = |substring: &[u8]| {
+        bytes
+            .windows(substring.len())
+            .any(|window| window == substring)
+    };
     let varint = postcard::to_allocvec(&visitor.0).unwrap();
     assert!(!contains(b"jane"));
     assert!(!contains(&visitor.0.to_le_bytes()) && !contains(&visitor.0.to_be_bytes()));
@@ -165,7 +170,10 @@ fn repeated_exclusion_keeps_the_latest_end_and_all_linked_visitors() {
     ] {
         rules.exclude(exclusion);
     }
-    assert_eq!(rules.exclusions, [user(&[1, 2, 4], Some(20)), visitor(3, 10)]);
+    assert_eq!(
+        rules.exclusions,
+        [user(&[1, 2, 4], Some(20)), visitor(3, 10)]
+    );
     let filter = ExclusionFilter::new(&rules.exclusions).unwrap();
     for (visitor, previous, user, time, expect) in [
         (1, None, None, 20, true),
@@ -182,7 +190,11 @@ fn repeated_exclusion_keeps_the_latest_end_and_all_linked_visitors() {
     }
     rules.exclude(user(&[], None));
     rules.exclude(user(&[], Some(30)));
-    assert_eq!(rules.exclusions[0], user(&[1, 2, 4], None), "a permanent exclusion stays permanent");
+    assert_eq!(
+        rules.exclusions[0],
+        user(&[1, 2, 4], None),
+        "a permanent exclusion stays permanent"
+    );
 }
 
 #[test]
@@ -207,7 +219,10 @@ fn every_limit_error_names_the_offending_rule() {
         &bots(vec![substring("x"); 2_001]),
         "bots.are has 2001 entries, at most 2000 are allowed",
     );
-    check(&bots(vec![substring("x"), substring("")]), "bots.are[1] is empty");
+    check(
+        &bots(vec![substring("x"), substring("")]),
+        "bots.are[1] is empty",
+    );
     check(
         &bots(vec![substring(&"x".repeat(1_001))]),
         "bots.are[0] has 1001 bytes, at most 1000 are allowed",

@@ -2,8 +2,8 @@
 
 use bytes::Bytes;
 use ringtail_analytics::{
-    BotRules, ChannelRule, GoalTrigger, Dimension, GoalRule, PageRewrite, Pattern, RuleSet,
-    SettingsRules, ExclusionSubject, DefaultAction, Exclusion, ZoneRule,
+    BotRules, ChannelRule, DefaultAction, Dimension, Exclusion, ExclusionSubject, GoalRule,
+    GoalTrigger, PageRewrite, Pattern, RuleSet, SettingsRules, ZoneRule,
 };
 use ringtail_proto::{DropReason, UnixMillis, Verdict, VisitorId, stored::ImportMark};
 
@@ -125,14 +125,24 @@ fn level_5_rule_gives_old_events_the_same_state_as_listed_ones() {
 fn counted_bot_is_dropped_and_other_drop_reasons_stay() {
     let hits = [
         view(1, MONDAY, "/").with_user_agent(SCRAPER),
-        view(2, MONDAY, "/").with_user_agent(SCRAPER).dropped(DropReason::Origin),
+        view(2, MONDAY, "/")
+            .with_user_agent(SCRAPER)
+            .dropped(DropReason::Origin),
         view(3, MONDAY, "/").with_user_agent(""),
-        view(4, MONDAY, "/").with_user_agent("curl/8.0").dropped(DropReason::Bot),
-        view(5, MONDAY, "/").with_user_agent(KIOSK).dropped(DropReason::Bot),
+        view(4, MONDAY, "/")
+            .with_user_agent("curl/8.0")
+            .dropped(DropReason::Bot),
+        view(5, MONDAY, "/")
+            .with_user_agent(KIOSK)
+            .dropped(DropReason::Bot),
     ];
     let origin = Verdict::Dropped(DropReason::Origin);
     let check = |rules: RuleSet, expect: [Verdict; 5]| {
-        assert_eq!(TestSite::with_rule_set(&rules).apply(&hits), expect, "{rules:?}");
+        assert_eq!(
+            TestSite::with_rule_set(&rules).apply(&hits),
+            expect,
+            "{rules:?}"
+        );
     };
     let counted = Verdict::Accepted;
     check(
@@ -404,8 +414,7 @@ fn excluded_subject_leaves_no_trace() {
     assert_eq!(
         site.apply_at(MONDAY + HOUR, &all),
         [
-            erased, counted, erased, counted, erased, counted, erased, counted, erased, BOT,
-            erased
+            erased, counted, erased, counted, erased, counted, erased, counted, erased, BOT, erased
         ]
     );
     never.apply_at(MONDAY + HOUR, &kept);

@@ -3,12 +3,13 @@
 
 use proptest::prelude::*;
 use ringtail_analytics::{
-    BotRules, ChannelRule, PageRewrite, Pattern, RuleSet, SettingsRules, ExclusionSubject, DefaultAction, Exclusion,
+    BotRules, ChannelRule, DefaultAction, Exclusion, ExclusionSubject, PageRewrite, Pattern,
+    RuleSet, SettingsRules,
 };
 use ringtail_proto::{DropReason, UnixMillis, VisitorId, stored::SiteSettings};
 
 use super::{
-    arrival_order::{arrival, arrive_at, with_unique_ids, hit},
+    arrival_order::{arrival, arrive_at, hit, with_unique_ids},
     support::{HOUR, Hit, MONDAY, TestSite, settings},
 };
 
@@ -76,7 +77,8 @@ impl Plan {
             rules.bots = Some(BotRules {
                 are: vec![Pattern::substring_or_regex("scraper")],
                 are_not: vec![Pattern::substring_or_regex("/^kiosk/")],
-                unlisted: [DefaultAction::Keep, DefaultAction::Count][usize::from(self.counts_unlisted)],
+                unlisted: [DefaultAction::Keep, DefaultAction::Count]
+                    [usize::from(self.counts_unlisted)],
             });
         }
         if self.has_channels {

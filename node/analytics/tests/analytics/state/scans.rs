@@ -10,13 +10,13 @@ use std::{
 use bytes::Bytes;
 use proptest::prelude::*;
 use ringtail_analytics::{
-    Dimension, Field, Filter, Matcher, Measure, ScanQuery, ReadHours, Scan, ScanError, ScanLimits,
+    Dimension, Field, Filter, Matcher, Measure, ReadHours, Scan, ScanError, ScanLimits, ScanQuery,
     ScanResult, Shard, SiteVisits, StateError, StoredHoursKey, VisitBlock,
 };
 use ringtail_proto::{HourStart, SiteRow, Text, UnixMillis};
 
 use super::{
-    arrival_order::{arrival, arrive_at, with_unique_ids, hit},
+    arrival_order::{arrival, arrive_at, hit, with_unique_ids},
     support::{HOUR, Hit, MINUTE, MONDAY, TestSite, custom, engagement, settings, view},
 };
 
@@ -67,12 +67,14 @@ fn text(result: &ScanResult) -> String {
     format!("{unlisted:?} {rows:#?}")
 }
 
-fn run_query_with(site: &TestSite, query: &ScanQuery, threads: usize, read: &dyn ReadHours) -> ScanResult {
+fn run_query_with(
+    site: &TestSite,
+    query: &ScanQuery,
+    threads: usize,
+    read: &dyn ReadHours,
+) -> ScanResult {
     let view = site.state().view();
-    let range = (
-        query.buckets[0].start,
-        query.buckets.last().unwrap().end,
-    );
+    let range = (query.buckets[0].start, query.buckets.last().unwrap().end);
     let visits = SiteVisits::load(&view, range, &site.rows, read, usize::MAX);
     let visits = visits.unwrap().unwrap();
     let limits = ScanLimits {
@@ -322,9 +324,8 @@ pub fn busy_hour() -> Vec<Hit> {
         let hit = match number % 6 {
             1 | 3 => engagement(visitor, time, &page, 300, 50),
             // A property value that is also a page path.
-            5 if visitor.is_multiple_of(3) => {
-                custom(visitor, time, "signup").with_property("plan", "/catalogue/article-2/description")
-            }
+            5 if visitor.is_multiple_of(3) => custom(visitor, time, "signup")
+                .with_property("plan", "/catalogue/article-2/description"),
             5 => custom(visitor, time, "signup")
                 .with_property("plan", "pro")
                 .with_revenue(1_500_000, "EUR"),
@@ -370,7 +371,10 @@ fn busy_hour_gives_the_same_result_from_memory_and_the_store() {
     let cached = |_: SiteRow, _: &Bytes| Ok(Arc::clone(&block));
     for (query, expect) in queries.iter().zip(&in_memory) {
         assert_eq!(text(&run_query(&site, query, 2)), text(expect));
-        assert_eq!(text(&run_query_with(&site, query, 1, &cached)), text(expect));
+        assert_eq!(
+            text(&run_query_with(&site, query, 1, &cached)),
+            text(expect)
+        );
     }
 }
 
@@ -383,7 +387,8 @@ fn scan_stops_at_each_of_its_limits() {
     ]));
     let (state, query) = (site.state().view(), query_by_page(Filter::everything()));
     let range = (UnixMillis(DAYS.start), UnixMillis(DAYS.end));
-    let load = |bytes_max| SiteVisits::load(&state, range, &site.rows, &JoiningReader, bytes_max).unwrap();
+    let load =
+        |bytes_max| SiteVisits::load(&state, range, &site.rows, &JoiningReader, bytes_max).unwrap();
     assert!(load(1).is_none());
     let visits = load(1 << 20).unwrap();
     let count = |rows_max, is_cancelled: bool| {

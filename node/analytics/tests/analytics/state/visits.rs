@@ -249,7 +249,11 @@ fn minutes_and_recent_values_follow_the_events() {
         site.checkpoint();
     }
     let stored = site.state().view().minutes(from, to, &site.rows).unwrap();
-    assert_eq!(stored.len(), 2, "minutes are stored in the rows of their hour");
+    assert_eq!(
+        stored.len(),
+        2,
+        "minutes are stored in the rows of their hour"
+    );
 }
 
 #[test]

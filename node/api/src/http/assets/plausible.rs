@@ -31,7 +31,8 @@ const SITE_OPTIONS: &str =
     r#""awaitsInit":true,"outboundLinks":true,"fileDownloads":true,"formSubmissions":true"#;
 
 /// The scripts by index, generated and compressed on first use.
-static SCRIPTS: [OnceLock<Vec<AssetVariant>>; SITE_SCRIPT_INDEX + 1] = [const { OnceLock::new() }; SITE_SCRIPT_INDEX + 1];
+static SCRIPTS: [OnceLock<Vec<AssetVariant>>; SITE_SCRIPT_INDEX + 1] =
+    [const { OnceLock::new() }; SITE_SCRIPT_INDEX + 1];
 
 /// Returns the variants of the named script, or an empty list if the name is not one of Plausible's.
 pub(super) fn script(name: &str) -> Vec<AssetVariant> {

@@ -79,7 +79,8 @@ impl AssetVariant {
         cache: &str,
         describe: impl FnOnce(&mut HttpResponseBuilder),
     ) -> Option<HttpResponse> {
-        let preferred = preferred_encoding(request, variants.iter().map(|variant| variant.encoding));
+        let preferred =
+            preferred_encoding(request, variants.iter().map(|variant| variant.encoding));
         let variant = variants
             .into_iter()
             .find(|variant| variant.encoding == preferred)?;

@@ -8,8 +8,8 @@ use std::sync::{
 };
 
 use ringtail_gateway::{
-    EventSink, Gateway, GatewaySettings, KeyGrant, SinkSubmission, Salts, SinkError, SiteRules,
-    SiteRulesInput, SiteLookup,
+    EventSink, Gateway, GatewaySettings, KeyGrant, Salts, SinkError, SinkSubmission, SiteLookup,
+    SiteRules, SiteRulesInput,
 };
 use ringtail_proto::{Durability, ErrorKind, Event, SiteId, UnixMillis, Verdict};
 use ringtail_runtime::FixedClock;
@@ -36,7 +36,13 @@ impl TestGateway {
         let sink = Arc::new(RecordingSink::default());
         let mut settings = GatewaySettings::default();
         change(&mut settings);
-        let gateway = Gateway::new(settings, Arc::new(TestSites::new()), sink.clone(), salts, clock);
+        let gateway = Gateway::new(
+            settings,
+            Arc::new(TestSites::new()),
+            sink.clone(),
+            salts,
+            clock,
+        );
         Self {
             gateway: Arc::new(gateway),
             sink,

@@ -5,13 +5,13 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use ringtail_analytics::{RuleSet, RuleSetError};
 use ringtail_metadata::{
-    RedactedRules, MetadataCommand, ERASED_VISITORS_MAX, Erasure, ErasureId, ErasureStage, LEVEL_5,
-    REASON_BYTES_MAX, Site, SiteGenerationSet,
+    ERASED_VISITORS_MAX, Erasure, ErasureId, ErasureStage, LEVEL_5, MetadataCommand,
+    REASON_BYTES_MAX, RedactedRules, Site, SiteGenerationSet,
 };
 use ringtail_proto::{ErrorKind, SiteId};
 use tokio::time::Instant;
 
-use super::{ErasureJob, ErasureError, identity::AHEAD_MS_MAX, log_failure};
+use super::{ErasureError, ErasureJob, identity::AHEAD_MS_MAX, log_failure};
 use crate::{archive::exclusions, error::ApiError};
 
 /// The delay after which only late events can still have a time before the erasure's cutoff.
@@ -29,7 +29,8 @@ impl ErasureJob {
             let mut open = erasures.iter();
             open.any(|erasure| erasure.id == *id)
         });
-        let (mut unresolved, mut known, mut building) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
+        let (mut unresolved, mut known, mut building) =
+            (Vec::new(), BTreeSet::new(), BTreeSet::new());
         for erasure in &erasures {
             match erasure.stage {
                 ErasureStage::Requested => unresolved.push(Arc::clone(erasure)),
@@ -64,7 +65,8 @@ impl ErasureJob {
         let linked = self.resolve_identity(erasure).await?;
         let id = erasure.id;
         if linked.exceeds_limit() {
-            let reason = format!("the user ID is linked to more than {ERASED_VISITORS_MAX} visitors");
+            let reason =
+                format!("the user ID is linked to more than {ERASED_VISITORS_MAX} visitors");
             let erasure = id;
             return self
                 .execute(MetadataCommand::RejectErasure { erasure, reason })
@@ -80,7 +82,11 @@ impl ErasureJob {
     }
 
     /// Starts generations that exclude all subjects resolved so far. Subjects resolved later wait for the next ones.
-    async fn start_generation(&self, site: SiteId, erasures: &[Arc<Erasure>]) -> Result<(), ErasureError> {
+    async fn start_generation(
+        &self,
+        site: SiteId,
+        erasures: &[Arc<Erasure>],
+    ) -> Result<(), ErasureError> {
         let metadata_view = self.metadata.view();
         let Some(known) = metadata_view.site(site) else {
             return Ok(());
@@ -160,11 +166,19 @@ impl ErasureJob {
         }
         let cluster_status = self.reprocess.poller.poll().await;
         let mut responses = cluster_status.nodes.values();
-        responses.all(|response| response.as_ref().is_ok_and(|status| status.spool_files == 0))
+        responses.all(|response| {
+            response
+                .as_ref()
+                .is_ok_and(|status| status.spool_files == 0)
+        })
     }
 
     /// Rejects the erasure if its generation can never be built, so that it does not block the site.
-    async fn reject_if_unbuildable(&self, site: &Site, generation: u32) -> Result<(), ErasureError> {
+    async fn reject_if_unbuildable(
+        &self,
+        site: &Site,
+        generation: u32,
+    ) -> Result<(), ErasureError> {
         let Err(error) = self.reprocess.check_history_available(site).await else {
             return Ok(());
         };

@@ -6,13 +6,13 @@ use std::{
     time::Duration,
 };
 
-use ringtail_analytics::{RuleSet, ExclusionSubject};
-use ringtail_history::{EventStream, EventPosition, StreamItem, StreamSlice, StreamSource};
+use ringtail_analytics::{ExclusionSubject, RuleSet};
+use ringtail_history::{EventPosition, EventStream, StreamItem, StreamSlice, StreamSource};
 use ringtail_metadata::{ERASED_VISITORS_MAX, Erasure, ErasureSubject};
 use ringtail_proto::{SiteId, UnixMillis};
 use tokio::{sync::Semaphore, time::Instant};
 
-use super::{ErasureJob, ErasureError};
+use super::{ErasureError, ErasureJob};
 
 /// How far after the request the time of an already logged event can lie. A client's time can be a minute ahead of the
 /// leader timestamp, and leader clocks differ by less than a second.
@@ -37,7 +37,10 @@ impl ResolvedIdentity {
 impl ErasureJob {
     /// Searches the site's whole history for the user's visitors. The search includes every event acknowledged before
     /// the erasure was requested.
-    pub(super) async fn resolve_identity(&self, erasure: &Erasure) -> Result<ResolvedIdentity, ErasureError> {
+    pub(super) async fn resolve_identity(
+        &self,
+        erasure: &Erasure,
+    ) -> Result<ResolvedIdentity, ErasureError> {
         let group = self.partitions.slots().group_of(erasure.site);
         let raft = self.partitions.group(group)?;
         raft.ready()
@@ -79,7 +82,11 @@ impl ErasureJob {
 impl ErasureJob {
     /// Returns the visitors that an earlier erasure linked to the user. The linking events are gone, but a visitor who
     /// returns without logging in is still that user.
-    fn previously_linked_visitors(&self, site: SiteId, user: [u8; 16]) -> Result<BTreeSet<u64>, ErasureError> {
+    fn previously_linked_visitors(
+        &self,
+        site: SiteId,
+        user: [u8; 16],
+    ) -> Result<BTreeSet<u64>, ErasureError> {
         let generation_set = self.metadata.view().generation_set(site);
         let rules = generation_set.map(|generation_set| generation_set.serving.rules.clone());
         let Some(rules) = rules.filter(|rules| !rules.is_empty()) else {

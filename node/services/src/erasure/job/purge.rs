@@ -8,11 +8,11 @@ use std::{
 
 use ringtail_archive::{Archive, OrphanPlan};
 use ringtail_checkpoint::StoreError;
-use ringtail_metadata::{MetadataCommand, Erasure, ErasureLocation, ErasureStage};
+use ringtail_metadata::{Erasure, ErasureLocation, ErasureStage, MetadataCommand};
 use ringtail_proto::{Generation, GroupId, NodeId, SiteId};
 use ringtail_runtime::spawn_blocking;
 
-use super::{ErasureJob, ErasureError, log_failure};
+use super::{ErasureError, ErasureJob, log_failure};
 
 /// The locations that must be purged before the log and the store files, because purging them leaves data in those
 /// files.
@@ -80,7 +80,9 @@ impl ErasureJob {
 
     /// Checkpoints, archives and purges the logs of all groups now instead of on schedule.
     async fn flush_all(&self) -> Result<(), ErasureError> {
-        self.metadata.advance_durable_index(Arc::clone(&self.store)).await?;
+        self.metadata
+            .advance_durable_index(Arc::clone(&self.store))
+            .await?;
         self.partitions.checkpoint_all().await?;
         if let Some(archiver) = self.archive_service.archiver() {
             archiver.run_once(true).await;
@@ -115,7 +117,9 @@ impl ErasureJob {
                 let before = erasure.cleared.get(&self.node);
                 let before = before.and_then(|locations| locations.get(&ErasureLocation::Archive));
                 let decided = before.copied();
-                self.mirror_service.has_only_generations(site, &desired, decided).await
+                self.mirror_service
+                    .has_only_generations(site, &desired, decided)
+                    .await
             }
             ErasureLocation::Log | ErasureLocation::Store => false,
         };
@@ -125,7 +129,11 @@ impl ErasureJob {
         Ok(is_purged)
     }
 
-    async fn record_purged(&self, erasure: &Erasure, location: ErasureLocation) -> Result<(), ErasureError> {
+    async fn record_purged(
+        &self,
+        erasure: &Erasure,
+        location: ErasureLocation,
+    ) -> Result<(), ErasureError> {
         let (erasure, node) = (erasure.id, self.node);
         tracing::info!(%erasure, place = location.name(), "erase: location purged");
         self.execute(MetadataCommand::RecordCleared {
@@ -146,7 +154,9 @@ impl ErasureJob {
     fn hosts(&self, group: GroupId) -> Vec<NodeId> {
         let placement = self.metadata.view().placement();
         let location = placement.get(&group);
-        location.map(|location| location.hosts.clone()).unwrap_or_default()
+        location
+            .map(|location| location.hosts.clone())
+            .unwrap_or_default()
     }
 
     /// Returns the desired generations of a site. The set is empty if the site is deleted.
@@ -157,7 +167,9 @@ impl ErasureJob {
             (Some(_), None) => BTreeSet::from([Generation(0)]),
             (Some(_), Some(generation_set)) => {
                 let desired = generation_set.desired_generations().into_iter();
-                desired.map(|record| Generation(record.generation)).collect()
+                desired
+                    .map(|record| Generation(record.generation))
+                    .collect()
             }
         }
     }
@@ -188,7 +200,10 @@ impl ErasureJob {
         if !self.archive_service.is_enabled() {
             return Ok(true);
         }
-        let (Some(archiver), Some(archive)) = (self.archive_service.archiver(), self.archive_service.archive()) else {
+        let (Some(archiver), Some(archive)) = (
+            self.archive_service.archiver(),
+            self.archive_service.archive(),
+        ) else {
             return Ok(false);
         };
         if !self.is_hosted(group) {

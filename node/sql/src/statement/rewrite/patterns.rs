@@ -14,7 +14,7 @@ use super::{
     last_part,
     syntax::{arguments, call, operation, take_expr, text},
 };
-use crate::error::{SqlErrorKind, Result};
+use crate::error::{Result, SqlErrorKind};
 
 /// Postgres time patterns and their `strftime` equivalents, longest first.
 const TIME_PATTERNS: [(&str, &str); 26] = [
@@ -78,7 +78,11 @@ pub(super) fn translate_time(function: &mut Function) -> Result<()> {
                 missing += default;
             }
         }
-        *value = operation(take_expr(value), BinaryOperator::StringConcat, text(&missing));
+        *value = operation(
+            take_expr(value),
+            BinaryOperator::StringConcat,
+            text(&missing),
+        );
     }
     Ok(())
 }
@@ -88,9 +92,12 @@ fn as_strftime(function: &str, pattern: &str) -> Result<String> {
     while let Some(character) = rest.chars().next() {
         let begins = |postgres_pattern: &str| {
             let head = rest.get(..postgres_pattern.len());
-            head.is_some_and(|head| head.eq_ignore_ascii_case(postgres_pattern)) && (!is_quoted || postgres_pattern == "%")
+            head.is_some_and(|head| head.eq_ignore_ascii_case(postgres_pattern))
+                && (!is_quoted || postgres_pattern == "%")
         };
-        let matched = TIME_PATTERNS.iter().find(|(postgres_pattern, _)| begins(postgres_pattern));
+        let matched = TIME_PATTERNS
+            .iter()
+            .find(|(postgres_pattern, _)| begins(postgres_pattern));
         match (matched, character) {
             (Some((_, strftime_pattern)), _) => translated += strftime_pattern,
             (None, '"') => is_quoted = !is_quoted,
@@ -102,7 +109,9 @@ fn as_strftime(function: &str, pattern: &str) -> Result<String> {
             }
             (None, character) => translated.push(character),
         }
-        let length = matched.map_or(character.len_utf8(), |(postgres_pattern, _)| postgres_pattern.len());
+        let length = matched.map_or(character.len_utf8(), |(postgres_pattern, _)| {
+            postgres_pattern.len()
+        });
         rest = rest.get(length..).unwrap_or_default();
     }
     Ok(translated)
@@ -136,7 +145,8 @@ pub(super) fn translate_escape(like: &mut Expr) {
                 };
                 for character in std::mem::take(text).chars() {
                     let is_escape = character == escape && !is_escaped;
-                    let is_special = character == '\\' || is_escaped && matches!(character, '%' | '_');
+                    let is_special =
+                        character == '\\' || is_escaped && matches!(character, '%' | '_');
                     text.extend((is_special && !is_escape).then_some('\\'));
                     text.extend((!is_escape).then_some(character));
                     is_escaped = is_escape;

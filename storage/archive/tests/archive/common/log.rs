@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use rand::{Rng, SeedableRng, seq::IndexedRandom};
 use rand_chacha::ChaCha8Rng;
-use ringtail_archive::{BuiltObject, EntryHead, ReplayItem, ArchiveBuilder};
+use ringtail_archive::{ArchiveBuilder, BuiltObject, EntryHead, ReplayItem};
 use ringtail_proto::{
     GroupId, LogIndex, UnixMillis, Verdict,
     stored::{

@@ -6,8 +6,8 @@ use std::sync::mpsc::{Receiver, channel};
 
 use bytes::Bytes;
 use ringtail_log::{
-    Disk, GroupLogEntry, FaultDisk, GroupLog, LogError, LogOptions, OnDurable, Position, RecoveryReport,
-    SegmentLog, Vote,
+    Disk, FaultDisk, GroupLog, GroupLogEntry, LogError, LogOptions, OnDurable, Position,
+    RecoveryReport, SegmentLog, Vote,
 };
 use ringtail_proto::{GroupId, LogIndex, NodeId};
 

@@ -6,12 +6,12 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use bytes::Bytes;
 use ringtail_analytics::{
-    CellTable, Dimension, HourRollup, RuleSet, GenerationState, CompiledRules, SiteState, HitSelection, fold_dimension,
-    fold_row,
+    CellTable, CompiledRules, Dimension, GenerationState, HitSelection, HourRollup, RuleSet,
+    SiteState, fold_dimension, fold_row,
 };
 use ringtail_proto::{
-    Acquisition, ClientInfo, CurrencyCode, DropReason, Event, EventFlags, EventId, HourStart, LogIndex,
-    Geo, Revenue, SiteId, SiteRow, Text, UnixMillis, Verdict, VisitorId,
+    Acquisition, ClientInfo, CurrencyCode, DropReason, Event, EventFlags, EventId, Geo, HourStart,
+    LogIndex, Revenue, SiteId, SiteRow, Text, UnixMillis, Verdict, VisitorId,
     stored::{BatchWriter, ImportMark, SiteCommand, SiteSettings, site_command},
 };
 
@@ -271,7 +271,11 @@ impl TestSite {
 
     /// Applies one entry whose leader timestamp is the time of its latest hit.
     pub fn apply(&mut self, hits: &[Hit]) -> Vec<Verdict> {
-        let latest = hits.iter().map(|hit| hit.time).max().unwrap_or(self.leader_time);
+        let latest = hits
+            .iter()
+            .map(|hit| hit.time)
+            .max()
+            .unwrap_or(self.leader_time);
         self.apply_at(latest.max(self.leader_time), hits)
     }
 
