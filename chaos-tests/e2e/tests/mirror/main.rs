@@ -20,17 +20,17 @@ use ringtail_e2e as support;
 use ringtail_testkit::shared_server::{self, SharedTest, TestGroup};
 
 const SMOKE_TESTS: &[SharedTest<MirrorFixture>] = &[(
-    "a_node_serves_before_the_keyspace_is_made_and_mirrors_afterwards",
+    "node_serves_before_the_keyspace_exists_and_mirrors_afterwards",
     startup::before_init,
 )];
 
-const TRIALS: &[SharedTest<MirrorFixture>] = &[
+const SLOW_TESTS: &[SharedTest<MirrorFixture>] = &[
     (
-        "a_keyspace_of_another_ring_is_refused_and_the_node_serves",
+        "keyspace_of_another_ring_is_rejected_and_the_node_still_serves",
         startup::other_ring,
     ),
     (
-        "a_configuration_that_cannot_be_is_refused_at_the_start",
+        "invalid_configuration_is_rejected_at_startup",
         startup::bad_configuration,
     ),
     (
@@ -38,31 +38,31 @@ const TRIALS: &[SharedTest<MirrorFixture>] = &[
         equal::three_nodes,
     ),
     (
-        "servers_frozen_or_killed_cost_no_event_and_the_mirror_catches_up",
+        "cassandra_outage_loses_no_event_and_the_mirror_catches_up",
         outage::under_load,
     ),
     (
-        "a_machine_without_its_disk_gets_its_rows_from_the_mirror",
+        "replacement_node_loads_its_rows_from_the_mirror",
         replaced::from_the_mirror,
     ),
     (
-        "a_ring_is_made_again_from_the_mirror_alone",
+        "ring_is_restored_from_the_mirror_alone",
         restored::from_the_mirror,
     ),
     (
-        "a_ring_lost_after_a_reprocessing_has_its_numbers_or_says_that_it_has_not",
+        "restore_after_reprocessing_has_the_new_numbers_or_warns",
         lost::after_a_reprocessing,
     ),
     (
-        "nobody_who_was_erased_comes_back_with_a_ring_or_it_is_said",
+        "restore_omits_erased_visitors_or_warns",
         lost::during_and_after_an_erasure,
     ),
     (
-        "what_the_released_version_mirrored_is_taken_over",
+        "mirror_written_by_the_released_version_is_upgraded",
         evicted::upgrades_old_mirror,
     ),
     (
-        "the_mirror_has_nothing_that_knew_an_erased_visitor_or_a_deleted_site",
+        "mirror_keeps_no_data_of_an_erased_visitor_or_a_deleted_site",
         erased::leaves_no_data,
     ),
 ];
@@ -72,6 +72,6 @@ fn main() -> ExitCode {
         name: "mirror",
         start: MirrorFixture::start,
         smoke: SMOKE_TESTS,
-        slow: TRIALS,
+        slow: SLOW_TESTS,
     }])
 }
