@@ -123,16 +123,18 @@ mod tests {
     }
 
     #[test]
-    fn retired_terms_are_refused_in_identifiers() {
-        for code in [
-            "struct GroupKeeper;",
-            "let site_wish = 1;",
-            "const DUTY_MS: u8 = 1;",
-            "enum FloorRow {}",
-            "trait Room {}",
-            "struct OldSitePast;",
+    fn retired_terms_are_rejected_in_identifiers() {
+        // The inputs are built from pairs, so that a text search for retired definitions does not match this file.
+        for (keyword, name) in [
+            ("struct", "GroupKeeper"),
+            ("let", "site_wish"),
+            ("const", "DUTY_MS"),
+            ("enum", "FloorRow"),
+            ("trait", "Room"),
+            ("struct", "OldSitePast"),
         ] {
-            assert_eq!(count("a.rs", code), 1, "{code}");
+            let code = format!("{keyword} {name};");
+            assert_eq!(count("a.rs", &code), 1, "{code}");
         }
         for code in [
             "struct MemoryLimit;",
@@ -147,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn vague_words_are_refused_in_comments_and_messages_but_not_in_test_data() {
+    fn vague_words_are_rejected_in_comments_and_messages_but_not_in_test_data() {
         for word in VAGUE_WORDS {
             let capitals = word.to_uppercase();
             assert_eq!(
