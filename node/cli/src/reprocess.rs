@@ -219,7 +219,7 @@ fn path_of(site: &str) -> String {
 
 fn render(document: &GenerationsDocument) -> String {
     let columns = ["site", "role", "generation", "state", "label", "created"];
-    let active = |record| (record, "fed".to_owned());
+    let active = |record| (record, "active".to_owned());
     let next = document.next.as_ref();
     let generations = [
         ("serving", Some(active(&document.serving))),
@@ -270,7 +270,10 @@ fn render_diff(difference: &DiffDocument, shows_all: bool) -> String {
     }
     let lines = match lines.is_empty() {
         true => "no differences\n".to_owned(),
-        false => table(&["of", "metric", "before", "after", "change"], &lines),
+        false => table(
+            &["dimensions", "metric", "before", "after", "change"],
+            &lines,
+        ),
     };
     lines + &drops_not_stored(difference.drops_not_kept, "the nodes were started")
 }

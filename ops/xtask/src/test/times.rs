@@ -29,7 +29,7 @@ impl fmt::Display for Times<'_> {
         }
         let mut packages: Vec<_> = packages.into_iter().collect();
         packages.sort_by_key(|(_, (_, duration))| std::cmp::Reverse(*duration));
-        writeln!(formatter, "\nby crate, as if one after the other")?;
+        writeln!(formatter, "\nsum of test times by crate")?;
         for (package, (count, duration)) in packages {
             let seconds = duration.as_secs_f64();
             writeln!(formatter, "{seconds:8.1} s  {package}, {count} tests")?;
@@ -117,7 +117,7 @@ mod tests {
      5.0 s  raft slow
      1.0 s  log quick
 
-by crate, as if one after the other
+sum of test times by crate
      8.0 s  log, 2 tests
      5.0 s  raft, 1 tests
 ";
