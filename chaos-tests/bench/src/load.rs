@@ -230,6 +230,6 @@ async fn send_batches(
             .await
             .context("the node closed the stream")?;
     }
-    // The sender stays open until the last acknowledgement is in; dropping it here only ends our side.
+    // The sender stays open until the last acknowledgement arrives; dropping it here only closes the client side.
     Ok(())
 }

@@ -1,8 +1,8 @@
-//! Drives the real binary from outside: seeded visitors with predicted counts, node processes, checkers.
+//! A black-box test harness for the real binary: seeded workloads with predicted counts, node processes and checkers.
 //!
-//! Place in the flow: a client before *collect* and a reader behind *query*; nothing in between is looked into. It
-//! deliberately shares no counting code with the product: what a visit is, is said here a second time, plainly, from
-//! the definitions. An event whose answer never came is *unknown*, never *absent*.
+//! The harness only sends events and reads reports through the public APIs. It deliberately shares no counting code
+//! with the product and implements visits independently, from their definition. The outcome of an event that got no
+//! response is *unknown*, never *absent*.
 
 pub mod checkers;
 pub mod client;

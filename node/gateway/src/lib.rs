@@ -1,12 +1,13 @@
-//! Collect and enrich: bytes from browsers, servers and log files become events, or drops with their reason.
+//! Event collection and enrichment. Input from browsers, servers and log files is converted to events, or dropped with
+//! a reason.
 //!
-//! First and second stage of the flow. A *dialect* turns the bytes of one format into [`Hit`]s; the *pipeline*, one
-//! ordered list of steps, turns a hit into a [`ringtail_proto::Event`]; [`Gateway`] hands events to an [`EventSink`]
-//! (the router) and answers with what became of them.
+//! A *dialect* parses one input format into [`Hit`]s. The *pipeline*, an ordered list of steps, converts each hit into
+//! a [`ringtail_proto::Event`]. [`Gateway`] submits the events to an [`EventSink`] (the router) and returns their
+//! outcomes.
 //!
-//! What this crate deliberately does not know: how events are replicated and counted, where sites and keys are kept
-//! (it asks [`SiteLookup`]), and what time it is (it asks its [`Clock`](ringtail_runtime::Clock)). Raw addresses live in requests, in bounded
-//! in-memory caches and nowhere else: no log, metric, file or event holds one.
+//! This crate does not depend on how events are replicated or counted. It gets sites and keys from a [`SiteLookup`] and
+//! the time from a [`Clock`](ringtail_runtime::Clock). Raw IP addresses exist only in requests and in bounded in-memory
+//! caches; they never appear in logs, metrics, files or events.
 
 mod address;
 mod agents;
@@ -56,7 +57,7 @@ pub use dialects::collector::CollectorService;
 pub use dialects::pixel::PIXEL;
 pub use dialects::{collect_paths, configure};
 pub use error::CollectError;
-pub use event_ids::parse_event_id as event_id_of;
+pub use event_ids::parse_event_id;
 pub use gateway::Gateway;
 pub use hit::{Hit, PrivacySignals};
 pub use ignored_fields::IgnoredFields;
@@ -71,4 +72,4 @@ pub use settings::GatewaySettings;
 pub use sink::{EventSink, SinkError, SinkSubmission};
 pub use site_rules::{SiteRules, SiteRulesInput};
 pub use sites::{KeyGrant, SiteLookup};
-pub use steps::visitor::hash_client_id as visitor_of_client_id;
+pub use steps::visitor::hash_client_id;

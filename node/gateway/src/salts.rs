@@ -24,9 +24,9 @@ mod format;
 
 const HOUR_MS: i64 = 3_600_000;
 const DAY_MS: i64 = 24 * HOUR_MS;
-/// A date begins first at UTC+14.
+/// A calendar day starts earliest at UTC+14.
 const FIRST_ZONE_MS: i64 = 14 * HOUR_MS;
-/// A date ends last at UTC-12.
+/// A calendar day ends latest at UTC-12.
 const LAST_ZONE_MS: i64 = 12 * HOUR_MS;
 const CREATED_BEFORE_MS: i64 = 12 * HOUR_MS;
 const DELETED_AFTER_MS: i64 = 2 * HOUR_MS;

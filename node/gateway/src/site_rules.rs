@@ -40,7 +40,7 @@ pub struct SiteRulesInput {
     pub config: Arc<SiteConfig>,
 }
 
-/// One site as enrichment sees it.
+/// The settings of one site, prepared for enrichment.
 #[derive(Debug)]
 pub struct SiteRules {
     pub(crate) id: SiteId,

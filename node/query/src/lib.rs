@@ -38,7 +38,7 @@ mod source;
 mod stats_v1;
 
 pub use consistency_token::{ConsistencyToken, ReadPosition};
-pub use csv::{escape_formula as harmless_cell, table as csv_table, to_csv};
+pub use csv::{escape_formula, table as csv_table, to_csv};
 pub use error::QueryError;
 pub use realtime::realtime_visitors;
 pub use replica_position::ReplicaPosition;

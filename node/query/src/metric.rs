@@ -1,4 +1,4 @@
-//! What can be counted, and how each count comes from a cell (`ops/docs/definitions.md`).
+//! The metrics of a report and their computation from a cell. They are defined in `ops/docs/definitions.md`.
 
 use ringtail_analytics::{Cell, Measure, RevenueSum};
 use serde::{Serialize, Serializer};

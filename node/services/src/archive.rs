@@ -12,7 +12,7 @@ use ringtail_api_model::{
     ArchiveCheckDocument, ArchiveDocument, ArchiveObjectDocument, ArchiveRunDocument,
     GroupArchiveDocument, ObjectCheckDocument,
 };
-use ringtail_archive::{Archive as Store, ArchiveError, TableKind, VerifiedObject, verify};
+use ringtail_archive::{Archive, ArchiveError, TableKind, VerifiedObject, verify};
 use ringtail_history::Archiver;
 use ringtail_metadata::Scope;
 use ringtail_partition::Partitions;
@@ -120,7 +120,7 @@ impl ArchiveAdminService {
         manifests.any(|manifest| manifest.objects.contains_key(&object.path))
     }
 
-    fn require_archive(&self) -> Result<Arc<Store>, ApiError> {
+    fn require_archive(&self) -> Result<Arc<Archive>, ApiError> {
         if self.archive_service.is_enabled() {
             return self.archive_service.archive().ok_or_else(unreachable_error);
         }

@@ -8,7 +8,7 @@ use ringtail_analytics::ExclusionSubject;
 use ringtail_api_model::{
     ErasureDocument, ErasureKind, ErasureList, ErasurePhase, NewErasure, NodePurgeDocument, TextId,
 };
-use ringtail_gateway::visitor_of_client_id;
+use ringtail_gateway::hash_client_id;
 use ringtail_membership::NodeHealthMonitor;
 use ringtail_metadata::{
     CommandOutcome, Domain, Erasure, ErasureId, ErasureLocation, ErasureStage, ErasureSubject,
@@ -224,7 +224,7 @@ fn subject_of(request: &NewErasure, site: &Site) -> Result<ErasureSubject, ApiEr
     let visitor = request.visitor.as_ref().filter(is_given);
     match (visitor, request.user.as_ref().filter(is_given)) {
         (Some(visitor), None) => {
-            let named = visitor_of_client_id(site.id, site.settings.sketch_key, visitor);
+            let named = hash_client_id(site.id, site.settings.sketch_key, visitor);
             // A client's ID may itself look like a number, so erase all interpretations. The wrong ones match no
             // visitor.
             let visitors = std::iter::once(named.0).chain(visitor_numbers(visitor));

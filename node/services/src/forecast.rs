@@ -40,7 +40,7 @@ impl ForecastService {
         }
     }
 
-    /// What the page may offer.
+    /// Returns the optional features that the dashboard can offer on this node.
     pub fn features(&self) -> Vec<NodeFeature> {
         let mail = self.transport.mailer.as_ref().map(|_| NodeFeature::Mail);
         [NodeFeature::Forecast].into_iter().chain(mail).collect()

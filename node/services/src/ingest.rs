@@ -45,9 +45,9 @@ impl MetadataSites {
 
     fn decodes_pages(&self) -> bool {
         if !self.decodes_pages.load(Ordering::Relaxed) {
-            let is_known = self.metadata_view.is_feature_level_enabled(LEVEL_5);
-            self.decodes_pages.store(is_known, Ordering::Relaxed);
-            return is_known;
+            let is_enabled = self.metadata_view.is_feature_level_enabled(LEVEL_5);
+            self.decodes_pages.store(is_enabled, Ordering::Relaxed);
+            return is_enabled;
         }
         true
     }
@@ -134,14 +134,14 @@ impl EventSink for RouterSink {
     ) -> Result<Box<dyn SinkSubmission>, SinkError> {
         mark_rules(&mut events, &self.metadata_view);
         let submission = self.router.submit(site, events, None).map_err(sink_error)?;
-        Ok(Box::new(RouterReceipt(submission)))
+        Ok(Box::new(RouterSubmission(submission)))
     }
 }
 
-struct RouterReceipt(Submission);
+struct RouterSubmission(Submission);
 
 #[async_trait::async_trait]
-impl SinkSubmission for RouterReceipt {
+impl SinkSubmission for RouterSubmission {
     async fn committed(&mut self) -> Result<Durability, SinkError> {
         self.0.committed().await.map_err(sink_error)
     }

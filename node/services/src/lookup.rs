@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use ringtail_api_model::{EventDocument, EventVisitDocument, LoggedEventDocument};
-use ringtail_gateway::{Gateway, event_id_of};
+use ringtail_gateway::{Gateway, parse_event_id};
 use ringtail_membership::NodeLifecycle;
 use ringtail_metadata::Scope;
 use ringtail_partition::LogSource;
@@ -53,7 +53,7 @@ impl EventLookupService {
             return Err(ApiError::invalid(message));
         }
         // The ID 0 means that none was sent, so it matches no event.
-        let id = event_id_of(id, name.unwrap_or_default()).unwrap_or(EventId(0));
+        let id = parse_event_id(id, name.unwrap_or_default()).unwrap_or(EventId(0));
         let found = match self.find_local(site, id).await {
             Err(error) if error.allows_failover() => self.find_remote(site, id).await,
             found => found,

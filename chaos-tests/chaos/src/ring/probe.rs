@@ -65,7 +65,7 @@ pub(super) struct LivenessProbes {
 /// A summary of the probes of all partitions over a time span.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct ProbeSummary {
-    /// The longest time in which some partition acknowledged nothing by quorum.
+    /// The longest interval without a quorum acknowledgement from one of the partitions.
     pub(super) gap: Duration,
     pub(super) spooled: u64,
     pub(super) failed: u64,

@@ -1,6 +1,6 @@
-//! Answers to questions of every kind, beside those that SQL finds in the events themselves.
+//! Compares the results of many kinds of report queries with the results that SQL computes from the raw events.
 //!
-//! `RINGTAIL_SEED` repeats a run.
+//! Set `RINGTAIL_SEED` to repeat a run.
 
 mod fields;
 mod filters;
@@ -243,7 +243,7 @@ async fn wait_until_merged(node: &TestNode, token: &str) {
     }
 }
 
-/// Waits until all nodes have the segments of the first.
+/// Waits until all nodes have the segments that were created on the first node.
 async fn wait_for_segments(nodes: &[TestNode], token: &str) {
     let started_at = Instant::now();
     for site in [SHOP, SAMPLE] {

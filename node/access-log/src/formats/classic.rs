@@ -13,7 +13,7 @@ use crate::{
     Line,
     addresses::{find_client, is_list, is_public, parse_hop, prefer_public},
     field::Field,
-    line_builder::{build_line as whole_line, split_request},
+    line_builder::{build_line, split_request},
     text::{dash_to_empty, split_quoted, split_word, text, unescaped},
     time::parse_time,
 };
@@ -72,7 +72,7 @@ pub(crate) fn read(line: &[u8]) -> Option<Line<'_>> {
         Some(_) => Cow::Borrowed(""),
         None => dash_to_empty(text(head.name)),
     };
-    Some(whole_line(
+    Some(build_line(
         time,
         (address, name),
         text(head.host),

@@ -1,4 +1,4 @@
-//! A small filter over the ids of one hour.
+//! A compact membership filter for the event ids of one hour.
 
 use bytes::Bytes;
 use xorf::{BinaryFuse16, BinaryFuse16Ref, DmaSerializable, Filter, FilterRef};

@@ -1,4 +1,5 @@
-//! From visits to numbers: what each metric means under filters and by several fields (`ops/docs/definitions.md`).
+//! Aggregation of visits into metrics, with filters and grouped by several fields. The metrics are defined in
+//! `ops/docs/definitions.md`.
 
 mod engagement;
 mod visit_metrics;

@@ -4,11 +4,11 @@ use ringtail_api_model::{
     GoalDocument, KeyDocument, KeyListParameters, NewApiKey, NewGoal, SiteDocument, SitePatch,
 };
 use ringtail_metadata::{Annotation, GoalId, Segment};
-use ringtail_proto::wire::v1::{self, admin_server::Admin as Service};
+use ringtail_proto::wire::v1::{self, admin_server::Admin};
 use ringtail_services::{
     ApiError,
     admin::{AdminService, RecordDocument},
-    status::StatusService as StatusReport,
+    status::StatusService,
 };
 use serde_json::Value;
 use tonic::{Request, Response, Status};
@@ -18,11 +18,11 @@ use super::caller;
 /// The gRPC adapter for administration.
 pub(crate) struct GrpcAdminService {
     pub(crate) admin: AdminService,
-    pub(crate) status: StatusReport,
+    pub(crate) status: StatusService,
 }
 
 #[tonic::async_trait]
-impl Service for GrpcAdminService {
+impl Admin for GrpcAdminService {
     async fn add_site(
         &self,
         request: Request<v1::AddSiteRequest>,

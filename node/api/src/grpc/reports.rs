@@ -2,8 +2,7 @@
 
 use futures::{StreamExt as _, stream::BoxStream};
 use ringtail_proto::wire::v1::{
-    QueryRequest, QueryResponse, RealtimeRequest, RealtimeResponse,
-    reports_server::Reports as Service,
+    QueryRequest, QueryResponse, RealtimeRequest, RealtimeResponse, reports_server::Reports,
 };
 use ringtail_services::{ApiError, realtime::RealtimeService, reports::ReportService};
 use tonic::{Request, Response, Status};
@@ -17,7 +16,7 @@ pub(crate) struct GrpcReportService {
 }
 
 #[tonic::async_trait]
-impl Service for GrpcReportService {
+impl Reports for GrpcReportService {
     async fn query(
         &self,
         request: Request<QueryRequest>,

@@ -8,7 +8,7 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 use jiff::{Timestamp, tz::TimeZone};
 use ringtail_api_model::{DateRangeSpec, ExportParameters, StatsResponse};
 use ringtail_proto::{UnixMillis, wire::v1};
-use ringtail_query::{csv_table, harmless_cell};
+use ringtail_query::{csv_table, escape_formula};
 use ringtail_services::{
     ApiError, access::ApiCaller, reports::ReportService, subscriptions::SubscriptionService,
 };
@@ -115,8 +115,8 @@ fn row(event: &v1::SubscribedEvent, zone: &TimeZone) -> Vec<String> {
         "currency" => revenue.map_or_else(String::new, |revenue| revenue.currency.clone()),
         name => match document.get(name) {
             None => String::new(),
-            Some(Value::String(text)) => harmless_cell(text),
-            Some(value) => harmless_cell(&value.to_string()),
+            Some(Value::String(text)) => escape_formula(text),
+            Some(value) => escape_formula(&value.to_string()),
         },
     };
     COLUMNS.into_iter().map(cell).collect()

@@ -1,4 +1,4 @@
-//! Finds the site of the domain that the sender named.
+//! Looks up the site by the event's domain.
 
 use ringtail_proto::DropReason;
 

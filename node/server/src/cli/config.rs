@@ -56,7 +56,7 @@ fn as_toml(settings: &Map<String, Value>) -> String {
 /// Returns the description of a setting.
 fn meaning(key: &str) -> &'static str {
     let found = Config::descriptions().find(|(name, _)| *name == key);
-    found.map_or("", |(_, node_info)| node_info)
+    found.map_or("", |(_, description)| description)
 }
 
 #[cfg(test)]
@@ -67,10 +67,10 @@ mod tests {
     fn every_setting_has_a_description_of_one_line() {
         let values = serde_json::to_value(Config::default()).unwrap();
         for key in values.as_object().unwrap().keys() {
-            let node_info = meaning(key);
+            let description = meaning(key);
             assert!(
-                node_info.ends_with('.') && !node_info.contains('\n'),
-                "{key}: {node_info}"
+                description.ends_with('.') && !description.contains('\n'),
+                "{key}: {description}"
             );
         }
     }

@@ -116,7 +116,7 @@ impl HttpServer {
     /// Stops immediately and releases the address, dropping in-flight requests.
     pub(crate) async fn abort(self) {
         self.handle.stop(false).await;
-        // The server was told to stop, so its result does not matter.
+        // The server is shutting down, so its result does not matter.
         let _ = self.task.await;
     }
 }

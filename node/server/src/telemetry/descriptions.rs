@@ -602,10 +602,10 @@ mod tests {
             `GET /metrics` returns these metrics in the Prometheus text format, together with `ringtail_build_info` and the\n\
             standard `process_` metrics. Most metrics appear once they are first recorded. No metric names a site.\n\n\
             | Metric | Type | Description |\n|---|---|---|\n".to_owned();
-        for (name, node_info) in DESCRIPTIONS {
+        for (name, description) in DESCRIPTIONS {
             // The exporter has no buckets configured, so it exports histograms as summaries.
             let kind = types[*name].replace("histogram", "summary");
-            text += &format!("| `{name}` | {kind} | {} |\n", table_cell(node_info));
+            text += &format!("| `{name}` | {kind} | {} |\n", table_cell(description));
         }
         assert_current("ops/docs/reference/metrics.md", &text);
     }

@@ -28,7 +28,7 @@ const TIME_SLICE: Duration = Duration::from_millis(100);
 const PAUSE: Duration = Duration::from_millis(1);
 
 thread_local! {
-    static TURN_BEGAN: Cell<Instant> = Cell::new(Instant::now());
+    static TIME_SLICE_START: Cell<Instant> = Cell::new(Instant::now());
 }
 
 /// Creates a function that returns true, or fails once the deadline has passed or `caller_token` is dropped. Plans
@@ -91,9 +91,9 @@ impl ScalarUDFImpl for CancellationCheck {
 
     fn invoke_with_args(&self, _: ScalarFunctionArgs) -> EngineResult<ColumnarValue> {
         pause_for_urgent();
-        if TURN_BEGAN.get().elapsed() >= TIME_SLICE {
+        if TIME_SLICE_START.get().elapsed() >= TIME_SLICE {
             block_in_place(|| sleep(PAUSE));
-            TURN_BEGAN.set(Instant::now());
+            TIME_SLICE_START.set(Instant::now());
         }
         self.deadline.check()?;
         match &self.caller_token {

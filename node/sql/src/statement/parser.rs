@@ -57,21 +57,21 @@ impl TimeLimitedDialect {
     }
 }
 
-/// Forwards the listed methods to `PostgreSqlDialect`.
-macro_rules! check_deadline {
-    ($($name:ident($($argument:ident: $kind:ty)?) -> $answer:ty;)*) => {
-        $(fn $name(&self $(, $argument: $kind)?) -> $answer {
+/// Implements the listed methods by checking the deadline and then calling `PostgreSqlDialect`.
+macro_rules! forward_to_postgres {
+    ($($name:ident($($argument:ident: $kind:ty)?) -> $output:ty;)*) => {
+        $(fn $name(&self $(, $argument: $kind)?) -> $output {
             self.check_deadline().$name($($argument)?)
         })*
     };
     ($($flag:ident)*) => {
-        ask! { $($flag() -> bool;)* }
+        forward_to_postgres! { $($flag() -> bool;)* }
     };
 }
 
 /// Forwards every method that `PostgreSqlDialect` overrides. Compare the lists when upgrading `sqlparser`.
 impl Dialect for TimeLimitedDialect {
-    check_deadline! {
+    forward_to_postgres! {
         dialect() -> TypeId;
         parse_prefix(parser: &mut Parser<'_>) -> Option<Result<Expr, ParserError>>;
         get_next_precedence(parser: &Parser<'_>) -> Option<Result<u8, ParserError>>;
@@ -83,7 +83,7 @@ impl Dialect for TimeLimitedDialect {
         is_identifier_part(sign: char) -> bool;
         is_custom_operator_part(sign: char) -> bool;
     }
-    check_deadline! {
+    forward_to_postgres! {
         supports_unicode_string_literal supports_filter_during_aggregation supports_group_by_expr allow_extract_custom
         allow_extract_single_quotes supports_create_index_with_clause supports_explain_with_utility_options
         supports_listen_notify supports_factorial_operator supports_bitwise_shift_operators supports_comment_on
