@@ -15,45 +15,42 @@ use ringtail_testkit::shared_server::{self, SharedTest, TestGroup};
 use server::Server;
 
 const SINGLE_SERVER_TESTS: &[SharedTest<Server>] = &[
-    ("people_read_what_there_is_in_cqlsh", rows::readable),
+    ("key_columns_are_readable_in_cqlsh", rows::readable),
     (
-        "the_newest_write_wins_in_whatever_order_writes_come",
+        "the_newest_write_wins_regardless_of_arrival_order",
         rows::random_writes,
     ),
-    ("a_site_counts_from_its_site_row_on", rows::unfinished),
-    ("a_removed_site_is_gone_and_stays_so", rows::removed),
+    (
+        "a_site_is_visible_only_once_its_site_row_is_written",
+        rows::unfinished,
+    ),
+    ("a_removed_site_stays_removed", rows::removed),
     (
         "thousands_of_writes_leave_no_tombstones",
         rows::without_tombstones,
     ),
-    ("writes_that_cannot_be_are_refused", rows::bad_writes),
+    ("invalid_writes_are_rejected", rows::bad_writes),
     (
-        "a_keyspace_of_the_released_version_is_renewed",
+        "a_keyspace_of_the_released_version_is_upgraded",
         upgrade::keyspace,
     ),
     (
-        "statements_of_the_released_version_fail_in_a_renewed_keyspace_or_touch_nothing_of_ours",
+        "statements_of_the_released_version_cannot_change_an_upgraded_keyspace",
         released::nodes,
     ),
+    ("each_open_failure_has_its_own_error", open_errors::reasons),
     (
-        "each_reason_not_to_open_has_its_own_error",
-        open_errors::reasons,
-    ),
-    (
-        "two_clusters_do_not_get_one_keyspace",
+        "two_clusters_cannot_share_a_keyspace",
         open_errors::other_cluster,
     ),
-    ("a_user_without_rights_is_told_so", open_errors::permissions),
+    ("missing_permissions_are_reported", open_errors::permissions),
+    ("server_certificates_are_verified", encrypted::connections),
     (
-        "servers_are_known_by_their_certificates",
-        encrypted::connections,
-    ),
-    (
-        "a_killed_server_comes_back_with_all_that_it_acknowledged",
+        "a_killed_server_keeps_all_acknowledged_writes",
         faults::killed,
     ),
     (
-        "a_frozen_server_is_written_to_again_once_it_thaws",
+        "writes_resume_after_a_frozen_server_recovers",
         faults::frozen,
     ),
     (
@@ -65,7 +62,7 @@ const SINGLE_SERVER_TESTS: &[SharedTest<Server>] = &[
 /// Tests that need three servers.
 const THREE_SERVER_TESTS: &[SharedTest<Server>] = &[
     (
-        "the_newest_write_wins_in_whatever_order_writes_come",
+        "the_newest_write_wins_regardless_of_arrival_order",
         rows::random_writes,
     ),
     (
@@ -73,7 +70,7 @@ const THREE_SERVER_TESTS: &[SharedTest<Server>] = &[
         faults::one_of_three,
     ),
     (
-        "without_a_quorum_nothing_is_acknowledged_and_nothing_lost",
+        "without_a_quorum_no_write_is_acknowledged_or_lost",
         faults::two_of_three,
     ),
 ];
