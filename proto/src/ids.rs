@@ -36,7 +36,7 @@ number! {
     GroupId(u32)
 }
 number! {
-    /// A slot of the site space; a table in the metadata maps slots to groups.
+    /// A hash slot of sites; a table in the metadata maps slots to groups.
     Slot(u16)
 }
 number! {
@@ -140,7 +140,7 @@ impl fmt::Display for EventId {
 }
 
 impl SiteId {
-    /// The number of slots of the site space.
+    /// The number of hash slots over which sites are distributed.
     pub const SLOTS: u16 = 4096;
 
     /// Returns the slot of this site. The hash is fixed, so all nodes and versions agree.

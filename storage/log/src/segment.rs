@@ -2,7 +2,10 @@
 //!
 //! ```text
 //! 0 magic "RTLG"   4 version   5..8 zero   8 segment   12 head_bytes   16..28 zero   28 crc32c of the 28 bytes before
-//! ```\n`head_bytes` is the length of the header and the group heads, which were durable before the file got its final name. These 32 bytes keep their layout in every version, so that an older binary can distinguish a newer segment from a damaged one.
+//! ```
+//! `head_bytes` is the length of the header and the group heads, which were durable before the file got its final name.
+//! These 32 bytes keep their layout in every version, so that an older binary can distinguish a newer segment from a
+//! damaged one.
 
 use std::fmt;
 

@@ -29,7 +29,7 @@ static CORES: LazyLock<usize> =
 
 thread_local! {
     /// The start of this thread's time slice and its CPU time at that point. `None` while throttling is inactive.
-    static TURN_BEGAN: Cell<Option<(Instant, Duration)>> = const { Cell::new(None) };
+    static SLICE_START: Cell<Option<(Instant, Duration)>> = const { Cell::new(None) };
 }
 
 /// Runs a small, latency-sensitive job.
@@ -55,19 +55,19 @@ pub fn pause_for_urgent() {
 
 fn due_pause() -> Option<Duration> {
     if URGENT.load(Relaxed) < *CORES {
-        TURN_BEGAN.set(None);
+        SLICE_START.set(None);
         return None;
     }
-    let began = TURN_BEGAN.get();
+    let slice_start = SLICE_START.get();
     // This clock needs no system call.
-    if began.is_some_and(|(at, _)| at.elapsed() < TIME_SLICE) {
+    if slice_start.is_some_and(|(at, _)| at.elapsed() < TIME_SLICE) {
         return None;
     }
     let used = processor_time();
-    let before = began.map_or(used, |(_, before)| before);
+    let before = slice_start.map_or(used, |(_, before)| before);
     let worked = used.saturating_sub(before);
     let is_due = worked >= TIME_SLICE;
-    TURN_BEGAN.set(Some((Instant::now(), if is_due { used } else { before })));
+    SLICE_START.set(Some((Instant::now(), if is_due { used } else { before })));
     is_due.then(|| PAUSE_MAX.min(PAUSE_RATIO * worked))
 }
 

@@ -32,7 +32,7 @@ const CHECK_INTERVAL_BYTES: u64 = 1 << 20;
 
 thread_local! {
     /// True on a thread whose compactions fail instead of waiting.
-    static IS_IMPATIENT: Cell<bool> = const { Cell::new(false) };
+    static FAILS_FAST: Cell<bool> = const { Cell::new(false) };
 }
 
 /// Makes the engine's compactions wait for free space.
@@ -77,7 +77,7 @@ impl CompactionSpace {
     }
 
     fn wait_for(&self, required_bytes: u64) -> io::Result<()> {
-        let fails_fast = IS_IMPATIENT.get();
+        let fails_fast = FAILS_FAST.get();
         let required_bytes = match fails_fast {
             true => self.headroom_bytes,
             false => self.headroom_bytes + required_bytes,
@@ -106,9 +106,9 @@ impl CompactionSpace {
 
 /// Runs a compaction that fails instead of waiting. The caller must have checked the free space.
 pub(super) fn without_waiting<T>(merge: impl FnOnce() -> T) -> T {
-    IS_IMPATIENT.set(true);
+    FAILS_FAST.set(true);
     let merged = merge();
-    IS_IMPATIENT.set(false);
+    FAILS_FAST.set(false);
     merged
 }
 

@@ -119,7 +119,7 @@ impl SharedStoreState {
         }
         tracing::warn!(%error, "checkpoint: the disk is full, rows stay in memory until there is free space");
         let store = self.weak_self.clone();
-        let poller = thread::Builder::new().name("checkpoint-room".to_owned());
+        let poller = thread::Builder::new().name("checkpoint-disk".to_owned());
         if let Err(error) = poller.spawn(move || reopen_when_possible(&store)) {
             self.poison_store(super::io_error(&error));
         }

@@ -173,7 +173,7 @@ fn purge_deletes_removed_values_from_all_files() {
     };
     put("replaced", b"the secret of one row");
     put("removed", b"the secret of another row");
-    put("kept", b"what everybody may know");
+    put("kept", b"a value that is not secret");
     store.persist().unwrap();
     assert!(any_file_contains(directory.path(), b"the secret"));
     let reader = rows.snapshot();
@@ -194,7 +194,7 @@ fn purge_deletes_removed_values_from_all_files() {
     let store = open(directory.path()).unwrap();
     let rows = store.group(GroupId(1)).unwrap().snapshot();
     let kept = rows.get(&GroupKey::named("kept")).unwrap();
-    assert_eq!(kept.unwrap(), "what everybody may know");
+    assert_eq!(kept.unwrap(), "a value that is not secret");
     assert_eq!(rows.get(&GroupKey::named("removed")), Ok(None));
 }
 
