@@ -36,7 +36,7 @@ pub struct VoterCounts {
     pub responsive: usize,
 }
 
-/// How bad it is; the number is what `ringtail status` ends with (`ops/docs/troubleshooting.md`).
+/// The severity of a problem. Its number is the exit code of `ringtail status` (`ops/docs/troubleshooting.md`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
 pub enum ClusterHealth {

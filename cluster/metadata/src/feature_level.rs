@@ -1,17 +1,18 @@
-//! Feature levels: what a ring uses once all of its nodes know it, so that nodes of two versions run together.
+//! Feature levels, which let nodes of two versions run together. A ring uses a feature only once all of its nodes
+//! support it.
 //!
-//! | level | brings |
+//! | Level | Features |
 //! |---|---|
 //! | 1 | groups with several replicas |
 //! | 2 | generations of a site's history |
-//! | 3 | erasures, sites that can be deleted, days of the archive, notes of backups |
-//! | 4 | groups that leave a node and are forgotten there |
-//! | 5 | pages in one readable spelling, for goals and rules, too; lines of logs that are known in whichever file they come; money with the number of its events; properties that nobody declared; engagement from when it began; sales that keep the source of the visit before; records of sites, and who made a goal |
+//! | 3 | erasures, site deletion, archive retention, audit records of backups |
+//! | 4 | removal of a group's replica from a node that no longer hosts it |
+//! | 5 | normalized page names, also in goals and rules; deduplication of imported log lines across files; event counts for revenue; undeclared properties; engagement attributed to its start time; sales attributed to the previous visit's source; site records; goal creators |
 //! | 6 | alerts and mailed reports, with their outboxes |
 //! | 7 | the settings record of a site; cluster-wide records |
 //!
-//! The parts of a level are not told apart: [`MetadataView::is_known_everywhere`](crate::Directory::is_known_everywhere) is
-//! asked for the level.
+//! All features of a level are enabled together; see
+//! [`MetadataView::is_feature_level_enabled`](crate::MetadataView::is_feature_level_enabled).
 
 /// Feature level 5, which adds site records among other features. The module documentation has the full list.
 pub const LEVEL_5: u32 = 5;

@@ -1,16 +1,17 @@
-//! Group 0: what the ring knows about itself, its sites, goals, keys and nodes, and who changed what, when and why.
+//! The ring's metadata (Raft group 0): its sites, goals, keys and nodes, and an audit log of all changes.
 //!
-//! Place in the flow: beside it. *collect* and *enrich* ask the [`MetadataView`] for sites and keys, *route* for groups;
-//! administration goes through [`Metadata::execute`], a Raft log entry for every change. Time and randomness enter with
-//! the command; apply uses neither.
+//! This crate is outside the event flow. The *collect* and *enrich* stages look up sites and keys in the
+//! [`MetadataView`], and *route* looks up groups. Administration goes through [`Metadata::execute`], which writes one
+//! Raft log entry per change. Timestamps and random values are part of the command, so applying it is deterministic.
 //!
-//! Every node has a copy. [`Metadata::execute`] works on each: where the leader of group 0 is another node, the command
-//! goes there in one hop ([`MetadataLeaderLink`]), and the answer comes when the own copy shows it. Nodes join by
-//! [`JoinToken`]; where groups are and should be is a [`GroupPlacement`] each, and [`reconcile`] takes them there.
+//! Every node has a replica, and [`Metadata::execute`] works on any node. A follower forwards the command to the leader
+//! in one hop ([`MetadataLeaderLink`]) and returns once its own replica has applied it. Nodes join with a
+//! [`JoinToken`]. A [`GroupPlacement`] holds a group's current and target nodes, and [`reconcile`] moves the group to
+//! its target.
 //!
-//! What people keep for a site beside its settings is a [`Record`]: the log has its rows, and a new kind needs no command.
-//! The same holds for a new site setting ([`Metadata::patch_site_config`]) and for a [`ClusterRecord`], which belongs to
-//! the whole ring and has a unique name.
+//! User data that belongs to a site, other than its settings, is stored as a [`Record`]. The log carries plain rows, so
+//! a new kind of record needs no new command. The same holds for a new site setting ([`Metadata::patch_site_config`])
+//! and for a [`ClusterRecord`], which belongs to the whole ring and has a unique name.
 //!
 //! Modules, from the bottom up; each imports only from those before it:
 //!
@@ -18,13 +19,14 @@
 //! |---|---|
 //! | `ids`, `domain`, `error`, `fields` | identifiers, the error type, and validation of single fields |
 //! | `ring`, `access`, `site`, `records` | the replicated data |
-//! | `directory` | the in-memory view of that data |
+//! | `view` | the in-memory view of that data |
 //! | `machine` | commands, the rules that decide them, stored rows and snapshots |
 //! | `handle` | [`Metadata`], which proposes commands and forwards them to the leader |
 //! | [`reconcile`] | moves groups to their nodes |
 //!
-//! It deliberately does not know partitions: what apply of events depends on is handed out as
-//! [`SettingsPush`] and enters a partition's own log through whoever calls [`Metadata::settle`] afterwards.
+//! This crate does not depend on partitions. Settings that affect how events are applied are exposed as a
+//! [`SettingsPush`]. The caller writes it to the partition's log and then calls
+//! [`Metadata::confirm_settings_delivered`].
 
 mod access;
 mod domain;

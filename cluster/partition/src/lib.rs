@@ -1,10 +1,11 @@
-//! The partitions of one node: what their logs say is applied to sites, checkpointed, and shown to queries.
+//! The partitions of one node, which apply log entries to sites, checkpoint the sites and serve their state to queries.
 //!
-//! Place in the flow: *aggregate* and *checkpoint*. Committed entries come from Raft, each site's slice goes to the
-//! site's actor, verdicts go back; duties write dirty sites to the store and raise the group's floor behind them.
+//! Pipeline stages: *aggregate* and *checkpoint*. Raft delivers committed entries, and each site's slice goes to the
+//! site's actor, which returns the verdicts. Background maintenance writes dirty sites to the store and then advances
+//! the group's durable index.
 //!
-//! It deliberately knows nothing of what an event means ([`SiteMachine`] does), nothing of metadata, and reads no clock
-//! to apply: whatever alters apply comes in the entry.
+//! This crate does not interpret events ([`SiteMachine`] does) and does not depend on the metadata. Applying an entry
+//! reads no clock: every input that affects the result is in the entry.
 //!
 //! Modules, from the bottom up; each imports only from those before it:
 //!
@@ -18,12 +19,11 @@
 //! | `replica`, `partitions` | a partition with its Raft group; all partitions of the node |
 //! | `history` | the interface for the archive, the mirror, backups and reprocessing |
 //!
-//! Promises:
-//! - An entry counts as applied only after every site in it has answered; a site takes each entry once.
-//! - A floor on disk never claims an entry that the rows on disk do not hold.
-//! - A replica that gets a peer's rows takes all of them over at once or stays what it was; one that has nothing yet
-//!   answers nothing.
-//! - An entry that one site cannot apply is skipped for that site, alike on every replica; nothing else is lost.
+//! Guarantees:
+//! - An entry counts as applied only after all of its sites have responded. A site applies each entry once.
+//! - The durable index on disk never covers an entry that is missing from the rows on disk.
+//! - A replica installs a peer's snapshot atomically or stays unchanged. An uninitialized replica serves no queries.
+//! - An entry that one site cannot apply is skipped for that site on every replica. No other data is lost.
 
 mod apply;
 mod checkpoint;

@@ -12,7 +12,7 @@ use parking_lot::{Mutex, RwLock};
 use ringtail_checkpoint::{GroupStore, StoreError};
 use ringtail_proto::{GroupId, SiteGeneration};
 use ringtail_runtime::spawn_blocking;
-use tokio::sync::{RwLock as Gate, RwLockReadGuard as Entrance};
+use tokio::sync::RwLockReadGuard;
 
 use crate::{
     error::{PartitionError, SiteError},
@@ -48,7 +48,7 @@ pub(crate) struct Partition {
     pub(crate) applying: tokio::sync::Mutex<()>,
     /// Take the read lock to access rows or sites, and the write lock to replace them all. Only the outermost caller
     /// may take the read lock, because a waiting writer blocks new readers, including those that already hold it.
-    state_lock: Gate<()>,
+    state_lock: tokio::sync::RwLock<()>,
     /// Held while a build writes rows, so that it does not write to a generation whose rows are being removed.
     pub(crate) building: tokio::sync::Mutex<()>,
     /// Held while the durable index is written, so that a lower value cannot overwrite a higher one.
@@ -98,7 +98,7 @@ impl Partition {
             node,
             roll_ups: Mutex::default(),
             applying: tokio::sync::Mutex::default(),
-            state_lock: Gate::default(),
+            state_lock: tokio::sync::RwLock::default(),
             building: tokio::sync::Mutex::default(),
             durable_index_lock: tokio::sync::Mutex::default(),
             log_holds: LogHolds::default(),
@@ -109,7 +109,7 @@ impl Partition {
     }
 
     /// Takes the read lock of `state_lock` for access to rows and sites. Fails if the partition is closed.
-    pub(crate) async fn acquire_shared(&self) -> Result<Entrance<'_, ()>, PartitionError> {
+    pub(crate) async fn acquire_shared(&self) -> Result<RwLockReadGuard<'_, ()>, PartitionError> {
         let access = self.state_lock.read().await;
         match self.progress.lock().is_closed {
             true => Err(PartitionError::NotHere(self.group)),

@@ -312,7 +312,7 @@ fn check_owner(own: &CertificateDer<'_>, identity: PeerIdentity) -> Result<(), P
     match crate::tls::identity_of(own) {
         Some(named) if named == identity => Ok(()),
         named => {
-            let named = named.map_or("nobody".to_owned(), |named| named.description());
+            let named = named.map_or("no node".to_owned(), |named| named.description());
             let text = format!(
                 "it names {named}, but this is {}: files of two data directories were mixed",
                 identity.description()

@@ -1,18 +1,21 @@
-//! From a site to the replicated log of its group: budgets, batching, stamps, forwarding, retries, spool, answers.
+//! Routing of a site's events to its group's replicated log: admission limits, batching, leader timestamps, forwarding,
+//! retries and the spool.
 //!
-//! Place in the flow: *route*, and the leader's side of *replicate*. Gateways submit events of one site; one batcher
-//! actor for each group gathers submissions into entries while earlier entries are on their way, sees each entry to the
-//! group's leader, wherever that is and however often it changes, and hands each submission its two answers: committed
-//! (on disk at a quorum, or else in the spool) and applied (a verdict for each event).
+//! Pipeline stages: *route*, and the leader's side of *replicate*. Gateways submit the events of one site. Each group
+//! has a batcher actor that collects submissions into entries while earlier entries are in flight, and delivers each
+//! entry to the group's current leader, even across leader changes. Each submission gets two responses: committed (on
+//! disk at a quorum, or else in the spool) and applied (a verdict for each event).
 //!
-//! - **One hop.** A leader proposes what another node forwards to it, or refuses; it never forwards it again.
-//! - **Same bytes.** An entry is tried again as it is: apply knows events by id, imports by mark, settings by revision.
-//! - **No order needed.** State is a function of the set of events, so an entry that is tried again may be overtaken.
-//!   Only entries with import marks go one by one.
-//! - **Nothing is lost silently.** Whatever is not acknowledged is answered with an error and counted.
+//! - **One hop.** A node either proposes or rejects a forwarded entry. It never forwards the entry again.
+//! - **Idempotent retries.** An entry is retried unchanged. The state machine deduplicates events by id, imports by
+//!   mark and settings by revision.
+//! - **No ordering.** State is a function of the set of events, so a retried entry may be overtaken. Only entries with
+//!   import marks are sent one at a time.
+//! - **No silent loss.** Every submission that is not acknowledged gets an error and is counted.
 //!
-//! It deliberately knows neither what an event means nor how a log replicates: [`ReplicatedLog`] is the seam to the
-//! latter, [`GroupLeadership`] to who leads, [`LeaderLink`] and [`SpoolLink`] to the other nodes, [`Clock`](ringtail_runtime::Clock) to time.
+//! This crate does not interpret events or implement replication. It uses [`ReplicatedLog`] for the log,
+//! [`GroupLeadership`] to find the leader, [`LeaderLink`] and [`SpoolLink`] to reach other nodes, and
+//! [`Clock`](ringtail_runtime::Clock) for time.
 
 mod admission;
 mod batcher;

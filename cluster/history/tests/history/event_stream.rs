@@ -29,7 +29,7 @@ type SeenEvent = (u64, u32, u32, u64, u64);
 struct Random(u64);
 
 impl Random {
-    /// Another one in each run; a failure prints it, and `RINGTAIL_SEED` takes it back.
+    /// Uses a new seed in each run. A failure prints the seed, and `RINGTAIL_SEED` sets it.
     fn new() -> Self {
         let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH);
         let seed = match std::env::var("RINGTAIL_SEED") {

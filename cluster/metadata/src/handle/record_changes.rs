@@ -180,14 +180,14 @@ impl Metadata {
             let records = self.view().records(site);
             let RecordChange {
                 rows,
-                summary: what,
+                summary,
                 result,
             } = decide(&records)?;
             let command = MetadataCommand::WriteRecords {
                 site,
                 revision: records.revision,
                 rows,
-                summary: what,
+                summary,
             };
             match self.execute(command, by, why).await {
                 Err(MetadataError::RecordsChanged { .. }) if Instant::now() < deadline => {}

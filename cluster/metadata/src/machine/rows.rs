@@ -4,17 +4,17 @@
 //! |---|---|
 //! | `head` | applied position, next ids, bounds of the audit log |
 //! | `membership` | the group's membership, as the raft adapter encodes it |
-//! | `cluster` | the ring |
-//! | `site/` id | a site; in its second version while its sales keep sources or a goal has a maker |
+//! | `cluster` | the ring's description |
+//! | `site/` id | a site; version 2 if `keeps_source` is set or a goal records its creator |
 //! | `key/` id | a key |
-//! | `node/` id | a node; this row begins with version 2 |
+//! | `node/` id | a node; version 2 or later |
 //! | `ring` | last node and token, replication factor, feature gate; absent in a ring that never had a second node |
 //! | `token/` id | a join token |
-//! | `group/` id | where a group is; absent while it is where the ring began, on its first node alone |
-//! | `past/` id | the generations of a site that was reprocessed; in its second version while it has a successor |
-//! | `retention/` id | how long the archive keeps a site's past; absent for ever |
-//! | `erasure/` id | who is or was erased, and how far that is |
-//! | `record/` site | how often the site's records have changed |
+//! | `group/` id | a group's placement; absent while the group has only ever been on the first node |
+//! | `past/` id | the generations of a site that was reprocessed; version 2 while it has a successor |
+//! | `retention/` id | a site's archive retention; absent if it is unlimited |
+//! | `erasure/` id | an erasure's subject and progress |
+//! | `record/` site | the revision of the site's records |
 //! | `record/` site, kind, `/`, id | a record of a site: version byte, then JSON |
 //! | `cluster-record/` id | a cluster record: kind, version, indexed values, then its JSON |
 //! | `last-cluster-record` | the last id given to a cluster record; absent before the first |

@@ -199,7 +199,7 @@ impl GroupReconciler {
             links: node_statuses.links.clone(),
         };
         if let Some(step) = next_step(&observed, &self.options.step) {
-            tracing::info!(group = %id, %step, "keeper");
+            tracing::info!(group = %id, %step, "starting a group reconciliation step");
             let task = self.spawn_step(group, placement.revision, step);
             if let Some(state) = self.led.get_mut(&id) {
                 state.step = Some(task);

@@ -1,8 +1,9 @@
-//! What people keep for a site beside its settings: segments, annotations, shared links, alerts, mailed reports.
+//! Site records: segments, annotations, shared links, alerts and mailed reports.
 //!
-//! Who changes a record [decides over the newest ones](crate::Metadata::put_record); the leader holds what comes of it
-//! against the [rules of its kind](Record::check), and the log carries rows. Replicas write them as they are, without knowing the
-//! kind. If the site's records have changed since the decision, they refuse them, and it is made anew.
+//! A writer [computes its change from the latest records](crate::Metadata::put_record), the leader validates the result
+//! against the [rules of its kind](Record::check), and the log carries the resulting rows. Replicas store the rows
+//! without interpreting them. If the site's records have changed in the meantime, the replicas reject the rows and the
+//! writer retries.
 
 use std::collections::BTreeMap;
 
@@ -39,7 +40,7 @@ pub trait Record: Clone + Serialize + DeserializeOwned {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[allow(missing_docs)]
 pub struct Stored<T> {
-    /// Unique among all records of a site, and never used again.
+    /// A record's id, which is unique within its site and never reused.
     /// The id of a [`ClusterRecord`](crate::ClusterRecord) is unique in the ring.
     #[serde(skip)]
     pub id: u64,

@@ -15,7 +15,7 @@ pub struct Cluster {
     pub created: UnixMillis,
     /// Number of partition groups, 1..=`groups`.
     pub groups: u32,
-    /// Group of each slot of the site space.
+    /// The group of each hash slot.
     pub slots: SlotTable,
     /// The limits of the metadata. They affect the outcome of commands, so they are part of the replicated state.
     pub limits: Limits,

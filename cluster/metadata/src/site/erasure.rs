@@ -21,7 +21,7 @@ pub enum ErasureSubject {
     Visitor(Vec<u64>),
     /// The hash of a user id.
     User([u8; 16]),
-    /// The site itself, which is deleted.
+    /// The whole site, which is deleted.
     Site,
 }
 

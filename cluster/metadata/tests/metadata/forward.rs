@@ -151,7 +151,7 @@ impl Consensus for Member {
         Ok(LogIndex(self.ring.len() as u64))
     }
 
-    async fn advance_durable_index(&self, _floor: LogPosition) -> Result<(), RaftError> {
+    async fn advance_durable_index(&self, _position: LogPosition) -> Result<(), RaftError> {
         Ok(())
     }
 }

@@ -1,7 +1,7 @@
-//! The stored formats of group 0: entries of its log and rows of its store, byte for byte.
+//! Golden tests of the stored formats of group 0: its log entries and its rows, byte for byte.
 //!
-//! `RINGTAIL_UPDATE=1 cargo test -p ringtail-metadata --test metadata golden` writes the files anew; a change of a
-//! line that is there means that old directories can no longer be read.
+//! `RINGTAIL_UPDATE=1 cargo test -p ringtail-metadata --test metadata golden` regenerates the files. A change to an
+//! existing line means that old data directories can no longer be read.
 
 use std::path::PathBuf;
 

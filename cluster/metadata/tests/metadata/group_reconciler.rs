@@ -67,7 +67,7 @@ impl Consensus for SingleNodeConsensus {
         Ok(*self.0.applied().borrow())
     }
 
-    async fn advance_durable_index(&self, _floor: LogPosition) -> Result<(), RaftError> {
+    async fn advance_durable_index(&self, _position: LogPosition) -> Result<(), RaftError> {
         Ok(())
     }
 }

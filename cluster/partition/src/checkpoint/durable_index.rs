@@ -74,7 +74,7 @@ impl Partition {
         self.set_durable_index(durable_index);
         metrics::counter!("ringtail_checkpoint_floors_total").increment(1);
         let group = self.group;
-        tracing::debug!(%group, floor = %position, "checkpoint: durable index advanced");
+        tracing::debug!(%group, durable_index = %position, "checkpoint: durable index advanced");
         Ok(Some(position))
     }
 

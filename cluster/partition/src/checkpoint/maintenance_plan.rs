@@ -172,11 +172,11 @@ impl fmt::Display for MaintenancePlan {
         };
         write!(formatter, "checkpoint {} sites", self.checkpoints.len())?;
         for (reason, name) in [
-            (CheckpointReason::Requested, "wanted"),
+            (CheckpointReason::Requested, "request"),
             (CheckpointReason::Late, "late"),
             (CheckpointReason::LogBytes, "log bytes"),
             (CheckpointReason::Age, "age"),
-            (CheckpointReason::Eviction, "room"),
+            (CheckpointReason::Eviction, "eviction"),
             (CheckpointReason::Shutdown, "shutdown"),
         ] {
             let sites = count(reason);
@@ -275,7 +275,7 @@ mod tests {
         check(
             &[requested],
             at(0),
-            "checkpoint 1 sites, 1 for wanted; passivate 0 sites",
+            "checkpoint 1 sites, 1 for request; passivate 0 sites",
         );
     }
 
@@ -332,7 +332,7 @@ mod tests {
         check(
             &[failing, other],
             at(79),
-            "checkpoint 1 sites, 1 for room; passivate 1 sites",
+            "checkpoint 1 sites, 1 for eviction; passivate 1 sites",
         );
         check(
             &[failing],
@@ -374,7 +374,7 @@ mod tests {
         check(
             &[DIRTY, CLEAN, CLEAN, CLEAN],
             crowded,
-            "checkpoint 1 sites, 1 for room; passivate 2 sites",
+            "checkpoint 1 sites, 1 for eviction; passivate 2 sites",
         );
     }
 }

@@ -144,7 +144,7 @@ impl ActiveSites {
         let mut address = addresses
             .into_iter()
             .next()
-            .expect("one site has one address");
+            .expect("a site has exactly one actor address");
         for _ in 0..REPLACEMENTS_MAX {
             match address.send(message()).await {
                 Ok(response) => return Ok(response),
@@ -173,9 +173,9 @@ impl ActiveSites {
     fn start(&self, site: SiteGeneration, status: Arc<SiteStatus>) -> Addr<SiteActor> {
         let (sender, receiver) = channel::channel(self.partition.options.mailbox_messages_max);
         let actor = SiteActor::new(site, self.partition.clone(), status);
-        let lane = self.partition.group.0 as usize;
+        let worker = self.partition.group.0 as usize;
         self.partition.deps.spawner.start(
-            lane,
+            worker,
             Box::new(move || {
                 let context = Context::with_receiver(receiver);
                 actix_rt::spawn(context.into_future(actor));

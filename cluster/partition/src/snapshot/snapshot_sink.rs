@@ -159,7 +159,7 @@ impl StoreSink {
         self.partition
             .install_snapshot(durable_index.clone(), switch)
             .await?;
-        tracing::info!(%group, floor = %durable_index.position, "checkpoint: replaced the rows with a snapshot");
+        tracing::info!(%group, durable_index = %durable_index.position, "checkpoint: replaced the rows with a snapshot");
         Ok(durable_index.into())
     }
 

@@ -22,7 +22,7 @@ impl Partition {
         self.ensure_durable_index().await?;
         let group = self.group;
         let (snapshot, durable_index) = self.rows_with_durable_index().await?;
-        tracing::info!(%group, floor = %durable_index.position, "checkpoint: sending a snapshot to a peer");
+        tracing::info!(%group, durable_index = %durable_index.position, "checkpoint: sending a snapshot to a peer");
         let clock = self.deps.clock.clone();
         let source = StoreSource::new(snapshot, self.node.clone(), clock);
         Ok((durable_index.into(), source))

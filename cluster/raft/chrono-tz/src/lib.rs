@@ -1,1 +1,1 @@
-//! Nothing: see the manifest.
+//! An empty replacement for chrono-tz. `Cargo.toml` explains why it exists.

@@ -13,7 +13,7 @@ use crate::support::{
 
 const STEPS: usize = 120;
 
-/// Returns the seeds to run. `RINGTAIL_SEED=7 cargo test -p ringtail-router --test random` repeats one.
+/// Returns the seeds to run. `RINGTAIL_SEED=7 cargo test -p ringtail-router --test router random` repeats one.
 fn seeds() -> Vec<u64> {
     match std::env::var("RINGTAIL_SEED") {
         Ok(seed) => vec![seed.parse().unwrap()],
@@ -24,7 +24,7 @@ fn seeds() -> Vec<u64> {
 #[actix_rt::test]
 async fn random_faults_neither_lose_nor_duplicate_acknowledged_events() {
     for seed in seeds() {
-        eprintln!("RINGTAIL_SEED={seed} cargo test -p ringtail-router --test random");
+        eprintln!("RINGTAIL_SEED={seed} cargo test -p ringtail-router --test router random");
         run(seed).await;
     }
 }

@@ -80,10 +80,10 @@ fn invalid_change_has_no_partial_effect() {
     }
     assert!(manifest.apply(TERM, &later).is_some());
     assert_eq!(paths(&manifest), [b"c", b"d"]);
-    let archived = manifest.archived().expect("sealed");
+    let archived = manifest.archived().expect("a range is archived");
     assert_eq!(archived.position.index, LogIndex(14));
     assert_eq!(archived.membership.as_deref(), Some(&b"members"[..]));
-    let start = manifest.start().expect("began");
+    let start = manifest.start().expect("archiving has started");
     assert_eq!(
         (start.after, start.leader_time),
         (LogIndex(4), UnixMillis(55))
