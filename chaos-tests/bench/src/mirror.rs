@@ -177,15 +177,15 @@ impl LoadSize {
 /// Runs `ringtail store init` for the node's ring.
 async fn make_keyspace(fixture: &NodeFixture) -> anyhow::Result<()> {
     let options = fixture.node.options();
-    let made = Command::new(&options.binary)
+    let output = Command::new(&options.binary)
         .args(["store", "init", "--replication", "1", "--data-dir"])
         .arg(&options.data_dir)
         .envs(options.environment.iter().cloned())
         .stdin(Stdio::null())
         .output()
         .await?;
-    let printed = String::from_utf8_lossy(&made.stderr);
-    ensure!(made.status.success(), "store init: {}", printed.trim());
+    let printed = String::from_utf8_lossy(&output.stderr);
+    ensure!(output.status.success(), "store init: {}", printed.trim());
     Ok(())
 }
 
@@ -341,12 +341,12 @@ impl MirrorLoad {
         let sending = send_open(&fixture.node.grpc, &fixture.token, batches, pause);
         let mut source = self.source.take().context("an earlier round failed")?;
         let count = self.size.batches_per_round();
-        let making = spawn_blocking(move || {
+        let creation = spawn_blocking(move || {
             let ready = source.take(count);
             (source, ready)
         });
-        let (made, sent) = tokio::join!(making, sending);
-        let (source, ready) = made?;
+        let (created, sent) = tokio::join!(creation, sending);
+        let (source, ready) = created?;
         (self.source, self.ready) = (Some(source), ready);
         latency.add(&sent?.latency)?;
         Ok(events)

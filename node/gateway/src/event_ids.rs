@@ -88,8 +88,8 @@ mod tests {
     #[test]
     fn ids_are_distinct_version_4_uuids() {
         let ids = EventIds::new([7; 16]);
-        let made: HashSet<EventId> = (0..10_000).map(|_| ids.next()).collect();
-        assert_eq!(made.len(), 10_000);
+        let generated: HashSet<EventId> = (0..10_000).map(|_| ids.next()).collect();
+        assert_eq!(generated.len(), 10_000);
         let uuid = uuid::Uuid::from_u128(ids.next().0);
         assert_eq!(uuid.get_version_num(), 4);
         assert_ne!(EventIds::new([8; 16]).next(), EventIds::new([7; 16]).next());

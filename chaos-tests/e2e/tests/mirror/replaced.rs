@@ -80,8 +80,8 @@ fn replace(
         sent.sum::<u64>()
     };
     let before = sent(nodes);
-    let made = nodes[0].cli(&["token", "create"]);
-    let token = String::from_utf8(made.stdout).unwrap();
+    let output = nodes[0].cli(&["token", "create"]);
+    let token = String::from_utf8(output.stdout).unwrap();
     let arguments = [
         "--peer",
         &address,

@@ -80,8 +80,8 @@ fn salt_missed_by_maintenance_is_created_on_demand() {
     let fixture = Fixture::at(MIDNIGHT);
     let salts = fixture.open().unwrap();
     fixture.set(MIDNIGHT + 24 * 30);
-    let made = salts.day(DAY + 30).unwrap();
-    assert!(fixture.open().unwrap().day(DAY + 30) == Some(made));
+    let created = salts.day(DAY + 30).unwrap();
+    assert!(fixture.open().unwrap().day(DAY + 30) == Some(created));
     assert!(salts.day(DAY).is_none());
 }
 

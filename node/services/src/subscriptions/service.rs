@@ -95,13 +95,13 @@ impl Feeds for EventStreamService {
                 format!("{CONCURRENT_PAGES_MAX} page requests are already waiting on this node");
             return Err(Status::resource_exhausted(message));
         };
-        let asked = request.into_inner();
+        let request = request.into_inner();
         let stream_request = StreamRequest {
-            group: GroupId(asked.group),
-            site: (asked.site != 0).then_some(SiteId(asked.site)),
-            includes_uncounted: asked.every_verdict,
+            group: GroupId(request.group),
+            site: (request.site != 0).then_some(SiteId(request.site)),
+            includes_uncounted: request.every_verdict,
         };
-        let page = match asked.after {
+        let page = match request.after {
             Some(after) => self.page(stream_request, from_wire(after)).await?,
             None => {
                 let through =

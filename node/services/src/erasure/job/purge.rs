@@ -135,7 +135,7 @@ impl ErasureJob {
         location: ErasureLocation,
     ) -> Result<(), ErasureError> {
         let (erasure, node) = (erasure.id, self.node);
-        tracing::info!(%erasure, place = location.name(), "erase: location purged");
+        tracing::info!(%erasure, location = location.name(), "erase: location purged");
         self.execute(MetadataCommand::RecordCleared {
             erasure,
             node,
