@@ -150,7 +150,7 @@ async fn evaluate_buckets(
         horizon: 0,
     };
     let fitted = forecaster.fit(source, forecast_query).await?;
-    let (response, measure) = (fitted.to_response(source), &fitted.resolve_query.measure);
+    let (response, measure) = (fitted.to_response(source), &fitted.query.measure);
     require_fresh(response.is_fresh)?;
     outbox.covered_until = Some(end);
     outbox.problem = response.unavailable.map(|unavailable| unavailable.message);

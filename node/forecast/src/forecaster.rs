@@ -74,7 +74,7 @@ pub(crate) struct ForecastQuery {
 
 /// A query with its fitted model.
 pub(crate) struct FittedQuery {
-    pub(crate) resolve_query: ForecastQuery,
+    pub(crate) query: ForecastQuery,
     series: Series,
     fit: Result<ModelFit, UnavailableReason>,
 }
@@ -166,11 +166,7 @@ impl Forecaster {
         });
         let (series, fit) = fitting.await.map_err(ForecastError::internal)?;
         metrics::counter!("ringtail_forecast_fits_total").increment(1);
-        Ok(FittedQuery {
-            resolve_query: query,
-            series,
-            fit,
-        })
+        Ok(FittedQuery { query, series, fit })
     }
 }
 
@@ -233,7 +229,7 @@ impl FittedQuery {
             first,
             end,
             ..
-        } = &self.resolve_query;
+        } = &self.query;
         let fit = self.fit.as_ref();
         let mut response = Forecast {
             metric: measure.metric.clone(),
@@ -291,8 +287,7 @@ impl FittedQuery {
         source: &ReportSource,
         anomaly: &mut Anomaly,
     ) -> Result<(), ForecastError> {
-        let (ForecastQuery { measure, grid, .. }, Ok(fit)) = (&self.resolve_query, &self.fit)
-        else {
+        let (ForecastQuery { measure, grid, .. }, Ok(fit)) = (&self.query, &self.fit) else {
             return Ok(());
         };
         let bucket: DateTime = anomaly.time.parse()?;

@@ -26,7 +26,7 @@ pub struct Scan<'a> {
     query: &'a ScanQuery,
     /// One per block.
     candidates: Vec<OnceLock<Result<Candidates, ScanError>>>,
-    find_returning_visitors: OnceLock<ReturningVisitors>,
+    returning_visitors: OnceLock<ReturningVisitors>,
     /// One per block.
     splits: Vec<OnceLock<SplitCandidates>>,
     bins: [OnceLock<Vec<SegmentLocation>>; BINS],
@@ -62,7 +62,7 @@ impl<'a> Scan<'a> {
             visits,
             query,
             candidates: visits.blocks.iter().map(|_| OnceLock::new()).collect(),
-            find_returning_visitors: OnceLock::new(),
+            returning_visitors: OnceLock::new(),
             splits: visits.blocks.iter().map(|_| OnceLock::new()).collect(),
             bins: Default::default(),
         }
@@ -84,7 +84,7 @@ impl<'a> Scan<'a> {
         let candidates = candidates.into_iter().map(Result::as_ref);
         let candidates: Vec<_> = candidates.collect::<Result<_, _>>().map_err(Clone::clone)?;
         let returning = self
-            .find_returning_visitors
+            .returning_visitors
             .get_or_init(|| find_returning_visitors(&candidates));
         let splits = compute_shared(&self.splits, &own, |index| {
             let candidates = candidates.get(index);

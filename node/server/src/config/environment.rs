@@ -17,7 +17,7 @@ const SIMILARITY_MIN: f64 = 0.85;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct UnknownVariable {
     name: String,
-    parse_value: OsString,
+    value: OsString,
     /// The key of the most similar setting.
     suggestion: Option<String>,
 }
@@ -25,7 +25,7 @@ pub(crate) struct UnknownVariable {
 impl UnknownVariable {
     /// Returns `true` if this is a misspelled `RINGTAIL_REQUIRES_DATA=true`.
     pub(crate) fn requires_data(&self) -> bool {
-        self.suggestion.as_deref() == Some("requires_data") && self.parse_value == "true"
+        self.suggestion.as_deref() == Some("requires_data") && self.value == "true"
     }
 }
 
@@ -70,7 +70,7 @@ pub(super) fn unknown_variables(
             .max_by(|one, other| similarity(one).total_cmp(&similarity(other)));
         unknown.push(UnknownVariable {
             name: format!("{PREFIX}{bare}"),
-            parse_value: value,
+            value,
             suggestion: nearest
                 .filter(|known| similarity(known) >= SIMILARITY_MIN)
                 .cloned(),
