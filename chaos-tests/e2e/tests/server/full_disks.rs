@@ -127,7 +127,10 @@ async fn disks_filling_during_flush_and_compaction_lose_no_node_and_no_event() {
     disk.fill(0);
     nodes.iter().for_each(TestNode::go_on);
     wait_until_logged(&logs[flushing], &["Flush error"]).await;
-    let stopped = ["Compaction failed", "merging tables waits for room"];
+    let stopped = [
+        "Compaction failed",
+        "compaction is waiting for free disk space",
+    ];
     wait_until_logged(&logs[merging], &stopped).await;
     for node in &nodes {
         wait_until_rejected(node, &token, next.get()).await;
