@@ -437,7 +437,7 @@ mod tests {
         let worse = HealthInput {
             unconverged: 1,
             mirror_failures: [2, 3]
-                .map(|node| (NodeId(node), "no server answers".to_owned()))
+                .map(|node| (NodeId(node), "no server responds".to_owned()))
                 .into(),
             archive_failures: [1, 2, 3]
                 .map(|node| (NodeId(node), "access denied".to_owned()))
@@ -450,7 +450,7 @@ mod tests {
             &[
                 rejected,
                 one_down,
-                "Checkpoints of node 2 and 3 are not mirrored: no server answers",
+                "Checkpoints of node 2 and 3 are not mirrored: no server responds",
                 "Events are not archived, so the log is growing: access denied",
                 "1 group is moving or electing a leader: wait before you stop a node.",
             ],

@@ -1,8 +1,9 @@
 //! Ring membership of a node: bootstrapping or joining a ring, staying a member, and hosting the replicas placed on it.
 //!
-//! The metadata group decides which node hosts which group. This crate carries those decisions out: [`ReplicaManager`] opens and
-//! closes replicas, and [`RouteLeadership`] keeps the router informed about leaders. The crate also admits new nodes, polls
-//! the health of the other nodes, and owns the [`data_directory`], which holds the node's identity and certificates.
+//! The metadata group decides which node hosts which group. This crate carries those decisions out: [`ReplicaManager`]
+//! opens and closes replicas, and [`RouteLeadership`] keeps the router informed about leaders. The crate also admits
+//! new nodes, polls the health of the other nodes, and owns the [`data_directory`], which holds the node's identity and
+//! certificates.
 //!
 //! It depends on neither the configuration nor the analytics, so the simulator can run the same code.
 

@@ -1,6 +1,8 @@
-//! Runtime support for all other crates: the [`Clock`], the [`JobRunner`], retry delays, and the threads for blocking work.
+//! Runtime support for all other crates: the [`Clock`], the [`JobRunner`], retry delays, and the threads for blocking
+//! work.
 //!
-//! Blocking work goes through this crate so that the simulator can run it inline, where virtual time cannot overtake it.
+//! Blocking work goes through this crate so that the simulator can run it inline, where virtual time cannot overtake
+//! it.
 
 mod backoff;
 mod breaker;
