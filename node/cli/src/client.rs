@@ -273,7 +273,7 @@ impl Client {
     fn rejection(&self, status: StatusCode, body: &[u8]) -> ExitError {
         let mut rejection = rejection(status, body);
         if status == StatusCode::UNAUTHORIZED && self.token.as_deref().is_none_or(str::is_empty) {
-            rejection.message += ". Pass a key or the admin token with --token or RINGTAIL_TOKEN. The admin token is in \
+            rejection.message += ". Pass a key or the admin token with --key or RINGTAIL_TOKEN. The admin token is in \
                  `admin.token` in the data directory of the ring's first node, where commands on that machine \
                  find it automatically";
         }

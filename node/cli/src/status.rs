@@ -279,7 +279,7 @@ mod tests {
     #[test]
     fn status_shows_unknown_values_with_their_reasons() {
         let status = json!({
-        "summary": {"condition": "at_risk", "exit_code": 11, "text": "1 of 3 nodes does not answer", "also": ["full"]},
+        "summary": {"condition": "at_risk", "exit_code": 11, "text": "1 of 3 nodes is not responding", "also": ["full"]},
         "state": "ready", "version": "1", "ingest": "open", "groups": [], "archive": {"is_reached": true},
         "node": {
             "id": 1, "cluster": "c", "sites": 0, "keys": 0,
@@ -302,22 +302,22 @@ mod tests {
             "nodes": [{
                 "id": 2, "state": "active", "zone": "", "http": "", "grpc": "", "peer": "", "joined": "0",
                 "feature_level": 6, "leads": 0, "leads_metadata": false, "replicas": 2,
-                "heard": false, "silent_because": "no answer within 1s",
+                "heard": false, "silent_because": "no response within 1s",
             }],
             "groups": [
                 {"group": 4, "leader": 1, "term": 7, "voters": [1, 2, 3], "target": [1, 2, 3], "learners": [],
                  "hosts": [], "settled": false, "replicas": [{"node": 1, "lag": 0}, {"node": 2, "lag": null}]},
-                {"group": 5, "leader": null, "unknown": "it has no leader now", "voters": [2], "target": [2],
+                {"group": 5, "leader": null, "unknown": "the group currently has no leader", "voters": [2], "target": [2],
                  "learners": [], "hosts": [], "settled": true, "replicas": []},
             ],
-            "plan": {"done": false, "text": "on their way: 4", "waiting": 0, "moves": [
+            "plan": {"done": false, "text": "moving: 4", "waiting": 0, "moves": [
                 {"group": 4, "from": [1], "to": [1, 2],
                  "nodes": [{"node": 1, "voter": true}, {"node": 2, "voter": false, "percent": 40}]},
             ]},
         });
         let status = Reply::parse(status).unwrap();
         let text = render(&status, &serde_json::from_value(ring).unwrap());
-        let first = "1 of 3 nodes does not answer\nfull\n\nthis node        ready (1)\n";
+        let first = "1 of 3 nodes is not responding\nfull\n\nthis node        ready (1)\n";
         assert!(text.starts_with(first), "{text}");
         assert_eq!(
             health_exit_code(&status.body.summary),
@@ -332,11 +332,11 @@ mod tests {
             "until the next checkpoint of 3 of the sites",
             "a.example  building 42 %",
             "b.example  refused        no archive\nand 5 more",
-            "no answer within 1s",
+            "no response within 1s",
             "1:0 2:-",
-            "it has no leader now",
+            "the group currently has no leader",
             "1 votes, 2 has 40 %",
-            "on their way: 4",
+            "moving: 4",
         ] {
             assert!(text.contains(expected), "{expected} is missing in {text}");
         }

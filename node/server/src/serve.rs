@@ -277,7 +277,7 @@ fn announce(addresses: &ServingAddresses, postgres: Option<&str>, data: &DataDir
             tracing::info!(file = %token.display(), "local commands read the admin token from this file")
         }
         false => {
-            tracing::info!("this node has no admin token; commands need --token or RINGTAIL_TOKEN")
+            tracing::info!("this node has no admin token; commands need --key or RINGTAIL_TOKEN")
         }
     }
     tracing::info!(%version, node = %data.identity.node, "ready");

@@ -68,7 +68,8 @@ pub(crate) fn upgrades_old_mirror(fixture: &mut MirrorFixture) {
         thread::sleep(POLL_INTERVAL);
     }
     let printed = std::fs::read_to_string(log.path()).unwrap();
-    let is_warning = |line: &str| line.contains("no meaning") && line.contains("mirror_local_days");
+    let is_warning =
+        |line: &str| line.contains("is obsolete") && line.contains("mirror_local_days");
     assert!(printed.lines().any(is_warning), "{printed}");
 }
 

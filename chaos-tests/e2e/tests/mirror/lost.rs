@@ -99,7 +99,7 @@ pub(crate) fn after_a_reprocessing(fixture: &mut MirrorFixture) {
     assert_eq!(after.as_array().unwrap().len(), 1, "{after}");
     wait_until_metadata_is_mirrored(fixture, &node, KEYSPACE);
     let stale_warning =
-        |site: u64| format!("site{site}.test is as it was before it was derived anew");
+        |site: u64| format!("site{site}.test is restored to its state before it was reprocessed");
     let data = restore_until(fixture, KEYSPACE, |restored| {
         let printed = &restored.stderr;
         assert!(printed.contains("site 3 lacks all rows"), "{printed}");
@@ -128,7 +128,7 @@ pub(crate) fn during_and_after_an_erasure(fixture: &mut MirrorFixture) {
     let restored = restore(fixture, KEYSPACE).unwrap();
     let printed = restored.stderr;
     assert!(
-        printed.contains("site0.test still counts whom erasure 1 means"),
+        printed.contains("site0.test still counts the subject of erasure 1"),
         "{printed}"
     );
     let other = TestNode::start_in(restored.data, &[]);
@@ -139,7 +139,7 @@ pub(crate) fn during_and_after_an_erasure(fixture: &mut MirrorFixture) {
         status.contains("refused") && status.contains("still counted them"),
         "{status}"
     );
-    assert!(!status.contains("are gone"), "{status}");
+    assert!(!status.contains("are erased"), "{status}");
     assert!(
         pages(fixture, &other, "site0.test")
             .to_string()

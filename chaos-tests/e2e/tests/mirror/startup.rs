@@ -60,7 +60,7 @@ pub(crate) fn bad_configuration(_: &mut MirrorFixture) {
     for (text, expected) in [
         (
             "mirror_nodes = [\"127.0.0.1:1\"]\nmirror_keyspace = \"no such name\"\n",
-            "a keyspace is named by",
+            "a keyspace name must start with a letter",
         ),
         (
             "mirror_nodes = [\"127.0.0.1:1\"]\nmirror_user = \"u\"\nmirror_password_file = \"/nowhere\"\n",

@@ -232,7 +232,7 @@ async fn archive_of_another_ring_is_rejected() {
     assert!(printed.contains("cluster"), "{printed}");
     fs::write(&config, "archive = \"ftp://elsewhere\"\n").unwrap();
     let printed = failed_start_in(&data, &["--config", config.to_str().unwrap()]);
-    assert!(printed.contains("file: nor with s3:"), "{printed}");
+    assert!(printed.contains("must be file: or s3:"), "{printed}");
 }
 
 #[tokio::test]
@@ -269,7 +269,7 @@ async fn node_without_an_archive_rejects_archive_commands() {
     let printed = node.cli(&["archive", "seal"]);
     assert!(!printed.status.success());
     let printed = String::from_utf8(printed.stderr).unwrap();
-    assert!(printed.contains("archives nothing"), "{printed}");
+    assert!(printed.contains("the archive is disabled"), "{printed}");
 }
 
 /// Returns the URL of an archive in the bucket served on this port.

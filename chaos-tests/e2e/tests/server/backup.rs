@@ -349,7 +349,7 @@ async fn invalid_restore_is_rejected_and_leaves_no_data() {
     let (store, name) = small_backup().await;
     let from = url(store.path());
     let nowhere = url(&store.path().join("nowhere"));
-    assert_restore_fails("ftp://somewhere", &[], "neither with file: nor with s3:", 2);
+    assert_restore_fails("ftp://somewhere", &[], "the scheme must be file: or s3:", 2);
     assert_restore_fails(&nowhere, &[], "there are no backups", 8);
     assert!(!store.path().join("nowhere").exists());
     assert_restore_fails(&from, &["--backup", "yesterday"], "yesterday is missing", 8);
@@ -359,7 +359,10 @@ async fn invalid_restore_is_rejected_and_leaves_no_data() {
     for (text, reason) in [
         (good.replace("\"index\":", "\"index\":1"), "was altered"),
         (good.replace("\"format\":1", "\"format\":2"), "has format 2"),
-        (good[..good.len() / 2].to_owned(), "has no end"),
+        (
+            good[..good.len() / 2].to_owned(),
+            "checksum line is missing",
+        ),
     ] {
         fs::write(&manifest, text).unwrap();
         assert_restore_fails(&from, &[], reason, 8);
@@ -540,8 +543,8 @@ async fn failed_backup_reports_the_reason() {
             combined_output(&output)
         );
     };
-    failed("ftp://somewhere", "neither with file: nor with s3:");
-    failed(&bucket.url, "the object store refuses");
+    failed("ftp://somewhere", "the scheme must be file: or s3:");
+    failed(&bucket.url, "the object store rejected the request");
     let (other, _) = small_backup().await;
     failed(&url(other.path()), "belongs to cluster");
 

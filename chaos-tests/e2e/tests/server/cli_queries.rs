@@ -166,7 +166,7 @@ async fn segments_are_stored_and_queried_by_name() {
     assert_failure(
         segment(&searchers),
         REJECTED_EXIT_CODE,
-        "has this name already",
+        "already has this name",
     );
     assert_failure(segment(&["add", "All"]), REJECTED_EXIT_CODE, "filters");
     let list = stdout_of(segment(&["list"]));
@@ -214,7 +214,7 @@ async fn goal_applies_retroactively_until_it_is_removed() {
     assert_failure(
         run_query(&node, &buyers),
         REJECTED_EXIT_CODE,
-        "there is no goal \"Bought\"",
+        "unknown goal \"Bought\"",
     );
     assert_failure(goal(&["remove", "1"]), REJECTED_EXIT_CODE, "404");
 }

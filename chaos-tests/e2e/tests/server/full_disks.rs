@@ -358,7 +358,7 @@ async fn erasure_waits_for_disk_space_and_reports_it() {
     let id = erasure["id"].as_str().unwrap();
     let status = node.cli(&["erase", "status", id]).stdout;
     let status = String::from_utf8(status).unwrap();
-    assert!(status.contains("node 1 waits until "), "{status}");
+    assert!(status.contains("node 1 is waiting for "), "{status}");
     disk.clear();
     wait_for("done", |erasure| erasure["state"] == "done").await;
 }

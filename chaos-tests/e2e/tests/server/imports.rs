@@ -321,7 +321,7 @@ async fn lines_of_other_hosts_are_skipped_and_reported() {
     let result = empty.run(&[&file]);
     assert_eq!(result.code, REJECTED_EXIT_CODE);
     assert!(
-        result.stderr.contains("no page is of empty.test"),
+        result.stderr.contains("no page views of empty.test"),
         "{}",
         result.stderr
     );

@@ -164,5 +164,5 @@ async fn order_number_deduplicates_and_finds_an_event() {
     assert!(found.contains("accepted"), "{found}");
     let nameless = node.cli(&look_up);
     let stderr = String::from_utf8(nameless.stderr).unwrap();
-    assert!(stderr.contains("name is needed"), "{stderr}");
+    assert!(stderr.contains("name is required"), "{stderr}");
 }

@@ -72,7 +72,7 @@ async fn sighup_reloads_log_levels_without_stopping_the_node() {
 
     fs::write(&config, "log = \"loud=louder\"\n").unwrap();
     node.hang_up();
-    wait_for_log_text(&log, "stays as it was").await;
+    wait_for_log_text(&log, "cannot reload the configuration").await;
     let text = "log = \"info\"\nlog_format = \"json\"\nzone = \"rack-2\"\n";
     fs::write(&config, text).unwrap();
     node.hang_up();

@@ -193,18 +193,18 @@ async fn segment_with_invalid_filters_is_rejected() {
     .await;
     add(
         json!(["equals", "visit:source", ["a"]]),
-        "filters[0]: filter operator",
+        "filters[0]: unknown filter operator",
     )
     .await;
-    add(json!(["is", "event:goal", ["Buy"]]), "no goal \"Buy\"").await;
-    add(json!(["is", "segment", [7]]), "no segment 7").await;
+    add(json!(["is", "event:goal", ["Buy"]]), "unknown goal \"Buy\"").await;
+    add(json!(["is", "segment", [7]]), "unknown segment 7").await;
 
     let (_, first) = send(Method::POST, SEGMENTS, buyers()["filters"][0].clone()).await;
     let named = |segment: &Value| json!(["is", "segment", [segment["id"]]]);
     let (status, second) = send(Method::POST, SEGMENTS, named(&first)).await;
     assert_eq!(status, StatusCode::CREATED, "{second}");
     let one = format!("{SEGMENTS}/{}", first["id"]);
-    rejection(Method::PUT, &one, named(&second), "stands within itself").await;
+    rejection(Method::PUT, &one, named(&second), "refers to itself").await;
 
     // A segment that was valid when saved is kept, so that it can be read and corrected.
     node.admin(Method::DELETE, &format!("{GOALS}/1"), json!({}))
@@ -222,7 +222,7 @@ async fn segment_with_invalid_filters_is_rejected() {
     );
     let (status, response) = request.await;
     assert_eq!(status, StatusCode::BAD_REQUEST, "{response}");
-    assert_eq!(response["error"], "there is no goal \"Purchase\"");
+    assert_eq!(response["error"], "unknown goal \"Purchase\"");
 }
 
 #[tokio::test]

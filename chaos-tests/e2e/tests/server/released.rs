@@ -261,7 +261,7 @@ async fn upgrade_backfills_old_data_automatically_and_survives_a_kill() {
         let (page, views) = first_page(&node, site).await;
         let rejected = by_source(&node, site, &page).await.unwrap_err();
         assert!(
-            rejected.contains("without being kept one by one"),
+            rejected.contains("were stored only as totals"),
             "{rejected}"
         );
         pages.push((site, page, views));
@@ -296,7 +296,7 @@ async fn history_without_an_archive_is_not_backfilled() {
     })
     .await;
     let reason = rejected["sites"][0]["reason"].as_str().unwrap();
-    assert!(reason.contains("archives nothing"), "{reason}");
+    assert!(reason.contains("has no archive"), "{reason}");
     let shown = String::from_utf8(node.cli(&["status"]).stdout).unwrap();
     assert!(shown.contains(reason), "{shown}");
     for site in SITES {

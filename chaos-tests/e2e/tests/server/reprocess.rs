@@ -247,7 +247,7 @@ async fn imported_bot_events_are_all_kept_and_discarded_live_drops_are_reported(
     let (status, response) = node.send(Method::POST, path, Some(&token), events).await;
     assert!(status.is_success(), "{response}");
     // Only 600 drops per minute are kept.
-    let not_kept = "400 dropped events came too fast to be kept";
+    let not_kept = "400 dropped events arrived too fast to be stored";
     let printed = cli(&node, &diff);
     assert!(printed.contains(not_kept), "{printed}");
     let printed = cli(&node, &["status"]);
@@ -259,7 +259,7 @@ async fn invalid_reprocessing_is_rejected_with_a_reason() {
     let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], WITHOUT_ARCHIVE);
     add_site(&node, SITE).await;
     let start = ["reprocess", "--site", SITE];
-    assert_command_fails(&node, &start, "archives nothing");
+    assert_command_fails(&node, &start, "has no archive");
     assert_command_fails(&node, &["reprocess", "--site", "no.test"], "no site");
     assert_command_fails(&node, &["reprocess"], "--site");
 
@@ -291,7 +291,7 @@ async fn invalid_reprocessing_is_rejected_with_a_reason() {
     assert_command_fails(
         &node,
         &["reprocess", "diff", "--site", SITE],
-        "one generation only",
+        "only one generation",
     );
 }
 
@@ -327,7 +327,7 @@ async fn build_can_be_paused_resumed_and_cancelled() {
     let (no, yes) = (json!(false), json!(true));
     assert_eq!(reported, [(&first, &rules, &no), (&second, &rules, &yes)]);
     let switch = ["reprocess", "switch", "--site", SITE];
-    let missing_generation = format!("does not hold generation {generation} of site 2 yet");
+    let missing_generation = format!("has not built generation {generation} of site 2 yet");
     assert_command_fails(&node, &switch, &missing_generation);
     cli(&node, &["reprocess", "resume", "--site", SITE]);
     let state_now = wait_until_built(&node, &token, SITE).await;
@@ -354,7 +354,7 @@ async fn rules_can_apply_from_a_date_on() {
     fs::write(&rules, KIOSKS_ARE_PEOPLE).unwrap();
     let rules = rules.to_str().unwrap();
     for (from, expected) in [
-        ("2999-01-01", "nothing differs"),
+        ("2999-01-01", "no differences"),
         ("2000-01-01T00:00:00Z", "pageviews"),
     ] {
         let start = [
@@ -505,7 +505,7 @@ async fn switch_requires_every_replica_to_be_ready() {
     let (status, response) = first.send(Method::POST, &path, Some(&token), "{}").await;
     assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE, "{response}");
     assert!(
-        response.to_string().contains("does not answer"),
+        response.to_string().contains("is not responding"),
         "{response}"
     );
     third.go_on();

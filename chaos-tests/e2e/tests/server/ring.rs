@@ -96,7 +96,7 @@ async fn a_drained_node_holds_nothing_and_can_be_removed() {
         send(&nodes[number as usize % 3], &token, number).await;
     }
     let plan = cli_output(&nodes[1], &token, &["rebalance", "--dry-run"]);
-    assert!(plan.contains("on their way:"), "{plan}");
+    assert!(plan.contains("moving:"), "{plan}");
     let status = cli_output(&nodes[1], &token, &["status"]);
     assert!(status.contains(&nodes[2].peer), "{status}");
     // A node that is reactivated at once keeps its replicas.
@@ -111,7 +111,7 @@ async fn a_drained_node_holds_nothing_and_can_be_removed() {
     let node: Value = serde_json::from_slice(&drained.stdout).unwrap();
     assert_eq!((&node["replicas"], &node["leads"]), (&json!(0), &json!(0)));
     drop(nodes.pop());
-    assert!(cli_output(&nodes[0], &token, &["remove", "3"]).contains("node 3 does not answer"));
+    assert!(cli_output(&nodes[0], &token, &["remove", "3"]).contains("node 3 is not responding"));
     let audit = cli_output(&nodes[1], &token, &["audit", "--limit", "20"]);
     for expected in ["draining", "active", "left", "asked through the API"] {
         assert!(audit.contains(expected), "{expected} is missing in {audit}");
@@ -150,10 +150,10 @@ fn join_tokens_are_single_use_and_must_be_unaltered() {
     let token = token.trim();
     let (_, fingerprint) = token.rsplit_once('.').unwrap();
     let wrong = format!("1.{}.{fingerprint}", "a".repeat(64));
-    assert_rejected(&["--token", &wrong], "refuses to let this node join");
+    assert_rejected(&["--token", &wrong], "rejected the join request");
     let join = ["--join", &first.peer, "--token", token];
     let _second = TestNode::start_in(tempfile::tempdir().unwrap(), &join);
-    assert_rejected(&["--token", token], "refuses to let this node join");
+    assert_rejected(&["--token", token], "rejected the join request");
 }
 
 #[tokio::test]

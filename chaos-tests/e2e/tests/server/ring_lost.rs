@@ -91,18 +91,18 @@ async fn address_of_a_healthy_or_recently_seen_node_cannot_be_taken() {
     };
     assert_eq!(rejection.code(), Code::PermissionDenied);
     assert!(
-        rejection.message().contains("node 2 is well"),
+        rejection.message().contains("node 2 is running"),
         "{rejection}"
     );
     // The node that handles the request does not give up its own address either.
     let own = join_at(&nodes[0], &join_token, &nodes[0].peer).await;
-    assert!(own.unwrap_err().message().contains("node 1 is well"));
+    assert!(own.unwrap_err().message().contains("node 1 is running"));
     // A killed node gets a grace period, so that a restart is not treated as a loss.
     let address = nodes[2].peer.clone();
     drop(nodes.pop().unwrap().kill());
     let early = join_at(&nodes[0], &join_token, &address).await.unwrap_err();
     assert_eq!(early.code(), Code::Unavailable, "{early}");
-    assert!(early.message().contains("to answer"), "{early}");
+    assert!(early.message().contains("to respond"), "{early}");
     // A caller with an invalid token learns nothing about the nodes.
     let (_, digits) = join_token.rsplit_once('.').unwrap();
     let guess = format!("99.{}.{digits}", "a".repeat(64));

@@ -59,7 +59,7 @@ fn node_without_a_reachable_address_cannot_join_or_be_joined() {
     let printed = text(&created.stderr);
     assert!(!created.status.success());
     assert!(
-        printed.contains("start it with peer_advertised first"),
+        printed.contains("restart it with peer_advertised first"),
         "{printed}"
     );
 }
@@ -334,7 +334,7 @@ fn node_of_one_ring_rejects_the_join_token_of_another() {
     let data = TestNode::start().kill();
     let printed = failed_start_in(&data, &join);
     assert!(
-        printed.contains("the join token is another ring's"),
+        printed.contains("the join token is for another ring"),
         "{printed}"
     );
     // The node's data is unchanged and the token is still unused.

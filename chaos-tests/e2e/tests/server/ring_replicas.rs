@@ -73,17 +73,12 @@ async fn draining_one_of_three_requires_force_and_leaves_two_replicas() {
 
     let cost = "with 2 active nodes left each group keeps 2 replicas instead of 3";
     assert_command_fails(&nodes[1], &token, &["drain", "3"], cost);
-    assert_command_fails(
-        &nodes[1],
-        &token,
-        &["drain", "3"],
-        "join another node first",
-    );
+    assert_command_fails(&nodes[1], &token, &["drain", "3"], "add another node first");
     assert_command_fails(
         &nodes[1],
         &token,
         &["remove", "3"],
-        "join another node first",
+        "add another node first",
     );
     // API clients that do not send `force` are rejected too.
     let path = "/api/v1/ring/nodes/3/drain";
@@ -95,7 +90,7 @@ async fn draining_one_of_three_requires_force_and_leaves_two_replicas() {
     let status = wait_for_status_code(&nodes[0], &token, AT_RISK).await;
     let printed = text(&status.stdout);
     assert!(
-        printed.contains("5 of 5 groups have fewer replicas"),
+        printed.contains("5 of 5 groups have too few replicas"),
         "{printed}"
     );
     assert_command_succeeds(&nodes[1], &token, &["activate", "3"]);
@@ -113,8 +108,7 @@ async fn dead_node_causes_no_loss_of_live_replicas_and_can_rejoin() {
     .await;
     let data = nodes.pop().unwrap().kill();
     let status = wait_for_status_code(&nodes[1], &token, AT_RISK).await;
-    let advice =
-        "1 of 3 nodes does not answer: the next loss stops counting. Start node 3 or join another.";
+    let advice = "1 of 3 nodes is not responding: one more failure will stop counting. Start node 3 or add another node.";
     let printed = text(&status.stdout);
     assert_eq!(printed.lines().next(), Some(advice), "{printed}");
     assert_eq!(text(&status.stderr), "");
@@ -140,14 +134,9 @@ async fn dead_node_causes_no_loss_of_live_replicas_and_can_rejoin() {
         &nodes[0],
         &token,
         &["remove", "3"],
-        "join another node first",
+        "add another node first",
     );
-    assert_command_fails(
-        &nodes[0],
-        &token,
-        &["drain", "3"],
-        "join another node first",
-    );
+    assert_command_fails(&nodes[0], &token, &["drain", "3"], "add another node first");
 
     assert_command_succeeds(&nodes[0], &token, &["drain", "3", "--force", "--no-wait"]);
     wait_until_converged(&nodes[0], &token, 2).await;
@@ -195,7 +184,7 @@ async fn without_a_quorum_status_responds_quickly_and_results_are_marked_stale()
     drop(nodes.pop().unwrap().kill());
     let status = wait_for_status_code(&nodes[0], &token, STOPPED).await;
     let printed = text(&status.stdout);
-    let expected = "2 of 3 nodes do not answer: nothing new is counted, events wait on disk. Start node 2 or 3.";
+    let expected = "2 of 3 nodes are not responding: counting has stopped and events are spooled to disk. Start node 2 or 3.";
     assert_eq!(printed.lines().next(), Some(expected), "{printed}");
     let query = "query --site ring.test --metrics pageviews --range all";
     let query: Vec<&str> = query.split(' ').collect();
@@ -204,7 +193,9 @@ async fn without_a_quorum_status_responds_quickly_and_results_are_marked_stale()
         loop {
             let output = nodes[0].cli(arguments);
             assert!(text(&output.stdout).contains("10"), "{output:?}");
-            if text(&output.stderr).starts_with("warning: old numbers, they stand at 20") {
+            if text(&output.stderr)
+                .starts_with("warning: the results may be stale; they are as of 20")
+            {
                 break;
             }
             assert!(started_at.elapsed() < TIMEOUT, "{output:?}");
@@ -215,7 +206,7 @@ async fn without_a_quorum_status_responds_quickly_and_results_are_marked_stale()
     let started_at = Instant::now();
     loop {
         let printed = text(&nodes[0].cli(&["site", "add", "late.test"]).stderr);
-        if printed.contains("most nodes of the ring do not answer") {
+        if printed.contains("a majority of the ring's nodes is unreachable") {
             break;
         }
         assert!(started_at.elapsed() < TIMEOUT, "{printed}");
@@ -228,8 +219,5 @@ async fn status_reports_a_full_disk_first() {
     let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &reserve);
     let status = wait_for_status_code(&node, &node.token(), STOPPED).await;
     let printed = text(&status.stdout);
-    assert!(
-        printed.starts_with("No disk has room for events"),
-        "{printed}"
-    );
+    assert!(printed.starts_with("All disks are full"), "{printed}");
 }

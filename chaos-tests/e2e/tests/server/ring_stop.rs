@@ -128,7 +128,7 @@ async fn router_is_flushed_before_background_jobs_end() {
     drop(timeout(TIMEOUT, node.terminate()).await.unwrap());
     let log = std::fs::read_to_string(log.path()).unwrap();
     let position = |text: &str| log.find(text).unwrap_or_else(|| panic!("no {text}: {log}"));
-    assert!(position("nothing is on its way") < position("duties ended"));
+    assert!(position("no entries are in flight") < position("background jobs stopped"));
 }
 
 /// Sends numbered page views until `is_over` is set, each to the first node that accepts the connection, like a load

@@ -54,7 +54,7 @@ async fn link_grants_its_creators_permissions_once() {
         rejection["error"]
             .as_str()
             .unwrap()
-            .contains("used already")
+            .contains("already used")
     );
 
     let log = std::fs::read_to_string(log.path()).unwrap();

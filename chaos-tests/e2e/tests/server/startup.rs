@@ -50,7 +50,10 @@ async fn invalid_token_file_prevents_startup_and_an_empty_key_is_rejected() {
     for text in ["", "\n", "too short"] {
         fs::write(&file, text).unwrap();
         let result = failed_start_in(&data, &[]);
-        assert!(result.contains("admin.token holds no token"), "{result}");
+        assert!(
+            result.contains("admin.token contains no valid token"),
+            "{result}"
+        );
     }
     // A lost token can be replaced manually.
     fs::write(&file, "a long replacement admin token").unwrap();
@@ -61,7 +64,7 @@ async fn invalid_token_file_prevents_startup_and_an_empty_key_is_rejected() {
     node.admin(Method::GET, "/api/v1/keys", "".into()).await;
     let result = fs::read_to_string(log.path()).unwrap();
     assert!(
-        result.contains("`ringtail key revoke 1` ends it"),
+        result.contains("revoke it with `ringtail key revoke 1`"),
         "{result}"
     );
 }
@@ -105,7 +108,7 @@ async fn invalid_settings_create_nothing_and_a_misspelt_guard_creates_no_ring() 
         .unwrap();
     let result = String::from_utf8_lossy(&output.stderr).into_owned();
     assert_eq!(output.status.code(), Some(2), "{result}");
-    assert!(result.contains("leave feature_level_max out"), "{result}");
+    assert!(result.contains("unset feature_level_max"), "{result}");
 }
 
 #[tokio::test]
@@ -123,7 +126,10 @@ async fn commands_use_the_node_named_by_the_data_directory_variable() {
     let named = [("RINGTAIL_DATA_DIRECTORY", missing.to_str().unwrap())];
     let result = ringtail(&["site", "list"], &named);
     let result = String::from_utf8_lossy(&result.stderr).into_owned();
-    assert!(result.contains("no node has served from"), "{result}");
+    assert!(
+        result.contains("no node has been started with the data directory"),
+        "{result}"
+    );
 }
 
 #[tokio::test]
@@ -132,7 +138,7 @@ async fn missing_key_gives_a_hint_and_config_shows_the_source_of_settings() {
     let address = node.http.replace("http://", "");
     let result = ringtail(&["status", "--server", &address], &[]);
     let result = String::from_utf8_lossy(&result.stderr).into_owned();
-    assert!(result.contains("--token or RINGTAIL_TOKEN"), "{result}");
+    assert!(result.contains("--key or RINGTAIL_TOKEN"), "{result}");
 
     let arguments = ["config", "--http", "localhost:9"];
     let printed = ringtail(
@@ -187,7 +193,10 @@ async fn node_with_an_unmounted_disk_rejects_events_or_can_be_kept_from_starting
     let config = ["--config", config.to_str().unwrap()];
     let unmounted = tempfile::tempdir().unwrap();
     let result = failed_start_in(&unmounted, &config);
-    assert!(result.contains("is its disk mounted?"), "{result}");
+    assert!(
+        result.contains("check that the disk is mounted"),
+        "{result}"
+    );
     assert_eq!(fs::read_dir(unmounted.path()).unwrap().count(), 0);
     TestNode::start_in(node.terminate().await, &config);
 }
@@ -212,7 +221,7 @@ async fn node_that_is_not_ready_serves_liveness_and_metrics() {
     .await;
     for (path, expected) in [
         ("/health/ready", "replaying"),
-        ("/api/v1/status", "replays"),
+        ("/api/v1/status", "is replaying its log"),
     ] {
         wait_for_response(&format!("http://{http}{path}"), |status, text| {
             status == StatusCode::SERVICE_UNAVAILABLE && text.contains(expected)

@@ -376,7 +376,7 @@ async fn unavailable_group_ends_the_subscription_after_a_minute() {
         }
     };
     assert_eq!(ended.code(), Code::Unavailable, "{ended}");
-    assert!(ended.message().contains("does not go on"), "{ended}");
+    assert!(ended.message().contains("is unavailable"), "{ended}");
     let took = started_at.elapsed().as_secs();
     assert!((50..110).contains(&took), "{took} s");
 }

@@ -210,7 +210,7 @@ async fn assert_retention_keeps_reports(node: &TestNode, token: &str) {
     assert_eq!(after, before);
     let rejected = node.cli(&["reprocess", "--site", SITE]);
     let printed = String::from_utf8(rejected.stderr).unwrap();
-    assert!(printed.contains("given up the oldest events"), "{printed}");
+    assert!(printed.contains("lacks the oldest events"), "{printed}");
 }
 
 async fn bytes_by_table(node: &TestNode, token: &str) -> BTreeMap<String, u64> {

@@ -58,8 +58,8 @@ fn invalid_snapshot_is_rejected_and_leaves_the_replica_unchanged() {
         check(Vec::new(), "it has no durable index row").await;
         check(vec![row(&durable_index.0, b"\x09")], "version 9").await;
         check(vec![row(&durable_index.0, b"")], "truncated").await;
-        check(with(&[row(b"\xffodd", b"x")]), "no row has the key").await;
-        check(with(&[row(b"", b"x")]), "no row has the key").await;
+        check(with(&[row(b"\xffodd", b"x")]), "invalid row key").await;
+        check(with(&[row(b"", b"x")]), "invalid row key").await;
         check(with(&[good[1].clone()]), "does not come after").await;
         check(with(&[good.last().unwrap().clone()]), "does not come after").await;
         let mut swapped = good.clone();
@@ -75,7 +75,7 @@ fn invalid_snapshot_is_rejected_and_leaves_the_replica_unchanged() {
         let last = good.last().unwrap().0.clone();
         check(
             with(&[(chunk_key(&last, 2), Bytes::new())]),
-            "no row has the key",
+            "invalid row key",
         )
         .await;
         let chunk = Bytes::from(vec![0; 1 << 19]);

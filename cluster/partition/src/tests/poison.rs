@@ -200,7 +200,7 @@ fn failed_persist_does_not_advance_the_durable_index() {
         process.run_maintenance.run_once(false).await.unwrap_err();
         assert_eq!(
             process.node.failure.wait().await,
-            "store takes no writes since an earlier one failed: disk"
+            "store rejects writes because an earlier one failed: disk"
         );
         assert_eq!(world.log.durable_index.load(Ordering::Relaxed), 0);
         assert_eq!(process.partition.durable_index(), None);

@@ -157,12 +157,12 @@ async fn invalid_erasure_is_rejected_with_a_reason() {
     add_site(&node, SITE).await;
     let user = ["--user", JANE];
     let of = |site| [&["erase", "--site", site][..], &user].concat();
-    assert_command_fails(&node, &of(SITE), "archives nothing");
+    assert_command_fails(&node, &of(SITE), "has no archive");
     assert_command_fails(&node, &of("no.test"), "no site");
     assert_command_fails(
         &node,
         &["erase", "--site", SITE],
-        "either `visitor` or `user`",
+        "exactly one of `visitor` and `user`",
     );
     assert_command_fails(&node, &["erase", "status", "7"], "no erasure");
     assert_command_fails(&node, &["site", "delete", "--site", SITE], "--yes");

@@ -136,7 +136,7 @@ async fn spike_alert_reports_start_and_end() {
     let reason = end["reason"].as_str().unwrap();
     assert_eq!(end["is_firing"], false);
     assert!(
-        reason.starts_with("It is over. Visitors on") && reason.contains(", 00:00: "),
+        reason.starts_with("The alert has ended. Visitors on") && reason.contains(", 00:00: "),
         "{reason}"
     );
 }
@@ -155,7 +155,7 @@ async fn silence_alert_is_retried_can_be_muted_and_ends_with_an_event() {
         first["reason"]
             .as_str()
             .unwrap()
-            .starts_with("No event has come for 30 minutes"),
+            .starts_with("No events have been received for at least 30 minutes"),
         "{first}"
     );
     assert_eq!(
@@ -169,7 +169,7 @@ async fn silence_alert_is_retried_can_be_muted_and_ends_with_an_event() {
     .await;
     assert_eq!(
         delivery(&failing)["error"],
-        "it answered 503 Service Unavailable"
+        "the webhook responded with 503 Service Unavailable"
     );
 
     assert_eq!(
@@ -197,7 +197,7 @@ async fn silence_alert_is_retried_can_be_muted_and_ends_with_an_event() {
     send_to(&node, &token, SITE, 1).await;
     assert_eq!(
         hook.inbox.next().await["reason"],
-        "It is over. Events come again."
+        "The alert has ended. Events are being received again."
     );
     let (_, metrics) = node.send(Method::GET, "/metrics", Some(&token), "").await;
     for outcome in ["retried", "sent"] {
@@ -261,7 +261,7 @@ async fn a_redirect_is_not_followed() {
     .await;
     assert_eq!(
         delivery(&failed)["error"],
-        "it answered 307 Temporary Redirect, and redirects are not followed"
+        "the webhook responded with 307 Temporary Redirect; redirects are not followed"
     );
     let paths: Vec<Value> = hook
         .inbox
@@ -283,40 +283,48 @@ async fn invalid_or_undeliverable_alerts_are_rejected() {
         (
             json!({"webhook": hook.url()}),
             400,
-            "127.0.0.1 is not of the public internet",
+            "127.0.0.1 is not on the public internet",
         ),
-        (json!({"webhook": "hook"}), 400, "begins with https://"),
-        (json!({"webhook": null}), 400, "nobody would be told"),
+        (json!({"webhook": "hook"}), 400, "starts with https://"),
+        (
+            json!({"webhook": null}),
+            400,
+            "an email address or a webhook is required",
+        ),
         (
             json!({"mail": ["a@shop.test"]}),
             409,
-            "has to set smtp_server",
+            "must set smtp_server",
         ),
         (
             json!({"mail": ["a@shop.test\r\nBcc: b@shop.test"]}),
             400,
-            "is no mail address",
+            "is not a valid email address",
         ),
         (
             json!({"name": "a\r\nBcc: b@shop.test"}),
             400,
             "control characters",
         ),
-        (json!({"silence_minutes": 4}), 400, "allowed is 5 to 2880"),
+        (
+            json!({"silence_minutes": 4}),
+            400,
+            "4 is not between 5 and 2880",
+        ),
         (
             json!({"on": "drop", "metric": "luck"}),
             400,
-            "\"luck\" is not known",
+            "unknown metric \"luck\"",
         ),
         (
             json!({"filters": [["is", "visit:colour", ["red"]]]}),
             400,
-            "\"visit:colour\" is not known",
+            "\"visit:colour\" is unknown",
         ),
         (
             json!({"muted": "soon"}),
             400,
-            "muted is true, false, or the instant",
+            "muted must be true, false, or the instant",
         ),
     ] {
         let alert = with_fields(named.clone(), fields).to_string();
@@ -334,7 +342,7 @@ async fn invalid_or_undeliverable_alerts_are_rejected() {
     .await;
     let error = delivery(&rejected)["error"].as_str().unwrap();
     assert!(
-        error.starts_with("the host is not of the public internet"),
+        error.starts_with("the host is not on the public internet"),
         "{error}"
     );
     assert_eq!(hook.inbox.drain(), Vec::<Value>::new());
@@ -383,7 +391,7 @@ async fn invalid_or_undeliverable_alerts_are_rejected() {
     let is_broken = |alert: &Value| {
         alert["problem"]
             .as_str()
-            .is_some_and(|problem| problem.starts_with("there is no segment"))
+            .is_some_and(|problem| problem.starts_with("unknown segment"))
     };
     wait_for_record(&node, &token, ALERTS, "Ducks", is_broken).await;
 }

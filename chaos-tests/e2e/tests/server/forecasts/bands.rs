@@ -119,7 +119,7 @@ async fn anomalies_are_found_and_explained_for_any_metric_and_segment() {
     assert!(hours["past"][2]["value"].is_null() && hours["past"][3]["value"].is_number());
 
     let short_history = forecast_with(json!({"date_range": ["2025-09-29", "2025-10-03"]})).await;
-    let message = "too little history: 5 of the 14 finished days that it takes";
+    let message = "too little history: 5 of the required 14 completed days";
     assert_eq!(
         (
             &short_history["unavailable"]["message"],
@@ -259,10 +259,10 @@ async fn forecasts_use_report_permissions_and_reject_invalid_queries() {
         );
     }
     for (fields, expected) in [
-        (json!({"metric": "luck"}), "metric \"luck\" is not known"),
-        (json!({"metric": "*"}), "has no forecast"),
+        (json!({"metric": "luck"}), "unknown metric \"luck\""),
+        (json!({"metric": "*"}), "cannot be forecast"),
         (json!({"interval": "week"}), "expected `hour` or `day`"),
-        (json!({"horizon": 36}), "it goes up to 35 days"),
+        (json!({"horizon": 36}), "the maximum is 35 days"),
         (json!({"date_range": "751d"}), "more than 750 days"),
         (
             json!({"date_range": "32d", "interval": "hour"}),
@@ -270,9 +270,12 @@ async fn forecasts_use_report_permissions_and_reject_invalid_queries() {
         ),
         (
             json!({"filters": [["is", "segment", [9]]]}),
-            "there is no segment 9",
+            "unknown segment 9",
         ),
-        (json!({"explain": 1}), "explain is true, false, or the time"),
+        (
+            json!({"explain": 1}),
+            "explain must be true, false or the time",
+        ),
         (json!({"generation": 1}), "unknown field"),
     ] {
         let body = with_fields(request.clone(), fields).to_string();

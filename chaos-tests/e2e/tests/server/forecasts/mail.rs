@@ -210,13 +210,13 @@ fn invalid_mail_settings_prevent_startup() {
         (
             "RINGTAIL_SMTP_SECURITY",
             "none",
-            "its password would be read",
+            "the password would be sent unencrypted",
         ),
         ("RINGTAIL_SMTP_PASSWORD_FILE", "", "smtp_password_file"),
         (
             "RINGTAIL_SMTP_CA_FILE",
             password.to_str().unwrap(),
-            "holds no certificate",
+            "contains no PEM certificate",
         ),
         ("RINGTAIL_MAIL_FROM", "", "mail_from"),
         ("RINGTAIL_PUBLIC_URL", "stats.test", "public_url"),

@@ -102,7 +102,7 @@ def with_adbc():
         assert connection.adbc_get_info()["vendor_name"] == "Ringtail"
         for sql, expect in [
             ("SELECT * FROM read_csv('visits.csv')", "not found"),
-            ("DROP TABLE events", "SQL only reads"),
+            ("DROP TABLE events", "this database is read-only"),
             ("SELECT repeat('0123456789', 1000000000)", "would be longer"),
         ]:
             try:

@@ -121,7 +121,7 @@ async fn statements_have_postgres_semantics() {
     assert_sql_error(
         &client,
         "SELECT to_char(day, 'YYYY-WW') FROM events",
-        "to_char does not know",
+        "to_char does not support the pattern",
     )
     .await;
     assert_sql_error(
@@ -131,7 +131,12 @@ async fn statements_have_postgres_semantics() {
     )
     .await;
     assert_sql_error(&client, "SELECT to_timestamp(1772939278000)", "too large").await;
-    assert_sql_error(&client, "SELECT 'abc' SIMILAR TO 'b'", "no SIMILAR TO").await;
+    assert_sql_error(
+        &client,
+        "SELECT 'abc' SIMILAR TO 'b'",
+        "SIMILAR TO is not supported",
+    )
+    .await;
     // However a day is written, it is interpreted in the connection's time zone.
     let day = rows(
         &client,

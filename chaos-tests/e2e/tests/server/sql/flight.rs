@@ -35,7 +35,7 @@ async fn stalled_client_releases_its_resources_at_the_timeout() {
     wait_for_running_statements(&node, 0.0).await;
     let printed = count(stalled).await.unwrap_err();
     assert!(
-        printed.contains("not answered and read within 5s"),
+        printed.contains("must finish and its rows must be read within 5s"),
         "{printed}"
     );
 }

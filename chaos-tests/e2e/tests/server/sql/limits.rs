@@ -87,7 +87,7 @@ async fn sql_cannot_write_or_read_files_and_urls() {
         "EXPLAIN ANALYZE DELETE FROM events",
         "DROP TABLE events",
     ] {
-        assert_sql_error(&client, sql, "25006 SQL only reads").await;
+        assert_sql_error(&client, sql, "25006 this database is read-only").await;
     }
     assert!(!written.exists());
     server.set_nonblocking(true).unwrap();
@@ -164,7 +164,7 @@ async fn key_reads_only_its_own_site_until_it_is_revoked() {
     for secret in [key(&node, "write", SHOP), link] {
         let error = try_to_connect(&node, &secret).await.unwrap_err();
         assert!(
-            error_text(&error).contains("a key that may read"),
+            error_text(&error).contains("a key with read access"),
             "{error:?}"
         );
     }
@@ -184,7 +184,12 @@ async fn statements_over_the_memory_limit_fail_without_allocating() {
         format!("SELECT value, count(*) OVER () {series}"),
         format!("SELECT cardinality(array_agg(value)) {series}"),
     ] {
-        assert_sql_error(&client, &sql, "53200 the statement needs more memory").await;
+        assert_sql_error(
+            &client,
+            &sql,
+            "53200 the statement exceeded the memory limit",
+        )
+        .await;
     }
     let doubled = |step: &str| {
         let from = |inner: String, _| format!("(SELECT {step} AS a FROM {inner} t)");
@@ -205,7 +210,7 @@ async fn statements_over_the_memory_limit_fail_without_allocating() {
         doubled("encode(a::bytea, 'hex')"),
         format!("SELECT '{}'", "x".repeat(40_000)),
     ] {
-        assert_sql_error(&client, &sql, "54000 a text or an array would be longer").await;
+        assert_sql_error(&client, &sql, "54000 a string or array would be longer").await;
     }
     assert_sql_error(
         &client,
@@ -216,7 +221,7 @@ async fn statements_over_the_memory_limit_fail_without_allocating() {
     assert_sql_error(
         &client,
         "SELECT * FROM generate_series(1, 1001)",
-        "54000 the answer has more than 1000 rows",
+        "54000 the result has more than 1000 rows",
     )
     .await;
     assert_eq!(
@@ -269,7 +274,7 @@ async fn statements_too_complex_to_plan_are_rejected() {
                 "WITH a AS (SELECT 1 AS a) SELECT * FROM {} WHERE a > 0",
                 nested(12, "(SELECT a + a + a + a AS a FROM _) t")
             ),
-            "written out",
+            "columns are inlined",
         ),
         (format!("SELECT {}", nested(22, "(SELECT _)")), "6 deep"),
         // The parser would try millions of interpretations of each of these.
@@ -296,20 +301,17 @@ async fn statements_too_complex_to_plan_are_rejected() {
         ),
         (
             format!("SELECT 1{}", "+1".repeat(9_990)),
-            "nested more than 256 deep",
+            "nested more than 256 levels deep",
         ),
         (
             format!("SELECT 1{}", "::int".repeat(9_990)),
-            "nested more than 256 deep",
+            "nested more than 256 levels deep",
         ),
         (
             format!("SELECT {}1{}", "(".repeat(5_000), ")".repeat(5_000)),
             "nested too deeply",
         ),
-        (
-            format!("SELECT 1{}", ",1".repeat(20_000)),
-            "20000 words and signs",
-        ),
+        (format!("SELECT 1{}", ",1".repeat(20_000)), "20000 tokens"),
         ("SELEC 1".to_owned(), "42601"),
     ] {
         assert_sql_error(&client, &sql, expected_text).await;
@@ -350,7 +352,11 @@ async fn statement_ends_on_disconnect_cancel_or_timeout() {
         client.cancel_token().cancel_query(NoTls).await.unwrap();
     };
     tokio::join!(
-        assert_sql_error(&client, ENDLESS_SUM, "57014 the client has cancelled"),
+        assert_sql_error(
+            &client,
+            ENDLESS_SUM,
+            "57014 the statement was cancelled by the client"
+        ),
         cancelling
     );
     wait_for_running_statements(&node, 0.0).await;
@@ -494,7 +500,10 @@ async fn cursors_connections_and_messages_are_bounded() {
         }
         assert!(open.len() < 64);
     };
-    assert!(error.contains("this key has 64 connections"), "{error}");
+    assert!(
+        error.contains("this key already has 64 connections"),
+        "{error}"
+    );
 }
 
 #[tokio::test]
@@ -542,7 +551,7 @@ async fn busy_default_port_is_tolerated_but_a_busy_configured_port_is_not() {
     assert_eq!(node.postgres, "");
     let printed = fs::read_to_string(log.path()).unwrap();
     assert_eq!(
-        printed.matches("postgres address is taken").count(),
+        printed.matches("postgres address is in use").count(),
         1,
         "{printed}"
     );

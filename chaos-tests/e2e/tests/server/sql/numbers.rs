@@ -175,7 +175,7 @@ async fn without_an_archive_there_are_visits_and_metrics() {
     assert_sql_error(
         &client,
         "SELECT count(*) FROM events",
-        "only by a ring with an archive",
+        "only available with an archive",
     )
     .await;
 }
