@@ -22,7 +22,7 @@ const node = (id: number, change: Partial<RingNode> = {}): RingNode => ({
   spool_files: 0,
   ...change,
 });
-const lost: Partial<RingNode> = { heard: false, health: null, silent_because: "no answer within 1s", answered: "2026-12-21T11:57:10Z" };
+const lost: Partial<RingNode> = { heard: false, health: null, silent_because: "no response within 1s", answered: "2026-12-21T11:57:10Z" };
 
 /** Returns a ring of three nodes. `change` is applied to the third node. */
 function snapshot(findings: Finding[], change: Partial<RingNode> = {}): RingSnapshot {
@@ -98,7 +98,7 @@ test("an unreachable node shows when it was last seen, and its groups are unheal
   expect(nodeRows(found)[2]).toMatchObject({
     state: "Unreachable",
     isHealthy: false,
-    remarks: ["Last seen 2 minutes ago", "no answer within 1s"],
+    remarks: ["Last seen 2 minutes ago", "no response within 1s"],
   });
   expect(groupRows(found).map(({ name, isHealthy, replicaNodes: copies, lag }) => [name, isHealthy, copies, lag])).toEqual([
     ["1", false, "1, 2", "1,204 (node 3)"],
