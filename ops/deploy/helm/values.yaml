@@ -11,8 +11,8 @@ storage:
   size: 20Gi
   class: ""
 
-# Settings for every node, named as in ops/docs/reference/settings.md. All visitors behind an ingress are counted as one until its
-# addresses are listed in `trusted_proxies`.
+# Settings for every node, named as in ops/docs/reference/settings.md. All visitors behind an ingress are counted as one
+# until its addresses are listed in `trusted_proxies`.
 settings: {}
   # trusted_proxies: ["10.1.2.3/32"]
 
