@@ -19,7 +19,7 @@ macro_rules! number {
             }
         }
 
-        impl SimRemoteAddress<$inner> for $name {
+        impl From<$inner> for $name {
             fn from(value: $inner) -> Self {
                 Self(value)
             }

@@ -48,7 +48,7 @@ pub enum RaftError {
     },
     /// The log has purged entries that the state machine lacks: its store was lost or replaced by an older copy.
     #[error("state of group {group} is missing: log starts after {purged}, state ends at {}",
-        floor.map_or("nothing".to_owned(), |floor| floor.to_string()))]
+        durable_index.map_or("nothing".to_owned(), |index| index.to_string()))]
     StateMissing {
         group: GroupId,
         /// The durable index of the state machine.

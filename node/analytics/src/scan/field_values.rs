@@ -84,7 +84,7 @@ impl FieldValues {
         blocks: &[Arc<VisitBlock>],
     ) -> GroupList {
         if self.field == Field::Goal {
-            let Some(event) = event.to_set() else {
+            let Some(event) = event.as_set() else {
                 return GroupList::new();
             };
             let met =

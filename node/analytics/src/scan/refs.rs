@@ -193,7 +193,7 @@ impl EventRef {
     }
 
     /// Returns the set of only this event, or `None` for a placeholder.
-    pub(super) fn to_set(&self) -> Option<EventSet> {
+    pub(super) fn as_set(&self) -> Option<EventSet> {
         Some(EventSet::single(self.block, self.position?))
     }
 

@@ -318,8 +318,8 @@ fn data_without_sale_counts_keeps_its_average() {
             .with_revenue("EUR", amount)
     };
     site.send(&[
-        sale("2026-11-21T10:00:00Z", 10_000_000).from_older_ring(),
-        sale("2026-11-21T10:01:00Z", 20_000_000).from_older_ring(),
+        sale("2026-11-21T10:00:00Z", 10_000_000).with_older_ring(),
+        sale("2026-11-21T10:01:00Z", 20_000_000).with_older_ring(),
     ]);
     let query = breakdown_query("event:goal", &["total_revenue", "average_revenue"]);
     let formatted_amounts = |site: &TestSite| {
@@ -337,14 +337,14 @@ fn estimates_report_their_error() {
     let mut site = TestSite::new("UTC");
     // These events are not stored individually.
     let few: Vec<_> = (0..200)
-        .map(|n| hit("2026-11-21T10:00:00Z", n, "/").from_older_ring())
+        .map(|n| hit("2026-11-21T10:00:00Z", n, "/").with_older_ring())
         .collect();
     site.send(&few);
     let exact = site.query(breakdown_query("event:page", &["visitors", "events"]));
     assert_eq!(exact["meta"]["is_exact"], true);
     assert_eq!(exact["meta"]["approximate"], json!([]));
     let more: Vec<_> = (200..400)
-        .map(|n| hit("2026-11-21T10:00:00Z", n, "/").from_older_ring())
+        .map(|n| hit("2026-11-21T10:00:00Z", n, "/").with_older_ring())
         .collect();
     site.send(&more);
     let estimated = site.query(breakdown_query("event:page", &["visitors", "events"]));
@@ -407,7 +407,7 @@ fn estimate_never_exceeds_exact_counts() {
             .map(|n| {
                 hit("2026-11-21T10:00:00Z", n, "/")
                     .at("DE")
-                    .from_older_ring()
+                    .with_older_ring()
             })
             .collect();
         sent = count;

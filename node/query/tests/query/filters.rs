@@ -336,7 +336,7 @@ fn ranges_may_begin_anywhere() {
 #[test]
 fn data_without_individual_events_supports_only_some_filters() {
     let mut site = TestSite::new("UTC");
-    site.send(&visits().map(Hit::from_older_ring));
+    site.send(&visits().map(Hit::with_older_ring));
     let run = |site: &TestSite, filter: Value| {
         site.try_query(&query(
             &["visitors", "events"],

@@ -82,8 +82,8 @@ fn events_of_an_older_ring_need_a_declared_key() {
         })
     };
     site.send(&[
-        sale(0, "product", "lamp").from_older_ring(),
-        sale(1, "plan", "pro").from_older_ring(),
+        sale(0, "product", "lamp").with_older_ring(),
+        sale(1, "plan", "pro").with_older_ring(),
     ]);
     assert_eq!(site.table(query("plan")), "pro: 1\n");
     assert!(site.rejection(query("product")).contains("events before"));

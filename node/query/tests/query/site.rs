@@ -94,7 +94,7 @@ impl Hit {
     }
 
     /// Marks the hit as sent by a ring below feature level 5.
-    pub(crate) fn from_older_ring(self) -> Self {
+    pub(crate) fn with_older_ring(self) -> Self {
         Self { flags: 0, ..self }
     }
 
