@@ -278,7 +278,7 @@ async fn bad_requests_get_a_reason() {
         (Method::DELETE, "/api/v1/nothing", "", StatusCode::NOT_FOUND),
     ] {
         let (status, response) = node.send(method, path, Some(&token), body.to_owned()).await;
-        assert_eq!(status, expect, "{path} {response}");
+        assert_eq!(status, expected, "{path} {response}");
         let error = response["error"].as_str().expect(path);
         assert!(!error.contains("recursion"), "{path} {response}");
         assert!(response["kind"].is_string(), "{path} {response}");

@@ -41,7 +41,7 @@ async fn startup_logs_three_lines_with_address_token_path_and_readiness() {
     let expected = [&node.peer, token.to_str().unwrap(), "ready"];
     assert_eq!(lines.len(), expected.len(), "{printed}");
     for (line, expected) in lines.iter().zip(expected) {
-        assert!(line.contains(expect), "{expected}: {printed}");
+        assert!(line.contains(expected), "{expected}: {printed}");
     }
 }
 

@@ -164,7 +164,7 @@ async fn invalid_records_are_rejected_with_a_reason() {
     for (path, expected) in [("x", bad), ("99", StatusCode::NOT_FOUND)] {
         let path = format!("{SEGMENTS}/{path}");
         let (status, response) = node.send(Method::DELETE, &path, Some(&token), "").await;
-        assert_eq!(status, expect, "{path}: {response}");
+        assert_eq!(status, expected, "{path}: {response}");
     }
 }
 

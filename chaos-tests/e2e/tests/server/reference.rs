@@ -421,6 +421,6 @@ async fn empty_filter_value_matches_missing_values() {
             "site_id": SITE, "metrics": ["visitors"], "date_range": "day",
             "filters": [[operator, "visit:country_name", [""]]],
         });
-        assert_eq!(node.metrics(query).await, json!([expect]), "{operator}");
+        assert_eq!(node.metrics(query).await, json!([expected]), "{operator}");
     }
 }

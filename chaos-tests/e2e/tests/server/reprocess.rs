@@ -368,7 +368,7 @@ async fn rules_can_apply_from_a_date_on() {
         ];
         cli(&node, &start);
         let diff = cli(&node, &["reprocess", "diff", "--site", SITE]);
-        assert!(diff.contains(expect), "from {from}: {diff}");
+        assert!(diff.contains(expected), "from {from}: {diff}");
         cli(&node, &["reprocess", "cancel", "--site", SITE]);
     }
 }

@@ -94,7 +94,7 @@ async fn link_requires_read_access_to_the_site() {
         (json!({}), StatusCode::BAD_REQUEST),
     ] {
         let (status, response) = exchange(&node, body.clone()).await;
-        assert_eq!(status, expect, "{body}: {response}");
+        assert_eq!(status, expected, "{body}: {response}");
     }
 }
 

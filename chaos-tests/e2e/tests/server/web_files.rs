@@ -101,7 +101,7 @@ async fn cached_variant_is_not_sent_again() {
             (header::IF_NONE_MATCH, tag),
         ];
         let response = browser.send(Method::GET, path, &known).await;
-        assert_eq!(response.status(), expect, "{encoding} {tag}");
+        assert_eq!(response.status(), expected, "{encoding} {tag}");
         assert_eq!(field(&response, header::VARY), "accept-encoding");
     }
 }

@@ -7,7 +7,7 @@ use ringtail_proto::{
     GroupId, LogIndex, SiteId, UnixMillis,
     stored::{
         EntryError, PartitionEntry,
-        partition_entry::{self, Body as EntryBody},
+        partition_entry::{self, Body as PartitionEntryBody},
     },
 };
 use ringtail_raft::{CommittedEntry, EntryBody};
@@ -22,7 +22,7 @@ use crate::{
 #[derive(Debug)]
 pub(crate) struct DecodedEntry {
     pub(crate) at: ApplyAt,
-    body: EntryBody,
+    body: PartitionEntryBody,
 }
 
 /// The part of an entry that belongs to one site.
@@ -49,28 +49,35 @@ impl DecodedEntry {
 
     /// Returns true if the entry contains events or a site command.
     pub(crate) const fn has_site_data(&self) -> bool {
-        matches!(self.body, EntryBody::Events(_) | EntryBody::Site(_))
+        matches!(
+            self.body,
+            PartitionEntryBody::Events(_) | PartitionEntryBody::Site(_)
+        )
     }
 
     /// Returns the entry's history command, if it has one.
     pub(crate) fn history_command(&self) -> Option<HistoryCommand> {
         match &self.body {
-            EntryBody::Archive(change) => Some(HistoryCommand::Archive(change.clone())),
-            EntryBody::Generation(command) => Some(HistoryCommand::Generation(command.clone())),
+            PartitionEntryBody::Archive(change) => Some(HistoryCommand::Archive(change.clone())),
+            PartitionEntryBody::Generation(command) => {
+                Some(HistoryCommand::Generation(command.clone()))
+            }
             // Leaders of older versions wrote the mirror in a format that this version does not read.
-            EntryBody::Mirrored(mirrored) => mirrored
+            PartitionEntryBody::Mirrored(mirrored) => mirrored
                 .is_plain
                 .then_some(HistoryCommand::Mirrored(LogIndex(mirrored.index))),
-            EntryBody::Events(_) | EntryBody::Site(_) => None,
+            PartitionEntryBody::Events(_) | PartitionEntryBody::Site(_) => None,
         }
     }
 
     /// Returns the entry's slices in order, with their sites.
     pub(crate) fn slices(self: &Arc<Self>) -> impl Iterator<Item = (SiteId, Slice)> {
         let count = match &self.body {
-            EntryBody::Events(batch) => batch.sites.len(),
-            EntryBody::Site(_) => 1,
-            EntryBody::Archive(_) | EntryBody::Generation(_) | EntryBody::Mirrored(_) => 0,
+            PartitionEntryBody::Events(batch) => batch.sites.len(),
+            PartitionEntryBody::Site(_) => 1,
+            PartitionEntryBody::Archive(_)
+            | PartitionEntryBody::Generation(_)
+            | PartitionEntryBody::Mirrored(_) => 0,
         };
         (0..count).map(|position| {
             let slice = Slice {
@@ -89,15 +96,17 @@ impl Slice {
 
     pub(crate) fn change(&self) -> SiteChange<'_> {
         match &self.entry.body {
-            EntryBody::Events(batch) => SiteChange::Events {
+            PartitionEntryBody::Events(batch) => SiteChange::Events {
                 batch,
                 events: batch
                     .sites
                     .get(self.position)
                     .expect("a slice refers to a site in its batch"),
             },
-            EntryBody::Site(command) => SiteChange::Command(command),
-            EntryBody::Archive(_) | EntryBody::Generation(_) | EntryBody::Mirrored(_) => {
+            PartitionEntryBody::Site(command) => SiteChange::Command(command),
+            PartitionEntryBody::Archive(_)
+            | PartitionEntryBody::Generation(_)
+            | PartitionEntryBody::Mirrored(_) => {
                 unreachable!("a history entry has no slices")
             }
         }
@@ -125,7 +134,7 @@ impl Slice {
     }
 
     pub(crate) fn is_command(&self) -> bool {
-        matches!(self.entry.body, EntryBody::Site(_))
+        matches!(self.entry.body, PartitionEntryBody::Site(_))
     }
 
     fn site(&self) -> SiteId {
@@ -164,13 +173,15 @@ pub(crate) fn decode_body(
     let version = command.first().copied().unwrap_or_default();
     let decoded = decode(group, index, command)?;
     Ok(decoded.and_then(|(leader_time, body)| match body {
-        EntryBody::Events(_) | EntryBody::Site(_) => Some(ArchivableEntry {
+        PartitionEntryBody::Events(_) | PartitionEntryBody::Site(_) => Some(ArchivableEntry {
             index,
             version,
             leader_time,
             body,
         }),
-        EntryBody::Archive(_) | EntryBody::Generation(_) | EntryBody::Mirrored(_) => None,
+        PartitionEntryBody::Archive(_)
+        | PartitionEntryBody::Generation(_)
+        | PartitionEntryBody::Mirrored(_) => None,
     }))
 }
 
@@ -178,7 +189,7 @@ fn decode(
     group: GroupId,
     index: LogIndex,
     command: Bytes,
-) -> Result<Option<(UnixMillis, EntryBody)>, PartitionError> {
+) -> Result<Option<(UnixMillis, PartitionEntryBody)>, PartitionError> {
     match PartitionEntry::from_log(command) {
         Ok(PartitionEntry {
             stamp_ms,

@@ -9,7 +9,7 @@ use ringtail_proto::{
     Verdict::{Accepted, Duplicate, Late},
     stored::{
         ArchiveChange, ArchiveObject, GenerationBegin, Seal, generation_command::Change,
-        partition_entry::Body as EntryBody,
+        partition_entry::Body as PartitionEntryBody,
     },
 };
 use ringtail_raft::EntryBody;
@@ -137,7 +137,7 @@ fn archive_change_from_another_term_has_no_effect() {
         };
         let entry = ringtail_proto::stored::PartitionEntry {
             stamp_ms: 0,
-            body: Some(EntryBody::Archive(late)),
+            body: Some(PartitionEntryBody::Archive(late)),
         };
         let entry = world.log.append(EntryBody::Command(entry.to_log()));
         assert_eq!(process.apply(entry).await, [Duplicate]);

@@ -123,7 +123,7 @@ async fn check_history(steps: Vec<Step>) {
                 process = world.start().await;
             }
             Step::Shutdown => {
-                process.run_maintenance.run_once(true).await.unwrap();
+                process.maintenance.run_once(true).await.unwrap();
                 process.kill().await;
                 world.memory.crash(0);
                 process = world.start().await;

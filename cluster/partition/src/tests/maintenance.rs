@@ -62,7 +62,7 @@ fn durable_index_row_stores_leader_time_and_membership() {
             .unwrap();
         assert_eq!(replies, [Bytes::new(), Bytes::new()]);
         process.apply(world.log.append_events(&[add(1, 1)])).await;
-        process.run_maintenance.run_once(true).await.unwrap();
+        process.maintenance.run_once(true).await.unwrap();
         process.kill().await;
         world.memory.crash(0);
         let process = world.start().await;
@@ -248,7 +248,7 @@ fn remaining_rollups_run_in_later_rounds_and_an_idle_node_does_no_work() {
         process.apply(world.log.append_events(&events)).await;
         world.advance_clock(20);
         let mut reports = Vec::new();
-        while process.run_maintenance.roll_ups_left() > 0 || reports.is_empty() {
+        while process.maintenance.roll_ups_left() > 0 || reports.is_empty() {
             reports.push(process.run_maintenance().await);
         }
         let roll_ups: Vec<_> = reports.iter().map(|report| report.roll_ups).collect();

@@ -197,7 +197,7 @@ fn failed_persist_does_not_advance_the_durable_index() {
         let cause = "disk".to_owned();
         world.memory.fail_with(Some(StoreError::Poisoned { cause }));
         assert!(process.node.failure.wait().now_or_never().is_none());
-        process.run_maintenance.run_once(false).await.unwrap_err();
+        process.maintenance.run_once(false).await.unwrap_err();
         assert_eq!(
             process.node.failure.wait().await,
             "store rejects writes because an earlier one failed: disk"

@@ -283,7 +283,7 @@ fn snapshot_is_installed_during_maintenance_and_queries() {
             joined.apply(other.log.append_events(&events)).await;
         }
         other.advance_clock(20);
-        let maintenance = joined.run_maintenance.run_once(false);
+        let maintenance = joined.maintenance.run_once(false);
         let queries = async {
             for _ in 0..50 {
                 let _access = joined.partition.acquire_shared().await.unwrap();
@@ -405,7 +405,7 @@ fn hashes_of_all_sites_are_taken_between_entries() {
         }
         // Passivated sites are hashed too, and stay passivated.
         world.options.dirty_age_ms_max = 10;
-        process.run_maintenance.run_once(true).await.unwrap();
+        process.maintenance.run_once(true).await.unwrap();
         world.advance_clock(1_000);
         process.run_maintenance().await;
         assert_eq!(process.partition.sites.len(), 0);
@@ -426,7 +426,7 @@ fn closed_partition_rejects_all_access() {
         process.partition.close().await;
         let entered = process.partition.acquire_shared().await.map(drop);
         assert!(matches!(entered, Err(PartitionError::NotHere(GroupId(1)))));
-        assert!(process.run_maintenance.run_once(false).await.is_err());
+        assert!(process.maintenance.run_once(false).await.is_err());
         let late = world.log.append_events(&[add(1, 2)]);
         assert!(process.raft.apply(vec![late]).await.is_err());
         assert_eq!(process.partition.sites.len(), 0);

@@ -20,7 +20,7 @@ use ringtail_proto::{
     stored::{
         ArchiveChange, EventBatch, GenerationCommand, Mirrored, PartitionEntry, SiteCommand,
         SiteEvents, StoredEvent, generation_command::Change as GenerationChange,
-        partition_entry::Body as EntryBody,
+        partition_entry::Body as PartitionEntryBody,
     },
 };
 use ringtail_raft::{CommittedEntry, EntryBody, LogPosition, Machine as _, MachineError};
@@ -133,7 +133,7 @@ fn term_of(index: u64) -> u64 {
 }
 
 impl TestLog {
-    pub(super) fn append(&self, body: EntryBody) -> CommittedEntry {
+    pub(super) fn append(&self, body: PartitionEntryBody) -> CommittedEntry {
         let index = self.last.fetch_add(1, Ordering::Relaxed) + 1;
         let position = LogPosition {
             term: term_of(index),
@@ -159,33 +159,39 @@ impl TestLog {
             sites,
             ..EventBatch::default()
         };
-        self.append_entry(EntryBody::Events(batch))
+        self.append_entry(PartitionEntryBody::Events(batch))
     }
 
     pub(super) fn append_command(&self, site: u64) -> CommittedEntry {
-        self.append_entry(EntryBody::Site(SiteCommand { site, change: None }))
+        self.append_entry(PartitionEntryBody::Site(SiteCommand { site, change: None }))
     }
 
     /// Appends an archive change from the leader of the entry's term.
     pub(super) fn append_change(&self, change: ArchiveChange) -> CommittedEntry {
         let term = term_of(self.last.load(Ordering::Relaxed) + 1);
-        self.append_entry(EntryBody::Archive(ArchiveChange { term, ..change }))
+        self.append_entry(PartitionEntryBody::Archive(ArchiveChange {
+            term,
+            ..change
+        }))
     }
 
     pub(super) fn append_generation(&self, site: u64, change: GenerationChange) -> CommittedEntry {
         let change = Some(change);
-        self.append_entry(EntryBody::Generation(GenerationCommand { site, change }))
+        self.append_entry(PartitionEntryBody::Generation(GenerationCommand {
+            site,
+            change,
+        }))
     }
 
     /// Appends an entry that marks all changes up to `index` as mirrored.
     pub(super) fn append_mirrored(&self, index: u64) -> CommittedEntry {
-        self.append_entry(EntryBody::Mirrored(Mirrored {
+        self.append_entry(PartitionEntryBody::Mirrored(Mirrored {
             index,
             is_plain: true,
         }))
     }
 
-    fn append_entry(&self, body: EntryBody) -> CommittedEntry {
+    fn append_entry(&self, body: PartitionEntryBody) -> CommittedEntry {
         let entry = PartitionEntry {
             stamp_ms: 1_000 + self.last.load(Ordering::Relaxed) as i64,
             body: Some(body),
@@ -318,7 +324,7 @@ impl World {
         )?;
         let process = Process {
             raft: PartitionMachine::new(partition.clone()),
-            run_maintenance: Maintenance::new(partition.clone(), self.log.clone()),
+            maintenance: Maintenance::new(partition.clone(), self.log.clone()),
             machine,
             partition,
             node,
@@ -338,7 +344,7 @@ pub(super) struct Process {
     pub(super) machine: Arc<AddingMachine>,
     pub(super) partition: Arc<Partition>,
     pub(super) raft: PartitionMachine,
-    pub(super) run_maintenance: Maintenance,
+    pub(super) maintenance: Maintenance,
     pub(super) node: Arc<SharedNodeState>,
 }
 
@@ -373,7 +379,7 @@ impl Process {
     }
 
     pub(super) async fn run_maintenance(&self) -> MaintenanceReport {
-        self.run_maintenance.run_once(false).await.unwrap()
+        self.maintenance.run_once(false).await.unwrap()
     }
 
     /// Stops the process without writing anything. Returns once all references to the store are dropped.
@@ -381,7 +387,7 @@ impl Process {
         let Self {
             partition,
             raft,
-            run_maintenance: maintenance,
+            maintenance: maintenance,
             machine,
             node: _,
         } = self;

@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use ringtail_log::{FaultDisk, LogOptions, SegmentLog};
 use ringtail_proto::{
     GroupId, NodeId, SiteId, UnixMillis, Verdict,
-    stored::{PartitionEntry, partition_entry::Body as EntryBody},
+    stored::{PartitionEntry, partition_entry::Body as PartitionEntryBody},
 };
 use ringtail_raft::{
     Channels, CommittedEntry, DurableIndex, EntryBody, Group, Machine, MachineError, PeerTransport,
@@ -55,7 +55,7 @@ impl Machine for CountingMachine {
             let entry = PartitionEntry::from_log(bytes).map_err(MachineError::new)?;
             assert!(entry.stamp_ms >= state.1, "the leader timestamp decreased");
             state.1 = entry.stamp_ms;
-            let Some(EntryBody::Events(batch)) = entry.body else {
+            let Some(PartitionEntryBody::Events(batch)) = entry.body else {
                 panic!("events expected")
             };
             let ids = batch.sites.iter().flat_map(|site| &site.events);

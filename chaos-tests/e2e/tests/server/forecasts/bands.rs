@@ -284,7 +284,7 @@ async fn forecasts_use_report_permissions_and_reject_invalid_queries() {
             .await;
         assert_eq!(status, StatusCode::BAD_REQUEST, "{response}");
         assert!(
-            response["error"].as_str().unwrap().contains(expect),
+            response["error"].as_str().unwrap().contains(expected),
             "{response}"
         );
     }

@@ -24,7 +24,7 @@ async fn chart_expressions_have_the_same_values_as_in_postgres() {
         let values = values.map(|value| value.trim_end_matches(".0").to_owned());
         assert_eq!(
             values.collect::<Vec<_>>().join(", "),
-            expect,
+            expected,
             "{expression}"
         );
     }

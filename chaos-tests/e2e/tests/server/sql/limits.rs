@@ -416,7 +416,7 @@ async fn interruptible_join_keeps_null_semantics() {
         let sql = format!(
             "SELECT count(*) FROM (VALUES (1), (2), (NULL)) a(n) WHERE n NOT IN (SELECT m FROM (VALUES {others}) b(m))"
         );
-        assert_eq!(rows(&client, &sql).await, [expect]);
+        assert_eq!(rows(&client, &sql).await, [expected]);
     }
 }
 
