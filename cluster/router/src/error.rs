@@ -48,7 +48,7 @@ pub enum RouteError {
     #[error("the node is stopping")]
     Stopping,
     /// Another node leads the group, or the group has no leader. Nothing was written.
-    #[error("this node does not lead group {group}{}", leader.map(|node| format!(", node {node} does")).unwrap_or_default())]
+    #[error("this node does not lead group {group}{}", leader.map(|node| format!("; the leader is node {node}")).unwrap_or_default())]
     NotLeader {
         /// The group.
         group: GroupId,

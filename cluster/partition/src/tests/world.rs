@@ -133,7 +133,7 @@ fn term_of(index: u64) -> u64 {
 }
 
 impl TestLog {
-    pub(super) fn append(&self, body: PartitionEntryBody) -> CommittedEntry {
+    pub(super) fn append(&self, body: EntryBody) -> CommittedEntry {
         let index = self.last.fetch_add(1, Ordering::Relaxed) + 1;
         let position = LogPosition {
             term: term_of(index),
