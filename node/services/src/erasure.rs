@@ -18,6 +18,7 @@ use ringtail_proto::ErrorKind;
 
 use crate::{
     access::{AccessControl, ApiCaller},
+    admin::AUDIT_REASON,
     error::ApiError,
     mirror::MirrorService,
     reprocess::ReprocessService,
@@ -25,9 +26,6 @@ use crate::{
 };
 
 pub(crate) use job::{ErasureJob, Residue, SEARCHES_MAX, redacted_rules};
-
-/// The reason recorded in the audit log.
-const AUDIT_REASON: &str = "asked through the API";
 
 /// Erases people and deletes sites.
 #[derive(Clone)]

@@ -17,6 +17,7 @@ use ringtail_proto::{ErrorKind, SiteId};
 use self::replicas::SiteReplicas;
 use crate::{
     access::{AccessControl, ApiCaller},
+    admin::AUDIT_REASON,
     error::ApiError,
     reports::ReportService,
     ring::ClusterPoller,
@@ -25,8 +26,6 @@ use crate::{
 
 pub(crate) use self::active_builds::ActiveBuilds;
 
-/// The reason recorded in the audit log.
-const AUDIT_REASON: &str = "asked through the API";
 /// The maximum assumed clock skew between nodes.
 const CLOCK_SKEW_MS_MAX: i64 = 5 * 60_000;
 

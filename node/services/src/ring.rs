@@ -26,6 +26,7 @@ use self::{document::RingSnapshot, removal_check::RemovalCheck};
 use super::reprocess::ActiveBuilds;
 use crate::{
     access::{AccessControl, ApiCaller},
+    admin::AUDIT_REASON,
     error::ApiError,
     wire::api_time,
 };
@@ -40,8 +41,6 @@ const HOUR_MS: u64 = 3_600_000;
 const TOKEN_HOURS: u32 = 24;
 /// The maximum number of audit records in one response.
 const AUDIT_RECORDS_MAX: usize = 10_000;
-/// The reason recorded in the audit log.
-const AUDIT_REASON: &str = "asked through the API";
 
 /// Inspects and changes the ring.
 #[derive(Clone)]

@@ -18,7 +18,7 @@ use super::{
     BackupService, BackupTracker,
     upload::{GroupUploadRequest, UploadUpdate, UploadUpdates},
 };
-use crate::error::ApiError;
+use crate::{admin::AUDIT_REASON, error::ApiError};
 
 /// The maximum number of partitions uploaded concurrently across the ring.
 const CONCURRENT_GROUPS_MAX: usize = 3;
@@ -29,9 +29,6 @@ const ATTEMPTS_MAX: u32 = 6;
 const ROUNDS_MAX: u32 = 5;
 /// The backoff between attempts.
 const RETRY: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(8));
-
-/// The reason recorded in the audit log.
-const AUDIT_REASON: &str = "asked through the API";
 
 /// The generation sets of a group's sites.
 type GenerationSets = Vec<Arc<SiteGenerationSet>>;
