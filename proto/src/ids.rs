@@ -48,7 +48,7 @@ number! {
     LogIndex(u64)
 }
 number! {
-    /// All derived state of a site under one set of rules.
+    /// The number of a generation, which is all derived state of a site under one set of rules.
     Generation(u32)
 }
 

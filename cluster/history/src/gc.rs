@@ -60,9 +60,9 @@ impl Archiver {
     }
 
     /// Returns true if all urgent deletions up to the given purge count are complete on this node.
-    pub(crate) fn has_purged(&self, group: GroupId, is_purge_pending: u64) -> bool {
+    pub(crate) fn has_purged(&self, group: GroupId, purges: u64) -> bool {
         let purged = self.purged.lock().get(&group).copied();
-        purged.unwrap_or_default() >= is_purge_pending
+        purged.unwrap_or_default() >= purges
     }
 
     /// Deletes the planned objects. Returns false, without deleting anything, if this node is no longer the leader.

@@ -116,8 +116,8 @@ impl GenerationPlan {
         });
         // A stale desired state does not know about higher generation numbers, so keep those.
         let is_obsolete = |live: &&Generation| {
-            let mut target = desired.generations.iter();
-            **live <= desired.last && !target.any(|target| target.generation == **live)
+            let mut targets = desired.generations.iter();
+            **live <= desired.last && !targets.any(|target| target.generation == **live)
         };
         let ends = present.live.iter().filter(is_obsolete);
         Self {
@@ -147,14 +147,14 @@ mod tests {
     use super::*;
 
     /// Checks the plan for a site whose log has assigned numbers up to `given` and whose active generations are `live`.
-    fn check((last, target): (u32, &[u32]), (given, live): (u32, &[u32]), expect: &str) {
-        let target = target.iter().map(|number| DesiredGeneration {
+    fn check((last, targets): (u32, &[u32]), (given, live): (u32, &[u32]), expect: &str) {
+        let targets = targets.iter().map(|number| DesiredGeneration {
             generation: Generation(*number),
             rules: format!("rules of {number}").into(),
         });
         let desired = DesiredSiteState {
             last: Generation(last),
-            generations: target.collect(),
+            generations: targets.collect(),
             ..DesiredSiteState::default()
         };
         let present = SiteGenerations {

@@ -234,7 +234,7 @@ impl Archiver {
         let requested = self.removals_of(group)?;
         let is_requested = |found: &Removal| {
             let mut requested = requested.iter();
-            requested.any(|requested| requested.key() == found.key())
+            requested.any(|removal| removal.key() == found.key())
         };
         if !found.iter().all(is_requested) {
             return Ok(0);

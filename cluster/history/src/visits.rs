@@ -32,13 +32,13 @@ pub(crate) struct VisitsExportState {
 }
 
 impl Archiver {
-    /// Writes the visits of recent hours, and once a day those of all changed hours. With `now`, all changed hours are
-    /// written immediately.
+    /// Writes the visits of recent hours, and once a day those of all changed hours. With `force`, all changed hours
+    /// are written immediately.
     pub(crate) async fn export_visits(
         &self,
         group: GroupId,
         term: u64,
-        now: bool,
+        force: bool,
         group_state: &mut GroupArchiverState,
         round: &mut ArchiveRound,
     ) -> Result<(), HistoryError> {
@@ -46,7 +46,7 @@ impl Archiver {
             return Ok(());
         }
         self.drop_lost_visits(group, term, group_state).await?;
-        if !(group_state.visits.is_due || now) {
+        if !(group_state.visits.is_due || force) {
             return Ok(());
         }
         let Some(pending) = self.partitions.pending_visits(group).await? else {
@@ -58,7 +58,8 @@ impl Archiver {
             // Changed hours are only tracked from the first export on, so all hours must come from the same snapshot.
             group_state.visits.written.clear();
         }
-        let is_full_export = now || is_first || group_state.visits.is_new_day(pending.leader_time);
+        let is_full_export =
+            force || is_first || group_state.visits.is_new_day(pending.leader_time);
         let selected = group_state.visits.hours_to_write(
             &pending.changed,
             pending.leader_time,
@@ -85,7 +86,7 @@ impl Archiver {
             group_state
                 .visits
                 .mark_written(written, pending.leader_time, is_done);
-            if left.is_empty() || !(now || is_first) {
+            if left.is_empty() || !(force || is_first) {
                 break;
             }
         }
@@ -252,31 +253,31 @@ mod tests {
     #[test]
     fn hour_is_written_when_recent_and_daily_when_changed() {
         let site = SiteGeneration::first(SiteId(1));
-        let mut group_state = VisitsExportState::default();
+        let mut state = VisitsExportState::default();
         // Runs one export at hour `now`. `changed` lists hours with the last entry that changed them.
-        let mut pending = |now: i64, is_full_export: bool, changed: &[(i64, u64)]| -> Vec<i64> {
+        let mut export = |now: i64, is_full_export: bool, changed: &[(i64, u64)]| -> Vec<i64> {
             let now = UnixMillis(now * HOUR_MS);
             let changed = changed.iter().map(|(hour, last)| {
                 let hour = (site, HourStart(hour * HOUR_MS));
                 (hour, LogIndex(*last))
             });
-            let selected = group_state.hours_to_write(&changed.collect(), now, is_full_export);
+            let selected = state.hours_to_write(&changed.collect(), now, is_full_export);
             let hours = selected.iter().map(|((_, hour), _)| hour.0 / HOUR_MS);
             let hours = hours.collect();
-            group_state.mark_written(&selected, now, is_full_export);
+            state.mark_written(&selected, now, is_full_export);
             hours
         };
         assert_eq!(
-            pending(12, false, &[(2, 5), (10, 5)]),
+            export(12, false, &[(2, 5), (10, 5)]),
             [10],
             "hour 2 is not recent"
         );
-        assert_eq!(pending(13, false, &[(2, 5), (10, 8), (11, 8)]), [11]);
+        assert_eq!(export(13, false, &[(2, 5), (10, 8), (11, 8)]), [11]);
         assert_eq!(
-            pending(24, true, &[(2, 5), (10, 8), (11, 8), (22, 9)]),
+            export(24, true, &[(2, 5), (10, 8), (11, 8), (22, 9)]),
             [2, 10, 22]
         );
-        assert_eq!(pending(25, false, &[(22, 10), (23, 10)]), [23]);
-        assert_eq!(pending(26, true, &[(22, 10), (23, 10)]), [22]);
+        assert_eq!(export(25, false, &[(22, 10), (23, 10)]), [23]);
+        assert_eq!(export(26, true, &[(22, 10), (23, 10)]), [22]);
     }
 }

@@ -265,7 +265,7 @@ impl fmt::Display for HealthFinding {
 }
 
 fn healthy(input: &HealthInput) -> HealthFinding {
-    let replicas = input.groups.iter().map(|votes| votes.responsive).min();
+    let replicas = input.groups.iter().map(|voters| voters.responsive).min();
     HealthFinding::Well {
         nodes: input.nodes,
         replicas: replicas.unwrap_or_default(),
@@ -277,14 +277,14 @@ fn unresponsive_nodes(input: &HealthInput) -> Option<HealthFinding> {
         return None;
     }
     let groups = input.groups.iter();
-    let stopped = groups.clone().filter(|votes| !votes.has_majority());
-    let mut affected = groups.filter(|votes| votes.responsive < votes.all);
+    let stopped = groups.clone().filter(|voters| !voters.has_majority());
+    let mut affected = groups.filter(|voters| voters.responsive < voters.all);
     Some(HealthFinding::Silent {
         nodes: input.unresponsive.clone(),
         nodes_all: input.nodes,
         groups_stopped: stopped.count(),
         groups_all: input.groups.len(),
-        can_spare_one: affected.all(|votes| votes.can_spare_one()),
+        can_spare_one: affected.all(|voters| voters.can_spare_one()),
     })
 }
 
@@ -341,11 +341,11 @@ mod tests {
     use super::*;
 
     /// Builds an input from the responsive and total voters of each group.
-    fn ring(nodes: usize, unresponsive: &[u64], votes: &[(usize, usize)]) -> HealthInput {
+    fn ring(nodes: usize, unresponsive: &[u64], voters: &[(usize, usize)]) -> HealthInput {
         HealthInput {
             nodes,
             unresponsive: unresponsive.iter().copied().map(NodeId).collect(),
-            groups: votes
+            groups: voters
                 .iter()
                 .map(|(responsive, all)| VoterCounts {
                     all: *all,

@@ -122,7 +122,7 @@ impl LeaderTracker {
         let mut changes = self.metadata.changes();
         changes.mark_unchanged();
         let placement = self.metadata.view().placement();
-        let voters = placement.get(&self.group).map(|place| place.voters.clone());
+        let voters = placement.get(&self.group).map(|entry| entry.voters.clone());
         let mut others = voters.unwrap_or_default();
         others.retain(|node| *node != self.node);
         self.hinted.set_hosts(others);

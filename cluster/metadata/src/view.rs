@@ -320,8 +320,8 @@ impl MetadataView {
     pub fn node(&self, node: NodeId) -> Option<Arc<Node>> {
         let tables = self.tables();
         let nodes = tables.nodes.load();
-        let entry = nodes.binary_search_by_key(&node, |node| node.id).ok()?;
-        nodes.get(entry).cloned()
+        let position = nodes.binary_search_by_key(&node, |node| node.id).ok()?;
+        nodes.get(position).cloned()
     }
 
     /// Returns all join tokens, ordered by id and including used and expired ones.
@@ -566,8 +566,10 @@ impl MetadataView {
     pub(crate) fn put_erasure(&self, erasure: Arc<Erasure>) {
         let mut erasures = self.erasures();
         match erasures.binary_search_by_key(&erasure.id, |existing| existing.id) {
-            Ok(entry) => erasures.splice(entry..=entry, [erasure]).for_each(drop),
-            Err(entry) => erasures.insert(entry, erasure),
+            Ok(position) => erasures
+                .splice(position..=position, [erasure])
+                .for_each(drop),
+            Err(position) => erasures.insert(position, erasure),
         }
         self.tables().erasures.store(Arc::new(erasures));
     }

@@ -223,7 +223,7 @@ mod tests {
             let sites = changes.sites.iter();
             batches.push(
                 sites
-                    .map(|changes| (changes.site.site.0, changes.changed.len()))
+                    .map(|entry| (entry.site.site.0, entry.changed.len()))
                     .collect::<Vec<_>>(),
             );
             match changes.resume_after {

@@ -89,8 +89,8 @@ impl MirrorRound<'_> {
                 change_records::read(Arc::clone(&self.input.rows), filter.clone()).await?;
             let kept = outcome.lowest_kept.into_iter().chain(changes.lowest_kept);
             outcome.lowest_kept = kept.min();
-            for changes in &changes.sites {
-                without_records.remove(&changes.site);
+            for site_changes in &changes.sites {
+                without_records.remove(&site_changes.site);
             }
             self.write_sites(leader_state, changes.sites, &mut outcome)
                 .await?;
@@ -260,9 +260,9 @@ impl MirrorRound<'_> {
         let SiteWriteResult {
             changes,
             at,
-            outcome: ended,
+            outcome: result,
         } = written;
-        match ended {
+        match result {
             Ok((is_sent, layout)) => {
                 outcome.sites += usize::from(is_sent);
                 leader_state.mark_written(changes.site, at, layout);

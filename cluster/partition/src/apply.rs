@@ -222,7 +222,7 @@ impl ApplyPlan {
             replies: Vec::with_capacity(entries.len()),
             batch: AppliedBatch::default(),
         };
-        let active_generations = partition.feeds();
+        let active_generations = partition.active_generations();
         let mut positions: HashMap<SiteGeneration, usize> = HashMap::new();
         while let Some(committed) = entries.pop_front() {
             let index = committed.position.index;
@@ -262,9 +262,9 @@ impl ApplyPlan {
         if entry.has_site_data() {
             self.batch.site_entries.push(index);
         }
-        let mut response = BytesMut::new();
+        let mut buffer = BytesMut::new();
         for (site, slice) in entry.slices() {
-            let (begin, end) = (response.len(), response.len() + slice.code_count());
+            let (begin, end) = (buffer.len(), buffer.len() + slice.code_count());
             self.batch.events += slice.event_count() as u64;
             // If no generation takes the slice, the site has been deleted.
             let mut code = Verdict::Dropped(DropReason::Erased).code();
@@ -280,9 +280,9 @@ impl ApplyPlan {
                         .push(is_primary.then_some((reply, begin..end)));
                 }
             });
-            response.resize(end, code);
+            buffer.resize(end, code);
         }
-        response
+        buffer
     }
 }
 

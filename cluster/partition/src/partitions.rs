@@ -170,7 +170,7 @@ impl Partitions {
         let partition = &self.replica_for_site(site)?.partition;
         let _access = partition.acquire_shared().await?;
         let mut all = CheckpointSummary::default();
-        for site in partition.feeds().for_site(site) {
+        for site in partition.active_generations().for_site(site) {
             all.add(partition.checkpoint_site(site).await?);
         }
         Ok(all)

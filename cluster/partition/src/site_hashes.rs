@@ -100,7 +100,7 @@ impl Partition {
         let mut sites = stored.map_err(|_| PartitionError::Stopping(self.group))??;
         sites.extend(self.sites.statuses().into_iter().map(|(site, _)| site));
         // Generations that are being built or have ended differ between replicas.
-        let active_generations = self.feeds();
+        let active_generations = self.active_generations();
         sites.retain(|site| active_generations.contains(*site));
         Ok(sites)
     }

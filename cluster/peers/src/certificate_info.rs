@@ -49,13 +49,13 @@ mod tests {
                 if let Some(name) = &subject {
                     params.distinguished_name.push(DnType::CommonName, name);
                 }
-                let made = params.self_signed(&KeyPair::generate().unwrap()).unwrap();
+                let certificate = params.self_signed(&KeyPair::generate().unwrap()).unwrap();
                 let expected = CertificateInfo {
                     from,
                     until,
                     subject,
                 };
-                assert_eq!(CertificateInfo::parse(made.der()), Some(expected));
+                assert_eq!(CertificateInfo::parse(certificate.der()), Some(expected));
             }
         }
     }

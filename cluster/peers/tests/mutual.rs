@@ -227,8 +227,8 @@ fn credentials_round_trip_through_files_and_are_renewed_in_time() {
             .is_none()
     );
     let authority = RingAuthority::create(CLUSTER).unwrap();
-    let made = NodeCredentials::issue(identity(1), copy_authority(&authority)).unwrap();
-    made.save(directory.path()).unwrap();
+    let issued = NodeCredentials::issue(identity(1), copy_authority(&authority)).unwrap();
+    issued.save(directory.path()).unwrap();
     let certificate = std::fs::read(directory.path().join("node.der")).unwrap();
     let loaded = NodeCredentials::load(directory.path(), identity(1))
         .unwrap()
@@ -262,8 +262,8 @@ fn keys_are_readable_by_their_owner_alone() {
     use std::os::unix::fs::PermissionsExt as _;
     let directory = tempfile::tempdir().unwrap();
     let authority = RingAuthority::create(CLUSTER).unwrap();
-    let made = NodeCredentials::issue(identity(1), authority).unwrap();
-    made.save(directory.path()).unwrap();
+    let issued = NodeCredentials::issue(identity(1), authority).unwrap();
+    issued.save(directory.path()).unwrap();
     for name in ["authority.key", "node.key"] {
         let file = std::fs::metadata(directory.path().join(name)).unwrap();
         assert_eq!(file.permissions().mode() & 0o777, 0o600, "{name}");

@@ -315,7 +315,7 @@ impl Drop for RaftNode {
     }
 }
 
-/// Fails if the log starts after the state machine's durable index, or if it belongs to another node.
+/// Fails if the log starts after the state machine's durable index, or has no record of a group with durable state.
 fn check_log_matches_state(log: &GroupLog, state: &Mutex<AppliedState>) -> Result<(), RaftError> {
     let group = log.group();
     let durable_index = state.lock().durable_index();

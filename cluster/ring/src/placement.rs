@@ -134,8 +134,8 @@ fn move_leadership(nodes: &mut [NodeId], leaders: &mut BTreeMap<NodeId, usize>) 
     };
     *leaders.entry(first).or_default() -= 1;
     *leaders.entry(next).or_default() += 1;
-    if let Some(place) = nodes.iter().position(|node| *node == next) {
-        nodes.swap(0, place);
+    if let Some(position) = nodes.iter().position(|node| *node == next) {
+        nodes.swap(0, position);
     }
     true
 }
@@ -144,15 +144,15 @@ fn move_leadership(nodes: &mut [NodeId], leaders: &mut BTreeMap<NodeId, usize>) 
 /// than one voter fewer.
 #[must_use]
 pub const fn replication_factor(nodes: usize, replicas_max: usize) -> usize {
-    let most = if nodes < replicas_max {
+    let upper_bound = if nodes < replicas_max {
         nodes
     } else {
         replicas_max
     };
-    if most == 0 {
+    if upper_bound == 0 {
         return 0;
     }
-    most - 1 + most % 2
+    upper_bound - 1 + upper_bound % 2
 }
 
 struct ReplicaChooser {

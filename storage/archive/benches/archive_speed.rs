@@ -71,9 +71,9 @@ async fn run(arguments: &Arguments) -> Value {
     let mut build_times = Vec::new();
     let mut built = Vec::new();
     for _ in 0..ROUNDS {
-        let began = Instant::now();
+        let started = Instant::now();
         built = build_objects(&log);
-        build_times.push(began.elapsed());
+        build_times.push(started.elapsed());
     }
     let events = log.iter().map(|(_, batch)| count(batch)).sum::<usize>();
     let bytes: usize = built.iter().map(|built| built.bytes.len()).sum();
@@ -83,11 +83,11 @@ async fn run(arguments: &Arguments) -> Value {
         archive.put(object).await.unwrap();
     }
     let objects: Vec<ArchiveObject> = built.iter().map(|built| built.object.clone()).collect();
-    let (all_time, all) = replay(&archive, &objects, ArchiveSelection::default()).await;
-    assert_eq!(all, events);
-    let everywhere = LogIndex(0)..=LogIndex(u64::MAX);
-    let one = ArchiveSelection::for_site(SiteId(1), everywhere);
-    let (one_time, one_site_events) = replay(&archive, &objects, one).await;
+    let (all_time, replayed_events) = replay(&archive, &objects, ArchiveSelection::default()).await;
+    assert_eq!(replayed_events, events);
+    let all_indexes = LogIndex(0)..=LogIndex(u64::MAX);
+    let one_site = ArchiveSelection::for_site(SiteId(1), all_indexes);
+    let (one_site_time, one_site_events) = replay(&archive, &objects, one_site).await;
     let merge_rate = merge_rate(&log, events);
     let mut line = json!({
         "benchmark": "archive_speed",
@@ -96,8 +96,8 @@ async fn run(arguments: &Arguments) -> Value {
         "seal_events_per_second": rate(events, median(build_times)),
         "log_bytes_per_event": round(logged as f64 / events as f64),
         "archive_bytes_per_event": round(bytes as f64 / events as f64),
-        "replay_all_events_per_second": rate(all, all_time),
-        "replay_one_site_events_per_second": rate(one_site_events, one_time),
+        "replay_all_events_per_second": rate(replayed_events, all_time),
+        "replay_one_site_events_per_second": rate(one_site_events, one_site_time),
         "replay_one_site_events": one_site_events,
         "merge_events_per_second": merge_rate,
     });
@@ -136,7 +136,7 @@ async fn replay(
     objects: &[ArchiveObject],
     selection: ArchiveSelection,
 ) -> (Duration, usize) {
-    let began = Instant::now();
+    let started = Instant::now();
     let mut replay = Replay::new(archive.clone(), objects, selection).unwrap();
     let mut events = 0;
     while let Some(item) = replay.next().await.unwrap() {
@@ -144,7 +144,7 @@ async fn replay(
             events += count(&slice.batch);
         }
     }
-    (began.elapsed(), events)
+    (started.elapsed(), events)
 }
 
 fn merge_rate(log: &[(EntryHead, EventBatch)], events: usize) -> Value {
@@ -155,10 +155,10 @@ fn merge_rate(log: &[(EntryHead, EventBatch)], events: usize) -> Value {
         .map(|built| (built.object, built.bytes))
         .collect();
     assert!(events as u64 <= MergeOptions::default().rows_max);
-    let began = Instant::now();
+    let started = Instant::now();
     let merged = merge(&parts).unwrap();
     assert_eq!(merged.object.rows, events as u64);
-    rate(events, began.elapsed())
+    rate(events, started.elapsed())
 }
 
 fn duckdb(archive: &Path) -> Value {

@@ -201,13 +201,14 @@ impl Archive {
         prefix: Path,
         options: ArchiveOptions,
     ) -> Self {
-        let checked = Cache::with_weighter(CACHED_EXPECTED, options.cached_bytes_max, SizeWeighter);
+        let verified_cache =
+            Cache::with_weighter(CACHED_EXPECTED, options.cached_bytes_max, SizeWeighter);
         Self {
             store,
             prefix,
             directory: options.location.directory().map(PathBuf::from),
             options,
-            verified_cache: checked,
+            verified_cache,
             footers: FooterCache::default(),
             health: StoreHealth::default(),
             mount_marker: OnceLock::new(),

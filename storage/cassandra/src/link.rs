@@ -182,7 +182,7 @@ async fn connect_until_done(link: Arc<MirrorLink>) {
     let mut failures = 0;
     while let Err(error) = link.open().await {
         failures += 1;
-        // Log only every tenth failure.
+        // Log the first failure and every tenth one after it.
         if failures % 10 == 1 {
             tracing::warn!(%error, failures, "cannot connect to the mirror; retrying");
         }

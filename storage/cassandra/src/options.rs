@@ -76,12 +76,12 @@ impl CassandraOptions {
         if self.nodes.is_empty() {
             return bad("at least one server address is required");
         }
-        let is_first = |byte: &u8| byte.is_ascii_lowercase();
-        let is_later =
+        let is_valid_first = |byte: &u8| byte.is_ascii_lowercase();
+        let is_valid_byte =
             |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_';
         let name = self.keyspace.as_bytes();
-        if !name.first().is_some_and(is_first)
-            || !name.iter().copied().all(is_later)
+        if !name.first().is_some_and(is_valid_first)
+            || !name.iter().copied().all(is_valid_byte)
             || name.len() > KEYSPACE_BYTES_MAX
         {
             return bad(

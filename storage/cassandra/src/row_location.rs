@@ -158,10 +158,10 @@ mod tests {
         fn every_row_round_trips_through_its_columns(hour: i64, number: u64, site: u64, generation: u32) {
             let site = SiteGeneration { site: SiteId(site), generation: Generation(generation) };
             for row in rows(hour, number) {
-                let place = RowLocation::for_row(site, row).expect("the row is mirrored");
-                prop_assert_eq!(row_from_columns(place.kind, place.hour, place.number), Some(row));
-                prop_assert_eq!(place.partition.site as u64, site.site.0);
-                prop_assert_eq!(place.generation as u32, site.generation.0);
+                let location = RowLocation::for_row(site, row).expect("the row is mirrored");
+                prop_assert_eq!(row_from_columns(location.kind, location.hour, location.number), Some(row));
+                prop_assert_eq!(location.partition.site as u64, site.site.0);
+                prop_assert_eq!(location.generation as u32, site.generation.0);
             }
         }
     }

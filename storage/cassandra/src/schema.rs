@@ -92,8 +92,8 @@ pub(super) async fn check(
     check_markers(options, cluster, &markers)?;
     if markers.iter().any(|(_, schema)| *schema < SCHEMA_VERSION) {
         // Older nodes still read the marker, so it is upgraded only after the last of them is gone.
-        let made = create_tables(session, options).await;
-        made.map_err(|error| match error {
+        let created = create_tables(session, options).await;
+        created.map_err(|error| match error {
             MirrorError::NoPermission { message, .. } => MirrorError::OldSchema {
                 keyspace: options.keyspace.clone(),
                 message,

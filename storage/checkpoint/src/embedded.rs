@@ -119,8 +119,8 @@ impl CheckpointStore for EmbeddedStore {
     fn group(&self, group: GroupId) -> Result<Arc<dyn GroupStore>, StoreError> {
         let shared = &self.shared;
         let generation = shared.generations.current_generation(group);
-        let made = shared.engine()?.keyspace(group, generation);
-        made.map_err(|error| shared.fail_if_full(error))?;
+        let opened = shared.engine()?.keyspace(group, generation);
+        opened.map_err(|error| shared.fail_if_full(error))?;
         Ok(Arc::new(EmbeddedGroup::new(
             shared.clone(),
             group,

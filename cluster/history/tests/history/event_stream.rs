@@ -308,9 +308,9 @@ async fn cancelling_a_read_loses_no_events() {
     let mut seen = Vec::new();
     let reads = store.hold_reads().await;
     for _ in 0..3 {
-        let items = stream.next(short_deadline()).await.unwrap();
+        let item = stream.next(short_deadline()).await.unwrap();
         assert_eq!(
-            items,
+            item,
             StreamItem::Progress(EventPosition::default()),
             "the position does not skip the object"
         );
@@ -320,8 +320,8 @@ async fn cancelling_a_read_loses_no_events() {
     drop(reads);
     wait_until("all events have arrived", async || {
         // Each read is cancelled by a short timeout at an arbitrary point.
-        let items = timeout(Duration::from_micros(300), stream.next(long_deadline())).await;
-        if let Ok(StreamItem::Slice(slice)) = items.map(Result::unwrap) {
+        let item = timeout(Duration::from_micros(300), stream.next(long_deadline())).await;
+        if let Ok(StreamItem::Slice(slice)) = item.map(Result::unwrap) {
             let site = slice.events().unwrap();
             for (number, event) in site.events.iter().enumerate() {
                 let at = slice.position(number);
@@ -353,9 +353,9 @@ async fn streams_share_one_object_permit_and_releasing_buffers_frees_it() {
         panic!("the archive starts with events")
     };
     assert_eq!(permits.available_permits(), 0);
-    let items = other.next(short_deadline()).await.unwrap();
+    let item = other.next(short_deadline()).await.unwrap();
     assert_eq!(
-        items,
+        item,
         StreamItem::Progress(EventPosition::default()),
         "the stream waits for a permit"
     );
@@ -380,15 +380,15 @@ async fn position_after_the_last_event_is_the_end_of_the_entry() {
     let mut ends = Vec::new();
     for _ in 0..2 {
         let mut stream = open_stream(&node, None, EventPosition::default());
-        let mut items = Vec::new();
-        while items.len() < 2 * node.sites().len() {
+        let mut positions = Vec::new();
+        while positions.len() < 2 * node.sites().len() {
             if let StreamItem::Slice(slice) = stream.next(long_deadline()).await.unwrap() {
                 assert!(slice.end().is_end(), "each entry has one slice");
                 assert!(slice.end() > slice.position(slice.codes.len() - 1));
-                items.push(slice.end());
+                positions.push(slice.end());
             }
         }
-        ends.push(items);
+        ends.push(positions);
         node.archive_all().await;
     }
     assert_eq!(

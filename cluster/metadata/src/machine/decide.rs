@@ -205,8 +205,8 @@ pub(crate) fn decide(
         MetadataCommand::RecordCleared {
             erasure,
             node,
-            location: placement,
-        } => rules.record_cleared(erasure, node, placement),
+            location,
+        } => rules.record_cleared(erasure, node, location),
     }
 }
 

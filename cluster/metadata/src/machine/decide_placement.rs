@@ -93,19 +93,19 @@ impl CommandRules<'_> {
     /// keeps a majority in every possible voter set.
     pub(crate) fn check_removable(&self, id: NodeId, is_forced: bool) -> Result<(), MetadataError> {
         let placements = self.view.placement();
-        let holds = |group: GroupId, place: &GroupPlacement| match group {
-            METADATA_GROUP => place.voters.contains(&id) || place.target.contains(&id),
-            _ => place.hosts.contains(&id),
+        let holds = |group: GroupId, placement: &GroupPlacement| match group {
+            METADATA_GROUP => placement.voters.contains(&id) || placement.target.contains(&id),
+            _ => placement.hosts.contains(&id),
         };
         let held: Vec<_> = placements
             .iter()
-            .filter(|(group, place)| holds(**group, place))
+            .filter(|(group, placement)| holds(**group, placement))
             .collect();
         let Some((first, _)) = held.first() else {
             return Ok(());
         };
-        for (group, place) in &held {
-            self.check_keeps_majority(id, **group, place)?;
+        for (group, placement) in &held {
+            self.check_keeps_majority(id, **group, placement)?;
         }
         if is_forced {
             return Ok(());
@@ -154,7 +154,7 @@ impl CommandRules<'_> {
 
     fn group_placement(&self, group: GroupId) -> Result<GroupPlacement, MetadataError> {
         let placements = self.view.placement();
-        let place = placements.get(&group).cloned();
-        place.ok_or(MetadataError::UnknownGroup { group })
+        let placement = placements.get(&group).cloned();
+        placement.ok_or(MetadataError::UnknownGroup { group })
     }
 }

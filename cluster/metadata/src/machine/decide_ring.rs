@@ -279,7 +279,11 @@ impl CommandRules<'_> {
         if left.len() < LEFT_NODES_MAX {
             return Vec::new();
         }
-        let is_host = |id: NodeId| placements.values().any(|place| place.hosts.contains(&id));
+        let is_host = |id: NodeId| {
+            placements
+                .values()
+                .any(|placement| placement.hosts.contains(&id))
+        };
         let Some(oldest) = left.iter().find(|node| !is_host(node.id)) else {
             return Vec::new();
         };

@@ -78,10 +78,13 @@ impl Decision {
         Self::change(outcome, Change::Erasure(Arc::new(erasure)))
     }
 
-    pub(crate) fn placement(group: GroupId, place: GroupPlacement) -> Result<Self, MetadataError> {
+    pub(crate) fn placement(
+        group: GroupId,
+        placement: GroupPlacement,
+    ) -> Result<Self, MetadataError> {
         Self::change(
             CommandOutcome::Done,
-            Change::Placement(group, Arc::new(place)),
+            Change::Placement(group, Arc::new(placement)),
         )
     }
 }

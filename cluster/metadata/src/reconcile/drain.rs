@@ -42,9 +42,9 @@ pub fn drain_progress(
     leaders: &BTreeMap<GroupId, NodeId>,
 ) -> DrainProgress {
     let holds = |group: GroupId| {
-        placements.get(&group).is_some_and(|place| match group {
-            METADATA_GROUP => place.voters.contains(&node) || place.target.contains(&node),
-            _ => place.hosts.contains(&node),
+        placements.get(&group).is_some_and(|placement| match group {
+            METADATA_GROUP => placement.voters.contains(&node) || placement.target.contains(&node),
+            _ => placement.hosts.contains(&node),
         })
     };
     let replicas = placements.keys().copied().filter(|group| holds(*group));

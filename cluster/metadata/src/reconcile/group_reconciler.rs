@@ -145,8 +145,8 @@ impl GroupReconciler {
         let node_statuses = NodeStatuses::collect(&self.metadata, &*self.health, self.node);
         for group in groups {
             let id = group.id();
-            if let (true, Some(place)) = (led.contains(&id), placements.get(&id)) {
-                self.reconcile_group(group, place, &node_statuses);
+            if let (true, Some(placement)) = (led.contains(&id), placements.get(&id)) {
+                self.reconcile_group(group, placement, &node_statuses);
             }
         }
     }

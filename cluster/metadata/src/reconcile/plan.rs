@@ -91,11 +91,11 @@ pub fn plan(
     };
     let mut desired = desired_placement(&active, placements, options);
     for (group, target) in &mut desired.groups {
-        let Some(place) = placements.get(group) else {
+        let Some(placement) = placements.get(group) else {
             continue;
         };
         let replicas_max = replicas_max_of(*group, options.placement.replicas_max);
-        let replicas = desired_replicas(active.len(), replicas_max, place.voters.len());
+        let replicas = desired_replicas(active.len(), replicas_max, placement.voters.len());
         let others = available
             .active
             .iter()
@@ -103,18 +103,18 @@ pub fn plan(
         let missing = replicas.saturating_sub(target.len());
         let others: Vec<NodeId> = others.take(missing).copied().collect();
         target.extend(others);
-        *target = available.target(target, place);
+        *target = available.target(target, placement);
     }
     let current = Placement {
         groups: placements
             .iter()
-            .map(|(group, place)| (*group, place.target.clone()))
+            .map(|(group, placement)| (*group, placement.target.clone()))
             .collect(),
     };
     let all = PlacementPlan::between(&current, &desired);
     let unconverged: Vec<GroupId> = placements
         .iter()
-        .filter(|(group, place)| !place.is_converged(**group))
+        .filter(|(group, placement)| !placement.is_converged(**group))
         .map(|(group, _)| *group)
         .collect();
     let next = select_moves(
@@ -146,8 +146,8 @@ fn desired_placement(
         .filter(|group| *group != METADATA_GROUP)
         .collect();
     let mut desired = Placement::compute(&partitions, &ring, &options.placement);
-    if let Some(place) = placements.get(&METADATA_GROUP) {
-        let voters = metadata_voters(active, &place.target);
+    if let Some(placement) = placements.get(&METADATA_GROUP) {
+        let voters = metadata_voters(active, &placement.target);
         desired.groups.insert(METADATA_GROUP, voters);
     }
     desired
@@ -189,10 +189,10 @@ fn select_moves(
     let moves = all.moves.iter().filter(can_begin);
     let moves = moves.filter_map(|change| Some((change, placements.get(&change.group)?)));
     let mut moves: Vec<(&GroupMove, &GroupPlacement)> = moves.collect();
-    moves.sort_by_key(|(change, place)| {
+    moves.sort_by_key(|(change, placement)| {
         let is_copy = !change.add.is_empty() || !change.remove.is_empty();
         (
-            !available.targets_inactive_node(place),
+            !available.targets_inactive_node(placement),
             !is_copy,
             change.group,
         )
@@ -200,15 +200,16 @@ fn select_moves(
     // Converged groups are never blocked.
     let waiting = placements
         .values()
-        .filter(|place| available.is_blocked(place));
+        .filter(|placement| available.is_blocked(placement));
     let mut free_slots = (moves_max + waiting.count()).saturating_sub(unconverged.len());
     let mut next = Vec::new();
-    for (change, place) in moves {
-        let is_blocked = available.is_blocked(place);
+    for (change, placement) in moves {
+        let is_blocked = available.is_blocked(placement);
         let gains_replicas = is_blocked
-            && available.count_reachable(&change.target) > available.count_reachable(&place.voters);
+            && available.count_reachable(&change.target)
+                > available.count_reachable(&placement.voters);
         let is_moving = unconverged.contains(&change.group);
-        if is_moving && !available.targets_inactive_node(place) && !gains_replicas {
+        if is_moving && !available.targets_inactive_node(placement) && !gains_replicas {
             continue;
         }
         // A group that is moving and not blocked already occupies a slot.

@@ -43,9 +43,12 @@ pub fn under_replicated(
 ) -> Vec<GroupId> {
     let has_joined = |node: &&Arc<Node>| node.is_member() && node.state != NodeState::Joining;
     let count = nodes.iter().filter(has_joined).count();
-    let groups = placements.iter().filter(|(group, place)| {
-        let current = place.voters.len();
-        let reachable_voters = place.voters.iter().filter(|node| reachable.contains(node));
+    let groups = placements.iter().filter(|(group, placement)| {
+        let current = placement.voters.len();
+        let reachable_voters = placement
+            .voters
+            .iter()
+            .filter(|node| reachable.contains(node));
         reachable_voters.count()
             < desired_replicas(count, replicas_max_of(**group, replicas_max), current)
     });

@@ -78,8 +78,8 @@ impl Partition {
         Ok(Some(position))
     }
 
-    /// Returns the durable index that can be written now, if it is higher than the one on disk. The log below it is
-    /// purged, so it stays below the first entry that the archive still needs.
+    /// Returns the durable index that can be written now, if it is higher than the one on disk. The log is purged up
+    /// to this index, so the index stays below the first entry that the archive still needs.
     fn next_durable_index(&self) -> Option<DurableIndexRow> {
         if self.log_holds.is_held() {
             return None;

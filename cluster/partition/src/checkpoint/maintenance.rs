@@ -190,7 +190,7 @@ impl Maintenance {
                 _ => self.partition.roll_ups.lock().pop(),
             };
             let Some(site) = site else { break };
-            if !self.partition.feeds().contains(site) {
+            if !self.partition.active_generations().contains(site) {
                 continue;
             }
             let done = match self.roll_up_site(site, left.min(SITE_ROLL_UPS_MAX)).await {
@@ -216,10 +216,10 @@ impl Maintenance {
     async fn roll_up_site(
         &self,
         site: SiteGeneration,
-        max: usize,
+        steps_max: usize,
     ) -> Result<RollUpProgress, PartitionError> {
         let partition = &self.partition;
-        for steps in 0..max {
+        for steps in 0..steps_max {
             let snapshot = partition.sites.request(site, || BeginRewrite).await?;
             let (reader, revision) = snapshot.map_err(|error| partition.site_error(site, error))?;
             let machine = partition.machine.clone();
@@ -247,7 +247,7 @@ impl Maintenance {
             }
         }
         Ok(RollUpProgress {
-            steps: max,
+            steps: steps_max,
             has_more: true,
         })
     }

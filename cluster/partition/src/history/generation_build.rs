@@ -270,7 +270,7 @@ impl GenerationBuild {
             next = LogIndex(to.0 + 1);
         }
         // Do the slow work before pausing the partition.
-        if partition.notes_hours() {
+        if partition.records_changed_hours() {
             self.record_existing_hours().await?;
         }
         partition.persist().await?;

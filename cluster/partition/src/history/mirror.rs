@@ -117,7 +117,7 @@ impl Partitions {
         let dirty = statuses.filter_map(|(site, status)| Some((site, status.dirty_since?)));
         let dirty = dirty.collect();
         // Read this before the rows, so that a generation reported as complete is complete in them.
-        let active_generations = partition.feeds();
+        let active_generations = partition.active_generations();
         let rows = partition.rows().snapshot();
         // Check leadership last: a node that still leads has applied no entries of later terms.
         if !before.is_leader || leadership.current() != before {

@@ -64,7 +64,7 @@ impl Partitions {
         let progress = partition.progress.lock();
         let generations = &progress.history.generations;
         let live = generations.records(site).iter();
-        let live = live.filter(|active| active.ended.is_none());
+        let live = live.filter(|record| record.ended.is_none());
         Ok(SiteGenerations {
             last: generations.last(site),
             live: live.map(GenerationRecord::generation).collect(),
@@ -80,7 +80,7 @@ impl Partitions {
 impl Partition {
     /// Fails if the generation is not active on this replica.
     pub(crate) fn check_active(&self, site: SiteGeneration) -> Result<(), PartitionError> {
-        match self.feeds().contains(site) {
+        match self.active_generations().contains(site) {
             true => Ok(()),
             false => Err(PartitionError::NotBuilt(site)),
         }
@@ -89,8 +89,8 @@ impl Partition {
     /// Returns the rules of a generation, or `None` if it does not receive new entries.
     pub(crate) fn live_rules(&self, site: SiteGeneration) -> Option<Bytes> {
         let progress = self.progress.lock();
-        let active = progress.history.generations.get(site);
-        let live = active.filter(|active| active.ended.is_none())?;
+        let record = progress.history.generations.get(site);
+        let live = record.filter(|record| record.ended.is_none())?;
         Some(live.rules.clone())
     }
 }

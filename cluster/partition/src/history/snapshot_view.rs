@@ -242,6 +242,6 @@ pub fn rules_of_generations(
     let generations = Generations::load(rows)?;
     let later = generations.reprocessed();
     Ok(later
-        .map(|(site, active)| (site, active.rules.clone()))
+        .map(|(site, record)| (site, record.rules.clone()))
         .collect())
 }

@@ -207,7 +207,7 @@ impl SiteActor {
                 record.record_changes(self.site, &writes);
             }
             record.write(self.site, ChangeRecord::checkpoint_row(index), &mut batch);
-            if self.partition.notes_hours() {
+            if self.partition.records_changed_hours() {
                 let mut hours = ChangeRecord::default();
                 hours.record_hours(self.site, writes.iter().map(|write| write.row));
                 hours.write(self.site, ChangeRecord::hours_row(index), &mut batch);

@@ -38,10 +38,10 @@ impl ActiveGenerations {
     pub(crate) fn new(generations: &Generations, complete: &BTreeSet<SiteGeneration>) -> Self {
         let deleted = generations.deleted().map(|site| (site, Vec::new()));
         let mut later: BTreeMap<SiteId, Vec<ActiveGeneration>> = deleted.collect();
-        for (site, active) in generations.reprocessed() {
+        for (site, record) in generations.reprocessed() {
             let candidates = later.entry(site.site).or_default();
             if is_complete(complete, site) {
-                let until = active.ended;
+                let until = record.ended;
                 candidates.push(ActiveGeneration { site, until });
             }
         }

@@ -84,12 +84,12 @@ impl PartitionContext {
 
     /// Returns true if changed hours must be recorded for the archiver. Once the archive contains visits, this is
     /// required even if archiving is disabled on this node.
-    pub(crate) fn notes_hours(&self) -> bool {
+    pub(crate) fn records_changed_hours(&self) -> bool {
         self.options.is_archive_enabled || self.progress.lock().history.manifest.visits().is_some()
     }
 
     /// Returns the generations that currently receive entries.
-    pub(crate) fn feeds(&self) -> ActiveGenerations {
+    pub(crate) fn active_generations(&self) -> ActiveGenerations {
         self.progress.lock().active_generations.clone()
     }
 
@@ -97,9 +97,9 @@ impl PartitionContext {
     /// case it receives no more entries.
     pub(crate) fn rules(&self, site: SiteGeneration) -> Bytes {
         let progress = self.progress.lock();
-        let active = progress.history.generations.get(site);
-        active
-            .map(|active| active.rules.clone())
+        let record = progress.history.generations.get(site);
+        record
+            .map(|record| record.rules.clone())
             .unwrap_or_default()
     }
 }

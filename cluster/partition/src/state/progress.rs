@@ -105,9 +105,9 @@ impl PartitionProgress {
         let generations = &self.history.generations;
         let is_live_here = |site: SiteId| {
             let mut live = generations.records(site).iter();
-            live.any(|active| {
-                let generation = active.generation();
-                active.ended.is_none()
+            live.any(|record| {
+                let generation = record.generation();
+                record.ended.is_none()
                     && is_complete(&self.complete, SiteGeneration { site, generation })
             })
         };
@@ -167,8 +167,8 @@ impl PartitionProgress {
     pub(crate) fn pending_builds(&self) -> impl Iterator<Item = (SiteGeneration, LogIndex)> {
         let later = self.history.generations.reprocessed();
         let pending_builds = later
-            .filter(|(site, active)| active.ended.is_none() && !is_complete(&self.complete, *site));
-        pending_builds.map(|(site, active)| (site, active.begin_index))
+            .filter(|(site, record)| record.ended.is_none() && !is_complete(&self.complete, *site));
+        pending_builds.map(|(site, record)| (site, record.begin_index))
     }
 
     /// Marks added objects as missing until they are found, and stops tracking removed objects.

@@ -42,7 +42,7 @@ async fn build(process: &Process) -> Result<(), PartitionError> {
 }
 
 fn active_numbers(process: &Process) -> Vec<u32> {
-    let active_generations = process.partition.feeds();
+    let active_generations = process.partition.active_generations();
     active_generations
         .for_site(SiteId(SITE))
         .map(|site| site.generation.0)

@@ -387,7 +387,7 @@ impl Process {
         let Self {
             partition,
             raft,
-            maintenance: maintenance,
+            maintenance,
             machine,
             node: _,
         } = self;

@@ -92,7 +92,7 @@ async fn held_parts(client: &mut RaftClient<Channel>, group: GroupId) -> HashSet
 /// requested the snapshot.
 async fn open_source(
     machine: &dyn Machine,
-    request: SnapshotMeta,
+    requested_meta: SnapshotMeta,
 ) -> Result<(SnapshotMeta, Box<dyn SnapshotSource>), MachineError> {
     let (durable_index, source) = machine.snapshot().await?;
     let position = durable_index
@@ -100,7 +100,7 @@ async fn open_source(
         .ok_or_else(|| MachineError::new("the state machine has no durable state yet"))?;
     let membership = match &durable_index.membership {
         Some(bytes) => convert::membership(bytes).map_err(MachineError::new)?,
-        None => request.last_membership,
+        None => requested_meta.last_membership,
     };
     let meta = SnapshotMeta {
         last_log_id: Some(convert::position_log_id(position)),

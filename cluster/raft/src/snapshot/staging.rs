@@ -267,7 +267,7 @@ impl IncomingSnapshot {
         hashes: Vec<PartHash>,
     ) -> io::Result<(Self, Option<SnapshotPart>)> {
         spawn_blocking(move || {
-            let (mut complete, mut bytes) = (SnapshotPart::default(), 0);
+            let (mut combined, mut bytes) = (SnapshotPart::default(), 0);
             for hash in &hashes {
                 let part = match self.partial.part(hash)? {
                     None => self.discard_prefetch_on_error(self.prefetched.part(hash))?,
@@ -283,9 +283,9 @@ impl IncomingSnapshot {
                 if hashes.len() > 1 && bytes > SNAPSHOT_PART_BYTES_MAX {
                     return Ok((self, None));
                 }
-                complete.rows.extend(part.rows);
+                combined.rows.extend(part.rows);
             }
-            Ok((self, Some(complete)))
+            Ok((self, Some(combined)))
         })
         .await?
     }

@@ -64,8 +64,9 @@ async fn watch_peer(
 /// A group that has lost the stream to its leader.
 struct OrphanedGroup {
     group: Group,
-    /// The last observed term. `since` is the start of the current election attempt.
+    /// The last observed term.
     term: u64,
+    /// The start of the current election attempt.
     since: Instant,
     /// The time after which the current election is retried. It doubles each time, because a slow disk may need longer.
     retry_timeout: Duration,

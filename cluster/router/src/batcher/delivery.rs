@@ -89,22 +89,24 @@ impl Batcher {
         self.pipeline.is_proposing = true;
         let group = self.deps.group;
         let attempting = async move {
-            let begun = timeout_at(in_flight.deadline, attempt).await;
+            let result = timeout_at(in_flight.deadline, attempt).await;
             let message = "timed out waiting for capacity to send to the leader".to_owned();
             (
                 in_flight,
-                begun.unwrap_or(Err(RouteError::Unavailable { group, message })),
+                result.unwrap_or(Err(RouteError::Unavailable { group, message })),
             )
         };
         let attempting = attempting.into_actor(self);
-        context.spawn(attempting.map(move |(in_flight, begun), batcher, context| {
-            batcher.pipeline.is_proposing = false;
-            match begun {
-                Ok(proposed) => batcher.await_commit(in_flight, leader, proposed, context),
-                Err(error) => batcher.on_failed(in_flight, leader, error, context),
-            }
-            batcher.propose_next(context);
-        }));
+        context.spawn(
+            attempting.map(move |(in_flight, result), batcher, context| {
+                batcher.pipeline.is_proposing = false;
+                match result {
+                    Ok(proposed) => batcher.await_commit(in_flight, leader, proposed, context),
+                    Err(error) => batcher.on_failed(in_flight, leader, error, context),
+                }
+                batcher.propose_next(context);
+            }),
+        );
     }
 
     /// Passes the entry to the leader: with a leader timestamp if this node leads, otherwise unchanged.

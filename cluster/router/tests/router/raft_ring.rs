@@ -226,8 +226,8 @@ async fn await_outcome(id: u128, mut submission: Submission) -> Outcome {
 async fn await_convergence(ring: &Ring, outcomes: Vec<JoinHandle<Outcome>>) -> (usize, usize) {
     let (mut acknowledged, mut spooled) = (BTreeSet::new(), 0);
     let mut accepted = 0;
-    for outcome in outcomes {
-        let outcome = outcome.await.unwrap();
+    for task in outcomes {
+        let outcome = task.await.unwrap();
         spooled += usize::from(outcome.durability == Some(Durability::Spooled));
         if outcome.durability.is_some() {
             acknowledged.insert(outcome.id);

@@ -89,10 +89,10 @@ impl EventWriter {
         events: &SiteEvents,
         codes: &[u8],
     ) {
-        let batch_now = (entry.index.0, std::ptr::from_ref(batch).addr());
-        if self.batch_positions.batch != batch_now {
+        let batch_id = (entry.index.0, std::ptr::from_ref(batch).addr());
+        if self.batch_positions.batch != batch_id {
             self.batch_positions = BatchPositions {
-                batch: batch_now,
+                batch: batch_id,
                 ..BatchPositions::default()
             };
         }

@@ -108,7 +108,7 @@ async fn a_persistent_outage_fails_within_the_retry_limit() {
         let archive = open(&store).await;
         let (_, built) = log_and_objects(2);
         store.set(fault, ALWAYS);
-        let began = Instant::now();
+        let started = Instant::now();
         // Small enough for one request.
         let small = built.iter().min_by_key(|built| built.bytes.len()).unwrap();
         let single_part_options = ArchiveOptions {
@@ -124,7 +124,7 @@ async fn a_persistent_outage_fails_within_the_retry_limit() {
         };
         let error = single_part_archive.put(small).await.unwrap_err();
         assert!(matches!(error, ArchiveError::Unavailable { .. }), "{error}");
-        let waited_ms = began.elapsed().as_millis() as u64;
+        let waited_ms = started.elapsed().as_millis() as u64;
         assert!(waited_ms <= options().retry_ms_max, "{waited_ms} ms");
         store.set(fault, 0);
         // The leftovers of the failed write are never returned as the object.
@@ -209,7 +209,7 @@ async fn an_hour_without_the_store_loses_nothing() {
     let archive = open(&store).await;
     let (log, built) = log_and_objects(4);
     store.set(StoreFault::Unavailable, ALWAYS);
-    let (mut waiting, began) = (built.clone(), Instant::now());
+    let (mut waiting, started) = (built.clone(), Instant::now());
     let mut failures = 0;
     while let Some(next) = waiting.first() {
         match archive.put(next).await {
@@ -217,7 +217,7 @@ async fn an_hour_without_the_store_loses_nothing() {
             Err(ArchiveError::Unavailable { .. }) => failures += 1,
             Err(error) => panic!("{error}"),
         }
-        if began.elapsed().as_secs() > 3_600 {
+        if started.elapsed().as_secs() > 3_600 {
             store.set(StoreFault::Unavailable, 0);
         }
     }

@@ -20,8 +20,8 @@ impl EmbeddedReplacement {
     pub(super) fn begin(shared: Arc<SharedStoreState>, group: GroupId) -> Result<Self, StoreError> {
         shared.check_durable()?;
         let generation = shared.generations.next();
-        let made = shared.engine()?.keyspace(group, generation);
-        made.map_err(|error| shared.fail_if_full(error))?;
+        let created = shared.engine()?.keyspace(group, generation);
+        created.map_err(|error| shared.fail_if_full(error))?;
         Ok(Self {
             shared,
             group,

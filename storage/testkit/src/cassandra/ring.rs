@@ -79,10 +79,10 @@ impl LocalCassandra {
         let (folder, temporary) = match &options.folder {
             Some(folder) => (folder.clone(), None),
             None => {
-                let made = tempfile::Builder::new()
+                let created = tempfile::Builder::new()
                     .prefix("ringtail-cassandra-")
                     .tempdir()?;
-                (made.path().to_owned(), Some(made))
+                (created.path().to_owned(), Some(created))
             }
         };
         fs::create_dir_all(&folder).with_context(|| folder.display().to_string())?;

@@ -171,7 +171,12 @@ impl SiteActor {
             return;
         };
         let needs_record = !are_all_accepted(entry_codes) || !self.verdicts.is_empty();
-        if !needs_record || !self.partition.feeds().is_primary(self.site, at.index) {
+        if !needs_record
+            || !self
+                .partition
+                .active_generations()
+                .is_primary(self.site, at.index)
+        {
             return;
         }
         let mut end = codes.len();
