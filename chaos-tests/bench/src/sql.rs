@@ -149,7 +149,7 @@ async fn run_python_bench(fixture: &NodeFixture) -> anyhow::Result<Value> {
         .output()
         .await?;
     fs::write(fixture.folder.path().join("archive.paths"), listed.stdout)?;
-    let timings = Command::new("python3")
+    let output = Command::new("python3")
         .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/src/sql.py"))
         .arg(binary.with_file_name("sql-bench"))
         .args([connection(fixture)?, fixture.node.grpc.clone()])
@@ -157,9 +157,9 @@ async fn run_python_bench(fixture: &NodeFixture) -> anyhow::Result<Value> {
         .output()
         .await?;
     ensure!(
-        timings.status.success(),
+        output.status.success(),
         "{}",
-        String::from_utf8_lossy(&timings.stderr)
+        String::from_utf8_lossy(&output.stderr)
     );
-    Ok(serde_json::from_slice(&timings.stdout)?)
+    Ok(serde_json::from_slice(&output.stdout)?)
 }

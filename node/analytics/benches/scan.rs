@@ -105,10 +105,10 @@ fn main() {
             .collect(),
         joined: OnceCell::new(),
     };
-    for (name, filter, by, measures) in queries {
+    for (name, filter, group_by, measures) in queries {
         let query = ScanQuery {
             filter,
-            group_by: by,
+            group_by,
             buckets: vec![UnixMillis(START_MS)..UnixMillis(START_MS + DAYS * DAY_MS)],
             goals: Vec::new(),
             measures,

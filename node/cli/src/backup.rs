@@ -108,16 +108,16 @@ async fn open(store: &StoreArguments) -> Result<BackupStore, ExitError> {
 }
 
 async fn start(
-    requested: StartArguments,
+    arguments: StartArguments,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
-    let body = NewBackup { to: requested.to };
+    let body = NewBackup { to: arguments.to };
     let started = client
         .post::<LatestBackup>("/api/v1/backups", &body)
         .await?;
     let name = cell(&started.body.backup.as_ref().map(|backup| &backup.name));
-    if requested.detach {
+    if arguments.detach {
         return output.show(&started, |_| name);
     }
     let finished = progress::poll_until_done(&name, async |bar| {
@@ -145,13 +145,11 @@ async fn start(
 
 fn update_progress(bar: &ProgressBar, backup: &BackupDocument) {
     let groups = backup.groups.len() as u64;
-    let requested = backup.groups_wanted.max(1) as u64;
-    bar.set_length(requested);
+    let total = backup.groups_wanted.max(1) as u64;
+    bar.set_length(total);
     bar.set_position(groups);
     let (bytes, new) = (backup.bytes, backup.new_bytes);
-    bar.set_message(format!(
-        "{groups}/{requested} groups, {bytes} bytes, {new} new"
-    ));
+    bar.set_message(format!("{groups}/{total} groups, {bytes} bytes, {new} new"));
 }
 
 fn render(latest: &LatestBackup) -> String {

@@ -149,10 +149,10 @@ const fn purge_times(node: &NodePurgeDocument) -> [Option<ApiTime>; LOCATIONS.le
 /// Returns a message for each node that lacks the free space to purge its store.
 fn space_warnings(erasure: &ErasureDocument) -> impl Iterator<Item = String> {
     erasure.nodes.iter().filter_map(|node| {
-        let requested = node.waits_for_free_bytes?.div_ceil(1 << 20);
+        let required_mib = node.waits_for_free_bytes?.div_ceil(1 << 20);
         let node = node.node;
         Some(format!(
-            "node {node} is waiting for {requested} MiB of free disk space"
+            "node {node} is waiting for {required_mib} MiB of free disk space"
         ))
     })
 }

@@ -134,32 +134,32 @@ pub(super) async fn run(
 }
 
 async fn start(
-    requested: StartArguments,
+    arguments: StartArguments,
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
-    let rules = requested.rules.as_ref().map(std::fs::read_to_string);
+    let rules = arguments.rules.as_ref().map(std::fs::read_to_string);
     let rules = rules.transpose().map_err(|error| {
-        let path = requested.rules.clone().unwrap_or_default();
+        let path = arguments.rules.clone().unwrap_or_default();
         ExitError::new(ExitKind::Usage, format!("{}: {error}", path.display()))
     })?;
-    let name = requested.rules.as_ref().and_then(|path| path.file_name());
+    let name = arguments.rules.as_ref().and_then(|path| path.file_name());
     let name = name.map(|name| name.to_string_lossy().into_owned());
-    let label = requested.label.or(name).unwrap_or_default();
+    let label = arguments.label.or(name).unwrap_or_default();
     let body = NewReprocess {
         rules,
-        from: requested.from,
+        from: arguments.from,
         label,
     };
-    for site in &requested.sites {
+    for site in &arguments.sites {
         let started = client.post(&path_of(site), &body).await?;
-        if requested.detach {
+        if arguments.detach {
             output.show(&started, render)?;
         }
     }
-    match requested.detach {
+    match arguments.detach {
         true => Ok(()),
-        false => wait(&requested.sites, client, output).await,
+        false => wait(&arguments.sites, client, output).await,
     }
 }
 
@@ -204,12 +204,12 @@ async fn status(sites: &SitesArguments, client: &Client, output: Output) -> Resu
     Ok(())
 }
 
-async fn diff(requested: &Diff, client: &Client, output: Output) -> Result<(), ExitError> {
-    let (range, by) = (encoded(&requested.range), encoded(&requested.by));
-    let path = format!("{}/diff?range={range}&by={by}", path_of(&requested.site));
+async fn diff(arguments: &Diff, client: &Client, output: Output) -> Result<(), ExitError> {
+    let (range, by) = (encoded(&arguments.range), encoded(&arguments.by));
+    let path = format!("{}/diff?range={range}&by={by}", path_of(&arguments.site));
     let difference = client.get(&path).await?;
     output.show(&difference, |difference| {
-        render_diff(difference, requested.all)
+        render_diff(difference, arguments.all)
     })
 }
 

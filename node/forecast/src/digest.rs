@@ -48,15 +48,15 @@ impl Notification for MailedReport {
         _: &Forecaster,
         outbox: &mut Outbox,
     ) -> Result<Option<(String, Value)>, ForecastError> {
-        let period_days = ReportPeriod::due(self.every, source.local(source.now));
+        let period = ReportPeriod::due(self.every, source.local(source.now));
         if outbox
             .covered_until
-            .is_some_and(|covered| covered >= period_days.end())
+            .is_some_and(|covered| covered >= period.end())
         {
             return Ok(None);
         }
-        outbox.covered_until = Some(period_days.end());
-        Ok(Some((period_days.name(), json!(period_days))))
+        outbox.covered_until = Some(period.end());
+        Ok(Some((period.name(), json!(period))))
     }
 
     fn skip(&self, source: &ReportSource, outbox: &mut Outbox) -> Result<(), ForecastError> {
@@ -70,12 +70,11 @@ impl Notification for MailedReport {
         forecaster: &Forecaster,
         notice: &Notice,
     ) -> Result<Email, ForecastError> {
-        let period_days =
-            ReportPeriod::deserialize(&notice.content).map_err(ForecastError::internal)?;
+        let period = ReportPeriod::deserialize(&notice.content).map_err(ForecastError::internal)?;
         let digest = Digest {
             source,
             filters: &self.filters,
-            days: period_days,
+            days: period,
         };
         let (summary, figures) = digest.totals().await?;
         let mut blocks = vec![
@@ -84,7 +83,7 @@ impl Notification for MailedReport {
         ];
         // The forecast reads months of history, so it can fail even if the period itself is small.
         match with_timeout(digest.forecast_blocks(forecaster)).await {
-            Ok(fitted) => blocks.extend(fitted),
+            Ok(forecast_blocks) => blocks.extend(forecast_blocks),
             Err(error) => {
                 tracing::warn!(site = %source.site.id, %error, "cannot compute the forecast; sending the report without it")
             }
@@ -100,9 +99,9 @@ impl Notification for MailedReport {
             ", which only counts events that match its filters"
         };
         Ok(Email {
-            subject: format!("{site}, {}: {summary}", period_days.name()),
+            subject: format!("{site}, {}: {summary}", period.name()),
             site: site.to_string(),
-            title: format!("{name}: {}", period_days.name()),
+            title: format!("{name}: {}", period.name()),
             blocks,
             footer: format!(
                 "You are receiving this email because of the report “{name}”{filter_suffix}. The lists show \
@@ -122,14 +121,14 @@ struct Digest<'a> {
 impl Digest<'_> {
     async fn rows(
         &self,
-        period_days: ReportPeriod,
+        period: ReportPeriod,
         metrics: &[&str],
         dimensions: &[&str],
         limit: usize,
     ) -> Result<Vec<ReportRow>, ForecastError> {
         let query = json!({
             "metrics": metrics,
-            "date_range": [period_days.first, period_days.last],
+            "date_range": [period.first, period.last],
             "dimensions": dimensions,
             "filters": self.filters,
             "pagination": {"limit": limit},
@@ -202,15 +201,15 @@ impl Digest<'_> {
             return Ok(Vec::new());
         };
         let mut blocks = vec![EmailBlock::Heading("Unusual days".to_owned())];
-        let mut anomaly = response.odd;
-        if anomaly.is_empty() {
+        let mut anomalies = response.odd;
+        if anomalies.is_empty() {
             blocks.push(EmailBlock::Text(
                 "All days were close to their expected values.".to_owned(),
             ));
         }
         let distance = |anomaly: &Anomaly| (anomaly.value - anomaly.band.expected).abs();
-        anomaly.sort_by(|a, b| distance(b).total_cmp(&distance(a)));
-        for mut anomaly in anomaly.into_iter().take(ANOMALIES_MAX) {
+        anomalies.sort_by(|a, b| distance(b).total_cmp(&distance(a)));
+        for mut anomaly in anomalies.into_iter().take(ANOMALIES_MAX) {
             fitted.explain(self.source, &mut anomaly).await?;
             blocks.push(EmailBlock::Text(anomaly.reason));
         }
@@ -232,14 +231,10 @@ impl Digest<'_> {
             Period::Month => ("Week by week", "time:week", "From %-d %B"),
         };
         let rows = self.rows(self.days, &["visitors"], &[dimension], 7).await?;
-        let period_days = self.days.first.series(1.day());
-        let starts = period_days
-            .take_while(|day| *day <= self.days.last)
-            .filter(|day| {
-                self.days.every == Period::Week
-                    || day.day() == 1
-                    || day.weekday() == Weekday::Monday
-            });
+        let days = self.days.first.series(1.day());
+        let starts = days.take_while(|day| *day <= self.days.last).filter(|day| {
+            self.days.every == Period::Week || day.day() == 1 || day.weekday() == Weekday::Monday
+        });
         let values = starts.map(|day| {
             let row = rows.iter().find(|row| row.label() == day.to_string());
             (

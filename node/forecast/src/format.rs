@@ -45,8 +45,8 @@ pub(crate) fn integer(number: f64) -> String {
     for index in (1..digits.len()).rev().skip(2).step_by(3) {
         digits.insert(index, ',');
     }
-    let character = if number <= -0.5 { "-" } else { "" };
-    format!("{character}{digits}")
+    let sign = if number <= -0.5 { "-" } else { "" };
+    format!("{sign}{digits}")
 }
 
 /// Formats a duration, such as `1m 05s`.

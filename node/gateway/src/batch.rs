@@ -77,12 +77,12 @@ impl EnrichedBatch {
 
     /// Submits the events to the sink, unless there are none.
     pub(crate) async fn send(self, sink: &dyn EventSink) -> Result<InFlightBatch, CollectError> {
-        let receipt = match self.events.is_empty() {
+        let submission = match self.events.is_empty() {
             true => None,
             false => Some(sink.submit(self.site.id(), self.events).await?),
         };
         Ok(InFlightBatch {
-            submission: receipt,
+            submission,
             sent: self.sent,
             dropped: self.dropped,
             ignored_fields: self.ignored_fields,
@@ -102,7 +102,7 @@ impl InFlightBatch {
     /// Waits until the events are durable.
     pub(crate) async fn committed(mut self) -> Result<CommittedBatch, CollectError> {
         let durable = match &mut self.submission {
-            Some(receipt) => receipt.committed().await?,
+            Some(submission) => submission.committed().await?,
             None => Durability::Quorum,
         };
         let mut collected = CommittedBatch {
@@ -128,15 +128,20 @@ impl InFlightBatch {
     /// Waits until a single event is durable. If the event was submitted as dropped, also waits for its verdict, and
     /// returns the drop reason if the site counted it anyway.
     pub(crate) async fn overridden_drop(self) -> Result<Option<DropReason>, CollectError> {
-        let Some(mut receipt) = self.submission else {
+        let Some(mut submission) = self.submission else {
             return Ok(None);
         };
-        receipt.committed().await?;
+        submission.committed().await?;
         let Some(reason) = self.sent.iter().find_map(|sent| sent.dropped) else {
             return Ok(None);
         };
         // The event is durable even if its verdict does not arrive.
-        let verdicts = receipt.applied().await.ok().flatten().unwrap_or_default();
+        let verdicts = submission
+            .applied()
+            .await
+            .ok()
+            .flatten()
+            .unwrap_or_default();
         let is_dropped = |verdict: &Verdict| matches!(verdict, Verdict::Dropped(_));
         let is_counted = !verdicts.is_empty() && !verdicts.iter().any(is_dropped);
         Ok(is_counted.then_some(reason))
@@ -145,7 +150,7 @@ impl InFlightBatch {
     /// Waits until the events are counted.
     pub(crate) async fn applied(self) -> Result<EventsResponse, CollectError> {
         let verdicts = match self.submission {
-            Some(receipt) => receipt.applied().await?,
+            Some(submission) => submission.applied().await?,
             None => Some(Vec::new()),
         };
         let mut response = EventsResponse {

@@ -65,8 +65,8 @@ impl Counters {
                     )
                 })
                 .collect(),
-            ignored_fields: OptionalField::ALL.map(|part| {
-                let counter = counter!("ringtail_collect_left_out_total", "part" => part.name());
+            ignored_fields: OptionalField::ALL.map(|field| {
+                let counter = counter!("ringtail_collect_left_out_total", "part" => field.name());
                 (AtomicU64::new(0), counter)
             }),
             hits: DialectCounters {
@@ -94,8 +94,8 @@ impl Counters {
     }
 
     pub(crate) fn ignored_fields(&self, ignored_fields: IgnoredFields) {
-        for part in ignored_fields.fields() {
-            if let Some((events, counter)) = self.ignored_fields.get(part as usize) {
+        for field in ignored_fields.fields() {
+            if let Some((events, counter)) = self.ignored_fields.get(field as usize) {
                 events.fetch_add(1, Ordering::Relaxed);
                 counter.increment(1);
             }
@@ -106,7 +106,7 @@ impl Counters {
     pub(crate) fn events_with_ignored_fields(&self) -> BTreeMap<&'static str, u64> {
         let counted = OptionalField::ALL.iter().zip(&self.ignored_fields);
         let counted =
-            counted.map(|(part, (events, _))| (part.name(), events.load(Ordering::Relaxed)));
+            counted.map(|(field, (events, _))| (field.name(), events.load(Ordering::Relaxed)));
         counted.filter(|(_, events)| *events > 0).collect()
     }
 

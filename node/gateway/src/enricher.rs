@@ -133,7 +133,7 @@ impl StepContext<'_, '_> {
         let (url, is_hash_routed) = (self.hit.url.as_ref(), self.hit.is_hash_routed);
         let hash = xxh3_64_with_seed(url.as_bytes(), self.enricher.seed ^ site.instance_id);
         let cached = self.cache.pages.get(hash, |cached| {
-            cached.rules == site.instance_id
+            cached.rules_id == site.instance_id
                 && cached.is_hash_routed == is_hash_routed
                 && *cached.url == *url
         });
@@ -143,7 +143,7 @@ impl StepContext<'_, '_> {
                 let page = Arc::new(Page::parse(url, &site, is_hash_routed)?);
                 if url.len() <= WorkerCache::KEY_BYTES_MAX {
                     let cached = CachedPage {
-                        rules: site.instance_id,
+                        rules_id: site.instance_id,
                         is_hash_routed,
                         url: url.into(),
                         page: page.clone(),

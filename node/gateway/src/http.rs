@@ -96,13 +96,13 @@ pub(crate) fn error_response(
     // The rest of the body is still arriving, and the server would read it without limit. Holding the unread payload
     // for as long as the response makes the server close the connection instead.
     let length = body.len() as u64;
-    let outcome = futures::stream::once(async move { Ok::<_, Infallible>(body) });
-    let outcome = outcome.map(move |chunk| {
+    let chunks = futures::stream::once(async move { Ok::<_, Infallible>(body) });
+    let chunks = chunks.map(move |chunk| {
         let _unread = &payload;
         chunk
     });
     response.force_close();
-    response.body(SizedStream::new(length, outcome))
+    response.body(SizedStream::new(length, chunks))
 }
 
 /// Reads the body, enforcing the size limit and the timeout.

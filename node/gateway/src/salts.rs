@@ -5,7 +5,7 @@
 //! imports of a site share a key that lasts for an [`ImportPeriod`] and the next one. All secrets are stored in one
 //! small file that only its owner can read.
 //!
-//! No secret implements `Debug` or `Display`, so none can end up in a log.
+//! The structs that hold secrets implement neither `Debug` nor `Display`, so that they cannot be logged.
 
 use std::{
     fs,
@@ -118,7 +118,7 @@ impl Salts {
     /// Returns a [`SaltsError`] if the file cannot be read or is invalid.
     pub fn open(path: &Path, clock: Arc<dyn Clock>) -> Result<Self, SaltsError> {
         let mut secrets = match fs::read_to_string(path) {
-            Ok(text) => format::read(&text).map_err(|fault| fault.at(path))?,
+            Ok(text) => format::read(&text).map_err(|error| error.at(path))?,
             Err(error) if error.kind() == io::ErrorKind::NotFound => Secrets::default(),
             Err(source) => return Err(file_error(path, source)),
         };

@@ -22,7 +22,7 @@ impl<V> DirectMappedTable<V> {
     /// Returns the value with this hash, if `is_same` confirms the match.
     pub(crate) fn get(&self, hash: u64, is_same: impl FnOnce(&V) -> bool) -> Option<&V> {
         match self.slots.get(self.slot(hash))? {
-            Some((cached, value)) if *cached == hash && is_same(value) => Some(value),
+            Some((cached_hash, value)) if *cached_hash == hash && is_same(value) => Some(value),
             _ => None,
         }
     }
@@ -55,7 +55,8 @@ pub(crate) struct CachedClient {
 
 /// A cached page URL.
 pub(crate) struct CachedPage {
-    pub(crate) rules: u64,
+    /// The `instance_id` of the [`SiteRules`] under which the entry was computed.
+    pub(crate) rules_id: u64,
     pub(crate) is_hash_routed: bool,
     pub(crate) url: Box<str>,
     pub(crate) page: Arc<Page>,
@@ -63,7 +64,8 @@ pub(crate) struct CachedPage {
 
 /// A cached acquisition for a referrer and a page.
 pub(crate) struct CachedAcquisition {
-    pub(crate) rules: u64,
+    /// The `instance_id` of the [`SiteRules`] under which the entry was computed.
+    pub(crate) rules_id: u64,
     pub(crate) referrer: Box<str>,
     pub(crate) page: Arc<Page>,
     pub(crate) acquisition: Arc<Acquisition>,

@@ -142,10 +142,10 @@ mod tests {
 
     #[test]
     fn token_round_trips() {
-        let position = sample_token(u64::MAX, 12);
+        let token = sample_token(u64::MAX, 12);
         assert_eq!(
-            ConsistencyToken::parse(&position.to_string(), SiteId(77)).ok(),
-            Some(position)
+            ConsistencyToken::parse(&token.to_string(), SiteId(77)).ok(),
+            Some(token)
         );
         let before = ConsistencyToken::parse("1.4d.c.9.1", SiteId(77));
         assert_eq!(before.map(|parsed| parsed.switches).ok(), Some(0));
@@ -186,16 +186,16 @@ mod tests {
 
     #[test]
     fn time_is_monotonic_and_a_forged_future_is_bounded() {
-        let parsed = sample_token(1, 1);
-        let earlier = UnixMillis(parsed.now.0 - 1_000);
-        let later = UnixMillis(parsed.now.0 + 1_000);
-        assert_eq!(parsed.now(earlier), parsed.now);
-        assert_eq!(parsed.now(later), later);
+        let token = sample_token(1, 1);
+        let earlier = UnixMillis(token.now.0 - 1_000);
+        let later = UnixMillis(token.now.0 + 1_000);
+        assert_eq!(token.now(earlier), token.now);
+        assert_eq!(token.now(later), later);
         let long_ago = UnixMillis(0);
-        assert_eq!(parsed.now(long_ago), UnixMillis(NOW_AHEAD_MS_MAX));
+        assert_eq!(token.now(long_ago), UnixMillis(NOW_AHEAD_MS_MAX));
         let forged = ConsistencyToken {
             now: UnixMillis(i64::MAX),
-            ..parsed
+            ..token
         };
         assert_eq!(forged.now(later), UnixMillis(later.0 + NOW_AHEAD_MS_MAX));
     }

@@ -37,8 +37,8 @@ pub fn to_csv(response: &Value) -> String {
         let texts = row.pointer("/dimensions").and_then(Value::as_array);
         let texts = texts.into_iter().flatten();
         let texts = texts.map(|text| escape_formula(text.as_str().unwrap_or_default()));
-        let inputs = columns.iter().map(|column| column.value(row));
-        texts.chain(inputs).collect()
+        let values = columns.iter().map(|column| column.value(row));
+        texts.chain(values).collect()
     });
     table(std::iter::once(header).chain(rows))
 }

@@ -165,10 +165,10 @@ enum TextMatcher {
 }
 
 impl TextMatcher {
-    fn new(expected: &ValuePattern, values: &[String]) -> Result<Self, QueryError> {
-        let case = expected.case;
+    fn new(pattern: &ValuePattern, values: &[String]) -> Result<Self, QueryError> {
+        let case = pattern.case;
         let values_in_case = || values.iter().map(|value| case.apply(value).into_owned());
-        Ok(match expected.comparison {
+        Ok(match pattern.comparison {
             Comparison::Is => Self::Is(values_in_case().collect(), case),
             Comparison::Contains => Self::Contains(values_in_case().collect(), case),
             Comparison::Matches => {

@@ -145,9 +145,10 @@ impl RootCommand {
 
 /// Returns the location of the local node, which commands use when no node is specified.
 fn local_node() -> Result<LocalNode, ExitError> {
-    let named = data_directory().map_err(|error| ExitError::new(ExitKind::Usage, error))?;
+    let configured_directory =
+        data_directory().map_err(|error| ExitError::new(ExitKind::Usage, error))?;
     Ok(LocalNode {
-        configured_directory: named,
+        configured_directory,
         default_directory: Config::default().data_directory,
         address: |directory| {
             Ok(read_addresses(directory)

@@ -56,12 +56,12 @@ pub(crate) async fn restore(
     on_group_done: impl Fn(u32, u64),
 ) -> Result<RestoreSummary, ExitError> {
     #[cfg(feature = "mirror")]
-    if let Some(store_location) = request.from.strip_prefix(mirror::SCHEME) {
-        return mirror::restore(config, request, store_location, on_group_done).await;
+    if let Some(address) = request.from.strip_prefix(mirror::SCHEME) {
+        return mirror::restore(config, request, address, on_group_done).await;
     }
     let location = StoreLocation::parse(&request.from)?;
-    let store_location = BackupStore::open(location).await?;
-    let manifest = find_manifest(&store_location, request.backup.as_deref()).await?;
+    let backups = BackupStore::open(location).await?;
+    let manifest = find_manifest(&backups, request.backup.as_deref()).await?;
     let target = RestoreTarget::begin(config, request)?;
     let (directory, cluster) = (&target.directory, target.cluster);
     let archive = match config::archive::options(config, &directory.data)? {
@@ -69,7 +69,7 @@ pub(crate) async fn restore(
         None => None,
     };
     let restorer = BackupRestorer {
-        location: store_location,
+        location: backups,
         node: BOOTSTRAP_NODE,
         store: target.store()?,
         log: target.log()?,
@@ -146,16 +146,16 @@ fn read_salts(path: &Path) -> Result<String, ExitError> {
 }
 
 async fn find_manifest(
-    store_location: &BackupStore,
+    backups: &BackupStore,
     backup: Option<&str>,
 ) -> Result<BackupManifest, ExitError> {
-    let names = store_location.names().await?;
+    let names = backups.names().await?;
     let name = backup.or(names.last().map(String::as_str));
     let none = || ArchiveError::NoBackups {
-        at: store_location.location().to_string(),
+        at: backups.location().to_string(),
     };
     let name = name.ok_or_else(none)?;
-    Ok(store_location.manifest(name).await?)
+    Ok(backups.manifest(name).await?)
 }
 
 async fn restore_groups(
@@ -190,12 +190,12 @@ async fn restore_metadata(
 }
 
 /// Fails if the restored data requires a higher feature level than this binary supports.
-fn check_features(request: u32) -> Result<(), ExitError> {
-    if request <= FEATURE_LEVEL {
+fn check_features(level: u32) -> Result<(), ExitError> {
+    if level <= FEATURE_LEVEL {
         return Ok(());
     }
     let message = format!(
-        "the restored ring uses feature level {request}, but this binary supports up to {FEATURE_LEVEL}; use \
+        "the restored ring uses feature level {level}, but this binary supports up to {FEATURE_LEVEL}; use \
          a newer ringtail"
     );
     Err(ExitError::new(ExitKind::Input, message))

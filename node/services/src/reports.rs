@@ -108,7 +108,7 @@ impl ReportService {
         self.health.require_ready()?;
         let request = QueryRequest::parse(&body)?;
         let site = match request.generation {
-            // Only administrators may query a specific generation, which may not be the serving one.
+            // Only administrators may query a specific generation, which can differ from the serving one.
             Some(_) => self.access.site(caller, Scope::Admin, &request.site_id)?,
             None => self.access.viewable_site(caller, &request.site_id)?,
         };
@@ -321,7 +321,7 @@ impl ReportService {
         query: AuthorizedQuery,
     ) -> Result<Bytes, ApiError> {
         let engine = Arc::clone(&self.engine);
-        // Dropping this future drops the value, which cancels the computation.
+        // Dropping this future drops `alive`, which cancels the computation.
         let alive = Arc::new(());
         let weak_alive = Arc::downgrade(&alive);
         let report = spawn_blocking(move || {

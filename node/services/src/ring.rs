@@ -232,7 +232,7 @@ impl RingAdminService {
 /// Checks whether removing a node would lose spooled events. Unless forced, this fails if the node has any, or if it is
 /// reachable but did not respond. Returns a warning if the node is unreachable.
 fn check_spool_loss(
-    check: NodeId,
+    node: NodeId,
     status: Result<NodeLookReply, String>,
     is_reachable: bool,
     is_forced: bool,
@@ -243,7 +243,7 @@ fn check_spool_loss(
         Ok(reply) => {
             let files = reply.spool_files;
             let message = format!(
-                "{files} files of acknowledged events are spooled on node {check} and {lost}"
+                "{files} files of acknowledged events are spooled on node {node} and {lost}"
             );
             match is_forced {
                 true => Ok(Some(message)),
@@ -256,11 +256,11 @@ fn check_spool_loss(
         Err(reason) if is_reachable && !is_forced => Err(ApiError::new(
             ErrorKind::Conflict,
             format!(
-                "node {check} is running but did not report its spool ({reason}); try again, or force the removal"
+                "node {node} is running but did not report its spool ({reason}); try again, or force the removal"
             ),
         )),
         Err(_) => Ok(Some(format!(
-            "node {check} is not responding; any acknowledged events in its spool {lost}"
+            "node {node} is not responding; any acknowledged events in its spool {lost}"
         ))),
     }
 }

@@ -253,10 +253,10 @@ mod tests {
                 .now_or_never()
                 .map(Result::unwrap)
         };
-        let mut slots: Vec<QuotaPermit> = std::iter::from_fn(|| run(1)).collect();
-        assert_eq!(slots.len(), RUNNING_PER_KEY_MAX);
+        let mut permits: Vec<QuotaPermit> = std::iter::from_fn(|| run(1)).collect();
+        assert_eq!(permits.len(), RUNNING_PER_KEY_MAX);
         assert!(run(2).is_some());
-        slots.pop();
+        permits.pop();
         assert!(run(1).is_some());
     }
 }

@@ -127,10 +127,8 @@ impl RingFixture {
 
     /// Returns the running nodes.
     fn nodes(&self) -> Vec<&WorkloadNode> {
-        let member_list = self.members.iter();
-        member_list
-            .filter_map(|member| member.node.as_ref())
-            .collect()
+        let members = self.members.iter();
+        members.filter_map(|member| member.node.as_ref()).collect()
     }
 
     /// Returns the admin token.
@@ -145,8 +143,8 @@ impl RingFixture {
 
     /// Returns the indexes of the running members.
     pub(super) fn up(&self) -> Vec<usize> {
-        let member_list = self.members.iter().enumerate();
-        member_list
+        let members = self.members.iter().enumerate();
+        members
             .filter(|(_, member)| member.node.is_some())
             .map(|(number, _)| number)
             .collect()
@@ -335,13 +333,13 @@ impl RingFixture {
     }
 
     /// Restarts stopped nodes concurrently, because one alone may not reach a quorum.
-    pub(super) async fn restart_all(&mut self, member_list: &[usize]) -> anyhow::Result<()> {
-        let options = member_list
+    pub(super) async fn restart_all(&mut self, members: &[usize]) -> anyhow::Result<()> {
+        let options = members
             .iter()
             .map(|member| Ok(self.member(*member)?.options.clone()));
         let options: Vec<TestNodeOptions> = options.collect::<anyhow::Result<_>>()?;
         let nodes = try_join_all(options.into_iter().map(WorkloadNode::start)).await?;
-        for (member, node) in member_list.iter().zip(nodes) {
+        for (member, node) in members.iter().zip(nodes) {
             if let Some(member) = self.members.get_mut(*member) {
                 member.node = Some(node);
             }

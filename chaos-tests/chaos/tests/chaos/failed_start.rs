@@ -16,12 +16,12 @@ async fn initialized_directory(folder: &Path, name: &str) -> TestNodeOptions {
 
 fn check(rejection: &NodeExit, code: Option<i32>, expected: &str) {
     assert_eq!(rejection.status.code(), code, "{}", rejection.message);
-    let printed = rejection
+    let matching_line = rejection
         .message
         .lines()
         .find(|line| line.contains(expected));
     assert!(
-        printed.is_some(),
+        matching_line.is_some(),
         "nothing about `{expected}` in: {}",
         rejection.message
     );

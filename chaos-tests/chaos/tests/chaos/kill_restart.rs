@@ -23,9 +23,9 @@ async fn acknowledged_events_count_exactly_once_through_kills() {
     eprintln!("{report}");
     // Restart time depends on the machine's load, so it is measured by `cargo xtask bench` instead.
     let is_slow = |violation: &&Violation| matches!(violation, Violation::SlowRestart { .. });
-    let mut violation = report.violations.iter();
+    let mut violations = report.violations.iter();
     assert!(
-        violation.all(|violation| is_slow(&violation)),
+        violations.all(|violation| is_slow(&violation)),
         "{report}repeat with `{replay}`"
     );
     assert_eq!(report.kills, KILLS);

@@ -85,11 +85,11 @@ impl Load {
         let site = domain(numbers.start / REQUEST_EVENTS % self.sites);
         let events = numbers.map(|number| {
             // Most events are recent; some are late.
-            let age_ms = match number % 4 {
+            let offset_ms = match number % 4 {
                 0 => (number * 7_919_000 % (39 * 3_600_000)) as i64,
                 _ => 39 * 3_600_000 + 1_800_000,
             };
-            let time = jiff::Timestamp::from_millisecond(self.first_ms + age_ms).unwrap();
+            let time = jiff::Timestamp::from_millisecond(self.first_ms + offset_ms).unwrap();
             json!({
                 "id": uuid::Uuid::from_u128(u128::from(number) + (1 << 90)),
                 "name": "pageview",
@@ -120,9 +120,7 @@ impl Load {
                 .runtime
                 .block_on(mirrored_hashes(&mirror, self.sites));
             let mirrored = mirrored.unwrap();
-            let is_equal = node_hashes
-                .iter()
-                .all(|node_hashes| *node_hashes == mirrored);
+            let is_equal = node_hashes.iter().all(|hashes| *hashes == mirrored);
             if is_equal && mirrored.len() as u64 == self.sites {
                 return;
             }

@@ -13,8 +13,8 @@ pub(crate) fn before_init(fixture: &mut MirrorFixture) {
     environment.push(("RINGTAIL_MIRROR_DATACENTER", "datacenter1".to_owned()));
     let node = start(&environment);
     fixture.wait_for_mirror(&node, "reports the missing keyspace", |mirror| {
-        let printed = mirror["error"].as_str().unwrap_or_default();
-        mirror["state"] == json!("connecting") && printed.contains("store init")
+        let error = mirror["error"].as_str().unwrap_or_default();
+        mirror["state"] == json!("connecting") && error.contains("store init")
     });
     let mut load = Load::new(fixture, &node, 1);
     load.send(fixture, &node, 20);
@@ -47,8 +47,8 @@ pub(crate) fn other_ring(fixture: &mut MirrorFixture) {
     assert_eq!(rejected.status.code(), Some(4), "{printed}");
     assert!(printed.contains("belongs to cluster"), "{printed}");
     fixture.wait_for_mirror(&ours, "reports the keyspace's owner", |mirror| {
-        let printed = mirror["error"].as_str().unwrap_or_default();
-        printed.contains("belongs to cluster")
+        let error = mirror["error"].as_str().unwrap_or_default();
+        error.contains("belongs to cluster")
     });
     let mut load = Load::new(fixture, &ours, 1);
     load.send(fixture, &ours, 5);

@@ -427,15 +427,15 @@ async fn grpc_reflection_supports_older_clients() {
     let node = TestNode::start();
     let address = Endpoint::new(node.grpc.clone()).unwrap();
     let mut client = ServerReflectionClient::new(address.connect().await.unwrap());
-    let request = [
+    let requests = [
         MessageRequest::ListServices(String::new()),
         MessageRequest::FileContainingSymbol("ringtail.v1.Collector".to_owned()),
     ];
-    let request = request.map(|message| ServerReflectionRequest {
+    let requests = requests.map(|message| ServerReflectionRequest {
         host: String::new(),
         message_request: Some(message),
     });
-    let responses = client.server_reflection_info(tokio_stream::iter(request));
+    let responses = client.server_reflection_info(tokio_stream::iter(requests));
     let mut responses = responses.await.unwrap().into_inner();
     let mut next = async || responses.message().await.unwrap().unwrap().message_response;
     let Some(MessageResponse::ListServicesResponse(services)) = next().await else {

@@ -249,12 +249,12 @@ async fn query_is_forwarded_to_a_merged_replica_instead_of_merging_again() {
         response["results"][0]["metrics"][0] == json!(1)
     })
     .await;
-    let started_at = response["meta"]["as_of"].as_str().unwrap();
+    let as_of = response["meta"]["as_of"].as_str().unwrap();
     // A replica that briefly loses contact with its leader cannot be used, and another one then has to merge. Such rounds are
     // rare, so the rounds with exactly one merge must clearly outnumber them.
     let mut margin = 0;
     for round in 1..=30 {
-        send_late(&nodes, &token, started_at, round).await;
+        send_late(&nodes, &token, as_of, round).await;
         let merged = count_merging_nodes(&nodes, &token, 1 + round as u64).await;
         margin += if merged == 1 { 1 } else { -1 };
         if margin == 3 {

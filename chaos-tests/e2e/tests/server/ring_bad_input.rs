@@ -294,11 +294,11 @@ async fn invalid_certificates_are_rejected_and_logged() {
     calls(&elsewhere).await.unwrap_err();
 
     wait_until_rejected(&node, 2).await;
-    let exchange = fs::read_to_string(stderr.path()).unwrap();
+    let logged = fs::read_to_string(stderr.path()).unwrap();
     for expected in ["certificate expired", "BadSignature"] {
         assert!(
-            exchange.contains(expected),
-            "{expected} is missing in: {exchange}"
+            logged.contains(expected),
+            "{expected} is missing in: {logged}"
         );
     }
     calls(&fake_peer.credentials()).await.unwrap();

@@ -21,11 +21,11 @@ use crate::support::{
 
 /// Starts a node that must exit by itself, and returns its exit code and stderr.
 async fn run_until_exit(data: &Path) -> (Option<i32>, String) {
-    let printed = tempfile::NamedTempFile::new().unwrap();
+    let stderr_file = tempfile::NamedTempFile::new().unwrap();
     let mut command = serve(data, &[]);
     command
         .stdout(Stdio::null())
-        .stderr(printed.reopen().unwrap());
+        .stderr(stderr_file.reopen().unwrap());
     let mut child = command.spawn().unwrap();
     let started_at = Instant::now();
     let code = loop {
@@ -39,7 +39,7 @@ async fn run_until_exit(data: &Path) -> (Option<i32>, String) {
         }
         sleep(POLL_INTERVAL).await;
     };
-    (code, fs::read_to_string(printed.path()).unwrap())
+    (code, fs::read_to_string(stderr_file.path()).unwrap())
 }
 
 fn copy_of(data: &Path) -> TempDir {

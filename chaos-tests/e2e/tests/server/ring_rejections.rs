@@ -231,8 +231,8 @@ async fn removed_node_is_denied_despite_its_certificate() {
     let appends = tokio_stream::iter([peer::AppendFrames::default()]);
     denied(raft.replicate(appends).await.unwrap_err());
     let mut events = EventsClient::new(channel.clone());
-    let request = events.ask_spooled(peer::AskSpooledRequest::default()).await;
-    denied(request.unwrap_err());
+    let spooled = events.ask_spooled(peer::AskSpooledRequest::default()).await;
+    denied(spooled.unwrap_err());
     let mut ring = RingClient::new(channel);
     denied(
         ring.fetch_salts(peer::FetchSaltsRequest {})

@@ -49,10 +49,10 @@ async fn invalid_token_file_prevents_startup_and_an_empty_key_is_rejected() {
     let file = data.path().join("admin.token");
     for text in ["", "\n", "too short"] {
         fs::write(&file, text).unwrap();
-        let result = failed_start_in(&data, &[]);
+        let stderr = failed_start_in(&data, &[]);
         assert!(
-            result.contains("admin.token contains no valid token"),
-            "{result}"
+            stderr.contains("admin.token contains no valid token"),
+            "{stderr}"
         );
     }
     // A lost token can be replaced manually.
@@ -62,10 +62,10 @@ async fn invalid_token_file_prevents_startup_and_an_empty_key_is_rejected() {
     command.stderr(log.reopen().unwrap());
     let node = TestNode::run(command, data);
     node.admin(Method::GET, "/api/v1/keys", "".into()).await;
-    let result = fs::read_to_string(log.path()).unwrap();
+    let logged = fs::read_to_string(log.path()).unwrap();
     assert!(
-        result.contains("revoke it with `ringtail key revoke 1`"),
-        "{result}"
+        logged.contains("revoke it with `ringtail key revoke 1`"),
+        "{logged}"
     );
 }
 
@@ -75,9 +75,9 @@ async fn invalid_settings_create_nothing_and_a_misspelt_guard_creates_no_ring() 
     let data = folder.path().join("data");
     let assert_rejected = |variable: &str, value: &str, expected: &str| {
         let output = serve(&data, &[]).env(variable, value).output().unwrap();
-        let result = String::from_utf8_lossy(&output.stderr).into_owned();
-        assert_eq!(output.status.code(), Some(2), "{result}");
-        assert!(result.contains(expected), "{result}");
+        let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
+        assert_eq!(output.status.code(), Some(2), "{stderr}");
+        assert!(stderr.contains(expected), "{stderr}");
         assert!(!data.exists(), "{variable}");
     };
     assert_rejected("RINGTAIL_TRUSTED_PROXIES", "[10.0.0.1/33]", "10.0.0.1/33");
@@ -95,10 +95,10 @@ async fn invalid_settings_create_nothing_and_a_misspelt_guard_creates_no_ring() 
         .env("RINGTAIL_PORT", "tcp://192.0.2.7:80");
     command.stderr(log.reopen().unwrap());
     let node = TestNode::run(command, data);
-    let result = fs::read_to_string(log.path()).unwrap();
+    let logged = fs::read_to_string(log.path()).unwrap();
     assert!(
-        result.contains("RINGTAIL_PORT, RINGTAIL_REQUIRE_DATA (did you mean"),
-        "{result}"
+        logged.contains("RINGTAIL_PORT, RINGTAIL_REQUIRE_DATA (did you mean"),
+        "{logged}"
     );
 
     let older = node.terminate().await;
@@ -106,9 +106,9 @@ async fn invalid_settings_create_nothing_and_a_misspelt_guard_creates_no_ring() 
         .env("RINGTAIL_FEATURE_LEVEL_MAX", "3")
         .output()
         .unwrap();
-    let result = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert_eq!(output.status.code(), Some(2), "{result}");
-    assert!(result.contains("unset feature_level_max"), "{result}");
+    let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert_eq!(output.status.code(), Some(2), "{stderr}");
+    assert!(stderr.contains("unset feature_level_max"), "{stderr}");
 }
 
 #[tokio::test]
@@ -119,16 +119,16 @@ async fn commands_use_the_node_named_by_the_data_directory_variable() {
     let list = ringtail(&["site", "list"], &named);
     assert!(list.status.success(), "{list:?}");
     // The directory's token is not sent to an explicitly named server.
-    let result = ringtail(&["site", "list", "--server", &node.http], &named);
-    let result = String::from_utf8_lossy(&result.stderr).into_owned();
-    assert!(result.contains("(401)"), "{result}");
+    let output = ringtail(&["site", "list", "--server", &node.http], &named);
+    let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert!(stderr.contains("(401)"), "{stderr}");
     let missing = node.path("missing");
     let named = [("RINGTAIL_DATA_DIRECTORY", missing.to_str().unwrap())];
-    let result = ringtail(&["site", "list"], &named);
-    let result = String::from_utf8_lossy(&result.stderr).into_owned();
+    let output = ringtail(&["site", "list"], &named);
+    let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(
-        result.contains("no node has been started with the data directory"),
-        "{result}"
+        stderr.contains("no node has been started with the data directory"),
+        "{stderr}"
     );
 }
 
@@ -136,9 +136,9 @@ async fn commands_use_the_node_named_by_the_data_directory_variable() {
 async fn missing_key_gives_a_hint_and_config_shows_the_source_of_settings() {
     let node = TestNode::start();
     let address = node.http.replace("http://", "");
-    let result = ringtail(&["status", "--server", &address], &[]);
-    let result = String::from_utf8_lossy(&result.stderr).into_owned();
-    assert!(result.contains("--key or RINGTAIL_TOKEN"), "{result}");
+    let output = ringtail(&["status", "--server", &address], &[]);
+    let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert!(stderr.contains("--key or RINGTAIL_TOKEN"), "{stderr}");
 
     let arguments = ["config", "--http", "localhost:9"];
     let printed = ringtail(
@@ -192,10 +192,10 @@ async fn node_with_an_unmounted_disk_rejects_events_or_can_be_kept_from_starting
     fs::write(&config, "requires_data = true\n").unwrap();
     let config = ["--config", config.to_str().unwrap()];
     let unmounted = tempfile::tempdir().unwrap();
-    let result = failed_start_in(&unmounted, &config);
+    let stderr = failed_start_in(&unmounted, &config);
     assert!(
-        result.contains("check that the disk is mounted"),
-        "{result}"
+        stderr.contains("check that the disk is mounted"),
+        "{stderr}"
     );
     assert_eq!(fs::read_dir(unmounted.path()).unwrap().count(), 0);
     TestNode::start_in(node.terminate().await, &config);

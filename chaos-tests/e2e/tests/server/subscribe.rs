@@ -445,10 +445,10 @@ async fn cli_prints_json_lines_and_resumes_from_a_cursor() {
             .spawn()
             .unwrap();
         let stdout = BufReader::new(child.stdout.take().unwrap());
-        let (printed, lines_read) = std::sync::mpsc::channel();
+        let (line_sender, lines_read) = std::sync::mpsc::channel();
         let reader = std::thread::spawn(move || {
             for line in stdout.lines() {
-                let _ = printed.send(line.unwrap());
+                let _ = line_sender.send(line.unwrap());
             }
         });
         let (mut events, mut last) = (Vec::new(), String::new());

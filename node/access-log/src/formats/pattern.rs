@@ -98,11 +98,11 @@ impl FromStr for LogPattern {
             let is_match = |token: &Token| matches!(token, Token::Field(Some(field)) if alternatives.contains(field));
             tokens.iter().any(is_match)
         };
-        let time_parts = join_time_parts(&tokens);
-        if !time_parts.is_empty() && !is_complete_time_format(&time_parts) {
+        let time_format = join_time_parts(&tokens);
+        if !time_format.is_empty() && !is_complete_time_format(&time_format) {
             return Err(LogPatternError::UnknownTime);
         }
-        if time_parts.is_empty() && !has(&[Field::Time]) {
+        if time_format.is_empty() && !has(&[Field::Time]) {
             return Err(LogPatternError::NoTime);
         }
         if !has(&[Field::Request]) && !tokens.iter().any(is_target) {
@@ -122,7 +122,7 @@ impl FromStr for LogPattern {
         Ok(Self {
             has_status: has(&[Field::Status]),
             tokens,
-            time_format: time_parts,
+            time_format,
         })
     }
 }
@@ -148,14 +148,14 @@ fn join_time_parts(tokens: &[Token]) -> String {
 }
 
 /// Returns true if a time written in this format can be parsed back.
-fn is_complete_time_format(time_parts: &str) -> bool {
-    let written = strtime::format(time_parts, &Timestamp::UNIX_EPOCH.to_zoned(TimeZone::UTC));
-    written.is_ok_and(|written| parse_custom_time(time_parts, &written).is_some())
+fn is_complete_time_format(time_format: &str) -> bool {
+    let written = strtime::format(time_format, &Timestamp::UNIX_EPOCH.to_zoned(TimeZone::UTC));
+    written.is_ok_and(|written| parse_custom_time(time_format, &written).is_some())
 }
 
 /// Parses a time in a `strftime` format. A time without a zone is UTC.
-fn parse_custom_time(time_parts: &str, written: &str) -> Option<UnixMillis> {
-    let parsed = strtime::parse(time_parts, written).ok()?;
+fn parse_custom_time(time_format: &str, written: &str) -> Option<UnixMillis> {
+    let parsed = strtime::parse(time_format, written).ok()?;
     let timestamp = parsed.to_timestamp().ok().or_else(|| {
         let civil = parsed.to_datetime().ok()?;
         Offset::UTC.to_timestamp(civil).ok()

@@ -171,22 +171,22 @@ impl DimensionFold {
         if id == REMAINDER {
             return self.remainder.get_or_insert_with(|| Cell::new(precision));
         }
-        let location = match self.index_by_id.get(&id) {
-            Some(location) => *location,
+        let index = match self.index_by_id.get(&id) {
+            Some(index) => *index,
             None => {
                 let text = value_text(self.dimension, id, dictionary);
                 let next = self.cells.len();
-                let location = *self.index_by_text.entry(text.clone()).or_insert(next);
-                if location == next {
+                let index = *self.index_by_text.entry(text.clone()).or_insert(next);
+                if index == next {
                     self.cells.push((text, Cell::new(precision)));
                 }
-                self.index_by_id.insert(id, location);
-                location
+                self.index_by_id.insert(id, index);
+                index
             }
         };
         let (_, cell) = self
             .cells
-            .get_mut(location)
+            .get_mut(index)
             .expect("every mapped index refers to a pushed cell");
         cell
     }
@@ -245,9 +245,9 @@ pub(crate) fn value_text(dimension: Dimension, id: ValueId, dictionary: &impl Di
         | Dimension::Property(_)
         | Dimension::EntryPage
         | Dimension::ExitPage => dictionary.text(dimension, id),
-        Dimension::Country | Dimension::Region | Dimension::City => dictionary
-            .geo(id)
-            .map(|location| geo_text(dimension, location)),
+        Dimension::Country | Dimension::Region | Dimension::City => {
+            dictionary.geo(id).map(|geo| geo_text(dimension, geo))
+        }
         Dimension::Browser
         | Dimension::BrowserVersion
         | Dimension::Os
@@ -264,11 +264,11 @@ pub(crate) fn value_text(dimension: Dimension, id: ValueId, dictionary: &impl Di
     .unwrap_or_default()
 }
 
-fn geo_text(dimension: Dimension, location: &Geo) -> Text {
+fn geo_text(dimension: Dimension, geo: &Geo) -> Text {
     match dimension {
-        Dimension::Country => location.country.clone(),
-        Dimension::Region => location.region.clone(),
-        _ => location.city.clone(),
+        Dimension::Country => geo.country.clone(),
+        Dimension::Region => geo.region.clone(),
+        _ => geo.city.clone(),
     }
 }
 

@@ -153,13 +153,12 @@ impl RollUpPass<'_> {
     }
 
     /// Returns all dimensions of an hour, from its rollup or from its rows.
-    fn full_hour_rollup(&self, row: SiteRow, rollup: &[u8]) -> Result<HourRollup, RollUpError> {
+    fn full_hour_rollup(&self, row: SiteRow, bytes: &[u8]) -> Result<HourRollup, RollUpError> {
         let SiteRow::HourRollup(hour) = row else {
             return Ok(HourRollup::new(Vec::new()));
         };
-        if HourRollup::covers(rollup, Dimension::Page) {
-            return HourRollup::decode(rollup)
-                .map_err(|source| RollUpError::Decode { row, source });
+        if HourRollup::covers(bytes, Dimension::Page) {
+            return HourRollup::decode(bytes).map_err(|source| RollUpError::Decode { row, source });
         }
         let rows = self.rows.get(SiteRow::Rows(hour))?.unwrap_or_default();
         let rows = HourRows::decode(&rows).map_err(|source| RollUpError::Rows { hour, source })?;

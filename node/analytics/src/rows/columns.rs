@@ -149,7 +149,7 @@ impl PackedColumn {
         let bitmap = (0..self.len).step_by(BITS).map(|start| {
             let positions = start..self.len.min(start + BITS);
             let missing = BITS - positions.len();
-            let mut bitmap = 0_u64;
+            let mut word = 0_u64;
             self.for_each(positions, |number| {
                 let bit = matches.get_mut(number as usize).map_or(0, |matches| {
                     if *matches == UNKNOWN {
@@ -157,9 +157,9 @@ impl PackedColumn {
                     }
                     *matches
                 });
-                bitmap = 2 * bitmap + u64::from(bit);
+                word = 2 * word + u64::from(bit);
             });
-            bitmap.reverse_bits() >> missing
+            word.reverse_bits() >> missing
         });
         bitmap.collect()
     }

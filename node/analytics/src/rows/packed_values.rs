@@ -89,10 +89,10 @@ fn attribute_texts(dictionary: &StoredDictionary) -> Vec<&str> {
     let details = details.flat_map(|(_, key, value)| [key, value]);
     let mut texts = vec![""; values.texts.len()];
     for id in groups.into_iter().flatten().chain(details) {
-        if let (Some(location), Some(text)) =
+        if let (Some(slot), Some(text)) =
             (texts.get_mut(*id as usize), values.texts.get(*id as usize))
         {
-            *location = text;
+            *slot = text;
         }
     }
     texts
@@ -175,7 +175,7 @@ impl PackedValues {
     pub(crate) fn value(&self, dimension: Dimension, id: ValueId) -> Cow<'_, str> {
         let row = id as usize;
         let client = |field: usize| self.field(self.clients.get(row), field);
-        let location = |field: usize| self.field(self.geos.get(row), field);
+        let geo = |field: usize| self.field(self.geos.get(row), field);
         let acquisition = |field: usize| self.field(self.acquisitions.get(row), field);
         Cow::Borrowed(match dimension {
             Dimension::Total => "",
@@ -186,9 +186,9 @@ impl PackedValues {
             | Dimension::Property(_)
             | Dimension::EntryPage
             | Dimension::ExitPage => self.text(id),
-            Dimension::Country => location(0),
-            Dimension::Region => location(1),
-            Dimension::City => location(2),
+            Dimension::Country => geo(0),
+            Dimension::Region => geo(1),
+            Dimension::City => geo(2),
             Dimension::Browser => client(0),
             Dimension::BrowserVersion => return with_version(client(0), client(1)),
             Dimension::Os => client(2),

@@ -104,17 +104,17 @@ struct BodyV1 {
 pub(crate) fn rows_of_run<'a>(
     run: &'a EventRun,
     values: &'a Values,
-    mut selection: impl FnMut(HourStart) -> bool + 'a,
+    mut is_selected: impl FnMut(HourStart) -> bool + 'a,
 ) -> impl Iterator<Item = StoredRow> + 'a {
     let is_whole = run.segments.len() == 1;
     visits(run).flat_map(move |visit| {
         let positions = visit.segments.iter().enumerate();
-        let positions = positions.filter(|(_, segment)| selection(segment.hour));
-        let selection: Vec<(usize, &VisitSegment)> =
+        let positions = positions.filter(|(_, segment)| is_selected(segment.hour));
+        let selected: Vec<(usize, &VisitSegment)> =
             positions.map(|(at, segment)| (at, *segment)).collect();
-        let summed = (!is_whole && !selection.is_empty())
-            .then(|| visit.with_sums(values, HitSelection::All));
-        selection
+        let summed =
+            (!is_whole && !selected.is_empty()).then(|| visit.with_sums(values, HitSelection::All));
+        selected
             .into_iter()
             .map(move |(position, segment)| StoredRow {
                 ids: run.ids.clone(),

@@ -189,9 +189,9 @@ impl ScanResult {
             return Ok(shards.pop().unwrap_or_default());
         }
         let mut merged = Self::default();
-        let rows_max = shards.iter().map(|shard| shard.rows.len()).max();
+        let largest_shard_rows = shards.iter().map(|shard| shard.rows.len()).max();
         let mut index_by_key: HashMap<RowKey, usize> =
-            HashMap::with_capacity(rows_max.unwrap_or(0));
+            HashMap::with_capacity(largest_shard_rows.unwrap_or(0));
         for shard in shards {
             merged.unlisted_events += shard.unlisted_events;
             merged.last_unlisted_hour = merged.last_unlisted_hour.max(shard.last_unlisted_hour);

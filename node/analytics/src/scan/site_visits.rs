@@ -48,10 +48,7 @@ impl Shard {
 
     /// Returns all `count` shards.
     pub fn all(count: usize) -> impl Iterator<Item = Self> {
-        (0..count).map(move |number| Self {
-            index: number,
-            count,
-        })
+        (0..count).map(move |index| Self { index, count })
     }
 
     /// Returns this shard's range out of `all` items.

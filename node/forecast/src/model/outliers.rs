@@ -30,10 +30,10 @@ pub(super) fn clean(series: &[Option<f64>], seasons: &[usize], radius: usize) ->
     let limit = GROSS_DEVIATIONS
         * spread(residuals.iter().flatten().copied())
         * (cycles / (cycles - 1.0)).sqrt();
-    let kept = |((usual, residuals), value): ((&f64, &Option<f64>), &Option<f64>)| match (
-        value, residuals,
+    let kept = |((usual, residual), value): ((&f64, &Option<f64>), &Option<f64>)| match (
+        value, residual,
     ) {
-        (Some(value), Some(residuals)) if residuals.abs() <= limit => (*value, true),
+        (Some(value), Some(residual)) if residual.abs() <= limit => (*value, true),
         _ => (*usual, false),
     };
     let (values, is_observed): (Vec<f64>, Vec<bool>) =
@@ -56,8 +56,8 @@ pub(super) fn quantile(values: impl Iterator<Item = f64>, share: f64) -> f64 {
         return 0.0;
     };
     let position = last as f64 * share;
-    let (_, below, residuals) = values.select_nth_unstable_by(position as usize, f64::total_cmp);
-    let above = residuals.iter().copied().reduce(f64::min).unwrap_or(*below);
+    let (_, below, larger) = values.select_nth_unstable_by(position as usize, f64::total_cmp);
+    let above = larger.iter().copied().reduce(f64::min).unwrap_or(*below);
     *below + (above - *below) * position.fract()
 }
 

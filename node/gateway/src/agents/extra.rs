@@ -14,14 +14,11 @@ pub(super) struct ExtraAgents {
 
 impl ExtraAgents {
     pub(super) fn load() -> Self {
-        let (senders, expressions): (Vec<_>, Vec<_>) =
+        let (kinds, expressions): (Vec<_>, Vec<_>) =
             EXTRA_AGENTS.lines().filter_map(parse_line).unzip();
         let expressions = RegexSet::new(expressions)
             .expect("the list of extra user agents is compiled in and tested");
-        Self {
-            kinds: senders,
-            expressions,
-        }
+        Self { kinds, expressions }
     }
 
     /// Classifies a user agent by the first matching line.

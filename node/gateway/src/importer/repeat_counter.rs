@@ -54,8 +54,8 @@ impl RepeatCounter {
     }
 
     fn select_slot(&mut self, time: UnixMillis) {
-        let mut counter = self.slots.iter();
-        if let Some(known) = counter.position(|slot| slot.time == Some(time)) {
+        let mut slots = self.slots.iter();
+        if let Some(known) = slots.position(|slot| slot.time == Some(time)) {
             let before = self.current_time().unwrap_or(time);
             if before.0.abs_diff(time.0) <= JUMP_MS_MAX {
                 self.current = known;

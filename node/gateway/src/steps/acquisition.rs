@@ -37,7 +37,7 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
         &site.instance_id.to_le_bytes(),
     ]);
     let is_same = |cached: &CachedAcquisition| {
-        cached.rules == site.instance_id
+        cached.rules_id == site.instance_id
             && *cached.referrer == *referrer
             && cached.page.hostname == page.hostname
             && cached.page.campaign == *campaign
@@ -55,7 +55,7 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
     let acquisition = Arc::new(build_acquisition(sources, campaign, parsed_referrer));
     if referrer.len() <= WorkerCache::KEY_BYTES_MAX {
         let cached = CachedAcquisition {
-            rules: site.instance_id,
+            rules_id: site.instance_id,
             referrer: referrer.into(),
             page,
             acquisition: acquisition.clone(),

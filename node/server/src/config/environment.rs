@@ -210,11 +210,11 @@ mod tests {
     }
     #[test]
     fn unknown_variable_is_reported_with_a_suggestion() {
-        let check = |name: &str, update: Option<&str>| {
+        let check = |name: &str, expected: Option<&str>| {
             let variable = (OsString::from(name), OsString::from("true"));
             let found = unknown_variables([variable].into_iter());
             let found = found.first().map(ToString::to_string);
-            assert_eq!(found.as_deref(), update, "{name}");
+            assert_eq!(found.as_deref(), expected, "{name}");
         };
         for known in ["RINGTAIL_ZONE", "RINGTAIL_TOKEN", "RINGTAIL_LOG", "HOME"] {
             check(known, None);

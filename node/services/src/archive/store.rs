@@ -173,15 +173,13 @@ impl ArchiveService {
         &self,
         jobs: &mut JobRunner,
         partitions: &Arc<Partitions>,
-        directory: Arc<MetadataView>,
+        metadata_view: Arc<MetadataView>,
         peers: &Peers,
     ) {
         let removals = MetadataRemovals {
-            metadata_view: Arc::clone(&directory),
+            metadata_view: Arc::clone(&metadata_view),
         };
-        let desired: Arc<dyn DesiredGenerations> = Arc::new(MetadataGenerations {
-            metadata_view: directory,
-        });
+        let desired: Arc<dyn DesiredGenerations> = Arc::new(MetadataGenerations { metadata_view });
         let options = self.history.clone();
         let reconciler = GenerationReconciler::new(
             Arc::clone(partitions),

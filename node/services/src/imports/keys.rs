@@ -27,10 +27,10 @@ impl ImportService {
             site: site.0,
             source: Bytes::from(period.to_string()),
         };
-        let requested = self.peers.call_one(issuer, |mut client| {
+        let response = self.peers.call_one(issuer, |mut client| {
             Box::pin(async move { client.import_key(request).await })
         });
-        let key: [u8; 16] = (&*requested.await?.key)
+        let key: [u8; 16] = (&*response.await?.key)
             .try_into()
             .map_err(|_| ApiError::internal("the import key does not have 16 bytes"))?;
         let gateway = Arc::clone(&self.gateway);

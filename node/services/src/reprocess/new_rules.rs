@@ -84,8 +84,8 @@ pub(super) fn check_exclusions(serving: &[u8], next: &[u8]) -> Result<(), ApiErr
 }
 
 /// Returns the exclusions in a generation's rules, which the next generation must inherit.
-fn exclusions(serving: &[u8]) -> Result<Vec<ringtail_analytics::Exclusion>, ApiError> {
-    let rules = RuleSet::decode_or_default(serving).map_err(ApiError::internal)?;
+fn exclusions(encoded: &[u8]) -> Result<Vec<ringtail_analytics::Exclusion>, ApiError> {
+    let rules = RuleSet::decode_or_default(encoded).map_err(ApiError::internal)?;
     Ok(rules.exclusions)
 }
 

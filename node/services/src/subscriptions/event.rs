@@ -51,8 +51,8 @@ pub(super) fn to_subscribed_event(
     if let Some(client) = client {
         subscribed = with_client(subscribed, client);
     }
-    if let Some(offset) = geo {
-        subscribed = with_geo(subscribed, offset);
+    if let Some(geo) = geo {
+        subscribed = with_geo(subscribed, geo);
     }
     if let Some(acquisition) = acquisition {
         subscribed = with_acquisition(subscribed, acquisition);
@@ -111,11 +111,11 @@ fn with_client(event: v1::SubscribedEvent, client: &Client) -> v1::SubscribedEve
     }
 }
 
-fn with_geo(event: v1::SubscribedEvent, offset: &Place) -> v1::SubscribedEvent {
+fn with_geo(event: v1::SubscribedEvent, geo: &Place) -> v1::SubscribedEvent {
     v1::SubscribedEvent {
-        country: lossy_string(&offset.country),
-        region: lossy_string(&offset.region),
-        city: lossy_string(&offset.city),
+        country: lossy_string(&geo.country),
+        region: lossy_string(&geo.region),
+        city: lossy_string(&geo.city),
         ..event
     }
 }

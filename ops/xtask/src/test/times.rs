@@ -43,8 +43,8 @@ type RecordedTimes = BTreeMap<String, u64>;
 
 /// Sorts the cases by their last duration, slowest first, so that no slow test runs alone at the end. Cases without a
 /// recorded time come first.
-pub(super) fn slowest_first(cases: &mut [Case], recorded: &Path) {
-    let recorded = read(recorded);
+pub(super) fn slowest_first(cases: &mut [Case], file: &Path) {
+    let recorded = read(file);
     cases.sort_by_key(|case| {
         let duration = recorded.get(&format!("{} {}", case.package, case.name));
         std::cmp::Reverse(duration.copied().unwrap_or(u64::MAX))

@@ -66,10 +66,10 @@ fn package(root: &Path, member: &Value) -> anyhow::Result<Package> {
     let folder = folder.to_string_lossy().into_owned();
     let declared = member.get("dependencies").and_then(Value::as_array);
     let (mut dependencies, mut dev_dependencies) = (Vec::new(), Vec::new());
-    for declared in declared.context("cargo metadata has no dependencies")? {
-        let name = text(declared, "name")?;
+    for dependency in declared.context("cargo metadata has no dependencies")? {
+        let name = text(dependency, "name")?;
         dependencies.push(name.to_owned());
-        if declared.get("kind").is_some_and(|kind| kind == "dev") {
+        if dependency.get("kind").is_some_and(|kind| kind == "dev") {
             dev_dependencies.push(name.to_owned());
         }
     }

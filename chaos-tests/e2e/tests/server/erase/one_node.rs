@@ -146,8 +146,8 @@ async fn beacon(node: &TestNode, domain: &str) -> (StatusCode, String) {
         .header("user-agent", BROWSER)
         .body(event.to_string());
     let response = sent.send().await.unwrap();
-    let (status, printed) = (response.status(), response.text().await.unwrap());
-    (status, printed.replace(domain, ""))
+    let (status, text) = (response.status(), response.text().await.unwrap());
+    (status, text.replace(domain, ""))
 }
 
 #[tokio::test]

@@ -90,10 +90,10 @@ impl OracleSite {
             let texts: BTreeSet<String> = texts.map(str::to_owned).collect();
             texts.into_iter().collect::<Vec<_>>()
         };
-        let field = |(name, column, key): &(&str, &'static str, &str), is_of_events| Field {
+        let field = |(name, column, key): &(&str, &'static str, &str), is_event_dimension| Field {
             name: (*name).to_owned(),
             column,
-            is_event_dimension: is_of_events,
+            is_event_dimension,
             values: texts(key, missing_value_label(column)),
         };
         let event_fields = EVENT_DIMENSIONS.iter().map(|named| field(named, true));

@@ -33,10 +33,10 @@ async fn stalled_client_releases_its_resources_at_the_timeout() {
     let node = start(&[("RINGTAIL_SQL_SECONDS_MAX", "5")]);
     let stalled = execute(&mut connect(&node).await, ENDLESS_ROWS).await;
     wait_for_running_statements(&node, 0.0).await;
-    let printed = count(stalled).await.unwrap_err();
+    let message = count(stalled).await.unwrap_err();
     assert!(
-        printed.contains("must finish and its rows must be read within 5s"),
-        "{printed}"
+        message.contains("must finish and its rows must be read within 5s"),
+        "{message}"
     );
 }
 
@@ -59,8 +59,8 @@ async fn wrong_passwords_are_rejected_and_counted_without_a_lockout() {
     client.clear_token();
     for guess in 0..1_000 {
         let rejected = client.handshake("anyone", &format!("guess-{guess}")).await;
-        let printed = rejected.unwrap_err().to_string();
-        assert!(printed.contains("authentication"), "{printed}");
+        let message = rejected.unwrap_err().to_string();
+        assert!(message.contains("authentication"), "{message}");
     }
     let rejections_metric = "ringtail_sql_errors_total{kind=\"unauthenticated\"}";
     assert_eq!(metric(&node, rejections_metric).await, 1_000.0);

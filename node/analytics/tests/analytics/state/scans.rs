@@ -179,11 +179,11 @@ proptest! {
         ];
         let fields = [vec![], vec![SOURCE], vec![PAGE], vec![PAGE, SOURCE]];
         for filter in &filters {
-            for by in &fields {
+            for group_by in &fields {
                 for step_ms in [48 * HOUR, 24 * HOUR, 90 * MINUTE] {
                     let mut query = ScanQuery {
                         filter: filter.clone(),
-                        group_by: by.clone(),
+                        group_by: group_by.clone(),
                         buckets: buckets(step_ms),
                         goals: Vec::new(),
                         measures: Vec::new(),
@@ -214,8 +214,8 @@ proptest! {
             let without_prefilter = Filter::All(vec![Filter::Any(vec![filter.clone(), never()]), Filter::Not(Box::new(never()))]);
             for by in [PAGE, SOURCE] {
                 let run = |filter: &Filter, threads| {
-                    let (by, measures) = (vec![by.clone()], vec![Measure::WholeVisits]);
-                    text(&run_query(&site, &ScanQuery { group_by: by, measures, ..query_by_page(filter.clone()) }, threads))
+                    let (group_by, measures) = (vec![by.clone()], vec![Measure::WholeVisits]);
+                    text(&run_query(&site, &ScanQuery { group_by, measures, ..query_by_page(filter.clone()) }, threads))
                 };
                 prop_assert_eq!(run(&filter, 2), run(&without_prefilter, 1));
             }
@@ -282,10 +282,10 @@ fn hour_with_a_bot_gives_the_same_result_from_memory_and_the_store() {
             (is(PAGE, "/"), vec![SOURCE]),
             (is(plan(), "pro"), vec![]),
         ];
-        let results = queries.map(|(filter, by)| {
+        let results = queries.map(|(filter, group_by)| {
             let query = ScanQuery {
                 filter,
-                group_by: by,
+                group_by,
                 buckets: vec![UnixMillis(MONDAY)..UnixMillis(MONDAY + HOUR)],
                 goals: Vec::new(),
                 measures: vec![
@@ -354,8 +354,8 @@ fn busy_hour_gives_the_same_result_from_memory_and_the_store() {
         ),
         (is(SOURCE, "Bing"), vec![plan()]),
     ];
-    let queries = queries.map(|(filter, by)| ScanQuery {
-        group_by: by,
+    let queries = queries.map(|(filter, group_by)| ScanQuery {
+        group_by,
         measures: vec![Measure::WholeVisits, Measure::Revenue],
         ..query_by_page(filter)
     });

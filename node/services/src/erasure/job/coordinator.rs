@@ -110,7 +110,7 @@ impl ErasureJob {
         }
         let is_of_level_5 = metadata_view.is_feature_level_enabled(LEVEL_5);
         let redacted = match redacted_rules(generation_set.as_deref(), &known, is_of_level_5) {
-            // The rules may have capacity for a single subject.
+            // The rules may still have capacity for one of the subjects.
             Err(_) if known.len() > 1 => {
                 known.truncate(1);
                 redacted_rules(generation_set.as_deref(), &known, is_of_level_5)
@@ -158,8 +158,8 @@ impl ErasureJob {
     /// linked visitors be found.
     async fn is_ingestion_complete(&self, erasure: &Erasure) -> bool {
         let since = {
-            let mut unresolved = self.residue.first_seen.lock();
-            *unresolved.entry(erasure.id).or_insert_with(Instant::now)
+            let mut first_seen = self.residue.first_seen.lock();
+            *first_seen.entry(erasure.id).or_insert_with(Instant::now)
         };
         if since.elapsed() < INGESTION_GRACE_PERIOD {
             return false;
@@ -207,7 +207,7 @@ pub(crate) fn redacted_rules(
     erasures: &[&Erasure],
     is_of_level_5: bool,
 ) -> Result<RedactedRules, RuleSetError> {
-    let exclusion = |rules: &[u8]| {
+    let with_exclusions = |rules: &[u8]| {
         let mut rules = RuleSet::decode_or_default(rules)?;
         for exclusion in erasures.iter().flat_map(|erasure| exclusions(erasure)) {
             rules.exclude(exclusion);
@@ -217,10 +217,10 @@ pub(crate) fn redacted_rules(
     };
     let serving = generation_set.map(|generation_set| &generation_set.serving);
     let next = generation_set.and_then(|generation_set| generation_set.next.as_ref());
-    let next = next.map(|next| Ok((next.record.generation, exclusion(&next.record.rules)?)));
+    let next = next.map(|next| Ok((next.record.generation, with_exclusions(&next.record.rules)?)));
     Ok(RedactedRules {
         serving: serving.map_or(0, |serving| serving.generation),
-        rules: exclusion(serving.map_or(&[], |serving| &serving.rules))?,
+        rules: with_exclusions(serving.map_or(&[], |serving| &serving.rules))?,
         next: next.transpose()?,
     })
 }

@@ -93,7 +93,7 @@ impl ErasureJob {
             return Ok(BTreeSet::new());
         };
         let mut exclusions = RuleSet::decode(&rules)?.exclusions.into_iter();
-        let visitors = exclusions.find_map(|exclusions| match exclusions.subject {
+        let visitors = exclusions.find_map(|exclusion| match exclusion.subject {
             ExclusionSubject::User { id, visitors } if id == user => Some(visitors),
             _ => None,
         });

@@ -153,9 +153,9 @@ impl ErasureJob {
     /// Returns the nodes that host the group or are assigned to host it.
     fn hosts(&self, group: GroupId) -> Vec<NodeId> {
         let placement = self.metadata.view().placement();
-        let location = placement.get(&group);
-        location
-            .map(|location| location.hosts.clone())
+        let group_placement = placement.get(&group);
+        group_placement
+            .map(|group_placement| group_placement.hosts.clone())
             .unwrap_or_default()
     }
 

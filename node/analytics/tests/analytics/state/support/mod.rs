@@ -49,14 +49,14 @@ pub struct Hit {
 }
 
 /// Creates a page view. Its id derives from its content, so equal hits are the same event.
-pub fn view(visitor: u64, time: i64, rollup: &str) -> Hit {
+pub fn view(visitor: u64, time: i64, page: &str) -> Hit {
     let mut hit = Hit {
         id: 0,
         visitor,
         previous: 0,
         time,
         name: "pageview".to_owned(),
-        page: rollup.to_owned(),
+        page: page.to_owned(),
         source: String::new(),
         country: "DE".to_owned(),
         browser: "Firefox".to_owned(),
@@ -74,7 +74,7 @@ pub fn view(visitor: u64, time: i64, rollup: &str) -> Hit {
         dropped: None,
         is_before_level_5: false,
     };
-    hit.id = (u128::from(visitor) << 64) ^ (time as u128) ^ ((rollup.len() as u128) << 56);
+    hit.id = (u128::from(visitor) << 64) ^ (time as u128) ^ ((page.len() as u128) << 56);
     hit
 }
 
@@ -85,8 +85,8 @@ pub fn custom(visitor: u64, time: i64, name: &str) -> Hit {
     hit
 }
 
-pub fn engagement(visitor: u64, time: i64, rollup: &str, engaged_ms: u32, scroll: u8) -> Hit {
-    let mut hit = view(visitor, time, rollup);
+pub fn engagement(visitor: u64, time: i64, page: &str, engaged_ms: u32, scroll: u8) -> Hit {
+    let mut hit = view(visitor, time, page);
     hit.name = "engagement".to_owned();
     hit.engaged_ms = engaged_ms;
     hit.scroll = Some(scroll);
