@@ -3,7 +3,7 @@
 use ringtail_services::forecast::{DISABLED_MESSAGE, ForecastService};
 
 use super::Config;
-use crate::exit::{Exit, ExitError};
+use crate::exit::{ExitError, ExitKind};
 
 /// Returns a service that sends nothing. Fails if the configuration names a mail server.
 pub(crate) fn open(config: &Config) -> Result<ForecastService, ExitError> {
@@ -11,5 +11,5 @@ pub(crate) fn open(config: &Config) -> Result<ForecastService, ExitError> {
         return Ok(ForecastService);
     }
     let message = format!("configuration: smtp_server: {DISABLED_MESSAGE}");
-    Err(ExitError::new(Exit::Usage, message))
+    Err(ExitError::new(ExitKind::Usage, message))
 }

@@ -4,7 +4,7 @@ use ringtail_membership::data_directory::DataDirectory;
 use ringtail_services::mirror::MirrorService;
 
 use super::Config;
-use crate::exit::{Exit, ExitError};
+use crate::exit::{ExitError, ExitKind};
 
 /// Returns a mirror that does nothing. Fails if the configuration names mirror servers.
 pub(crate) fn open(config: &Config, _: &DataDirectory) -> Result<MirrorService, ExitError> {
@@ -17,5 +17,5 @@ pub(crate) fn options(config: &Config) -> Result<(), ExitError> {
         return Ok(());
     }
     let message = "configuration: mirror_nodes: this ringtail was built without the mirror (cargo feature `mirror`)";
-    Err(ExitError::new(Exit::Usage, message))
+    Err(ExitError::new(ExitKind::Usage, message))
 }

@@ -2,12 +2,12 @@
 
 use std::{net::TcpListener, sync::Arc};
 
-use ringtail_membership::Members;
+use ringtail_membership::MemberInterceptor;
 use ringtail_partition::Partitions;
 use ringtail_peers::Peers;
-use ringtail_services::{archive::Past, reports::Reports};
+use ringtail_services::{archive::ArchiveService, reports::ReportService};
 use tokio_rustls::TlsAcceptor;
-use tonic::service::HttpRoutes;
+use tonic::service::Routes;
 
 use crate::{config::Config, exit::ExitError};
 
@@ -18,8 +18,8 @@ pub(crate) struct SqlService;
 impl SqlService {
     pub(crate) const fn start(
         _: &Config,
-        _: &Reports,
-        _: &Past,
+        _: &ReportService,
+        _: &ArchiveService,
         _: &Arc<Partitions>,
         _: &Peers,
     ) -> Result<Self, ExitError> {
@@ -38,7 +38,7 @@ impl SqlService {
         routes
     }
 
-    pub(crate) fn add_peer_services(&self, routes: Routes, _: Members) -> Routes {
+    pub(crate) fn add_peer_services(&self, routes: Routes, _: MemberInterceptor) -> Routes {
         routes
     }
 }
