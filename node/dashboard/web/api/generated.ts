@@ -693,11 +693,6 @@ export type NewJoinToken = {
   name?: string;
 };
 
-export type NewLink = {
-  expires_days?: number | null;
-  name: string;
-};
-
 export type NewReprocess = {
   from?: string | null;
   label?: string;
@@ -706,6 +701,11 @@ export type NewReprocess = {
 
 export type NewSegment = {
   filters: unknown[];
+  name: string;
+};
+
+export type NewSharedLink = {
+  expires_days?: number | null;
   name: string;
 };
 
