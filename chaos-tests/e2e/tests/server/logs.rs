@@ -79,7 +79,7 @@ async fn sighup_reloads_log_levels_without_stopping_the_node() {
     let printed = wait_for_log_text(&log, "reloaded").await;
     let lines = printed.lines().map(serde_json::from_str::<Value>);
     let last = lines.map(Result::unwrap).next_back().unwrap();
-    assert_eq!(last["waiting"], json!("zone"), "{printed}");
+    assert_eq!(last["pending"], json!("zone"), "{printed}");
     assert!(node.is_running());
     node.admin(Method::GET, "/api/v1/keys", "".into()).await;
 }

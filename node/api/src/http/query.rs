@@ -75,7 +75,7 @@ pub(super) async fn report(
         report.pointer("/meta/is_fresh").and_then(Value::as_bool),
         report.pointer("/meta/as_of").and_then(Value::as_str),
     ) {
-        let warning = format!("110 ringtail \"stale data as of {as_of}\"");
+        let warning = format!("110 ringtail \"the results may be stale; they are as of {as_of}\"");
         response.insert_header((header::WARNING, warning));
     }
     Ok(response.body(to_csv(&report)))

@@ -1,7 +1,7 @@
 //! Registers a handler for each row of the route table, behind the access policy of that row.
 
 use actix_web::{
-    Route, guard,
+    HttpResponse, Route, guard,
     http::{Method, header},
     middleware::{DefaultHeaders, from_fn},
     web,
@@ -46,8 +46,7 @@ fn register_route(config: &mut web::ServiceConfig, route: ApiRoute, mut handler:
         route,
         ApiRoute::Query | ApiRoute::QueryPreflight | ApiRoute::StatsV1 | ApiRoute::StatsV1Preflight
     ) {
-        handler =
-            handler.wrap(DefaultHeaders::new().add((header::ACCESS_CONTROL_ALLOW_ORIGIN, "*")));
+        handler = allow_any_origin(handler);
     }
     // These two parameters may contain slashes.
     let pattern = route
@@ -56,9 +55,14 @@ fn register_route(config: &mut web::ServiceConfig, route: ApiRoute, mut handler:
         .replace("{path}", "{path:.*}");
     let method =
         Method::from_bytes(route.method().as_bytes()).expect("an identifier is a valid method");
-    let resource = web::resource(pattern)
-        .guard(guard::Method(method))
-        .route(handler);
+    let resource = web::resource(pattern);
+    if matches!(route, ApiRoute::QueryPreflight | ApiRoute::StatsV1Preflight) {
+        // A preflight row is the last row of its path, so it also rejects all other methods with a readable error.
+        let rejection = allow_any_origin(web::to(HttpResponse::MethodNotAllowed));
+        config.service(resource.route(handler.method(method)).route(rejection));
+        return;
+    }
+    let resource = resource.guard(guard::Method(method)).route(handler);
     config.service(match route {
         ApiRoute::StartReprocess => resource.app_data(json_config(RULES_JSON_BYTES_MAX)),
         ApiRoute::ImportLines => {
@@ -66,6 +70,10 @@ fn register_route(config: &mut web::ServiceConfig, route: ApiRoute, mut handler:
         }
         _ => resource,
     });
+}
+
+fn allow_any_origin(handler: Route) -> Route {
+    handler.wrap(DefaultHeaders::new().add((header::ACCESS_CONTROL_ALLOW_ORIGIN, "*")))
 }
 
 /// Returns the handler of a route, or `None` if the gateway registers the route.

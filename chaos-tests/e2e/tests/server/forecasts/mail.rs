@@ -149,7 +149,7 @@ async fn alert_delivery_is_tracked_per_recipient() {
         );
         assert_eq!(
             mail["headers"]["Subject"],
-            "shop.test: Fewer visitors (a drop)"
+            "shop.test: Fewer visitors (drop detected)"
         );
         let reason = alert["notices"][0]["reason"].as_str().unwrap();
         assert!(
@@ -216,7 +216,7 @@ fn invalid_mail_settings_prevent_startup() {
         (
             "RINGTAIL_SMTP_CA_FILE",
             password.to_str().unwrap(),
-            "contains no PEM certificate",
+            "contains no certificate",
         ),
         ("RINGTAIL_MAIL_FROM", "", "mail_from"),
         ("RINGTAIL_PUBLIC_URL", "stats.test", "public_url"),

@@ -263,11 +263,11 @@ async fn statements_too_complex_to_plan_are_rejected() {
         ),
         (
             format!("SELECT {} {from}", nested(10, "coalesce(_, a)")),
-            "6 deep",
+            "6 levels deep",
         ),
         (
             format!("SELECT {} {from}", nested(20, "(_ BETWEEN a AND a)")),
-            "6 deep",
+            "6 levels deep",
         ),
         (
             format!(
@@ -276,7 +276,10 @@ async fn statements_too_complex_to_plan_are_rejected() {
             ),
             "columns are inlined",
         ),
-        (format!("SELECT {}", nested(22, "(SELECT _)")), "6 deep"),
+        (
+            format!("SELECT {}", nested(22, "(SELECT _)")),
+            "6 levels deep",
+        ),
         // The parser would try millions of interpretations of each of these.
         (
             format!("SELECT {}", nested(40, "abs(_)")),
