@@ -21,7 +21,7 @@ fn run(options: SimOptions) -> SimReport {
 /// Enough seeds to cover every kind of fault. `ringtail-sim` runs more.
 const SEEDS: u64 = 10;
 
-/// Runs every second seed, so that two tests can share the seeds across two cores.
+/// Runs every second seed. The default gate runs the even seeds, and `--full` adds the odd ones.
 fn assert_guarantees_hold(first: u64) {
     for seed in (first..SEEDS).step_by(2) {
         let report = run(SimOptions::new(seed));
@@ -43,6 +43,7 @@ fn even_seeds_violate_no_guarantee() {
 }
 
 #[test]
+#[ignore = "slow: simulates five more rings under faults"]
 fn odd_seeds_violate_no_guarantee() {
     assert_guarantees_hold(1);
 }

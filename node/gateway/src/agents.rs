@@ -235,7 +235,7 @@ mod tests {
             "Mozilla/4.0 (compatible; MSIE 8.0; Windows NT 6.1; Trident/4.0; Tablet PC 2.0)",
             ["IE", "8.0", "Windows", "7", "Desktop"],
         );
-        check("an unrecognizable user agent", ["", "", "", "", ""]);
+        check("something never heard of", ["", "", "", "", ""]);
     }
 
     #[test]

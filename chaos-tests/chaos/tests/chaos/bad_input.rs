@@ -1,8 +1,8 @@
 //! Tests invalid requests to the public API: each gets a clear error, nothing is counted, and the node keeps working.
 
-use std::{io::Write, time::Duration};
+use std::time::Duration;
 
-use flate2::{Compression, write::GzEncoder};
+use flate2::{Compress, Compression, Crc, FlushCompress};
 use jiff::{SignedDuration, Timestamp};
 use ringtail_chaos::steady::BaselineSite;
 use ringtail_harness::{
@@ -66,10 +66,27 @@ async fn start_node(folder: &std::path::Path) -> (PublicApi, BaselineSite) {
     (PublicApi { node, http }, baseline)
 }
 
-fn gzip(bytes: &[u8]) -> Vec<u8> {
-    let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
-    encoder.write_all(bytes).unwrap();
-    encoder.finish().unwrap()
+/// Returns a gzip stream of `mebibytes` MiB of spaces. It repeats one compressed block, because compressing all of the
+/// data takes a minute in an unoptimized build.
+fn gzip_bomb(mebibytes: usize) -> Vec<u8> {
+    const HEADER: [u8; 10] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff];
+    const FINAL_EMPTY_BLOCK: [u8; 2] = [3, 0];
+    let spaces = vec![b' '; 1 << 20];
+    let mut block = Vec::with_capacity(spaces.len());
+    Compress::new(Compression::best(), false)
+        .compress_vec(&spaces, &mut block, FlushCompress::Full)
+        .unwrap();
+    let (mut block_checksum, mut checksum) = (Crc::new(), Crc::new());
+    block_checksum.update(&spaces);
+    (0..mebibytes).for_each(|_| checksum.combine(&block_checksum));
+    [
+        &HEADER[..],
+        &block.repeat(mebibytes),
+        &FINAL_EMPTY_BLOCK,
+        &checksum.sum().to_le_bytes(),
+        &checksum.amount().to_le_bytes(),
+    ]
+    .concat()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -109,7 +126,7 @@ async fn malformed_bodies_are_rejected_with_a_reason() {
 async fn decompression_bomb_is_stopped_at_the_limit() {
     let folder = tempfile::tempdir().unwrap();
     let (api, baseline) = start_node(folder.path()).await;
-    let bomb = gzip(&vec![b' '; 256 << 20]);
+    let bomb = gzip_bomb(256);
     for path in ["/api/event", "/api/v1/events"] {
         let (status, text) = api
             .post(path, &[("content-encoding", "gzip")], bomb.clone())

@@ -37,7 +37,7 @@ pub(crate) fn strip_version(value: &Bytes, known: u8) -> Result<Bytes, StoreErro
         Some(found) => Err(corrupt(format!(
             "version {found} is not supported; this binary supports version {known}"
         ))),
-        None => Err(corrupt("it is empty")),
+        None => Err(corrupt("the row is empty")),
     }
 }
 

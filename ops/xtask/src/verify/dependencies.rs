@@ -244,7 +244,9 @@ mod tests {
         check(
             "node/query",
             "actix-web",
-            &["node/query imports actix-web, which is reserved for node/gateway and node/server"],
+            &[
+                "node/query imports actix-web, which is reserved for node/gateway and node/api and node/server",
+            ],
         );
     }
 

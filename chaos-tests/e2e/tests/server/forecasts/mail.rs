@@ -119,7 +119,7 @@ async fn alert_delivery_is_tracked_per_recipient() {
     let mut shop = Shop::recent(29, 120.0);
     shop.without_google = Some(shop.days_ago(1));
     shop.import_into(&node).await;
-    let mail = ["later@shop.test", "nobody@shop.test", "owner@shop.test"];
+    let mail = ["later@shop.test", "unknown@shop.test", "owner@shop.test"];
     node.admin(
         Method::POST,
         ALERTS,

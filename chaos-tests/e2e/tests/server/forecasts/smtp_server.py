@@ -3,7 +3,7 @@
 
     smtp_server.py VENV starttls|tls CERTIFICATE KEY
 
-Prints its port and then each email as a line of JSON. Exits when standard input closes. The mailbox `nobody` does not
+Prints its port and then each email as a line of JSON. Exits when standard input closes. The mailbox `unknown` does not
 exist, and the first delivery to `later` fails with a temporary error.
 """
 import asyncio
@@ -24,7 +24,7 @@ class Mailboxes:
     has_deferred = False
 
     async def handle_RCPT(self, server, session, envelope, address, options):
-        if address.startswith("nobody@"):
+        if address.startswith("unknown@"):
             return "550 no such mailbox"
         if address.startswith("later@") and not self.has_deferred:
             self.has_deferred = True
