@@ -438,13 +438,13 @@ async fn nodes_that_never_led_take_over_as_soon_as_the_lease_is_over() {
             ring.start_on(1, disk, store).await;
         }
         let others = [2, 3].map(|id| ring.group(id).watch_leadership());
-        wait_until(|| {
-            let mut current = others.iter().map(LeadershipWatch::current);
-            current.all(|current| current.term > old_term && current.leader.is_some())
-        })
-        .await;
+        let states = || others.iter().map(LeadershipWatch::current);
+        wait_until(|| states().all(|state| state.term > old_term)).await;
         let elapsed = killed.elapsed();
         assert!(elapsed < timeout * 2 - timeout / 10, "{elapsed:?}");
+        // Only the first election has a time limit. A late pre-vote can start a second one, which must wait for the
+        // lease of the first winner.
+        wait_until(|| states().all(|state| state.leader.is_some())).await;
         ring.stop().await;
     }
 }
