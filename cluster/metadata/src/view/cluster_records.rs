@@ -19,7 +19,7 @@ use crate::{
 
 /// All [`ClusterRecord`]s, by id, name, site and parent. Records are parsed outside of the lock.
 ///
-/// A snapshot replaces this value, so get it from the [`MetadataView`](crate::Directory) for each request.
+/// A snapshot replaces this value, so get it from the [`MetadataView`](crate::MetadataView) for each request.
 #[derive(Debug, Default)]
 pub struct ClusterRecords(RwLock<Indexes>);
 
