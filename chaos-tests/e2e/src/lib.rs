@@ -214,7 +214,7 @@ impl TestNode {
     }
 
     /// Resumes a frozen process.
-    pub fn go_on(&self) {
+    pub fn thaw(&self) {
         self.signal(Signal::CONT);
     }
 

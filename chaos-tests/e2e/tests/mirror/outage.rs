@@ -73,7 +73,7 @@ pub(crate) fn under_load(fixture: &mut MirrorFixture) {
     let rest = &nodes[1..];
     load.send(fixture, &rest[0], 500);
     std::thread::sleep(Duration::from_secs(3));
-    nodes[0].go_on();
+    nodes[0].thaw();
     load.send(fixture, &nodes[0], 500);
     load.wait_until_mirrored(fixture, &nodes, KEYSPACE);
 }

@@ -125,7 +125,7 @@ async fn disks_filling_during_flush_and_compaction_lose_no_node_and_no_event() {
         never = keep_sending(&nodes[others[0]], &token, &next) => never,
     };
     disk.fill(0);
-    nodes.iter().for_each(TestNode::go_on);
+    nodes.iter().for_each(TestNode::thaw);
     wait_until_logged(&logs[flushing], &["Flush error"]).await;
     let stopped = [
         "Compaction failed",
@@ -295,7 +295,7 @@ async fn freeze_in_table(
             if is_writing_table(node) {
                 return *position;
             }
-            node.go_on();
+            node.thaw();
         }
         assert!(
             started_at.elapsed() < 4 * TIMEOUT,

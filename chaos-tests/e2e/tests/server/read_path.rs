@@ -290,7 +290,7 @@ async fn number_of_forwarded_reports_is_bounded() {
     others().for_each(|node| nodes[node].freeze());
     let responses = (0..400).map(|_| report(&nodes[queried_node], &token, None));
     let responses = futures::future::join_all(responses).await;
-    others().for_each(|node| nodes[node].go_on());
+    others().for_each(|node| nodes[node].thaw());
     let mut shed = 0;
     for (status, response) in responses {
         assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE, "{response}");
@@ -348,8 +348,8 @@ async fn isolated_replica_marks_its_results_as_stale() {
     let future = future_token(&seen["meta"]["session"]);
     let (status, response) = report(&nodes[0], &token, Some(&future)).await;
     assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE, "{response}");
-    nodes[1].go_on();
-    nodes[2].go_on();
+    nodes[1].thaw();
+    nodes[2].thaw();
     let started_at = Instant::now();
     while report(&nodes[0], &token, None).await.1["meta"]["is_fresh"] != json!(true) {
         assert!(

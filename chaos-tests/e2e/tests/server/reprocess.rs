@@ -508,7 +508,7 @@ async fn switch_requires_every_replica_to_be_ready() {
         response.to_string().contains("is not responding"),
         "{response}"
     );
-    third.go_on();
+    third.thaw();
     post(&first, &token, &path).await;
     // A client that has seen the new generation never sees the old one again, on any node.
     let mut query = json!({"site_id": SITE, "metrics": ["pageviews"], "date_range": "all"});
