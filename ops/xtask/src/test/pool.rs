@@ -307,7 +307,9 @@ mod tests {
     fn exit_status_and_leftover_processes_are_failures() {
         let folder = tempfile::tempdir().unwrap();
         let id = folder.path().join("id");
-        let leaks = format!("sleep 600 & echo $! > {}", id.display());
+        // The child is named `sh` until it has started `sleep`.
+        let started = "until grep -qx sleep /proc/$!/comm; do sleep 0.01; done";
+        let leaks = format!("sleep 600 & echo $! > {}; {started}", id.display());
         let results = run(1, vec![case("fails", "exit 3"), case("forgets", &leaks)]);
         let failure = |number: usize| results[number].1.clone().unwrap();
         assert_eq!(failure(0), "ended with exit status: 3");
