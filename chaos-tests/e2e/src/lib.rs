@@ -208,7 +208,7 @@ impl TestNode {
         }
     }
 
-    /// Stops the process with SIGSTOP until [`Self::resume`] is called.
+    /// Stops the process with SIGSTOP until [`Self::thaw`] is called.
     pub fn freeze(&self) {
         self.signal(Signal::STOP);
     }
