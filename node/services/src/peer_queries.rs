@@ -1,7 +1,7 @@
 //! The peer service for reads from this node's replicas. It never forwards a request.
 
 use ringtail_proto::{
-    EventId, Generation, SiteId, UnixMillis,
+    EventId, Generation, ImportPeriod, SiteId, UnixMillis,
     wire::peer::{
         self,
         queries_server::{Queries, QueriesServer},
@@ -119,6 +119,19 @@ impl Queries for PeerQueryService {
         Ok(Response::new(peer::ImportKeyReply {
             key: key.to_bytes().to_vec().into(),
         }))
+    }
+
+    async fn store_import_key(
+        &self,
+        request: Request<peer::StoreImportKeyRequest>,
+    ) -> Result<Response<peer::StoreImportKeyReply>, Status> {
+        let message = request.into_inner();
+        let period = ImportPeriod::parse(&message.period)
+            .ok_or_else(|| Status::invalid_argument("the import period is not valid"))?;
+        self.imports
+            .store_import_key(SiteId(message.site), period, &message.key)
+            .await?;
+        Ok(Response::new(peer::StoreImportKeyReply {}))
     }
 
     async fn finish_import(

@@ -15,7 +15,7 @@ use ringtail_query::{ReadPosition, ReplicaPosition};
 
 pub(crate) use failover::FailoverError;
 pub use local::LocalReplicas;
-pub(crate) use peers::PeerReplicas;
+pub(crate) use peers::{PeerReplicas, ResponseFuture};
 
 /// A view of a site, and the log position that it reflects.
 pub type SiteViewAt = ringtail_partition::ViewAt<ringtail_analytics::SiteView>;

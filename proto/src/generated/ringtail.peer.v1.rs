@@ -2357,6 +2357,19 @@ pub struct ImportKeyReply {
     pub key: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StoreImportKeyRequest {
+    #[prost(uint64, tag = "1")]
+    pub site: u64,
+    /// The import period that the key covers.
+    #[prost(string, tag = "2")]
+    pub period: ::prost::alloc::string::String,
+    /// The 16-byte secret key.
+    #[prost(bytes = "bytes", tag = "3")]
+    pub key: ::prost::bytes::Bytes,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct StoreImportKeyReply {}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct FinishImportRequest {
     #[prost(uint64, tag = "1")]
     pub site: u64,
@@ -2576,6 +2589,31 @@ pub mod queries_client {
                 .insert(GrpcMethod::new("ringtail.peer.v1.Queries", "ImportKey"));
             self.inner.unary(req, path, codec).await
         }
+        /// Stores a key that the metadata leader has just created, so that it outlives that leader.
+        pub async fn store_import_key(
+            &mut self,
+            request: impl tonic::IntoRequest<super::StoreImportKeyRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::StoreImportKeyReply>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/ringtail.peer.v1.Queries/StoreImportKey",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("ringtail.peer.v1.Queries", "StoreImportKey"));
+            self.inner.unary(req, path, codec).await
+        }
         /// Finishes an import: merges its late events and deletes its key.
         pub async fn finish_import(
             &mut self,
@@ -2648,6 +2686,14 @@ pub mod queries_server {
             &self,
             request: tonic::Request<super::ImportKeyRequest>,
         ) -> std::result::Result<tonic::Response<super::ImportKeyReply>, tonic::Status>;
+        /// Stores a key that the metadata leader has just created, so that it outlives that leader.
+        async fn store_import_key(
+            &self,
+            request: tonic::Request<super::StoreImportKeyRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::StoreImportKeyReply>,
+            tonic::Status,
+        >;
         /// Finishes an import: merges its late events and deletes its key.
         async fn finish_import(
             &self,
@@ -2938,6 +2984,51 @@ pub mod queries_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = ImportKeySvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/ringtail.peer.v1.Queries/StoreImportKey" => {
+                    #[allow(non_camel_case_types)]
+                    struct StoreImportKeySvc<T: Queries>(pub Arc<T>);
+                    impl<
+                        T: Queries,
+                    > tonic::server::UnaryService<super::StoreImportKeyRequest>
+                    for StoreImportKeySvc<T> {
+                        type Response = super::StoreImportKeyReply;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::StoreImportKeyRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Queries>::store_import_key(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = StoreImportKeySvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -159,6 +159,42 @@ async fn import_can_continue_through_any_node() {
 }
 
 #[tokio::test]
+async fn repeated_lines_count_once_after_the_node_that_imported_them_is_lost() {
+    let (mut nodes, token) = ring_of_three().await;
+    let mut log = tempfile::NamedTempFile::new().unwrap();
+    for second in 0..20 {
+        let time = format!("01/Feb/2026:10:00:{second:02} +0000");
+        let line = format!(r#"192.0.2.1 - - [{time}] "GET / HTTP/1.1" 200 1 "-" "{BROWSER}""#);
+        writeln!(log, "{line}").unwrap();
+    }
+    let path = log.path().to_str().unwrap();
+    let import = |node: &TestNode, source: &str| {
+        let arguments = ["import", "access-log", path, "--site", SITE, "--json"];
+        let output = node.cli_as(&token, &[&arguments[..], &["--source", source]].concat());
+        assert!(output.status.success(), "{output:?}");
+        serde_json::from_slice::<Value>(&output.stdout).unwrap()["accepted"].take()
+    };
+    let ring = wait_for_ring(
+        &nodes[0],
+        &token,
+        "the newest features are enabled",
+        |ring| ring["feature_gate"] == ring["feature_level"],
+    )
+    .await;
+    // The leader of the metadata group creates the import key. Node ids follow the order of joining.
+    let leader_id = ring["groups"][0]["leader"].as_u64().unwrap();
+    let leader = nodes.remove(leader_id as usize - 1);
+    assert_eq!(import(&leader, "first"), json!(20));
+    leader.kill();
+    wait_for_ring(&nodes[0], &token, "every group has a new leader", |ring| {
+        let mut groups = ring["groups"].as_array().unwrap().iter();
+        groups.all(|group| group["leader"].as_u64().is_some_and(|id| id != leader_id))
+    })
+    .await;
+    assert_eq!(import(&nodes[0], "second"), json!(0));
+}
+
+#[tokio::test]
 async fn counts_never_decrease_with_a_consistency_token() {
     let (nodes, token) = ring_of_three().await;
     let mut consistency_token: Option<Value> = None;

@@ -1,27 +1,34 @@
-//! The keys that hash visitors in imports. The metadata leader creates them, and importing nodes fetch them.
+//! The keys that hash visitors in imports. The metadata leader creates them and sends them to all nodes.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 use ringtail_gateway::ImportKey;
 use ringtail_metadata::METADATA_GROUP;
-use ringtail_proto::{ErrorKind, ImportPeriod, LogIndex, NodeId, SiteId, wire::peer};
+use ringtail_proto::{
+    ErrorKind, ImportPeriod, LogIndex, NodeId, SiteId,
+    wire::peer::{self, queries_client::QueriesClient},
+};
 use ringtail_query::ReadPosition;
 use tokio::task::spawn_blocking;
+use tonic::transport::Channel;
 
 use super::ImportService;
-use crate::{error::ApiError, read_path::to_wire};
+use crate::{
+    error::ApiError,
+    read_path::{ResponseFuture, to_wire},
+};
 
 impl ImportService {
-    /// Ensures that this node has the site's import key, so that visitors get the same hash on every node. The metadata
-    /// leader creates the keys and distributes them along with the salts.
+    /// Ensures that this node has the site's import key, so that visitors get the same hash on every node. A node that
+    /// has missed a new key fetches it from the metadata leader.
     pub(super) async fn ensure_import_key(&self, site: SiteId) -> Result<(), ApiError> {
         let period = self.gateway.import_period();
         if self.gateway.holds_import_key(site, period) {
             return Ok(());
         }
         let Some(issuer) = self.key_issuer()? else {
-            return Ok(());
+            return self.issue_import_key(site, period).await.map(drop);
         };
         let request = peer::ImportKeyRequest {
             site: site.0,
@@ -30,9 +37,20 @@ impl ImportService {
         let response = self.peers.call_one(issuer, |mut client| {
             Box::pin(async move { client.import_key(request).await })
         });
-        let key: [u8; 16] = (&*response.await?.key)
+        self.store_import_key(site, period, &response.await?.key)
+            .await
+    }
+
+    /// Stores a key that the metadata leader created, unless this node already has one for the period.
+    pub(crate) async fn store_import_key(
+        &self,
+        site: SiteId,
+        period: ImportPeriod,
+        key: &[u8],
+    ) -> Result<(), ApiError> {
+        let key: [u8; 16] = key
             .try_into()
-            .map_err(|_| ApiError::internal("the import key does not have 16 bytes"))?;
+            .map_err(|_| ApiError::invalid("the import key does not have 16 bytes"))?;
         let gateway = Arc::clone(&self.gateway);
         spawn_blocking(move || gateway.adopt_import_key(site, period, ImportKey::from_bytes(key)))
             .await
@@ -60,12 +78,38 @@ impl ImportService {
             let message = format!("import keys are created by node {issuer}");
             return Err(ApiError::new(ErrorKind::Unavailable, message));
         }
+        let period = ImportPeriod::parse(requested).unwrap_or_else(|| self.gateway.import_period());
+        self.issue_import_key(site, period).await
+    }
+
+    /// Returns a site's import key, creating it on first use.
+    ///
+    /// A new key is sent to the other nodes before any line is hashed with it. They would otherwise learn it only with
+    /// the next salt sync, and a change of leader before then would lose it, so that repeated lines would count again.
+    async fn issue_import_key(
+        &self,
+        site: SiteId,
+        period: ImportPeriod,
+    ) -> Result<ImportKey, ApiError> {
+        let is_new = !self.gateway.holds_import_key(site, period);
         let gateway = Arc::clone(&self.gateway);
-        let period = ImportPeriod::parse(requested).unwrap_or_else(|| gateway.import_period());
-        spawn_blocking(move || gateway.import_key(site, period))
+        let key = spawn_blocking(move || gateway.import_key(site, period))
             .await
             .map_err(ApiError::internal)?
-            .map_err(ApiError::invalid)
+            .map_err(ApiError::invalid)?;
+        if is_new {
+            let request = peer::StoreImportKeyRequest {
+                site: site.0,
+                period: period.to_string(),
+                key: Bytes::copy_from_slice(&key.to_bytes()),
+            };
+            let store = |mut client: QueriesClient<Channel>| -> ResponseFuture<_> {
+                let request = request.clone();
+                Box::pin(async move { client.store_import_key(request).await })
+            };
+            self.peers.notify_all(site, "a new import key", store).await;
+        }
+        Ok(key)
     }
 
     /// Makes the import's events visible on every replica.
@@ -85,7 +129,13 @@ impl ImportService {
             seen: Some(to_wire(read_position)),
         };
         let local = self.finish_locally(site, read_position);
-        tokio::join!(local, self.peers.finish_import(&request)).0
+        let finish = |mut client: QueriesClient<Channel>| -> ResponseFuture<_> {
+            let request = request.clone();
+            Box::pin(async move { client.finish_import(request).await })
+        };
+        // A node that misses this merges the late events on its own within minutes.
+        let remote = self.peers.notify_all(site, "a finished import", finish);
+        tokio::join!(local, remote).0
     }
 
     /// Makes all events up to `read_position` visible on the local replica.

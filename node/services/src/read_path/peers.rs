@@ -6,8 +6,7 @@ use futures::future::{BoxFuture, join_all};
 use ringtail_metadata::MetadataView;
 use ringtail_peers::{PeerState, Peers};
 use ringtail_proto::{
-    ErrorKind, GroupId, NodeId, SiteId,
-    wire::peer::{self, queries_client::QueriesClient},
+    ErrorKind, GroupId, NodeId, SiteId, wire::peer::queries_client::QueriesClient,
 };
 use tokio::time::{Duration, Instant, timeout};
 use tonic::{Response, Status, transport::Channel};
@@ -23,7 +22,7 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(3);
 /// The maximum response size, which fits the most rows with the longest values.
 const RESPONSE_BYTES_MAX: usize = 64 << 20;
 
-type ResponseFuture<T> = BoxFuture<'static, Result<Response<T>, Status>>;
+pub(crate) type ResponseFuture<T> = BoxFuture<'static, Result<Response<T>, Status>>;
 
 /// Reads from the other nodes that host a site's partition.
 #[derive(Clone)]
@@ -80,20 +79,21 @@ impl PeerReplicas {
         })
     }
 
-    /// Notifies all other nodes that an import is finished. A node that misses this merges the late events on its own
-    /// within minutes.
-    pub(crate) async fn finish_import(&self, request: &peer::FinishImportRequest) {
-        let finishing = self.peers.nodes().into_iter().map(async |node| {
-            let (request, site) = (request.clone(), request.site);
-            let call = |mut client: QueriesClient<Channel>| -> ResponseFuture<peer::FinishImportReply> {
-                Box::pin(async move { client.finish_import(request).await })
-            };
+    /// Calls all other nodes and waits for their replies. Failures are only logged; `subject` names the news in the log.
+    pub(crate) async fn notify_all<T>(
+        &self,
+        site: SiteId,
+        subject: &str,
+        call: impl Fn(QueriesClient<Channel>) -> ResponseFuture<T>,
+    ) {
+        let call = &call;
+        let notifying = self.peers.nodes().into_iter().map(|node| async move {
             if let Err(status) = self.call_with_timeout(node, call).await {
                 let message = status.message();
-                tracing::warn!(%node, site, message, "cannot notify a node that an import is finished");
+                tracing::warn!(%node, %site, message, "cannot notify a node of {subject}");
             }
         });
-        join_all(finishing).await;
+        join_all(notifying).await;
     }
 
     async fn call_with_timeout<T>(
