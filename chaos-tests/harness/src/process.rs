@@ -270,10 +270,14 @@ impl WorkloadNode {
     /// # Errors
     /// Fails if the command cannot be started.
     pub async fn command(&self, arguments: &[&str]) -> anyhow::Result<Output> {
+        self.command_as(&self.admin_token()?, arguments).await
+    }
+
+    async fn command_as(&self, token: &str, arguments: &[&str]) -> anyhow::Result<Output> {
         let output = tokio::process::Command::new(&self.options.binary)
             .args(arguments)
             .args(["--server", &format!("http://{}", self.http)])
-            .env("RINGTAIL_TOKEN", self.admin_token()?)
+            .env("RINGTAIL_TOKEN", token)
             .stdin(Stdio::null())
             .kill_on_drop(true)
             .output()
@@ -286,9 +290,17 @@ impl WorkloadNode {
     /// # Errors
     /// Fails with the command's stderr if the command fails.
     pub async fn command_json(&self, arguments: &[&str]) -> anyhow::Result<Value> {
+        self.command_json_as(&self.admin_token()?, arguments).await
+    }
+
+    /// Like [`Self::command_json`], with the given token. A node that has joined a ring has no token file.
+    ///
+    /// # Errors
+    /// Fails with the command's stderr if the command fails.
+    pub async fn command_json_as(&self, token: &str, arguments: &[&str]) -> anyhow::Result<Value> {
         let mut with_json = arguments.to_vec();
         with_json.push("--json");
-        let output = self.command(&with_json).await?;
+        let output = self.command_as(token, &with_json).await?;
         ensure!(
             output.status.success(),
             "`ringtail {}` ended with {}: {}",

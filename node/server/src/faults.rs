@@ -34,7 +34,7 @@ pub enum InjectedFault {
     ForgetDedup,
     /// Spooled events are lost on restart.
     LostSpool,
-    /// A replica drops the last rows of a received snapshot.
+    /// A replica drops the last row of a received snapshot.
     TruncatedSnapshots,
     /// A restarted leader resumes its old term, even if it has lost log entries.
     LeaderRestore,

@@ -143,6 +143,7 @@ async fn run_on_ring(
     let ledger = driver.finish().await?;
     let probes = probes.finish().await?;
     wait_until_spools_empty(ring).await?;
+    history.import_again(ring).await?;
     // A graceful restart checkpoints everything, so the checks read persisted state and not memory.
     ring.rolling_restart().await?;
     // Stop the watcher and wait for its last responses.

@@ -1,4 +1,4 @@
-//! A store that loses the last rows of every snapshot that it receives.
+//! A store that loses the last row of every snapshot that it receives.
 
 use std::sync::Arc;
 
@@ -52,8 +52,7 @@ impl GroupReplacement for TruncatingReplacement {
     }
 
     fn finish(mut self: Box<Self>) -> Result<(), StoreError> {
-        let kept = self.last.len() * 2 / 3;
-        self.last.truncate(kept);
+        self.last.pop();
         self.inner.put(self.last)?;
         self.inner.finish()
     }
