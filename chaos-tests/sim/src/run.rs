@@ -98,6 +98,9 @@ impl fmt::Display for SimReport {
 pub fn sim_replay_command(options: &SimOptions) -> String {
     let seed = options.seed;
     let mut command = format!("cargo run -p ringtail-sim -- --seeds {seed}..{}", seed + 1);
+    if options.duration != SimOptions::new(seed).duration {
+        command += &format!(" --seconds {}", options.duration.as_secs());
+    }
     if options.bug != SimBug::None {
         command += &format!(" --bug {}", options.bug);
     }

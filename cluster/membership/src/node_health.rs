@@ -299,10 +299,9 @@ fn non_empty(text: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use std::{
-        io,
-        sync::atomic::{AtomicU64, Ordering},
-    };
+    use std::io;
+
+    use ringtail_runtime::FixedClock;
 
     use super::*;
 
@@ -337,18 +336,6 @@ mod tests {
         check(&[(1, 0), (2, i64::MAX), (3, i64::MIN)], &[1, 2, 3]);
     }
 
-    struct ManualClock(AtomicU64);
-
-    impl Clock for ManualClock {
-        fn now(&self) -> UnixMillis {
-            UnixMillis(1_000 * self.0.load(Ordering::Relaxed) as i64)
-        }
-
-        fn elapsed(&self) -> Duration {
-            Duration::from_secs(self.0.load(Ordering::Relaxed))
-        }
-    }
-
     struct Disk;
 
     impl FreeSpace for Disk {
@@ -357,7 +344,7 @@ mod tests {
         }
     }
 
-    fn node_health(clock: &Arc<ManualClock>) -> NodeHealthMonitor {
+    fn node_health(clock: &Arc<FixedClock>) -> NodeHealthMonitor {
         let (gate, health) = (Arc::default(), Arc::default());
         NodeHealthMonitor::new(NodeId(1), clock.clone(), gate, health, Arc::new(Disk))
     }
@@ -376,7 +363,7 @@ mod tests {
 
     #[test]
     fn old_measurements_expire() {
-        let clock = Arc::new(ManualClock(AtomicU64::new(100)));
+        let clock = Arc::new(FixedClock::new(UnixMillis(100_000)));
         let monitor = node_health(&clock);
         for node in [2, 3] {
             monitor.record(NodeId(node), 5_000, &health_reply(false, false));
@@ -384,14 +371,14 @@ mod tests {
         assert!(monitor.is_clock_skewed(NodeId(1)) && !monitor.is_clock_skewed(NodeId(2)));
         assert_eq!(monitor.own_offset_ms(), Some(-5_000));
         assert_eq!(monitor.offset_ms(NodeId(2)), Some(5_000));
-        clock.0.store(161, Ordering::Relaxed);
+        clock.advance(Duration::from_secs(61));
         assert!(!monitor.is_clock_skewed(NodeId(1)));
         assert_eq!(monitor.own_offset_ms(), None);
     }
 
     #[test]
     fn unresponsive_node_keeps_its_response_time_but_not_its_disk_space() {
-        let clock = Arc::new(ManualClock(AtomicU64::new(100)));
+        let clock = Arc::new(FixedClock::new(UnixMillis(100_000)));
         let monitor = node_health(&clock);
         let reply = VitalsReply {
             disk_free_bytes: Some(5),
@@ -402,7 +389,7 @@ mod tests {
             [1, 2, 3].map(|node| monitor.disk_free_bytes(NodeId(node)))
         };
         assert_eq!(disks(&monitor), [Some(7), Some(5), None]);
-        clock.0.store(400, Ordering::Relaxed);
+        clock.advance(Duration::from_secs(300));
         assert_eq!(disks(&monitor), [Some(7), None, None]);
         let response_times = [1, 2, 3].map(|node| monitor.last_response_time(NodeId(node)));
         let expected = [Some(UnixMillis(400_000)), Some(UnixMillis(100_000)), None];
@@ -411,7 +398,7 @@ mod tests {
 
     #[test]
     fn node_with_a_full_disk_does_not_lead() {
-        let clock = Arc::new(ManualClock(AtomicU64::new(100)));
+        let clock = Arc::new(FixedClock::new(UnixMillis(100_000)));
         let monitor = node_health(&clock);
         monitor.record(NodeId(2), 0, &health_reply(true, false));
         monitor.record(NodeId(3), 0, &health_reply(false, false));
@@ -424,14 +411,14 @@ mod tests {
         monitor.record(NodeId(2), 0, &health_reply(false, false));
         assert_eq!(eligibility(&monitor), [false, true, true]);
         monitor.record(NodeId(3), 0, &health_reply(true, false));
-        clock.0.store(161, Ordering::Relaxed);
+        clock.advance(Duration::from_secs(61));
         monitor.gate.set_storage_full(false);
         assert_eq!(eligibility(&monitor), [true, true, true]);
     }
 
     #[test]
     fn a_node_that_is_about_to_stop_does_not_lead() {
-        let clock = Arc::new(ManualClock(AtomicU64::new(100)));
+        let clock = Arc::new(FixedClock::new(UnixMillis(100_000)));
         let monitor = node_health(&clock);
         monitor.record(NodeId(2), 40, &health_reply(false, false));
         // A shutdown notice does not change the clock measurement.

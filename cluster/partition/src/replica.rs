@@ -8,10 +8,10 @@ use std::{
 use parking_lot::Mutex;
 use ringtail_proto::GroupId;
 use ringtail_raft::{Group, RaftNode};
+use ringtail_runtime::ticker;
 use tokio::{
     sync::{Semaphore, SemaphorePermit, watch},
     task::JoinHandle,
-    time::{MissedTickBehavior, interval},
 };
 
 use crate::{
@@ -148,8 +148,7 @@ async fn maintenance_loop(
     round_interval: Duration,
     mut stopped: watch::Receiver<bool>,
 ) {
-    let mut ticks = interval(round_interval);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut ticks = ticker(round_interval);
     loop {
         tokio::select! {
             _ = ticks.tick() => {}

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::{MissedTickBehavior, interval};
+use ringtail_runtime::ticker;
 
 use crate::raft_node::{Groups, open_groups};
 use crate::transport::Links;
@@ -17,8 +17,7 @@ const SINGLE_VOTER_HEARTBEAT_TICKS: u32 = 2;
 
 /// Sends heartbeats until the task is aborted.
 pub(crate) async fn run(groups: Arc<Groups>, links: Arc<Links>, period: Duration) {
-    let mut ticks = interval(period);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut ticks = ticker(period);
     let mut tick: u32 = 0;
     loop {
         ticks.tick().await;

@@ -2,7 +2,7 @@
 
 use std::{
     pin::Pin,
-    sync::atomic::{AtomicI64, Ordering},
+    sync::atomic::{AtomicI64, AtomicU64, Ordering},
     time::{Duration, Instant, SystemTime},
 };
 
@@ -62,29 +62,42 @@ impl Clock for SystemClock {
     }
 }
 
-/// A clock for tests that shows a fixed time until it is set. Its elapsed time is always zero.
+/// A clock for tests that stands still until it is set or advanced.
 #[derive(Debug)]
-pub struct FixedClock(AtomicI64);
+pub struct FixedClock {
+    now_ms: AtomicI64,
+    elapsed_ms: AtomicU64,
+}
 
 impl FixedClock {
-    /// Creates a clock that shows `now`.
+    /// Creates a clock that shows `now`. Its elapsed time starts at zero.
     #[must_use]
     pub const fn new(now: UnixMillis) -> Self {
-        Self(AtomicI64::new(now.0))
+        Self {
+            now_ms: AtomicI64::new(now.0),
+            elapsed_ms: AtomicU64::new(0),
+        }
     }
 
-    /// Sets the wall-clock time.
+    /// Sets the wall-clock time. The elapsed time does not change.
     pub fn set(&self, now: UnixMillis) {
-        self.0.store(now.0, Ordering::Relaxed);
+        self.now_ms.store(now.0, Ordering::SeqCst);
+    }
+
+    /// Moves both the wall-clock time and the elapsed time forward.
+    pub fn advance(&self, duration: Duration) {
+        let millis = duration.as_millis() as u64;
+        self.now_ms.fetch_add(millis as i64, Ordering::SeqCst);
+        self.elapsed_ms.fetch_add(millis, Ordering::SeqCst);
     }
 }
 
 impl Clock for FixedClock {
     fn now(&self) -> UnixMillis {
-        UnixMillis(self.0.load(Ordering::Relaxed))
+        UnixMillis(self.now_ms.load(Ordering::SeqCst))
     }
 
     fn elapsed(&self) -> Duration {
-        Duration::ZERO
+        Duration::from_millis(self.elapsed_ms.load(Ordering::SeqCst))
     }
 }

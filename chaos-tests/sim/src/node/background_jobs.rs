@@ -12,7 +12,8 @@ use ringtail_metadata::{
     },
 };
 use ringtail_router::Router;
-use tokio::{task::JoinHandle, time::MissedTickBehavior};
+use ringtail_runtime::ticker;
+use tokio::task::JoinHandle;
 
 use super::settings;
 use crate::{
@@ -82,8 +83,7 @@ pub(super) fn start(
 }
 
 async fn advance_metadata_durable_index(metadata: Metadata, store: Arc<dyn CheckpointStore>) {
-    let mut ticks = tokio::time::interval(METADATA_DURABLE_INDEX_INTERVAL);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut ticks = ticker(METADATA_DURABLE_INDEX_INTERVAL);
     loop {
         ticks.tick().await;
         if let Err(error) = metadata.advance_durable_index(Arc::clone(&store)).await {

@@ -4,7 +4,7 @@ use std::{sync::atomic::Ordering, time::Duration};
 
 use bytes::Bytes;
 use ringtail_proto::{
-    ErrorKind, GroupId, SiteId,
+    ErrorKind, GroupId, SiteId, UnixMillis,
     stored::{ImportMark, SiteCommand, partition_entry::Body},
 };
 use ringtail_ring::SlotTable;
@@ -146,7 +146,7 @@ async fn leader_time_never_decreases_when_the_clock_does() {
         (4_000, 0),
     ];
     for (number, (now, applied)) in steps.into_iter().enumerate() {
-        clock.0.store(now, Ordering::SeqCst);
+        clock.set(UnixMillis(now));
         log.leader_time.store(applied, Ordering::SeqCst);
         let submission = router.submit(SITE, events(0..1), None).unwrap();
         leader_times.push(log.proposed(number + 1).await.stamp_ms);

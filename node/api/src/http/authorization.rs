@@ -25,7 +25,7 @@ struct SiteInPath {
     domain: Option<String>,
 }
 
-/// Rejects a request that does not satisfy the policy. Otherwise passes the caller to the handler as `ReqData<Caller>`.
+/// Rejects a request that does not satisfy the policy. Otherwise passes the caller to the handler in `ReqData`.
 pub(super) async fn authorize(
     policy: AccessPolicy,
     mut request: ServiceRequest,

@@ -73,28 +73,13 @@ impl SignInLinks {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::atomic::{AtomicU64, Ordering};
-
     use ringtail_proto::UnixMillis;
+    use ringtail_runtime::FixedClock;
 
     use super::*;
 
-    /// A clock whose seconds the test sets.
-    #[derive(Default)]
-    struct ManualClock(AtomicU64);
-
-    impl Clock for ManualClock {
-        fn now(&self) -> UnixMillis {
-            UnixMillis(0)
-        }
-
-        fn elapsed(&self) -> Duration {
-            Duration::from_secs(self.0.load(Ordering::Relaxed))
-        }
-    }
-
-    fn links() -> (SignInLinks, Arc<ManualClock>) {
-        let clock = Arc::new(ManualClock::default());
+    fn links() -> (SignInLinks, Arc<FixedClock>) {
+        let clock = Arc::new(FixedClock::new(UnixMillis(0)));
         (SignInLinks::new(clock.clone()), clock)
     }
 
@@ -129,9 +114,9 @@ mod tests {
             links.create(token()).unwrap(),
             links.create(token()).unwrap(),
         );
-        clock.0.store(299, Ordering::Relaxed);
+        clock.advance(Duration::from_secs(299));
         assert_eq!(links.exchange(&early).unwrap(), token());
-        clock.0.store(300, Ordering::Relaxed);
+        clock.advance(Duration::from_secs(1));
         assert_rejected(&links, &late);
     }
 
@@ -146,7 +131,7 @@ mod tests {
         links.exchange(&codes[0]).unwrap();
         links.create(token()).unwrap();
         links.create(token()).unwrap_err();
-        clock.0.store(300, Ordering::Relaxed);
+        clock.advance(Duration::from_secs(300));
         links.create(token()).unwrap();
         assert_eq!(links.unused.lock().len(), 1);
     }

@@ -5,10 +5,8 @@ use std::{collections::HashMap, sync::Arc, time::Duration};
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use ringtail_proto::SiteId;
-use tokio::{
-    sync::watch,
-    time::{MissedTickBehavior, interval},
-};
+use ringtail_runtime::ticker;
+use tokio::sync::watch;
 
 use super::RealtimeCount;
 use crate::error::ApiError;
@@ -59,8 +57,7 @@ impl SitePollers {
             site,
             sender: &sender,
         };
-        let mut ticks = interval(INTERVAL);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut ticks = ticker(INTERVAL);
         loop {
             ticks.tick().await;
             if self.remove_if_unwatched(site, &sender) {

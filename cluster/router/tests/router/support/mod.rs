@@ -1,14 +1,11 @@
-//! Test events, clocks, and a log whose commits and applies the test controls.
+//! Test events and a log whose commits and applies the test controls.
 
 pub(crate) mod fake_group;
 pub(crate) mod ring;
 
-use std::{
-    sync::{
-        Arc,
-        atomic::{AtomicI64, Ordering},
-    },
-    time::Duration,
+use std::sync::{
+    Arc,
+    atomic::{AtomicI64, Ordering},
 };
 
 use bytes::Bytes;
@@ -24,7 +21,7 @@ use ringtail_router::{
     Applied, Executor, GroupRoute, Leader, NoPeers, Proposed, ReplicatedLog, RouteError, Router,
     RouterDeps, RouterOptions, SpoolLocation,
 };
-use ringtail_runtime::Clock;
+use ringtail_runtime::{Clock, FixedClock};
 use tokio::sync::{oneshot, watch};
 
 pub(crate) const GROUP: GroupId = GroupId(1);
@@ -82,18 +79,6 @@ pub(crate) fn reply_to(entry: &PartitionEntry) -> Bytes {
         .into_iter()
         .map(|id| verdict_of(id).code())
         .collect()
-}
-
-pub(crate) struct ManualClock(pub(crate) AtomicI64);
-
-impl Clock for ManualClock {
-    fn now(&self) -> UnixMillis {
-        UnixMillis(self.0.load(Ordering::SeqCst))
-    }
-
-    fn elapsed(&self) -> Duration {
-        Duration::ZERO
-    }
 }
 
 type ResultSender<T> = oneshot::Sender<Result<T, RouteError>>;
@@ -220,10 +205,8 @@ pub(crate) fn single_node_deps(clock: Arc<dyn Clock>, executor: Executor) -> Rou
 }
 
 /// Starts a router over one [`HeldLog`], with a clock fixed at 1,000.
-pub(crate) async fn held_router(
-    options: RouterOptions,
-) -> (Router, Arc<HeldLog>, Arc<ManualClock>) {
-    let (log, clock) = (HeldLog::new(), Arc::new(ManualClock(AtomicI64::new(1_000))));
+pub(crate) async fn held_router(options: RouterOptions) -> (Router, Arc<HeldLog>, Arc<FixedClock>) {
+    let (log, clock) = (HeldLog::new(), Arc::new(FixedClock::new(UnixMillis(1_000))));
     let slots = SlotTable::even(1).unwrap();
     let deps = single_node_deps(clock.clone(), Executor::OwnArbiters(1));
     let router = Router::start(options, slots, vec![local_route(GROUP, log.clone())], deps)
