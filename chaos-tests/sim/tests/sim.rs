@@ -2,7 +2,7 @@
 
 #![allow(clippy::indexing_slicing, clippy::print_stderr, clippy::unwrap_used)]
 
-use std::{collections::BTreeSet, time::Instant};
+use std::{collections::BTreeSet, ops::Range, time::Instant};
 
 use ringtail_sim::{FaultPlan, SimBug, SimOptions, SimReport, sim_replay_command, simulate};
 
@@ -21,9 +21,11 @@ fn run(options: SimOptions) -> SimReport {
 /// Enough seeds to cover every kind of fault. `ringtail-sim` runs more.
 const SEEDS: u64 = 10;
 
-/// Runs every second seed. The default gate runs the even seeds, and `--full` adds the odd ones.
-fn assert_guarantees_hold(first: u64) {
-    for seed in (first..SEEDS).step_by(2) {
+/// The number of seeds in the default gate. `--full` adds the others.
+const SMOKE_SEEDS: u64 = 2;
+
+fn assert_guarantees_hold(seeds: Range<u64>) {
+    for seed in seeds {
         let report = run(SimOptions::new(seed));
         assert!(
             report.violations.is_empty(),
@@ -38,14 +40,14 @@ fn assert_guarantees_hold(first: u64) {
 }
 
 #[test]
-fn even_seeds_violate_no_guarantee() {
-    assert_guarantees_hold(0);
+fn first_seeds_violate_no_guarantee() {
+    assert_guarantees_hold(0..SMOKE_SEEDS);
 }
 
 #[test]
-#[ignore = "slow: simulates five more rings under faults"]
-fn odd_seeds_violate_no_guarantee() {
-    assert_guarantees_hold(1);
+#[ignore = "slow: simulates eight more rings under faults"]
+fn further_seeds_violate_no_guarantee() {
+    assert_guarantees_hold(SMOKE_SEEDS..SEEDS);
 }
 
 #[test]

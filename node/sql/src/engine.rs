@@ -1,5 +1,8 @@
 //! Runs statements within resource limits, independently of the client protocol.
 
+#[cfg(test)]
+mod tests;
+
 use std::{
     collections::HashMap,
     io,

@@ -15,8 +15,8 @@ use crate::{
     workspace::Workspace,
 };
 
-/// The path of the browser in Debian's package.
-pub(crate) const CHROMIUM: &str = "/usr/bin/chromium";
+/// The path of the browser in Debian's package. The headless shell needs much less CPU time than the full browser.
+pub(crate) const CHROMIUM: &str = "/usr/bin/chromium-headless-shell";
 
 /// The programs that the tests run, with the Debian package that provides each.
 const PROGRAMS: [(&str, &str); 3] = [("node", "nodejs"), ("npm", "npm"), ("python3", "python3")];
@@ -106,7 +106,7 @@ fn require_programs(programs: &[(&str, &str)]) -> anyhow::Result<()> {
 /// Provides Node.js and Chromium.
 pub(crate) fn for_browser_tests() -> anyhow::Result<()> {
     for_web_files()?;
-    ensure_installed(CHROMIUM, "chromium")
+    ensure_installed(CHROMIUM, "chromium-headless-shell")
 }
 
 /// Provides HAProxy.

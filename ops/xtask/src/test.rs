@@ -6,6 +6,7 @@
 mod case;
 mod checks;
 mod examples;
+mod idle_cpu;
 mod pool;
 mod programs;
 mod selection;
@@ -166,8 +167,10 @@ fn plan(
 fn run_all(workspace: &Workspace, mut cases: Vec<Case>) -> anyhow::Result<Vec<CaseResult>> {
     let times_file = workspace.target.join("test-times.json");
     times::slowest_first(&mut cases, &times_file);
+    let concurrency = TESTS_PER_CORE * thread::available_parallelism()?.get();
     let pool = Pool {
-        concurrency: TESTS_PER_CORE * thread::available_parallelism()?.get(),
+        concurrency,
+        extra_when_idle: concurrency,
         timeout: TEST_TIMEOUT,
         folder: workspace.target.join("test-output"),
     };

@@ -5,15 +5,23 @@ use std::time::Duration;
 use ringtail_chaos::run::{KillRunOptions, random_seed, run_in};
 use ringtail_harness::{checkers::Violation, process::TestNodeOptions};
 
-const KILLS: u32 = 22;
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn acknowledged_events_count_exactly_once_through_kills() {
+    check(8).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: kills and restarts a node many times"]
+async fn acknowledged_events_count_exactly_once_through_many_kills() {
+    check(22).await;
+}
+
+async fn check(kills: u32) {
     let folder = tempfile::tempdir().unwrap();
     let seed = random_seed();
     let options = KillRunOptions {
         seed,
-        kills: KILLS,
+        kills,
         duration: Duration::ZERO,
         batches_per_second: 150,
         node: TestNodeOptions::new(folder.path()).unwrap(),
@@ -28,7 +36,7 @@ async fn acknowledged_events_count_exactly_once_through_kills() {
         violations.all(|violation| is_slow(&violation)),
         "{report}repeat with `{replay}`"
     );
-    assert_eq!(report.kills, KILLS);
+    assert_eq!(report.kills, kills);
     assert!(
         report.acknowledged > 1_000,
         "the load was too small to prove anything: {report}"

@@ -39,8 +39,10 @@ const LOCAL_ARCHIVE: &[(&str, &str)] = &[
 const SHOP: &str = "shop.test";
 const SAMPLE: &str = "semicomplete.com";
 const HOUR_MS: i64 = 3_600_000;
-/// The number of queries with random filters per run.
+/// The number of queries with random filters in a long run.
 const RANDOM_QUERIES: usize = 240;
+/// A short run makes one in this many of a long run's queries. DuckDB takes most of the time.
+const SHORT_RUN_DIVISOR: usize = 6;
 /// The number of goals that are added before the events. The others are added afterwards.
 const EARLY_GOALS: usize = 3;
 /// The local hour at which the shop's events end, so that every run covers the same hours.
@@ -51,9 +53,20 @@ const DECIMAL_TOLERANCE: f64 = 0.005 + 1e-6;
 
 #[tokio::test]
 async fn query_results_match_sql_over_the_raw_events() {
+    compare(SHORT_RUN_DIVISOR).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: compares hundreds of queries"]
+async fn many_query_results_match_sql_over_the_raw_events() {
+    compare(1).await;
+}
+
+/// Compares a random selection of one in `divisor` of the generated queries.
+async fn compare(divisor: usize) {
     let seed = env::var("RINGTAIL_SEED").map(|text| text.parse::<u64>().unwrap());
     let seed = seed.unwrap_or_else(|_| rand::random_range(0..1_000_000));
-    println!("RINGTAIL_SEED={seed}");
+    eprintln!("RINGTAIL_SEED={seed}");
     let mut random = ChaCha8Rng::seed_from_u64(seed);
 
     let (mut nodes, token) = ring_of_three_with(LOCAL_ARCHIVE).await;
@@ -85,6 +98,7 @@ async fn query_results_match_sql_over_the_raw_events() {
     wait_for_segments(&nodes, &token).await;
     oracle_queries.extend(OracleQuery::with_every_metric(&shop));
     oracle_queries.shuffle(&mut random);
+    oracle_queries.truncate(oracle_queries.len() / divisor);
     let expected = expected_rows(&[&shop, &sample], &oracle_queries);
     let all: Vec<(&OracleQuery<'_>, &Rows)> = oracle_queries.iter().zip(&expected).collect();
     // Each stage runs a quarter of the queries, a different one in each run.

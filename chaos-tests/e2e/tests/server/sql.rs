@@ -209,3 +209,17 @@ async fn node_with_data(environment: &[(&str, &str)]) -> (TestNode, Client) {
     let client = connect(&node, &node.token()).await;
     (node, client)
 }
+
+/// Runs the checks that only read. They share a node, because loading its data takes longer than most of them.
+#[tokio::test]
+async fn statements_and_clients_get_the_expected_results() {
+    let (node, _) = node_with_data(FAST_CHECKPOINTS).await;
+    // This report waits until the shop's late events are counted.
+    report_rows(&node, &node.token(), SHOP, "time:day", &["events"]).await;
+    dialect::chart_expressions_have_the_same_values_as_in_postgres(&node).await;
+    dialect::statements_have_postgres_semantics(&node).await;
+    clients::catalog_supports_the_queries_of_bi_tools(&node).await;
+    let expected = clients::expectations(&node).await;
+    clients::psycopg_sqlalchemy_and_adbc_see_the_numbers(&node, expected.clone());
+    clients::pgjdbc_lists_the_tables_and_sees_the_numbers(&node, expected);
+}

@@ -15,7 +15,7 @@ use std::{
 use anyhow::Context;
 use rustix::process::{Pid, Signal, kill_process_group};
 
-use super::case::Case;
+use super::{case::Case, idle_cpu::IdleCpu};
 use crate::{children, interrupts::Interrupts};
 
 /// How often to check for stuck cases and interrupts.
@@ -29,6 +29,8 @@ const SKIP_MARKER: &str = "TEST SKIPPED: ";
 pub(super) struct Pool {
     /// The number of cases that run at the same time.
     pub(super) concurrency: usize,
+    /// The number of further cases that may start while the CPUs are idle.
+    pub(super) extra_when_idle: usize,
     /// A case that runs longer than this is considered stuck.
     pub(super) timeout: Duration,
     /// The directory for the output of running cases.
@@ -71,14 +73,16 @@ impl Pool {
         fs::create_dir_all(&self.folder).with_context(|| self.folder.display().to_string())?;
         let (alone, together): (Vec<Case>, Vec<Case>) =
             cases.into_iter().partition(|case| case.is_alone);
-        let mut results = self.run_concurrently(self.concurrency, together, interrupts)?;
-        results.extend(self.run_concurrently(1, alone, interrupts)?);
+        let mut results =
+            self.run_concurrently(self.concurrency, self.extra_when_idle, together, interrupts)?;
+        results.extend(self.run_concurrently(1, 0, alone, interrupts)?);
         Ok(results)
     }
 
     fn run_concurrently(
         &self,
         concurrency: usize,
+        extra_when_idle: usize,
         cases: Vec<Case>,
         interrupts: &Interrupts,
     ) -> anyhow::Result<Vec<CaseResult>> {
@@ -88,8 +92,13 @@ impl Pool {
         let mut results = Vec::new();
         let mut last_progress = Instant::now();
         let (sender, exits) = channel();
+        let mut idle_cpu = IdleCpu::new();
         loop {
-            while running.len() < concurrency
+            let limit = match idle_cpu.has_capacity() {
+                true => (running.len() + 1).clamp(concurrency, concurrency + extra_when_idle),
+                false => concurrency,
+            };
+            while running.len() < limit
                 && let Some((number, case)) = waiting.next()
             {
                 running.insert(number, self.start(number, case, &sender)?);
@@ -251,6 +260,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let pool = Pool {
             concurrency,
+            extra_when_idle: 0,
             timeout: Duration::from_secs(20),
             folder: folder.path().to_owned(),
         };

@@ -4,7 +4,7 @@ use std::{path::Path, process::Command};
 
 use serde_json::{Value, json};
 
-use super::{FAST_CHECKPOINTS, SAMPLE, SHOP, connect, node_with_data, report_rows, rows, start};
+use super::{SAMPLE, connect, report_rows, rows};
 use crate::{support::TestNode, tls::issue};
 
 const SCRIPT_DIRECTORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/server/sql");
@@ -42,11 +42,10 @@ fn python(node: &TestNode, client: &str) -> Value {
     serde_json::from_str(&run(node, &mut python)).unwrap()
 }
 
-/// Starts a node and returns the results that every client must see: a series, a count and the first sale.
-async fn node_with_expectations() -> (TestNode, Value) {
-    let (node, client) = node_with_data(FAST_CHECKPOINTS).await;
-    report_rows(&node, &node.token(), SHOP, "time:day", &["events"]).await;
-    let days = report_rows(&node, &node.token(), SAMPLE, "time:day", &["visitors"]).await;
+/// Returns the results that every client must see: a series, a count and the first sale.
+pub(super) async fn expectations(node: &TestNode) -> Value {
+    let client = connect(node, &node.token()).await;
+    let days = report_rows(node, &node.token(), SAMPLE, "time:day", &["visitors"]).await;
     let series = days[1..].iter().map(|row| {
         let (day, visitors) = row.split_once(' ').unwrap();
         json!([day, visitors.parse::<u64>().unwrap()])
@@ -60,19 +59,13 @@ async fn node_with_expectations() -> (TestNode, Value) {
     )
     .await;
     let sale = json!([sold[0].parse::<f64>().unwrap(), 12.5, "pro", "/thanks"]);
-    (
-        node,
-        json!({"series": series.collect::<Value>(), "events": events[0], "sale": sale}),
-    )
+    json!({"series": series.collect::<Value>(), "events": events[0], "sale": sale})
 }
 
-/// These clients share one test so that no other test waits for the package installation.
-#[tokio::test]
-async fn psycopg_sqlalchemy_and_adbc_see_the_numbers() {
-    let (node, mut expected) = node_with_expectations().await;
-    assert_eq!(python(&node, "psycopg"), expected);
+pub(super) fn psycopg_sqlalchemy_and_adbc_see_the_numbers(node: &TestNode, mut expected: Value) {
+    assert_eq!(python(node, "psycopg"), expected);
     expected["tables"] = json!(TABLES);
-    assert_eq!(python(&node, "adbc"), expected);
+    assert_eq!(python(node, "adbc"), expected);
     let sites = json!([
         ["site", "TEXT"],
         ["id", "BIGINT"],
@@ -81,13 +74,12 @@ async fn psycopg_sqlalchemy_and_adbc_see_the_numbers() {
         ["is_paused", "BOOLEAN"]
     ]);
     assert_eq!(
-        python(&node, "sqlalchemy"),
+        python(node, "sqlalchemy"),
         json!({"tables": TABLES, "sites": sites, "series": expected["series"]})
     );
 }
 
-#[tokio::test]
-async fn pgjdbc_lists_the_tables_and_sees_the_numbers() {
+pub(super) fn pgjdbc_lists_the_tables_and_sees_the_numbers(node: &TestNode, mut expected: Value) {
     let jar = format!("{TOOLS}/postgresql-{PGJDBC}.jar");
     if !Path::new(&jar).exists() {
         let fetched = Command::new("mvn")
@@ -101,7 +93,6 @@ async fn pgjdbc_lists_the_tables_and_sees_the_numbers() {
             .output();
         assert!(fetched.as_ref().unwrap().status.success(), "{fetched:?}");
     }
-    let (node, mut expected) = node_with_expectations().await;
     expected["tables"] = json!(TABLES.map(|table| [table]));
     expected["sites"] = json!([
         ["site", "text"],
@@ -119,7 +110,7 @@ async fn pgjdbc_lists_the_tables_and_sees_the_numbers() {
         &format!("{SCRIPT_DIRECTORY}/Jdbc.java"),
     ]);
     assert_eq!(
-        serde_json::from_str::<Value>(&run(&node, &mut java)).unwrap(),
+        serde_json::from_str::<Value>(&run(node, &mut java)).unwrap(),
         expected
     );
 }
@@ -263,10 +254,8 @@ const CATALOG: [(&str, &str, Option<&str>); 15] = [
     ),
 ];
 
-#[tokio::test]
-async fn catalog_supports_the_queries_of_bi_tools() {
-    let node = start(&[]);
-    let client = connect(&node, &node.token()).await;
+pub(super) async fn catalog_supports_the_queries_of_bi_tools(node: &TestNode) {
+    let client = connect(node, &node.token()).await;
     for (tool, sql, expected) in CATALOG {
         let found = rows(&client, sql).await;
         let is_right = expected.map_or(found.is_empty(), |row| found.iter().any(|it| it == row));

@@ -1,18 +1,14 @@
 //! Tests that statements have the same semantics as in Postgres.
 
-use super::{
-    FAST_CHECKPOINTS, SAMPLE, SHOP, assert_sql_error, connect, node_with_data, report_rows, rows,
-    start,
-};
+use super::{SAMPLE, assert_sql_error, connect, report_rows, rows};
+use crate::support::TestNode;
 
 /// The first instant falls on a different day in New York than in UTC. The second is in daylight saving time.
 const ROWS: &str = "(VALUES (timestamptz '2026-03-08 03:07:58Z', date '2026-03-08', '/blog/a', 3::bigint, 17.0::float8), \
     (timestamptz '2026-07-01 22:59:01Z', date '2026-07-01', '/', 8::bigint, 5.0::float8)) AS t(time, day, page, events, duration)";
 
-#[tokio::test]
-async fn chart_expressions_have_the_same_values_as_in_postgres() {
-    let node = start(&[]);
-    let client = connect(&node, &node.token()).await;
+pub(super) async fn chart_expressions_have_the_same_values_as_in_postgres(node: &TestNode) {
+    let client = connect(node, &node.token()).await;
     rows(&client, "SET TIME ZONE 'America/New_York'").await;
     let lines = include_str!("dialect.txt").lines();
     for line in lines.filter(|line| !line.is_empty() && !line.starts_with('#')) {
@@ -30,10 +26,8 @@ async fn chart_expressions_have_the_same_values_as_in_postgres() {
     }
 }
 
-#[tokio::test]
-async fn statements_have_postgres_semantics() {
-    let (node, client) = node_with_data(FAST_CHECKPOINTS).await;
-    report_rows(&node, &node.token(), SHOP, "time:day", &["events"]).await;
+pub(super) async fn statements_have_postgres_semantics(node: &TestNode) {
+    let client = connect(node, &node.token()).await;
     for (sql, expected) in [
         (
             "SELECT currency, sum(revenue), min(props ->> 'note') FROM events WHERE revenue > 0 GROUP BY 1",
@@ -163,7 +157,7 @@ async fn statements_have_postgres_semantics() {
     // The extended protocol, in which the driver requests the parameter types first.
     let typed = "SELECT day::text, visitors FROM metrics WHERE site = $1 AND visitors > $2 ORDER BY 1 LIMIT 1";
     let row = client.query_one(typed, &[&SAMPLE, &1_i64]).await.unwrap();
-    let first = &report_rows(&node, &node.token(), SAMPLE, "time:day", &["visitors"]).await[0];
+    let first = &report_rows(node, &node.token(), SAMPLE, "time:day", &["visitors"]).await[0];
     assert_eq!(
         format!("{} {}", row.get::<_, &str>(0), row.get::<_, i64>(1)),
         *first

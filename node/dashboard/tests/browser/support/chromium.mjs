@@ -13,7 +13,7 @@ const waitMsMax = 120_000;
 /** All host names that end in `.test` resolve to the loopback address. */
 export async function startChromium() {
   const browser = await chromium.launch({
-    executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium",
+    executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium-headless-shell",
     args: [
       "--headless",
       "--no-sandbox",
