@@ -41,7 +41,7 @@ const SAMPLE: &str = "semicomplete.com";
 const HOUR_MS: i64 = 3_600_000;
 /// The number of queries with random filters in a long run.
 const RANDOM_QUERIES: usize = 240;
-/// A short run makes one in this many of a long run's queries. DuckDB takes most of the time.
+/// A short run divides the number of queries by this value, because DuckDB is slow.
 const SHORT_RUN_DIVISOR: usize = 6;
 /// The number of goals that are added before the events. The others are added afterwards.
 const EARLY_GOALS: usize = 3;
@@ -62,7 +62,7 @@ async fn many_query_results_match_sql_over_the_raw_events() {
     compare(1).await;
 }
 
-/// Compares a random selection of one in `divisor` of the generated queries.
+/// Compares a random `1 / divisor` of the generated queries.
 async fn compare(divisor: usize) {
     let seed = env::var("RINGTAIL_SEED").map(|text| text.parse::<u64>().unwrap());
     let seed = seed.unwrap_or_else(|_| rand::random_range(0..1_000_000));

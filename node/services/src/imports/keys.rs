@@ -1,6 +1,6 @@
 //! The keys that hash visitors in imports. The metadata leader creates them and sends them to all nodes.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use ringtail_gateway::ImportKey;
@@ -10,7 +10,7 @@ use ringtail_proto::{
     wire::peer::{self, queries_client::QueriesClient},
 };
 use ringtail_query::ReadPosition;
-use tokio::task::spawn_blocking;
+use tokio::{task::spawn_blocking, time::timeout};
 use tonic::transport::Channel;
 
 use super::ImportService;
@@ -18,6 +18,9 @@ use crate::{
     error::ApiError,
     read_path::{ResponseFuture, to_wire},
 };
+
+/// The time limit for sending a new key to the other nodes. It is shorter than that of the call that asked for the key.
+const SEND_KEY_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl ImportService {
     /// Ensures that this node has the site's import key, so that visitors get the same hash on every node. A node that
@@ -84,8 +87,8 @@ impl ImportService {
 
     /// Returns a site's import key, creating it on first use.
     ///
-    /// A new key is sent to the other nodes before any line is hashed with it. They would otherwise learn it only with
-    /// the next salt sync, and a change of leader before then would lose it, so that repeated lines would count again.
+    /// The call that creates a key tries to send it to the other nodes before it returns. They would otherwise learn it
+    /// only with the next salt sync. A change of leader before then would lose it, and repeated lines would count again.
     async fn issue_import_key(
         &self,
         site: SiteId,
@@ -107,7 +110,10 @@ impl ImportService {
                 let request = request.clone();
                 Box::pin(async move { client.store_import_key(request).await })
             };
-            self.peers.notify_all(site, "a new import key", store).await;
+            let sending = self.peers.notify_all(site, "a new import key", store);
+            if timeout(SEND_KEY_TIMEOUT, sending).await.is_err() {
+                tracing::warn!(%site, "not all nodes have confirmed a new import key");
+            }
         }
         Ok(key)
     }

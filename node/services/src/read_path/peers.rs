@@ -79,7 +79,7 @@ impl PeerReplicas {
         })
     }
 
-    /// Calls all other nodes and waits for their replies. Failures are only logged; `subject` names the news in the log.
+    /// Calls all other nodes and waits for their replies. Failures are logged with `subject` and otherwise ignored.
     pub(crate) async fn notify_all<T>(
         &self,
         site: SiteId,
