@@ -4,7 +4,8 @@
 The script shares no code with Ringtail. It uses Python's standard library, SQLite and the published list of crawler
 patterns, and follows the definitions in ops/docs/definitions.md:
 
-* a page view is a GET with status 2xx or 304 whose last path segment has no extension of a static file;
+* a page view is a GET with status 2xx (except 204 to 206) or 304 whose last path segment has no extension of a static
+  file (the sample log has no headers and no background requests of frameworks);
 * a page is its percent-decoded path;
 * a page view is from a bot if its user agent is absent, matches a crawler pattern, or is not a person in `more.txt`;
 * any other page view is spam if its referrer is a listed host or one of its subdomains;
@@ -53,7 +54,8 @@ create table agent (agent text primary key, is_bot integer);
 create view outcome as
 select request.*, agent.is_bot,
     case
-        when not (method = 'GET' and (status between 200 and 299 or status = 304) and is_page(extension))
+        when not (method = 'GET' and (status between 200 and 299 or status = 304) and status not between 204 and 206
+                and is_page(extension))
             then 'not_a_pageview'
         when agent.is_bot then 'bot'
         when is_spam(referrer_host) then 'spam_referrer'

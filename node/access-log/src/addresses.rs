@@ -90,6 +90,28 @@ pub fn is_public(address: IpAddr) -> bool {
     }
 }
 
+/// Returns true for the public addresses from which Cloudflare, Fastly and Google's load balancers forward requests.
+#[rustfmt::skip]
+pub(crate) fn is_known_proxy(address: IpAddr) -> bool {
+    match address {
+        IpAddr::V4(address) => matches!(
+            address.octets(),
+            [103, 21, 244..=247, _] | [103, 22, 200..=203, _] | [103, 31, 4..=7, _] | [104, 16..=27, ..]
+            | [108, 162, 192..=255, _] | [131, 0, 72..=75, _] | [141, 101, 64..=127, _] | [162, 158..=159, ..]
+            | [172, 64..=71, ..] | [173, 245, 48..=63, _] | [188, 114, 96..=111, _] | [190, 93, 240..=255, _]
+            | [197, 234, 240..=243, _] | [198, 41, 128..=255, _]
+            | [140, 248, 64..=255, _] | [146, 75, 0..=127, _] | [151, 101, ..] | [157, 52, 64..=127, _]
+            | [167, 82, 0..=127, _] | [199, 232, ..]
+            | [35, 191, ..] | [130, 211, 0..=3, _]
+        ),
+        IpAddr::V6(address) => matches!(
+            address.segments(),
+            [0x2400, 0xcb00, ..] | [0x2405, 0x8100 | 0xb500, ..] | [0x2606, 0x4700, ..] | [0x2803, 0xf800, ..]
+            | [0x2a06, 0x98c0..=0x98c7, ..] | [0x2c0f, 0xf248, ..] | [0x2a04, 0x4e40 | 0x4e42, ..]
+        ),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,5 +1,7 @@
 //! Maps the names of a log's columns, keys and variables to fields.
 
+use crate::request_kind::Header;
+
 /// A field of a logged request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Field {
@@ -28,18 +30,31 @@ pub(crate) enum Field {
     UserAgent,
     /// A complete log line, wrapped in a container log.
     Wrapped,
+    /// A header that tells pages from background requests.
+    Header(Header),
+    /// A field that only CloudFront logs. Its value is not used.
+    CloudFrontMarker,
 }
 
-const LENGTH_MAX: usize = 32;
+const LENGTH_MAX: usize = 40;
 /// The maximum number of field names listed in an error.
 const NAMES_SHOWN_MAX: usize = 30;
 
 impl Field {
     /// Returns the field for a name, ignoring case and punctuation: `cs(User-Agent)`, `http_user_agent`, `User-Agent`.
     pub(crate) fn from_name(name: &str) -> Option<Self> {
+        Self::from_bytes(name.bytes())
+    }
+
+    /// Returns the field for a key of a nested object, such as `ip` in `source`.
+    pub(crate) fn from_nested_name(parent: &str, name: &str) -> Option<Self> {
+        Self::from_bytes(parent.bytes().chain(name.bytes()))
+    }
+
+    fn from_bytes(name: impl Iterator<Item = u8>) -> Option<Self> {
         let mut letters = [0; LENGTH_MAX];
         let mut length = 0;
-        for letter in name.bytes().filter(u8::is_ascii_alphanumeric) {
+        for letter in name.filter(u8::is_ascii_alphanumeric) {
             *letters.get_mut(length)? = letter.to_ascii_lowercase();
             length += 1;
         }
@@ -53,7 +68,7 @@ impl Field {
         Some(match letters {
             b"time" | b"timelocal" | b"timeiso8601" | b"msec" | b"ts" | b"timestamp" | b"datetime" | b"startutc"
             | b"startlocal" | b"starttime" | b"timemicros" | b"edgestarttimestamp" => Self::Time,
-            b"date" => Self::Date,
+            b"date" | b"datelocal" => Self::Date,
             b"remoteaddr" | b"remotehost" | b"clientip" | b"clientaddr" | b"clienthost" | b"clientaddress" | b"client"
             | b"cip" | b"ip" | b"ipaddress" | b"sourceip" | b"srcip" | b"sourceaddress" | b"visitorip" | b"userip"
             | b"remoteaddress" | b"downstreamremoteaddress" => Self::Address,
@@ -61,7 +76,7 @@ impl Field {
             b"xforwardedfor" | b"httpxforwardedfor" | b"requestxforwardedfor" | b"csxforwardedfor" | b"xff"
             | b"forwardedfor" | b"proxyaddxforwardedfor" | b"xrealip" | b"httpxrealip" | b"requestxrealip" | b"realip"
             | b"cfconnectingip" | b"httpcfconnectingip" | b"requestcfconnectingip" | b"trueclientip"
-            | b"proxyprotocoladdr" => Self::Forwarded,
+            | b"proxyprotocoladdr" | b"sxff" => Self::Forwarded,
             b"host" | b"httphost" | b"servername" | b"vhost" | b"virtualhost" | b"requesthost" | b"cshost" | b"domain"
             | b"urldomain" | b"clientrequesthost" | b"authority" => Self::Host,
             b"xhostheader" => Self::RequestedHost,
@@ -75,11 +90,13 @@ impl Field {
             | b"edgeresponsestatus" | b"httpstatuscode" | b"httpstatus" | b"responsecode" | b"responsestatus"
             | b"responsestatuscode" | b"code" => Self::Status,
             b"referer" | b"referrer" | b"httpreferer" | b"httpreferrer" | b"csreferer" | b"requestreferer"
-            | b"clientrequestreferer" | b"reqreferer" => Self::Referrer,
+            | b"clientrequestreferer" | b"reqreferer" | b"csreferrer" => Self::Referrer,
             b"useragent" | b"httpuseragent" | b"csuseragent" | b"requestuseragent" | b"useragentoriginal" | b"agent"
             | b"clientrequestuseragent" | b"requseragent" | b"httpagent" | b"ua" => Self::UserAgent,
             b"log" | b"message" | b"msg" => Self::Wrapped,
-            _ => return None,
+            b"xedgelocation" | b"xedgerequestid" | b"xedgeresulttype" | b"xedgeresponseresulttype"
+            | b"xedgedetailedresulttype" => Self::CloudFrontMarker,
+            _ => return Header::from_normalized(letters).map(Self::Header),
         })
     }
 }
@@ -128,7 +145,8 @@ mod tests {
         check("@timestamp", Some(Field::Time));
         check("downstream_remote_address", Some(Field::Address));
         check("request_time", None);
-        check("x-edge-location", None);
+        check("x-edge-location", Some(Field::CloudFrontMarker));
+        check("time-taken", None);
         check("", None);
         check(&"x".repeat(100), None);
     }

@@ -4,16 +4,18 @@
 //! events. The format is detected from the lines themselves. Each format has one file in `formats`, and [`LogPattern`]
 //! parses custom formats.
 //!
-//! The crate does not deal with files and their compression, sites, bots, or which requests are counted.
+//! The crate does not deal with files and their compression, sites or bots.
 
 mod addresses;
 mod field;
 mod formats;
+mod framework_requests;
 mod import_position;
 mod line;
 mod line_builder;
 mod prefixes;
 mod reader;
+mod request_kind;
 mod static_files;
 mod text;
 mod time;
@@ -23,3 +25,4 @@ pub use formats::pattern::{LogPattern, LogPatternError};
 pub use import_position::{ImportPosition, default_source, without_line_end};
 pub use line::Line;
 pub use reader::{LINE_BYTES_MAX, LogReader, ParseError};
+pub use request_kind::RequestKind;

@@ -4,7 +4,10 @@ use std::{borrow::Cow, net::IpAddr};
 
 use ringtail_proto::UnixMillis;
 
-use crate::static_files::is_static_file;
+use crate::{
+    RequestKind, framework_requests::is_framework_request, static_files::is_static_file,
+    text::split_target,
+};
 
 /// One request as a server logged it.
 #[derive(Clone, Debug, PartialEq)]
@@ -27,17 +30,28 @@ pub struct Line<'a> {
     pub referrer: Option<Cow<'a, str>>,
     /// The user agent. Empty if the client sent none, and `None` if the log does not record it.
     pub user_agent: Option<Cow<'a, str>>,
+    /// What the logged headers say about the request.
+    pub kind: RequestKind,
 }
 
 impl Line<'_> {
-    /// Returns true for a delivered page: a GET with status 2xx or 304 whose target is not a static file.
+    /// Returns true for a GET that delivered a whole page. The logged headers decide what a page is. If they are not
+    /// conclusive, everything except static files and the background requests of well-known frameworks is a page.
     #[must_use]
     pub fn is_page_view(&self) -> bool {
-        let is_delivered = matches!(self.status, 200..=299 | 304);
-        is_delivered
-            && self.method == "GET"
-            && !self.target.is_empty()
-            && !is_static_file(&self.target)
+        // 204 and 205 have no content, and 206 is a part of a stream or a download.
+        let is_delivered = matches!(self.status, 200..=203 | 207..=299 | 304);
+        if !is_delivered || self.method != "GET" || self.target.is_empty() {
+            return false;
+        }
+        match self.kind {
+            RequestKind::Page => true,
+            RequestKind::Background => false,
+            RequestKind::Unknown => {
+                let (path, query) = split_target(&self.target);
+                !is_static_file(path) && !is_framework_request(path, query)
+            }
+        }
     }
 
     /// Converts the line into one that does not borrow from the input.
@@ -54,6 +68,7 @@ impl Line<'_> {
             status: self.status,
             referrer: self.referrer.map(owned),
             user_agent: self.user_agent.map(owned),
+            kind: self.kind,
         }
     }
 }
@@ -75,11 +90,13 @@ mod tests {
                 status,
                 referrer: None,
                 user_agent: None,
+                kind: RequestKind::Unknown,
             };
             assert_eq!(line.is_page_view(), expected, "{method} {target} {status}");
         };
         check("GET", "/", 200, true);
-        check("GET", "/", 206, true);
+        check("GET", "/", 204, false);
+        check("GET", "/", 206, false);
         check("GET", "/", 304, true);
         check("GET", "/", 301, false);
         check("GET", "/", 404, false);
@@ -89,5 +106,32 @@ mod tests {
         check("", "", 200, false);
         check("GET", "", 200, false);
         check("GET", "/style.css", 200, false);
+        for background in [
+            "/teapots?colour=red&_rsc=9x1",
+            "/teapots?_rsc",
+            "/shop/_next/image?url=%2Fpot.png",
+            "/_nuxt/builds/meta/1",
+            "/_astro/chunk",
+            "/_app/immutable/entry",
+            "/cdn-cgi/trace",
+            "/blog/wp-json/wp/v2/posts",
+            "/wp-admin/admin-ajax.php?action=poll",
+            "/?wc-ajax=get_refreshed_fragments",
+            "/teapots/__data.json?x-sveltekit-invalidated=01",
+            "/teapots?_data=routes%2Fteapots",
+            "/socket.io/?EIO=4&transport=polling",
+        ] {
+            check("GET", background, 200, false);
+        }
+        for page in [
+            "/blog/what_next/",
+            "/docs/wp-json-explained",
+            "/api/reference",
+            "/tag/socket.io/",
+            "/search?q=_rsc&user_data=1",
+            "/login?next=/_next/",
+        ] {
+            check("GET", page, 200, true);
+        }
     }
 }

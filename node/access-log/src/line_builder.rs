@@ -5,8 +5,10 @@ use std::{borrow::Cow, net::IpAddr};
 use ringtail_proto::UnixMillis;
 
 use crate::{
-    Line, addresses,
+    Line, RequestKind, addresses,
     field::Field,
+    formats::{classic::is_host, cloudfront},
+    request_kind::HeaderEvidence,
     text::dash_to_empty,
     time::{parse_date_and_time, parse_time},
 };
@@ -31,6 +33,8 @@ pub(crate) struct LineBuilder<'a> {
     pub(crate) wrapped: Option<Cow<'a, str>>,
     /// The time from the line's prefix, used if the line has no time of its own.
     pub(crate) prefix_time: Option<UnixMillis>,
+    headers: HeaderEvidence,
+    is_cloudfront: bool,
 }
 
 impl<'a> LineBuilder<'a> {
@@ -55,8 +59,15 @@ impl<'a> LineBuilder<'a> {
                 }
                 return;
             }
+            Field::Header(header) => return self.headers.add(header, value.as_bytes()),
+            Field::CloudFrontMarker => {
+                self.is_cloudfront = true;
+                return;
+            }
             Field::RequestedHost | Field::RequestedTarget if is_missing(&value) => return,
             Field::RequestedHost => {
+                // Only CloudFront logs this field.
+                self.is_cloudfront = true;
                 self.host = Some(value);
                 return;
             }
@@ -126,15 +137,31 @@ impl<'a> LineBuilder<'a> {
                     .unwrap_or_default(),
             ),
         };
-        Some(build_line(
+        let mut line = build_line(
             time,
             (address, name),
             self.host.unwrap_or_default(),
-            (method, target),
+            (method, with_scheme(target)),
             self.status?,
             self.referrer.map(dash_to_empty),
             self.user_agent.map(dash_to_empty),
-        ))
+        );
+        line.kind = self.headers.kind();
+        if self.is_cloudfront || line.host.ends_with(".cloudfront.net") {
+            cloudfront::remove_extra_escapes(&mut line);
+        }
+        Some(line)
+    }
+}
+
+/// Turns `shop.example/path`, as Incapsula logs it, into an absolute URL.
+fn with_scheme(target: Cow<'_, str>) -> Cow<'_, str> {
+    if target.starts_with('/') {
+        return target;
+    }
+    match target.split_once('/') {
+        Some((host, _)) if is_host(host.as_bytes()) => Cow::Owned(format!("https://{target}")),
+        _ => target,
     }
 }
 
@@ -167,6 +194,7 @@ pub(crate) fn build_line<'a>(
         status,
         referrer,
         user_agent,
+        kind: RequestKind::Unknown,
     }
 }
 

@@ -25,19 +25,22 @@ const EXTENSIONS: [&str; 245] = [
 const LENGTH_MAX: usize = 11;
 
 /// Returns true if the last segment of the path has a static file extension.
-pub(crate) fn is_static_file(target: &str) -> bool {
-    let path = target.split(['?', '#']).next().unwrap_or_default();
-    let segment = path.rsplit('/').next().unwrap_or_default();
+pub(crate) fn is_static_file(path: &[u8]) -> bool {
+    let segment = path.rsplit(|byte| *byte == b'/').next().unwrap_or_default();
     // A session id may follow the name: `/index.jsp;jsessionid=1.node2`.
-    let name = segment.split(';').next().unwrap_or_default();
-    let Some((_, extension)) = name.rsplit_once('.') else {
+    let name = segment
+        .split(|byte| *byte == b';')
+        .next()
+        .unwrap_or_default();
+    let dot = name.iter().rposition(|byte| *byte == b'.');
+    let Some(extension) = dot.and_then(|dot| name.get(dot + 1..)) else {
         return false;
     };
     let mut lower = [0; LENGTH_MAX];
     let Some(lower) = lower.get_mut(..extension.len()) else {
         return false;
     };
-    lower.copy_from_slice(extension.as_bytes());
+    lower.copy_from_slice(extension);
     lower.make_ascii_lowercase();
     EXTENSIONS
         .binary_search_by(|known| known.as_bytes().cmp(lower))
@@ -57,7 +60,8 @@ mod tests {
     #[test]
     fn dots_in_page_names_are_not_extensions() {
         let check = |target: &str, expected: bool| {
-            assert_eq!(is_static_file(target), expected, "{target}");
+            let (path, _) = crate::text::split_target(target);
+            assert_eq!(is_static_file(path), expected, "{target}");
         };
         for page in [
             "/",

@@ -6,7 +6,8 @@ use memchr::{memchr, memchr2};
 
 /// Converts bytes to text, replacing invalid UTF-8.
 pub(crate) fn text(bytes: &[u8]) -> Cow<'_, str> {
-    String::from_utf8_lossy(bytes)
+    // Validation alone is much faster than the lossy conversion.
+    std::str::from_utf8(bytes).map_or_else(|_| String::from_utf8_lossy(bytes), Cow::Borrowed)
 }
 
 /// Returns the next word and the rest. Words are separated by spaces and tabs.
@@ -14,6 +15,13 @@ pub(crate) fn split_word(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     let bytes = bytes.trim_ascii_start();
     let end = memchr2(b' ', b'\t', bytes).unwrap_or(bytes.len());
     (end > 0).then(|| bytes.split_at(end))
+}
+
+/// Splits a request target into its path and its query. The query is empty if there is none.
+pub(crate) fn split_target(target: &str) -> (&[u8], &[u8]) {
+    let target = target.as_bytes();
+    let (path, rest) = target.split_at(memchr2(b'?', b'#', target).unwrap_or(target.len()));
+    (path, rest.strip_prefix(b"?").unwrap_or_default())
 }
 
 /// Replaces each run of spaces and tabs with one space. Returns `None` if that changes nothing.

@@ -2,17 +2,17 @@
 //!
 //! The common format is `address identity user [time] "request" status bytes`, and the combined format adds `"referrer"
 //! "user agent"`. The address may be preceded by a virtual host and by the line prefix of a container or system log.
-//! The user agent may be followed by the `X-Forwarded-For` addresses and a host; other trailing fields are ignored.
+//! The user agent may be followed by [more fields](TrailingFields).
 
 use std::{borrow::Cow, net::IpAddr};
 
 use memchr::memchr;
 use ringtail_proto::UnixMillis;
 
+use super::trailing_fields::TrailingFields;
 use crate::{
     Line,
-    addresses::{find_client, is_list, is_public, parse_hop, prefer_public},
-    field::Field,
+    addresses::{find_client, is_list, parse_hop, prefer_public},
     line_builder::{build_line, split_request},
     text::{dash_to_empty, split_quoted, split_word, text, unescaped},
     time::parse_time,
@@ -62,17 +62,16 @@ pub(crate) fn read(line: &[u8]) -> Option<Line<'_>> {
             }
         }
     };
-    let tail = Tail::parse(rest, head.address.is_some_and(is_public));
+    let tail = TrailingFields::parse(rest, head.address);
     if head.host.is_empty() {
         head.host = tail.host;
     }
-    let forwarded = find_client([tail.forwarded].into_iter());
-    let address = prefer_public(forwarded, head.address);
+    let address = prefer_public(tail.forwarded, head.address);
     let name = match address {
         Some(_) => Cow::Borrowed(""),
         None => dash_to_empty(text(head.name)),
     };
-    Some(build_line(
+    let mut line = build_line(
         time,
         (address, name),
         text(head.host),
@@ -80,7 +79,9 @@ pub(crate) fn read(line: &[u8]) -> Option<Line<'_>> {
         status,
         referrer,
         user_agent,
-    ))
+    );
+    line.kind = tail.headers.kind();
+    Some(line)
 }
 
 /// Splits a line into the text before the time, the time and the rest.
@@ -132,7 +133,7 @@ impl<'a> Head<'a> {
             return Some(Self {
                 address: Some(address),
                 name: b"",
-                host: b"",
+                host: host_after_address(rest),
             });
         }
         let mut all = [b"".as_slice(); WORDS_MAX];
@@ -176,6 +177,10 @@ impl<'a> Head<'a> {
             .filter(is_named);
         // Lighttpd logs the host in the identity position.
         let host = host.or_else(|| words.get(last + 1).filter(is_named));
+        let host = host.or_else(|| match words.get(last + 1..) {
+            Some([_, host, _]) if is_domain(host) => Some(host),
+            _ => None,
+        });
         Some(Self {
             address: find_client(hops.iter().copied()),
             name: b"",
@@ -199,8 +204,22 @@ impl<'a> Head<'a> {
     }
 }
 
+/// Returns the host in `- host user`, as Virtualmin logs it, or in `- user host`. In `- jane.doe`, the name is the user.
+fn host_after_address(rest: &[u8]) -> &[u8] {
+    let rest = rest.trim_ascii();
+    if rest == b"- -" {
+        return b"";
+    }
+    let mut words = rest.split(|byte| *byte == b' ').skip(1);
+    match [words.next(), words.next(), words.next()] {
+        [Some(host), Some(_), None] if is_domain(host) => host,
+        [Some(b"-"), Some(host), None] if is_domain(host) => host,
+        _ => b"",
+    }
+}
+
 /// Returns true for a single address with a port, such as `198.51.100.4:443`.
-fn has_port(word: &[u8]) -> bool {
+pub(super) fn has_port(word: &[u8]) -> bool {
     let colons = word.iter().filter(|byte| **byte == b':').count();
     !word.ends_with(b",") && (colons == 1 || memchr::memmem::find(word, b"]:").is_some())
 }
@@ -224,7 +243,7 @@ pub(crate) fn is_host(word: &[u8]) -> bool {
 }
 
 /// Returns true for a public host name. The last label must be alphabetic, which excludes `TLSv1.2`.
-fn is_domain(word: &[u8]) -> bool {
+pub(super) fn is_domain(word: &[u8]) -> bool {
     let name = word.split(|byte| *byte == b':').next().unwrap_or_default();
     let last = name.rsplit(|byte| *byte == b'.').next().unwrap_or_default();
     is_host(word) && last.len() > 1 && last.iter().all(u8::is_ascii_alphabetic)
@@ -246,57 +265,6 @@ fn without_file_name(word: &[u8]) -> &[u8] {
 fn is_traefik_tail(rest: &[u8]) -> bool {
     let rest = rest.trim_ascii();
     rest.first().is_some_and(u8::is_ascii_digit) && rest.ends_with(b"ms") && rest.contains(&b'"')
-}
-
-/// The fields after the user agent.
-#[derive(Default)]
-struct Tail<'a> {
-    /// The `X-Forwarded-For` list: any quoted field, or the entire remainder.
-    forwarded: &'a [u8],
-    host: &'a [u8],
-}
-
-impl<'a> Tail<'a> {
-    /// Parses the trailing fields. If the server's peer is public, an address with a port is the upstream and not a
-    /// client.
-    fn parse(rest: &'a [u8], has_public_peer: bool) -> Self {
-        let rest = rest.trim_ascii();
-        let mut tail = Self::default();
-        if rest.is_empty() {
-            return tail;
-        }
-        let is_forwarded = |list: &[u8]| is_list(list) && !(has_public_peer && has_port(list));
-        if is_forwarded(rest) {
-            tail.forwarded = rest;
-            return tail;
-        }
-        let mut remaining = rest;
-        while let Some((before, quoted)) =
-            memchr(b'"', remaining).and_then(|at| remaining.split_at_checked(at))
-            && let Some((inner, after)) = split_quoted(quoted)
-        {
-            // `name="value"`
-            let name = before.strip_suffix(b"=").map(|before| {
-                let name = before.rsplit(|byte| *byte == b' ').next();
-                Field::from_name(&text(name.unwrap_or_default()))
-            });
-            let may_be = |field: Field| name.is_none_or(|name| name == Some(field));
-            if tail.forwarded.is_empty() && may_be(Field::Forwarded) && is_forwarded(inner) {
-                tail.forwarded = inner;
-            } else if tail.host.is_empty() && may_be(Field::Host) && is_domain(inner) {
-                tail.host = inner;
-            }
-            remaining = after;
-        }
-        let last = remaining
-            .rsplit(|byte| *byte == b' ')
-            .next()
-            .unwrap_or_default();
-        if tail.host.is_empty() && is_domain(last) {
-            tail.host = last;
-        }
-        tail
-    }
 }
 
 fn number<N: std::str::FromStr>(digits: &[u8]) -> Option<N> {
@@ -346,6 +314,7 @@ mod tests {
                 status: 200,
                 referrer: Some("http://a.example/".into()),
                 user_agent: Some("Mozilla/5.0 (Macintosh)".into()),
+                kind: crate::RequestKind::Unknown,
             }
         );
         let common =
@@ -430,6 +399,23 @@ mod tests {
             ),
             ("8.8.8.8", " ua=\"198.51.100.4\""),
             ("10.0.0.2", " ua=\"10.0.0.9:443\" xff=\"8.8.8.8\""),
+            ("8.8.8.8", " 203.0.113.80"),
+            ("8.8.8.8", " 0.004 2001:db8::80 443"),
+            ("8.8.8.8", " \"-\" \"203.0.113.80\""),
+            ("8.8.8.8", " server=203.0.113.80"),
+            ("8.8.8.8", " \"203.0.113.80:80, 203.0.113.81:80\""),
+            ("8.8.8.8", " 203.0.113.80:31080"),
+            ("203.0.113.9", " \"8.8.8.8\" 203.0.113.80"),
+            ("203.0.113.9", " 8.8.8.8, 203.0.113.10"),
+            ("203.0.113.9", " xff=8.8.8.8"),
+            ("172.70.1.2", " 8.8.8.8"),
+            ("10.0.0.2", " \"203.0.113.80:8443\" \"8.8.8.8\""),
+            ("10.0.0.2", " \"203.0.113.80:31080\" 8.8.8.8"),
+            ("10.0.0.2", " 203.0.113.80 \"8.8.8.8\""),
+            ("10.0.0.2", " \"10.0.0.9\" \"8.8.8.8\""),
+            ("10.0.0.2", " \"8.8.8.8\" \"203.0.113.80\""),
+            ("10.0.0.2", " \"8.8.8.8:51234\""),
+            ("10.0.0.2", " 0.004 8.8.8.8 web.internal"),
             ("access.log.1:8.8.8.8", ""),
             ("access.log:12:8.8.8.8", ""),
             ("12:8.8.8.8", ""),
@@ -443,6 +429,7 @@ mod tests {
         for line in [
             r#"192.0.2.1 - - [10/Mar/2026:10:00:00.123 +0000] "GET /a HTTP/1.1" 200 512"#,
             r#"192.0.2.1 - - [2026-03-10T10:00:00+00:00] "GET /a HTTP/1.1" 200 512"#,
+            r#"192.0.2.1 - jane.doe [10/Mar/2026:10:00:00 +0000] "GET /a HTTP/1.1" 200 512"#,
             r#"192.0.2.1 - - [1773136800.123] "GET /a HTTP/1.1" 200 512"#,
             r#"[2026-03-10T10:00:01] 192.0.2.1 - - [10/Mar/2026:10:00:00 +0000] "GET /a HTTP/1.1" 200 512"#,
             r#"192.0.2.1 - - 2026-03-10T10:00:00+00:00 "GET /a HTTP/1.1" 200 512"#,
@@ -453,6 +440,11 @@ mod tests {
             check(line, ("192.0.2.1", ""));
         }
         for line in [
+            r#"192.0.2.1 - shop.example - [10/Mar/2026:10:00:00 +0000] "GET /a HTTP/1.1" 200 512"#,
+            r#"192.0.2.1 - shop.example jane [10/Mar/2026:10:00:00 +0000] "GET /a HTTP/1.1" 200 512"#,
+            r#"192.0.2.1 - - shop.example [10/Mar/2026:10:00:00 +0000] "GET /a HTTP/1.1" 200 512"#,
+            r#"web-1  | 192.0.2.1 - shop.example - [10/Mar/2026:10:00:00 +0000] "GET /a HTTP/1.1" 200 512"#,
+            r#"192.0.2.1 - - [10/Mar/2026:10:00:00 +0000] "GET /a HTTP/1.1" 200 512 "-" "Firefox" shop.example 0.004"#,
             r#"192.0.2.1 shop.example - [10/Mar/2026:10:00:00 +0000] "GET /a HTTP/1.1" 200 512"#,
             r#"192.0.2.1 - - [10/Mar/2026:10:00:00 +0000] shop.example "GET /a HTTP/1.1" 200 512"#,
             r#"192.0.2.1 - - [10/Mar/2026:10:00:00 +0000] "shop.example" "GET /a HTTP/1.1" 200 512"#,

@@ -89,8 +89,14 @@ impl Columns {
 
     fn from_names(names: &str) -> Self {
         let names = names.split_whitespace().take(COLUMNS_MAX);
+        // IIS Advanced Logging can log the local time in addition to UTC.
+        let has_utc = ["date", "time"]
+            .iter()
+            .all(|utc| names.clone().any(|name| name == *utc));
+        let field =
+            |name: &str| Field::from_name(name).filter(|_| !(has_utc && name.ends_with("-local")));
         Self {
-            fields: names.map(Field::from_name).collect(),
+            fields: names.map(field).collect(),
             delimiter: None,
             date: None,
             missing_fields: None,
@@ -113,6 +119,12 @@ impl Columns {
             None => {
                 let is_tab = memchr::memchr(b'\t', line).is_some();
                 let separator = if is_tab { b'\t' } else { b' ' };
+                // A quote can also be a part of an unquoted value, so the line is tried in both ways.
+                if memchr::memchr(b'"', line).is_some()
+                    && let Some(read) = self.build_line(split_w3c(line, separator))
+                {
+                    return Some(read);
+                }
                 let values = line.split(move |byte| *byte == separator);
                 let values = values.filter(move |value| is_tab || !value.is_empty());
                 self.build_line(values.map(text))
@@ -126,7 +138,7 @@ impl Columns {
             let value = values.next()?;
             if let Some(field) = field {
                 let value = match (self.is_csv(), field) {
-                    (false, Field::UserAgent) => decode_spaces(value),
+                    (false, Field::UserAgent) if !value.contains(' ') => decode_spaces(value),
                     _ => value,
                 };
                 builder.set(*field, value);
@@ -155,6 +167,46 @@ fn decode_spaces(value: Cow<'_, str>) -> Cow<'_, str> {
     }
 }
 
+/// Splits a W3C line in which values may be quoted. Within quotes, a doubled quote is a literal quote.
+fn split_w3c(line: &[u8], separator: u8) -> impl Iterator<Item = Cow<'_, str>> {
+    let mut remaining = Some(line);
+    std::iter::from_fn(move || {
+        let rest = match separator {
+            b' ' => remaining?.trim_ascii_start(),
+            _ => remaining?,
+        };
+        let quoted = rest
+            .strip_prefix(b"\"")
+            .and_then(|inner| inner.split_at_checked(closing_quote(inner, separator)?));
+        if let Some((inner, after)) = quoted {
+            remaining = after.get(2..);
+            return Some(undouble_quotes(text(inner)));
+        }
+        let end = memchr::memchr(separator, rest).unwrap_or(rest.len());
+        remaining = rest.get(end + 1..);
+        rest.get(..end).map(text)
+    })
+}
+
+/// Returns the position of the first single quote character that is followed by a separator or the end of the line.
+fn closing_quote(inner: &[u8], separator: u8) -> Option<usize> {
+    let mut from = 0;
+    loop {
+        let quote = from + memchr::memchr(b'"', inner.get(from..)?)?;
+        from = match inner.get(quote + 1) {
+            Some(next) if *next != separator => quote + 2,
+            _ => return Some(quote),
+        };
+    }
+}
+
+fn undouble_quotes(value: Cow<'_, str>) -> Cow<'_, str> {
+    match value.contains("\"\"") {
+        true => Cow::Owned(value.replace("\"\"", "\"")),
+        false => value,
+    }
+}
+
 /// Splits a CSV line into values. Within quotes, a doubled quote is a literal quote.
 fn split_csv(line: &[u8], delimiter: u8) -> Option<Vec<Cow<'_, str>>> {
     let mut values = Vec::new();
@@ -171,11 +223,7 @@ fn split_csv(line: &[u8], delimiter: u8) -> Option<Vec<Cow<'_, str>>> {
                     end += 2;
                 }
                 rest = inner.get(end..)?.strip_prefix(b"\"")?;
-                let value = text(inner.get(..end)?);
-                match value.contains("\"\"") {
-                    true => Cow::Owned(value.replace("\"\"", "\"")),
-                    false => value,
-                }
+                undouble_quotes(text(inner.get(..end)?))
             }
             None => {
                 let end = memchr::memchr(delimiter, rest).unwrap_or(rest.len());
@@ -240,6 +288,44 @@ mod tests {
             "shop.example",
             "/a?b=c",
         );
+    }
+
+    #[test]
+    fn w3c_values_may_be_quoted() {
+        let advanced = Columns::from_directive(b"#Fields:  date-local time-local cs-uri-stem c-ip cs(Cookie) cs(User-Agent) cs(Host) sc-status").unwrap();
+        for cookie in [
+            "-",
+            r#""""#,
+            r#""a=1; b=2""#,
+            r#""a=""x y"" b""#,
+            r#"a="x""#,
+        ] {
+            let line = format!(
+                r#"2026-03-10 10:00:06.000 /a "203.0.113.7" {cookie}  "{AGENT}" "shop.example" 200"#
+            );
+            check(&advanced, &line, "shop.example", "/a");
+        }
+        let line = format!("2026-03-10\t10:00:06\t\"/a\"\t203.0.113.7\t\t\"{AGENT}\"\t-\t\"200\"");
+        check(&advanced, &line, "", "/a");
+        let incapsula = Columns::from_directive(b"#Fields: time-local date time c-ip cs(User-Agent) cs-uri cs(Referrer) cs-uri-query sc-status s-ruleName").unwrap();
+        let line = format!(
+            r#""11:00:06" "2026-03-10" "10:00:06" "203.0.113.7" "{AGENT}" "shop.example/a" "https://a.example/" "b=c" "200" """#
+        );
+        check(&incapsula, &line, "shop.example", "/a?b=c");
+        let referrer = incapsula.read(line.as_bytes()).unwrap().referrer;
+        assert_eq!(referrer.as_deref(), Some("https://a.example/"));
+    }
+
+    #[test]
+    fn unpaired_quote_is_part_of_a_w3c_value() {
+        let columns = Columns::from_directive(
+            b"#Fields: date time c-ip cs(Cookie) cs-uri-stem cs-uri-query sc-status",
+        )
+        .unwrap();
+        let line = columns
+            .read(br#"2026-03-10 10:00:06 203.0.113.7 "a /b c" 200"#)
+            .unwrap();
+        assert_eq!(line.target, "/b?c\"");
     }
 
     #[test]

@@ -3,12 +3,16 @@
 use std::{borrow::Cow, fmt};
 
 use ringtail_proto::UnixMillis;
-use serde::de::{self, DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
+use serde::{
+    Deserialize,
+    de::{self, DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor},
+};
 
 use crate::{
     Line,
     field::{Field, describe_missing},
     line_builder::LineBuilder,
+    request_kind::Header,
 };
 
 /// The maximum nesting depth. Caddy's objects are three levels deep.
@@ -68,6 +72,10 @@ fn add_names<'v>(value: &'v serde_json::Value, names: &mut Vec<&'v str>) {
     }
 }
 
+/// A key that is borrowed from the line unless it contains escapes.
+#[derive(Deserialize)]
+struct Key<'a>(#[serde(borrow)] Cow<'a, str>);
+
 /// A visitor that stores a value in the builder if its name is known.
 struct FieldVisitor<'d, 'n, 'a> {
     builder: &'d mut LineBuilder<'a>,
@@ -82,6 +90,14 @@ impl<'a> FieldVisitor<'_, '_, 'a> {
             self.builder.set(field, value);
         }
         Ok(())
+    }
+
+    /// Stores a value that cannot be borrowed. It is only converted if its name is known.
+    fn set_owned<E>(self, value: impl ToString) -> Result<(), E> {
+        match self.field {
+            Some(_) => self.set(Cow::Owned(value.to_string())),
+            None => Ok(()),
+        }
     }
 }
 
@@ -105,11 +121,11 @@ impl<'a> Visitor<'a> for FieldVisitor<'_, '_, 'a> {
     }
 
     fn visit_str<E: de::Error>(self, value: &str) -> Result<(), E> {
-        self.set(Cow::Owned(value.to_owned()))
+        self.set_owned(value)
     }
 
     fn visit_u64<E: de::Error>(self, value: u64) -> Result<(), E> {
-        self.set(Cow::Owned(value.to_string()))
+        self.set_owned(value)
     }
 
     fn visit_i64<E: de::Error>(self, _: i64) -> Result<(), E> {
@@ -117,7 +133,7 @@ impl<'a> Visitor<'a> for FieldVisitor<'_, '_, 'a> {
     }
 
     fn visit_f64<E: de::Error>(self, value: f64) -> Result<(), E> {
-        self.set(Cow::Owned(value.to_string()))
+        self.set_owned(value)
     }
 
     fn visit_bool<E: de::Error>(self, _: bool) -> Result<(), E> {
@@ -145,15 +161,21 @@ impl<'a> Visitor<'a> for FieldVisitor<'_, '_, 'a> {
         if self.depth > DEPTH_MAX {
             return Err(de::Error::custom("nested too deeply"));
         }
-        while let Some(name) = map.next_key::<Cow<'a, str>>()? {
-            // Skip the response headers, which also have a date and a host.
-            let is_response_headers = name.starts_with("resp") && name.ends_with("headers");
-            if is_response_headers || IGNORED_OBJECTS.contains(&self.name) {
+        // The response headers also have a date and a host, so only their content type is used.
+        let is_response_headers = self.name.starts_with("resp") && self.name.ends_with("headers");
+        let is_ignored = IGNORED_OBJECTS.contains(&self.name);
+        while let Some(Key(name)) = map.next_key()? {
+            if is_ignored || (is_response_headers && !name.eq_ignore_ascii_case("content-type")) {
                 map.next_value::<de::IgnoredAny>()?;
                 continue;
             }
-            let field = Field::from_name(&name)
-                .or_else(|| Field::from_name(&format!("{}.{name}", self.name)));
+            let field = match (is_response_headers, self.name) {
+                (true, _) => Some(Field::Header(Header::ContentType)),
+                (false, "") => Field::from_name(&name),
+                (false, parent) => {
+                    Field::from_name(&name).or_else(|| Field::from_nested_name(parent, &name))
+                }
+            };
             map.next_value_seed(FieldVisitor {
                 builder: &mut *self.builder,
                 name: &name,

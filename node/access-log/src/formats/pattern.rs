@@ -14,12 +14,14 @@ use crate::{
     Line,
     field::Field,
     line_builder::LineBuilder,
+    request_kind::Header,
     text::{split_quoted, text, unescaped},
     time::parse_time,
 };
 
 /// The maximum length of a pattern.
 const PATTERN_BYTES_MAX: usize = 4 << 10;
+const CONTENT_TYPE: Field = Field::Header(Header::ContentType);
 
 /// A custom log format: the sequence of literals and fields in a line.
 #[derive(Clone, Debug, PartialEq)]
@@ -250,6 +252,7 @@ fn parse_apache(format: &str) -> Vec<Token> {
             Some('q') => Some(Field::Query),
             Some('s') => Some(Field::Status),
             Some('i') => Field::from_name(name),
+            Some('o') => Field::from_name(name).filter(|field| *field == CONTENT_TYPE),
             _ => None,
         };
         tokens.push(Token::Field(field));
@@ -354,6 +357,10 @@ fn value_end(rest: &[u8], next: &str, field: Option<Field>, is_quoted: bool) -> 
         // A list of addresses has spaces after its commas.
         Some(Field::Address | Field::Peer | Field::Forwarded) => {
             ends.find(|end| !rest.get(..*end).is_some_and(|value| value.ends_with(b",")))
+        }
+        // A content type has a space before its parameters.
+        Some(CONTENT_TYPE) => {
+            ends.find(|end| !rest.get(..*end).is_some_and(|value| value.ends_with(b";")))
         }
         _ => ends.next(),
     }

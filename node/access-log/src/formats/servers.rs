@@ -8,6 +8,7 @@ use super::{classic::is_host, pattern::LogPattern};
 use crate::{
     Line,
     addresses::{find_client, is_list},
+    request_kind::{Header, HeaderEvidence},
     text::text,
 };
 
@@ -80,9 +81,14 @@ pub(crate) fn read_haproxy(line: &[u8]) -> Option<Line<'_>> {
     let client = head.get(begin..)?;
     let client = client.get(..memchr::memrchr(b':', client)?)?;
     let mut forwarded: &[u8] = b"";
-    for value in captured_headers(line.get(time..)?) {
+    let mut headers = HeaderEvidence::default();
+    for (is_response, value) in captured_headers(line.get(time..)?) {
         // Captured headers have no names, so they are recognized by their values.
-        if is_list(value) {
+        if let Some(header) = Header::from_value(value) {
+            headers.add(header, value);
+        } else if is_response {
+            continue;
+        } else if is_list(value) {
             forwarded = value;
         } else if memmem::find(value, b"://").is_some_and(|scheme| scheme < 6) {
             read.referrer = Some(text(value));
@@ -94,19 +100,31 @@ pub(crate) fn read_haproxy(line: &[u8]) -> Option<Line<'_>> {
         }
     }
     read.address = find_client([forwarded, client].into_iter());
+    read.kind = headers.kind();
     read.name = Cow::Borrowed("");
     read.address.is_some().then_some(read)
 }
 
-/// Returns the captured request headers in `… 0/0 {shop.example|Mozilla/5.0} {} "GET / HTTP/1.1"`.
-fn captured_headers(rest: &[u8]) -> impl Iterator<Item = &[u8]> {
+/// Returns the captured headers in `… 0/0 {shop.example|Mozilla/5.0} {text/html} "GET / HTTP/1.1"`, each with a flag
+/// that is true for the second group, which belongs to the response.
+fn captured_headers(rest: &[u8]) -> impl Iterator<Item = (bool, &[u8])> {
     let before = memchr(b'"', rest).and_then(|quote| rest.get(..quote));
-    let group = before.and_then(|before| {
-        let inner = before.get(memmem::find(before, b" {")? + 2..)?;
-        inner.get(..memchr(b'}', inner)?)
+    let mut rest = before.unwrap_or_default();
+    let groups = std::iter::from_fn(move || {
+        let inner = rest.get(memchr(b'{', rest)? + 1..)?;
+        let (group, after) = inner.split_at_checked(memchr(b'}', inner)?)?;
+        rest = after;
+        Some(group)
     });
-    let values = group.unwrap_or_default().split(|byte| *byte == b'|');
-    values.filter(|value| !value.is_empty())
+    let values = [false, true]
+        .into_iter()
+        .zip(groups)
+        .flat_map(|(is_response, group)| {
+            group
+                .split(|byte| *byte == b'|')
+                .map(move |value| (is_response, value))
+        });
+    values.filter(|(_, value)| !value.is_empty())
 }
 
 #[cfg(test)]
