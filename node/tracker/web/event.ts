@@ -15,7 +15,8 @@ export interface Options {
   callback?: (result: Outcome & { ignored?: string }) => void;
 }
 
-export function track(name: string, options: Options = {}): void {
+export function track(name: string, given?: Options | null): void {
+  const options = given || {};
   const { callback } = options;
   const ignored = consentState === "false" ? "no consent" : ignoreReason();
   // `JSON.stringify` omits undefined fields.

@@ -7,7 +7,7 @@ import { track } from "./plausible/event";
 import { configure, type EventOptions, isComplete, type Options, options } from "./plausible/options";
 import { watchRoutes } from "./routes";
 
-type Api = ((name: string, eventOptions?: EventOptions) => void) & {
+type Api = ((name: string, eventOptions?: EventOptions | null) => void) & {
   /** `q` holds the calls made before the script loaded, and `o` holds the options of an early `init` call. */
   q?: Parameters<Api>[];
   o?: Partial<Options>;

@@ -8,7 +8,7 @@ import { watchLinks } from "./links";
 import { watchRoutes } from "./routes";
 import { dataset, isHashRouted } from "./settings";
 
-type Api = ((name: string, options?: Options | boolean) => void) & { q?: Call[]; loaded?: boolean };
+type Api = ((name: string, options?: Options | boolean | null) => void) & { q?: Call[]; loaded?: boolean };
 type Call = Parameters<Api>;
 
 declare global {
@@ -28,7 +28,7 @@ if (!before || !before.loaded) {
     if (isConsentCall(call)) {
       setConsent(call[1]);
       if (call[1] && viewIfMissed) viewIfMissed();
-    } else track(...(call as [string, Options?]));
+    } else track(...(call as [string, (Options | null)?]));
   };
   api.loaded = true;
   window.ringtail = api;

@@ -70,3 +70,9 @@ test("the file types of downloads are configurable", () => {
     ["https://example.com/book.epub"],
   );
 });
+
+test("null options are accepted", () => {
+  const page = open("https://example.com/");
+  page.window.ringtail("signup", null);
+  assert.equal(page.bodies("signup").length, 1);
+});

@@ -195,3 +195,17 @@ test("the callback receives the status or the error", async () => {
   );
   assert.match(String(results[2].error), /offline/);
 });
+
+test("null options are accepted, also in the queue", () => {
+  const before = (window) => {
+    snippet()(window);
+    window.plausible("Queued", null);
+    window.plausible("Next");
+  };
+  const page = load("https://example.com/", { before });
+  page.window.plausible("Direct", null);
+  assert.deepEqual(
+    page.bodies().map((body) => body.n),
+    ["pageview", "Queued", "Next", "Direct"],
+  );
+});

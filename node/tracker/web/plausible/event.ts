@@ -22,7 +22,8 @@ function compose(name: string, eventOptions: EventOptions): object | null {
   return transformRequest ? transformRequest(event) : event;
 }
 
-export function track(name: string, eventOptions: EventOptions = {}): void {
+export function track(name: string, given?: EventOptions | null): void {
+  const eventOptions = given || {};
   let ignored = ignoreReason(name);
   const event = ignored ? null : compose(name, eventOptions);
   if (!event) ignored = ignored || "transformRequest";
