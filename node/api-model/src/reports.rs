@@ -87,6 +87,18 @@ pub struct StatsOptions {
     /// Counts visitors exactly, even in ranges where they are otherwise estimated.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub exact: bool,
+    /// Accepted for compatibility. `meta.imports_included` is always present.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub imports_meta: bool,
+    /// Ends the current `day` with the current hour, and the current `month` or `year` with today.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub trim_relative_date_range: bool,
+    /// Adds rows for time buckets without events. Time must be the only dimension.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub empty_buckets: bool,
+    /// Does not round `percentage` and the conversion rates to two decimals.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub unrounded: bool,
     /// `previous_period`, `year_over_year`, or two dates. A period in progress is compared with the same part of
     /// the earlier period.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -112,7 +124,7 @@ pub struct StatsPagination {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct StatsResponse {
-    /// The rows. Empty time buckets are omitted.
+    /// The rows. Empty time buckets are omitted unless `include.empty_buckets` is set.
     pub results: Vec<StatsRow>,
     /// The freshness and accuracy of the numbers.
     pub meta: StatsMetadata,
@@ -142,7 +154,8 @@ pub struct StatsComparison {
     pub metrics: Vec<Option<MetricCell>>,
     /// The values in the order of the query's dimensions.
     pub dimensions: Vec<String>,
-    /// The change of each metric: in points for percentages, otherwise in percent of the earlier value.
+    /// The change of each metric: in points for percentages, otherwise in percent of the earlier value. It is
+    /// null if the values cannot be compared, or if only the earlier one is zero.
     pub change: Vec<Option<f64>>,
 }
 

@@ -23,6 +23,17 @@ pub(crate) struct Bucket {
     pub(crate) label: String,
 }
 
+impl Bucket {
+    /// Returns the only bucket of a query without a time dimension.
+    pub(crate) const fn whole(range: &TimeRange) -> Self {
+        Self {
+            start: range.start,
+            end: range.end,
+            label: String::new(),
+        }
+    }
+}
+
 /// The maximum number of buckets in a time series.
 pub(crate) const BUCKETS_MAX: usize = 10_000;
 
@@ -67,7 +78,7 @@ pub(crate) fn buckets(
 }
 
 /// Returns the label and the end of the bucket that contains `at`.
-fn bucket_at(
+pub(crate) fn bucket_at(
     at: UnixMillis,
     interval: Interval,
     calendar: &Calendar,

@@ -1,14 +1,23 @@
-//! Comparison ranges and the change of a metric between two ranges.
+//! Resolves `include.compare` to a comparison range.
 
-use jiff::{Span, ToSpan, civil::Date};
+use jiff::civil::Date;
 use ringtail_proto::UnixMillis;
 use serde_json::Value;
 
 use crate::{
     error::{QueryError, invalid},
-    metric::{Metric, MetricValue},
-    period::{MINUTE_MS, Period, PeriodContext, TimeRange, minute_start, parse_date, shifted},
+    period::{MINUTE_MS, Period, PeriodContext, TimeRange, minute_start, parse_date},
+    shift::{DateShift, Shift},
 };
+
+const YEAR_MONTHS: i32 = 12;
+
+/// A comparison range and its distance from the main range.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ComparisonRange {
+    pub(crate) range: TimeRange,
+    pub(crate) shift: Shift,
+}
 
 /// Returns the comparison range. If the queried range includes the present, the comparison range ends at the
 /// corresponding time: today until 14:30 is compared with yesterday until 14:30.
@@ -17,7 +26,7 @@ pub(crate) fn comparison_range(
     period: Period,
     range: &TimeRange,
     now: &PeriodContext<'_>,
-) -> Result<TimeRange, QueryError> {
+) -> Result<ComparisonRange, QueryError> {
     if range.is_realtime || period == Period::All {
         return invalid(
             "include.compare cannot be used with the date ranges realtime, realtime_30m and all",
@@ -26,7 +35,9 @@ pub(crate) fn comparison_range(
     match compare {
         Value::String(name) if name == "previous_period" => previous_period(period, range, now),
         Value::String(name) if name == "year_over_year" => match range.dates {
-            Some(dates) => shifted_range(range, dates, -1.years(), now),
+            Some(dates) => {
+                shifted_range(period, range, dates, DateShift::Months(-YEAR_MONTHS), now)
+            }
             None => invalid("include.compare year_over_year requires a range of whole days"),
         },
         Value::Array(ends) => match ends.as_slice() {
@@ -44,93 +55,105 @@ pub(crate) fn comparison_range(
     }
 }
 
-/// Returns the immediately preceding range of the same length. The current month or year is compared with the same days
-/// of the previous one.
+/// Returns the immediately preceding range with the same number of whole months, days or minutes.
 fn previous_period(
     period: Period,
     range: &TimeRange,
     now: &PeriodContext<'_>,
-) -> Result<TimeRange, QueryError> {
+) -> Result<ComparisonRange, QueryError> {
     let Some((first, last)) = range.dates else {
         let length = range.end.0 - range.start.0;
         let before = TimeRange::from_instants(UnixMillis(range.start.0 - length), range.start);
-        return Ok(match range.contains(now.now) {
-            true => before.truncate(UnixMillis(next_minute(now.now).0 - length)),
-            false => before,
-        });
+        return up_to_now(range, before, Shift::Millis(-length), now);
     };
-    let distance = match period {
-        Period::Month if range.contains(now.now) => -1.months(),
-        Period::Year if range.contains(now.now) => -1.years(),
-        _ => -day_count(first, last).days(),
+    let shift = match counts_months(period, (first, last)) {
+        true => DateShift::Months(-months_between(first, last) - 1),
+        false => DateShift::Days(-day_count((first, last))),
     };
-    shifted_range(range, (first, last), distance, now)
+    shifted_range(period, range, (first, last), shift, now)
 }
 
-/// Returns the range for explicit dates. If it has as many days as `range`, it is truncated like a previous period.
+/// Returns the range for explicit dates. If it is as long as `range`, it is truncated like a previous period.
 fn explicit_range(
     range: &TimeRange,
     explicit: (Date, Date),
     now: &PeriodContext<'_>,
-) -> Result<TimeRange, QueryError> {
-    match range.dates {
-        Some((first, last)) if day_count(first, last) == day_count(explicit.0, explicit.1) => {
-            let distance = (explicit.0 - first).get_days().days();
-            shifted_range(range, (first, last), distance, now)
-        }
-        _ => TimeRange::from_dates(now.calendar, explicit.0, explicit.1),
+) -> Result<ComparisonRange, QueryError> {
+    let other = TimeRange::from_dates(now.calendar, explicit.0, explicit.1)?;
+    let Some(dates) = range.dates else {
+        return Ok(ComparisonRange {
+            range: other,
+            shift: Shift::Millis(other.start.0 - range.start.0),
+        });
+    };
+    let months = months_between(dates.0, explicit.0);
+    let has_same_days = day_count(dates) == day_count(explicit);
+    let are_whole_months = is_whole_months(dates) && is_whole_months(explicit);
+    let is_by_months = dates.0.day() == explicit.0.day()
+        && (!has_same_days || are_whole_months || months % YEAR_MONTHS == 0);
+    let shift = Shift::Dates(match is_by_months {
+        true => DateShift::Months(months),
+        false => DateShift::Days((explicit.0 - dates.0).get_days()),
+    });
+    match has_same_days || shift.instant(range.end, now.calendar)? == other.end {
+        true => up_to_now(range, other, shift, now),
+        false => Ok(ComparisonRange {
+            range: other,
+            shift,
+        }),
     }
 }
 
-/// Returns the days of `range` shifted by `distance`.
+/// Returns the days of `range` after a shift. Whole months stay whole.
 fn shifted_range(
+    period: Period,
     range: &TimeRange,
     (first, last): (Date, Date),
-    distance: Span,
+    shift: DateShift,
     now: &PeriodContext<'_>,
-) -> Result<TimeRange, QueryError> {
-    let full_range = TimeRange::from_dates(
-        now.calendar,
-        shifted(first, distance)?,
-        shifted(last, distance)?,
-    )?;
-    if !range.contains(now.now) {
-        return Ok(full_range);
-    }
-    let present = now.calendar.local(next_minute(now.now));
-    let date = shifted(present.date(), distance)?;
-    // If today is the 31st, a month of 30 days is included in full.
-    let day_exists = distance.get_days() != 0 || date.day() == present.day();
-    Ok(full_range.truncate(match day_exists {
-        true => now.calendar.instant(date.to_datetime(present.time()))?,
-        false => now.calendar.start_of(shifted(date, 1.days())?)?,
-    }))
+) -> Result<ComparisonRange, QueryError> {
+    let other_last = match counts_months(period, (first, last)) {
+        true => shift.nearest_date(last)?.last_of_month(),
+        false => shift.nearest_date(last)?,
+    };
+    let other = TimeRange::from_dates(now.calendar, shift.nearest_date(first)?, other_last)?;
+    up_to_now(range, other, Shift::Dates(shift), now)
 }
 
-fn day_count(first: Date, last: Date) -> i32 {
+/// Truncates `other` at the time that corresponds to the present, if `range` includes the present.
+fn up_to_now(
+    range: &TimeRange,
+    other: TimeRange,
+    shift: Shift,
+    now: &PeriodContext<'_>,
+) -> Result<ComparisonRange, QueryError> {
+    let range = match range.contains(now.now) {
+        true => other.truncate(shift.instant(next_minute(now.now), now.calendar)?),
+        false => other,
+    };
+    Ok(ComparisonRange { range, shift })
+}
+
+/// Returns true if the period is a number of whole months. A period such as `30d` never is, whatever its dates are.
+fn counts_months(period: Period, dates: (Date, Date)) -> bool {
+    !matches!(period, Period::LastDays(_)) && is_whole_months(dates)
+}
+
+fn is_whole_months((first, last): (Date, Date)) -> bool {
+    first.day() == 1 && last == last.last_of_month()
+}
+
+/// Returns the number of months from the month of `from` to the month of `to`.
+fn months_between(from: Date, to: Date) -> i32 {
+    let number = |date: Date| i32::from(date.year()) * YEAR_MONTHS + i32::from(date.month());
+    number(to) - number(from)
+}
+
+fn day_count((first, last): (Date, Date)) -> i32 {
     (last - first).get_days() + 1
 }
 
 /// Rounds up to the next minute, because minutes are the finest stored resolution and the current minute is included.
 fn next_minute(now: UnixMillis) -> UnixMillis {
     UnixMillis(minute_start(now) + MINUTE_MS)
-}
-
-/// Returns the change of a metric: percentage points for rates, otherwise whole percent of the earlier value. The
-/// result is absent if the values cannot be compared.
-pub(crate) fn change(metric: Metric, before: &MetricValue, after: &MetricValue) -> MetricValue {
-    let currency = |value: &MetricValue| value.money().first().map(|money| money.currency.clone());
-    if currency(before) != currency(after) {
-        return MetricValue::Absent;
-    }
-    let (Some(before), Some(after)) = (before.number(), after.number()) else {
-        return MetricValue::Absent;
-    };
-    if metric.is_rate() {
-        return MetricValue::Float(((after - before) * 100.0).round() / 100.0);
-    }
-    if before == 0.0 {
-        return MetricValue::Float(if after > 0.0 { 100.0 } else { 0.0 });
-    }
-    MetricValue::Float(((after - before) / before * 100.0).round())
 }

@@ -1,6 +1,6 @@
 //! Computes the result rows for one span of a plan.
 
-use std::sync::Arc;
+use std::{collections::HashSet, sync::Arc};
 
 use ringtail_analytics::{Cell, Field, Precision};
 use ringtail_proto::Text;
@@ -9,6 +9,7 @@ use crate::{
     cells::CellReader,
     count_visits::{ScanOutcome, VisitCounter},
     error::QueryError,
+    groups::GroupVisitors,
     metric::{Denominators, MetricInputs, MetricValue, VisitorCount},
     plan::{Grain, QueryPlan, Span},
     source::{GoalInfo, SiteSource},
@@ -44,6 +45,13 @@ pub(crate) enum RowValue {
     Remainder,
 }
 
+impl From<Option<Text>> for RowValue {
+    /// Converts a value of a scan, in which `None` is the remainder.
+    fn from(value: Option<Text>) -> Self {
+        value.map_or(Self::Remainder, Self::Text)
+    }
+}
+
 /// The rows of a span and their accuracy.
 #[derive(Clone, Debug)]
 pub(crate) struct SpanResult {
@@ -56,6 +64,11 @@ pub(crate) struct SpanResult {
     pub(crate) overflow_events: u64,
     /// True if the scan found more visitors than the sums can count exactly.
     pub(crate) exceeds_exact_sums: bool,
+    /// True if the only row is a total without any activity.
+    pub(crate) is_empty_total: bool,
+    /// The denominators that all rows share.
+    denominators: Denominators,
+    groups: GroupVisitors,
 }
 
 impl SpanResult {
@@ -120,16 +133,24 @@ impl SpanResult {
             .flat_map(|row| &row.labels)
             .map(String::len);
         // Each value is stored twice: raw and as a label.
-        size_of::<Self>() + self.rows.len() * 2 * size_of::<CountedRow>() + 2 * texts.sum::<usize>()
+        let rows = self.rows.len() * 2 * size_of::<CountedRow>() + 2 * texts.sum::<usize>();
+        size_of::<Self>() + rows + self.groups.memory_bytes()
     }
 
-    pub(crate) fn empty(plan: &QueryPlan) -> Self {
+    pub(crate) fn empty(
+        plan: &QueryPlan,
+        denominators: Denominators,
+        groups: GroupVisitors,
+    ) -> Self {
         Self {
             rows: Vec::new(),
             errors: vec![0.0; plan.metrics.len()],
             remainder_values: 0,
             overflow_events: 0,
             exceeds_exact_sums: false,
+            is_empty_total: false,
+            denominators,
+            groups,
         }
     }
 
@@ -139,11 +160,11 @@ impl SpanResult {
         bucket: usize,
         values: Vec<RowValue>,
         inputs: MetricInputs<'_>,
-        denominators: &Denominators,
     ) -> Result<(), QueryError> {
         if self.rows.len() == ROWS_MAX {
             return Err(QueryError::TooManyRows(ROWS_MAX));
         }
+        let denominators = &self.denominators_of(bucket, &values);
         let metrics = labeler.plan.metrics.iter();
         for (metric, error) in metrics.zip(&mut self.errors) {
             *error = error.max(metric.relative_error(inputs.capped_visitors, denominators));
@@ -154,21 +175,58 @@ impl SpanResult {
             labels: labeler.labels(&values),
             values,
             metrics: metrics
-                .map(|metric| metric.compute(inputs, denominators))
+                .map(|metric| metric.compute(inputs, denominators, labeler.plan.rounding()))
                 .collect(),
         });
         Ok(())
     }
 
     /// Adds a zero row to an empty total. Time series and breakdowns omit empty rows, but a total is always returned.
-    pub(crate) fn add_missing_total(&mut self, labeler: &Labeler<'_>) -> Result<(), QueryError> {
-        let plan = labeler.plan;
-        if !self.rows.is_empty() || !plan.values.is_empty() || plan.interval.is_some() {
-            return Ok(());
+    pub(crate) fn add_missing_total(&mut self, plan: &QueryPlan) {
+        if self.rows.is_empty() && plan.values.is_empty() && plan.interval.is_none() {
+            self.is_empty_total = true;
+            self.rows.push(self.empty_row(plan, 0));
         }
+    }
+
+    /// Adds a row for each time bucket that has none. Time must be the only dimension.
+    pub(crate) fn add_empty_buckets(&mut self, plan: &QueryPlan, span: &Span) {
+        let filled: HashSet<usize> = self.rows.iter().map(|row| row.bucket).collect();
+        for bucket in (0..span.buckets.len()).filter(|bucket| !filled.contains(bucket)) {
+            self.rows.push(self.empty_row(plan, bucket));
+        }
+    }
+
+    /// Returns the metrics of a row without any activity. Its rates are zero if they have a denominator.
+    pub(crate) fn empty_metrics(
+        &self,
+        plan: &QueryPlan,
+        bucket: usize,
+        values: &[RowValue],
+    ) -> Vec<MetricValue> {
         let cell = Cell::new(Precision::Value);
         let inputs = MetricInputs::new(&cell, VisitorCount::default());
-        self.add(labeler, 0, Vec::new(), inputs, &Denominators::default())
+        let denominators = self.denominators_of(bucket, values);
+        let metrics = plan.metrics.iter();
+        metrics
+            .map(|metric| metric.compute(inputs, &denominators, plan.rounding()))
+            .collect()
+    }
+
+    fn empty_row(&self, plan: &QueryPlan, bucket: usize) -> CountedRow {
+        CountedRow {
+            bucket,
+            values: Vec::new(),
+            labels: Vec::new(),
+            metrics: self.empty_metrics(plan, bucket, &[]),
+        }
+    }
+
+    fn denominators_of(&self, bucket: usize, values: &[RowValue]) -> Denominators {
+        Denominators {
+            group: self.groups.get(bucket, values),
+            ..self.denominators
+        }
     }
 }
 

@@ -13,6 +13,7 @@ use crate::{
     count::{Labeler, RowValue, SpanResult},
     error::{QueryError, invalid},
     filter::SingleValueFilter,
+    groups::GroupVisitors,
     metric::{Denominators, MetricInputs, VisitorCount},
     plan::{Grain, QueryPlan, Span},
 };
@@ -56,10 +57,10 @@ impl SpanResult {
         let denominators = Denominators {
             range,
             converting: range,
-            group: range,
+            group: VisitorCount::default(),
         };
         let labeler = Labeler::new(plan, cells.source);
-        let mut result = Self::empty(plan);
+        let mut result = Self::empty(plan, denominators, GroupVisitors::default());
         for (position, bucket) in span.buckets.iter().enumerate() {
             let spans_day = spans_a_day(bucket.start, bucket.end);
             let table = match dimension {
@@ -84,7 +85,7 @@ impl SpanResult {
             };
             let mut add = |values: Vec<RowValue>, cell: &Cell| {
                 let inputs = MetricInputs::new(cell, visitors(cell));
-                result.add(&labeler, position, values, inputs, &denominators)
+                result.add(&labeler, position, values, inputs)
             };
             match (table, total) {
                 (Some(table), _) => match &plan.filters.single {
@@ -110,7 +111,7 @@ impl SpanResult {
                 _ => {}
             }
         }
-        result.add_missing_total(&labeler)?;
+        result.add_missing_total(plan);
         Ok(result)
     }
 }

@@ -1,19 +1,20 @@
 //! Computes result rows by scanning a site's visits event by event. Supports any filter, dimension combination and
 //! range.
 
-use std::{collections::HashMap, ops::Range, sync::Arc};
+use std::{ops::Range, sync::Arc};
 
 use ringtail_analytics::{
-    Field, Filter, Measure, Precision, SEGMENT_HITS_MAX, Scan, ScanError, ScanLimits, ScanQuery,
-    ScanResult, ScanRow, SiteVisits,
+    Field, Filter, Matcher, Measure, Precision, SEGMENT_HITS_MAX, Scan, ScanError, ScanLimits,
+    ScanQuery, ScanResult, SiteVisits,
 };
-use ringtail_proto::{RowReader, Text, UnixMillis};
+use ringtail_proto::{RowReader, UnixMillis};
 use ringtail_runtime::pause_for_urgent;
 
 use crate::{
     cache::{BlockCache, SiteBlocks},
     count::{Labeler, RowValue, SpanResult},
     error::QueryError,
+    groups::GroupVisitors,
     lane::{LaneLimits, ScanLane},
     metric::{Denominators, Metric, MetricInputs, VisitorCount},
     plan::{QueryPlan, Span},
@@ -50,12 +51,13 @@ impl VisitCounter<'_> {
     pub(crate) fn count(&self, plan: &QueryPlan, span: &Span) -> Result<ScanOutcome, QueryError> {
         let version = self.source.version(span.range.start, span.range.end);
         let query = format!(
-            "{:?} {:?} {version:?} {:?} {:?} {:?} {:?} {:?}",
+            "{:?} {:?} {version:?} {:?} {:?} {:?} {:?} {:?} {:?}",
             self.site.id,
             self.site.generation,
             plan.filters.json,
             plan.values,
             plan.metrics,
+            plan.rounding(),
             self.source.goal_conditions(),
             span.buckets,
         );
@@ -139,44 +141,29 @@ impl SpanScan<'_> {
         let range_shares = Denominators {
             range: self.visitors(Metric::Percentage, || plan.filters.to_filter())?,
             converting: self.visitors(Metric::ConversionRate, || {
-                plan.filters.excluding(&is_conversion_field)
+                self.potential_converters(&is_conversion_field)
             })?,
             group: VisitorCount::default(),
         };
         let groups = self.groups(&fields)?;
         let labeler = Labeler::new(plan, self.counter.source);
-        let mut result = SpanResult::empty(plan);
+        let mut result = SpanResult::empty(plan, range_shares, groups);
         result.overflow_events = scan_result.unlisted_events;
         result.exceeds_exact_sums = exceeds_exact_sums(&scan_result, &range_shares);
         for row in scan_result.rows {
             if (self.is_cancelled)() {
                 return Err(QueryError::TimedOut);
             }
-            let group = (!groups.is_empty()).then(|| groups.get(&group_key(&row, &fields)));
-            let group = group.flatten().copied();
-            let denominators = Denominators {
-                group: VisitorCount::exact(group.unwrap_or_default()),
-                ..range_shares
-            };
-            let values = row.values.into_iter().map(|value| match value {
-                Some(text) => RowValue::Text(text),
-                None => RowValue::Remainder,
-            });
+            let values = row.values.into_iter().map(RowValue::from);
             let inputs = MetricInputs {
                 cell: &row.cell,
                 capped_visitors: VisitorCount::exact(row.visitors),
                 entry_visits: row.bounce_base_visits,
                 visits_with_engagement: row.engaged_time_visits,
             };
-            result.add(
-                &labeler,
-                row.bucket,
-                values.collect(),
-                inputs,
-                &denominators,
-            )?;
+            result.add(&labeler, row.bucket, values.collect(), inputs)?;
         }
-        result.add_missing_total(&labeler)?;
+        result.add_missing_total(plan);
         Ok(ScanOutcome::Counted(Arc::new(result)))
     }
 
@@ -195,22 +182,60 @@ impl SpanScan<'_> {
         Ok(VisitorCount::exact(total))
     }
 
+    /// Returns the filter for the visitors who could have converted, given the fields that describe the conversion.
+    fn potential_converters(&self, describes_conversion: &dyn Fn(&Field) -> bool) -> Filter {
+        let mut values = self.plan.values.iter();
+        let is_by_goal = values.any(|value| value.field == Field::Goal);
+        self.plan
+            .filters
+            .without_conversions(describes_conversion, is_by_goal)
+    }
+
     /// Returns the number of visitors in each row's group, if the plan includes the group conversion rate.
-    fn groups(&self, fields: &[Field]) -> Result<HashMap<GroupKey, u64>, QueryError> {
+    fn groups(&self, fields: &[Field]) -> Result<GroupVisitors, QueryError> {
         if !self.plan.metrics.contains(&Metric::GroupConversionRate) {
-            return Ok(HashMap::new());
+            return Ok(GroupVisitors::default());
         }
-        let other_fields: Vec<Field> = fields
-            .iter()
-            .filter(|field| !is_conversion_field(field))
-            .cloned()
-            .collect();
-        let filter = self.plan.filters.excluding(&is_conversion_field);
-        let scan_result = self.scan(filter, &other_fields, self.buckets(), Vec::new())?;
-        let groups = scan_result.rows.into_iter();
-        Ok(groups
-            .map(|row| ((row.bucket, row.values), row.visitors))
-            .collect())
+        let properties = self.grouping_properties(fields)?;
+        let describes_conversion =
+            |field: &Field| is_conversion_field(field) && !properties.contains(field);
+        let is_grouping = |field: &Field| !describes_conversion(field);
+        let group_by = fields.iter().filter(|field| is_grouping(field));
+        let group_by: Vec<Field> = group_by.cloned().collect();
+        let filter = self.potential_converters(&describes_conversion);
+        let scan_result = self.scan(filter, &group_by, self.buckets(), Vec::new())?;
+        let visitors = scan_result.rows.into_iter().map(|row| {
+            let values = row.values.into_iter().map(RowValue::from).collect();
+            ((row.bucket, values), row.visitors)
+        });
+        Ok(GroupVisitors {
+            is_grouping: fields.iter().map(is_grouping).collect(),
+            visitors: visitors.collect(),
+        })
+    }
+
+    /// Returns the properties of the query that also occur on events that are not conversions, such as the variant of an
+    /// A/B test. The other properties only describe conversions.
+    fn grouping_properties(&self, fields: &[Field]) -> Result<Vec<Field>, QueryError> {
+        let filters = &self.plan.filters;
+        let mut properties = fields.to_vec();
+        properties.extend(filters.event_fields());
+        properties.retain(|field| matches!(field, Field::Property(_)));
+        if properties.is_empty() {
+            return Ok(properties);
+        }
+        let has_property = |field: &Field| Filter::Value(field.clone(), Matcher::new(|_| true));
+        let filter = Filter::All(vec![
+            Filter::Any(properties.iter().map(has_property).collect()),
+            Filter::Not(Box::new(filters.goal_filter())),
+        ]);
+        let range = self.span.range.start..self.span.range.end;
+        let scan_result = self.scan(filter, &[Field::PropertyName], vec![range], Vec::new())?;
+        let rows = scan_result.rows.into_iter();
+        let names = rows.filter(|row| row.cell.events > 0);
+        let found = names.filter_map(|row| row.values.into_iter().next().flatten());
+        let found = found.map(Field::Property);
+        Ok(found.filter(|field| properties.contains(field)).collect())
     }
 
     fn buckets(&self) -> Vec<Range<UnixMillis>> {
@@ -267,16 +292,4 @@ fn exceeds_exact_sums(scan_result: &ScanResult, denominators: &Denominators) -> 
                 row.visitors > value_visitors_max || range_visitors > exact_max(Precision::Total)
             }
         })
-}
-
-/// A bucket index and dimension values.
-type GroupKey = (usize, Vec<Option<Text>>);
-
-fn group_key(row: &ScanRow, fields: &[Field]) -> GroupKey {
-    let values = fields.iter().zip(&row.values);
-    let other_fields = values.filter(|(field, _)| !is_conversion_field(field));
-    (
-        row.bucket,
-        other_fields.map(|(_, value)| value.clone()).collect(),
-    )
 }

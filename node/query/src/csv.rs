@@ -108,13 +108,19 @@ fn amounts(value: Option<&Value>) -> impl Iterator<Item = (&str, &Value)> {
         .filter_map(|money| Some((money.get("currency")?.as_str()?, money.get("value")?)))
 }
 
-/// Escapes text so that spreadsheets do not evaluate it as a formula.
+/// Escapes text so that spreadsheets do not evaluate it as a formula. A negative decimal number is unchanged.
 #[must_use]
 pub fn escape_formula(text: &str) -> String {
-    match text.starts_with(['=', '+', '-', '@', '\t', '\r']) {
+    match text.starts_with(['=', '+', '-', '@', '\t', '\r']) && !is_negative_number(text) {
         true => format!("'{text}"),
         false => text.to_owned(),
     }
+}
+
+fn is_negative_number(text: &str) -> bool {
+    let is_digits = |part: &str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
+    let magnitude = text.strip_prefix('-');
+    magnitude.is_some_and(|magnitude| magnitude.splitn(2, '.').all(is_digits))
 }
 
 #[cfg(test)]
@@ -143,6 +149,16 @@ mod tests {
              \"/a, \"\"b\"\"\",'=1+1,3,2.5,1.0,2,,50,\r\n\
              '@here,Google,1,,7.0,,,,\r\n"
         );
+    }
+
+    #[test]
+    fn negative_numbers_are_not_escaped() {
+        for number in ["-12", "-0.75"] {
+            assert_eq!(escape_formula(number), number);
+        }
+        for text in ["-", "-1+2", "-1.2.3", "-A1", "--1", "-inf", "+4930123"] {
+            assert_eq!(escape_formula(text), format!("'{text}"));
+        }
     }
 
     #[test]

@@ -144,9 +144,23 @@ impl ValueDimension {
                 "macOS" => (None, Some("Mac")),
                 _ => (None, None),
             },
+            _ if self.is_version() => (None, split_version(value).map(|(_, version)| version)),
             _ => (None, None),
         };
         [Some(value), name, plausible_name].into_iter().flatten()
+    }
+
+    /// Returns true if the values are a browser or operating system with its version.
+    pub(crate) const fn is_version(&self) -> bool {
+        matches!(
+            self.field,
+            Field::Dimension(Dimension::BrowserVersion | Dimension::OsVersion)
+        )
+    }
+
+    /// Returns true if the label of the empty value is a placeholder. The channel `Direct` is a channel like any other.
+    pub(crate) const fn is_empty_value_missing(&self) -> bool {
+        !matches!(self.field, Field::Dimension(Dimension::Channel))
     }
 
     fn empty_label(&self) -> &'static str {
@@ -157,6 +171,12 @@ impl ValueDimension {
             _ => "(not set)",
         }
     }
+}
+
+/// Splits a value such as `Firefox 130.0` into the product and its version number.
+pub(crate) fn split_version(value: &str) -> Option<(&str, &str)> {
+    let parts = value.rsplit_once(' ');
+    parts.filter(|(_, version)| version.starts_with(|first: char| first.is_ascii_digit()))
 }
 
 fn value_dimension(name: &str) -> Option<Dimension> {

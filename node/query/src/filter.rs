@@ -1,6 +1,6 @@
 //! Parses the filter language of Plausible's Stats API v2 into scan filters.
 
-use ringtail_analytics::{Field, Filter, Matcher};
+use ringtail_analytics::{Dimension, Field, Filter, Matcher};
 use serde_json::Value;
 
 use crate::{
@@ -14,6 +14,8 @@ use crate::{
 pub(crate) const CONDITIONS_MAX: usize = 200;
 const VALUES_MAX: usize = 5_000;
 pub(crate) const DEPTH_MAX: usize = 16;
+
+const SCREEN: Field = Field::Dimension(Dimension::Screen);
 
 /// The filters of a query.
 pub(crate) struct Filters {
@@ -74,13 +76,69 @@ impl Filters {
         Filter::All(self.all.clone())
     }
 
-    /// Returns the combined filter without the conditions that test an excluded field.
-    pub(crate) fn excluding(&self, is_excluded: &dyn Fn(&Field) -> bool) -> Filter {
-        let kept = self
-            .all
-            .iter()
-            .filter(|filter| !filter.uses_field_directly(is_excluded));
+    /// Returns true if a filter selects the visits that reached a goal.
+    pub(crate) fn has_done_goal(&self) -> bool {
+        self.all.iter().any(is_done_goal)
+    }
+
+    /// Returns the fields that are tested outside `has_done`.
+    pub(crate) fn event_fields(&self) -> Vec<Field> {
+        let mut fields = Vec::new();
+        collect_fields(&self.all, &mut fields);
+        fields
+    }
+
+    /// Returns the filter for the events that are conversions. Without a goal filter, any goal counts.
+    pub(crate) fn goal_filter(&self) -> Filter {
+        if !self.tests_field(&is_goal) {
+            return Filter::Value(Field::Goal, Matcher::new(|_| true));
+        }
+        let all = self.all.iter();
+        let goal_filters = all.filter(|filter| filter.uses_field_directly(&is_goal));
+        Filter::All(goal_filters.cloned().collect())
+    }
+
+    /// Returns the combined filter without the conditions that select conversions.
+    ///
+    /// A goal in `has_done` is the conversion only if the query has no other goal filter and is not grouped by goal.
+    /// Otherwise it is an earlier step that all potential converters have taken.
+    pub(crate) fn without_conversions(
+        &self,
+        describes_conversion: &dyn Fn(&Field) -> bool,
+        is_by_goal: bool,
+    ) -> Filter {
+        let has_other_goal = is_by_goal || self.tests_field(&is_goal);
+        let selects_conversions = |filter: &Filter| {
+            filter.uses_field_directly(describes_conversion)
+                || !has_other_goal && is_done_goal(filter)
+        };
+        let all = self.all.iter();
+        let kept = all.filter(|filter| !selects_conversions(filter));
         Filter::All(kept.cloned().collect())
+    }
+}
+
+const fn is_goal(field: &Field) -> bool {
+    matches!(field, Field::Goal)
+}
+
+/// Returns true if the filter contains a `has_done` of a goal that is not negated.
+fn is_done_goal(filter: &Filter) -> bool {
+    match filter {
+        Filter::All(parts) | Filter::Any(parts) => parts.iter().any(is_done_goal),
+        Filter::HasDone(inner) => inner.uses_field_directly(&is_goal),
+        Filter::Not(_) | Filter::Value(..) => false,
+    }
+}
+
+fn collect_fields(filters: &[Filter], fields: &mut Vec<Field>) {
+    for filter in filters {
+        match filter {
+            Filter::All(parts) | Filter::Any(parts) => collect_fields(parts, fields),
+            Filter::Not(inner) => collect_fields(std::slice::from_ref(inner), fields),
+            Filter::Value(field, _) if !fields.contains(field) => fields.push(field.clone()),
+            Filter::Value(..) | Filter::HasDone(_) => {}
+        }
     }
 }
 
@@ -161,6 +219,8 @@ impl<'a> FilterParser<'a> {
             case: Case::Sensitive,
         };
         match QueryDimension::parse(dimension, self.property_slot) {
+            // A screen filter also depends on the device, which the cells of screens lack.
+            Ok(QueryDimension::Value(dimension)) if dimension.field == SCREEN => None,
             Ok(QueryDimension::Value(dimension)) => Some(SingleValueFilter {
                 predicate: pattern.predicate(&dimension, self.goals).ok()?,
                 text: text.clone(),
@@ -269,7 +329,10 @@ impl<'a> FilterParser<'a> {
         let field = dimension.field;
         let has_value = || Filter::Value(field.clone(), Matcher::new(|_| true));
         let matching = Matcher::new(move |value| predicate(value));
-        let matches = Filter::Value(field.clone(), matching);
+        let matches = match field == SCREEN && is_exact {
+            true => screen_or_device(matching),
+            false => Filter::Value(field.clone(), matching),
+        };
         // An event may have no property or revenue. An `is` filter can select that missing value, while text searches
         // only apply to events that have a value.
         Ok(match (field.is_optional(), is_exact, is_negated) {
@@ -285,6 +348,17 @@ impl<'a> FilterParser<'a> {
             (_, _, false) => matches,
         })
     }
+}
+
+/// Matches the screen class, or the device class if the screen's width is unknown. Both classes have the same names,
+/// and Plausible treats them as one dimension.
+fn screen_or_device(matcher: Matcher) -> Filter {
+    let has_screen = Filter::Value(SCREEN, Matcher::new(|screen| !screen.is_empty()));
+    let device = Filter::Value(Field::Dimension(Dimension::Device), matcher.clone());
+    Filter::Any(vec![
+        Filter::Value(SCREEN, matcher),
+        Filter::All(vec![not(has_screen), device]),
+    ])
 }
 
 fn not(filter: Filter) -> Filter {
@@ -324,8 +398,8 @@ fn parse_modifiers(modifiers: Option<&Value>) -> Result<Case, QueryError> {
 fn parse_values(values: &[Value]) -> Result<Vec<String>, QueryError> {
     let texts = values.iter().map(|value| match value {
         Value::String(text) => Ok(text.clone()),
-        // Numbers are accepted because property values can be numeric.
-        Value::Number(number) => Ok(number.to_string()),
+        // Properties can be sent as numbers and booleans, which are stored as text.
+        Value::Number(_) | Value::Bool(_) => Ok(value.to_string()),
         _ => invalid(format!("filter value {} is not a string", shortened(value))),
     });
     texts.collect()

@@ -13,7 +13,9 @@ use ringtail_proto::page_name;
 use crate::{
     dimension::ValueDimension,
     error::{QueryError, invalid},
+    re2::translate,
     source::GoalInfo,
+    unicode::{composed, folded},
 };
 
 /// The maximum compiled size of a pattern. Matching time is linear in the length of the text.
@@ -46,10 +48,11 @@ pub(crate) enum Case {
 }
 
 impl Case {
+    /// Returns the form in which a text is compared.
     fn apply(self, text: &str) -> Cow<'_, str> {
         match self {
-            Self::Sensitive => Cow::Borrowed(text),
-            Self::Insensitive => Cow::Owned(text.to_lowercase()),
+            Self::Sensitive => composed(text),
+            Self::Insensitive => Cow::Owned(folded(text)),
         }
     }
 }
@@ -69,14 +72,18 @@ impl ValuePattern {
             if is_exact {
                 return self.goal_predicate(goals);
             }
-            let (matcher, goals) = (TextMatcher::new(self, &self.values)?, goals.to_vec());
+            let (matcher, goals) = (TextMatcher::new(self, &self.operands())?, goals.to_vec());
             return Ok(Arc::new(move |value: &str| {
                 matcher.matches(&GoalInfo::name_of(&goals, value))
             }));
         }
-        let matcher = TextMatcher::new(self, &self.normalized_values(&dimension.field))?;
+        let matcher = TextMatcher::new(self, &self.normalized_values(dimension))?;
         let dimension = dimension.clone();
         Ok(Arc::new(move |value: &str| {
+            // The label of a missing value can be selected, but it is not text to search.
+            if !is_exact && value.is_empty() && dimension.is_empty_value_missing() {
+                return false;
+            }
             matcher.matches(&dimension.label(value))
                 || is_exact && dimension.aliases(value).any(|name| matcher.matches(name))
         }))
@@ -106,14 +113,33 @@ impl ValuePattern {
         Ok(Arc::new(move |value: &str| ids.contains(value)))
     }
 
-    /// Returns the values with their normalized forms added: the stored spelling of pages, which are often copied from
-    /// URLs, and amounts without trailing zeros.
-    fn normalized_values(&self, field: &Field) -> Vec<String> {
-        let mut values = self.values.clone();
+    /// Returns the values, with patterns in the syntax of the `regex` crate.
+    fn operands(&self) -> Vec<String> {
+        let operands = self.values.iter().map(|value| match self.comparison {
+            Comparison::Matches => translate(&composed(value), self.case),
+            Comparison::Is | Comparison::Contains => value.clone(),
+        });
+        operands.collect()
+    }
+
+    /// Returns the operands with their normalized forms added: the stored spelling of pages, which are often copied
+    /// from URLs, amounts without trailing zeros, and patterns for a version number that follows a product name.
+    fn normalized_values(&self, dimension: &ValueDimension) -> Vec<String> {
+        let field = &dimension.field;
+        let operands = self.operands();
+        let mut values = operands.clone();
+        if dimension.is_version() && self.comparison == Comparison::Matches {
+            let anchored = operands.iter().filter_map(|value| value.strip_prefix('^'));
+            let starts_with_digit = |rest: &&str| {
+                rest.starts_with(r"\d") || rest.starts_with(|first: char| first.is_ascii_digit())
+            };
+            let numbers = anchored.filter(starts_with_digit);
+            values.extend(numbers.map(|number| format!(" {number}")));
+        }
         if let Field::Dimension(Dimension::Page | Dimension::EntryPage | Dimension::ExitPage) =
             field
         {
-            let others = self.values.iter().filter_map(|value| {
+            let others = operands.iter().filter_map(|value| {
                 let normalized = match self.comparison {
                     Comparison::Is => page_name(value).into_owned(),
                     Comparison::Contains => normalize_substring(value),
@@ -152,7 +178,7 @@ fn normalize_pattern(pattern: &str) -> String {
         let escapes = escapes.get(0).map_or("", |escapes| escapes.as_str());
         regex::escape(&normalize_substring(escapes))
     };
-    ESCAPES.replace_all(pattern, decode).into_owned()
+    composed(&ESCAPES.replace_all(pattern, decode)).into_owned()
 }
 
 /// A compiled test on a text.
@@ -161,7 +187,7 @@ enum TextMatcher {
     Is(HashSet<String>, Case),
     /// The text contains one of these values.
     Contains(Vec<String>, Case),
-    Matches(RegexSet),
+    Matches(RegexSet, Case),
 }
 
 impl TextMatcher {
@@ -177,9 +203,10 @@ impl TextMatcher {
                     .size_limit(PATTERN_BYTES_MAX)
                     .dfa_size_limit(PATTERN_BYTES_MAX)
                     .build();
-                Self::Matches(patterns.map_err(|error| {
-                    QueryError::Invalid(format!("invalid pattern in a filter: {error}"))
-                })?)
+                match patterns {
+                    Ok(patterns) => Self::Matches(patterns, case),
+                    Err(error) => return invalid(format!("invalid pattern in a filter: {error}")),
+                }
             }
         })
     }
@@ -193,7 +220,10 @@ impl TextMatcher {
                     .iter()
                     .any(|expected| text.contains(expected.as_str()))
             }
-            Self::Matches(patterns) => patterns.is_match(text),
+            Self::Matches(patterns, case) => {
+                let may_fold = *case == Case::Insensitive && !text.is_ascii();
+                patterns.is_match(&composed(text)) || may_fold && patterns.is_match(&folded(text))
+            }
         }
     }
 }

@@ -36,6 +36,22 @@ pub(crate) enum MetricValue {
     Money(Vec<MoneyValue>),
 }
 
+/// The rounding of shares of visitors, and of their changes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Rounding {
+    TwoDecimals,
+    None,
+}
+
+impl Rounding {
+    pub(crate) fn apply(self, value: f64) -> f64 {
+        match self {
+            Self::TwoDecimals => two_decimals(value),
+            Self::None => value,
+        }
+    }
+}
+
 /// The denominators of a row's rates.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Denominators {
@@ -208,36 +224,53 @@ impl Metric {
         self,
         inputs: MetricInputs<'_>,
         denominators: &Denominators,
+        rounding: Rounding,
     ) -> MetricValue {
         let MetricInputs {
             cell,
             capped_visitors: visitors,
             ..
         } = inputs;
+        let share_of = |total: VisitorCount| share(visitors.count, total.count, rounding);
         match self {
             Self::VisitorCount => MetricValue::Integer(visitors.count),
             Self::Visits => MetricValue::Integer(cell.visits),
             Self::Pageviews => MetricValue::Integer(cell.pageviews),
             Self::Events => MetricValue::Integer(cell.events),
             Self::EngagedVisits => MetricValue::Integer(cell.engaged_visits),
+            Self::ViewsPerVisit | Self::VisitDuration if cell.entrances == 0 => MetricValue::Absent,
             Self::ViewsPerVisit => {
-                MetricValue::Float(rounded(ratio(cell.visit_pageviews, cell.entrances), 2))
+                MetricValue::Float(two_decimals(ratio(cell.visit_pageviews, cell.entrances)))
             }
-            Self::BounceRate => rounded_integer(100.0 * ratio(cell.bounces, inputs.entry_visits)),
             Self::VisitDuration => {
                 rounded_integer(ratio(cell.duration_ms, cell.entrances) / 1000.0)
             }
+            Self::BounceRate if inputs.entry_visits == 0 => MetricValue::Absent,
+            Self::BounceRate => rounded_integer(100.0 * ratio(cell.bounces, inputs.entry_visits)),
             Self::ScrollDepth if cell.scroll_count == 0 => MetricValue::Absent,
             Self::ScrollDepth => rounded_integer(ratio(cell.scroll_sum, cell.scroll_count)),
             Self::TimeOnPage if cell.engaged_ms == 0 => MetricValue::Absent,
             Self::TimeOnPage => rounded_integer(
                 ratio(cell.engaged_ms, inputs.visits_with_engagement.max(1)) / 1000.0,
             ),
-            Self::Percentage => share(visitors.count, denominators.range.count),
-            Self::ConversionRate => share(visitors.count, denominators.converting.count),
-            Self::GroupConversionRate => share(visitors.count, denominators.group.count),
+            Self::Percentage => share_of(denominators.range),
+            Self::ConversionRate => share_of(denominators.converting),
+            Self::GroupConversionRate => share_of(denominators.group),
             Self::TotalRevenue => MetricValue::Money(total_money(cell)),
             Self::AverageRevenue => MetricValue::Money(average_money(cell)),
+        }
+    }
+
+    /// Returns the value that a total without any activity shows if the metric is undefined. Clients of Plausible's API
+    /// expect zeros there.
+    pub(crate) const fn empty_total(self) -> MetricValue {
+        match self {
+            Self::BounceRate | Self::VisitDuration => MetricValue::Integer(0),
+            Self::ViewsPerVisit
+            | Self::Percentage
+            | Self::ConversionRate
+            | Self::GroupConversionRate => MetricValue::Float(0.0),
+            _ => MetricValue::Absent,
         }
     }
 
@@ -330,15 +363,17 @@ fn ratio(part: u64, total: u64) -> f64 {
 }
 
 /// Returns a share in percent, capped at 100 because an estimated part can exceed its total.
-fn share(part: u64, total: u64) -> MetricValue {
-    MetricValue::Float(rounded(100.0 * ratio(part, total), 2).min(100.0))
+fn share(part: u64, total: u64, rounding: Rounding) -> MetricValue {
+    match total {
+        0 => MetricValue::Absent,
+        _ => MetricValue::Float(rounding.apply(100.0 * ratio(part, total)).min(100.0)),
+    }
 }
 
 fn rounded_integer(value: f64) -> MetricValue {
     MetricValue::Integer(value.round() as u64)
 }
 
-fn rounded(value: f64, decimals: i32) -> f64 {
-    let scale = 10_f64.powi(decimals);
-    (value * scale).round() / scale
+fn two_decimals(value: f64) -> f64 {
+    (value * 100.0).round() / 100.0
 }

@@ -39,7 +39,7 @@ pub(crate) struct TimeRange {
     pub(crate) end: UnixMillis,
     /// The first and last date, if the range consists of whole days.
     pub(crate) dates: Option<(Date, Date)>,
-    /// True for the realtime range, the only one that the recent page, source and country tables can answer.
+    /// True for the realtime range, the only one that the recent page and country tables can answer.
     pub(crate) is_realtime: bool,
     /// True if a comparison range ends within an hour, at the same offset as the present. Of that hour, only visits
     /// that began before the end are counted.
@@ -182,6 +182,26 @@ impl Period {
                 )
             }),
             Self::Instants(start, end) => Ok(TimeRange::from_instants(start, end)),
+        }
+    }
+
+    /// Removes the future from the resolved range. The current day ends with the current hour, and the current month or
+    /// year ends with today. Other periods are unchanged.
+    pub(crate) fn trim(
+        self,
+        range: TimeRange,
+        now: &PeriodContext<'_>,
+    ) -> Result<TimeRange, QueryError> {
+        match (self, range.dates) {
+            _ if !range.contains(now.now) => Ok(range),
+            (Self::Day, _) => {
+                let end = now.zone.hour_end(now.zone.hour_of(now.now));
+                Ok(TimeRange::from_instants(range.start, end))
+            }
+            (Self::Month | Self::Year, Some((first, _))) => {
+                TimeRange::from_dates(now.calendar, first, now.calendar.date(now.now))
+            }
+            _ => Ok(range),
         }
     }
 }

@@ -11,7 +11,8 @@ use crate::{
     dimension::{Interval, QueryDimension, ValueDimension},
     error::{QueryError, invalid},
     filter::Filters,
-    metric::Metric,
+    metric::{Metric, Rounding},
+    paired_buckets::PairedBuckets,
     period::{Period, PeriodContext, TimeRange, parse_date},
     request::{Include, Pagination, QueryRequest},
     source::{SiteInfo, SiteSource},
@@ -33,6 +34,8 @@ pub(crate) struct QueryPlan {
     pub(crate) interval: Option<Interval>,
     pub(crate) main: Span,
     pub(crate) comparison: Option<Span>,
+    /// For each bucket of the main span, the index of the comparison span's bucket that it is compared with.
+    pub(crate) partners: Vec<Option<usize>>,
     pub(crate) order: Vec<OrderKey>,
     pub(crate) include: Include,
     pub(crate) pagination: Pagination,
@@ -56,7 +59,7 @@ pub(crate) enum Grain {
     Hours,
     /// The site's per-minute totals.
     Minutes,
-    /// Pages, sources or countries of the last minutes.
+    /// Pages or countries of the last minutes.
     Recent(RecentTable),
 }
 
@@ -87,6 +90,13 @@ impl QueryPlan {
     pub(crate) fn prefers_visits(&self) -> bool {
         let needs_visits = |value: &ValueDimension| !matches!(value.field, Field::Dimension(_));
         !self.filters.is_empty() || self.values.len() > 1 || self.values.iter().any(needs_visits)
+    }
+
+    pub(crate) const fn rounding(&self) -> Rounding {
+        match self.include.unrounded {
+            true => Rounding::None,
+            false => Rounding::TwoDecimals,
+        }
     }
 
     pub(crate) fn new(
@@ -128,26 +138,52 @@ impl QueryPlan {
             Some(compare) => Some(comparison_range(compare, period, &range, &context)?),
             None => None,
         };
-        let span = |range: TimeRange| -> Result<Span, QueryError> {
-            let grain = match has_cells(&values, &filters, &metrics) {
+        if request.include.empty_buckets && (interval.is_none() || !values.is_empty()) {
+            return invalid("include.empty_buckets requires time as the only dimension");
+        }
+        let range = match request.include.trim_relative_date_range {
+            true => period.trim(range, &context)?,
+            false => range,
+        };
+        let zone = source.zone();
+        let span =
+            |range: TimeRange, buckets: Vec<Bucket>| {
+                // Shifted buckets can start within an hour even if their range does not.
+                let starts_an_hour =
+                    |bucket: &Bucket| zone.hour_of(bucket.start).0 == bucket.start.0;
+                let is_hour_aligned = range.is_hour_aligned(zone)
+                    && (interval == Some(Interval::Minute) || buckets.iter().all(starts_an_hour));
+                let grain = match has_cells(&values, &filters, &metrics) {
                 true => {
                     let cell_dimension = cell_dimension(&values, &filters);
-                    choose_grain(&range, interval, cell_dimension, &metrics, source, now)
+                    choose_grain(&range, is_hour_aligned, interval, cell_dimension, &metrics, now)
                 }
                 false => Err(QueryError::Invalid(
                     "no sums are stored for this combination of metrics, dimensions and filters"
                         .to_owned(),
                 )),
             };
-            Ok(Span {
-                range,
-                buckets: split_into_buckets(&range, interval, &calendar, source)?,
-                grain,
-            })
+                Span {
+                    range,
+                    buckets,
+                    grain,
+                }
+            };
+        let main = match interval {
+            Some(interval) => span(range, buckets(&range, interval, &calendar, zone)?),
+            None => span(range, vec![Bucket::whole(&range)]),
+        };
+        let (comparison, partners) = match other_range {
+            Some(other) => {
+                let paired = PairedBuckets::new(&main.buckets, &other, interval, &calendar, zone)?;
+                (Some(span(other.range, paired.buckets)), paired.partners)
+            }
+            None => (None, Vec::new()),
         };
         Ok(Self {
-            main: span(range)?,
-            comparison: other_range.map(span).transpose()?,
+            main,
+            comparison,
+            partners,
             order: parse_order(request, &metrics, &dimensions, &values, interval)?,
             calendar,
             metrics,
@@ -187,22 +223,6 @@ fn has_sums(metric: Metric, values: &[ValueDimension]) -> bool {
     let is_hostname = |value: &ValueDimension| value.dimension == Some(Dimension::Hostname);
     let needs_whole_visits = metric.is_entry_metric() && values.iter().any(is_hostname);
     metric != Metric::GroupConversionRate && !needs_whole_visits
-}
-
-fn split_into_buckets(
-    range: &TimeRange,
-    interval: Option<Interval>,
-    calendar: &Calendar,
-    source: &dyn SiteSource,
-) -> Result<Vec<Bucket>, QueryError> {
-    match interval {
-        Some(interval) => buckets(range, interval, calendar, source.zone()),
-        None => Ok(vec![Bucket {
-            start: range.start,
-            end: range.end,
-            label: String::new(),
-        }]),
-    }
 }
 
 fn parse_metrics(
@@ -303,18 +323,13 @@ fn incompatibility(
             "metric {name:?} cannot be used with event dimensions except event:page and event:hostname"
         ));
     }
-    if metric == Metric::ViewsPerVisit && filters.single.is_none() && filters.tests_field(&is_page)
-    {
-        return Some(format!(
-            "metric {name:?} cannot be used with a filter on event:page"
-        ));
-    }
     let needed = match metric {
         Metric::ScrollDepth | Metric::TimeOnPage => {
             (!is_requested(&is_page), "dimension event:page")
         }
         Metric::ConversionRate | Metric::GroupConversionRate | Metric::AverageRevenue => {
-            (!is_requested(&is_goal), "dimension event:goal")
+            let has_goal = is_requested(&is_goal) || filters.has_done_goal();
+            (!has_goal, "dimension event:goal")
         }
         Metric::Percentage => (dimensions.is_empty(), "a dimension"),
         _ => (false, ""),
@@ -325,13 +340,12 @@ fn incompatibility(
 
 fn choose_grain(
     range: &TimeRange,
+    is_hour_aligned: bool,
     interval: Option<Interval>,
     value: Option<&ValueDimension>,
     metrics: &[Metric],
-    source: &dyn SiteSource,
     now: UnixMillis,
 ) -> Result<Grain, QueryError> {
-    let is_hour_aligned = range.is_hour_aligned(source.zone());
     if is_hour_aligned && interval != Some(Interval::Minute) {
         return Ok(Grain::Hours);
     }
@@ -359,13 +373,13 @@ fn choose_grain(
         )),
         Some(value) => match value.dimension.unwrap_or(Dimension::Total) {
             _ if metrics.contains(&Metric::Pageviews) => invalid(
-                "realtime reports by page, source or country support visitors and events, but not pageviews",
+                "realtime reports by page or country support visitors and events, but not pageviews",
             ),
             Dimension::Page => Ok(Grain::Recent(RecentTable::Pages)),
-            Dimension::Source => Ok(Grain::Recent(RecentTable::Sources)),
             Dimension::Country => Ok(Grain::Recent(RecentTable::Countries)),
+            // The recent sources are those of single events, so a report by source must scan visits.
             _ => invalid(format!(
-                "realtime reports support event:page, visit:source and visit:country, but not {}",
+                "realtime sums are stored for event:page and visit:country, but not for {}",
                 value.name
             )),
         },

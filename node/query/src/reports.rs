@@ -9,14 +9,14 @@ use ringtail_runtime::{run_in_background, run_urgent};
 use crate::{
     cache::{BlockCache, TableCache},
     cells::CellReader,
-    comparison::change,
+    change::change,
     consistency_token::{ConsistencyToken, ReadPosition},
     count::{CountedRow, REMAINDER_LABEL, RowValue, SpanResult},
     count_visits::VisitCounter,
     dimension::{Interval, QueryDimension},
     error::QueryError,
     lane::ScanLane,
-    metric::{Denominators, Metric, MetricInputs, MetricValue, VisitorCount},
+    metric::{Metric, MetricValue},
     order::sort_rows,
     plan::{OrderBy, QueryPlan, Span},
     replica_position::ReplicaPosition,
@@ -136,6 +136,9 @@ impl ReportEngine {
             Some(span) => Some((span, SpanResult::new(plan, span, &cells, &visits)?)),
             None => None,
         };
+        if plan.include.empty_buckets {
+            result.add_empty_buckets(plan, &plan.main);
+        }
         let skipped = usize::try_from(plan.pagination.offset).unwrap_or(usize::MAX);
         let taken = plan.pagination.limit as usize;
         sort_rows(&mut result.rows, &plan.order, skipped.saturating_add(taken));
@@ -147,13 +150,13 @@ impl ReportEngine {
         };
         let before = compared
             .as_ref()
-            .map(|(span, result)| (*span, index_by_key(&result.rows)));
+            .map(|(span, result)| ComparedSpan::new(span, result));
         let results = result
             .rows
             .iter()
             .skip(skipped)
             .take(taken)
-            .map(|row| response.row(row, before.as_ref()))
+            .map(|row| response.row(row, &result, before.as_ref()))
             .collect();
         Ok(QueryResponse {
             results,
@@ -166,13 +169,24 @@ impl ReportEngine {
     }
 }
 
-/// The rows of the comparison range, keyed by bucket index and dimension values.
-type RowsByKey<'a> = HashMap<(usize, &'a [RowValue]), &'a CountedRow>;
+/// The comparison span with its result.
+struct ComparedSpan<'a> {
+    span: &'a Span,
+    result: &'a SpanResult,
+    /// The rows, keyed by bucket index and dimension values.
+    rows: HashMap<(usize, &'a [RowValue]), &'a CountedRow>,
+}
 
-fn index_by_key(rows: &[CountedRow]) -> RowsByKey<'_> {
-    rows.iter()
-        .map(|row| ((row.bucket, row.values.as_slice()), row))
-        .collect()
+impl<'a> ComparedSpan<'a> {
+    fn new(span: &'a Span, result: &'a SpanResult) -> Self {
+        let rows = result.rows.iter();
+        let rows = rows.map(|row| ((row.bucket, row.values.as_slice()), row));
+        Self {
+            span,
+            result,
+            rows: rows.collect(),
+        }
+    }
 }
 
 /// Builds the response from a plan's results.
@@ -183,56 +197,59 @@ struct ResponseBuilder<'a> {
 }
 
 impl ResponseBuilder<'_> {
-    fn row(&self, row: &CountedRow, before: Option<&(&Span, RowsByKey<'_>)>) -> ResultRow {
+    fn row(
+        &self,
+        row: &CountedRow,
+        result: &SpanResult,
+        before: Option<&ComparedSpan<'_>>,
+    ) -> ResultRow {
         ResultRow {
-            metrics: row.metrics.clone(),
-            dimensions: self.labels(&self.plan.main, row),
-            comparison: before.and_then(|(span, rows)| self.compared(row, span, rows)),
+            metrics: self.shown(row.metrics.clone(), result),
+            dimensions: self.labels(&self.plan.main, row.bucket, row),
+            comparison: before.and_then(|before| self.compared(row, before)),
         }
     }
 
-    /// Returns the comparison for a row. Time buckets are matched by position, so the result is `None` if the
-    /// comparison range has too few.
-    fn compared(&self, row: &CountedRow, span: &Span, rows: &RowsByKey<'_>) -> Option<ComparedRow> {
-        span.buckets.get(row.bucket)?;
-        let metrics = match rows.get(&(row.bucket, row.values.as_slice())) {
+    /// Returns the comparison for a row, or `None` if its time bucket has no partner.
+    fn compared(&self, row: &CountedRow, before: &ComparedSpan<'_>) -> Option<ComparedRow> {
+        let plan = self.plan;
+        let bucket = (*plan.partners.get(row.bucket)?)?;
+        let metrics = match before.rows.get(&(bucket, row.values.as_slice())) {
             Some(other) => other.metrics.clone(),
-            None => self.empty_metrics(),
+            None => before.result.empty_metrics(plan, bucket, &row.values),
         };
-        let plan_metrics = self.plan.metrics.iter();
+        let plan_metrics = plan.metrics.iter();
         let changes = plan_metrics
             .zip(metrics.iter().zip(&row.metrics))
-            .map(|(metric, (before, after))| change(*metric, before, after));
+            .map(|(metric, (before, after))| change(*metric, before, after, plan.rounding()));
         Some(ComparedRow {
             change: changes.collect(),
-            dimensions: self.labels(span, row),
-            metrics,
+            dimensions: self.labels(before.span, bucket, row),
+            metrics: self.shown(metrics, before.result),
         })
     }
 
-    /// Returns the metrics of a row without any activity.
-    fn empty_metrics(&self) -> Vec<MetricValue> {
-        let cell = ringtail_analytics::Cell::new(ringtail_analytics::Precision::Value);
-        let metrics = self.plan.metrics.iter();
-        metrics
-            .map(|metric| {
-                metric.compute(
-                    MetricInputs::new(&cell, VisitorCount::default()),
-                    &Denominators::default(),
-                )
-            })
-            .collect()
+    /// Returns the metrics of one of the result's rows as the response shows them.
+    fn shown(&self, mut values: Vec<MetricValue>, result: &SpanResult) -> Vec<MetricValue> {
+        if result.is_empty_total {
+            for (metric, value) in self.plan.metrics.iter().zip(&mut values) {
+                if *value == MetricValue::Absent {
+                    *value = metric.empty_total();
+                }
+            }
+        }
+        values
     }
 
-    /// Returns the row's dimension labels, taking the time label from `span`.
-    fn labels(&self, span: &Span, row: &CountedRow) -> Vec<String> {
+    /// Returns the row's dimension labels, taking the time label from a bucket of `span`.
+    fn labels(&self, span: &Span, bucket: usize, row: &CountedRow) -> Vec<String> {
         let mut labels = row.labels.iter();
         let dimensions = self.plan.dimensions.iter();
         dimensions
             .map(|dimension| match dimension {
                 QueryDimension::Time(_) => span
                     .buckets
-                    .get(row.bucket)
+                    .get(bucket)
                     .map_or_else(String::new, |bucket| bucket.label.clone()),
                 QueryDimension::Value(_) => labels.next().cloned().unwrap_or_default(),
             })

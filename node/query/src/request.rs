@@ -55,6 +55,18 @@ pub struct Include {
     /// Counts visitors exactly even in ranges so large that they would be estimated.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub exact: bool,
+    /// Accepted for compatibility. `meta.imports_included` is always present.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub imports_meta: bool,
+    /// Ends the current `day` with the current hour, and the current `month` or `year` with today.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub trim_relative_date_range: bool,
+    /// Adds rows for time buckets without events. Time must be the only dimension.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub empty_buckets: bool,
+    /// Does not round `percentage` and the conversion rates to two decimals.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub unrounded: bool,
     /// `previous_period`, `year_over_year` or `[date, date]`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub compare: Option<Value>,

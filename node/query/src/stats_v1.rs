@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value, json};
 
 use crate::{
+    dimension::split_version,
     error::{QueryError, invalid, parse_error},
     request::QueryRequest,
 };
@@ -280,16 +281,13 @@ impl StatsV1 {
             .iter()
             .filter_map(|prefix| self.property.strip_prefix(prefix));
         let name = names.next().unwrap_or(&self.property);
-        let Some(family) = name.strip_suffix("_version") else {
-            return vec![(name, label)];
+        let family = match self.property.as_str() {
+            "visit:browser_version" => "browser",
+            "visit:os_version" => "os",
+            _ => return vec![(name, label)],
         };
-        let is_version = |text: &str| text.starts_with(|first: char| first.is_ascii_digit());
-        match label.rsplit_once(' ') {
-            Some((before, version)) if is_version(version) => {
-                vec![(family, before), (name, version)]
-            }
-            _ => vec![(family, label), (name, UNKNOWN_LABEL)],
-        }
+        let (product, version) = split_version(label).unwrap_or((label, UNKNOWN_LABEL));
+        vec![(family, product), (name, version)]
     }
 
     fn metrics_of(&self, row: Option<&Value>) -> Map<String, Value> {
@@ -350,21 +348,24 @@ fn parse_condition(text: &str) -> Result<Value, QueryError> {
     };
     let (property, values) = (property.trim(), split_unescaped(values, '|'));
     // In a goal name, `*` is literal text.
-    let has_wildcard = property != "event:goal" && values.iter().any(|value| value.contains('*'));
-    let operator = match (has_wildcard, is_negated) {
-        (false, false) => "is",
-        (false, true) => "is_not",
-        (true, false) => "matches",
-        (true, true) => "matches_not",
+    let has_wildcard = |value: &String| property != "event:goal" && value.contains('*');
+    let (wildcards, literals): (Vec<_>, Vec<_>) = values.into_iter().partition(has_wildcard);
+    let patterns: Vec<String> = wildcards
+        .iter()
+        .map(|value| wildcard_to_regex(value))
+        .collect();
+    let (is, matches, combinator) = match is_negated {
+        false => ("is", "matches", "or"),
+        true => ("is_not", "matches_not", "and"),
     };
-    let values: Vec<String> = match has_wildcard {
-        false => values,
-        true => values
-            .iter()
-            .map(|value| wildcard_to_regex(value))
-            .collect(),
-    };
-    Ok(json!([operator, property, values]))
+    // Literals are not turned into patterns, because only `is` accepts a label such as `Direct / None`.
+    let is = json!([is, property, literals]);
+    let matches = json!([matches, property, patterns]);
+    Ok(match (literals.is_empty(), patterns.is_empty()) {
+        (_, true) => is,
+        (true, false) => matches,
+        (false, false) => json!([combinator, [is, matches]]),
+    })
 }
 
 /// Splits at each separator that is not escaped with a backslash.

@@ -318,7 +318,7 @@ async fn http_and_grpc_reports_accept_segments_and_filters() {
     for (filter, source, visitors) in [
         (json!(["is", "segment", [segment["id"]]]), "Google", 2),
         (
-            json!(["matches", "visit:source", ["^D"]]),
+            json!(["matches_not", "visit:source", ["^G"]]),
             "Direct / None",
             1,
         ),

@@ -46,12 +46,12 @@ fn the_previous_period_has_as_many_days() {
 fn rows_are_compared_by_value() {
     assert_eq!(
         site().table(query(json!("previous_period"), json!(["event:page"]))),
-        "/a: 3 100 (was 2 100, change 50.0 0.0)\n/c: 1 100 (was 0 0, change 100.0 100.0)\n"
+        "/a: 3 100 (was 2 100, change 50.0 0.0)\n/c: 1 100 (was 0 null, change null null)\n"
     );
 }
 
 #[test]
-fn buckets_are_compared_by_position() {
+fn days_are_compared_with_the_shifted_days() {
     let response = site().query(query(json!("previous_period"), json!(["time:day"])));
     assert_eq!(
         crate::site::rows(&response),

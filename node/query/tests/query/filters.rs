@@ -317,12 +317,12 @@ fn visit_spans_hours_and_midnight() {
     };
     // The visit counts on the day it starts, and its events count when they occur.
     assert_eq!(run("2026-11-20", &google), ": 1 1 1 4260\n");
-    assert_eq!(run("2026-11-21", &google), ": 0 3 1 0\n");
+    assert_eq!(run("2026-11-21", &google), ": 0 3 1 null\n");
     let entered = json!([
         ["is", "visit:entry_page", ["/a"]],
         ["is", "event:page", ["/c", "/d"]]
     ]);
-    assert_eq!(run("2026-11-21", &entered), ": 1 2 1 0\n");
+    assert_eq!(run("2026-11-21", &entered), ": 1 2 1 null\n");
 }
 
 #[test]

@@ -3,8 +3,11 @@
 
 mod bad_input;
 mod breakdowns;
+mod calendar_comparisons;
+mod changes;
 mod comparisons;
 mod conservation;
+mod conversions;
 mod discarded_rollups;
 mod filters;
 mod hot_hours;
@@ -15,3 +18,4 @@ mod realtime;
 mod series;
 mod site;
 mod stats_v1;
+mod text_filters;

@@ -67,3 +67,15 @@ fn half_an_hour_has_pages_sources_and_countries() {
         ": 67\n"
     );
 }
+
+#[test]
+fn later_pages_keep_the_source_of_their_visit() {
+    assert_eq!(
+        site().table(query(
+            "realtime",
+            &["visitors", "events"],
+            &["visit:source"]
+        )),
+        "Bing: 1 2\nDirect / None: 1 1\n"
+    );
+}

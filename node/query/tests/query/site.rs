@@ -49,6 +49,7 @@ pub(crate) struct Hit {
     name: &'static str,
     source: &'static str,
     country: &'static str,
+    client: ClientInfo,
     amount: Option<(&'static str, i64)>,
     property: Option<(&'static str, &'static str)>,
     scroll_depth: Option<u8>,
@@ -65,6 +66,10 @@ pub(crate) fn hit(time: &str, visitor: u64, page: &str) -> Hit {
         name: "pageview",
         source: "",
         country: "",
+        client: ClientInfo {
+            browser: Text::from_static("Firefox"),
+            ..ClientInfo::default()
+        },
         amount: None,
         property: None,
         scroll_depth: None,
@@ -80,6 +85,17 @@ impl Hit {
 
     pub(crate) fn at(self, country: &'static str) -> Self {
         Self { country, ..self }
+    }
+
+    pub(crate) fn with_browser_version(mut self, version: &'static str) -> Self {
+        self.client.browser_version = Text::from_static(version);
+        self
+    }
+
+    pub(crate) fn with_device(mut self, device: &'static str, screen: &'static str) -> Self {
+        self.client.device = Text::from_static(device);
+        self.client.screen = Text::from_static(screen);
+        self
     }
 
     pub(crate) fn named(self, name: &'static str) -> Self {
@@ -124,10 +140,7 @@ impl Hit {
             time: Some(self.time),
             page: Text::from(self.page.as_str()),
             hostname: Text::from_static("example.com"),
-            client: Arc::new(ClientInfo {
-                browser: Text::from_static("Firefox"),
-                ..ClientInfo::default()
-            }),
+            client: Arc::new(self.client.clone()),
             geo: Arc::new(Geo {
                 country: Text::from_static(self.country),
                 ..Geo::default()

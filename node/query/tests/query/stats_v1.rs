@@ -271,3 +271,43 @@ fn invalid_or_unsupported_parameter_is_named_in_the_error() {
         "day or month",
     );
 }
+
+#[test]
+fn only_browser_and_system_versions_are_split() {
+    let mut site = TestSite::new("UTC");
+    site.send(&[hit("2026-11-21T10:00:00Z", 1, "/")
+        .with_browser_version("133.0")
+        .with("sdk_version", "Swift 6")]);
+    check(
+        &site,
+        StatsV1Endpoint::Breakdown,
+        "period=day&property=event:props:sdk_version",
+        json!({"results": [{"sdk_version": "Swift 6", "visitors": 1}]}),
+    );
+    for version in ["133.0", "133.*"] {
+        check(
+            &site,
+            StatsV1Endpoint::Breakdown,
+            &format!(
+                "period=day&property=visit:browser_version&filters=visit:browser_version=={version}"
+            ),
+            json!({"results": [{"browser": "Firefox", "browser_version": "133.0", "visitors": 1}]}),
+        );
+    }
+}
+
+#[test]
+fn wildcards_do_not_match_missing_values() {
+    for (filter, visitors) in [
+        ("visit:source==*", 2),
+        ("visit:source==Direct / None|Goo*", 3),
+        ("visit:source!=Direct / None|Bi*", 2),
+    ] {
+        check(
+            &site(),
+            StatsV1Endpoint::Aggregate,
+            &format!("period=day&date=2026-11-20&filters={filter}"),
+            json!({"results": {"visitors": {"value": visitors}}}),
+        );
+    }
+}
