@@ -20,6 +20,7 @@ use datafusion::{
 use crate::{
     catalog::UTC,
     local_time::{AtTimeZone, LOCAL_TIMESTAMP},
+    semantics::{text, times},
 };
 
 /// An analyzer rule that adjusts casts. It runs after the type coercion rule that inserts casts into comparisons.
@@ -34,11 +35,13 @@ impl AnalyzerRule for PostgresCasts {
     fn analyze(&self, plan: LogicalPlan, _: &ConfigOptions) -> EngineResult<LogicalPlan> {
         let analysed = plan.transform_up_with_subqueries(|node| {
             let (schema, names) = (merge_schema(&node.inputs()), NamePreserver::new(&node));
-            node.map_expressions(|expression| {
+            let node = node.map_expressions(|expression| {
                 let name = names.save(&expression);
                 let changed = expression.transform_up(|part| Ok(adjust_cast(part, &schema)))?;
                 Ok(changed.update_data(|expression| name.restore(expression)))
-            })
+            })?;
+            // A function call can make a column nullable.
+            node.map_data(LogicalPlan::recompute_schema)
         });
         Ok(analysed?.data)
     }
@@ -54,7 +57,39 @@ fn adjust_cast(expression: Expr, schema: &DFSchema) -> Transformed<Expr> {
         let data_type = operand.get_type(schema);
         data_type.is_ok_and(|data_type| data_type.is_numeric() && !data_type.is_integer())
     };
+    let source_is = |operand: &Expr, test: fn(&DataType) -> bool| {
+        operand
+            .get_type(schema)
+            .is_ok_and(|data_type| test(&data_type))
+    };
     match expression {
+        Expr::Cast(mut cast)
+            if cast.field.data_type().is_string()
+                && source_is(&cast.expr, text::differs_from_arrow) =>
+        {
+            text::TO_TEXT.wrap(&mut cast.expr);
+            Transformed::yes(Expr::Cast(cast))
+        }
+        // Arrow scales the float in binary, so `18462.35` would not equal the decimal with the same digits.
+        Expr::Cast(mut cast)
+            if cast.field.data_type().is_decimal()
+                && source_is(&cast.expr, |it| *it == DataType::Float64) =>
+        {
+            text::TO_DIGITS.wrap(&mut cast.expr);
+            Transformed::yes(Expr::Cast(cast))
+        }
+        // Arrow requires seconds, and rejects local times that a clock change skips or repeats.
+        Expr::Cast(mut cast)
+            if matches!(cast.field.data_type(), DataType::Timestamp(..))
+                && source_is(&cast.expr, DataType::is_string) =>
+        {
+            let zone = match cast.field.data_type() {
+                DataType::Timestamp(_, Some(zone)) => lit(&**zone),
+                _ => lit(""),
+            };
+            cast.expr = Box::new(times::NORMALIZE.call(vec![*cast.expr, zone]));
+            Transformed::yes(Expr::Cast(cast))
+        }
         // Postgres rounds, while Arrow truncates.
         Expr::Cast(mut cast) if cast.field.data_type().is_integer() && has_fraction(&cast.expr) => {
             cast.expr = Box::new(round(vec![*cast.expr]));
@@ -72,7 +107,7 @@ fn adjust_cast(expression: Expr, schema: &DFSchema) -> Transformed<Expr> {
         Expr::Cast(mut outer)
             if matches!(
                 outer.expr.get_type(schema),
-                Ok(DataType::Timestamp(_, None))
+                Ok(DataType::Timestamp(_, None) | DataType::Date32)
             ) && let Some(zone) = zone_of(outer.field.data_type()) =>
         {
             let arguments = vec![lit(&*zone), cast(*outer.expr, LOCAL_TIMESTAMP)];

@@ -147,6 +147,7 @@ fn task_state(shared: &EngineState, task: WorkerQueryContext) -> EngineResult<Se
     let mut state = task
         .builder
         .with_scalar_functions(functions)
+        .with_aggregate_functions(shared.states()?.aggregates.clone())
         .with_runtime_env(shared.quotas.for_key(key).environment()?)
         .build();
     connect(shared, &mut state);

@@ -1,6 +1,8 @@
 //! Runs statements within resource limits, independently of the client protocol.
 
 #[cfg(test)]
+mod dialect_tests;
+#[cfg(test)]
 mod tests;
 
 use std::{
@@ -46,6 +48,7 @@ use crate::{
     postgres,
     runtime::{Deadline, OnSqlThreads, SqlThreads},
     scan::{Scanner, remote::PeerScans},
+    semantics::{self, subqueries},
     session::{self, BaseStates},
     statement::{self, read_only},
     tables::TableReader,
@@ -213,6 +216,7 @@ impl EngineState {
             metrics::counter!("ringtail_sql_statements_total").increment(1);
             let state = shared.state(&statement, false)?;
             let plan = state.optimize(&plan(&state, &statement.sql).await?)?;
+            subqueries::check(&plan)?;
             let plan = interrupt::interruptible(plan, &cancellation_check)?;
             let batch_rows = growth::batch_rows(&plan)?;
             let rows = match shared
@@ -349,7 +353,7 @@ async fn plan(state: &SessionState, sql: &str) -> Result<LogicalPlan> {
         .verify_plan(&plan)
         .map_err(|_| read_only())?;
     expansion::check(&plan)?;
-    Ok(plan)
+    Ok(semantics::apply(plan, state)?)
 }
 
 async fn execute(

@@ -23,6 +23,7 @@ mod named_cast;
 mod postgres;
 mod runtime;
 mod scan;
+mod semantics;
 mod session;
 mod statement;
 mod tables;

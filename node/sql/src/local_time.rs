@@ -10,8 +10,8 @@ use datafusion::{
     },
     common::{DFSchema, Result as EngineResult, config::ConfigOptions},
     logical_expr::{
-        ColumnarValue, ExprSchemable as _, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature,
-        Volatility, cast,
+        ColumnarValue, Expr, ExprSchemable as _, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl,
+        Signature, Volatility, cast,
         planner::{ExprPlanner, PlannerResult, RawBinaryExpr},
     },
     sql::sqlparser::ast::BinaryOperator,
@@ -21,7 +21,7 @@ use jiff::{
     tz::{Offset, TimeZone},
 };
 
-use crate::error::SqlErrorKind;
+use crate::{casts::zone_of, error::SqlErrorKind, semantics::intervals};
 
 /// The function that implements `AT TIME ZONE`.
 pub(crate) const TIMEZONE: &str = "timezone";
@@ -104,7 +104,7 @@ impl ScalarUDFImpl for AtTimeZone {
     }
 }
 
-/// Plans the addition and subtraction of time values with different types.
+/// Plans the comparison, addition and subtraction of time values with different types, and the scaling of intervals.
 #[derive(Debug)]
 pub(crate) struct TimeArithmetic;
 
@@ -115,6 +115,37 @@ impl ExprPlanner for TimeArithmetic {
         schema: &DFSchema,
     ) -> EngineResult<PlannerResult<RawBinaryExpr>> {
         use DataType::{Date32, Interval, Timestamp};
+        let is_interval = |operand: &Expr| {
+            matches!(
+                operand.get_type(schema),
+                Ok(Interval(_) | DataType::Duration(_))
+            )
+        };
+        let scaled = |call| Ok(PlannerResult::Planned(call));
+        match sum.op {
+            BinaryOperator::Multiply if is_interval(&sum.right) => {
+                return scaled(intervals::MULTIPLY.call(vec![sum.right, sum.left]));
+            }
+            BinaryOperator::Multiply if is_interval(&sum.left) => {
+                return scaled(intervals::MULTIPLY.call(vec![sum.left, sum.right]));
+            }
+            BinaryOperator::Divide if is_interval(&sum.left) && !is_interval(&sum.right) => {
+                return scaled(intervals::DIVIDE.call(vec![sum.left, sum.right]));
+            }
+            BinaryOperator::Eq
+            | BinaryOperator::NotEq
+            | BinaryOperator::Lt
+            | BinaryOperator::LtEq
+            | BinaryOperator::Gt
+            | BinaryOperator::GtEq => {
+                let (left, right) = (sum.left.get_type(schema), sum.right.get_type(schema));
+                if let (Ok(left), Ok(right)) = (left, right) {
+                    sum.left = comparable(sum.left, &left, &right);
+                    sum.right = comparable(sum.right, &right, &left);
+                }
+            }
+            _ => {}
+        }
         if !matches!(sum.op, BinaryOperator::Plus | BinaryOperator::Minus) {
             return Ok(PlannerResult::Original(sum));
         }
@@ -127,15 +158,26 @@ impl ExprPlanner for TimeArithmetic {
                 (Date32, Interval(_)) => sum.left = cast(sum.left, LOCAL_TIMESTAMP),
                 (Interval(_), Date32) => sum.right = cast(sum.right, LOCAL_TIMESTAMP),
                 // Arrow would interpret the timestamp without a zone as UTC.
-                (Timestamp(_, None), zoned @ Timestamp(_, Some(_))) => {
+                (Date32 | Timestamp(_, None), zoned @ Timestamp(_, Some(_))) => {
                     sum.left = cast(sum.left, zoned)
                 }
-                (zoned @ Timestamp(_, Some(_)), Timestamp(_, None)) => {
+                (zoned @ Timestamp(_, Some(_)), Date32 | Timestamp(_, None)) => {
                     sum.right = cast(sum.right, zoned)
                 }
                 _ => {}
             }
         }
         Ok(PlannerResult::Original(sum))
+    }
+}
+
+/// Casts an operand of a comparison to the type of the other operand where Postgres does so.
+fn comparable(operand: Expr, own: &DataType, other: &DataType) -> Expr {
+    match other {
+        DataType::Interval(_) | DataType::Duration(_) if own.is_string() => {
+            cast(operand, intervals::INTERVAL)
+        }
+        _ if *own == DataType::Date32 && zone_of(other).is_some() => cast(operand, other.clone()),
+        _ => operand,
     }
 }

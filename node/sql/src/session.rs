@@ -5,7 +5,7 @@ use std::sync::Arc;
 use datafusion::{
     common::{Result as EngineResult, config::Dialect},
     execution::{FunctionRegistry as _, SessionState, SessionStateBuilder},
-    logical_expr::ScalarUDF,
+    logical_expr::{AggregateUDF, ScalarUDF},
     prelude::{SessionConfig, SessionContext},
 };
 
@@ -15,7 +15,7 @@ use crate::{
     distributed,
     limits::growth,
     local_time::{AtTimeZone, TimeArithmetic},
-    named_cast,
+    named_cast, semantics,
     tables::{self, TableReader},
 };
 
@@ -26,6 +26,7 @@ pub(crate) struct BaseStates {
     pub(crate) new_state: Box<dyn Fn(bool) -> SessionState + Send + Sync>,
     /// The functions of those states, for running the tasks of other nodes' plans.
     pub(crate) functions: Vec<Arc<ScalarUDF>>,
+    pub(crate) aggregates: Vec<Arc<AggregateUDF>>,
 }
 
 pub(crate) fn base_states(threads: usize) -> EngineResult<BaseStates> {
@@ -40,6 +41,7 @@ pub(crate) fn base_states(threads: usize) -> EngineResult<BaseStates> {
     catalog::register(&context)?;
     let mut local_state = context.state();
     growth::register(&mut local_state)?;
+    semantics::register(&mut local_state)?;
     local_state.add_analyzer_rule(Arc::new(PostgresCasts));
     local_state.register_udf(Arc::new(AtTimeZone::function(UTC)))?;
     local_state.register_udf(Arc::new(named_cast::function()))?;
@@ -49,6 +51,11 @@ pub(crate) fn base_states(threads: usize) -> EngineResult<BaseStates> {
     )?;
     Ok(BaseStates {
         functions: local_state.scalar_functions().values().cloned().collect(),
+        aggregates: local_state
+            .aggregate_functions()
+            .values()
+            .cloned()
+            .collect(),
         new_state: Box::new(move |is_distributed| match is_distributed {
             true => distributed_state.clone(),
             false => local_state.clone(),
@@ -63,8 +70,13 @@ pub(crate) fn for_reader(
 ) -> EngineResult<SessionState> {
     catalog::add_schema(&mut state, PUBLIC, tables::public_schema(reader)?)?;
     state.register_udtf(tables::REPORT, tables::report(reader));
-    if &*reader.zone != UTC {
-        state.config_mut().options_mut().execution.time_zone = Some(reader.zone.to_string());
+    in_zone(state, &reader.zone)
+}
+
+/// Sets a statement's time zone and start time.
+pub(crate) fn in_zone(mut state: SessionState, zone: &str) -> EngineResult<SessionState> {
+    if zone != UTC {
+        state.config_mut().options_mut().execution.time_zone = Some(zone.to_owned());
         let functions = state.scalar_functions().values();
         let zoned =
             functions.filter_map(|it| it.inner().with_updated_config(state.config_options()));

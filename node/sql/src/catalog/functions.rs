@@ -4,9 +4,8 @@ use std::{collections::HashMap, sync::Arc};
 
 use datafusion::{
     arrow::{
-        array::{AsArray as _, IntervalMonthDayNanoArray, StringArray},
-        compute::binary,
-        datatypes::{DataType, Float64Type, IntervalMonthDayNanoType, IntervalUnit},
+        array::{AsArray as _, StringArray},
+        datatypes::DataType,
     },
     common::{Result as EngineResult, ScalarValue},
     logical_expr::{
@@ -30,9 +29,6 @@ use crate::error::SqlErrorKind;
 /// The function that implements `->>`.
 pub(crate) const JSON_EXTRACT_TEXT: &str = "json_extract_path_text";
 
-/// The function that multiplies an interval by a number.
-pub(crate) const INTERVAL_MUL: &str = "interval_mul";
-
 /// These functions always return true, because all schemas are on the search path.
 const VISIBILITY_FUNCTIONS: [&str; 3] = [
     "pg_type_is_visible",
@@ -49,6 +45,9 @@ pub(super) fn register(context: &SessionContext) {
         ("version", version.into()),
         ("current_catalog", DATABASE.into()),
         ("pg_is_in_recovery", false.into()),
+        ("pg_my_temp_schema", 0_i32.into()),
+        // Connection pools call this on release. There are no advisory locks.
+        ("pg_advisory_unlock_all", "".into()),
         ("pg_is_other_temp_schema", false.into()),
     ];
     let constants = constants
@@ -76,15 +75,6 @@ pub(super) fn register(context: &SessionContext) {
     for function in [create_ceiling_udf, create_sign_udf, create_width_bucket_udf] {
         context.register_udf(function());
     }
-    let interval = DataType::Interval(IntervalUnit::MonthDayNano);
-    let factors = vec![interval.clone(), DataType::Float64];
-    context.register_udf(create_udf(
-        INTERVAL_MUL,
-        factors,
-        interval,
-        Volatility::Immutable,
-        Arc::new(multiply_interval),
-    ));
     let texts = vec![DataType::Utf8View; 2];
     let function = Arc::new(extract_property);
     context.register_udf(create_udf(
@@ -94,29 +84,6 @@ pub(super) fn register(context: &SessionContext) {
         Volatility::Immutable,
         function,
     ));
-}
-
-/// Multiplies intervals by numbers. A fraction of a month becomes days, at 30 per month, and a fraction of a day
-/// becomes time.
-fn multiply_interval(arguments: &[ColumnarValue]) -> EngineResult<ColumnarValue> {
-    const DAY_NANOS: f64 = 86_400e9;
-    let arrays = ColumnarValue::values_to_arrays(arguments)?;
-    let [intervals, factors] = arrays.as_slice() else {
-        return Err(SqlErrorKind::Invalid
-            .error("interval multiplication requires an interval and a number")
-            .into());
-    };
-    let (intervals, factors) = (
-        intervals.as_primitive::<IntervalMonthDayNanoType>(),
-        factors.as_primitive::<Float64Type>(),
-    );
-    let products: IntervalMonthDayNanoArray = binary(intervals, factors, |interval, factor| {
-        let months = f64::from(interval.months) * factor;
-        let days = f64::from(interval.days) * factor + months.fract() * 30.0;
-        let nanos = interval.nanoseconds as f64 * factor + days.fract() * DAY_NANOS;
-        IntervalMonthDayNanoType::make_value(months as i32, days as i32, nanos.round() as i64)
-    })?;
-    Ok(ColumnarValue::Array(Arc::new(products)))
 }
 
 /// Returns the value of a key in a JSON object as text.

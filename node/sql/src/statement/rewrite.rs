@@ -15,10 +15,11 @@ use datafusion::sql::sqlparser::ast::{
 
 use super::last_part;
 use crate::{
-    catalog::functions::{INTERVAL_MUL, JSON_EXTRACT_TEXT},
+    catalog::functions::JSON_EXTRACT_TEXT,
     error::{Result, SqlError, SqlErrorKind},
     limits::growth::BOUNDED,
     named_cast::NAMED_CAST,
+    semantics::intervals,
 };
 use syntax::{call, is_interval, take_expr};
 
@@ -44,6 +45,19 @@ impl VisitorMut for Rewriter {
     }
 
     fn post_visit_table_factor(&mut self, table: &mut TableFactor) -> ControlFlow<SqlError> {
+        if let TableFactor::Table {
+            sample: Some(_), ..
+        }
+        | TableFactor::Derived {
+            sample: Some(_), ..
+        } = table
+        {
+            // DataFusion would ignore the clause.
+            return ControlFlow::Break(
+                SqlErrorKind::NotSupported
+                    .error("TABLESAMPLE is not supported; use a condition such as random() < 0.1"),
+            );
+        }
         synonyms::translate_table(table);
         ControlFlow::Continue(())
     }
@@ -145,7 +159,7 @@ fn as_interval_product(expression: &Expr) -> Option<Expr> {
         _ => return None,
     };
     Some(call(
-        INTERVAL_MUL,
+        intervals::MULTIPLY.name,
         vec![(**interval).clone(), (**factor).clone()],
     ))
 }

@@ -114,7 +114,7 @@ pub(super) async fn statements_have_postgres_semantics(node: &TestNode) {
     assert_sql_error(&client, "SET TIME ZONE 'Mars/Olympus'", "Europe/Berlin").await;
     assert_sql_error(
         &client,
-        "SELECT to_char(day, 'YYYY-WW') FROM events",
+        "SELECT to_char(day, 'YYYY-RM') FROM events",
         "to_char does not support the pattern",
     )
     .await;

@@ -17,7 +17,13 @@ use crate::support::{
 const SITES: u32 = 8;
 
 /// Each site has the visits of `send_visits`: 24 entries, 8 carts and 8 sales.
-const EXPECTED_RESULTS: [(&str, &[&str]); 7] = [
+const EXPECTED_RESULTS: [(&str, &[&str]); 8] = [
+    (
+        "SELECT (100 * (sum(pageviews) / sum(4 * pageviews)))::int, \
+         percentile_cont(0.5) WITHIN GROUP (ORDER BY events * 0 + 1.5), \
+         avg(time + INTERVAL '36 hours' - time)::text, max(to_char(time - time, 'HH24')) FROM visits",
+        &["25 1.5 1 day 12:00:00 00"],
+    ),
     (
         "SELECT count(*) FROM events WHERE time AT TIME ZONE 'Asia/Tokyo' = time::timestamp + INTERVAL '9 hours'",
         &["320"],

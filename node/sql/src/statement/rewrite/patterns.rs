@@ -56,11 +56,10 @@ const TIME_DEFAULTS: [(&[&str], &str, &str); 5] = [
     (&["%M"], " %M", " 00"),
 ];
 
-/// Translates the pattern of `to_char`, `to_date` or `to_timestamp`.
+/// Translates the pattern of `to_date` or `to_timestamp`.
 pub(super) fn translate_time(function: &mut Function) -> Result<()> {
     let name = last_part(&function.name);
-    let is_parsing = matches!(name.as_str(), "to_date" | "to_timestamp");
-    if !is_parsing && name != "to_char" {
+    if !matches!(name.as_str(), "to_date" | "to_timestamp") {
         return Ok(());
     }
     let Ok([value, Expr::Value(pattern)]) = <[_; 2]>::try_from(arguments(function)) else {
@@ -70,20 +69,22 @@ pub(super) fn translate_time(function: &mut Function) -> Result<()> {
         return Ok(());
     };
     *pattern = as_strftime(&name, pattern)?;
-    if is_parsing {
-        let mut missing = String::new();
-        for (fields, field, default) in TIME_DEFAULTS {
-            if !fields.iter().any(|field| pattern.contains(field)) {
-                *pattern += field;
-                missing += default;
-            }
-        }
-        *value = operation(
-            take_expr(value),
-            BinaryOperator::StringConcat,
-            text(&missing),
-        );
+    let mut missing = String::new();
+    if pattern.contains("%V") && !["%u", "%a", "%A"].iter().any(|day| pattern.contains(day)) {
+        *pattern += " %u";
+        missing += " 1";
     }
+    for (fields, field, default) in TIME_DEFAULTS {
+        if !fields.iter().any(|field| pattern.contains(field)) {
+            *pattern += field;
+            missing += default;
+        }
+    }
+    *value = operation(
+        take_expr(value),
+        BinaryOperator::StringConcat,
+        text(&missing),
+    );
     Ok(())
 }
 
@@ -103,8 +104,7 @@ fn as_strftime(function: &str, pattern: &str) -> Result<String> {
             (None, '"') => is_quoted = !is_quoted,
             (None, character) if character.is_ascii_alphabetic() && !is_quoted => {
                 return Err(SqlErrorKind::Invalid.error(format!(
-                    "{function} does not support the pattern {rest:?}; put literal text in double quotes, and \
-                     use extract or date_trunc for weeks and quarters"
+                    "{function} does not support the pattern {rest:?}; put literal text in double quotes"
                 )));
             }
             (None, character) => translated.push(character),

@@ -3,8 +3,9 @@
 use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
-    BinaryOperator, DataType, ExactNumberInfo, Expr, Fetch, Ident, LimitClause, Query,
-    TableAliasColumnDef, TableFactor, TimezoneInfo, Value, visit_expressions_mut,
+    BinaryOperator, CharacterLength, DataType, ExactNumberInfo, Expr, Fetch, Ident, LimitClause,
+    Query, SelectItem, TableAliasColumnDef, TableFactor, TimezoneInfo, Value,
+    visit_expressions_mut,
 };
 
 use super::{
@@ -12,10 +13,15 @@ use super::{
     last_part,
     syntax::{arguments, call, cast, is_interval, is_text, operation, take_expr, unnamed},
 };
-use crate::local_time::TIMEZONE;
+use crate::{local_time::TIMEZONE, semantics::to_char::TO_CHAR};
 
 pub(super) fn translate(expression: &mut Expr) {
     *expression = match expression {
+        Expr::Identifier(name)
+            if name.quote_style.is_none() && case_folded(name) == "current_schema" =>
+        {
+            call("current_schema", Vec::new())
+        }
         Expr::AtTimeZone {
             timestamp,
             time_zone,
@@ -27,6 +33,40 @@ pub(super) fn translate(expression: &mut Expr) {
             *float = DataType::DoublePrecision;
             return;
         }
+        // DataFusion ignores the length.
+        Expr::Cast {
+            expr,
+            data_type:
+                DataType::Varchar(Some(CharacterLength::IntegerLength { length, .. }))
+                | DataType::CharacterVarying(Some(CharacterLength::IntegerLength { length, .. }))
+                | DataType::Char(Some(CharacterLength::IntegerLength { length, .. }))
+                | DataType::Character(Some(CharacterLength::IntegerLength { length, .. })),
+            ..
+        } => {
+            let length = Expr::value(Value::Number(length.to_string(), false));
+            call("left", vec![cast(take_expr(expr), DataType::Text), length])
+        }
+        // The digits of a literal such as `1.50` would be lost in a float.
+        Expr::Cast {
+            expr,
+            data_type:
+                DataType::Text | DataType::Varchar(None) | DataType::Numeric(_) | DataType::Decimal(_),
+            ..
+        } => {
+            if let Expr::Value(literal) = &mut **expr
+                && let Value::Number(digits, _) = &literal.value
+                && digits.contains('.')
+                && digits.starts_with(|it: char| it.is_ascii_digit())
+                && !digits.contains(['e', 'E', '_'])
+            {
+                literal.value = Value::SingleQuotedString(digits.clone());
+            }
+            return;
+        }
+        Expr::Subquery(query) => match first_match(query) {
+            Some(value) => Expr::Nested(Box::new(value)),
+            None => return,
+        },
         Expr::Substring {
             expr,
             substring_from: Some(pattern),
@@ -39,11 +79,17 @@ pub(super) fn translate(expression: &mut Expr) {
         }
         Expr::Function(function) => {
             let name = last_part(&function.name);
-            if name == "variance" {
-                function.name = Ident::new("var_samp").into();
+            match name.as_str() {
+                "variance" => function.name = Ident::new("var_samp").into(),
+                "to_char" => function.name = Ident::new(TO_CHAR.name).into(),
+                _ => {}
             }
             match (name.as_str(), arguments(function).as_mut_slice()) {
                 ("date", [value]) => cast(take_expr(value), DataType::Date),
+                ("age", [start]) => {
+                    let today = cast(call("now", Vec::new()), DataType::Date);
+                    call("age", vec![today, take_expr(start)])
+                }
                 ("mod", [left, right]) => {
                     operation(take_expr(left), BinaryOperator::Modulo, take_expr(right))
                 }
@@ -63,6 +109,29 @@ pub(super) fn translate(expression: &mut Expr) {
         }
         _ => return,
     };
+}
+
+/// Translates `(SELECT (regexp_matches(text, pattern))[1])`, which Tableau uses to extract a group, to `regexp_match`.
+fn first_match(query: &Query) -> Option<Expr> {
+    let [SelectItem::UnnamedExpr(value)] = query.body.as_select()?.projection.as_slice() else {
+        return None;
+    };
+    let mut translated = value.clone();
+    let Expr::CompoundFieldAccess { root, .. } = &mut translated else {
+        return None;
+    };
+    let Expr::Nested(root) = &mut **root else {
+        return None;
+    };
+    let Expr::Function(function) = &mut **root else {
+        return None;
+    };
+    // The query must have no other clauses, and the call must have no flags.
+    let is_plain = last_part(&function.name) == "regexp_matches"
+        && arguments(function).len() == 2
+        && query.to_string() == format!("SELECT {value}");
+    function.name = Ident::new("regexp_match").into();
+    is_plain.then_some(translated)
 }
 
 /// Lowercases the names of table functions, and names the column of a series after its alias.
