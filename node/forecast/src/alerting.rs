@@ -1,5 +1,7 @@
 //! Decides when an alert fires and resolves, and builds its notifications.
 
+mod incident;
+
 use async_trait::async_trait;
 use jiff::{SignedDuration, civil::DateTime};
 use ringtail_metadata::{Alert, Interval, Notice, Outbox, Trigger};
@@ -7,6 +9,7 @@ use ringtail_proto::ErrorKind;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use self::incident::Incident;
 use crate::{
     Email, EmailBlock, EmailLine, ForecastError, Forecaster, Notification, ReportSource,
     forecaster::{ForecastQuery, with_timeout},
@@ -24,7 +27,7 @@ const CATCH_UP_DAYS: i64 = 2;
 /// A site without events for this long does not trigger a silence alert.
 const SILENCE_LOOKBACK: SignedDuration = SignedDuration::from_hours(30 * 24);
 
-/// The content of an alert's notice. Webhooks receive it unchanged.
+/// The content of an alert's notice. Webhooks receive everything except `internal`.
 #[derive(Serialize, Deserialize)]
 struct AlertContent {
     on: Trigger,
@@ -33,6 +36,17 @@ struct AlertContent {
     currency: Option<String>,
     /// The bucket that triggered the alert.
     odd: Option<Anomaly>,
+    #[serde(default)]
+    internal: InternalContent,
+}
+
+/// The part of a notice that only later evaluations and emails use.
+#[derive(Default, Serialize, Deserialize)]
+struct InternalContent {
+    /// The bucket in which the alert first fired, if this notice reports a further anomaly.
+    first_fired: Option<DateTime>,
+    /// The display name of each contributor.
+    labels: Vec<Option<String>>,
 }
 
 type Finding = Option<(String, Value)>;
@@ -83,9 +97,19 @@ impl Notification for Alert {
             .odd
             .iter()
             .flat_map(|anomaly| anomaly.rows.iter().flatten());
+        let labels = content
+            .internal
+            .labels
+            .iter()
+            .chain(std::iter::repeat(&None));
         let lines: Vec<EmailLine> = rows
-            .map(|cause| EmailLine {
-                name: format!("{} {}", format::dimension(&cause.dimension), cause.name),
+            .zip(labels)
+            .map(|(cause, label)| EmailLine {
+                name: format!(
+                    "{} {}",
+                    format::dimension(&cause.dimension),
+                    label.as_ref().unwrap_or(&cause.name)
+                ),
                 value: format::versus_usual(&measure, cause),
                 bar: cause.share,
             })
@@ -152,43 +176,61 @@ async fn evaluate_buckets(
     let fitted = forecaster.fit(source, forecast_query).await?;
     let (response, measure) = (fitted.to_response(source), &fitted.query.measure);
     require_fresh(response.is_fresh)?;
+    let incident = match outbox.is_firing {
+        true => Incident::load(alert, source, forecaster, outbox).await?,
+        false => None,
+    };
+    outbox.is_firing = incident.is_some();
     outbox.covered_until = Some(end);
     outbox.problem = response.unavailable.map(|unavailable| unavailable.message);
-    let is_large = |anomaly: &&Anomaly| {
-        let change = (anomaly.value - anomaly.band.expected).abs() * 100.0;
-        anomaly.direction == direction
-            && change >= f64::from(alert.change_percent_min) * anomaly.band.expected.abs()
-    };
-    for bucket in &response.past {
-        let Some(value) = bucket.value else {
-            continue;
+    let change_min = f64::from(alert.change_percent_min) / 100.0;
+    let series = &fitted.series;
+    for index in series.index(first)..series.observations.len() {
+        let time = series.time(index);
+        let is_large = |anomaly: &&Anomaly| {
+            let shift = fitted.shift_until(index);
+            (anomaly.value - anomaly.band.expected).abs()
+                >= change_min * anomaly.band.expected.abs()
+                || shift.is_some_and(|(_, change)| change.abs() >= change_min)
         };
-        let mut anomaly = response
+        let label = grid.label(time);
+        let anomaly = response
             .odd
             .iter()
-            .filter(is_large)
-            .find(|anomaly| anomaly.time == bucket.time)
-            .cloned();
-        if anomaly.is_some() == outbox.is_firing {
-            continue;
-        }
-        let time: DateTime = bucket.time.parse()?;
-        let reason = match &mut anomaly {
-            Some(anomaly) => {
+            .find(|anomaly| anomaly.time == label && anomaly.direction == direction);
+        let recovery = incident
+            .as_ref()
+            .and_then(|incident| incident.recovery(&fitted, index, direction, change_min));
+        let (anomaly, reason) = match (recovery, anomaly.filter(is_large)) {
+            (Some((value, band)), _) => {
+                let bucket = format::bucket(measure, grid, time, value, band);
+                (None, format!("The alert has ended. {bucket}"))
+            }
+            (None, Some(anomaly))
+                if incident
+                    .as_ref()
+                    .is_none_or(|incident| incident.is_separate(&fitted, index, direction)) =>
+            {
+                let mut anomaly = anomaly.clone();
                 // Send the alert even if the explanation fails.
-                if let Err(error) = with_timeout(fitted.explain(source, anomaly)).await {
+                if let Err(error) = with_timeout(fitted.explain(source, &mut anomaly)).await {
                     tracing::warn!(site = %source.site.id, %error, "cannot explain the anomaly; sending the alert without contributors");
                 }
-                anomaly.reason.clone()
+                let reason = anomaly.reason.clone();
+                (Some(anomaly), reason)
             }
-            None => format!(
-                "The alert has ended. {}",
-                format::bucket(measure, grid, time, value, bucket.band)
-            ),
+            _ => continue,
         };
         outbox.covered_until = Some(grid.shift(time, 1));
         outbox.is_firing = anomaly.is_some();
-        return Ok(finding(alert, measure, outbox, anomaly, reason));
+        let first_fired = incident.map(|incident| incident.fired);
+        return Ok(finding(
+            alert,
+            measure,
+            outbox,
+            (anomaly, first_fired),
+            reason,
+        ));
     }
     Ok(None)
 }
@@ -240,7 +282,7 @@ async fn evaluate_silence(
         format!("The alert has ended. Events{filter_suffix} are being received again.")
     };
     (outbox.is_firing, outbox.problem) = (is_silent, None);
-    Ok(finding(alert, &measure, outbox, None, reason))
+    Ok(finding(alert, &measure, outbox, (None, None), reason))
 }
 
 async fn last_hour_with_events(
@@ -273,15 +315,23 @@ fn finding(
     alert: &Alert,
     measure: &Measure,
     outbox: &Outbox,
-    anomaly: Option<Anomaly>,
+    (anomaly, first_fired): (Option<Anomaly>, Option<DateTime>),
     reason: String,
 ) -> Finding {
+    let causes = anomaly
+        .iter()
+        .flat_map(|anomaly| anomaly.rows.iter().flatten());
+    let labels = causes.map(|cause| cause.label.clone()).collect();
     let content = AlertContent {
         on: alert.on,
         is_firing: outbox.is_firing,
         metric: measure.metric.clone(),
         currency: measure.currency.as_deref().map(format::sanitize),
         odd: anomaly,
+        internal: InternalContent {
+            first_fired,
+            labels,
+        },
     };
     Some((reason, json!(content)))
 }

@@ -32,6 +32,8 @@ const LISTS: [(&str, &str); 4] = [
     ("Goals", "event:goal"),
 ];
 const LINES_MAX: usize = 5;
+/// The text for a figure without a value.
+const NO_VALUE: &str = "–";
 const ANOMALIES_MAX: usize = 3;
 const DAYS: Grid = Grid(Interval::Day);
 
@@ -145,25 +147,24 @@ impl Digest<'_> {
             .pop();
         let pair =
             |index| [&now, &before].map(|row| row.as_ref().map_or(0.0, |row| row.number(index)));
+        // A period in which no visit began has no averages.
+        let averages = |index| {
+            [&now, &before].map(|row| {
+                row.as_ref()?
+                    .metric(index)
+                    .as_f64()
+                    .filter(|_| row.iter().any(|row| row.number(0) > 0.0))
+            })
+        };
         let mut figures = vec![
             figure("Visitors", pair(0), format::integer),
             figure("Pageviews", pair(1), format::integer),
-            bounce_rate(pair(2), pair(0)),
-            figure("Visit duration", pair(3), format::duration),
+            bounce_rate(averages(2)),
+            visit_duration(averages(3)),
         ];
-        for (currency, amount) in now
-            .iter()
-            .flat_map(|row| amounts(row.metric(4)))
-            .take(LINES_MAX)
-        {
-            let mut earlier = before.iter().flat_map(|row| amounts(row.metric(4)));
-            let earlier = earlier
-                .find(|(other, _)| *other == currency)
-                .map_or(0.0, |(_, amount)| amount);
-            figures.push(figure("Revenue", [amount, earlier], |amount| {
-                format::money(amount, currency)
-            }));
-        }
+        let revenue =
+            [&now, &before].map(|row| row.iter().flat_map(|row| amounts(row.metric(4))).collect());
+        figures.extend(revenue_figures(&revenue));
         let period = match self.days.every {
             Period::Week => "week",
             Period::Month => "month",
@@ -209,9 +210,17 @@ impl Digest<'_> {
         }
         let distance = |anomaly: &Anomaly| (anomaly.value - anomaly.band.expected).abs();
         anomalies.sort_by(|a, b| distance(b).total_cmp(&distance(a)));
+        let unlisted = anomalies.len().saturating_sub(ANOMALIES_MAX);
         for mut anomaly in anomalies.into_iter().take(ANOMALIES_MAX) {
             fitted.explain(self.source, &mut anomaly).await?;
             blocks.push(EmailBlock::Text(anomaly.reason));
+        }
+        match unlisted {
+            0 => {}
+            1 => blocks.push(EmailBlock::Text("One more day was unusual.".to_owned())),
+            _ => blocks.push(EmailBlock::Text(format!(
+                "{unlisted} more days were unusual."
+            ))),
         }
         let expected: f64 = response.forecast.iter().map(|day| day.band.expected).sum();
         blocks.push(EmailBlock::Heading("Forecast".to_owned()));
@@ -268,7 +277,7 @@ fn list(title: &str, values: Vec<(String, f64)>) -> EmailBlock {
 
 /// Returns the change in percent, or `None` if the previous value is zero.
 fn percent_change([now, before]: [f64; 2]) -> Option<i64> {
-    (before > 0.0).then(|| ((now - before) / before * 100.0).round() as i64)
+    (before != 0.0).then(|| ((now - before) / before.abs() * 100.0).round() as i64)
 }
 
 fn figure(name: &str, values: [f64; 2], format_value: impl Fn(f64) -> String) -> EmailFigure {
@@ -280,14 +289,82 @@ fn figure(name: &str, values: [f64; 2], format_value: impl Fn(f64) -> String) ->
     }
 }
 
+/// Builds a figure for each currency of either period.
+fn revenue_figures(periods: &[Vec<(&str, f64)>; 2]) -> Vec<EmailFigure> {
+    let mut currencies = Vec::new();
+    for (currency, _) in periods.iter().flatten() {
+        if currencies.len() < LINES_MAX && !currencies.contains(currency) {
+            currencies.push(*currency);
+        }
+    }
+    let revenue = |currency| {
+        let amount = |period: &Vec<(&str, f64)>| {
+            period
+                .iter()
+                .find(|(other, _)| *other == currency)
+                .map_or(0.0, |(_, amount)| *amount)
+        };
+        figure("Revenue", periods.each_ref().map(amount), |amount| {
+            format::money(amount, currency)
+        })
+    };
+    currencies.into_iter().map(revenue).collect()
+}
+
+fn visit_duration([now, before]: [Option<f64>; 2]) -> EmailFigure {
+    let name = "Visit duration";
+    match now {
+        Some(now) => figure(name, [now, before.unwrap_or_default()], format::duration),
+        None => figure(name, [0.0; 2], |_| NO_VALUE.to_owned()),
+    }
+}
+
 /// Builds the bounce rate figure. Its change is in percentage points, and lower is better.
-fn bounce_rate([now, before]: [f64; 2], visitors: [f64; 2]) -> EmailFigure {
-    let points = (now - before).round() as i64;
-    let is_shown = points != 0 && visitors.iter().all(|visitors| *visitors > 0.0);
+fn bounce_rate([now, before]: [Option<f64>; 2]) -> EmailFigure {
+    let points = now
+        .zip(before)
+        .map_or(0, |(now, before)| (now - before).round() as i64);
     let plural = if points.abs() == 1 { "" } else { "s" };
     EmailFigure {
         name: "Bounce rate".to_owned(),
-        value: format!("{now:.0}%"),
-        change: is_shown.then(|| (format!("{points:+} point{plural}"), points < 0)),
+        value: now.map_or_else(|| NO_VALUE.to_owned(), |now| format!("{now:.0}%")),
+        change: (points != 0).then(|| (format!("{points:+} point{plural}"), points < 0)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn text(figure: &EmailFigure) -> String {
+        let change = figure.change.iter().map(|(change, _)| format!(" {change}"));
+        figure.value.clone() + &change.collect::<String>()
+    }
+
+    #[test]
+    fn missing_average_has_no_value_and_no_change() {
+        let pairs = [
+            [None, Some(40.0)],
+            [Some(50.0), None],
+            [Some(50.0), Some(40.0)],
+        ];
+        assert_eq!(
+            pairs.map(|pair| text(&bounce_rate(pair))),
+            ["–", "50%", "50% +10 points"]
+        );
+        assert_eq!(
+            pairs.map(|pair| text(&visit_duration(pair))),
+            ["–", "50s", "50s +25%"]
+        );
+    }
+
+    #[test]
+    fn revenue_is_compared_with_negative_and_missing_amounts() {
+        let figures = revenue_figures(&[
+            vec![("EUR", 20.0), ("CHF", 5.0)],
+            vec![("USD", 70.0), ("EUR", -80.0)],
+        ]);
+        let texts: Vec<String> = figures.iter().map(text).collect();
+        assert_eq!(texts, ["20.00 EUR +125%", "5.00 CHF", "0.00 USD -100%"]);
     }
 }

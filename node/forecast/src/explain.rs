@@ -4,12 +4,10 @@
 use std::collections::BTreeMap;
 
 use jiff::civil::DateTime;
+use serde_json::json;
 
 use crate::{
-    ForecastError, ReportSource, format,
-    grid::Grid,
-    measure::Measure,
-    response::{Anomaly, AnomalyCause},
+    ForecastError, ReportSource, format, grid::Grid, measure::Measure, response::AnomalyCause,
 };
 
 /// The number of rows per dimension and bucket to examine, starting with those with the most visitors.
@@ -35,14 +33,24 @@ struct RowTotals {
 
 type TotalsByRow = BTreeMap<String, RowTotals>;
 
-/// Returns the rows that explain an anomaly, relative to comparable buckets. Runs at most 25 reports, sequentially.
+/// An anomalous period and the ordinary periods that it is compared with. Periods are identified by their last buckets.
+pub(crate) struct Comparison {
+    pub(crate) grid: Grid,
+    pub(crate) bucket: DateTime,
+    pub(crate) comparable: Vec<DateTime>,
+    /// The number of buckets in each period. It is 1 except within a level shift.
+    pub(crate) length: usize,
+    /// The actual and the expected value of `bucket`.
+    pub(crate) values: (f64, f64),
+}
+
+/// Returns the rows that explain an anomaly, with their values per bucket. Runs at most 35 reports, sequentially.
 pub(crate) async fn causes(
     source: &ReportSource,
     measure: &Measure,
-    grid: Grid,
-    (bucket, anomaly): (DateTime, &Anomaly),
-    comparable: &[DateTime],
+    comparison: &Comparison,
 ) -> Result<Vec<AnomalyCause>, ForecastError> {
+    let is_sum = measure.kind().is_sum();
     let page = match measure.metric.as_str() {
         "pageviews" | "events" | "scroll_depth" | "time_on_page" => "event:page",
         _ => "visit:entry_page",
@@ -55,33 +63,91 @@ pub(crate) async fn causes(
         "visit:device",
         "visit:browser",
     ] {
-        let now = totals_by_row(source, measure, grid, dimension, &[bucket]).await?;
-        let usual = totals_by_row(source, measure, grid, dimension, comparable).await?;
-        let mut rows = match measure.kind().is_sum() {
-            true => sum_causes(dimension, &now, &usual, anomaly),
-            false => mean_causes(dimension, &now, &usual, anomaly),
+        let now =
+            totals_by_row(source, measure, comparison, dimension, &[comparison.bucket]).await?;
+        let usual = totals_by_row(
+            source,
+            measure,
+            comparison,
+            dimension,
+            &comparison.comparable,
+        )
+        .await?;
+        let (all, before) = (total(&now), total(&usual));
+        let values = match (comparison.length, is_sum) {
+            (1, _) => comparison.values,
+            (_, true) => (all.sum, before.sum),
+            (_, false) => (all.sum / all.visitors, before.sum / before.visitors),
+        };
+        let mut rows = match is_sum {
+            true => sum_causes(dimension, &now, &usual, values, comparison.length as f64),
+            false => mean_causes(dimension, &now, &usual, values),
         };
         rows.sort_by(|a, b| b.0.total_cmp(&a.0));
         found.extend(rows.into_iter().take(CAUSES_PER_DIMENSION_MAX));
     }
     found.sort_by(|a, b| b.0.total_cmp(&a.0));
-    Ok(found
+    let mut causes: Vec<AnomalyCause> = found
         .into_iter()
         .take(CAUSES_MAX)
         .map(|(_, cause)| cause)
-        .collect())
+        .collect();
+    for cause in &mut causes {
+        if cause.dimension == "visit:country" {
+            cause.label = country_name(source, comparison, &cause.name).await?;
+        }
+    }
+    Ok(causes)
+}
+
+/// Returns the name that reports use for a country code that occurs in one of the compared periods.
+async fn country_name(
+    source: &ReportSource,
+    comparison: &Comparison,
+    code: &str,
+) -> Result<Option<String>, ForecastError> {
+    for bucket in [&comparison.bucket]
+        .into_iter()
+        .chain(&comparison.comparable)
+    {
+        let query = json!({
+            "metrics": ["visitors"],
+            "date_range": comparison.grid.range(*bucket, comparison.length, &source.zone)?,
+            "dimensions": ["visit:country_name"],
+            "filters": [["is", "visit:country", [code]]],
+        });
+        if let Some(row) = source.run_query(query).await?.results.first() {
+            return Ok(Some(format::sanitize(row.label())));
+        }
+    }
+    Ok(None)
+}
+
+/// Returns true if the whole site, regardless of any filter, had no visitors in a bucket.
+pub(crate) async fn has_no_visitors(
+    source: &ReportSource,
+    grid: Grid,
+    bucket: DateTime,
+) -> Result<bool, ForecastError> {
+    let query =
+        json!({"metrics": ["visitors"], "date_range": grid.range(bucket, 1, &source.zone)?});
+    let report = source.run_query(query).await?;
+    Ok(report.results.iter().all(|row| row.number(0) == 0.0))
 }
 
 async fn totals_by_row(
     source: &ReportSource,
     measure: &Measure,
-    grid: Grid,
+    comparison: &Comparison,
     dimension: &str,
     buckets: &[DateTime],
 ) -> Result<TotalsByRow, ForecastError> {
     let mut by_row = TotalsByRow::new();
     for bucket in buckets {
-        let query = measure.query(&grid.range(*bucket, &source.zone)?, dimension, ROWS_MAX);
+        let range = comparison
+            .grid
+            .range(*bucket, comparison.length, &source.zone)?;
+        let query = measure.query(&range, dimension, ROWS_MAX);
         for row in source.run_query(query).await?.results {
             let observation = measure.observation(Some(&row));
             let (Some(value), Some(visitors)) = (observation.value, observation.visitors) else {
@@ -125,7 +191,8 @@ fn sum_causes(
     dimension: &str,
     now: &TotalsByRow,
     usual: &TotalsByRow,
-    anomaly: &Anomaly,
+    (value, expected): (f64, f64),
+    buckets: f64,
 ) -> Vec<(f64, AnomalyCause)> {
     let (all, before) = (total(now), total(usual));
     let typical = if before.sum == 0.0 { all } else { before };
@@ -136,11 +203,17 @@ fn sum_causes(
         } else {
             usual.sum / before.sum
         };
-        let (usual, uniform) = (size * anomaly.band.expected, size * anomaly.value);
-        let share = (now.sum - usual) / (anomaly.value - anomaly.band.expected);
+        let (usual, uniform) = (size * expected, size * value);
+        let share = (now.sum - usual) / (value - expected);
         let noise = (per_visitor * now.sum.abs().midpoint(uniform.abs())).sqrt();
         let is_significant = (now.sum - uniform).abs() > DEVIATIONS_MIN * noise;
-        cause(dimension, name, (now.sum, Some(usual)), (share, size)).filter(|_| is_significant)
+        cause(
+            dimension,
+            name,
+            (now.sum / buckets, Some(usual / buckets)),
+            (share, size),
+        )
+        .filter(|_| is_significant)
     };
     pairs(now, usual).filter_map(evaluate).collect()
 }
@@ -150,7 +223,7 @@ fn mean_causes(
     dimension: &str,
     now: &TotalsByRow,
     usual: &TotalsByRow,
-    anomaly: &Anomaly,
+    (value, expected): (f64, f64),
 ) -> Vec<(f64, AnomalyCause)> {
     let (all, before) = (total(now), total(usual));
     let usual_mean = before.sum / before.visitors;
@@ -158,8 +231,7 @@ fn mean_causes(
         (totals.sum - usual_mean * totals.visitors) / overall.visitors
     };
     let evaluate = |(name, now, usual): (&str, RowTotals, RowTotals)| {
-        let share = (contribution(now, all) - contribution(usual, before))
-            / (anomaly.value - anomaly.band.expected);
+        let share = (contribution(now, all) - contribution(usual, before)) / (value - expected);
         let mean =
             |totals: RowTotals| (totals.visitors > 0.0).then(|| totals.sum / totals.visitors);
         let values = (mean(now).unwrap_or_default(), mean(usual));
@@ -183,6 +255,7 @@ fn cause(
         let cause = AnomalyCause {
             dimension: dimension.to_owned(),
             name: format::sanitize(name),
+            label: None,
             value: rounded(value),
             usual: usual.map(rounded),
             share: rounded(share.min(1.0)),

@@ -13,11 +13,12 @@ use tokio::{sync::Semaphore, time::timeout};
 use crate::{
     Forecast, ForecastError, ReportSource,
     admission::ForecastLimiter,
-    explain::causes,
+    explain::{Comparison, causes, has_no_visitors},
     format,
     grid::Grid,
+    history,
     measure::{Measure, Series},
-    model::{self, ModelFit, UnavailableReason},
+    model::{self, BandSide, LevelShift, ModelFit, UnavailableReason},
     response::{Anomaly, ForecastBucket, Unavailable},
 };
 
@@ -75,8 +76,8 @@ pub(crate) struct ForecastQuery {
 /// A query with its fitted model.
 pub(crate) struct FittedQuery {
     pub(crate) query: ForecastQuery,
-    series: Series,
-    fit: Result<ModelFit, UnavailableReason>,
+    pub(crate) series: Series,
+    pub(crate) fit: Result<ModelFit, UnavailableReason>,
 }
 
 /// Computes forecasts within the node's limits. Clones share these limits.
@@ -155,7 +156,8 @@ impl Forecaster {
         } = query;
         let [history_days, ..] = limits(grid.0);
         let since = first.min(grid.shift(end, -history_days * grid.per_day()));
-        let series = query.measure.series(source, grid, since, end).await?;
+        let series =
+            history::load(&mut query.measure, source, grid, (since, end), history_days).await?;
         let (kind, per_day) = (query.measure.kind(), grid.per_day() as usize);
         let permit = Arc::clone(&self.fits).acquire_owned().await;
         let fitting = spawn_blocking(move || {
@@ -164,8 +166,22 @@ impl Forecaster {
             let fit = model::fit(&series.observations, kind, per_day, horizon);
             (series, fit)
         });
-        let (series, fit) = fitting.await.map_err(ForecastError::internal)?;
+        let (series, mut fit) = fitting.await.map_err(ForecastError::internal)?;
         metrics::counter!("ringtail_forecast_fits_total").increment(1);
+        if let Err(UnavailableReason::TooLittleHistory {
+            buckets: 0,
+            buckets_min,
+        }) = fit
+        {
+            let mut site = Measure::new("visitors", &[], None)?;
+            let visitors = site.series(source, grid, since, end).await?.observations;
+            let since_first_visit = visitors
+                .iter()
+                .skip_while(|bucket| bucket.value.is_none_or(|value| value == 0.0));
+            if since_first_visit.count() >= buckets_min {
+                fit = Err(UnavailableReason::NoValues);
+            }
+        }
         Ok(FittedQuery { query, series, fit })
     }
 }
@@ -254,18 +270,25 @@ impl FittedQuery {
             |bucket: DateTime| bucket >= *first && grid.occurrences(bucket, &source.zone) > 0;
         let observed = (0..).zip(&self.series.observations).skip(fit.skipped);
         for ((index, observation), (band, direction)) in observed.zip(fit.history.iter().copied()) {
-            let bucket = grid.shift(self.series.first, index);
+            let bucket = self.series.time(index);
             if !is_shown(bucket) {
                 continue;
             }
             let (time, value) = (grid.label(bucket), observation.value);
             if let (Some(direction), Some(value)) = (direction, value) {
+                let mut reason = format::bucket(measure, *grid, bucket, value, band);
+                if let Some((start, change)) = self.shift_until(index) {
+                    reason = format!(
+                        "{reason} {}",
+                        format::shift(*grid, self.series.time(start), change)
+                    );
+                }
                 response.odd.push(Anomaly {
                     time: time.clone(),
                     direction,
                     value,
                     band,
-                    reason: format::bucket(measure, *grid, bucket, value, band),
+                    reason,
                     rows: None,
                 });
             }
@@ -281,6 +304,53 @@ impl FittedQuery {
         response
     }
 
+    /// Returns the first index and the relative change so far of the level shift that contains the bucket at `index`.
+    /// Returns `None` outside a shift and in its first bucket.
+    pub(crate) fn shift_until(&self, index: usize) -> Option<(usize, f64)> {
+        let fit = self.fit.as_ref().ok()?;
+        let last = index.checked_sub(fit.skipped)?;
+        let contains = |shift: &&LevelShift| shift.buckets.start < last && last < shift.buckets.end;
+        let shift = fit.shifts.iter().rfind(contains)?;
+        let start = fit.skipped + shift.buckets.start;
+        let buckets = self.series.observations.get(start..=index)?.iter();
+        let pairs = buckets
+            .zip(fit.history.get(shift.buckets.start..)?)
+            .filter_map(|(bucket, (band, _))| Some((bucket.value?, band.expected)));
+        let (observed, expected) =
+            pairs.fold((0.0, 0.0), |sums, pair| (sums.0 + pair.0, sums.1 + pair.1));
+        (expected > 0.0).then(|| (start, observed / expected - 1.0))
+    }
+
+    /// Returns the last buckets of the nearest ordinary periods that match the `length` buckets ending at `index`.
+    fn comparable(
+        &self,
+        source: &ReportSource,
+        fit: &ModelFit,
+        index: usize,
+        length: usize,
+    ) -> Vec<DateTime> {
+        let (grid, bucket) = (self.query.grid, self.series.time(index));
+        let step = match length {
+            1 => grid.per_day().max(fit.season as i64),
+            _ => 7 * grid.per_day(),
+        };
+        let is_shifted =
+            |index: &usize| fit.shifts.iter().any(|shift| shift.buckets.contains(index));
+        let evaluated = fit.history.iter().enumerate().skip(length - 1);
+        let comparable = evaluated
+            .filter(|(last, (_, direction))| {
+                direction.is_none() && !is_shifted(last) && !is_shifted(&(last + 1 - length))
+            })
+            .map(|(last, _)| self.series.time(fit.skipped + last))
+            .filter(|other| *other != bucket && grid.between(*other, bucket) % step == 0)
+            .filter(|other| grid.occurrences(*other, &source.zone) == 1);
+        // Prefer earlier buckets. Later ones are only needed for a bucket in the first weeks.
+        let mut comparable: Vec<DateTime> = comparable.collect();
+        comparable.sort_by_key(|other| (*other > bucket, grid.between(*other, bucket).abs()));
+        comparable.truncate(COMPARED_MAX);
+        comparable
+    }
+
     /// Adds the causes to an anomaly by comparing it with comparable earlier buckets that were normal.
     pub(crate) async fn explain(
         &self,
@@ -291,18 +361,26 @@ impl FittedQuery {
             return Ok(());
         };
         let bucket: DateTime = anomaly.time.parse()?;
-        let step = grid.per_day().max(fit.season as i64);
-        let evaluated = (fit.skipped as i64..).zip(&fit.history);
-        let usual = evaluated.filter(|(_, (_, direction))| direction.is_none());
-        let comparable = usual
-            .map(|(index, _)| grid.shift(self.series.first, index))
-            .filter(|other| *other != bucket && grid.between(*other, bucket) % step == 0)
-            .filter(|other| grid.occurrences(*other, &source.zone) == 1);
-        // Prefer earlier buckets. Later ones are only needed for a bucket in the first weeks.
-        let mut comparable: Vec<DateTime> = comparable.collect();
-        comparable.sort_by_key(|other| (*other > bucket, grid.between(*other, bucket).abs()));
-        comparable.truncate(COMPARED_MAX);
-        let rows = causes(source, measure, *grid, (bucket, anomaly), &comparable).await?;
+        let is_empty = anomaly.direction == BandSide::Drop && anomaly.value == 0.0;
+        if is_empty && has_no_visitors(source, *grid, bucket).await? {
+            anomaly.reason = format!("{} {}", anomaly.reason, format::NO_VISITORS);
+            anomaly.rows = Some(Vec::new());
+            return Ok(());
+        }
+        let index = self.series.index(bucket);
+        // One bucket of a shift often has too few visitors to show a cause, so up to a week of the shift is examined.
+        let shifted = self
+            .shift_until(index)
+            .map_or(1, |(start, _)| index + 1 - start);
+        let length = shifted.min(7 * grid.per_day() as usize);
+        let comparison = Comparison {
+            grid: *grid,
+            bucket,
+            comparable: self.comparable(source, fit, index, length),
+            length,
+            values: (anomaly.value, anomaly.band.expected),
+        };
+        let rows = causes(source, measure, &comparison).await?;
         anomaly.reason = format!(
             "{} {}",
             anomaly.reason,

@@ -106,6 +106,19 @@ pub(crate) fn bucket(
     format!("{metric} on {time}: {value} (expected {lower} to {upper}).")
 }
 
+/// Describes a level shift, such as `Since Monday, 14 December, the value has been 52% lower than expected.`
+pub(crate) fn shift(grid: Grid, start: DateTime, change: f64) -> String {
+    let direction = if change < 0.0 { "lower" } else { "higher" };
+    let percent = integer(change.abs() * 100.0);
+    format!(
+        "Since {}, the value has been {percent}% {direction} than expected.",
+        time(grid, start)
+    )
+}
+
+/// The explanation for a bucket in which the whole site had no visitors.
+pub(crate) const NO_VISITORS: &str = "The site had no visitors at all. Check that it is reachable and that the tracker is still installed.";
+
 /// Returns the display name of a dimension, such as `Source` for `visit:source`.
 pub(crate) fn dimension(name: &str) -> &'static str {
     match name {
@@ -136,7 +149,7 @@ pub(crate) fn cause(measure: &Measure, best: Option<&AnomalyCause>) -> String {
     format!(
         "{} “{}” explains {:.0}% of the difference: {}.",
         dimension(&cause.dimension),
-        cause.name,
+        cause.display_name(),
         cause.share * 100.0,
         versus_usual(measure, cause),
     )
@@ -150,6 +163,9 @@ pub(crate) fn unavailable_reason(reason: UnavailableReason, grid: Grid) -> Strin
             buckets_min,
         } => {
             format!("too little history: {buckets} of the required {buckets_min} completed {unit}s")
+        }
+        UnavailableReason::NoValues => {
+            format!("no completed {unit} has a value for this metric and these filters")
         }
         UnavailableReason::TooSparse => {
             format!("most {unit}s have no value; use a wider interval or fewer filters")

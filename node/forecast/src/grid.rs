@@ -73,14 +73,20 @@ impl Grid {
         }
     }
 
-    /// Returns the `date_range` of one bucket.
-    pub(crate) fn range(self, bucket: DateTime, zone: &TimeZone) -> Result<Value, ForecastError> {
+    /// Returns the `date_range` of a number of buckets that end with `last`.
+    pub(crate) fn range(
+        self,
+        last: DateTime,
+        buckets: usize,
+        zone: &TimeZone,
+    ) -> Result<Value, ForecastError> {
+        let first = self.shift(last, 1 - buckets as i64);
         Ok(match self.0 {
-            Interval::Hour => {
-                let end = self.shift(bucket, 1);
-                json!([zone.to_timestamp(bucket)?, zone.to_timestamp(end)?])
-            }
-            Interval::Day => json!([bucket.date(), bucket.date()]),
+            Interval::Hour => json!([
+                zone.to_timestamp(first)?,
+                zone.to_timestamp(self.shift(last, 1))?
+            ]),
+            Interval::Day => json!([first.date(), last.date()]),
         })
     }
 }

@@ -15,6 +15,7 @@ mod explain;
 mod forecaster;
 mod format;
 mod grid;
+mod history;
 mod mail;
 mod measure;
 pub mod model;

@@ -21,11 +21,40 @@ pub(crate) struct Measure {
     pub(crate) currency: Option<String>,
 }
 
-/// The values of a measure in consecutive buckets.
+/// The values of a measure in consecutive buckets, with at most one gap of whole weeks.
 pub(crate) struct Series {
-    pub(crate) first: DateTime,
+    pub(crate) grid: Grid,
+    first: DateTime,
+    /// The index before which buckets were left out, and their number.
+    gap: (usize, i64),
     pub(crate) observations: Vec<Observation>,
     pub(crate) is_fresh: bool,
+}
+
+impl Series {
+    /// Returns the start of the bucket at `index`.
+    pub(crate) fn time(&self, index: usize) -> DateTime {
+        let (gap_index, gap) = self.gap;
+        self.grid.shift(
+            self.first,
+            index as i64 + if index >= gap_index { gap } else { 0 },
+        )
+    }
+
+    /// Returns the index of the first bucket that starts at or after `time`.
+    pub(crate) fn index(&self, time: DateTime) -> usize {
+        let (gap_index, gap) = self.gap;
+        let index = self.grid.between(self.first, time).max(0);
+        (index - (index - gap_index as i64).clamp(0, gap)) as usize
+    }
+
+    /// Puts an earlier series before this one. The buckets between them are left out.
+    pub(crate) fn prepend(&mut self, earlier: Self) {
+        let length = earlier.observations.len();
+        self.gap = (length, self.grid.between(earlier.time(length), self.first));
+        self.first = earlier.first;
+        self.observations.splice(..0, earlier.observations);
+    }
 }
 
 impl Measure {
@@ -125,7 +154,9 @@ impl Measure {
             }
         };
         Ok(Series {
+            grid,
             first,
+            gap: (0, 0),
             observations: (0..grid.between(first, end)).map(observe).collect(),
             is_fresh: report.meta.is_fresh,
         })

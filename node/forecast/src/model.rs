@@ -6,28 +6,35 @@
 //!
 //! Each past bucket is compared with an out-of-sample value: the level comes from the preceding buckets and the
 //! seasonality from all other buckets. The errors of these values determine the width of the band.
+//!
+//! Outages are hidden from the model. Their buckets, and those of level shifts, are compared with the earlier level.
 
+mod bands;
+mod baseline;
+mod levels;
+mod outages;
 mod outliers;
+mod reference;
 mod scale;
+mod shifts;
 mod smoothing;
+
+use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
-use self::{
-    outliers::{quantile, spread},
-    scale::Scale,
+use self::{bands::Bands, levels::Levels};
+pub use self::{
+    baseline::Baseline,
+    shifts::{LevelShift, SHIFT_DAYS_MAX, ShiftState},
 };
 
 /// The fraction of buckets that are expected to lie within their band.
 pub const LEVEL: f64 = 0.95;
 /// The half-width of such a band in standard deviations.
 const BAND_DEVIATIONS: f64 = 1.96;
-/// A bucket beyond this many standard deviations is an anomaly. With normal errors that is one bucket in 2,000.
-const ANOMALY_DEVIATIONS: f64 = 3.5;
 /// A rate based on fewer visitors is never an anomaly.
 const RATE_VISITORS_MIN: f64 = 10.0;
-/// The minimum standard deviation, which is about one percent.
-const DEVIATION_MIN: f64 = 0.01;
 
 /// The type of value that a metric has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,6 +64,23 @@ pub struct Observation {
     pub value: Option<f64>,
     /// The number of visitors that the value is based on, if known.
     pub visitors: Option<f64>,
+}
+
+impl Observation {
+    /// Returns the value, unless it is a mean over too few visitors.
+    fn reliable_value(&self, kind: MetricKind) -> Option<f64> {
+        let has_visitors = self
+            .visitors
+            .is_none_or(|visitors| visitors >= RATE_VISITORS_MIN);
+        self.value.filter(|_| kind.is_sum() || has_visitors)
+    }
+
+    /// Returns true if nothing was measured in the bucket.
+    fn is_empty(&self, kind: MetricKind) -> bool {
+        let has_visitors = self.visitors.is_some_and(|visitors| visitors > 0.0);
+        self.value
+            .is_none_or(|value| value == 0.0 && (kind.is_sum() || !has_visitors))
+    }
 }
 
 /// An expected value and the range that contains the actual value in 19 of 20 buckets.
@@ -93,6 +117,12 @@ pub struct ModelFit {
     pub season: usize,
     /// The model's error on the past buckets.
     pub accuracy: ModelAccuracy,
+    /// The outages and level shifts, as indices of `history`.
+    pub shifts: Vec<LevelShift>,
+    /// The index in `history` at which the anomaly in the last bucket began, or else the last index.
+    pub baseline_start: usize,
+    /// The level before `baseline_start`.
+    pub baseline: Baseline,
 }
 
 /// The sum of absolute errors divided by the sum of values (WAPE).
@@ -117,6 +147,9 @@ pub enum UnavailableReason {
     },
     /// Most buckets have no value. This never applies to counts.
     TooSparse,
+    /// The site has enough history, but no bucket has a value.
+    #[serde(rename = "too_sparse")]
+    NoValues,
 }
 
 /// Fits a model to a series with `per_day` buckets per day (1 or 24) and forecasts `horizon` more buckets.
@@ -130,130 +163,141 @@ pub fn fit(
     per_day: usize,
     horizon: usize,
 ) -> Result<ModelFit, UnavailableReason> {
-    let is_empty = |bucket: &&Observation| {
-        bucket.value.is_none_or(|value| value == 0.0)
-            && (kind.is_sum() || bucket.visitors.is_none_or(|visitors| visitors == 0.0))
-    };
-    let skipped = series.iter().take_while(is_empty).count();
-    let series = series.get(skipped..).unwrap_or_default();
-    let seasons = seasons(series.len(), per_day)?;
-    if kind != MetricKind::Count && series.iter().filter(is_empty).count() * 2 > series.len() {
-        return Err(UnavailableReason::TooSparse);
-    }
-    let scale = Scale::for_series(series, kind);
-    let scaled = series
+    let skipped = series
         .iter()
-        .map(|bucket| Some(scale.transform(bucket.value?)));
-    let scaled: Vec<Option<f64>> = scaled.collect();
-    // A change that lasts longer than four days becomes the new level.
-    let cleaned = outliers::clean(&scaled, &seasons, 4 * per_day);
-    let smooth = smoothing::smooth(&cleaned, horizon);
-
-    let widths = widths(series, kind);
-    let errors = scaled.iter().zip(&smooth.history).zip(&widths);
-    let errors = errors.map(|((value, expected), width)| Some(((*value)? - expected) / width));
-    let errors: Vec<Option<f64>> = errors.collect();
-    let noise = Noise::from_errors(&errors);
-    let deviation = noise.deviation_without(None);
-    let degrees_of_freedom = (noise.count - cleaned.season as f64).max(4.0);
-    let [usual, anomaly_deviations] = [BAND_DEVIATIONS, ANOMALY_DEVIATIONS]
-        .map(|normal| student_quantile(normal, degrees_of_freedom));
-    let mut history = Vec::with_capacity(series.len());
-    for (((bucket, expected), width), error) in
-        series.iter().zip(&smooth.history).zip(&widths).zip(errors)
-    {
-        // Exclude the bucket's own error, which would widen the limits that it is tested against.
-        let limits = scale.band(
-            *expected,
-            noise.deviation_without(error) * width,
-            anomaly_deviations,
-        );
-        let band = scale.band(*expected, deviation * width, usual);
-        history.push((band, direction(bucket, kind, limits)));
-    }
-    let future = smooth.future.iter();
-    let future =
-        future.map(|(expected, drift)| scale.band(*expected, deviation.hypot(*drift), usual));
-    Ok(ModelFit {
-        skipped,
-        accuracy: accuracy(series, &history, cleaned.season),
-        history,
-        future: future.collect(),
-        season: cleaned.season,
-    })
-}
-
-/// Returns the season lengths that can be detected in this many buckets, shortest first.
-fn seasons(buckets: usize, per_day: usize) -> Result<Vec<usize>, UnavailableReason> {
-    let week = 7 * per_day;
-    let shortest = if per_day > 1 { per_day } else { week };
-    let buckets_min = 2 * shortest;
-    if buckets < buckets_min {
+        .take_while(|bucket| bucket.is_empty(kind))
+        .count();
+    let series = series.get(skipped..).unwrap_or_default();
+    let buckets_min = 2 * shortest_season(per_day);
+    if series.len() < buckets_min {
         return Err(UnavailableReason::TooLittleHistory {
-            buckets,
+            buckets: series.len(),
             buckets_min,
         });
     }
+    let is_count = kind == MetricKind::Count;
+    let outages = outages::find(&magnitudes(series, kind), is_count, per_day);
+    let mut visible = series.to_vec();
+    let mut available = series.len();
+    for outage in &outages {
+        hide(&mut visible, outage);
+        available -= outage.len();
+    }
+    let filled = visible
+        .iter()
+        .filter(|bucket| !bucket.is_empty(kind))
+        .count();
+    if !is_count && filled * 2 < available {
+        return Err(UnavailableReason::TooSparse);
+    }
+    let seasons = seasons(available, per_day);
+    let mut bands = Bands::fit(&visible, kind, &seasons, per_day, horizon);
+
+    let observed = magnitudes(&visible, kind);
+    let usual = observed.iter().zip(&bands.history);
+    let usual =
+        usual.map(|(value, (band, side))| side.map_or(*value, |_| Some(band.expected.max(0.0))));
+    let mut shifts = shifts::find(&observed, usual.collect(), is_count, per_day);
+    let mut ended = shifts
+        .iter()
+        .filter(|shift| shift.state == ShiftState::Ended)
+        .peekable();
+    if ended.peek().is_some() {
+        // Otherwise the return to the earlier level would be an anomaly itself.
+        ended.for_each(|shift| hide(&mut visible, &shift.buckets));
+        bands = Bands::fit(&visible, kind, &seasons, per_day, horizon);
+    }
+    shifts.extend(outages.into_iter().map(|buckets| LevelShift {
+        state: if buckets.end == series.len() {
+            ShiftState::Ongoing
+        } else {
+            ShiftState::Ended
+        },
+        side: BandSide::Drop,
+        buckets,
+    }));
+    shifts.sort_by_key(|shift| shift.buckets.start);
+    let levels = Levels::new(&visible, &bands, &shifts, kind, per_day);
+    for shift in &shifts {
+        levels.mark(shift, series, &mut bands);
+    }
+    let baseline_start = last_anomaly_start(&bands, &shifts);
+    Ok(ModelFit {
+        skipped,
+        accuracy: accuracy(series, &bands.history, bands.season),
+        baseline: Baseline {
+            bands: levels.bands_before(baseline_start, &bands),
+            kind,
+            per_day,
+        },
+        baseline_start,
+        shifts,
+        history: bands.history,
+        future: bands.future,
+        season: bands.season,
+    })
+}
+
+/// Returns the indices of the outages in a daily series.
+pub(crate) fn daily_outages(series: &[Observation], kind: MetricKind) -> Vec<Range<usize>> {
+    let mut values = magnitudes(series, kind);
+    let skipped = series
+        .iter()
+        .take_while(|bucket| bucket.is_empty(kind))
+        .count();
+    let outages = outages::find(&values.split_off(skipped), kind == MetricKind::Count, 1);
+    outages
+        .into_iter()
+        .map(|outage| outage.start + skipped..outage.end + skipped)
+        .collect()
+}
+
+/// Returns the values in which outages and shifts are searched. A day with more refunds than sales counts as zero.
+fn magnitudes(series: &[Observation], kind: MetricKind) -> Vec<Option<f64>> {
+    series
+        .iter()
+        .map(|bucket| Some(bucket.reliable_value(kind)?.max(0.0)))
+        .collect()
+}
+
+fn hide(series: &mut [Observation], buckets: &Range<usize>) {
+    series
+        .get_mut(buckets.clone())
+        .unwrap_or_default()
+        .fill(Observation::default());
+}
+
+/// Returns the first bucket of the shift or the run of anomalies that the series ends with, or else the last bucket.
+fn last_anomaly_start(bands: &Bands, shifts: &[LevelShift]) -> usize {
+    let buckets = bands.history.len();
+    let last_side = bands.history.last().and_then(|(_, side)| *side);
+    let run = bands
+        .history
+        .iter()
+        .rev()
+        .take_while(|(_, side)| side.is_some() && *side == last_side);
+    let ongoing = shifts
+        .iter()
+        .rfind(|shift| shift.state == ShiftState::Ongoing && Some(shift.side) == last_side);
+    ongoing.map_or(buckets - run.count().max(1), |shift| shift.buckets.start)
+}
+
+/// Returns a day for hourly series and a week for daily ones.
+const fn shortest_season(per_day: usize) -> usize {
+    if per_day > 1 { per_day } else { 7 }
+}
+
+/// Returns the season lengths that can be detected in this many buckets, shortest first.
+fn seasons(buckets: usize, per_day: usize) -> Vec<usize> {
+    let (shortest, week) = (shortest_season(per_day), 7 * per_day);
     let longer = (week > shortest && buckets >= 3 * week).then_some(week);
-    Ok([shortest].into_iter().chain(longer).collect())
-}
-
-/// Returns the width factor of each band. A mean over few visitors is less certain and gets a wider band.
-fn widths(series: &[Observation], kind: MetricKind) -> Vec<f64> {
-    let usual = quantile(series.iter().filter_map(|bucket| bucket.visitors), 0.5);
-    let width = |bucket: &Observation| match bucket.visitors {
-        Some(visitors) if !kind.is_sum() && visitors > 0.0 => (usual / visitors).sqrt().max(1.0),
-        _ => 1.0,
-    };
-    series.iter().map(width).collect()
-}
-
-/// The error statistics of a series, excluding gross outliers.
-struct Noise {
-    error_max: f64,
-    squares: f64,
-    count: f64,
-}
-
-impl Noise {
-    fn from_errors(errors: &[Option<f64>]) -> Self {
-        let all = || errors.iter().flatten().copied();
-        let error_max = ANOMALY_DEVIATIONS * spread(all());
-        let usual = || all().filter(|error| error.abs() <= error_max);
-        Self {
-            error_max,
-            squares: usual().map(|error| error * error).sum(),
-            count: usual().count() as f64,
-        }
-    }
-
-    /// Returns the standard deviation of the errors, leaving out `error`.
-    fn deviation_without(&self, error: Option<f64>) -> f64 {
-        let (squares, count) = match error.filter(|error| error.abs() <= self.error_max) {
-            Some(error) => (self.squares - error * error, self.count - 1.0),
-            None => (self.squares, self.count),
-        };
-        (squares / count.max(1.0)).sqrt().max(DEVIATION_MIN)
-    }
+    [shortest].into_iter().chain(longer).collect()
 }
 
 /// Converts a normal quantile to Student's t (Abramowitz and Stegun 26.7.5), because a short history gives a poor
 /// estimate of the spread.
 fn student_quantile(normal: f64, degrees_of_freedom: f64) -> f64 {
     normal + (normal.powi(3) + normal) / (4.0 * degrees_of_freedom)
-}
-
-fn direction(bucket: &Observation, kind: MetricKind, limits: PredictionBand) -> Option<BandSide> {
-    let value = bucket.value?;
-    let is_reliable = kind.is_sum()
-        || bucket
-            .visitors
-            .is_none_or(|visitors| visitors >= RATE_VISITORS_MIN);
-    match is_reliable {
-        true if value < limits.lower => Some(BandSide::Drop),
-        true if value > limits.upper => Some(BandSide::Spike),
-        _ => None,
-    }
 }
 
 fn accuracy(

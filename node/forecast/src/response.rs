@@ -66,9 +66,19 @@ pub(crate) struct Anomaly {
 pub(crate) struct AnomalyCause {
     pub(crate) dimension: String,
     pub(crate) name: String,
+    /// The name for people, if `name` is a code.
+    #[serde(skip)]
+    pub(crate) label: Option<String>,
     pub(crate) value: f64,
     /// The value in comparable earlier buckets, or `None` for the mean of a new row.
     pub(crate) usual: Option<f64>,
     /// The share of the total difference. Rows of different dimensions overlap.
     pub(crate) share: f64,
+}
+
+impl AnomalyCause {
+    /// Returns the name to show in a message.
+    pub(crate) fn display_name(&self) -> &str {
+        self.label.as_deref().unwrap_or(&self.name)
+    }
 }

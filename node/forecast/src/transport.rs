@@ -9,6 +9,9 @@ use tokio::time::timeout;
 
 use crate::{Email, ForecastError, Mailer, WebhookClient, format, mail::parse_address};
 
+/// The key of the part of a notice's content that webhooks do not receive.
+const INTERNAL_KEY: &str = "internal";
+
 /// The time limit for one delivery attempt.
 pub(crate) const ATTEMPT_MAX: Duration = Duration::from_secs(15);
 const NO_MAIL: &str =
@@ -105,6 +108,7 @@ impl NotificationTransport {
         });
         if let (Value::Object(body), Value::Object(content)) = (&mut body, &notice.content) {
             body.extend(content.clone());
+            body.remove(INTERNAL_KEY);
         }
         with_attempt_timeout(
             self.webhooks

@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
+mod shifts;
+
 use rand::{Rng as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 use ringtail_forecast::model::{
@@ -163,7 +165,7 @@ fn lasting_step_is_an_anomaly_and_then_the_new_level() {
     let fit = try_fit(&values, MetricKind::Count, 1, 7).unwrap();
     let detected = anomalies(&fit);
     assert_eq!(detected[0], (70, BandSide::Spike));
-    assert!(detected.iter().all(|(day, _)| *day < 74), "{detected:?}");
+    assert_eq!(detected.len(), 14, "{detected:?}");
     assert!(
         (950.0..1250.0).contains(&fit.future[0].expected),
         "{:?}",
