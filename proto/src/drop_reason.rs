@@ -72,6 +72,8 @@ drop_reasons! {
     Erased = 14, "erased";
     /// The referrer is a known spam host.
     SpamReferrer = 15, "spam_referrer";
+    /// The page matches one of the site's excluded paths.
+    ExcludedPath = 16, "excluded_path";
 }
 
 impl DropReason {

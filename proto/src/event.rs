@@ -58,6 +58,9 @@ impl EventFlags {
     /// revenue is recorded with its event count, undeclared properties are counted, and engagement counts from its
     /// start.
     pub const LEVEL_5: u32 = 4;
+    /// All nodes of the ring had feature level 7 when the event arrived, so every replica ignores trailing slashes and
+    /// surrounding spaces when it matches goals.
+    pub const LEVEL_7: u32 = 8;
 
     /// Returns true if the event prevents its visit from counting as a bounce.
     #[must_use]
@@ -75,6 +78,12 @@ impl EventFlags {
     #[must_use]
     pub const fn is_level_5(self) -> bool {
         self.0 & Self::LEVEL_5 != 0
+    }
+
+    /// See [`Self::LEVEL_7`].
+    #[must_use]
+    pub const fn is_level_7(self) -> bool {
+        self.0 & Self::LEVEL_7 != 0
     }
 }
 
@@ -161,6 +170,17 @@ impl CurrencyCode {
     #[must_use]
     pub fn as_str(&self) -> &str {
         std::str::from_utf8(&self.0).expect("three ASCII letters are UTF-8")
+    }
+
+    /// Returns the number of digits after the decimal point (the ISO 4217 minor unit).
+    #[must_use]
+    pub fn decimals(&self) -> u32 {
+        match self.as_str() {
+            "BIF" | "CLP" | "DJF" | "GNF" | "ISK" | "JPY" | "KMF" | "KRW" | "PYG" | "RWF"
+            | "UGX" | "VND" | "VUV" | "XAF" | "XOF" | "XPF" => 0,
+            "BHD" | "IQD" | "JOD" | "KWD" | "LYD" | "OMR" | "TND" => 3,
+            _ => 2,
+        }
     }
 
     /// Returns the code as ASCII bytes.

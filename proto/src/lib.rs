@@ -9,6 +9,7 @@ mod event;
 mod ids;
 mod import_period;
 mod page_name;
+mod page_pattern;
 mod row;
 mod site_config;
 pub mod stored;
@@ -27,6 +28,7 @@ pub use ids::{
 };
 pub use import_period::ImportPeriod;
 pub use page_name::page_name;
+pub use page_pattern::{matches_page, matches_page_exactly};
 pub use row::{RowReadError, RowReader, RowWrite, SiteRow};
 pub use site_config::{InvalidSetting, SettingsSchema, SiteConfig};
 pub use text::Text;

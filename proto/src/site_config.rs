@@ -6,16 +6,69 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 ///
 /// Field names are a stored format. Only the settings that were set explicitly are stored, so the default of a released
 /// field must never change. Fields that this binary does not know are ignored.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct SiteConfig {}
+pub struct SiteConfig {
+    /// Whether parts of a page's URL that look like secrets or email addresses are masked.
+    pub mask_urls: bool,
+    /// The patterns of the pages whose events are dropped, in the syntax of page goals.
+    pub excluded_paths: Vec<String>,
+    /// The hosts that never count as a source, in addition to the built-in list. Subdomains are included.
+    pub ignored_referrers: Vec<String>,
+    /// The hosts that count as a source although they are on the built-in list. Subdomains are included.
+    pub counted_referrers: Vec<String>,
+}
+
+impl Default for SiteConfig {
+    fn default() -> Self {
+        Self {
+            mask_urls: true,
+            excluded_paths: Vec::new(),
+            ignored_referrers: Vec::new(),
+            counted_referrers: Vec::new(),
+        }
+    }
+}
+
+/// The maximum number of entries in a list.
+const ENTRIES_MAX: usize = 50;
+/// The maximum length of an entry.
+const ENTRY_BYTES_MAX: usize = 200;
 
 impl SettingsSchema for SiteConfig {
     const LEVELS: &'static [(&'static str, u32)] = &[];
 
     fn validate(&self) -> Result<(), InvalidSetting> {
-        Ok(())
+        let is_pattern = |entry: &str| entry.starts_with(['/', '*']) && !entry.contains('?');
+        let pattern = "a path pattern without a query, such as /admin/**";
+        check_list("excluded_paths", &self.excluded_paths, is_pattern, pattern)?;
+        let is_host = |entry: &str| {
+            let is_letter = |byte: u8| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_');
+            let is_label = |label: &str| !label.is_empty() && label.bytes().all(is_letter);
+            entry.contains('.') && entry.split('.').all(is_label)
+        };
+        let host = "a host name in lower case, such as pay.example.com";
+        check_list("ignored_referrers", &self.ignored_referrers, is_host, host)?;
+        check_list("counted_referrers", &self.counted_referrers, is_host, host)
     }
+}
+
+fn check_list(
+    name: &'static str,
+    entries: &[String],
+    is_valid: impl Fn(&str) -> bool,
+    expected: &str,
+) -> Result<(), InvalidSetting> {
+    let reason = if entries.len() > ENTRIES_MAX {
+        format!("it has more than {ENTRIES_MAX} entries")
+    } else if entries.iter().any(|entry| entry.len() > ENTRY_BYTES_MAX) {
+        format!("an entry is longer than {ENTRY_BYTES_MAX} bytes")
+    } else if let Some(entry) = entries.iter().find(|entry| !is_valid(entry)) {
+        format!("{entry:?} is not {expected}")
+    } else {
+        return Ok(());
+    };
+    Err(InvalidSetting { name, reason })
 }
 
 /// A struct of settings that all have defaults.

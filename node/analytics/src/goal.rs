@@ -1,6 +1,6 @@
 //! Conversion goals and the matching of events against them.
 
-use ringtail_proto::{UnixMillis, page_name, stored};
+use ringtail_proto::{UnixMillis, matches_page, matches_page_exactly, page_name, stored};
 use serde::{Deserialize, Serialize};
 
 /// A goal of a site.
@@ -20,7 +20,7 @@ pub struct Goal {
 /// The condition under which an event meets a goal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum GoalTrigger {
-    /// An event with exactly this name.
+    /// An event with this name.
     EventName(String),
     /// A page view whose path matches the pattern, as written or normalized. `*` matches any characters except `/`, and
     /// `**` matches any characters.
@@ -64,77 +64,60 @@ impl Goal {
         &self.condition
     }
 
-    /// Returns whether an event with this name, page and time meets the goal. With `is_normalized`, the normalized
-    /// pattern is tried too. Pass `false` while a node in the ring might not support normalization.
-    #[must_use]
-    pub fn is_met(&self, name: &str, page: &str, time: UnixMillis, is_normalized: bool) -> bool {
+    /// Returns whether an event with this name, page and time meets the goal.
+    pub(crate) fn is_met(
+        &self,
+        name: &str,
+        page: &str,
+        time: UnixMillis,
+        rules: GoalRules,
+    ) -> bool {
         if time < self.since {
             return false;
         }
         match &self.condition {
-            GoalTrigger::EventName(expected) => expected == name,
-            GoalTrigger::PagePattern(_) => {
-                name == "pageview" && self.matches_page(page, is_normalized)
+            GoalTrigger::EventName(_) => self.matches_name(name, rules),
+            GoalTrigger::PagePattern(_) => name == "pageview" && self.matches_page(page, rules),
+        }
+    }
+
+    /// Returns whether an event with this name meets the goal. Always `false` for page goals.
+    pub(crate) fn matches_name(&self, name: &str, rules: GoalRules) -> bool {
+        match &self.condition {
+            GoalTrigger::EventName(expected) if rules == GoalRules::Lenient => {
+                expected.trim() == name.trim()
             }
+            GoalTrigger::EventName(expected) => expected == name,
+            GoalTrigger::PagePattern(_) => false,
         }
     }
 
     /// Returns whether a view of this page meets the goal. Always `false` for event goals.
-    pub(crate) fn matches_page(&self, page: &str, is_normalized: bool) -> bool {
+    pub(crate) fn matches_page(&self, page: &str, rules: GoalRules) -> bool {
         let GoalTrigger::PagePattern(pattern) = &self.condition else {
             return false;
         };
         // Always try the pattern as written: only that form matches pages that were stored with escapes.
-        let normalized_pattern = self.normalized_pattern.as_ref().filter(|_| is_normalized);
+        let normalized_pattern = self.normalized_pattern.as_ref();
+        let normalized_pattern = normalized_pattern.filter(|_| rules != GoalRules::Literal);
         let mut patterns = std::iter::once(pattern).chain(normalized_pattern);
-        patterns.any(|pattern| matches(pattern.as_bytes(), page.as_bytes()))
+        patterns.any(|pattern| match rules {
+            GoalRules::Lenient => matches_page(pattern, page),
+            GoalRules::Literal | GoalRules::Normalized => matches_page_exactly(pattern, page),
+        })
     }
 }
 
-/// Matches a glob pattern with two backtracking points: the latest `**` and the latest `*` after it. The time is
-/// bounded by the product of the lengths and is never exponential.
-fn matches(pattern: &[u8], path: &[u8]) -> bool {
-    let (mut pattern_pos, mut path_pos) = (0, 0);
-    let mut any_run: Option<(usize, usize)> = None;
-    let mut segment_run: Option<(usize, usize)> = None;
-    loop {
-        let rest = pattern.get(pattern_pos..).unwrap_or_default();
-        if rest.starts_with(b"**") {
-            pattern_pos += 2;
-            any_run = Some((pattern_pos, path_pos));
-            segment_run = None;
-            continue;
-        }
-        if rest.first() == Some(&b'*') {
-            pattern_pos += 1;
-            segment_run = Some((pattern_pos, path_pos));
-            continue;
-        }
-        match (rest.first(), path.get(path_pos)) {
-            (None, None) => return true,
-            (Some(expected), Some(found)) if expected == found => {
-                pattern_pos += 1;
-                path_pos += 1;
-                continue;
-            }
-            _ => {}
-        }
-        if let Some((after, tried)) = segment_run
-            && path.get(tried).is_some_and(|byte| *byte != b'/')
-        {
-            segment_run = Some((after, tried + 1));
-            (pattern_pos, path_pos) = (after, tried + 1);
-            continue;
-        }
-        match any_run {
-            Some((after, tried)) if tried < path.len() => {
-                any_run = Some((after, tried + 1));
-                segment_run = None;
-                (pattern_pos, path_pos) = (after, tried + 1);
-            }
-            _ => return false,
-        }
-    }
+/// The rules for matching goals. Replicas of different versions must agree, so an event is applied under the rules that
+/// all nodes supported when it arrived. Reports always use the newest rules.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum GoalRules {
+    /// Patterns match only as written.
+    Literal,
+    /// Patterns also match in the normalized spelling of pages (feature level 5).
+    Normalized,
+    /// Trailing slashes of pages and spaces around event names are also ignored (feature level 7).
+    Lenient,
 }
 
 #[cfg(test)]
@@ -143,7 +126,7 @@ mod tests {
 
     fn check(pattern: &str, path: &str, expect: bool) {
         assert_eq!(
-            matches(pattern.as_bytes(), path.as_bytes()),
+            matches_page_exactly(pattern, path),
             expect,
             "{pattern} against {path}"
         );
@@ -175,7 +158,7 @@ mod tests {
             let condition = GoalTrigger::PagePattern(pattern.to_owned());
             let goal = Goal::new(1, "A page".to_owned(), UnixMillis(0), condition);
             assert_eq!(
-                goal.is_met("pageview", page, UnixMillis(0), true),
+                goal.is_met("pageview", page, UnixMillis(0), GoalRules::Lenient),
                 expect,
                 "{pattern} against {page}"
             );

@@ -2,7 +2,10 @@
 
 use ringtail_proto::{Text, UnixMillis, stored};
 
-use crate::{Dimension, Zone, goal::Goal};
+use crate::{
+    Dimension, Zone,
+    goal::{Goal, GoalRules},
+};
 
 /// All settings of a site that are used when applying events.
 #[derive(Clone, Debug, PartialEq)]
@@ -129,10 +132,10 @@ impl AppliedSettings {
         name: &'a str,
         page: &'a str,
         time: UnixMillis,
-        is_normalized: bool,
+        rules: GoalRules,
     ) -> impl Iterator<Item = &'a Goal> {
         self.goals
             .iter()
-            .filter(move |goal| goal.is_met(name, page, time, is_normalized))
+            .filter(move |goal| goal.is_met(name, page, time, rules))
     }
 }

@@ -25,7 +25,7 @@ impl MoneyValue {
     /// Divides a sum of millionths by a number of events and rounds to minor units, so that a client's 56.99999999
     /// becomes 57.00.
     pub(crate) fn new(currency: CurrencyCode, amount_micros: i128, divisor: u64) -> Self {
-        let decimals = decimals(currency.as_str());
+        let decimals = currency.decimals();
         let scale = 10_i128.pow(decimals);
         let minor = divide_rounded(amount_micros * scale, MICROS * i128::from(divisor.max(1)));
         Self {
@@ -40,16 +40,6 @@ impl MoneyValue {
     /// Sets the number of events that the amount comes from.
     pub(crate) fn with_sales(self, sales: u64) -> Self {
         Self { sales, ..self }
-    }
-}
-
-/// Returns the number of digits after the decimal point (the ISO 4217 minor unit).
-fn decimals(currency: &str) -> u32 {
-    match currency {
-        "BIF" | "CLP" | "DJF" | "GNF" | "ISK" | "JPY" | "KMF" | "KRW" | "PYG" | "RWF" | "UGX"
-        | "VND" | "VUV" | "XAF" | "XOF" | "XPF" => 0,
-        "BHD" | "IQD" | "JOD" | "KWD" | "LYD" | "OMR" | "TND" => 3,
-        _ => 2,
     }
 }
 

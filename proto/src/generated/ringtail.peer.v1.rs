@@ -2589,7 +2589,7 @@ pub mod queries_client {
                 .insert(GrpcMethod::new("ringtail.peer.v1.Queries", "ImportKey"));
             self.inner.unary(req, path, codec).await
         }
-        /// Stores a key that the metadata leader has just created, so that it outlives that leader.
+        /// Stores a key that the metadata leader has just created, so that a change of leader does not lose it.
         pub async fn store_import_key(
             &mut self,
             request: impl tonic::IntoRequest<super::StoreImportKeyRequest>,
@@ -2686,7 +2686,7 @@ pub mod queries_server {
             &self,
             request: tonic::Request<super::ImportKeyRequest>,
         ) -> std::result::Result<tonic::Response<super::ImportKeyReply>, tonic::Status>;
-        /// Stores a key that the metadata leader has just created, so that it outlives that leader.
+        /// Stores a key that the metadata leader has just created, so that a change of leader does not lose it.
         async fn store_import_key(
             &self,
             request: tonic::Request<super::StoreImportKeyRequest>,

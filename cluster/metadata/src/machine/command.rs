@@ -314,6 +314,14 @@ pub enum MetadataCommand {
         /// Whether the write appears in the audit log.
         is_audited: bool,
     },
+    /// Sets the time zone of a site.
+    SetTimezone {
+        site: SiteId,
+        /// The canonical IANA name.
+        timezone: Arc<str>,
+        /// True if the site's partition already counts in this zone, so that no new settings are sent to it.
+        is_counted: bool,
+    },
 }
 
 impl MetadataCommand {
@@ -361,7 +369,7 @@ impl MetadataCommand {
             | Self::ActivateErasure { .. }
             | Self::RecordCleared { .. } => 3,
             Self::SetKeepsSource { .. } | Self::WriteRecords { .. } => LEVEL_5,
-            Self::WriteClusterRecord { .. } => LEVEL_7,
+            Self::WriteClusterRecord { .. } | Self::SetTimezone { .. } => LEVEL_7,
             _ => 0,
         }
     }
@@ -400,6 +408,7 @@ impl MetadataCommand {
             | Self::RenameSite { .. }
             | Self::SetSiteOptions { .. }
             | Self::SetKeepsSource { .. }
+            | Self::SetTimezone { .. }
             | Self::WriteRecords { .. }
             | Self::WriteClusterRecord { .. }
             | Self::AddGoal { .. }
@@ -575,6 +584,9 @@ impl fmt::Display for MetadataCommand {
                     formatter,
                     "let sales of site {site} have the source {source_description}"
                 )
+            }
+            Self::SetTimezone { site, timezone, .. } => {
+                write!(formatter, "set the time zone of site {site} to {timezone}")
             }
             Self::WriteRecords { summary, .. } => formatter.write_str(summary),
             Self::WriteClusterRecord { kind, write, .. } => write.describe(kind, formatter),

@@ -176,6 +176,16 @@ pub(crate) fn decide(
             site.settings.revision += 1;
             Decision::site(site)
         }
+        MetadataCommand::SetTimezone {
+            site,
+            timezone,
+            is_counted,
+        } => {
+            let mut site = rules.site(site)?;
+            site.timezone = timezone;
+            site.settings.revision += u64::from(!is_counted);
+            Decision::site(site)
+        }
         MetadataCommand::WriteRecords {
             site,
             revision,

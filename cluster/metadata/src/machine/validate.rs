@@ -62,7 +62,7 @@ pub(crate) fn validate(command: &MetadataCommand) -> Result<(), MetadataError> {
             check_text("http address", &addresses.http, ADDRESS_BYTES_MAX)?;
             check_text("grpc address", &addresses.grpc, ADDRESS_BYTES_MAX)
         }
-        MetadataCommand::AddSite { timezone, .. } => {
+        MetadataCommand::AddSite { timezone, .. } | MetadataCommand::SetTimezone { timezone, .. } => {
             let canonical = zone::canonical_name(timezone)?;
             if *canonical == **timezone {
                 return Ok(());

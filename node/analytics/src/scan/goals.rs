@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use crate::{
     Goal,
+    goal::GoalRules,
     goal::GoalTrigger,
     rows::{
         event_columns::{EventColumn, kind_code},
@@ -61,15 +62,17 @@ fn goal_bitmap(goal: &Goal, block: &VisitBlock) -> Vec<u64> {
     let values = block.values();
     let text = |number: u32| values.map_or("", |values| values.text(decode_id(number)));
     let (mut found, kinds) = match goal.condition() {
-        GoalTrigger::EventName(name) => (
-            block.match_bitmap(EventColumn::Name, |number| name == text(number)),
+        GoalTrigger::EventName(_) => (
+            block.match_bitmap(EventColumn::Name, |number| {
+                goal.matches_name(text(number), GoalRules::Lenient)
+            }),
             block.match_bitmap(EventColumn::Kind, |number| {
                 !is_kind(EventKind::Engagement)(number)
             }),
         ),
         GoalTrigger::PagePattern(_) => (
             block.match_bitmap(EventColumn::Page, |number| {
-                goal.matches_page(text(number), true)
+                goal.matches_page(text(number), GoalRules::Lenient)
             }),
             block.match_bitmap(EventColumn::Kind, is_kind(EventKind::Pageview)),
         ),

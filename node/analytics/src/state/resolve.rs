@@ -8,6 +8,7 @@ use ringtail_proto::{
 use super::batch_tables::BatchTables;
 use crate::{
     AppliedSettings, Money, NO_VALUE, ValueId,
+    goal::GoalRules,
     interner::Interner,
     visit::{
         applied_event::{AppliedEvent, EventKind},
@@ -149,8 +150,14 @@ pub(crate) fn resolve(
             let name = String::from_utf8_lossy(name);
             let page = String::from_utf8_lossy(page);
             // Pages contain non-ASCII characters only since level 5, or if a rule has decoded an older page.
-            let is_normalized = flags.is_level_5() || !page.is_ascii();
-            for goal in settings.goals_met(&name, &page, UnixMillis(time_ms), is_normalized) {
+            let rules = if flags.is_level_7() {
+                GoalRules::Lenient
+            } else if flags.is_level_5() || !page.is_ascii() {
+                GoalRules::Normalized
+            } else {
+                GoalRules::Literal
+            };
+            for goal in settings.goals_met(&name, &page, UnixMillis(time_ms), rules) {
                 details.values.push(Detail {
                     kind: HitKind::GOAL,
                     key: NO_VALUE,
