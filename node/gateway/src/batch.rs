@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
-use ringtail_proto::{DropReason, Durability, Event, Verdict};
+use ringtail_proto::{DropReason, Durability, Event, UnixMillis, Verdict};
 
 use crate::{
+    batch_order::separate_equal_times,
     error::CollectError,
     ignored_fields::IgnoredFields,
     responses::{DroppedEvent, EventError, EventIgnoredFields, EventsResponse},
@@ -73,6 +74,11 @@ impl EnrichedBatch {
             }
             Err(event_error) => self.dropped.push(event_error.at(position)),
         }
+    }
+
+    /// Preserves the order of each visitor's events. Call it after the last event was added.
+    pub(crate) fn preserve_order(&mut self, receipt: UnixMillis) {
+        separate_equal_times(&mut self.events, receipt);
     }
 
     /// Submits the events to the sink, unless there are none.

@@ -2,6 +2,7 @@
 //!
 //! The rules and their order follow "[GA4] Default channel group" in Google's Analytics help. The lists of search,
 //! social, shopping and video sites are Ringtail's own. A visit without a campaign is classified by its referrer alone.
+//! Unlike in GA4, an email medium takes precedence over organic channels, and a source without a medium is a referral.
 
 use crate::sources::SourceKind;
 
@@ -18,6 +19,8 @@ pub(crate) struct ChannelInput<'a> {
     pub(crate) campaign: &'a str,
     /// True when a page with a host referred the visitor.
     pub(crate) has_referrer: bool,
+    /// True when `source` is a host, whose words say nothing about the channel.
+    pub(crate) is_host: bool,
 }
 
 /// Returns the name of the channel. The first matching rule wins.
@@ -59,6 +62,11 @@ pub(crate) fn channel(input: ChannelInput<'_>) -> &'static str {
     if is_paid || (medium.is_empty() && is_kind(SourceKind::PaidNetwork)) {
         return "Paid Other";
     }
+    if is_email(medium)
+        || (medium.is_empty() && input.kind.is_none() && !input.is_host && is_email(&source))
+    {
+        return "Email";
+    }
     if is_shopping {
         return "Organic Shopping";
     }
@@ -83,7 +91,7 @@ pub(crate) fn channel(input: ChannelInput<'_>) -> &'static str {
     if (is_kind(SourceKind::Search) && !is_non_search_medium(medium)) || medium == "organic" {
         return "Organic Search";
     }
-    if is_email(&source) || is_email(medium) || (medium.is_empty() && is_kind(SourceKind::Email)) {
+    if (!input.is_host && is_email(&source)) || (medium.is_empty() && is_kind(SourceKind::Email)) {
         return "Email";
     }
     if is_medium(&["affiliate", "affiliates"]) {
@@ -105,18 +113,20 @@ pub(crate) fn channel(input: ChannelInput<'_>) -> &'static str {
     {
         return "Mobile Push Notifications";
     }
-    if medium.is_empty() && input.has_referrer {
+    if medium.is_empty() && (input.has_referrer || !source.is_empty()) {
         return "Referral";
     }
     "Unassigned"
 }
 
-/// `^(.*cp.*|ppc|retargeting|paid.*)$`
-pub(crate) fn is_paid_medium(medium: &str) -> bool {
+/// Extends GA4's `^(.*cp.*|ppc|retargeting|paid.*)$` with other usual words for advertisements.
+fn is_paid_medium(medium: &str) -> bool {
     medium.contains("cp")
-        || medium == "ppc"
-        || medium == "retargeting"
         || medium.starts_with("paid")
+        || has_word(
+            medium,
+            &["ads", "paid", "ppc", "remarketing", "retargeting", "sem"],
+        )
 }
 
 /// `^(.*(([^a-df-z]|^)shop|shopping).*)$`
@@ -132,17 +142,39 @@ fn is_shopping_campaign(campaign: &str) -> bool {
 
 /// Returns true for a medium that rules out organic search even if the source is a search engine.
 fn is_non_search_medium(medium: &str) -> bool {
-    is_email(medium)
-        || matches!(
-            medium,
-            "affiliate" | "affiliates" | "referral" | "app" | "link" | "audio" | "sms"
-        )
-        || medium.ends_with("push")
+    matches!(
+        medium,
+        "affiliate" | "affiliates" | "referral" | "app" | "link" | "audio" | "sms"
+    ) || medium.ends_with("push")
         || medium.contains("notification")
 }
 
+/// Returns true for a source or medium that names email, a newsletter or a service that sends them.
 fn is_email(text: &str) -> bool {
-    matches!(text, "email" | "e-mail" | "e_mail" | "e mail")
+    const WORDS: [&str; 16] = [
+        "activecampaign",
+        "beehiiv",
+        "brevo",
+        "convertkit",
+        "edm",
+        "email",
+        "emails",
+        "klaviyo",
+        "mail",
+        "mailchimp",
+        "mailerlite",
+        "mailing",
+        "mailjet",
+        "omnisend",
+        "sendgrid",
+        "sendinblue",
+    ];
+    text.contains("newsletter") || (has_word(text, &WORDS) && !has_word(text, &["direct"]))
+}
+
+fn has_word(text: &str, words: &[&str]) -> bool {
+    let mut parts = text.split(|letter: char| !letter.is_ascii_alphabetic());
+    parts.any(|part| words.contains(&part))
 }
 
 #[cfg(test)]
@@ -162,7 +194,7 @@ mod tests {
                 kind,
                 medium,
                 campaign,
-                has_referrer: false,
+                ..ChannelInput::default()
             };
             assert_eq!(channel(input), expected, "{input:?}");
         };
@@ -212,7 +244,14 @@ mod tests {
         check("crm", None, "sms", "", "SMS");
         check("firebase", None, "", "", "Mobile Push Notifications");
         check("crm", None, "web-push", "", "Mobile Push Notifications");
-        check("crm", None, "", "", "Unassigned");
+        check("crm", None, "", "", "Referral");
+        check("crm", None, "poster", "", "Unassigned");
+        check("Klaviyo", None, "campaign", "", "Email");
+        check("weekly-newsletter", None, "", "shop-sale", "Email");
+        check("amazon", Some(Shopping), "e_mail", "", "Email");
+        check("printer", None, "direct-mail", "", "Unassigned");
+        check("facebook", Some(Social), "social_paid", "", "Paid Social");
+        check("facebook", Some(Social), "unpaid", "", "Organic Social");
         check("", None, "", "spring", "Unassigned");
     }
 

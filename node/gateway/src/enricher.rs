@@ -187,7 +187,7 @@ impl StepContext<'_, '_> {
     pub(crate) fn into_event(mut self) -> Result<Event, DropReason> {
         let page = self.page()?;
         let seed = self.enricher.seed;
-        let name = self.cache.intern(seed, &self.hit.name);
+        let name = self.cache.intern(seed, self.hit.name.trim());
         let mut properties = Vec::with_capacity(self.hit.properties.len());
         for (key, value) in &self.hit.properties {
             let value: Cow<'_, str> = crate::privacy::mask_emails(value);

@@ -282,6 +282,7 @@ impl Gateway {
                 batch.add(position as u32, self.enrich(cache, hit, receipt));
             }
         });
+        batch.preserve_order(receipt);
         batch
     }
 

@@ -1,17 +1,16 @@
 //! A page URL, reduced to the parts that may be stored.
 
+mod campaign;
+
 use std::borrow::Cow;
 
-use percent_encoding::percent_decode_str;
 use ringtail_proto::{DropReason, Text, page_name};
+use unicode_normalization::UnicodeNormalization as _;
 use url::{ParseError, Url};
 
-use crate::{
-    SiteRules,
-    plain_url::PlainUrl,
-    privacy::{mask_emails, mask_for},
-    site_rules::without_www,
-};
+pub(crate) use self::campaign::Campaign;
+use self::campaign::{FilteredQuery, split_campaign};
+use crate::{SiteRules, plain_url::PlainUrl, privacy::mask_segment, site_rules::without_www};
 
 /// The stored parts of a page URL.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -24,62 +23,8 @@ pub(crate) struct Page {
     pub(crate) campaign: Campaign,
 }
 
-/// The campaign parameters of a URL. They are never stored in the path, so a page reached through two campaigns is one
-/// page.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Campaign {
-    pub(crate) source: Text,
-    pub(crate) medium: Text,
-    pub(crate) name: Text,
-    pub(crate) content: Text,
-    pub(crate) term: Text,
-    /// The value of `source` or `ref`. Empty if a campaign parameter names the source.
-    pub(crate) link: Text,
-    pub(crate) click: Option<Click>,
-}
-
-impl Campaign {
-    /// Returns the source that the URL names, or an empty string.
-    pub(crate) fn named_source(&self) -> &Text {
-        match self.link.is_empty() {
-            true => &self.source,
-            false => &self.link,
-        }
-    }
-}
-
-/// The network whose click id is in the URL. The id itself identifies a person to that network, so it is not stored.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Click {
-    /// A click on an advertisement of this source.
-    Paid(&'static str),
-    /// A click on any link at this source.
-    Any(&'static str),
-}
-
-/// Click ids by their parameter. Facebook, Instagram and Pinterest mark every outgoing link, paid or not.
-const CLICK_IDS: &[(&str, Click)] = &[
-    ("gclid", Click::Paid("Google")),
-    ("gbraid", Click::Paid("Google")),
-    ("wbraid", Click::Paid("Google")),
-    ("dclid", Click::Paid("Google")),
-    ("msclkid", Click::Paid("Bing")),
-    ("yclid", Click::Paid("Yandex")),
-    ("ttclid", Click::Paid("TikTok")),
-    ("twclid", Click::Paid("Twitter")),
-    ("li_fat_id", Click::Paid("LinkedIn")),
-    ("rdt_cid", Click::Paid("Reddit")),
-    ("ScCid", Click::Paid("Snapchat")),
-    ("fbclid", Click::Any("Facebook")),
-    ("igshid", Click::Any("Instagram")),
-    ("epik", Click::Any("Pinterest")),
-];
-
 /// The placeholder host for files and for apps that send only a path. It is the same as in Plausible.
 const NO_HOST: &str = "(none)";
-
-/// The maximum number of characters stored of a campaign value.
-const CAMPAIGN_CHARS_MAX: usize = 200;
 
 impl Page {
     /// Parses a URL.
@@ -97,7 +42,7 @@ impl Page {
                 plain.host,
                 plain.path,
                 plain.query,
-                None,
+                ("", false),
                 rules,
             ));
         }
@@ -113,7 +58,10 @@ impl Page {
             None if url.cannot_be_a_base() => return Err(DropReason::Malformed),
             None => NO_HOST.to_owned(),
         };
-        let fragment = url.fragment().filter(|_| is_hash_routed);
+        let fragment = (
+            url.fragment().unwrap_or_default(),
+            is_hash_routed && url.fragment().is_some(),
+        );
         let query = url.query().unwrap_or_default();
         Ok(Self::from_parts(
             &hostname,
@@ -128,22 +76,39 @@ impl Page {
         hostname: &str,
         path: &str,
         query: &str,
-        fragment: Option<&str>,
+        (fragment, is_route): (&str, bool),
         rules: &SiteRules,
     ) -> Self {
         let mut filtered = FilteredQuery::default();
         filtered.read(query, rules);
-        let mut path = masked_path(path);
-        if let Some(fragment) = fragment {
+        // Some tools append a campaign with `&` even if the URL has no query.
+        let (path, appended) = split_campaign(path, '&');
+        filtered.read_campaign(appended);
+        let mask = |path: &str| match rules.config().mask_urls {
+            true => masked_path(path),
+            false => path.to_owned(),
+        };
+        let mut path = mask(if path.is_empty() { "/" } else { path });
+        if is_route {
             let (route, query) = fragment.split_once('?').unwrap_or((fragment, ""));
             filtered.read(query, rules);
             path.push('#');
-            path.push_str(&masked_segments(route));
+            path.push_str(&mask(route));
+        } else {
+            filtered.read_campaign(
+                fragment
+                    .split_once('?')
+                    .map_or(fragment, |(_, query)| query),
+            );
         }
         path.push_str(&filtered.query);
         let path = match rules.escapes_pages {
             true => Text::from(path),
-            false => Text::from(page_name(&path).as_ref()),
+            false => match page_name(&path) {
+                // A borrowed name is plain ASCII, which needs no copy and no composition.
+                Cow::Borrowed(name) => Text::from(name),
+                Cow::Owned(_) => Text::from(stored_page_name(&path)),
+            },
         };
         Self {
             hostname: Text::from(without_www(hostname.trim_end_matches('.'))),
@@ -153,137 +118,33 @@ impl Page {
     }
 }
 
-/// Masks the path segments that look sensitive. An empty path becomes `/`.
-pub(crate) fn masked_path(path: &str) -> String {
-    if path.is_empty() {
-        return "/".to_owned();
+/// Returns the spelling in which a page or a pattern is stored: [`page_name`], with accents composed (NFC).
+#[must_use]
+pub fn stored_page_name(page: &str) -> String {
+    let name = page_name(page);
+    match name.is_ascii() {
+        true => name.into_owned(),
+        false => name.nfc().collect(),
     }
-    masked_segments(path)
 }
 
-fn masked_segments(path: &str) -> String {
+/// Masks the parts of a path that look like email addresses or secrets.
+pub(crate) fn masked_path(path: &str) -> String {
     let mut masked = String::with_capacity(path.len());
+    let mut previous = "";
     for (position, segment) in path.split('/').enumerate() {
         if position > 0 {
             masked.push('/');
         }
-        masked.push_str(mask_for(segment).unwrap_or(segment));
+        masked.push_str(&mask_segment(segment, previous));
+        previous = segment;
     }
     masked
 }
 
-/// The stored parts of a query string.
-#[derive(Default)]
-struct FilteredQuery {
-    query: String,
-    campaign: Campaign,
-    /// The values of Matomo's parameters, used where the UTM parameters are absent.
-    matomo: Campaign,
-    source: Text,
-    reference: Text,
-}
-
-impl FilteredQuery {
-    fn read(&mut self, query: &str, rules: &SiteRules) {
-        for pair in query.split('&').filter(|pair| !pair.is_empty()) {
-            let (raw_name, value) = pair.split_once('=').unwrap_or((pair, ""));
-            let name = decoded(raw_name);
-            let is_allowed = || {
-                let mut allowed = rules.allowed_query_parameters.iter();
-                allowed.any(|allowed| *allowed == name || allowed == raw_name)
-            };
-            if let Some(field) = self.campaign_field(&name) {
-                if field.is_empty() {
-                    *field = campaign_value(value);
-                }
-            } else if let Some((_, click)) = CLICK_IDS.iter().find(|(id, _)| *id == name) {
-                // A paid click takes precedence over other clicks.
-                if !value.is_empty() && !matches!(self.campaign.click, Some(Click::Paid(_))) {
-                    self.campaign.click = Some(*click);
-                }
-            } else if is_allowed() {
-                self.query
-                    .push(if self.query.is_empty() { '?' } else { '&' });
-                self.query.push_str(raw_name);
-                self.query.push('=');
-                self.query.push_str(mask_for(value).unwrap_or(value));
-            } else if let Some(field) = self.link_field(&name) {
-                // These parameters often contain personal referral codes.
-                if field.is_empty() && mask_for(value).is_none() {
-                    *field = campaign_value(value);
-                }
-            }
-        }
-    }
-
-    fn campaign_field(&mut self, parameter: &str) -> Option<&mut Text> {
-        let (prefix, name) = parameter.split_once('_')?;
-        let campaign = match prefix {
-            "utm" => &mut self.campaign,
-            "mtm" | "matomo" | "pk" | "piwik" => &mut self.matomo,
-            _ => return None,
-        };
-        match name {
-            "source" => Some(&mut campaign.source),
-            "medium" => Some(&mut campaign.medium),
-            "campaign" => Some(&mut campaign.name),
-            "content" => Some(&mut campaign.content),
-            "term" | "kwd" | "keyword" => Some(&mut campaign.term),
-            _ => None,
-        }
-    }
-
-    fn link_field(&mut self, parameter: &str) -> Option<&mut Text> {
-        match parameter {
-            "source" => Some(&mut self.source),
-            "ref" => Some(&mut self.reference),
-            _ => None,
-        }
-    }
-
-    fn campaign(self) -> Campaign {
-        let first = |one: Text, other: Text| if one.is_empty() { other } else { one };
-        let (utm, matomo) = (self.campaign, self.matomo);
-        let source = first(utm.source, matomo.source);
-        let link = first(self.source, self.reference);
-        Campaign {
-            link: if source.is_empty() {
-                link
-            } else {
-                Text::default()
-            },
-            source,
-            medium: first(utm.medium, matomo.medium),
-            name: first(utm.name, matomo.name),
-            content: first(utm.content, matomo.content),
-            term: first(utm.term, matomo.term),
-            click: utm.click,
-        }
-    }
-}
-
-/// Decodes a form-encoded name or value.
-fn decoded(raw: &str) -> Cow<'_, str> {
-    if !raw.contains('+') {
-        return percent_decode_str(raw).decode_utf8_lossy();
-    }
-    let spaced = raw.replace('+', " ");
-    let decoded = percent_decode_str(&spaced).decode_utf8_lossy();
-    Cow::Owned(decoded.into_owned())
-}
-
-fn campaign_value(raw: &str) -> Text {
-    let truncated: String = decoded(raw)
-        .trim()
-        .chars()
-        .filter(|letter| !letter.is_control())
-        .take(CAMPAIGN_CHARS_MAX)
-        .collect();
-    Text::from(mask_emails(&truncated).into_owned())
-}
-
 #[cfg(test)]
 mod tests {
+    use super::campaign::{CAMPAIGN_CHARS_MAX, Click};
     use super::*;
     use crate::SiteRulesInput;
 
@@ -358,6 +219,7 @@ mod tests {
         check("/caf%c3%a9", "/café");
         check("/caf%C3%A9", "/café");
         check("/café", "/café");
+        check("/cafe%CC%81", "/café");
         check("/%7Ejoe", "/~joe");
         check("/~joe", "/~joe");
         check("/ac%2Fdc", "/ac%2Fdc");
@@ -458,6 +320,34 @@ mod tests {
             ["a", "email"]
         );
         assert_eq!(campaign.click, Some(Click::Paid("Google")));
+    }
+
+    #[test]
+    fn campaigns_are_read_from_malformed_links() {
+        for suffix in [
+            "?a=1&amp;utm_source=club&amp;amp;utm_medium=sms",
+            "?Utm_Source=club&UTM_medium=sms",
+            "?size=m?utm_source=club&utm_medium=sms",
+            "&utm_source=club&utm_medium=sms",
+            "#utm_source=club&utm_medium=sms&q=x",
+            "#reviews?utm_source=club&utm_medium=sms",
+            "?utm_source=club#top?utm_source=other&utm_medium=sms",
+        ] {
+            let page = Page::parse(
+                &format!("https://example.com/sale{suffix}"),
+                &rules(),
+                false,
+            )
+            .unwrap();
+            let found = [&page.path, &page.campaign.source, &page.campaign.medium];
+            assert_eq!(
+                found.map(|text| text.as_str()),
+                ["/sale", "club", "sms"],
+                "{suffix}"
+            );
+        }
+        let page = Page::parse("https://example.com/q&a?q=why?not=1", &rules(), false).unwrap();
+        assert_eq!(page.path.as_str(), "/q&a?q=why?not=1");
     }
 
     #[test]

@@ -20,7 +20,7 @@ pub(crate) struct PipelineStep {
 /// All steps between parsing and routing.
 ///
 /// The limits come directly after the site lookup, so that no later step has to process unbounded text.
-pub(crate) const STEPS: [PipelineStep; 11] = [
+pub(crate) const STEPS: [PipelineStep; 12] = [
     PipelineStep {
         name: "site lookup",
         run: steps::site::run,
@@ -32,6 +32,10 @@ pub(crate) const STEPS: [PipelineStep; 11] = [
     PipelineStep {
         name: "url privacy",
         run: steps::url_privacy::run,
+    },
+    PipelineStep {
+        name: "excluded paths",
+        run: steps::excluded_paths::run,
     },
     PipelineStep {
         name: "origin check",

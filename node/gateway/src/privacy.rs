@@ -1,5 +1,7 @@
 //! Masking of values that look like email addresses or secrets, before anything is stored.
 
+mod secrets;
+
 use std::borrow::Cow;
 
 use percent_encoding::percent_decode_str;
@@ -9,12 +11,54 @@ pub(crate) const EMAIL_MASK: &str = "[email]";
 /// The replacement for a secret.
 pub(crate) const TOKEN_MASK: &str = "[token]";
 
-/// Returns the mask for a path segment or query value, which may be percent-encoded, or `None` if it needs no mask.
-pub(crate) fn mask_for(value: &str) -> Option<&'static str> {
-    if may_hold_email(value) && is_email_like(&percent_decode_str(value).decode_utf8_lossy()) {
-        return Some(EMAIL_MASK);
+/// Path segments after which `name@host` is the public name of a federated community.
+const COMMUNITY_SEGMENTS: [&str; 6] = [
+    "c",
+    "m",
+    "community",
+    "communities",
+    "groups",
+    "video-channels",
+];
+/// The names of path parameters that hold a session id, as in `/cart;jsessionid=…`.
+const SESSION_PARAMETERS: [&str; 4] = ["jsessionid", "phpsessid", "sessionid", "sid"];
+
+/// Masks the email addresses and secrets in a path segment or query value, which may be percent-encoded. The rest of
+/// the text is kept. `previous` is the preceding path segment, which can show what the text is.
+pub(crate) fn mask_segment<'a>(segment: &'a str, previous: &str) -> Cow<'a, str> {
+    if segment.len() < secrets::LENGTH_MIN && !may_hold_email(segment) && !segment.contains(';') {
+        return Cow::Borrowed(segment);
     }
-    is_token_like(value).then_some(TOKEN_MASK)
+    let is_delimiter = |letter: char| matches!(letter, ';' | ',' | '=' | ':' | '&');
+    let mut masked = String::with_capacity(segment.len());
+    let mut is_session_id = false;
+    for chunk in segment.split_inclusive(is_delimiter) {
+        let part = chunk.strip_suffix(is_delimiter).unwrap_or(chunk);
+        let delimiter = chunk.get(part.len()..).unwrap_or_default();
+        if is_session_id && !part.is_empty() {
+            masked.push_str(TOKEN_MASK);
+        } else if is_private_address(part, previous) {
+            masked.push_str(EMAIL_MASK);
+        } else {
+            secrets::push_masked(&mut masked, part, previous);
+        }
+        masked.push_str(delimiter);
+        let mut names = SESSION_PARAMETERS.iter();
+        is_session_id = delimiter == "=" && names.any(|name| name.eq_ignore_ascii_case(part));
+    }
+    match masked == segment {
+        true => Cow::Borrowed(segment),
+        false => Cow::Owned(masked),
+    }
+}
+
+/// Returns true for an email address, but not for a public handle such as `@jane@social.example`.
+fn is_private_address(part: &str, previous: &str) -> bool {
+    if !may_hold_email(part) || COMMUNITY_SEGMENTS.contains(&previous) {
+        return false;
+    }
+    let decoded = percent_decode_str(part).decode_utf8_lossy();
+    !decoded.starts_with(['@', '!']) && is_email_like(&decoded)
 }
 
 /// Masks email addresses in free text, word by word. Text without an address is not copied.
@@ -56,6 +100,7 @@ fn is_email_like(value: &str) -> bool {
     };
     !local.is_empty()
         && !name.is_empty()
+        && !is_version_or_scale(host)
         && top
             .chars()
             .take_while(|letter| letter.is_alphabetic())
@@ -63,33 +108,11 @@ fn is_email_like(value: &str) -> bool {
             >= 2
 }
 
-/// Returns true for signed tokens, long hexadecimal numbers and long machine-generated runs of mixed letters and
-/// digits.
-///
-/// UUIDs are not masked, because they are common ids of products and orders, and a page report would be useless without
-/// them.
-fn is_token_like(value: &str) -> bool {
-    if value.len() < 20 {
-        return false;
-    }
-    if value.starts_with("eyJ") && value.len() >= 40 {
-        return true;
-    }
-    value
-        .split(|letter: char| !letter.is_ascii_alphanumeric())
-        .any(|run| run.len() >= 20 && is_random_run(run.as_bytes()))
-}
-
-fn is_random_run(run: &[u8]) -> bool {
-    let has = |predicate: fn(&u8) -> bool| run.iter().any(predicate);
-    let (digit, lower, upper) = (
-        has(u8::is_ascii_digit),
-        has(u8::is_ascii_lowercase),
-        has(u8::is_ascii_uppercase),
-    );
-    let is_hex =
-        run.len() >= 32 && run.iter().all(u8::is_ascii_hexdigit) && digit && (lower || upper);
-    is_hex || (digit && lower && upper)
+/// Returns true for the text after `@` in `widget@1.2.0-beta.min` or `logo@2x.png`.
+fn is_version_or_scale(text: &str) -> bool {
+    let text = text.strip_prefix('v').unwrap_or(text);
+    let rest = text.trim_start_matches(|letter: char| letter.is_ascii_digit());
+    rest.len() < text.len() && matches!(rest.as_bytes(), [b'.', b'0'..=b'9', ..] | [b'x', b'.', ..])
 }
 
 #[cfg(test)]
@@ -97,26 +120,82 @@ mod tests {
     use super::*;
 
     #[test]
-    fn emails_and_secrets_are_masked_but_ordinary_names_are_not() {
-        let check =
-            |value: &str, expected: Option<&str>| assert_eq!(mask_for(value), expected, "{value}");
-        check("jane@example.com", Some(EMAIL_MASK));
-        check("jane%40example.com", Some(EMAIL_MASK));
-        check("jane.doe+shop@mail.example.co.uk", Some(EMAIL_MASK));
-        check("@jane", None);
-        check("jane@home", None);
-        check("npm@11.2", None);
-        check("d41d8cd98f00b204e9800998ecf8427e", Some(TOKEN_MASK));
+    fn only_the_address_or_secret_is_masked() {
+        let check = |value: &str, expected: &str| assert_eq!(mask_segment(value, ""), expected);
+        check("jane@example.com", "[email]");
+        check("jane%40163.com", "[email]");
+        check("jane.doe+shop@mail.example.co.uk", "[email]");
+        check("to=jane@example.com,list=7", "to=[email],list=7");
+        check("d41d8cd98f00b204e9800998ecf8427e", "[token]");
+        check(
+            "Team-Notes-2026-d41d8cd98f00b204e9800998ecf8427e",
+            "Team-Notes-2026-[token]",
+        );
+        check("d41d8cd98f00b204e9800998ecf8427e.html", "[token].html");
+        check(
+            "basket.do;JSESSIONID=A1B2.node3",
+            "basket.do;JSESSIONID=[token]",
+        );
         check(
             "eyJhbGciOiJIUzI1NiJ9.eyJzdWIiOiIxIn0.dozjgNryP4J3jVmNHl0w5N",
-            Some(TOKEN_MASK),
+            "[token]",
         );
-        check("ya29A0ARrdaM8qZ1x2y3w4v5", Some(TOKEN_MASK));
-        check("123e4567-e89b-12d3-a456-426614174000", None);
-        check("how-to-choose-a-bicycle-in-2026-and-keep-it", None);
-        check("12345678901234567890123456789012", None);
-        check("Donaudampfschifffahrtsgesellschaft", None);
-        check("", None);
+        check("ya29A0ARrdaM8qZ1x2y3w4v5", "[token]");
+        check("offer-x7Q_Kd93LmZq0Xw2Vb8Rt5Yn1P-9zT", "offer-[token]");
+    }
+
+    #[test]
+    fn ordinary_names_are_not_masked() {
+        for name in [
+            "",
+            "@jane",
+            "@jane@social.example",
+            "jane@home",
+            "npm@11.2",
+            "widget@1.2.0-beta.min",
+            "logo@2x.png",
+            "123e4567-e89b-12d3-a456-426614174000",
+            "how-to-choose-a-bicycle-in-2026-and-keep-it",
+            "12345678901234567890123456789012",
+            "Donaudampfschifffahrtsgesellschaft",
+            "X509CertificateValidationMode",
+            "iPhone15ProMax256GBTitanium",
+            "HTML5CanvasAPIReference",
+            "BlackFriday2026SpecialOffers",
+            "Formula1WeltmeisterschaftErgebnisse",
+        ] {
+            assert_eq!(mask_segment(name, ""), name);
+        }
+    }
+
+    #[test]
+    fn previous_segment_decides_doubtful_cases() {
+        let hash = "2fd4e1c67a2d28fced849ee1bb76e7391b93eb12";
+        assert_eq!(mask_segment(hash, "commit"), hash);
+        assert_eq!(mask_segment(hash, "download"), TOKEN_MASK);
+        assert_eq!(
+            mask_segment("chess@board.example", "c"),
+            "chess@board.example"
+        );
+        assert_eq!(mask_segment("chess@board.example", "users"), EMAIL_MASK);
+        assert_eq!(
+            mask_segment("CorrectHorse7BatteryStaple", "reset-password"),
+            TOKEN_MASK
+        );
+    }
+
+    #[test]
+    fn nearly_all_random_tokens_are_masked_without_context() {
+        const ALPHABET: &[u8] = b"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
+        let token = |seed: u64| -> String {
+            let hashes = (0..24_u8).map(|at| xxhash_rust::xxh3::xxh3_64_with_seed(&[at], seed));
+            hashes
+                .map(|hash| char::from(ALPHABET[(hash % 62) as usize]))
+                .collect()
+        };
+        let masked = (0..10_000).filter(|seed| mask_segment(&token(*seed), "") == TOKEN_MASK);
+        let masked = masked.count();
+        assert!(masked >= 9_750, "{masked} of 10,000");
     }
 
     #[test]

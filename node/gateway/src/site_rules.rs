@@ -9,7 +9,7 @@ use jiff::{Timestamp, tz::TimeZone};
 use parking_lot::Mutex;
 use ringtail_proto::{SiteConfig, SiteId, UnixMillis};
 
-use crate::rate::RateBucket;
+use crate::{rate::RateBucket, stored_page_name};
 
 /// The site settings from which [`SiteRules`] are built.
 #[derive(Clone, Debug, Default)]
@@ -52,6 +52,8 @@ pub struct SiteRules {
     pub(crate) allowed_query_parameters: Vec<String>,
     pub(crate) escapes_pages: bool,
     pub(crate) sketch_key: u64,
+    /// The excluded patterns, in the stored spelling of pages.
+    pub(crate) excluded_paths: Vec<String>,
     config: Arc<SiteConfig>,
     /// An id that is unique within this process, so that caches can detect different rules without comparing them.
     pub(crate) instance_id: u64,
@@ -88,6 +90,12 @@ impl SiteRules {
             allowed_query_parameters: input.allowed_query_parameters,
             escapes_pages: input.escapes_pages,
             sketch_key: input.sketch_key,
+            excluded_paths: input
+                .config
+                .excluded_paths
+                .iter()
+                .map(|pattern| stored_page_name(pattern))
+                .collect(),
             config: input.config,
             instance_id: NEXT_INSTANCE_ID.fetch_add(1, Ordering::Relaxed),
             rate: RateBucket::default(),

@@ -166,10 +166,15 @@ impl SourceLists {
         }
     }
 
-    /// Adds a host. If hosts of several kinds share a name, the name gets the first kind in declaration order, so
-    /// `google` is a search engine.
+    /// Adds a host. If hosts of several kinds share a name, the name gets the first kind in declaration order.
+    ///
+    /// Campaigns can name only the search engines of Ringtail's own list. Many obscure ones have everyday names, such as
+    /// "Meta" and "Web".
     fn add(&mut self, host: &'static str, source: TrafficSource) {
         self.hosts.insert(host, source);
+        if source.kind == SourceKind::Search {
+            return;
+        }
         let named = self
             .names
             .entry(source.name.to_lowercase())

@@ -10,7 +10,7 @@ use serde::{
 };
 use serde_json::value::RawValue;
 
-use super::money::parse_revenue;
+use super::money::{parse_numeric_revenue, parse_revenue};
 use crate::steps::limits::PROPERTIES_MAX;
 
 /// A raw JSON value, or `None` if it is absent or null.
@@ -216,7 +216,11 @@ fn read_revenue(raw: &str) -> Result<Option<Revenue>, InvalidValue> {
     if money.amount.or(money.currency).0.is_none() {
         return Ok(None);
     }
-    let revenue = parse_revenue(&money.amount.text()?, &money.currency.text()?);
+    let parse = match money.amount.string() {
+        Ok(_) => parse_revenue,
+        Err(InvalidValue) => parse_numeric_revenue,
+    };
+    let revenue = parse(&money.amount.text()?, &money.currency.text()?);
     revenue.map(Some).ok_or(InvalidValue)
 }
 

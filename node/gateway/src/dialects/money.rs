@@ -1,10 +1,12 @@
 //! Parsing of monetary amounts as people and programs write them.
 
+mod marks;
+
 use ringtail_proto::{CurrencyCode, Revenue};
 
 /// Parses an amount and a currency code. Returns `None` if either is invalid or ambiguous.
 ///
-/// Accepted forms include `12.50`, `1,234.56`, `1.234,56`, `$10.29`, `-3 EUR`, `1.500 €` and `12,-`. Amounts are
+/// Accepted forms include `12.50`, `1,234.56`, `1.234,56`, `$10.29`, `-3 EUR`, `1.500 €`, `199 kr`, `(12.50)` and `12,-`. Amounts are
 /// rounded to millionths.
 pub(crate) fn parse_revenue(amount: &str, currency: &str) -> Option<Revenue> {
     let currency = CurrencyCode::parse(currency.trim().as_bytes())?;
@@ -14,14 +16,43 @@ pub(crate) fn parse_revenue(amount: &str, currency: &str) -> Option<Revenue> {
     })
 }
 
+/// Like [`parse_revenue`], for a JSON number. Its point is always the decimal separator.
+pub(crate) fn parse_numeric_revenue(amount: &str, currency: &str) -> Option<Revenue> {
+    let (is_negative, digits) = split_sign(amount);
+    let (whole, fraction) = digits.split_once('.').unwrap_or((digits, ""));
+    Some(Revenue {
+        amount_micros: to_micros(is_negative, whole, fraction)?,
+        currency: CurrencyCode::parse(currency.trim().as_bytes())?,
+    })
+}
+
 /// The maximum amount in whole units. Larger amounts would overflow as millionths.
 const UNITS_MAX: i64 = 9_000_000_000_000;
-/// Currencies whose minor unit is a thousandth (ISO 4217).
-const THREE_DECIMAL_CURRENCIES: [&str; 7] = ["BHD", "IQD", "JOD", "KWD", "LYD", "OMR", "TND"];
+/// Currencies that have a minor unit in ISO 4217, although prices never use it.
+const WHOLE_IN_PRACTICE: [&str; 9] = [
+    "COP", "HUF", "IDR", "IQD", "IRR", "LAK", "LBP", "MMK", "UZS",
+];
+/// Currencies with thousandths that are written with a decimal comma.
+const DECIMAL_COMMA: [&str; 2] = ["LYD", "TND"];
 /// Dashes that stand for zero cents, as in `12,-`.
 const DASHES: [char; 3] = ['-', '\u{2013}', '\u{2014}'];
 
 fn parse_micros(text: &str, currency: CurrencyCode) -> Option<i64> {
+    // Accountants put negative amounts in parentheses.
+    let text = text.trim();
+    if let Some(inner) = text
+        .strip_prefix('(')
+        .and_then(|rest| rest.strip_suffix(')'))
+    {
+        return parse_unenclosed(inner, currency)
+            .filter(|micros| *micros >= 0)
+            .map(|micros| -micros);
+    }
+    parse_unenclosed(text, currency)
+}
+
+fn parse_unenclosed(text: &str, currency: CurrencyCode) -> Option<i64> {
+    let text = &*marks::with_code(text, currency);
     let is_number_char = |letter: char| letter.is_ascii_digit() || matches!(letter, '.' | ',');
     let (before, rest) = text.split_at(text.find(is_number_char)?);
     let (number, suffix) = rest.split_at(rest.rfind(is_number_char)? + 1);
@@ -41,8 +72,11 @@ fn parse_micros(text: &str, currency: CurrencyCode) -> Option<i64> {
         return None;
     }
     let is_human_formatted = whole.is_some() || symbols.iter().any(|symbol| !symbol.is_empty());
-    let has_thousandths = THREE_DECIMAL_CURRENCIES.contains(&currency.as_str());
-    let (whole, fraction) = split_decimals(number, is_human_formatted && !has_thousandths);
+    let (whole, fraction) = split_decimals(number, currency, is_human_formatted)?;
+    to_micros(is_negative, whole, fraction)
+}
+
+fn to_micros(is_negative: bool, whole: &str, fraction: &str) -> Option<i64> {
     let micros = whole_units(whole)? * 1_000_000 + millionths(fraction)?;
     Some(if is_negative { -micros } else { micros })
 }
@@ -62,7 +96,12 @@ fn split_sign(before: &str) -> (bool, &str) {
 /// Returns true for a currency symbol or code such as `$`, `US$`, `€` or `EUR`. Other letters are rejected because they
 /// may scale the number, as in `10k` and `10 ct`.
 fn is_currency_symbol(symbol: &str, currency: CurrencyCode) -> bool {
-    let is_symbol = |letter: char| matches!(letter, '$' | '£' | '¥' | '\u{20a0}'..='\u{20cf}');
+    let is_symbol = |letter: char| {
+        matches!(
+            letter,
+            '$' | '£' | '¥' | '＄' | '￡' | '￥' | '￦' | '\u{20a0}'..='\u{20cf}'
+        )
+    };
     let country = symbol.strip_suffix(is_symbol).unwrap_or_default();
     symbol.is_empty()
         || symbol.eq_ignore_ascii_case(currency.as_str())
@@ -72,26 +111,41 @@ fn is_currency_symbol(symbol: &str, currency: CurrencyCode) -> bool {
             && country.bytes().all(|letter| letter.is_ascii_uppercase()))
 }
 
-/// Splits at the decimal separator: the last point or comma, unless it separates thousands. A point before three digits
-/// separates thousands if the amount has at most two decimals.
-fn split_decimals(number: &str, has_cents_at_most: bool) -> (&str, &str) {
+/// Splits at the decimal separator, which is the last point or comma unless that separates thousands. Returns `None` if
+/// it could be either.
+fn split_decimals(
+    number: &str,
+    currency: CurrencyCode,
+    is_human_formatted: bool,
+) -> Option<(&str, &str)> {
     let Some(last) = number.rfind(['.', ',']) else {
-        return (number, "");
+        return Some((number, ""));
     };
     let (whole, rest) = number.split_at(last);
-    let (sign, fraction) = rest.split_at(1);
-    let is_group = fraction.len() == 3
+    let (separator, fraction) = rest.split_at(1);
+    // `1,234` may be a group of thousands, but `0,123` and `12,5` are not.
+    let may_be_group = fraction.len() == 3
         && !whole.is_empty()
         && !whole.starts_with('0')
         && whole.bytes().all(|digit| digit.is_ascii_digit());
-    // `1,234` has a thousands separator, but `0,123` and `12,5` have a decimal comma.
-    let separates_thousands =
-        whole.contains(sign) || (is_group && (sign == "," || has_cents_at_most));
-    if separates_thousands {
-        (number, "")
-    } else {
-        (whole, fraction)
-    }
+    let decimals = match WHOLE_IN_PRACTICE.contains(&currency.as_str()) {
+        true => 0,
+        false => currency.decimals(),
+    };
+    let separates_thousands = match (separator, decimals) {
+        _ if whole.contains(separator) => true,
+        _ if !may_be_group => false,
+        (",", 3) if DECIMAL_COMMA.contains(&currency.as_str()) => false,
+        (",", 3) => return None,
+        (",", _) => true,
+        (_, 3) => false,
+        (_, 0) => is_human_formatted || whole.len() <= 3,
+        _ => is_human_formatted,
+    };
+    Some(match separates_thousands {
+        true => (number, ""),
+        false => (whole, fraction),
+    })
 }
 
 /// Parses digits that may be grouped in thousands, or in lakhs and crores (`1,23,456`).
@@ -207,6 +261,42 @@ mod tests {
         check("€ 2.499,-", "EUR", 2_499.0);
         check("2.499,-", "EUR", 2_499.0);
         check("1.234.567,--", "DKK", 1_234_567.0);
+    }
+
+    #[test]
+    fn currency_decides_the_separator_and_the_marks() {
+        for (text, currency, units) in [
+            ("89.000", "KRW", Some(89_000.0)),
+            ("275.000", "IDR", Some(275_000.0)),
+            ("4800.000", "JPY", Some(4_800.0)),
+            ("4800.00", "JPY", Some(4_800.0)),
+            ("7,250", "TND", Some(7.25)),
+            ("1.007,250", "LYD", Some(1_007.25)),
+            ("7,250", "KWD", None),
+            ("1,007.250", "KWD", Some(1_007.25)),
+            ("1.299,50 kr.", "DKK", Some(1_299.5)),
+            ("kr 349,-", "NOK", Some(349.0)),
+            ("Rs. 2,499", "INR", Some(2_499.0)),
+            ("-Rp75.000", "IDR", Some(-75_000.0)),
+            ("12 990 Ft", "HUF", Some(12_990.0)),
+            ("990 руб.", "RUB", Some(990.0)),
+            ("S/ 45.50", "PEN", Some(45.5)),
+            ("39,000원", "KRW", Some(39_000.0)),
+            ("￥980", "JPY", Some(980.0)),
+            ("($1,200.50)", "USD", Some(-1_200.5)),
+            ("(-5)", "USD", None),
+            ("199 kr", "USD", None),
+            ("3万円", "JPY", None),
+        ] {
+            let found = parse_revenue(text, currency).map(|revenue| revenue.amount_micros);
+            assert_eq!(
+                found,
+                units.map(|units| (units * 1e6) as i64),
+                "{text} {currency}"
+            );
+        }
+        let number = parse_numeric_revenue("-12.345", "JPY").unwrap();
+        assert_eq!(number.amount_micros, -12_345_000);
     }
 
     #[test]

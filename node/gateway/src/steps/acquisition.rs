@@ -1,6 +1,6 @@
 //! Derives the source and the channel from the referrer and the campaign in the page URL.
 
-use std::{borrow::Cow, sync::Arc};
+use std::sync::Arc;
 
 use ringtail_proto::{Acquisition, DropReason, Text, page_name};
 use url::Url;
@@ -8,9 +8,10 @@ use url::Url;
 use crate::{
     SiteRules,
     agents::truncate,
-    channel::{ChannelInput, channel, is_paid_medium},
+    channel::{ChannelInput, channel},
     enricher::StepContext,
-    page::{Campaign, Click, Page, masked_path},
+    ignored_referrers::is_ignored,
+    page::{Campaign, Page, masked_path},
     site_rules::without_www,
     sources::{Sources, TrafficSource},
     worker_cache::{CachedAcquisition, WorkerCache},
@@ -74,18 +75,25 @@ struct Referrer {
 }
 
 impl Referrer {
-    /// Parses a referrer. Returns `None` for an invalid URL and for the site's own pages, because an internal click is
-    /// not an acquisition. A subdomain, such as the site's blog, counts as external unless it is an alias.
+    /// Parses a referrer. Returns `None` for an invalid URL, the site's own pages and ignored referrers, because a
+    /// return from them is not an acquisition. A subdomain, such as the site's blog, counts as external unless it is an alias.
     fn parse(referrer: &str, site: &SiteRules, page: &Page) -> Option<Self> {
         let url = Url::parse(referrer).ok()?;
         let host = url
             .host_str()
             .filter(|host| !host.is_empty())?
             .to_lowercase();
-        if without_www(&host) == page.hostname.as_str() || site.is_exact_host(&host) {
+        if without_www(&host) == page.hostname.as_str()
+            || site.is_exact_host(&host)
+            || is_ignored(&host, site)
+        {
             return None;
         }
-        let path = masked_path(url.path());
+        let path = masked_path(if url.path().is_empty() {
+            "/"
+        } else {
+            url.path()
+        });
         let raw = format!("{}://{host}{path}", url.scheme());
         Some(Self { host, path, raw })
     }
@@ -115,13 +123,15 @@ fn build_acquisition(
         ("", _) => host,
         (named, _) => named,
     };
-    let channel = channel(ChannelInput {
+    let input = ChannelInput {
         source: source_text,
         kind: source.map(|source| source.kind),
-        medium: &resolve_medium(campaign),
+        medium: &campaign.medium,
         campaign: &campaign.name,
         has_referrer: referrer.is_some() || !campaign.link.is_empty(),
-    });
+        is_host: named.is_empty(),
+    };
+    let channel = resolve_channel(input, campaign, source);
     let source_name = match source {
         Some(source) => Text::from_static(source.name),
         None if named.is_empty() => Text::from(without_www(host)),
@@ -158,19 +168,33 @@ fn resolve_source(
     if let Some(referrer) = referrer {
         return sources.by_page(&referrer.host, &referrer.path);
     }
-    match campaign.click? {
-        Click::Paid(name) | Click::Any(name) => sources.by_name(name),
-    }
+    sources.by_name(campaign.click?.source())
 }
 
-/// Returns the campaign's medium, or `cpc` if there is a paid click id and the medium is not a paid one.
-fn resolve_medium(campaign: &Campaign) -> Cow<'_, str> {
-    let medium = campaign.medium.as_str();
-    match campaign.click {
-        Some(Click::Paid(_)) if !is_paid_medium(&medium.to_ascii_lowercase()) => {
-            Cow::Borrowed("cpc")
-        }
-        _ => Cow::Borrowed(medium),
+/// Returns the channel. A paid click id implies a medium, unless the campaign shows that the id was only copied along
+/// with the link.
+fn resolve_channel(
+    input: ChannelInput<'_>,
+    campaign: &Campaign,
+    source: Option<TrafficSource>,
+) -> &'static str {
+    let tagged = channel(input);
+    let Some((click, medium)) = campaign
+        .click
+        .and_then(|click| Some((click, click.medium()?)))
+    else {
+        return tagged;
+    };
+    if input.is_host && input.medium.is_empty() {
+        return channel(ChannelInput { medium, ..input });
+    }
+    let is_other_network = source.is_some_and(|source| {
+        source.name != click.source() && (source.name, click.source()) != ("YouTube", "Google")
+    });
+    let is_vague = tagged.starts_with("Organic") || matches!(tagged, "Referral" | "Unassigned");
+    match is_vague && !is_other_network {
+        true => channel(ChannelInput { medium, ..input }),
+        false => tagged,
     }
 }
 
@@ -219,7 +243,7 @@ mod tests {
         check(
             "?source=newsletter",
             "https://friend.example/",
-            ["newsletter", "Referral", "friend.example"],
+            ["newsletter", "Email", "friend.example"],
         );
         check("?ref=chatgpt.com", "", ["ChatGPT", "AI Assistants", ""]);
         check(
@@ -295,6 +319,50 @@ mod tests {
             "",
             ["Facebook", "Paid Social", ""],
         );
+    }
+
+    #[test]
+    fn click_id_does_not_override_the_campaign() {
+        let fixture = StepFixture::new();
+        for (query, referrer, expected) in [
+            ("utm_source=Meta&utm_medium=paid", "", "Paid Social"),
+            ("utm_source=google&utm_medium=banner&gclid=1", "", "Display"),
+            ("gclid=1&dclid=2", "https://news.example/", "Display"),
+            ("gad_campaignid=9", "", "Paid Search"),
+            (
+                "utm_source=google&utm_medium=search&gclid=1",
+                "",
+                "Paid Search",
+            ),
+            (
+                "utm_source=youtube&utm_medium=video&gclid=1",
+                "",
+                "Paid Video",
+            ),
+            (
+                "utm_source=tiktok&utm_medium=social&ttclid=1",
+                "",
+                "Paid Social",
+            ),
+            (
+                "utm_source=instagram&utm_medium=social&gclid=1",
+                "",
+                "Organic Social",
+            ),
+            ("utm_source=mailchimp&msclkid=1", "", "Email"),
+            (
+                "utm_source=club&utm_medium=affiliate&gclid=1",
+                "",
+                "Affiliates",
+            ),
+            ("gclid=1", "https://mail.google.com/", "Paid Other"),
+            ("utm_source=club", "", "Referral"),
+            ("", "https://mail-order.example/", "Referral"),
+        ] {
+            let url = format!("https://example.com/?{query}");
+            let acquisition = acquire_from(&fixture, &url, referrer);
+            assert_eq!(acquisition.channel.as_str(), expected, "{query} {referrer}");
+        }
     }
 
     #[test]

@@ -1,6 +1,9 @@
 //! Replaces the data that could identify a visitor with a hash.
 
-use std::{hash::Hasher, net::IpAddr};
+use std::{
+    hash::Hasher,
+    net::{IpAddr, Ipv6Addr},
+};
 
 use ringtail_proto::{DropReason, SiteId, VisitorId};
 use siphasher::sip128::{Hasher128, SipHasher13};
@@ -80,13 +83,22 @@ fn hash_address_and_agent(
 ) -> VisitorId {
     let mut hasher = SipHasher13::new_with_key(secret);
     hasher.write_u64(site.id.0);
-    match address {
+    match address.map(|address| address.to_canonical()) {
         Some(IpAddr::V4(address)) => hasher.write(&address.octets()),
-        Some(IpAddr::V6(address)) => hasher.write(&address.octets()),
+        Some(IpAddr::V6(address)) => hasher.write(&stable_part(address).octets()),
         None => hasher.write_u8(0),
     }
     hasher.write_u128(agent);
     to_visitor_id(&hasher)
+}
+
+/// Returns the /64 network of an address, because devices change the rest several times a day. NAT64 and Teredo
+/// addresses stay whole, because their second half is the client's IPv4 address.
+fn stable_part(address: Ipv6Addr) -> Ipv6Addr {
+    match address.segments() {
+        [0, ..] | [0x64, 0xff9b, ..] | [0x2001, 0, ..] => address,
+        [a, b, c, d, ..] => Ipv6Addr::new(a, b, c, d, 0, 0, 0, 0),
+    }
 }
 
 /// Takes 64 of the 128 bits. The result is never 0, which means no visitor.
@@ -123,6 +135,21 @@ mod tests {
             ..hit(&fixture, "example.com", "192.0.2.1")
         };
         assert_ne!(first, visitor(&other_agent));
+    }
+
+    #[test]
+    fn ipv6_visitor_is_identified_by_the_network() {
+        let fixture = StepFixture::new();
+        let visitor = |address: &str| {
+            fixture
+                .enrich(&hit(&fixture, "example.com", address))
+                .unwrap()
+                .visitor
+        };
+        assert_eq!(visitor("2001:db8:7:8::1"), visitor("2001:db8:7:8:9:a:b:c"));
+        assert_ne!(visitor("2001:db8:7:8::1"), visitor("2001:db8:7:9::1"));
+        assert_ne!(visitor("64:ff9b::192.0.2.1"), visitor("64:ff9b::192.0.2.2"));
+        assert_eq!(visitor("::ffff:192.0.2.1"), visitor("192.0.2.1"));
     }
 
     #[test]
