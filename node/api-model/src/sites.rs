@@ -38,6 +38,18 @@ pub struct SiteDocument {
     pub keep_source: bool,
     /// Days for which the archive keeps events; 0 keeps them forever.
     pub archive_days: u32,
+    /// Whether parts of page URLs that look like secrets or email addresses are masked.
+    #[serde(default)]
+    pub mask_urls: bool,
+    /// Patterns of pages whose events are dropped.
+    #[serde(default)]
+    pub excluded_paths: Vec<String>,
+    /// Hosts that never count as a source, in addition to the built-in payment and sign-in providers.
+    #[serde(default)]
+    pub ignored_referrers: Vec<String>,
+    /// Hosts that count as a source although they are ignored by default.
+    #[serde(default)]
+    pub counted_referrers: Vec<String>,
 }
 
 /// The sites that the caller may see.
@@ -57,7 +69,7 @@ pub struct SiteList {
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct NewSite {
-    /// The domain that names the site, for example `example.org`.
+    /// The domain that names the site, for example `example.org`. A URL stands for its host.
     pub domain: String,
     /// The IANA time zone in which days begin and end. The default is `UTC`.
     #[serde(default = "utc")]
@@ -111,6 +123,22 @@ pub struct SitePatch {
     /// Days for which the archive keeps events; 0 keeps them forever. Reports are not affected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub archive_days: Option<u32>,
+    /// The IANA time zone in which days begin and end. If the site has events, they are reprocessed in the background,
+    /// and the site keeps its old zone until that is complete.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub timezone: Option<String>,
+    /// Masks parts of page URLs that look like secrets or email addresses.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub mask_urls: Option<bool>,
+    /// Up to 50 patterns of pages whose events are dropped, also in imports. The syntax is that of page goals.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub excluded_paths: Option<Vec<String>>,
+    /// Up to 50 hosts that never count as a source, in addition to the built-in payment and sign-in providers.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ignored_referrers: Option<Vec<String>>,
+    /// Up to 50 hosts that count as a source although they are ignored by default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub counted_referrers: Option<Vec<String>>,
 }
 
 /// A conversion goal.
@@ -149,6 +177,7 @@ pub struct NewGoal {
     /// Events with this name convert.
     pub event: Option<String>,
     /// Views of pages that match this pattern convert. `*` matches any text without `/`, and `**` matches any text.
+    /// A single `*` at the end of a name, as in `/blog*`, is stored as `**`.
     pub page: Option<String>,
 }
 

@@ -185,6 +185,15 @@ impl Client {
 
     /// Streams a JSON Lines or CSV response to stdout. Fails if the last line is an error object.
     pub(super) async fn print(&self, request: RequestBuilder) -> Result<(), ExitError> {
+        self.print_after("", request).await
+    }
+
+    /// Like [`Self::print`], but starts with a byte order mark.
+    pub(super) async fn print_with_bom(&self, request: RequestBuilder) -> Result<(), ExitError> {
+        self.print_after("\u{feff}", request).await
+    }
+
+    async fn print_after(&self, prefix: &str, request: RequestBuilder) -> Result<(), ExitError> {
         let sent = request.send().await;
         let mut response = sent.map_err(|error| self.unreachable(&error))?;
         let status = response.status();
@@ -201,6 +210,10 @@ impl Client {
             print_note(&format!("warning: {warning}"));
         }
         let mut out = std::io::stdout().lock();
+        // The reader has closed stdout.
+        if out.write_all(prefix.as_bytes()).is_err() {
+            return Ok(());
+        }
         let mut lines = LastLine::default();
         let mut open = Vec::new();
         while let Some(chunk) = response

@@ -17,6 +17,9 @@ pub struct ExportArguments {
     /// The time range: `day`, `7d`, `month`, `all`, …, or two dates separated by a comma.
     #[arg(long, value_name = "RANGE", default_value = "all")]
     range: String,
+    /// Start CSV with a byte order mark, which Excel needs to recognize UTF-8.
+    #[arg(long)]
+    bom: bool,
 }
 
 pub(super) async fn run(
@@ -24,7 +27,7 @@ pub(super) async fn run(
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
-    let ExportArguments { site, range } = arguments;
+    let ExportArguments { site, range, bom } = arguments;
     let path = format!(
         "/api/v1/sites/{}/events?range={}",
         encoded(&site),
@@ -37,5 +40,8 @@ pub(super) async fn run(
     let request = client
         .request(Method::GET, &path)
         .header(ACCEPT, media_type);
-    client.print(request).await
+    match bom && !output.is_json {
+        true => client.print_with_bom(request).await,
+        false => client.print(request).await,
+    }
 }

@@ -6,7 +6,7 @@ use ringtail_api_model::{NewSite, SiteDocument, SiteList, SitePatch};
 use super::{
     client::{Client, encoded},
     erase,
-    output::{Output, field_table},
+    output::{Output, field_table, print_note},
     site_settings::{SiteSettings, render_site},
 };
 use crate::exit::{ExitError, ExitKind};
@@ -21,7 +21,7 @@ pub struct SiteArguments {
 enum Command {
     /// Add a site.
     Add {
-        /// The site's domain, for example `example.com`.
+        /// The site's domain, for example `example.com`, or its URL.
         domain: String,
         /// The IANA name of the time zone that defines the site's days.
         #[arg(long, value_name = "TZ", default_value = "UTC")]
@@ -67,6 +67,10 @@ enum Command {
     Set {
         /// The site's domain.
         domain: String,
+        /// The IANA name of the time zone that defines the site's days. Existing events are reprocessed in the
+        /// background, and the site keeps its old zone until that is complete.
+        #[arg(long, value_name = "TZ")]
+        timezone: Option<String>,
         #[command(flatten)]
         settings: SiteSettings,
     },
@@ -90,7 +94,7 @@ pub(super) async fn run(
             let mut site = client.post::<SiteDocument>("/api/v1/sites", &body).await?;
             if !settings.is_empty() {
                 let set = client
-                    .patch(&path_of(&domain), &SitePatch::from(settings))
+                    .patch(&path_of(&site.body.domain), &SitePatch::from(settings))
                     .await;
                 site = set.map_err(|error| {
                     let message = format!(
@@ -145,14 +149,34 @@ pub(super) async fn run(
                 format!("{} {state}", site.domain)
             })
         }
-        Command::Set { settings, .. } if settings.is_empty() => {
+        Command::Set {
+            timezone: None,
+            settings,
+            ..
+        } if settings.is_empty() => {
             let message = "no setting was given; see `ringtail site set --help`";
             Err(ExitError::new(ExitKind::Usage, message))
         }
-        Command::Set { domain, settings } => {
+        Command::Set {
+            domain,
+            timezone,
+            settings,
+        } => {
+            let change = SitePatch {
+                timezone,
+                ..SitePatch::from(settings)
+            };
             let site = client
-                .patch::<SiteDocument>(&path_of(&domain), &SitePatch::from(settings))
+                .patch::<SiteDocument>(&path_of(&domain), &change)
                 .await?;
+            if let Some(timezone) = change.timezone
+                && !timezone.trim().eq_ignore_ascii_case(&site.body.timezone)
+            {
+                print_note(&format!(
+                    "the site changes to {timezone} once its events are reprocessed; `ringtail reprocess status \
+                     --site {domain}` shows the progress"
+                ));
+            }
             output.show(&site, |body| render_site(&body.domain, &site.json))
         }
     }

@@ -43,6 +43,19 @@ pub(super) struct SiteSettings {
     /// The number of days that the archive retains events and visits; 0 retains them forever. Reports are not affected.
     #[arg(long, value_name = "N")]
     archive_days: Option<u32>,
+    /// Mask the parts of page URLs that look like secrets or email addresses.
+    #[arg(long, value_name = "true|false")]
+    mask_urls: Option<bool>,
+    /// Patterns of pages whose events are dropped, such as /admin/**, separated by commas; "" clears the list.
+    #[arg(long, value_name = "PATTERNS")]
+    excluded_paths: Option<NameList>,
+    /// Hosts that never count as a source, in addition to the built-in payment and sign-in providers, separated by
+    /// commas; "" clears the list.
+    #[arg(long, value_name = "HOSTS")]
+    ignored_referrers: Option<NameList>,
+    /// Hosts that count as a source although they are ignored by default, separated by commas; "" clears the list.
+    #[arg(long, value_name = "HOSTS")]
+    counted_referrers: Option<NameList>,
 }
 
 impl SiteSettings {
@@ -57,6 +70,7 @@ impl From<SiteSettings> for SitePatch {
         Self {
             domain: None,
             paused: None,
+            timezone: None,
             aliases: flags.aliases.map(|names| names.0),
             visit_timeout_minutes: flags.visit_timeout_minutes,
             property_keys: flags.property_keys.map(|names| names.0),
@@ -67,6 +81,10 @@ impl From<SiteSettings> for SitePatch {
             obey_do_not_track: flags.obey_do_not_track,
             keep_source: flags.keep_source,
             archive_days: flags.archive_days,
+            mask_urls: flags.mask_urls,
+            excluded_paths: flags.excluded_paths.map(|names| names.0),
+            ignored_referrers: flags.ignored_referrers.map(|names| names.0),
+            counted_referrers: flags.counted_referrers.map(|names| names.0),
         }
     }
 }
@@ -117,6 +135,10 @@ mod tests {
             "obey_do_not_track": false,
             "keep_source": true,
             "archive_days": 400,
+            "mask_urls": false,
+            "excluded_paths": ["/admin/**"],
+            "ignored_referrers": ["bank.example"],
+            "counted_referrers": ["stripe.com"],
         });
         let values = values.as_object().unwrap();
         let mut line = vec!["set".to_owned()];

@@ -332,6 +332,7 @@ mod tests {
             ("peer_advertised = \"x\"", "HOST:PORT"),
             ("archive = \"s4://bucket\"", "s4://bucket"),
             ("log = \"loud=louder\"", "is not a valid log filter"),
+            ("log = \"ringtail=debug,warning\"", "is not a level"),
             ("tls_key_file = \"key.pem\"", "must be set together"),
         ] {
             let error = load_text(text, ConfigFlags::default()).unwrap_err();

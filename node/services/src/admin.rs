@@ -2,6 +2,7 @@
 //! delivered to its partition's log.
 
 mod documents;
+mod input;
 mod records;
 mod settings_pusher;
 
@@ -15,12 +16,13 @@ use ringtail_metadata::{
     CommandOutcome, Domain, GoalCondition, GoalId, KeyId, Metadata, MetadataCommand, MetadataError,
     MetadataView, OptionsChange, Scope, Secret, Site,
 };
-use ringtail_proto::{ErrorKind, SiteId, UnixMillis};
+use ringtail_proto::{ErrorKind, SiteConfig, SiteId, UnixMillis};
 use ringtail_runtime::Clock;
 
 use crate::{
     access::{AccessControl, ApiCaller},
     error::ApiError,
+    reprocess::ReprocessService,
 };
 
 use documents::{describe_goal, describe_key, describe_site};
@@ -45,6 +47,7 @@ pub struct AdminService {
     /// The local view of the metadata.
     pub metadata_view: Arc<MetadataView>,
     pub(crate) settings: Arc<SettingsPusher>,
+    pub(crate) reprocess: ReprocessService,
     /// The source of the current time.
     pub clock: Arc<dyn Clock>,
 }
@@ -60,7 +63,12 @@ impl AdminService {
         caller.require(Scope::Admin, None)?;
         let site = self
             .metadata
-            .add_site(domain, timezone, &caller.actor(), AUDIT_REASON)
+            .add_site(
+                input::host_of(domain),
+                timezone,
+                &caller.actor(),
+                AUDIT_REASON,
+            )
             .await?;
         self.deliver_settings(site.id).await
     }
@@ -90,7 +98,7 @@ impl AdminService {
     ) -> Result<SiteDocument, ApiError> {
         let site = self.access.site(caller, Scope::Admin, domain)?.id;
         if let Some(domain) = &change.domain {
-            let domain = Domain::parse(domain)?;
+            let domain = Domain::parse(input::host_of(domain))?;
             self.execute(caller, MetadataCommand::RenameSite { site, domain })
                 .await?;
         }
@@ -117,10 +125,20 @@ impl AdminService {
             )
             .await?;
         }
+        let config = input::config_patch(&change);
+        self.metadata
+            .patch_site_config::<SiteConfig>(site, &config, &caller.actor(), AUDIT_REASON)
+            .await?;
+        let timezone = change.timezone.clone();
         let options = options_change(change)?;
         if options != OptionsChange::default() {
             let change = options;
             self.execute(caller, MetadataCommand::SetSiteOptions { site, change })
+                .await?;
+        }
+        if let Some(timezone) = timezone {
+            self.reprocess
+                .change_timezone(caller, &*self.site(site)?, &timezone, &self.settings)
                 .await?;
         }
         self.deliver_settings(site).await
@@ -133,10 +151,11 @@ impl AdminService {
         domain: &str,
         goal: NewGoal,
     ) -> Result<GoalDocument, ApiError> {
-        let site = self.access.site(caller, Scope::Admin, domain)?.id;
+        let site = self.access.site(caller, Scope::Admin, domain)?;
+        let (site, kept_parameters) = (site.id, &site.settings.allowed_query_parameters);
         let condition = match (goal.event, goal.page) {
-            (Some(name), None) => GoalCondition::EventName(name),
-            (None, Some(pattern)) => GoalCondition::PagePattern(pattern),
+            (Some(name), None) => GoalCondition::EventName(name.trim().to_owned()),
+            (None, Some(pattern)) => input::page_condition(&pattern, kept_parameters)?,
             _ => {
                 return Err(ApiError::invalid(
                     "a goal needs exactly one of `event` and `page`",

@@ -10,7 +10,7 @@ use ringtail_gateway::{
     EventSink, KeyGrant, Salts, SinkError, SinkSubmission, SiteLookup, SiteRules, SiteRulesInput,
 };
 use ringtail_membership::SaltStore;
-use ringtail_metadata::{LEVEL_5, MetadataView, Scope, Site};
+use ringtail_metadata::{LEVEL_5, LEVEL_7, MetadataView, Scope, Site};
 use ringtail_proto::{Event, EventFlags, SiteId, UnixMillis, Verdict};
 use ringtail_router::{Applied, Durability, RouteError, Router, Submission};
 
@@ -118,10 +118,16 @@ pub struct RouterSink {
 
 /// Flags the events with the newest counting rules that all replicas support at the time of ingestion.
 pub(crate) fn mark_rules(events: &mut [Event], metadata_view: &MetadataView) {
-    if metadata_view.is_feature_level_enabled(LEVEL_5) {
-        for event in events {
-            event.flags.0 |= EventFlags::LEVEL_5;
-        }
+    let levels = [
+        (LEVEL_5, EventFlags::LEVEL_5),
+        (LEVEL_7, EventFlags::LEVEL_7),
+    ];
+    let enabled = levels
+        .into_iter()
+        .filter(|(level, _)| metadata_view.is_feature_level_enabled(*level));
+    let flags = enabled.fold(0, |flags, (_, flag)| flags | flag);
+    for event in events {
+        event.flags.0 |= flags;
     }
 }
 

@@ -1,6 +1,6 @@
 //! Starts the background jobs that belong to the services.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use ringtail_checkpoint::FreeSpace;
@@ -15,8 +15,10 @@ use crate::{
     ring::export_ring_metrics,
 };
 
+const TIMEZONE_CHANGES_INTERVAL: Duration = Duration::from_secs(2);
+
 impl NodeServices {
-    /// Starts erasure, backfill, archiving, mirroring and the ring's gauges.
+    /// Starts erasure, backfill, changes of time zone, archiving, mirroring and the ring's gauges.
     pub fn start_jobs(
         &self,
         jobs: &mut JobRunner,
@@ -29,6 +31,7 @@ impl NodeServices {
             "backfill",
             Arc::new(backfill_job(self, free_space, disk_reserve_bytes)).run(),
         );
+        advance_timezone_changes(jobs, self);
         export_ring_metrics(jobs, self.status.ring.clone());
         deps.archive
             .start(jobs, &deps.partitions, deps.metadata.view(), &deps.peers);
@@ -44,6 +47,14 @@ fn reprocess(services: &NodeServices) -> ReprocessService {
         metadata: deps.metadata.clone(),
         ..services.reprocess.clone()
     }
+}
+
+fn advance_timezone_changes(jobs: &mut JobRunner, services: &NodeServices) {
+    let (reprocess, actor) = (reprocess(services), services.deps.actor.clone());
+    jobs.every("time zone changes", TIMEZONE_CHANGES_INTERVAL, move || {
+        let (reprocess, actor) = (reprocess.clone(), actor.clone());
+        async move { reprocess.advance_timezone_changes(&actor).await }
+    });
 }
 
 fn erasure_job(services: &NodeServices) -> ErasureJob {

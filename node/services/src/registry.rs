@@ -136,7 +136,7 @@ impl NodeServices {
         };
         Self {
             deps: deps.clone(),
-            admin: admin(deps, &access),
+            admin: admin(deps, &access, &reprocess),
             erasures: ErasureService {
                 access: access.clone(),
                 node_health: Arc::clone(&deps.node_health),
@@ -203,12 +203,13 @@ impl NodeServices {
     }
 }
 
-fn admin(deps: &ServiceDeps, access: &AccessControl) -> AdminService {
+fn admin(deps: &ServiceDeps, access: &AccessControl, reprocess: &ReprocessService) -> AdminService {
     AdminService {
         access: access.clone(),
         metadata: deps.metadata.clone().fail_fast(),
         metadata_view: deps.metadata.view(),
         settings: Arc::clone(&deps.settings),
+        reprocess: reprocess.clone(),
         clock: Arc::clone(&deps.clock),
     }
 }

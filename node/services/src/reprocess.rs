@@ -4,6 +4,7 @@ mod active_builds;
 mod difference;
 mod new_rules;
 mod replicas;
+mod timezone;
 
 use ringtail_api_model::{
     BuildDocument, DiffDocument, DiffParameters, GenerationDocument, GenerationsDocument,
@@ -131,6 +132,12 @@ impl ReprocessService {
             },
         };
         self.execute(caller, command).await?;
+        if matches!(
+            action,
+            ReprocessStep::Switch | ReprocessStep::Undo | ReprocessStep::Accept
+        ) {
+            self.adopt_counted_timezone(id, &caller.actor()).await?;
+        }
         self.build_document(&site).await
     }
 

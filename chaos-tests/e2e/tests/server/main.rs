@@ -34,6 +34,7 @@ mod session;
 mod shared_links;
 mod sign_in;
 mod sql;
+mod site_settings;
 mod startup;
 mod subscribe;
 mod tls;

@@ -9,10 +9,11 @@ use crate::support::{
     ring::{POLL_INTERVAL, TIMEOUT},
 };
 
-const FIREFOX: &str = "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0";
+pub(crate) const FIREFOX: &str =
+    "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0";
 
 /// Starts a node and adds a site, without waiting in between.
-async fn node_with_site(timezone: &str, environment: &[(&str, &str)]) -> TestNode {
+pub(crate) async fn node_with_site(timezone: &str, environment: &[(&str, &str)]) -> TestNode {
     let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], environment);
     let site = json!({"domain": "shop.test", "timezone": timezone});
     node.admin(Method::POST, "/api/v1/sites", site).await;
@@ -20,7 +21,7 @@ async fn node_with_site(timezone: &str, environment: &[(&str, &str)]) -> TestNod
 }
 
 /// Sends events of one visitor. Each value lists the fields that override the defaults.
-async fn send(node: &TestNode, events: &[Value]) {
+pub(crate) async fn send(node: &TestNode, events: &[Value]) {
     let events: Vec<Value> = events
         .iter()
         .map(|event| {
@@ -239,5 +240,5 @@ async fn cli_compares_periods_and_escapes_control_characters() {
         "{json:?}"
     );
     let compared = print(&["--metrics", "events", "--compare", "previous_period"]);
-    assert_eq!(compared, "events  before  change\n1       0       +100\n");
+    assert_eq!(compared, "events  before  change\n1       0       -\n");
 }

@@ -73,12 +73,27 @@ impl LogFilterHandle {
 
 /// Validates a log filter.
 pub(crate) fn check_levels(levels: &str) -> Result<(), String> {
-    let checked = targets(levels).map(drop);
+    let checked = match unknown_directive(levels) {
+        Some(word) => Err(format!(
+            "{word:?} is not a level; to select a module, write {word}=trace"
+        )),
+        None => targets(levels).map(drop).map_err(|error| error.to_string()),
+    };
     checked.map_err(|error| {
         format!(
             "{levels:?} is not a valid log filter ({error}); use for example info, or \
              ringtail_partition=debug,warn"
         )
+    })
+}
+
+/// Returns the first directive that is neither a level nor a module of this program. The filter syntax takes such a
+/// word for a module, so a mistyped level would turn all logging off.
+fn unknown_directive(filter: &str) -> Option<&str> {
+    let mut directives = filter.split(',').map(str::trim);
+    directives.find(|directive| {
+        let is_module = directive.starts_with("ringtail") || directive.contains(['=', '_', ':']);
+        !is_module && directive.parse::<LevelFilter>().is_err()
     })
 }
 

@@ -23,6 +23,10 @@ pub(super) fn describe_site(site: &Site, archive_days: Option<u32>) -> SiteDocum
         obey_do_not_track: settings.obey_do_not_track,
         keep_source: site.keeps_source,
         archive_days: archive_days.unwrap_or_default(),
+        mask_urls: site.config.mask_urls,
+        excluded_paths: site.config.excluded_paths.clone(),
+        ignored_referrers: site.config.ignored_referrers.clone(),
+        counted_referrers: site.config.counted_referrers.clone(),
     }
 }
 

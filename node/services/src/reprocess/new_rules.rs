@@ -1,7 +1,7 @@
 //! Conversion of a rule file into the rules of a site's next generation.
 
 use jiff::{Timestamp, civil::Date, tz::TimeZone};
-use ringtail_analytics::{PageRewrite, RuleFile, RuleSet, RuleSetError};
+use ringtail_analytics::{PageRewrite, RuleFile, RuleSet, RuleSetError, SettingsRules, ZoneRule};
 use ringtail_metadata::{LEVEL_5, MetadataView, Site, zone};
 use ringtail_proto::{ErrorKind, UnixMillis};
 
@@ -50,11 +50,45 @@ pub(super) fn encode_rules(
         .map(|from| parse_instant(from, site))
         .transpose()?;
     rules.settings.revision_max = site.settings.revision;
-    rules.exclusions = exclusions(serving)?;
+    let serving = RuleSet::decode_or_default(serving).map_err(ApiError::internal)?;
+    rules.exclusions = serving.exclusions;
+    // The log has the site's original zone, to which rules without a zone would return.
+    rules.settings.zone = rules.settings.zone.or(serving.settings.zone);
     if rules.pages.contains(&PageRewrite::Decode) || rules.settings.keeps_source.is_some() {
         metadata_view.check_feature_level(LEVEL_5)?;
     }
     rules.is_of_level_5 = metadata_view.is_feature_level_enabled(LEVEL_5);
+    rules.encode().map_err(ApiError::invalid)
+}
+
+/// Returns the serving rules with another time zone, in their log encoding.
+pub(super) fn with_timezone(
+    name: String,
+    site: &Site,
+    metadata_view: &MetadataView,
+) -> Result<Vec<u8>, ApiError> {
+    let generation_set = metadata_view.generation_set(site.id);
+    let serving = generation_set
+        .as_ref()
+        .map_or(&[][..], |set| &set.serving.rules);
+    let mut rules = RuleSet::decode_or_default(serving).map_err(ApiError::internal)?;
+    rules.is_of_level_5 = true;
+    let settings = &mut rules.settings;
+    // Other overrides keep their revision, because later changes of the settings have superseded them.
+    let SettingsRules {
+        visit_timeout_minutes,
+        goals,
+        keeps_source,
+        ..
+    } = settings;
+    if visit_timeout_minutes.is_none() && goals.is_none() && keeps_source.is_none() {
+        settings.revision_max = site.settings.revision;
+    }
+    let transitions = zone::transitions(&name)?.into_iter();
+    let transitions = transitions
+        .map(|change| (change.from_ms, change.offset_seconds))
+        .collect();
+    settings.zone = Some(ZoneRule { name, transitions });
     rules.encode().map_err(ApiError::invalid)
 }
 

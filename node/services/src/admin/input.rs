@@ -1,0 +1,132 @@
+//! Converts what people type or paste into the form in which it is stored.
+
+use ringtail_api_model::SitePatch;
+use ringtail_gateway::stored_page_name;
+use ringtail_metadata::{Domain, GoalCondition};
+use serde_json::{Map, Value, json};
+
+use crate::error::ApiError;
+
+/// Returns the host of a web address. Other text is returned unchanged, to be validated as a domain.
+pub(super) fn host_of(text: &str) -> &str {
+    let text = text.trim();
+    let is_web = |scheme: &str| {
+        ["http", "https"]
+            .iter()
+            .any(|web| web.eq_ignore_ascii_case(scheme))
+    };
+    match text.split_once("://") {
+        Some((scheme, rest)) if is_web(scheme) => {
+            let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
+            let host = authority.rsplit('@').next().unwrap_or_default();
+            host.split(':').next().unwrap_or_default()
+        }
+        _ => text.strip_suffix('/').unwrap_or(text),
+    }
+}
+
+/// Returns the part of a change that belongs to the site's settings record.
+pub(super) fn config_patch(change: &SitePatch) -> Map<String, Value> {
+    let hosts = |list: &Option<Vec<String>>| {
+        let hosts = list.as_ref()?.iter();
+        Some(
+            hosts
+                .map(|host| Domain::normalise(host_of(host)).into_owned())
+                .collect(),
+        )
+    };
+    let settings: [(&str, Option<Value>); 4] = [
+        ("mask_urls", change.mask_urls.map(Value::Bool)),
+        (
+            "excluded_paths",
+            change
+                .excluded_paths
+                .as_ref()
+                .map(|patterns| json!(patterns)),
+        ),
+        ("ignored_referrers", hosts(&change.ignored_referrers)),
+        ("counted_referrers", hosts(&change.counted_referrers)),
+    ];
+    let given = settings
+        .into_iter()
+        .filter_map(|(name, value)| Some((name.to_owned(), value?)));
+    given.collect()
+}
+
+/// Returns the condition of a new page goal. Fails if no page of a site that keeps these query parameters can match.
+pub(super) fn page_condition(
+    pattern: &str,
+    kept_parameters: &[String],
+) -> Result<GoalCondition, ApiError> {
+    let mut pattern = pattern.trim().to_owned();
+    let (path, query) = pattern.split_once('?').unwrap_or((&pattern, ""));
+    let names = query
+        .split('&')
+        .map(|pair| pair.split('=').next().unwrap_or_default());
+    let is_kept = |name: &&str| {
+        let mut kept = kept_parameters.iter();
+        name.is_empty()
+            || name.contains('*')
+            || kept.any(|kept| stored_page_name(kept) == stored_page_name(name))
+    };
+    if let Some(name) = names.into_iter().find(|name| !is_kept(name)) {
+        return Err(ApiError::invalid(format!(
+            "the pattern can never match, because the query parameter {name:?} is not stored; add it to the site's \
+             allowed_query_parameters first, or use the pattern {path:?}"
+        )));
+    }
+    // People write `/blog*` for everything under `/blog`, but a single star would stop at the next slash.
+    if query.is_empty()
+        && pattern
+            .strip_suffix('*')
+            .is_some_and(|rest| rest.ends_with(char::is_alphanumeric))
+    {
+        pattern.push('*');
+    }
+    if !pattern.is_ascii() {
+        pattern = stored_page_name(&pattern);
+    }
+    Ok(GoalCondition::PagePattern(pattern))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn address_stands_for_its_host() {
+        for (text, host) in [
+            (
+                " HTTPS://www.bakery.test/menu?day=1#top ",
+                "www.bakery.test",
+            ),
+            ("http://jo:secret@bakery.test:8080", "bakery.test"),
+            ("bakery.test/", "bakery.test"),
+            ("bakery.test/menu", "bakery.test/menu"),
+            ("ftp://bakery.test", "ftp://bakery.test"),
+        ] {
+            assert_eq!(host_of(text), host);
+        }
+    }
+
+    #[test]
+    fn new_page_goal_can_match() {
+        let kept = ["step".to_owned()];
+        for (pattern, stored) in [
+            ("/docs*", "/docs**"),
+            ("/docs/*", "/docs/*"),
+            ("/item-*", "/item-*"),
+            ("/docs**", "/docs**"),
+            (" /pay?step=3* ", "/pay?step=3*"),
+            ("/cafe\u{301}", "/café"),
+        ] {
+            let condition = page_condition(pattern, &kept).unwrap();
+            assert_eq!(condition, GoalCondition::PagePattern(stored.to_owned()));
+        }
+        let error = page_condition("/pay?step=3&ok=1", &kept).unwrap_err();
+        assert!(
+            error.to_string().contains("\"ok\" is not stored"),
+            "{error}"
+        );
+    }
+}

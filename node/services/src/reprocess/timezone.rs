@@ -1,0 +1,179 @@
+//! Changes of a site's time zone.
+//!
+//! Stored hours and days depend on the zone, so a site with events changes it through a new generation. The site's own
+//! zone, which the dashboard, salts, forecasts and SQL use, follows that of its serving generation.
+
+use ringtail_metadata::{Actor, LEVEL_7, MetadataCommand, Site, SiteGenerationSet, zone};
+use ringtail_proto::{ErrorKind, SiteId};
+use serde::Deserialize;
+use serde_json::json;
+
+use super::{ReprocessService, new_rules};
+use crate::{
+    access::ApiCaller,
+    admin::{AUDIT_REASON, SettingsPusher},
+    error::ApiError,
+};
+
+/// The label of a generation that only changes the time zone. Such a generation is switched to and accepted
+/// automatically.
+const LABEL: &str = "change of time zone";
+
+/// The parts of a report that show whether a site has events, and in which zone they are counted.
+#[derive(Deserialize)]
+struct EventTotal {
+    results: Vec<EventTotalRow>,
+    meta: EventTotalMeta,
+}
+
+#[derive(Deserialize)]
+struct EventTotalRow {
+    metrics: [u64; 1],
+}
+
+#[derive(Deserialize)]
+struct EventTotalMeta {
+    timezone: String,
+    pending_late: u64,
+}
+
+impl EventTotal {
+    fn has_events(&self) -> bool {
+        self.meta.pending_late > 0 || self.results.iter().any(|row| row.metrics != [0])
+    }
+}
+
+impl ReprocessService {
+    /// Changes a site's time zone: at once if the site has no events, and otherwise by starting a new generation.
+    pub(crate) async fn change_timezone(
+        &self,
+        caller: &ApiCaller,
+        site: &Site,
+        name: &str,
+        settings: &SettingsPusher,
+    ) -> Result<(), ApiError> {
+        let (name, actor) = (zone::canonical_name(name)?, caller.actor());
+        self.metadata.view().check_feature_level(LEVEL_7)?;
+        let mut total = self.event_total(site, "all").await?;
+        if !total.has_events() {
+            self.set_timezone(site.id, &name, false, &actor).await?;
+            settings.push(site.id).await?;
+            // The partition keeps its zone if the first event has arrived in the meantime.
+            total = self.event_total(site, "all").await?;
+            if !total.has_events() {
+                return Ok(());
+            }
+        }
+        self.adopt_counted_timezone(site.id, &actor).await?;
+        if total.meta.timezone == name {
+            return Ok(());
+        }
+        let view = self.metadata.view();
+        let rules = new_rules::with_timezone(name, site, &view)?;
+        self.check_history_available(site).await?;
+        let command = MetadataCommand::Reprocess {
+            site: site.id,
+            rules,
+            label: LABEL.to_owned(),
+        };
+        self.execute(caller, command).await
+    }
+
+    /// Sets the site's time zone to that of its serving generation.
+    pub(super) async fn adopt_counted_timezone(
+        &self,
+        site: SiteId,
+        actor: &Actor,
+    ) -> Result<(), ApiError> {
+        let view = self.metadata.view();
+        let Some(site) = view
+            .site(site)
+            .filter(|_| view.is_feature_level_enabled(LEVEL_7))
+        else {
+            return Ok(());
+        };
+        let counted = self.event_total(&site, "day").await?.meta.timezone;
+        match *site.timezone == *counted {
+            true => Ok(()),
+            false => self.set_timezone(site.id, &counted, true, actor).await,
+        }
+    }
+
+    /// Advances all changes of time zone by one step, if this node leads the metadata group.
+    pub(crate) async fn advance_timezone_changes(&self, actor: &Actor) -> Result<(), ApiError> {
+        if !self.metadata.is_leader() {
+            return Ok(());
+        }
+        let mut outcome = Ok(());
+        for generations in self.metadata.view().generation_sets() {
+            outcome = outcome.and(self.advance_timezone_change(&generations, actor).await);
+        }
+        outcome
+    }
+
+    async fn advance_timezone_change(
+        &self,
+        generations: &SiteGenerationSet,
+        actor: &Actor,
+    ) -> Result<(), ApiError> {
+        let SiteGenerationSet {
+            site,
+            serving,
+            former,
+            next,
+            ..
+        } = generations;
+        let site = *site;
+        let command = match (next, former) {
+            (Some(next), _) if next.record.label == LABEL && !next.is_paused => {
+                let Some(known) = self.metadata.view().site(site) else {
+                    return Ok(());
+                };
+                let generation = next.record.generation;
+                match self.check_complete(&known, generation).await {
+                    Err(error) if error.kind == ErrorKind::Conflict => return Ok(()),
+                    checked => checked?,
+                }
+                new_rules::check_exclusions(&serving.rules, &next.record.rules)?;
+                MetadataCommand::SwitchGeneration { site, generation }
+            }
+            // A newer former generation results from an undo, which is left to the administrator.
+            (_, Some(former))
+                if serving.label == LABEL && former.generation < serving.generation =>
+            {
+                self.adopt_counted_timezone(site, actor).await?;
+                let former = former.generation;
+                MetadataCommand::AcceptGeneration { site, former }
+            }
+            _ => return Ok(()),
+        };
+        self.metadata.execute(command, actor, LABEL).await?;
+        self.adopt_counted_timezone(site, actor).await
+    }
+
+    async fn set_timezone(
+        &self,
+        site: SiteId,
+        name: &str,
+        is_counted: bool,
+        actor: &Actor,
+    ) -> Result<(), ApiError> {
+        let command = MetadataCommand::SetTimezone {
+            site,
+            timezone: name.into(),
+            is_counted,
+        };
+        self.metadata.execute(command, actor, AUDIT_REASON).await?;
+        Ok(())
+    }
+
+    async fn event_total(&self, site: &Site, range: &str) -> Result<EventTotal, ApiError> {
+        let query =
+            json!({"site_id": site.domain.to_string(), "date_range": range, "metrics": ["events"]});
+        let report = self
+            .reports
+            .query_internal(site, query.to_string().into())
+            .await?;
+        serde_json::from_slice(&report).map_err(ApiError::internal)
+    }
+}
