@@ -3,7 +3,8 @@
 use std::fmt::Display;
 
 use datafusion::{
-    arrow::error::ArrowError, error::DataFusionError, sql::sqlparser::parser::ParserError,
+    arrow::error::ArrowError, common::SchemaError, error::DataFusionError,
+    sql::sqlparser::parser::ParserError,
 };
 use pgwire::error::PgWireError;
 use ringtail_proto::ErrorKind;
@@ -24,6 +25,14 @@ pub struct SqlError {
 pub(crate) enum SqlErrorKind {
     Syntax,
     Invalid,
+    DivisionByZero,
+    InvalidValue,
+    OutOfRange,
+    UnknownColumn,
+    UnknownTable,
+    UnknownFunction,
+    Grouping,
+    NotSupported,
     Unknown,
     ReadOnly,
     Limit,
@@ -51,6 +60,14 @@ impl SqlErrorKind {
         match self {
             Self::Syntax => ("syntax", "42601", Code::InvalidArgument),
             Self::Invalid => ("invalid", "42000", Code::InvalidArgument),
+            Self::DivisionByZero => ("invalid", "22012", Code::InvalidArgument),
+            Self::InvalidValue => ("invalid", "22P02", Code::InvalidArgument),
+            Self::OutOfRange => ("invalid", "22003", Code::InvalidArgument),
+            Self::UnknownColumn => ("invalid", "42703", Code::InvalidArgument),
+            Self::UnknownTable => ("invalid", "42P01", Code::InvalidArgument),
+            Self::UnknownFunction => ("invalid", "42883", Code::InvalidArgument),
+            Self::Grouping => ("invalid", "42803", Code::InvalidArgument),
+            Self::NotSupported => ("invalid", "0A000", Code::InvalidArgument),
             Self::Unknown => ("unknown", "42704", Code::NotFound),
             Self::ReadOnly => ("read_only", "25006", Code::PermissionDenied),
             Self::Limit => ("limit", "54000", Code::OutOfRange),
@@ -114,10 +131,65 @@ impl From<DataFusionError> for SqlError {
             DataFusionError::Internal(_) | DataFusionError::ExecutionJoin(_) => {
                 SqlErrorKind::Internal
             }
-            _ => SqlErrorKind::Invalid,
+            DataFusionError::NotImplemented(_) => SqlErrorKind::NotSupported,
+            DataFusionError::SchemaError(error, _)
+                if matches!(**error, SchemaError::FieldNotFound { .. }) =>
+            {
+                SqlErrorKind::UnknownColumn
+            }
+            _ => kind_of_message(&root.message()),
         };
-        kind.error(root.message())
+        kind.error(without_dump(&root.message()))
     }
+}
+
+/// Classifies an error of the engine by its text, because errors from other nodes and from the optimizer have lost
+/// their types.
+fn kind_of_message(message: &str) -> SqlErrorKind {
+    let has = |parts: &[&str]| parts.iter().any(|part| message.contains(part));
+    if has(&["Divide by zero", "division by zero"]) {
+        SqlErrorKind::DivisionByZero
+    } else if has(&[
+        "Arithmetic overflow",
+        "Can't cast value",
+        "too large to store",
+    ]) {
+        SqlErrorKind::OutOfRange
+    } else if has(&["Cast error", "Parser error"]) {
+        SqlErrorKind::InvalidValue
+    } else if message.starts_with("table ") && has(&["not found"]) {
+        SqlErrorKind::UnknownTable
+    } else if has(&[
+        "Invalid function",
+        "No function matches",
+        "Cannot coerce",
+        "Cannot infer common",
+    ]) {
+        SqlErrorKind::UnknownFunction
+    } else if has(&["must be in GROUP BY", "must appear in the GROUP BY"]) {
+        SqlErrorKind::Grouping
+    } else {
+        SqlErrorKind::Invalid
+    }
+}
+
+/// Shortens a message that ends in the debug output of a syntax tree or plan to the name of its outermost node.
+fn without_dump(message: &str) -> &str {
+    let is_struct = |(at, _): &(usize, &str)| {
+        let field = message.get(at + 3..).and_then(|rest| rest.split_once(": "));
+        field.is_some_and(|(name, _)| {
+            name.chars()
+                .all(|letter| letter.is_ascii_lowercase() || letter == '_')
+        })
+    };
+    let Some((at, _)) = message.match_indices(" { ").find(is_struct) else {
+        return message;
+    };
+    let head = message.get(..at).unwrap_or_default();
+    let word = head.rfind(' ').unwrap_or(0);
+    let open = head.get(word..).and_then(|word| word.find('('));
+    open.and_then(|open| head.get(..word + open))
+        .unwrap_or(head)
 }
 
 impl From<SqlError> for DataFusionError {
@@ -128,7 +200,7 @@ impl From<SqlError> for DataFusionError {
 
 impl From<ArrowError> for SqlError {
     fn from(error: ArrowError) -> Self {
-        SqlErrorKind::Invalid.error(error)
+        kind_of_message(&error.to_string()).error(error)
     }
 }
 

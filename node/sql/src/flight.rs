@@ -1,6 +1,8 @@
 //! The Arrow Flight SQL service. Tickets and handles contain the statement itself, so nodes keep no state between calls
 //! and any node can serve any of them.
 
+mod metadata;
+
 use std::sync::Arc;
 
 use arrow_flight::{
@@ -11,11 +13,11 @@ use arrow_flight::{
     error::FlightError,
     sql::{
         ActionClosePreparedStatementRequest, ActionCreatePreparedStatementRequest,
-        ActionCreatePreparedStatementResult, CommandGetCatalogs, CommandGetDbSchemas,
+        ActionCreatePreparedStatementResult, CommandGetCatalogs, CommandGetCrossReference,
+        CommandGetDbSchemas, CommandGetExportedKeys, CommandGetImportedKeys, CommandGetPrimaryKeys,
         CommandGetSqlInfo, CommandGetTableTypes, CommandGetTables, CommandPreparedStatementQuery,
         CommandStatementQuery, DoPutPreparedStatementResult, ProstMessageExt as _, SqlInfo,
         TicketStatementQuery,
-        metadata::{SqlInfoData, SqlInfoDataBuilder},
         server::{FlightSqlService, PeekableFlightDataStream},
     },
 };
@@ -41,6 +43,7 @@ use prost::Message as _;
 use serde::{Deserialize, Serialize};
 use tonic::{Request, Response, Status, Streaming, metadata::MetadataMap};
 
+use self::metadata::{foreign_keys, primary_keys, sql_info};
 use crate::{
     SqlCaller,
     catalog::{DATABASE, PUBLIC, UTC},
@@ -129,7 +132,10 @@ impl FlightSql {
         batch: std::result::Result<RecordBatch, FlightError>,
     ) -> Reply<FlightStream> {
         self.caller(request.metadata())?;
-        let data = FlightDataEncoderBuilder::new().build(stream::iter([batch]));
+        let batch = batch?;
+        // The schema is sent even if there are no rows.
+        let encoder = FlightDataEncoderBuilder::new().with_schema(batch.schema());
+        let data = encoder.build(stream::iter([Ok(batch)]));
         Ok(Response::new(data.err_into().boxed()))
     }
 }
@@ -209,16 +215,6 @@ pub(crate) fn encode(shared: &EngineState, rows: RowStream) -> Response<FlightSt
             .err_into()
             .boxed(),
     )
-}
-
-fn sql_info() -> std::result::Result<SqlInfoData, FlightError> {
-    let mut info = SqlInfoDataBuilder::new();
-    info.append(SqlInfo::FlightSqlServerName, "Ringtail");
-    info.append(SqlInfo::FlightSqlServerVersion, env!("CARGO_PKG_VERSION"));
-    info.append(SqlInfo::FlightSqlServerReadOnly, true);
-    info.append(SqlInfo::FlightSqlServerSql, true);
-    info.append(SqlInfo::SqlIdentifierQuoteChar, "\"");
-    info.build()
 }
 
 #[async_trait]
@@ -414,6 +410,70 @@ impl FlightSqlService for FlightSql {
         let mut types = query.into_builder();
         types.append(TABLE);
         self.listing(&request, types.build())
+    }
+
+    async fn get_flight_info_primary_keys(
+        &self,
+        _: CommandGetPrimaryKeys,
+        request: Request<FlightDescriptor>,
+    ) -> Reply<FlightInfo> {
+        self.listing_info(request, &primary_keys().schema())
+    }
+
+    async fn do_get_primary_keys(
+        &self,
+        _: CommandGetPrimaryKeys,
+        request: Request<Ticket>,
+    ) -> Reply<FlightStream> {
+        self.listing(&request, Ok(primary_keys()))
+    }
+
+    async fn get_flight_info_imported_keys(
+        &self,
+        _: CommandGetImportedKeys,
+        request: Request<FlightDescriptor>,
+    ) -> Reply<FlightInfo> {
+        self.listing_info(request, &foreign_keys().schema())
+    }
+
+    async fn do_get_imported_keys(
+        &self,
+        _: CommandGetImportedKeys,
+        request: Request<Ticket>,
+    ) -> Reply<FlightStream> {
+        self.listing(&request, Ok(foreign_keys()))
+    }
+
+    async fn get_flight_info_exported_keys(
+        &self,
+        _: CommandGetExportedKeys,
+        request: Request<FlightDescriptor>,
+    ) -> Reply<FlightInfo> {
+        self.listing_info(request, &foreign_keys().schema())
+    }
+
+    async fn do_get_exported_keys(
+        &self,
+        _: CommandGetExportedKeys,
+        request: Request<Ticket>,
+    ) -> Reply<FlightStream> {
+        self.listing(&request, Ok(foreign_keys()))
+    }
+
+    async fn get_flight_info_cross_reference(
+        &self,
+        _: CommandGetCrossReference,
+        request: Request<FlightDescriptor>,
+    ) -> Reply<FlightInfo> {
+        self.listing_info(request, &foreign_keys().schema())
+    }
+
+    async fn do_get_cross_reference(
+        &self,
+        _: CommandGetCrossReference,
+        request: Request<Ticket>,
+    ) -> Reply<FlightStream> {
+        self.listing(&request, Ok(foreign_keys()))
     }
 
     async fn get_flight_info_sql_info(

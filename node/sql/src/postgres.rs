@@ -3,9 +3,12 @@
 
 mod command;
 mod connection;
+mod copy;
 mod extended;
+mod parameter_types;
 mod session;
 mod startup;
+mod time_zone;
 mod values;
 mod wire;
 

@@ -5,6 +5,7 @@ mod dialect;
 mod flight;
 mod limits;
 mod numbers;
+mod protocol;
 mod ring;
 
 use std::time::Instant;
@@ -219,6 +220,9 @@ async fn statements_and_clients_get_the_expected_results() {
     dialect::chart_expressions_have_the_same_values_as_in_postgres(&node).await;
     dialect::statements_have_postgres_semantics(&node).await;
     clients::catalog_supports_the_queries_of_bi_tools(&node).await;
+    protocol::parameters_take_the_type_of_their_position(&node).await;
+    protocol::copy_writes_each_format(&node).await;
+    protocol::settings_and_errors_behave_as_in_postgres(&node).await;
     let expected = clients::expectations(&node).await;
     clients::psycopg_sqlalchemy_and_adbc_see_the_numbers(&node, expected.clone());
     clients::pgjdbc_lists_the_tables_and_sees_the_numbers(&node, expected);

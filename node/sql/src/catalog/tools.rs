@@ -1,11 +1,11 @@
 //! Rewrites the catalog queries of tools into SQL that DataFusion can plan. Most of the unsupported parts request
 //! features that the tables do not have.
 
-use std::{ops::ControlFlow, sync::LazyLock};
+use std::{collections::HashSet, ops::ControlFlow, sync::LazyLock};
 
 use datafusion::sql::sqlparser::ast::{
     CastKind, DataType, Expr, Ident, JoinOperator, Query, SelectItem, SetExpr, Statement,
-    TableFactor, Value, visit_expressions_mut,
+    TableFactor, TableWithJoins, Value, visit_expressions_mut,
 };
 use datafusion_postgres::datafusion_pg_catalog::sql::PostgresCompatibilityParser;
 
@@ -14,8 +14,13 @@ use crate::{
     statement::{last_part, tokens::Tokens},
 };
 
-/// Functions that always return NULL, because there are no comments, sequences, indexes, views or routines.
-const NULL_FUNCTIONS: [&str; 10] = [
+/// Functions that always return NULL, because there are no comments, sequences, indexes, views or routines, and
+/// tables have no size of their own.
+const NULL_FUNCTIONS: [&str; 14] = [
+    "pg_size_pretty",
+    "pg_table_size",
+    "pg_database_size",
+    "pg_get_partkeydef",
     "obj_description",
     "col_description",
     "shobj_description",
@@ -32,7 +37,13 @@ const MISSING_COLUMNS: [&str; 2] = ["reloptions", "relacl"];
 /// Catalog tables that have no rows for Ringtail's tables.
 const KEY_TABLES: [&str; 2] = ["pg_index", "pg_constraint"];
 
-const PHRASES: [(&[&str], &str); 3] = [
+/// Parts of the names of the lists that are always empty: privileges, storage options and policies.
+const EMPTY_LISTS: [&str; 4] = ["acl", "reloptions", "attoptions", "pg_policy"];
+
+const PHRASES: [(&[&str], &str); 5] = [
+    // The catalog stores the names of these functions instead of their ids.
+    (&["typreceive", "<>", "0"], "typreceive <> '-'"),
+    (&["typsend", "<>", "0"], "typsend <> '-'"),
     // The catalog stores the unqualified name in `typinput`.
     (&["pg_catalog.array_in", "::", "regproc"], "'array_in'"),
     (
@@ -60,6 +71,12 @@ pub(crate) fn parse(tokens: &Tokens<'_>) -> Result<Vec<Statement>> {
         alias_missing_columns(query);
     }
     let _ = visit_expressions_mut(&mut statements, |expression| {
+        if let Some(value) = value_of_empty_list(expression) {
+            *expression = value;
+        }
+        ControlFlow::<()>::Continue(())
+    });
+    let _ = visit_expressions_mut(&mut statements, |expression| {
         match &*expression {
             Expr::Case { .. } => remove_subqueries(expression),
             Expr::Function(call) if NULL_FUNCTIONS.contains(&last_part(&call.name).as_str()) => {
@@ -71,6 +88,26 @@ pub(crate) fn parse(tokens: &Tokens<'_>) -> Result<Vec<Statement>> {
         ControlFlow::<()>::Continue(())
     });
     Ok(statements)
+}
+
+/// Returns the value of an expression over a list or a catalog table that is always empty.
+fn value_of_empty_list(expression: &Expr) -> Option<Expr> {
+    let is_call =
+        |name: &str| matches!(expression, Expr::Function(call) if last_part(&call.name) == name);
+    let mentions = |names: &[&str]| {
+        let text = expression.to_string();
+        names.iter().any(|name| text.contains(name))
+    };
+    match expression {
+        Expr::Exists { negated, .. } if mentions(&["pg_enum"]) => {
+            Some(Expr::value(Value::Boolean(*negated)))
+        }
+        _ if is_call("array_to_string") && mentions(&EMPTY_LISTS) => Some(null_text()),
+        _ if is_call("array") && mentions(&["pg_auth_members"]) => {
+            Some(Expr::value(Value::SingleQuotedString("{}".to_owned())))
+        }
+        _ => None,
+    }
 }
 
 /// Replaces the token sequences in `PHRASES` with supported equivalents.
@@ -114,30 +151,43 @@ fn as_empty_query(query: &Query) -> Option<String> {
             }
             _ => None,
         });
-    let columns = columns.map(|name| Some(format!("CAST(NULL AS TEXT) AS {}", name?)));
+    let mut names = HashSet::new();
+    let columns = columns.zip(1..).map(|(name, number)| {
+        let name = name?;
+        Some(match names.insert(name.clone()) {
+            true => format!("CAST(NULL AS TEXT) AS {name}"),
+            false => format!("CAST(NULL AS TEXT) AS column_{number}"),
+        })
+    });
     let columns: Vec<String> = columns.collect::<Option<_>>()?;
     Some(format!("SELECT {} WHERE false", columns.join(", ")))
 }
 
 /// Returns true if every row of the query comes from a key or an index.
 fn selects_from_keys(query: &Query) -> bool {
-    let from = query
+    let mut from = query
         .body
         .as_select()
         .into_iter()
         .flat_map(|select| &select.from);
-    let mut needed = from.flat_map(|table| {
-        let inner = table.joins.iter().filter(|join| {
-            matches!(
-                join.join_operator,
-                JoinOperator::Join(_) | JoinOperator::Inner(_)
-            )
-        });
-        inner.map(|join| &join.relation).chain([&table.relation])
+    from.any(joins_keys)
+}
+
+fn joins_keys(table: &TableWithJoins) -> bool {
+    let joins = table.joins.iter();
+    let inner = joins.filter(|join| {
+        matches!(
+            join.join_operator,
+            JoinOperator::Join(_) | JoinOperator::Inner(_)
+        )
     });
+    let mut needed = inner.map(|join| &join.relation).chain([&table.relation]);
     needed.any(|table| match table {
         TableFactor::Table { name, .. } => KEY_TABLES.contains(&last_part(name).as_str()),
         TableFactor::Derived { subquery, .. } => selects_from_keys(subquery),
+        TableFactor::NestedJoin {
+            table_with_joins, ..
+        } => joins_keys(table_with_joins),
         _ => false,
     })
 }

@@ -1,5 +1,6 @@
 //! Recognizes the statements that the connection handles itself instead of passing them to the engine.
 
+use super::copy::{self, CopyOptions};
 use crate::{
     catalog::settings::TIME_ZONE,
     error::{Result, SqlErrorKind},
@@ -11,6 +12,8 @@ pub(super) enum Command {
     Empty,
     /// A statement for the engine.
     Query(String),
+    /// A query whose rows are sent as `COPY` data.
+    Copy(String, CopyOptions),
     Begin,
     /// `COMMIT` or `ROLLBACK`.
     End(&'static str),
@@ -20,7 +23,14 @@ pub(super) enum Command {
     Set(String, Option<String>),
     /// Like `Set`, but only until the transaction ends.
     SetLocal(String, Option<String>),
+    /// `SELECT set_config(…)`, which also returns the new value.
+    SetConfig {
+        name: String,
+        value: String,
+        is_local: bool,
+    },
     Show(String),
+    ShowAll,
     ResetAll,
     DiscardAll,
     /// `None` deallocates all prepared statements.
@@ -61,6 +71,33 @@ impl Command {
             ["set", "session", rest @ ..] | ["set", rest @ ..] => Self::parse_set(rest),
             ["reset", "all"] => Self::ResetAll,
             ["reset", name @ ..] => Self::Set(setting_name(name), None),
+            ["select", "set_config", arguments @ ..]
+            | ["select", "pg_catalog", ".", "set_config", arguments @ ..]
+                if let [
+                    "(",
+                    name,
+                    ",",
+                    value,
+                    ",",
+                    is_local @ ("true" | "false"),
+                    ")",
+                ] = arguments =>
+            {
+                Self::SetConfig {
+                    name: (*name).to_owned(),
+                    value: (*value).to_owned(),
+                    is_local: *is_local == "true",
+                }
+            }
+            ["copy", ..] if let Some((sql, options)) = copy::parse(&tokens, words)? => {
+                Self::Copy(sql, options)
+            }
+            ["prepare" | "execute", ..] => {
+                return Err(SqlErrorKind::NotSupported.error(
+                    "PREPARE and EXECUTE are not supported as statements; use the prepared statements of your driver",
+                ));
+            }
+            ["show", "all"] => Self::ShowAll,
             ["show", name @ ..] => Self::Show(setting_name(name)),
             ["discard", "all"] => Self::DiscardAll,
             ["deallocate", .., name] => Self::Deallocate(one_or_all(name)),

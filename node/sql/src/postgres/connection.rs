@@ -2,14 +2,17 @@
 
 use std::{collections::HashMap, sync::Arc};
 
+use bytes::Bytes;
 use datafusion::arrow::{
-    array::{RecordBatch, StringArray},
+    array::{ArrayRef, RecordBatch, StringArray},
     datatypes::{DataType, Field, Schema, SchemaRef},
 };
 use datafusion_postgres::arrow_pg::datatypes::encode_recordbatch;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use pgwire::messages::{
     PgWireBackendMessage as Backend, PgWireFrontendMessage as Frontend,
+    copy::{CopyData, CopyDone, CopyOutResponse},
+    data::DataRow,
     response::{CommandComplete, EmptyQueryResponse, ReadyForQuery, TransactionStatus},
 };
 use ringtail_runtime::pause_for_urgent;
@@ -17,6 +20,7 @@ use tokio::sync::{Notify, mpsc};
 
 use super::{
     command::Command,
+    copy::{BINARY_TRAILER, CopyOptions},
     extended::PreparedStatement,
     session::PostgresSession,
     values,
@@ -55,6 +59,8 @@ pub(super) struct Portal {
     pub(super) described_schema: Option<SchemaRef>,
     /// True for a cursor declared `WITH HOLD`, which outlives its transaction.
     is_held: bool,
+    /// True once the command has run to its end. The portal then holds no rows, and is discarded if space is needed.
+    pub(super) is_finished: bool,
     rows: Option<RowStream>,
     /// Rows that were taken from `rows` but not sent yet.
     unsent: Option<RecordBatch>,
@@ -67,6 +73,7 @@ impl Portal {
             formats: Vec::new(),
             described_schema: None,
             is_held: false,
+            is_finished: false,
             rows: None,
             unsent: None,
         }
@@ -95,8 +102,8 @@ impl Connection {
         let (sender, mut messages) = mpsc::channel(READ_AHEAD_MAX);
         let reading = async {
             while let Some(message) = reader.try_next().await? {
-                if matches!(message, Frontend::Terminate(_)) || sender.send(message).await.is_err()
-                {
+                // After `Terminate`, earlier messages are still answered until the client closes the socket.
+                if sender.send(message).await.is_err() {
                     break;
                 }
             }
@@ -105,6 +112,9 @@ impl Connection {
         let handling = async {
             self.send_ready().await?;
             while let Some(message) = messages.recv().await {
+                if matches!(message, Frontend::Terminate(_)) {
+                    break;
+                }
                 pause_for_urgent();
                 self.handle_message(message, cancel).await?;
             }
@@ -206,7 +216,10 @@ impl Connection {
         self.session.end_transaction();
     }
 
-    fn check_capacity(&self, name: &str) -> Result<()> {
+    fn check_capacity(&mut self, name: &str) -> Result<()> {
+        if self.portals.len() >= PORTALS_MAX {
+            self.portals.retain(|_, portal| !portal.is_finished);
+        }
         if self.portals.len() >= PORTALS_MAX && !self.portals.contains_key(name) {
             return Err(SqlErrorKind::Limit.error(format!(
                 "a connection can have at most {PORTALS_MAX} portals and cursors; close some of them"
@@ -225,10 +238,9 @@ impl Connection {
     /// Returns the columns of a command that the connection handles itself, or `None` if it returns no rows.
     pub(super) fn columns_of(&self, command: &Command) -> Result<Option<SchemaRef>> {
         Ok(match command {
-            Command::Show(name) => {
-                let field = Field::new(self.session.show(name)?.0, DataType::Utf8, false);
-                Some(Arc::new(Schema::new(vec![field])))
-            }
+            Command::Show(name) => Some(text_columns(&[self.session.show(name)?.0])),
+            Command::ShowAll => Some(text_columns(&["name", "setting", "description"])),
+            Command::SetConfig { .. } => Some(text_columns(&["set_config"])),
             Command::Fetch(name, _) => {
                 let rows = self
                     .portals
@@ -256,15 +268,87 @@ impl Connection {
                     None => rows,
                 }
             }
-            (None, Command::Show(name), Some(schema)) => {
-                let value = StringArray::from(vec![self.session.show(name)?.1]);
-                let batch = RecordBatch::try_new(Arc::clone(&schema), vec![Arc::new(value)])?;
+            (
+                None,
+                command @ (Command::Show(_) | Command::ShowAll | Command::SetConfig { .. }),
+                Some(schema),
+            ) => {
+                let columns = self.setting_columns(command)?.into_iter();
+                let columns = columns.map(|values| Arc::new(StringArray::from(values)) as ArrayRef);
+                let batch = RecordBatch::try_new(Arc::clone(&schema), columns.collect())?;
                 let batches = stream::iter([Ok(batch)]).boxed();
                 RowStream { schema, batches }
             }
             (None, _, columns) => return Ok(columns),
         };
         Ok(Some(Arc::clone(&portal.rows.insert(rows).schema)))
+    }
+
+    /// Runs a command that returns settings, and returns the values of each column.
+    fn setting_columns(&mut self, command: &Command) -> Result<Vec<Vec<String>>> {
+        let value = match command {
+            Command::Show(name) => self.session.show(name)?.1,
+            Command::SetConfig {
+                name,
+                value,
+                is_local,
+            } => {
+                match is_local {
+                    true => self.session.set_local(name, Some(value))?,
+                    false => self.session.set(name, Some(value))?,
+                }
+                self.session
+                    .show(name)
+                    .map_or(value.as_str(), |(_, value)| value)
+            }
+            _ => {
+                let all = self.session.all();
+                let (names, values): (Vec<_>, Vec<_>) = all
+                    .map(|(name, value)| (name.to_owned(), value.to_owned()))
+                    .unzip();
+                let descriptions = vec![String::new(); names.len()];
+                return Ok(vec![names, values, descriptions]);
+            }
+        };
+        Ok(vec![vec![value.to_owned()]])
+    }
+
+    /// Sends the rows of a query as `COPY` data and returns their number.
+    async fn copy_out(&mut self, sql: String, options: &CopyOptions) -> Result<usize> {
+        let mut portal = Portal::new(Command::Query(sql));
+        let schema = self
+            .start(&mut portal)
+            .await?
+            .unwrap_or_else(|| text_columns(&[]));
+        let columns = i16::try_from(schema.fields().len())
+            .map_err(|_| SqlErrorKind::Limit.error("the result has too many columns"))?;
+        let format = i8::from(options.is_binary());
+        let formats = vec![i16::from(format); schema.fields().len()];
+        let response = CopyOutResponse::new(format, columns, formats.clone());
+        self.writer
+            .enqueue(Backend::CopyOutResponse(response))
+            .await?;
+        let data = |bytes: Bytes| Backend::CopyData(CopyData::new(bytes));
+        let mut header = options.header(schema.fields().iter().map(|field| field.name().as_str()));
+        // Readers of the binary format expect its header in the message of the first row.
+        if !options.is_binary() && !header.is_empty() {
+            self.writer
+                .enqueue(data(std::mem::take(&mut header)))
+                .await?;
+        }
+        let mut after_header = |bytes: Bytes| match header.is_empty() {
+            true => data(bytes),
+            false => data([std::mem::take(&mut header), bytes].concat().into()),
+        };
+        let row = |row: DataRow| after_header(options.row(&row));
+        let sent = self.send_rows(&mut portal, &formats, None, row).await?;
+        if options.is_binary() {
+            self.writer.enqueue(after_header(BINARY_TRAILER)).await?;
+        }
+        self.writer
+            .enqueue(Backend::CopyDone(CopyDone::new()))
+            .await?;
+        Ok(sent)
     }
 
     /// Executes a started portal. Returns false if rows remain.
@@ -281,14 +365,20 @@ impl Connection {
                     .await?;
                 return Ok(true);
             }
-            command @ (Command::Query(_) | Command::Show(_)) => {
-                let sent = self.send_rows(portal, &formats, rows_max).await?;
+            command @ (Command::Query(_)
+            | Command::Show(_)
+            | Command::ShowAll
+            | Command::SetConfig { .. }) => {
+                let sent = self
+                    .send_rows(portal, &formats, rows_max, Backend::DataRow)
+                    .await?;
                 match command {
                     _ if Some(sent) == rows_max => return Ok(false),
-                    Command::Show(_) => "SHOW".to_owned(),
+                    Command::Show(_) | Command::ShowAll => "SHOW".to_owned(),
                     _ => format!("SELECT {sent}"),
                 }
             }
+            Command::Copy(sql, options) => format!("COPY {}", self.copy_out(sql, &options).await?),
             Command::Declare { name, sql, is_held } => {
                 self.check_capacity(&name)?;
                 let mut cursor = Portal::new(Command::Query(sql));
@@ -299,7 +389,9 @@ impl Connection {
             }
             Command::Fetch(name, rows_max) => {
                 let mut cursor = self.take_portal(&name)?;
-                let sent = self.send_rows(&mut cursor, &formats, rows_max).await?;
+                let sent = self
+                    .send_rows(&mut cursor, &formats, rows_max, Backend::DataRow)
+                    .await?;
                 self.store_portal(name, cursor)?;
                 format!("FETCH {sent}")
             }
@@ -316,9 +408,13 @@ impl Connection {
         Ok(match command {
             Command::Begin => {
                 self.in_transaction = true;
+                self.session.begin_transaction();
                 "BEGIN"
             }
             Command::End(tag) => {
+                if tag == "ROLLBACK" {
+                    self.session.roll_back();
+                }
                 self.end_transaction();
                 tag
             }
@@ -368,6 +464,7 @@ impl Connection {
         portal: &mut Portal,
         formats: &[i16],
         rows_max: Option<usize>,
+        mut to_message: impl FnMut(DataRow) -> Backend + Send,
     ) -> Result<usize> {
         let Some(rows) = &mut portal.rows else {
             return Ok(0);
@@ -389,10 +486,17 @@ impl Connection {
             portal.unsent = (count < available).then(|| batch.slice(count, available - count));
             let batch = values::with_full_offsets(&batch.slice(0, count), &fields)?;
             for row in encode_recordbatch(Arc::clone(&fields), batch) {
-                self.writer.enqueue(Backend::DataRow(row?)).await?;
+                self.writer.enqueue(to_message(row?)).await?;
             }
             sent += count;
         }
         Ok(sent)
     }
+}
+
+fn text_columns(names: &[&str]) -> SchemaRef {
+    let fields = names
+        .iter()
+        .map(|name| Field::new(*name, DataType::Utf8, false));
+    Arc::new(Schema::new(fields.collect::<Vec<_>>()))
 }

@@ -19,11 +19,11 @@ use pgwire::{
 use super::{
     command::Command,
     connection::{Connection, Portal},
-    values,
+    parameter_types, values,
 };
 use crate::{
     error::{Result, SqlErrorKind},
-    statement::{parameters, tokens::Tokens},
+    statement::{self, parameters, tokens::Tokens},
 };
 
 /// The maximum number of prepared statements per connection. Drivers cache a few hundred.
@@ -50,10 +50,16 @@ impl PreparedStatement {
 
 impl Connection {
     pub(super) async fn parse(&mut self, parse: Parse) -> Result<()> {
-        let parameter_count = parameters::count(&Tokens::new(&parse.query)?);
+        let tokens = Tokens::new(&parse.query)?;
+        let parameter_count = parameters::count(&tokens);
         let known_type = |oid: &u32| Type::from_oid(*oid).filter(|it| *it != Type::UNKNOWN);
         let mut types: Vec<_> = parse.type_oids.iter().map(known_type).collect();
         types.resize(types.len().max(parameter_count), None);
+        parameter_types::infer(&tokens, &mut types);
+        // A placeholder may stand where the parser accepts only a literal.
+        if parameter_count == 0 {
+            check_syntax(&parse.query)?;
+        }
         let prepared = PreparedStatement {
             sql: parse.query,
             types,
@@ -89,8 +95,25 @@ impl Connection {
     }
 
     pub(super) async fn bind(&mut self, bind: Bind) -> Result<()> {
-        let prepared = self.statement(&bind.statement_name.unwrap_or_default())?;
+        let name = bind.statement_name.unwrap_or_default();
+        let types = &self.statement(&name)?.types;
+        if bind.parameters.len() != types.len() {
+            return Err(SqlErrorKind::Protocol.error(format!(
+                "the statement requires {} parameters, but {} were supplied",
+                types.len(),
+                bind.parameters.len()
+            )));
+        }
         let formats = values::formats(&bind.parameter_format_codes, bind.parameters.len())?;
+        // A binary value cannot be decoded without its type.
+        let is_untyped_binary =
+            |(code, kind): (&i16, &Option<Type>)| *code == values::BINARY && kind.is_none();
+        if formats.iter().zip(types).any(is_untyped_binary)
+            && self.statement(&name)?.described_schema.is_none()
+        {
+            self.plan_statement(&name).await?;
+        }
+        let prepared = self.statement(&name)?;
         let given = bind.parameters.iter().zip(formats).zip(&prepared.types);
         let expressions = given
             .map(|((bytes, code), kind)| values::expression(bytes.as_ref(), code, kind.as_ref()));
@@ -127,43 +150,64 @@ impl Connection {
 
     /// Sends the parameter types and returns the result columns.
     async fn describe_statement(&mut self, name: String) -> Result<Option<SchemaRef>> {
-        let PreparedStatement { sql, types, .. } = self.statement(&name)?;
-        let (sql, mut types) = (sql.clone(), types.clone());
-        let placeholders = (1..).zip(&types);
-        let placeholders = placeholders.map(|(number, kind): (usize, _)| {
-            values::with_cast(&format!("${number}"), kind.as_ref())
-        });
-        let typed = parameters::bind(&sql, &placeholders.collect::<Vec<_>>())?;
-        let (columns, described_schema) = match Command::parse(&typed)? {
-            Command::Query(typed) => {
-                let statement = self.session.statement_request(&self.shared, typed);
-                let description = self.shared.describe(statement).await?;
-                for (number, kind) in (1..).zip(&mut types).filter(|(_, kind)| kind.is_none()) {
-                    let found = description.parameters.get(&format!("${number}"));
-                    *kind = found.and_then(|found| into_pg_type(found.as_ref()?).ok());
-                }
-                (
-                    Some(Arc::clone(&description.schema)),
-                    Some(description.schema),
-                )
-            }
-            command => (self.columns_of(&command)?, None),
-        };
-        let oids = types
-            .iter()
-            .map(|kind| kind.as_ref().unwrap_or(&Type::TEXT).oid());
+        let columns = self.plan_statement(&name).await?;
+        let types = self.statement(&name)?.types.iter();
+        let oids = types.map(|kind| kind.as_ref().unwrap_or(&Type::TEXT).oid());
         let parameters = ParameterDescription::new(oids.collect());
-        self.store_prepared(
-            name,
-            PreparedStatement {
-                sql,
-                types,
-                described_schema,
-            },
-        )?;
         self.writer
             .enqueue(Backend::ParameterDescription(parameters))
             .await?;
+        Ok(columns)
+    }
+
+    /// Plans a prepared statement to infer its remaining parameter types, and returns its result columns.
+    async fn plan_statement(&mut self, name: &str) -> Result<Option<SchemaRef>> {
+        let PreparedStatement { sql, types, .. } = self.statement(name)?;
+        let (sql, mut types) = (sql.clone(), types.clone());
+        let lists = parameter_types::lists(&Tokens::new(&sql)?);
+        // An array is planned as a list of one placeholder, which takes the type of the value that it is compared with.
+        let placeholder = |(index, kind): (usize, &Option<Type>)| {
+            let placeholder = format!("${}", index + 1);
+            match kind
+                .as_ref()
+                .map_or(lists.contains(&index), parameter_types::is_array)
+            {
+                true => format!("ARRAY[{placeholder}]"),
+                false => values::with_cast(&placeholder, kind.as_ref()),
+            }
+        };
+        let placeholders: Vec<String> = types.iter().enumerate().map(placeholder).collect();
+        let (columns, described_schema) =
+            match Command::parse(&parameters::bind(&sql, &placeholders)?)? {
+                Command::Query(typed) => {
+                    let statement = self.session.statement_request(&self.shared, typed);
+                    let description = self.shared.describe(statement).await?;
+                    for (index, kind) in types
+                        .iter_mut()
+                        .enumerate()
+                        .filter(|(_, kind)| kind.is_none())
+                    {
+                        let found = description.parameters.get(&format!("${}", index + 1));
+                        *kind = found.and_then(|found| into_pg_type(found.as_ref()?).ok());
+                        if lists.contains(&index) {
+                            *kind = Some(parameter_types::array_of(
+                                kind.as_ref().unwrap_or(&Type::TEXT),
+                            ));
+                        }
+                    }
+                    (
+                        Some(Arc::clone(&description.schema)),
+                        Some(description.schema),
+                    )
+                }
+                command => (self.columns_of(&command)?, None),
+            };
+        let prepared = PreparedStatement {
+            sql,
+            types,
+            described_schema,
+        };
+        self.store_prepared(name.to_owned(), prepared)?;
         Ok(columns)
     }
 
@@ -175,6 +219,11 @@ impl Connection {
         let mut portal = self.take_portal(&name)?;
         self.start(&mut portal).await?;
         if self.run_portal(&mut portal, rows_max).await? {
+            // A finished query can be described and executed again, without rows.
+            if matches!(portal.command, Command::Query(_)) {
+                portal.is_finished = true;
+                self.store_portal(name, portal)?;
+            }
             return Ok(());
         }
         self.store_portal(name, portal)?;
@@ -192,5 +241,16 @@ impl Connection {
         self.writer
             .enqueue(Backend::CloseComplete(CloseComplete::new()))
             .await
+    }
+}
+
+/// Fails if a statement without parameters is not valid SQL. Other errors are reported when it is described or run.
+fn check_syntax(sql: &str) -> Result<()> {
+    match Command::parse(sql) {
+        Ok(Command::Query(sql)) => match statement::parse(&sql) {
+            Err(error) if error.kind == SqlErrorKind::Syntax => Err(error),
+            _ => Ok(()),
+        },
+        _ => Ok(()),
     }
 }

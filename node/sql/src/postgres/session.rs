@@ -6,9 +6,9 @@ use std::{
     time::Duration,
 };
 
-use datafusion::arrow::array::timezone::Tz;
 use pgwire::messages::startup::ParameterStatus;
 
+use super::time_zone;
 use crate::{
     SqlCaller,
     catalog::settings::{self, SETTINGS, STATEMENT_TIMEOUT, Setting, TIME_ZONE},
@@ -27,6 +27,8 @@ pub(super) struct PostgresSession {
     values: HashMap<&'static str, String>,
     /// Overrides that last until the transaction ends.
     local: HashMap<&'static str, String>,
+    /// The values at the start of the transaction, which a rollback restores.
+    committed: Option<HashMap<&'static str, String>>,
     /// The values last reported to the client.
     reported: HashMap<&'static str, String>,
 }
@@ -38,6 +40,7 @@ impl PostgresSession {
             initial: HashMap::new(),
             values: HashMap::new(),
             local: HashMap::new(),
+            committed: None,
             reported: HashMap::new(),
         };
         // `-c timezone=Asia/Tokyo`, as in PGOPTIONS.
@@ -76,7 +79,19 @@ impl PostgresSession {
         Ok(())
     }
 
+    pub(super) fn begin_transaction(&mut self) {
+        self.committed.get_or_insert_with(|| self.values.clone());
+    }
+
+    /// Restores the settings from the start of the transaction.
+    pub(super) fn roll_back(&mut self) {
+        if let Some(committed) = self.committed.take() {
+            self.values = committed;
+        }
+    }
+
     pub(super) fn end_transaction(&mut self) {
+        self.committed = None;
         self.local.clear();
     }
 
@@ -88,12 +103,9 @@ impl PostgresSession {
         let value = value.or(initial).unwrap_or(setting.default);
         let value = match setting.name {
             _ if value.len() > VALUE_BYTES_MAX => None,
-            TIME_ZONE if value.eq_ignore_ascii_case(setting.default) => Some(setting.default),
-            // Postgres would interpret `+02:00` as west of Greenwich.
-            TIME_ZONE if value.starts_with(['+', '-']) => None,
-            TIME_ZONE => value.parse::<Tz>().ok().map(|_| value),
-            STATEMENT_TIMEOUT => parse_duration(value).map(|_| value),
-            _ => Some(value),
+            TIME_ZONE => time_zone::canonical_name(value),
+            STATEMENT_TIMEOUT => parse_duration(value).map(|_| value.to_owned()),
+            _ => Some(value.to_owned()),
         };
         let value = value.ok_or_else(|| {
             SqlErrorKind::Invalid.error(format!(
@@ -102,7 +114,7 @@ impl PostgresSession {
                 setting.name
             ))
         })?;
-        Ok(Some((setting.name, value.to_owned())))
+        Ok(Some((setting.name, value)))
     }
 
     pub(super) fn reset(&mut self) {
@@ -114,6 +126,13 @@ impl PostgresSession {
         let unknown = || SqlErrorKind::Unknown.error(format!("unknown setting {name:?}"));
         let setting = settings::find(name).ok_or_else(unknown)?;
         Ok((setting.name, self.value(setting)))
+    }
+
+    /// Returns the name and value of every setting.
+    pub(super) fn all(&self) -> impl Iterator<Item = (&'static str, &str)> {
+        SETTINGS
+            .iter()
+            .map(|setting| (setting.name, self.value(setting)))
     }
 
     /// Returns the changed settings that have not been reported to the client, and marks them as reported.

@@ -130,8 +130,13 @@ impl PostgresAcceptor {
                 .error("this node accepts keys only over TLS; connect with sslmode=require"));
         }
         check_database(&startup)?;
-        if startup.protocol_number_minor > 0 {
-            let older = NegotiateProtocolVersion::new(PROTOCOL, Vec::new());
+        let names = startup.parameters.keys();
+        let extensions: Vec<String> = names
+            .filter(|name| name.starts_with("_pq_."))
+            .cloned()
+            .collect();
+        if startup.protocol_number_minor > 0 || !extensions.is_empty() {
+            let older = NegotiateProtocolVersion::new(PROTOCOL, extensions);
             writer
                 .enqueue(Backend::NegotiateProtocolVersion(older))
                 .await?;

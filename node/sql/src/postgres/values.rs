@@ -32,7 +32,8 @@ use crate::{
     statement::parameters::{literal, quoted},
 };
 
-const BINARY: i16 = 1;
+/// The format code of binary values.
+pub(super) const BINARY: i16 = 1;
 
 /// Returns one format code per value. The protocol allows no code, one code for all values, or one code each.
 pub(super) fn formats(codes: &[i16], values: usize) -> Result<Vec<i16>> {
@@ -101,6 +102,13 @@ pub(super) fn with_cast(expression: &str, kind: Option<&Type>) -> String {
 /// Converts a parameter to a SQL expression.
 pub(super) fn expression(bytes: Option<&Bytes>, code: i16, kind: Option<&Type>) -> Result<String> {
     let value = match (bytes, kind) {
+        // A cast to `NUMERIC` would keep only ten decimals.
+        (Some(bytes), Some(&Type::NUMERIC)) if code == BINARY => {
+            return decode_binary(bytes, &Type::NUMERIC);
+        }
+        (Some(bytes), Some(&Type::NUMERIC)) if let Some(number) = plain_decimal(bytes) => {
+            return Ok(number);
+        }
         (None, _) => "NULL".to_owned(),
         (Some(bytes), Some(kind)) if code == BINARY => decode_binary(bytes, kind)?,
         (Some(bytes), _) => {
@@ -114,6 +122,26 @@ pub(super) fn expression(bytes: Option<&Bytes>, code: i16, kind: Option<&Type>) 
         }
     };
     Ok(with_cast(&value, kind))
+}
+
+/// Converts text such as `-1.25` to a decimal of the same scale. Returns `None` for any other form.
+fn plain_decimal(bytes: &[u8]) -> Option<String> {
+    const DIGITS_MAX: usize = 38;
+    let text = str::from_utf8(bytes).ok()?;
+    let (whole, fraction) = text.strip_prefix('-').unwrap_or(text).split_once('.')?;
+    let digits = whole.len() + fraction.len();
+    let is_plain = (1..=DIGITS_MAX).contains(&digits)
+        && whole
+            .bytes()
+            .chain(fraction.bytes())
+            .all(|byte| byte.is_ascii_digit());
+    is_plain.then(|| {
+        format!(
+            "CAST({} AS NUMERIC({digits}, {}))",
+            quoted(text),
+            fraction.len()
+        )
+    })
 }
 
 /// Strips the UTC offset that JDBC appends to an untyped date, as in `2026-01-31 +01`.

@@ -139,6 +139,16 @@ fn psql_describes_tables_over_tls() {
         )
     };
     assert!(psql(&["\\conninfo"]).contains("TLSv1.3"));
+    for (command, expected) in [
+        ("\\d+ sites", "timezone|text"),
+        ("\\dt+", "public|visits|table"),
+        ("\\dp", "public|events|table"),
+        ("\\l+", "ringtail|"),
+        ("\\dn+", "public|"),
+    ] {
+        let printed = psql(&["\\du", command]);
+        assert!(printed.contains(expected), "{command}: {printed}");
+    }
     let listed = psql(&["\\dt"]);
     assert_eq!(
         listed
@@ -156,7 +166,7 @@ fn psql_describes_tables_over_tls() {
 }
 
 /// Catalog queries as each tool sends them, with one expected row, or `None` for an empty result.
-const CATALOG: [(&str, &str, Option<&str>); 15] = [
+const CATALOG: [(&str, &str, Option<&str>); 20] = [
     (
         "Grafana",
         "SELECT current_setting('server_version_num')::int / 100 AS version",
@@ -246,6 +256,30 @@ const CATALOG: [(&str, &str, Option<&str>); 15] = [
          JOIN pg_catalog.pg_class c ON a.attrelid = c.oid LEFT JOIN pg_catalog.pg_attrdef ad ON a.attrelid = ad.adrelid AND a.attnum = ad.adnum \
          LEFT JOIN pg_catalog.pg_description d ON c.oid = d.objoid AND a.attnum = d.objsubid WHERE NOT a.attisdropped AND c.relname = 'metrics'",
         Some("metrics day date NULL"),
+    ),
+    (
+        "ADBC",
+        "SELECT typname FROM pg_catalog.pg_type WHERE (typreceive != 0 OR typsend != 0) AND typtype != 'r'",
+        Some("int8"),
+    ),
+    ("asyncpg", "SELECT pg_advisory_unlock_all()", Some("")),
+    (
+        "ibis",
+        "SELECT nspname FROM pg_namespace WHERE oid = pg_my_temp_schema()",
+        None,
+    ),
+    (
+        "ibis",
+        "SELECT a.attname, CASE WHEN EXISTS(SELECT 1 FROM pg_catalog.pg_type t JOIN pg_catalog.pg_enum e ON e.enumtypid = t.oid \
+         AND t.oid = a.atttypid) THEN 'enum' ELSE pg_catalog.format_type(a.atttypid, a.atttypmod) END \
+         FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_class c ON a.attrelid = c.oid WHERE c.relname = 'sites'",
+        Some("id bigint"),
+    ),
+    (
+        "psqlODBC",
+        "SELECT a.relname, b.relname FROM ((pg_catalog.pg_index i JOIN pg_catalog.pg_class a ON a.oid = i.indrelid) \
+         JOIN pg_catalog.pg_class b ON b.oid = i.indexrelid) WHERE i.indkey[0] = 1",
+        None,
     ),
     (
         "Tableau",
