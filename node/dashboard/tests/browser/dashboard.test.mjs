@@ -105,6 +105,20 @@ describe("the dashboard", () => {
     await close();
   });
 
+  test("a week without visits is compared with the same number of days in the previous period", async () => {
+    // The last week is 13 to 18 July, and the previous period ends on 18 May.
+    const earlier = await node.query({ site_id: domain, metrics: ["pageviews"], date_range: ["2015-05-13", "2015-05-18"] });
+    const { page, idle, problems, close } = await chromium.merchant();
+    await page.goto(address(`/${domain}?from=2015-05-19&to=2015-07-18&interval=week&metric=pageviews`));
+    await page.locator("#chart").waitFor();
+    await idle();
+    await page.locator("#chart").press("ArrowLeft");
+    const line = page.locator(".tip-line", { hasText: "13 May 2015" });
+    assert.equal(await line.locator("strong").textContent(), earlier.results[0].metrics[0].toLocaleString("en-GB"));
+    assert.deepEqual(problems, []);
+    await close();
+  });
+
   test("the period, comparison, metric and tabs respond to clicks and update the URL", async () => {
     const { page, problems, close } = await chromium.merchant();
     await page.goto(address(`/${domain}?from=2015-05-19&to=2015-05-20`));

@@ -2,7 +2,9 @@
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { before, describe, test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { assertAccessible } from "./support/axe.mjs";
+import { startNode } from "./support/node.mjs";
 import { chromium, node } from "./support/shared.mjs";
 
 describe("sales", () => {
@@ -62,9 +64,9 @@ describe("sales", () => {
     await waitForText(headline(page, "pageviews"), "3");
     await waitForText(headline(page, "buyers"), "2");
     await waitForText(headline(page, "conversion"), "66.7%");
-    await waitForText(headline(page, "sales"), "€132 + $20");
+    await waitForText(headline(page, "sales"), "€132 + US$20");
     await waitForText(cell(page, "devices", "Desktop", "buyers"), "2");
-    await waitForText(cell(page, "devices", "Desktop", "sales"), "€132 + $20");
+    await waitForText(cell(page, "devices", "Desktop", "sales"), "€132 + US$20");
     await waitForText(cell(page, "goals", "Purchase", "visitors"), "2");
 
     await page.getByTestId("panel-goals").getByLabel("Properties").selectOption({ label: "product" });
@@ -101,7 +103,7 @@ describe("sales", () => {
     await drawn("€", 16_200);
     assert.equal(await currency.inputValue(), "EUR");
     await currency.selectOption("USD");
-    await drawn("$", 1_979);
+    await drawn("US$", 1_979);
     await page.waitForURL(/currency=USD/);
     await page.getByRole("tab", { name: "Visitors" }).click();
     await currency.waitFor({ state: "detached" });
@@ -111,8 +113,8 @@ describe("sales", () => {
   for (const width of [1280, 768, 390]) {
     test(`amounts in two currencies fit their card at a width of ${width} pixels`, async () => {
       const { page, close } = await open("?period=all&metric=sales", { viewport: { width, height: 900 } });
-      await waitForText(cell(page, "devices", "Desktop", "sales"), "€162 + $20");
-      await waitForText(headline(page, "sales"), "€162 + $20");
+      await waitForText(cell(page, "devices", "Desktop", "sales"), "€162 + US$20");
+      await waitForText(headline(page, "sales"), "€162 + US$20");
       const [content, overflowing] = await page.evaluate(() => [
         document.documentElement.scrollWidth,
         [...document.querySelectorAll("[data-column=sales], [data-testid=headline-sales]")]
@@ -127,7 +129,7 @@ describe("sales", () => {
 
   test("sales, filters and the segment dialog are accessible in every appearance", async () => {
     const { page, idle, close } = await open("?period=all&f=is,event:page,/shoes&f=is,visit:device,Desktop");
-    await waitForText(cell(page, "devices", "Desktop", "sales"), "€132 + $20");
+    await waitForText(cell(page, "devices", "Desktop", "sales"), "€132 + US$20");
     await idle();
     await assertAccessible(page);
     await page.getByTestId("save-segment").click();
@@ -165,6 +167,53 @@ describe("sales", () => {
     const { page, close } = await chromium.merchant();
     await page.goto(`${node.url}/${site}?period=all&f=is,event:page,/a#token=${node.token}`);
     await page.getByTestId("unlisted").getByText("exclude 3 events").waitFor();
+    await close();
+  });
+
+  test("sales have a change in their main currency, and rates are rounded once", async (context) => {
+    // Events of earlier days appear after a checkpoint, which this node writes every second.
+    const eager = await startNode({ settings: { RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX: "1" } });
+    context.after(() => eager.kill());
+    const site = "refunds.test";
+    await eager.cli("site", "add", site, "--timezone", "UTC");
+    await eager.post(`/api/v1/sites/${site}/goals`, { name: "Purchase", event: "Purchase" });
+    const [day, dayBefore] = [1, 2].map((days) => new Date(Date.now() - days * 24 * 60 * minuteMs).toISOString().slice(0, 10));
+    const view = (visitor, date) => ({
+      name: "pageview",
+      url: `https://${site}/`,
+      time: date + "T12:00:00Z",
+      visitor: `visitor ${visitor}`,
+      user_agent,
+    });
+    const sale = (amount, currency, date) => ({ ...view(0, date), name: "Purchase", revenue: { amount, currency } });
+    const views = Array.from({ length: 26 }, (_, visitor) => view(visitor, day));
+    const events = [sale(80, "USD", dayBefore), ...views, sale(15, "CAD", day), sale(-40, "USD", day)];
+    await eager.post("/api/v1/events", { site, events });
+    const counted = async () => (await eager.query({ site_id: site, date_range: "all", metrics: ["events"] })).results[0].metrics[0];
+    const deadline = Date.now() + 2 * minuteMs;
+    while ((await counted()) < events.length) {
+      assert.ok(Date.now() < deadline, "the late events were not counted");
+      await delay(100);
+    }
+
+    const { page, problems, close } = await chromium.merchant();
+    await page.goto(`${eager.url}/${site}?from=${day}&to=${day}&metric=sales#token=${eager.token}`);
+    await waitForText(headline(page, "sales"), "-US$40 + CA$15");
+    await waitForText(page.getByRole("tab", { name: "Sales" }).locator(".tile-change"), "−150% USD");
+    await waitForText(headline(page, "conversion"), "3.8%");
+    await waitForText(cell(page, "devices", "Desktop", "conversion"), "3.8%");
+    assert.deepEqual(problems, []);
+    await close();
+  });
+
+  test("the time of the data follows the latest response", async () => {
+    const { page, close } = await open();
+    const asOf = page.getByTestId("as-of");
+    await asOf.getByText("As of").waitFor();
+    const later = new Date(Date.now() + 5 * minuteMs);
+    await page.clock.setFixedTime(later);
+    await row(page, "pages", "/shoes").click();
+    await asOf.getByText(`As of ${later.toISOString().slice(11, 19)}, UTC`).waitFor();
     await close();
   });
 

@@ -75,8 +75,9 @@ describe("money", () => {
     [9_109.4, "EUR", "€9,109.40", "€9,109"],
     [12.5, "EUR", "€12.50", "€12.50"],
     [0, "EUR", "€0.00", "€0"],
-    [1_234_567, "USD", "$1,234,567.00", "$1.23M"],
-    [1_500, "JPY", "¥1,500", "¥1,500"],
+    [1_234_567, "USD", "US$1,234,567.00", "US$1.23M"],
+    [1_500, "JPY", "JP¥1,500", "JP¥1,500"],
+    [25, "CAD", "CA$25.00", "CA$25.00"],
     [3, "no such", "3 no such", "3 no such"],
   ])("%d %s is %s, or %s", (value, currency, long, brief) => {
     expect(formatMoney(value, currency)).toBe(long);
@@ -88,8 +89,16 @@ describe("money", () => {
       { value: 9.8, currency: "USD" },
       { value: 0.4, currency: "GBP" },
     ];
-    expect(formatShort(sold, "money")).toBe("€116 +\u00a0$10 +\u00a0£0.40");
-    expect(formatValue(sold, "money")).toBe("€116.27 +\u00a0$9.80 +\u00a0£0.40");
+    expect(formatShort(sold, "money")).toBe("€116 +\u00a0US$10 +\u00a0£0.40");
+    expect(formatValue(sold, "money")).toBe("€116.27 +\u00a0US$9.80 +\u00a0£0.40");
+  });
+  test("starts with the largest amount and omits zeros", () => {
+    const sold = [
+      { value: 40, currency: "AUD" },
+      { value: 0, currency: "CAD" },
+      { value: 900, currency: "NZD" },
+    ];
+    expect(formatShort(sold, "money")).toBe("NZ$900 +\u00a0A$40");
   });
 });
 

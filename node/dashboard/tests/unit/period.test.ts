@@ -31,6 +31,10 @@ describe("periods and their comparison ranges", () => {
     check({ name: "12mo" }, "previous_period", "2025-11-01 2026-10-31", "2024-11-01 2025-10-31"));
   test("any range with as many days before it", () =>
     check({ name: "custom", from: "2026-03-01", to: "2026-03-10" }, "previous_period", "2026-03-01 2026-03-10", "2026-02-19 2026-02-28"));
+  test("whole months with as many whole months", () =>
+    check({ name: "custom", from: "2026-03-01", to: "2026-03-31" }, "previous_period", "2026-03-01 2026-03-31", "2026-02-01 2026-02-28"));
+  test("February with all of February in a leap year", () =>
+    check({ name: "custom", from: "2025-02-01", to: "2025-02-28" }, "year_over_year", "2025-02-01 2025-02-28", "2024-02-01 2024-02-29"));
   test("the year before", () => check({ name: "yesterday" }, "year_over_year", "2026-11-20 2026-11-20", "2025-11-20 2025-11-20"));
   test("no comparison", () => check({ name: "7d" }, "none", "2026-11-14 2026-11-20", null));
 

@@ -41,6 +41,11 @@ describe("aligning", () => {
     expect(align({ labels, rows: labels.map((label, at) => row(label, at + 1)) }, "hour", 0, 0, end).values).toEqual([1, 2, 3, 4]);
   });
 
+  test("a bucket without a partner has no comparison", () => {
+    const comparison = { labels: ["a", null, "b", null], rows: [row("b", 3)] };
+    expect(align({ labels, rows: [], comparison }, "day", 0, 0, end).comparison).toEqual([0, null, 3, null]);
+  });
+
   test("a longer comparison is truncated", () => {
     const comparison = { labels: ["a", "b", "c"], rows: [row("c", 1)] };
     expect(align({ labels: ["2026-11-19"], rows: [], comparison }, "day", 0, 0, end).comparison).toEqual([0]);

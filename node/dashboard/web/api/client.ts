@@ -83,7 +83,10 @@ export class Client {
   }
 
   async query(query: Query, signal: AbortSignal): Promise<Answer> {
-    const result = (await (await this.sendQuery(query, "application/json", signal)).json()) as Answer;
+    // The page shows rates with one decimal, and rounding them twice would turn 3.846 into 3.9.
+    const hasRate = query.metrics.some((metric) => metric.endsWith("conversion_rate"));
+    const sent = hasRate ? { ...query, include: { ...query.include, unrounded: true } } : query;
+    const result = (await (await this.sendQuery(sent, "application/json", signal)).json()) as Answer;
     this.tokens.record(query, result);
     return result;
   }

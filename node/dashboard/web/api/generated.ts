@@ -943,10 +943,14 @@ export type SiteDocument = {
   allowed_query_parameters: string[];
   archive_days: number;
   check_origin: boolean;
+  counted_referrers?: string[];
   created: ApiTime;
   domain: string;
+  excluded_paths?: string[];
   id: TextId;
+  ignored_referrers?: string[];
   keep_source: boolean;
+  mask_urls?: boolean;
   obey_do_not_track: boolean;
   paused: boolean;
   property_keys: string[];
@@ -966,12 +970,17 @@ export type SitePatch = {
   allowed_query_parameters?: string[] | null;
   archive_days?: number | null;
   check_origin?: boolean | null;
+  counted_referrers?: string[] | null;
   domain?: string | null;
+  excluded_paths?: string[] | null;
+  ignored_referrers?: string[] | null;
   keep_source?: boolean | null;
+  mask_urls?: boolean | null;
   obey_do_not_track?: boolean | null;
   paused?: boolean | null;
   property_keys?: string[] | null;
   require_consent?: boolean | null;
+  timezone?: string | null;
   visit_timeout_minutes?: number | null;
 };
 
@@ -1015,10 +1024,14 @@ export type StatsMetadata = {
 
 export type StatsOptions = {
   compare?: DateRangeSpec | null;
+  empty_buckets?: boolean;
   exact?: boolean;
   imports?: boolean;
+  imports_meta?: boolean;
   time_labels?: boolean;
   total_rows?: boolean;
+  trim_relative_date_range?: boolean;
+  unrounded?: boolean;
 };
 
 export type StatsPagination = {

@@ -34,6 +34,12 @@ export const startOfMonth = (day: Day): Day => day.slice(0, 8) + "01";
 export const startOfYear = (day: Day): Day => day.slice(0, 5) + "01-01";
 export const endOfMonth = (day: Day): Day => addDays(addMonths(startOfMonth(day), 1), -1);
 
+export const isWholeMonths = (range: Range): boolean => range.from === startOfMonth(range.from) && range.to === endOfMonth(range.to);
+
+/** Returns the number of months from the month of `from` to the month of `to`. */
+export const monthsBetween = (from: Day, to: Day): number =>
+  (Number(to.slice(0, 4)) - Number(from.slice(0, 4))) * 12 + Number(to.slice(5, 7)) - Number(from.slice(5, 7));
+
 /** Returns the Monday of the day's week. */
 export const startOfWeek = (day: Day): Day => addDays(day, -((parse(day).getUTCDay() + 6) % 7));
 

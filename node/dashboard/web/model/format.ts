@@ -3,7 +3,7 @@
 import { language, text } from "../text";
 import type { Range } from "./dates";
 import type { Interval } from "./period";
-import { amounts, type Value } from "./values";
+import { amounts, type Money, type Value } from "./values";
 
 const locales = typeof navigator === "undefined" ? [] : navigator.languages;
 export const locale = locales.find((locale) => locale.startsWith(language + "-")) ?? { en: "en-GB", de: "de-DE" }[language];
@@ -24,12 +24,15 @@ export const dash = "–";
 /** Separates amounts in different currencies. A line may break before the plus sign but not after it. */
 const amountSeparator = " +\u00a0";
 
+/** Returns the amounts to display. An amount of zero is shown only if there is no other. */
+const shownAmounts = (value: Value): Money[] => amounts(value).filter((amount, at) => at === 0 || amount.value !== 0);
+
 /** Formats a value without abbreviation. */
 export function formatValue(value: Value | undefined, kind: Kind = "count"): string {
   if (value == null) return dash;
   if (typeof value !== "number")
     return (
-      amounts(value)
+      shownAmounts(value)
         .map((amount) => formatMoney(amount.value, amount.currency))
         .join(amountSeparator) || dash
     );
@@ -50,7 +53,7 @@ const wholeMoneyFrom = 100;
 /** Formats a value for a narrow space. */
 export function formatShort(value: Value | undefined, kind: Kind = "count"): string {
   if (value != null && typeof value !== "number") {
-    const all = amounts(value);
+    const all = shownAmounts(value);
     // With several amounts, cents are shown only for amounts below 1.
     return (
       all
@@ -72,7 +75,8 @@ export function formatMoney(value: number, currency: string, isShort = false, is
         ? { maximumFractionDigits: 0 }
         : {};
   try {
-    return new Intl.NumberFormat(locale, { style: "currency", currency, currencyDisplay: "narrowSymbol", ...length }).format(value);
+    // Unlike narrow symbols, the default symbols distinguish currencies such as US and Canadian dollars.
+    return new Intl.NumberFormat(locale, { style: "currency", currency, ...length }).format(value);
   } catch {
     // The browser rejects the currency code, so show it unchanged.
     return `${plain.format(value)} ${currency}`;

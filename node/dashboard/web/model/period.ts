@@ -1,6 +1,17 @@
 // Report periods, their comparison ranges, and their chart intervals.
 
-import { addDays, addMonths, type Day, endOfMonth, lengthDays, type Range, startOfMonth, startOfYear } from "./dates";
+import {
+  addDays,
+  addMonths,
+  type Day,
+  endOfMonth,
+  isWholeMonths,
+  lengthDays,
+  monthsBetween,
+  type Range,
+  startOfMonth,
+  startOfYear,
+} from "./dates";
 
 export const periods = ["day", "yesterday", "7d", "28d", "30d", "91d", "month", "year", "12mo", "all"] as const;
 export type PeriodName = (typeof periods)[number];
@@ -41,7 +52,12 @@ export function resolvePeriod(period: Period, today: Day): Range | null {
 /** Returns the comparison range, or `null` if there is none. */
 export function comparisonRange(period: Period, range: Range | null, comparison: Comparison): Range | null {
   if (!range || comparison === "none") return null;
-  if (comparison === "year_over_year") return shiftMonths(range, -12);
+  if (comparison === "year_over_year") {
+    const before = shiftMonths(range, -12);
+    // A finished February is compared with all of the earlier February, even in a leap year.
+    const isToDate = period.name === "month" || period.name === "year";
+    return isWholeMonths(range) && !isToDate ? { from: before.from, to: endOfMonth(before.to) } : before;
+  }
   switch (period.name) {
     case "month": {
       // Use the same days of the previous month, which may be shorter.
@@ -51,7 +67,8 @@ export function comparisonRange(period: Period, range: Range | null, comparison:
     case "year":
       return shiftMonths(range, -12);
     case "12mo":
-      return { from: addMonths(range.from, -12), to: addDays(range.from, -1) };
+    case "custom":
+      return step(range, -1);
     default: {
       const days = lengthDays(range);
       return { from: addDays(range.from, -days), to: addDays(range.from, -1) };
@@ -75,16 +92,13 @@ const shiftMonths = (range: Range, months: number): Range => ({
 
 /** Returns the previous (-1) or next (1) range of the same length. A range of whole months moves by whole months. */
 export function step(range: Range, direction: -1 | 1): Range {
-  if (range.from === startOfMonth(range.from) && range.to === endOfMonth(range.to)) {
-    const months = monthsIn(range) * direction;
+  if (isWholeMonths(range)) {
+    const months = (monthsBetween(range.from, range.to) + 1) * direction;
     return { from: addMonths(range.from, months), to: endOfMonth(addMonths(startOfMonth(range.to), months)) };
   }
   const days = lengthDays(range) * direction;
   return { from: addDays(range.from, days), to: addDays(range.to, days) };
 }
-
-const monthsIn = (range: Range): number =>
-  (Number(range.to.slice(0, 4)) - Number(range.from.slice(0, 4))) * 12 + Number(range.to.slice(5, 7)) - Number(range.from.slice(5, 7)) + 1;
 
 /** Returns the intervals that suit a range, starting with the default. */
 export function intervals(range: Range): [Interval, ...Interval[]] {

@@ -46,12 +46,13 @@ export function bucketLabels(range: Range, interval: Interval): string[] {
 export interface SeriesInput {
   labels: string[];
   rows: TimeRow[];
-  comparison?: { labels: string[]; rows: TimeRow[] } | undefined;
+  /** The labels are those of each bucket's partner, or `null` for a bucket without one. */
+  comparison?: { labels: (string | null)[]; rows: TimeRow[] } | undefined;
 }
 
 /**
  * Builds the series of one metric. A bucket without a row gets the value `empty`, and a bucket that begins after `now` (in the site's
- * zone) gets `null`. Comparison buckets are matched by index, and any extra ones are dropped.
+ * zone) gets `null`.
  */
 export function align(lines: SeriesInput, interval: Interval, metric: number, empty: 0 | null, now: string): Series {
   const values = valuesOf(lines.labels, lines.rows, metric, empty);
@@ -74,11 +75,11 @@ export function bucketOf(time: string, interval: Interval): string {
 }
 
 /** Returns the value for each label. When daylight saving time ends, the repeated hour has two rows with the same label. */
-function valuesOf(labels: string[], rows: TimeRow[], metric: number, empty: 0 | null): (number | null)[] {
+function valuesOf(labels: (string | null)[], rows: TimeRow[], metric: number, empty: 0 | null): (number | null)[] {
   const byLabel = new Map<string, TimeRow[]>();
   for (const row of rows) {
     const label = row.dimensions[0] ?? "";
     byLabel.set(label, [...(byLabel.get(label) ?? []), row]);
   }
-  return labels.map((label) => byLabel.get(label)?.shift()?.metrics[metric] ?? empty);
+  return labels.map((label) => (label === null ? null : (byLabel.get(label)?.shift()?.metrics[metric] ?? empty)));
 }

@@ -9,13 +9,13 @@ export interface Money {
 
 export type Value = number | Money | Money[] | null;
 
-/** Returns the amounts of money in a value. A plain number has none. */
+/** Returns the amounts of money in a value, largest first. A plain number has none. */
 export function amounts(value: Value | undefined): Money[] {
   if (value == null || typeof value === "number") return [];
-  return Array.isArray(value) ? value : [value];
+  return Array.isArray(value) ? value.toSorted((a, b) => Math.abs(b.value) - Math.abs(a.value)) : [value];
 }
 
-/** Returns a value as a number. For money, returns the amount in `currency`, or the first amount if no currency is given. */
+/** Returns a value as a number. For money, returns the amount in `currency`, or the largest amount if no currency is given. */
 export function numberOf(value: Value | undefined, currency?: string | null): number | null {
   if (value == null || typeof value === "number") return value ?? null;
   const all = amounts(value);

@@ -197,6 +197,7 @@ export const de: Texts = {
     interval: "Abstände",
     intervals: { hour: "Stunden", day: "Tage", week: "Wochen", month: "Monate" },
     weekOf: (day) => `Woche ab ${day}`,
+    since: (day) => `Ab ${day}`,
   },
   view: {
     label: "Was gezeigt wird",

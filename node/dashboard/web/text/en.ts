@@ -182,6 +182,7 @@ export const en = {
     interval: "Interval",
     intervals: { hour: "Hours", day: "Days", week: "Weeks", month: "Months" },
     weekOf: (day: string) => `Week of ${day}`,
+    since: (day: string) => `From ${day}`,
   },
   view: {
     label: "Current period and filters",

@@ -5,8 +5,10 @@ import uPlot from "uplot";
 import { Show } from "./conditional";
 import "uplot/dist/uPlot.min.css";
 import type { Annotation } from "../api/types";
+import { axisRange, axisSteps } from "../model/axis";
+import { startOfMonth } from "../model/dates";
 import type { ForecastOverlay } from "../model/forecast";
-import { bucket, formatAxis, formatExpected, formatTick, formatValue, markEstimate } from "../model/format";
+import { bucket, days, formatAxis, formatExpected, formatTick, formatValue, markEstimate } from "../model/format";
 import type { Metric } from "../model/metrics";
 import type { Interval } from "../model/period";
 import type { Series } from "../model/series";
@@ -55,6 +57,12 @@ export function Chart(props: {
       props.isEstimate && value != null,
     );
 
+  /** A month that was shifted by days is not a calendar month, so it is labelled with its first day. */
+  const comparisonLabel = (label: string): string =>
+    props.interval === "month" && label !== startOfMonth(label)
+      ? text.period.since(days({ from: label, to: label }))
+      : bucket(label, props.interval);
+
   const isAhead = (at: number): boolean => at >= (props.expected?.forecastStart ?? Infinity);
   const formatBound = (value: number): string => formatExpected(value, props.metric.kind, props.currency);
   /** Formats the expected range, such as "830 – 1,120". Returns an empty string if the bucket has none. */
@@ -97,7 +105,7 @@ export function Chart(props: {
       legend: { show: false },
       scales: {
         x: { time: false, range: (_, from, to) => (from === to ? [from - 1, to + 1] : [from, to]) },
-        y: { range: (_, __, top) => [0, axisMax(top, props.metric)] },
+        y: { range: (_, lowest, highest) => axisRange(lowest, highest, props.metric.kind) },
       },
       cursor: {
         y: false,
@@ -152,7 +160,7 @@ export function Chart(props: {
           gap: 8,
           grid: { stroke: colour("hairline"), width: 1 },
           space: 52,
-          incrs: increments(props.metric),
+          incrs: axisSteps(props.metric.kind),
           values: (_, splits) => formatAxis(splits, props.metric.kind, props.currency),
         },
       ],
@@ -260,7 +268,7 @@ export function Chart(props: {
                 {(before) => (
                   <p class="tip-line muted">
                     <span class="swatch is-before" />
-                    <span>{bucket(before(), props.interval)}</span>
+                    <span>{comparisonLabel(before())}</span>
                     <strong>{formatPoint(props.series.comparison[point().at])}</strong>
                   </p>
                 )}
@@ -288,21 +296,6 @@ export function Chart(props: {
       </table>
     </div>
   );
-}
-
-/** Returns the axis maximum: slightly above the highest value, and never zero. */
-function axisMax(top: number | null, metric: Metric): number {
-  if (metric.kind === "percent") return 100;
-  if (metric.kind === "rate") return Math.min(100, Math.max(top ?? 0, 1) * 1.08);
-  return Math.max(top ?? 0, metric.kind === "seconds" ? 30 : 4) * 1.08;
-}
-
-/** Returns the allowed axis steps: whole numbers for counts, and round fractions of minutes and hours for durations. */
-function increments(metric: Metric): number[] {
-  if (metric.kind === "percent") return [25, 50];
-  if (metric.kind === "rate") return [0.5, 1, 2, 5, 10, 25, 50];
-  if (metric.kind === "seconds") return [10, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 14400, 43200, 86400];
-  return Array.from({ length: 14 }, (_, power) => [1, 2, 5].map((step) => step * 10 ** power)).flat();
 }
 
 /** Draws a dotted vertical line with a dot on top at each bucket index. */

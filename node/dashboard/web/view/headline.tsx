@@ -1,6 +1,7 @@
 // The headline metrics. Selecting one shows it in the chart.
 
 import type { Answer } from "../api/types";
+import { moneyChange } from "../model/comparison";
 import type { Range } from "../model/dates";
 import { dash, days, formatChange, formatMargin, formatShort, formatValue, type Kind, markEstimate, roundedChange } from "../model/format";
 import { type Metric, type MetricName, type MetricScope, metricLabel, positionOf } from "../model/metrics";
@@ -42,7 +43,12 @@ function Tile(props: TileContext & { metric: Metric }) {
   const before = (): Value => orZero(row()?.comparison?.metrics[at()]);
   // A change from zero visitors or zero sales is not meaningful, so it is not shown.
   const hadAny = (): boolean => Boolean(row()?.comparison?.metrics[0]);
-  const changeValue = (): number | null => (before() !== null && hadAny() ? (row()?.comparison?.change[at()] ?? null) : null);
+  // The node has no change for amounts in several currencies.
+  const salesChange = () => (props.metric.kind === "money" ? moneyChange(before(), value()) : null);
+  const changeValue = (): number | null => {
+    if (props.metric.kind === "money") return salesChange()?.percent ?? null;
+    return before() !== null && hadAny() ? (row()?.comparison?.change[at()] ?? null) : null;
+  };
   const estimate = () => props.responses[props.metric.scope]?.meta.approximate?.find(({ metric }) => metric === props.metric.apiName);
   const title = (): string => {
     const error = estimate();
@@ -77,6 +83,7 @@ function Tile(props: TileContext & { metric: Metric }) {
             />
           )}
         </Show>
+        <Show when={salesChange()?.currency}>{(currency) => <span class="is-even">{"\u00a0" + currency()}</span>}</Show>
       </span>
     </span>
   );

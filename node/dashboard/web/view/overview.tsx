@@ -2,8 +2,9 @@
 
 import { type Accessor, createMemo, For, type JSX } from "solid-js";
 import type { ForecastQuery } from "../api/forecast";
-import type { Answer, Query } from "../api/types";
+import type { Answer, Query, Row } from "../api/types";
 import type { View } from "../model/address";
+import { pairLabels } from "../model/comparison";
 import { type Range, wallClock } from "../model/dates";
 import { horizonOf, overlay } from "../model/forecast";
 import { apiMetricNames, type Metric, type MetricScope, metricLabel, metricsOf, positionOf, type SiteFeatures } from "../model/metrics";
@@ -64,11 +65,7 @@ export function Overview(props: {
   const interval = createMemo((): Interval => choices().find((choice) => choice === props.view.interval) ?? choices()[0]);
 
   // The chart shows one currency at a time, because amounts in different currencies cannot be summed.
-  const currencies = createMemo((): string[] =>
-    amounts(props.totals.sales?.results[0]?.metrics[0])
-      .toSorted((a, b) => b.value - a.value)
-      .map(({ currency }) => currency),
-  );
+  const currencies = createMemo((): string[] => amounts(props.totals.sales?.results[0]?.metrics[0]).map(({ currency }) => currency));
   const currency = createMemo(() => currencies().find((name) => name === props.view.currency) ?? currencies()[0] ?? props.currency);
 
   const seriesQuery = (date_range: Query["date_range"], scope = metric().scope): Query => {
@@ -83,7 +80,14 @@ export function Overview(props: {
     };
   };
   const seriesReport = createReport(() => (chartRange() ? seriesQuery(props.context.date_range) : null), props.refreshTick);
-  const comparisonReport = createReport(() => (props.before ? seriesQuery([props.before.from, props.before.to]) : null), props.refreshTick);
+  const comparisonQuery = (): Query | null => {
+    const { before, context } = props;
+    if (!before || !context.compare) return null;
+    if (interval() === "hour" || interval() === "day") return seriesQuery([before.from, before.to]);
+    // The weeks and months of the comparison range start on other days, so the node must count it in shifted buckets.
+    return { ...seriesQuery(context.date_range), include: { compare: context.compare, empty_buckets: true } };
+  };
+  const comparisonReport = createReport(comparisonQuery, props.refreshTick);
 
   const series = createMemo(() => {
     const response = seriesReport.response();
@@ -93,16 +97,22 @@ export function Overview(props: {
     const shown = intervalOf(request);
     const earlier = comparisonReport.response();
     const earlierRequest = comparisonReport.request();
-    const rows = (response: Answer) =>
-      response.results.map(({ dimensions, metrics }) => ({ dimensions, metrics: metrics.map((value) => numberOf(value, currency())) }));
-    const lines: SeriesInput = {
-      labels: labels(response.meta.time_labels, request, shown, chartRange()),
-      rows: rows(response),
-      comparison:
-        earlier && earlierRequest && intervalOf(earlierRequest) === shown && includesMetric(earlierRequest, metric())
-          ? { labels: labels(earlier.meta.time_labels, earlierRequest, shown, null), rows: rows(earlier) }
-          : undefined,
+    const timeRows = (rows: Pick<Row, "dimensions" | "metrics">[]) =>
+      rows.map(({ dimensions, metrics }) => ({ dimensions, metrics: metrics.map((value) => numberOf(value, currency())) }));
+    const shownLabels = labels(response.meta.time_labels, request, shown, chartRange());
+    const comparison = (): SeriesInput["comparison"] => {
+      if (!earlier || !earlierRequest || intervalOf(earlierRequest) !== shown || !includesMetric(earlierRequest, metric())) return;
+      if (earlierRequest.include?.compare) {
+        const partners = new Map(earlier.results.map((row) => [row.dimensions[0], row.comparison?.dimensions[0]]));
+        const rows = timeRows(earlier.results.flatMap((row) => row.comparison ?? []));
+        return { labels: shownLabels.map((label) => partners.get(label) ?? null), rows };
+      }
+      const [range, before] = [rangeOf(request), rangeOf(earlierRequest)];
+      if (!range || !before) return;
+      const available = labels(earlier.meta.time_labels, earlierRequest, shown, null);
+      return { labels: pairLabels(shownLabels, available, range, before), rows: timeRows(earlier.results) };
     };
+    const lines: SeriesInput = { labels: shownLabels, rows: timeRows(response.results), comparison: comparison() };
     return { shown, ...align(lines, shown, positionOf(metric()), metric().empty, wallClock(props.timezone, props.clock)) };
   });
 
@@ -230,9 +240,12 @@ export function Overview(props: {
 const includesMetric = (query: Query, metric: Metric): boolean => query.metrics.join() === apiMetricNames(metric.scope, true).join();
 const intervalOf = (query: Query): Interval => (query.dimensions?.[0] ?? "time:day").slice("time:".length) as Interval;
 
+const rangeOf = ({ date_range }: Query): Range | null =>
+  typeof date_range === "string" ? null : { from: date_range[0], to: date_range[1] };
+
 /** Prefers the node's labels, which account for days of 23 and 25 hours. Otherwise generates labels for the range. */
 function labels(sent: string[] | undefined, request: Query, interval: Interval, chartRange: Range | null): string[] {
   if (sent && sent.length > 0) return sent;
-  const range = typeof request.date_range === "string" ? chartRange : { from: request.date_range[0], to: request.date_range[1] };
+  const range = rangeOf(request) ?? chartRange;
   return range ? bucketLabels(range, interval) : [];
 }
