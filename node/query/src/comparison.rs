@@ -134,7 +134,7 @@ fn up_to_now(
     Ok(ComparisonRange { range, shift })
 }
 
-/// Returns true if the period is a number of whole months. A period such as `30d` never is, whatever its dates are.
+/// Returns true if the period is a number of whole months. Periods such as `30d` are always counted in days.
 fn counts_months(period: Period, dates: (Date, Date)) -> bool {
     !matches!(period, Period::LastDays(_)) && is_whole_months(dates)
 }

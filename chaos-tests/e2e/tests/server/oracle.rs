@@ -2,6 +2,7 @@
 //!
 //! Set `RINGTAIL_SEED` to repeat a run.
 
+mod conversions;
 mod fields;
 mod filters;
 mod queries;
@@ -47,6 +48,8 @@ const SHORT_RUN_DIVISOR: usize = 6;
 const EARLY_GOALS: usize = 3;
 /// The local hour at which the shop's events end, so that every run covers the same hours.
 const LAST_HOUR: i64 = 20;
+/// The metrics that are null in a row in which no visit began.
+const VISIT_MEANS: [&str; 3] = ["bounce_rate", "visit_duration", "views_per_visit"];
 /// Integer metrics and yen are rounded to whole numbers, other values to two decimals.
 const INTEGER_TOLERANCE: f64 = 0.5 + 1e-6;
 const DECIMAL_TOLERANCE: f64 = 0.005 + 1e-6;
@@ -383,7 +386,11 @@ fn differences(metrics: &[&str], found: &Rows, expected: &Rows) -> Vec<String> {
         // Empty rows may be present or absent.
         let [found, expected] = [found, expected].map(|rows| rows.get(key).unwrap_or(&nothing));
         for (metric, (found, expected)) in metrics.iter().zip(found.iter().zip(expected)) {
-            if !is_equal(metric, found, expected) {
+            // A total without any activity shows zeros instead of nulls.
+            let is_wrong_null = VISIT_MEANS.contains(metric)
+                && key != "[]"
+                && found.is_null() != expected.is_null();
+            if is_wrong_null || !is_equal(metric, found, expected) {
                 differences.push(format!("{key} {metric}: {found}, not {expected}"));
             }
         }

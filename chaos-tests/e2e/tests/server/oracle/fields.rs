@@ -197,6 +197,15 @@ impl Field {
         })
     }
 
+    /// Returns the placeholder that reports show if the field has no value. Direct traffic is a real channel.
+    pub(super) fn missing_label(&self) -> Option<&'static str> {
+        (self.column != "channel").then(|| missing_value_label(self.column))
+    }
+
+    pub(super) fn is_custom_property(&self) -> bool {
+        self.column == "props"
+    }
+
     pub(super) fn is_goal(&self) -> bool {
         self.column == "goals"
     }

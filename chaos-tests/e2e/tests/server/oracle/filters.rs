@@ -98,7 +98,11 @@ pub(super) fn condition(site: &OracleSite, filters: &[Value], page: PageScope) -
     joined(parts, " AND ", "true")
 }
 
-fn joined(parts: impl Iterator<Item = String>, operator: &str, if_empty: &str) -> String {
+pub(super) fn joined(
+    parts: impl Iterator<Item = String>,
+    operator: &str,
+    if_empty: &str,
+) -> String {
     let parts: Vec<String> = parts.map(|part| format!("({part})")).collect();
     match parts.is_empty() {
         true => if_empty.to_owned(),
@@ -162,7 +166,19 @@ fn comparison_sql(site: &OracleSite, operator: &str, filter: &Value, page: PageS
     let value = field.sql(page);
     let holds = match field.name.as_str() {
         "event:goal" => format!("len(list_filter(goals, lambda goal: {})) > 0", test("goal")),
-        _ => test(&value),
+        // The device stands in for an unknown screen.
+        "visit:screen" if comparison == "is" => {
+            format!(
+                "({}) OR screen = '(not set)' AND ({})",
+                test(&value),
+                test("device")
+            )
+        }
+        // The label of a missing value is not searched.
+        _ => match field.missing_label().filter(|_| comparison != "is") {
+            Some(label) => format!("{value} <> {} AND ({})", quoted(label), test(&value)),
+            None => test(&value),
+        },
     };
     let holds = match is_negated {
         true => format!("NOT ({holds})"),
@@ -173,21 +189,6 @@ fn comparison_sql(site: &OracleSite, operator: &str, filter: &Value, page: PageS
         Some(property) if comparison != "is" => format!("{property} IS NOT NULL AND ({holds})"),
         _ => holds,
     }
-}
-
-/// Returns the filters without their conditions on goals and properties. The result selects the visitors who could have
-/// converted.
-pub(super) fn without_conversions(site: &OracleSite, filters: &[Value]) -> Vec<Value> {
-    let kept = filters
-        .iter()
-        .flat_map(|filter| match filter[0] == json!("and") {
-            true => without_conversions(site, filter[1].as_array().unwrap()),
-            false if refers_to(site, filter, &|field| field.is_conversion_dimension()) => {
-                Vec::new()
-            }
-            false => vec![filter.clone()],
-        });
-    kept.collect()
 }
 
 /// Returns whether a condition outside `has_done` refers to a field that satisfies `predicate`.

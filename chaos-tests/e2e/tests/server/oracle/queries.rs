@@ -10,8 +10,9 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::{
+    conversions::{Conversions, group_key},
     fields::{Field, OracleSite},
-    filters::{PageScope, condition, quoted, random_filter, refers_to, without_conversions},
+    filters::{PageScope, condition, quoted, random_filter, refers_to},
 };
 use crate::support::TestNode;
 
@@ -124,6 +125,10 @@ impl<'a> OracleQuery<'a> {
         dimensions.map(|name| site.field(name))
     }
 
+    fn conversions(&self) -> Conversions<'a> {
+        Conversions::new(self.site, &self.filters, self.fields().any(Field::is_goal))
+    }
+
     /// Returns the metrics that are compatible with the dimensions and filters.
     fn possible_metrics(&self) -> Vec<&'static str> {
         let is_filtered = |predicate: &dyn Fn(&Field) -> bool| {
@@ -139,15 +144,17 @@ impl<'a> OracleQuery<'a> {
             .fields()
             .all(|field| !field.is_event_dimension || field.is_page_dimension())
         {
-            metrics.extend(["bounce_rate", "visit_duration", "engaged_visits"]);
-            if !is_filtered(&is_page) {
-                metrics.push("views_per_visit");
-            }
+            metrics.extend([
+                "bounce_rate",
+                "visit_duration",
+                "engaged_visits",
+                "views_per_visit",
+            ]);
         }
         if is_requested(&is_page) {
             metrics.extend(["scroll_depth", "time_on_page"]);
         }
-        if is_requested(&Field::is_goal) {
+        if self.conversions().has_goal() {
             metrics.extend([
                 "average_revenue",
                 "conversion_rate",
@@ -167,47 +174,33 @@ impl<'a> OracleQuery<'a> {
             Some(interval) => format!("{} AS time,", self.label(interval, time_ms)),
             None => String::new(),
         };
-        let keys = |predicate: &dyn Fn(&Field) -> bool, page: PageScope| {
-            let fields = self
-                .fields()
-                .enumerate()
-                .filter(|(_, field)| predicate(field));
+        let keys = |page: PageScope| {
+            let fields = self.fields().enumerate();
             let keys = fields.map(|(position, field)| match field.is_goal() {
                 true => format!("unnest(goals) AS key{position},"),
                 false => format!("{} AS key{position},", field.sql(page)),
             });
             keys.collect::<String>()
         };
-        let names = |predicate: &dyn Fn(&Field) -> bool| {
-            let fields = self
-                .fields()
-                .enumerate()
-                .filter(|(_, field)| predicate(field));
-            fields
-                .map(|(position, _)| format!("key{position},"))
-                .collect::<String>()
+        let names = || {
+            let positions = 0..self.fields().count();
+            let names = positions.map(|position| format!("key{position},"));
+            names.collect::<String>()
         };
-        let (all, others) = (
-            |_: &Field| true,
-            |field: &Field| !field.is_conversion_dimension(),
-        );
-        let passing = |filters: &[Value], page: PageScope| {
-            let site = quoted(self.site.domain);
-            format!(
-                "site = {site} AND ({})",
-                condition(self.site, filters, page)
-            )
-        };
+        let of_site =
+            |condition: String| format!("site = {} AND ({condition})", quoted(self.site.domain));
+        let passing =
+            |filters: &[Value], page: PageScope| of_site(condition(self.site, filters, page));
         let within = |time_ms: &str| {
             let (start, end) = self.range_ms;
             format!("{time_ms} >= {start} AND {time_ms} < {end}")
         };
-        let converting = without_conversions(self.site, &self.filters);
-        let visitors = |metric: &str, filters: &[Value]| {
+        let conversions = self.conversions();
+        let visitors = |metric: &str, passing: String| {
             if !self.metrics.contains(&metric) {
                 return "0".to_owned();
             }
-            let (passing, within) = (passing(filters, PageScope::Event), within("time_ms"));
+            let within = within("time_ms");
             format!(
                 "(SELECT count(DISTINCT visitor) FROM seen WHERE NOT is_engagement AND {passing} AND {within})"
             )
@@ -237,13 +230,21 @@ impl<'a> OracleQuery<'a> {
                  GROUP BY ALL HAVING count(*) > 0",
                 time_key("first_ms"),
                 match is_requested("bounce_rate") {
-                    true => keys(&all, PageScope::Entry),
-                    false => names(&all).replace("key", "NULL AS key"),
+                    true => keys(PageScope::Entry),
+                    false => names().replace("key", "NULL AS key"),
                 },
                 within("first_ms"),
             )
         };
-        let group_keys = format!("{}{}", time.map_or("", |_| "time,"), names(&others));
+        let group_columns = |value: &dyn Fn(usize, &Field) -> String| {
+            let columns = self.fields().enumerate().map(|(position, field)| {
+                let key = group_key(field, &value(position, field));
+                format!("{key} AS group{position},")
+            });
+            columns.collect::<String>()
+        };
+        let group_names = names().replace("key", "group");
+        let group_keys = format!("{}{group_names}", time.map_or("", |_| "time,"));
         let groups = match group_keys.strip_suffix(',') {
             _ if !is_requested("group_conversion_rate") => String::new(),
             None => "CROSS JOIN might".to_owned(),
@@ -286,17 +287,19 @@ impl<'a> OracleQuery<'a> {
               UNION ALL BY NAME
                 SELECT {viewed} {all_names} sum(depth) AS depths, count(*) AS scrolled
                 FROM of_visit WHERE depth IS NOT NULL AND {viewed_within} GROUP BY ALL
+            ), narrowing AS (
+                {narrowing}
             ), might AS (
-                SELECT {time} {other_keys} count(DISTINCT visitor) AS group_visitors
-                FROM seen WHERE NOT is_engagement AND {converting} AND {within} GROUP BY ALL
+                SELECT {time} {event_groups} count(DISTINCT visitor) AS group_visitors
+                FROM seen CROSS JOIN narrowing WHERE NOT is_engagement AND {converting} AND {within} GROUP BY ALL
             ), summed AS (
                 SELECT {time_name} {all_names} {sums} FROM counted GROUP BY ALL
             )
             SELECT {shown} {metrics}
-            FROM summed {groups}
+            FROM (SELECT {row_groups} summed.* FROM summed CROSS JOIN narrowing) AS keyed {groups}
             CROSS JOIN (SELECT {visitors} AS all_visitors, {converting_visitors} AS converting_visitors)",
-            all_keys = keys(&all, PageScope::Event),
-            all_names = names(&all),
+            all_keys = keys(PageScope::Event),
+            all_names = names(),
             passing = passing(&self.filters, PageScope::Event),
             time = time_key("time_ms"),
             within = within("time_ms"),
@@ -315,13 +318,15 @@ impl<'a> OracleQuery<'a> {
             read_within = within("read_ms"),
             viewed = time_key("viewed_ms"),
             viewed_within = within("viewed_ms"),
-            other_keys = keys(&others, PageScope::Event),
-            converting = passing(&converting, PageScope::Event),
+            narrowing = conversions.narrowing_sql(&of_site(within("time_ms"))),
+            event_groups = group_columns(&|_, field| field.sql(PageScope::Event)),
+            row_groups = group_columns(&|position, _| format!("key{position}")),
+            converting = of_site(conversions.group_condition()),
             time_name = time.map_or("", |_| "time,"),
             sums = SUMS,
             metrics = metrics.join(", "),
-            visitors = visitors("percentage", &self.filters),
-            converting_visitors = visitors("conversion_rate", &converting),
+            visitors = visitors("percentage", passing(&self.filters, PageScope::Event)),
+            converting_visitors = visitors("conversion_rate", of_site(conversions.range_condition())),
         )
     }
 
