@@ -30,12 +30,12 @@ pub struct Line<'a> {
     pub referrer: Option<Cow<'a, str>>,
     /// The user agent. Empty if the client sent none, and `None` if the log does not record it.
     pub user_agent: Option<Cow<'a, str>>,
-    /// What the logged headers say about the request.
+    /// The kind of request, according to the logged headers.
     pub kind: RequestKind,
 }
 
 impl Line<'_> {
-    /// Returns true for a GET that delivered a whole page. The logged headers decide what a page is. If they are not
+    /// Returns true for a GET that delivered a whole page. The logged headers take precedence. If they are not
     /// conclusive, everything except static files and the background requests of well-known frameworks is a page.
     #[must_use]
     pub fn is_page_view(&self) -> bool {

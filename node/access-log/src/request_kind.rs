@@ -1,6 +1,6 @@
 //! Tells pages from background requests by the headers that a log records.
 
-/// What the logged headers say about a request.
+/// The kind of a request, according to its logged headers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum RequestKind {
     /// The headers are not logged or not conclusive.
@@ -74,8 +74,9 @@ impl Header {
             return Some(Self::Purpose);
         }
         // A list of types is an `Accept` header.
-        (starts_with_any(value, &TOP_LEVEL_TYPES) && !value.contains(&b','))
-            .then_some(Self::ContentType)
+        let is_type =
+            memchr::memchr(b'/', value).is_some() && starts_with_any(value, &TOP_LEVEL_TYPES);
+        (is_type && !value.contains(&b',')).then_some(Self::ContentType)
     }
 }
 

@@ -1,4 +1,4 @@
-//! The escapes that CloudFront adds to the values in its logs, whatever their format.
+//! Removes the escapes that CloudFront adds to the values in its W3C, JSON and CSV logs.
 
 use std::borrow::Cow;
 

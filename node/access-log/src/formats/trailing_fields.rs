@@ -64,10 +64,15 @@ impl<'a> TrailingFields<'a> {
                     None
                 }
                 Some(_) => None,
+                // Most fields are durations and sizes.
+                None if is_numeric(value) => may_be_address(value)
+                    .then(|| address_form(&field))
+                    .flatten(),
                 None if may_be_address(value) && is_list(value) => address_form(&field),
                 None => {
                     match Header::from_value(value) {
                         Some(header) => fields.headers.add(header, value),
+                        None if memchr(b'.', value).is_none() => {}
                         None if !field.is_quoted && is_internal_name(value) => {}
                         None => fields.add_host(value),
                     }
@@ -97,6 +102,11 @@ impl<'a> TrailingFields<'a> {
             self.host = value;
         }
     }
+}
+
+/// Returns true for a number, or an IPv4 address with an optional port.
+fn is_numeric(value: &[u8]) -> bool {
+    value.iter().all(|byte| matches!(byte, b'0'..=b':' | b'.'))
 }
 
 /// Rejects durations, sizes and most words without parsing them.
@@ -140,13 +150,21 @@ struct TrailingField<'a> {
 /// Returns the next field and the rest. A space after a comma does not end an unquoted value.
 fn split_field(text: &[u8]) -> Option<(TrailingField<'_>, &[u8])> {
     let text = text.trim_ascii_start();
-    let mut previous = *text.first()?;
-    let end = text.iter().position(|byte| {
-        let follows_comma = std::mem::replace(&mut previous, *byte) == b',';
-        *byte == b'"' || (byte.is_ascii_whitespace() && !follows_comma)
-    });
-    let (word, rest) = text.split_at_checked(end.unwrap_or(text.len()))?;
-    let (name, value) = match memchr(b'=', word) {
+    text.first()?;
+    let (mut end, mut equals) = (text.len(), None);
+    for (index, byte) in text.iter().enumerate() {
+        match byte {
+            b' ' if text.get(..index)?.ends_with(b",") => {}
+            b' ' | b'\t' | b'"' => {
+                end = index;
+                break;
+            }
+            b'=' => equals = equals.or(Some(index)),
+            _ => {}
+        }
+    }
+    let (word, rest) = text.split_at_checked(end)?;
+    let (name, value) = match equals {
         Some(equals) => (word.get(..equals), word.get(equals + 1..)?),
         None => (None, word),
     };
