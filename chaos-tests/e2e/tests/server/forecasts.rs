@@ -5,6 +5,7 @@ mod backtest;
 mod bands;
 mod mail;
 mod receivers;
+mod shifts;
 mod shop;
 
 use reqwest::Method;

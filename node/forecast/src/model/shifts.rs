@@ -21,8 +21,8 @@ const ABRUPT_SHARE_MIN: f64 = 0.6;
 const REMAINING_SHARE_MIN: f64 = 0.7;
 /// Days are assumed to vary by at least this fraction, in addition to the Poisson noise of counts.
 const VARIATION_MIN: f64 = 0.05;
-/// The minimum expected total for which a large drop gets a lower threshold.
-const POISSON_TOTAL_MIN: f64 = 30.0;
+/// The minimum expected count for which a drop gets a lower threshold.
+const COUNT_MIN: f64 = 30.0;
 /// A shift is over once the log-likelihood ratio in favour of the earlier level reaches this value.
 const END_EVIDENCE: f64 = 5.0;
 /// With less evidence than this, a shift extends to the latest bucket.
@@ -53,11 +53,11 @@ pub struct LevelShift {
     pub buckets: Range<usize>,
     /// The direction of the shift.
     pub side: BandSide,
-    /// What became of the shift.
+    /// The state of the shift at the end of the series.
     pub state: ShiftState,
 }
 
-/// The course of a level shift.
+/// The state of a level shift.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ShiftState {
     /// The shift extends to the end of the series.
@@ -216,10 +216,11 @@ impl Scan<'_> {
         };
         // Small counts such as daily buyers carry so little information that even a halved week is below the usual
         // threshold. Large drops of such counts get a lower one, which leaves other series unaffected.
-        let is_poisson =
-            self.is_count && reference.dispersion < 1.8 && expected >= POISSON_TOTAL_MIN;
-        let is_large_drop = is_poisson && is_complete && window.days >= 5 && change <= -0.4;
-        let required = self.required_deviations(window, &reference, daily_mean, is_large_drop);
+        let is_drop = change < 0.0 && is_complete && (!self.is_count || expected >= COUNT_MIN);
+        let is_poisson = self.is_count && reference.dispersion < 1.8;
+        let is_large_drop = is_drop && is_poisson && window.days >= 5 && change <= -0.4;
+        let required =
+            self.required_deviations(window, &reference, daily_mean, (is_drop, is_large_drop));
         let is_shifted = |(value, expected): &(&f64, f64)| {
             (*value - expected * (1.0 + change / 2.0)) * change > 0.0
         };
@@ -259,16 +260,18 @@ impl Scan<'_> {
         })
     }
 
-    /// Returns the threshold in standard deviations. It is higher for hourly series, which are tested more often.
+    /// Returns the threshold in standard deviations. It is higher for hourly series, which are tested more often,
+    /// and for rises, which ordinary growth resembles.
     fn required_deviations(
         &self,
         window: Window,
         reference: &Reference,
         daily_mean: f64,
-        is_large_drop: bool,
+        (is_drop, is_large_drop): (bool, bool),
     ) -> f64 {
         let normal = match (self.per_day, window.days) {
             (1, _) if is_large_drop => 3.2,
+            (1, _) if is_drop => 3.8,
             (1, _) => 4.2,
             _ if is_large_drop => 3.7,
             (_, 2..) => 4.4,

@@ -57,7 +57,7 @@ async fn drop_alert_fires_once_with_its_reason_and_other_alerts_stay_quiet() {
             json!({"filters": [["is", "visit:source", ["DuckDuckGo"]]]}),
         ),
         (
-            "Young",
+            "Empty",
             json!({"filters": [["is", "visit:source", ["Nobody"]]]}),
         ),
     ] {
@@ -101,12 +101,12 @@ async fn drop_alert_fires_once_with_its_reason_and_other_alerts_stay_quiet() {
         (&json!("firing"), &post["id"])
     );
     assert!(cli(&node, &["alert", "log", &fired["id"].to_string()]).contains("webhook  sent   1"));
-    let young = wait_for_record(&node, &token, ALERTS, "Young", |_| true).await;
+    let empty = wait_for_record(&node, &token, ALERTS, "Empty", |_| true).await;
     assert!(
-        young["problem"]
+        empty["problem"]
             .as_str()
             .unwrap()
-            .starts_with("too little history")
+            .starts_with("no completed day has a value")
     );
 
     let node = TestNode::start_with(node.kill(), &[], &FAST_ALERTS);
@@ -136,7 +136,8 @@ async fn spike_alert_reports_start_and_end() {
     let reason = end["reason"].as_str().unwrap();
     assert_eq!(end["is_firing"], false);
     assert!(
-        reason.starts_with("The alert has ended. Visitors on") && reason.contains(", 00:00: "),
+        reason.starts_with("The alert has ended. Visitors on")
+            && reason.contains(":00: 0 (expected"),
         "{reason}"
     );
 }

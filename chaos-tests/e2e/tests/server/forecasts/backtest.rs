@@ -157,3 +157,37 @@ async fn a_generated_shop_is_forecast_better_than_naively() {
     }
     check(&scores);
 }
+
+/// Evaluates each day from its history alone, as an alert does.
+#[tokio::test]
+async fn a_shift_in_the_generated_shop_is_detected_without_false_alarms() {
+    const SHIFT_DAYS: i32 = 10;
+    let node = start(&[]);
+    let mut shop = Shop {
+        zone: "UTC".to_owned(),
+        end: date(2025, 6, 2),
+        ..Shop::recent(98, 80.0)
+    };
+    shop.reduced = Some((shop.days_ago(SHIFT_DAYS), 0.6));
+    shop.import_into(&node).await;
+    let mut is_anomaly = Vec::new();
+    for days_ago in (1..=70).rev() {
+        let day = shop.days_ago(days_ago);
+        let response = forecast(&node, json!({"date_range": [day, day], "horizon": 0})).await;
+        is_anomaly.push(response["odd"] != json!([]));
+    }
+    let (ordinary, shifted) = is_anomaly.split_at(is_anomaly.len() - SHIFT_DAYS as usize);
+    let false_alarms = ordinary.iter().filter(|is_anomaly| **is_anomaly).count();
+    let delay = shifted
+        .iter()
+        .position(|is_anomaly| *is_anomaly)
+        .map(|day| day + 1);
+    eprintln!(
+        "{false_alarms} false alarms in {} days; a drop of 40% is detected on day {delay:?}",
+        ordinary.len()
+    );
+    assert!(
+        false_alarms == 0 && delay.is_some_and(|delay| delay <= 7),
+        "{is_anomaly:?}"
+    );
+}

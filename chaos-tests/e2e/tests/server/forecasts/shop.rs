@@ -33,6 +33,8 @@ pub(super) struct Shop {
     pub(super) without_google: Option<Date>,
     /// A day on which a forum triples the number of visitors.
     pub(super) forum_spike: Option<Date>,
+    /// The day from which the number of visitors is multiplied by this factor.
+    pub(super) reduced: Option<(Date, f64)>,
 }
 
 impl Shop {
@@ -49,6 +51,7 @@ impl Shop {
             visitors,
             without_google: None,
             forum_spike: None,
+            reduced: None,
         }
     }
 
@@ -76,6 +79,8 @@ impl Shop {
             // run.
             let daily_visitors =
                 self.visitors * WEEK[day as usize % 7] * 1.002_f64.powi(day) * (1.0 + drift);
+            let reduced = self.reduced.filter(|(since, _)| date >= *since);
+            let daily_visitors = daily_visitors * reduced.map_or(1.0, |(_, factor)| factor);
             let mut visitor = 0;
             for hour in 0..24 {
                 let rhythm =
