@@ -484,7 +484,7 @@ impl Connection {
             };
             let (available, count) = (batch.num_rows(), batch.num_rows().min(rows_max - sent));
             portal.unsent = (count < available).then(|| batch.slice(count, available - count));
-            let batch = values::with_full_offsets(&batch.slice(0, count), &fields)?;
+            let batch = values::in_postgres_form(&batch.slice(0, count), &fields)?;
             for row in encode_recordbatch(Arc::clone(&fields), batch) {
                 self.writer.enqueue(to_message(row?)).await?;
             }

@@ -66,7 +66,17 @@ pub(super) fn parse(tokens: &Tokens<'_>, words: &[&str]) -> Result<Option<(Strin
         Some(open) => format!("SELECT {} FROM {}", text(open + 1, to - 1), text(1, open)),
         None => format!("SELECT * FROM {}", text(1, to)),
     };
-    Ok(Some((sql, CopyOptions::parse(options)?)))
+    let option_tokens = tokens.list.iter().skip(to + 2);
+    let options = option_tokens
+        .zip(options)
+        .map(|((token, _), word)| match token {
+            Token::EscapedStringLiteral(text) => text.as_str(),
+            _ => word,
+        });
+    Ok(Some((
+        sql,
+        CopyOptions::parse(&options.collect::<Vec<_>>())?,
+    )))
 }
 
 impl CopyOptions {
@@ -167,7 +177,6 @@ impl CopyOptions {
 
 fn parse_delimiter(value: &str) -> Result<u8> {
     match value.as_bytes() {
-        b"E'\\t'" => Ok(b'\t'),
         [byte] if !byte.is_ascii_alphanumeric() && !b"\r\n\"\\.".contains(byte) => Ok(*byte),
         _ => Err(SqlErrorKind::Invalid
             .error("the delimiter of COPY must be one punctuation character or a tab")),

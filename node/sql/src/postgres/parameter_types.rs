@@ -46,7 +46,14 @@ fn for_each_use(tokens: &Tokens<'_>, mut each: impl FnMut(usize, &[&str], &[&str
 
 /// Returns the type whose name starts at the first word.
 fn named_type(words: &[&str]) -> Option<Type> {
-    let (kind, rest) = match words {
+    // A modifier such as `(10, 2)` does not change the type.
+    let words = match words {
+        [name, "(", _, ")", rest @ ..] | [name, "(", _, ",", _, ")", rest @ ..] => {
+            [&[*name], rest.get(..5).unwrap_or(rest)].concat()
+        }
+        _ => words.get(..6).unwrap_or(words).to_vec(),
+    };
+    let (kind, rest) = match words.as_slice() {
         ["timestamp", "with", "time", "zone", rest @ ..] | ["timestamptz", rest @ ..] => {
             (Type::TIMESTAMPTZ, rest)
         }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use datafusion::{
     arrow::{
-        array::{ArrayRef, AsArray as _, RecordBatch, StringArray},
+        array::{ArrayRef, AsArray as _, BinaryArray, RecordBatch, StringArray},
         compute::{CastOptions, cast_with_options},
         datatypes::{DataType, Schema},
         util::display::FormatOptions,
@@ -29,6 +29,7 @@ use pgwire::{
 use crate::{
     casts::zone_of,
     error::{Result, SqlErrorKind},
+    semantics::{intervals::intervals, text},
     statement::parameters::{literal, quoted},
 };
 
@@ -53,30 +54,61 @@ pub(super) fn fields(schema: &Schema, codes: &[i16]) -> Result<Vec<FieldInfo>> {
     Ok(arrow_schema_to_pg_fields(schema, &formats, None)?)
 }
 
-/// Formats zoned timestamps that are sent as text. The library writes only the hours of an offset, but zones such as
-/// India's also have minutes.
-pub(super) fn with_full_offsets(batch: &RecordBatch, fields: &[FieldInfo]) -> Result<RecordBatch> {
-    let options = FormatOptions::new().with_timestamp_tz_format(Some("%Y-%m-%d %H:%M:%S%.6f%:z"));
-    let options = CastOptions {
-        format_options: options,
-        ..CastOptions::default()
-    };
-    let is_zoned = |column: &ArrayRef| zone_of(column.data_type()).is_some();
-    if !batch.columns().iter().any(is_zoned) {
-        return Ok(batch.clone());
-    }
+/// Encodes the columns that the library would send differently from Postgres. It omits the minutes of offsets, sends
+/// NULL intervals as zero, and writes intervals and floats in other forms.
+pub(super) fn in_postgres_form(batch: &RecordBatch, fields: &[FieldInfo]) -> Result<RecordBatch> {
     let mut columns = Vec::new();
     for (column, field) in batch.columns().iter().zip(fields) {
-        let mut column = Arc::clone(column);
-        if is_zoned(&column) && field.format() == FieldFormat::Text {
-            let texts = cast_with_options(&column, &DataType::Utf8, &options)?;
-            let texts = texts.as_string::<i32>().iter();
-            let texts = texts.map(|text| text.map(|text| text.strip_suffix(":00").unwrap_or(text)));
-            column = Arc::new(texts.collect::<StringArray>());
-        }
+        let is_text = field.format() == FieldFormat::Text;
+        let column: ArrayRef = match column.data_type() {
+            DataType::Interval(_) | DataType::Duration(_) if !is_text => {
+                Arc::new(binary_intervals(column)?)
+            }
+            DataType::Interval(_) | DataType::Duration(_) | DataType::Float64 if is_text => {
+                Arc::new(text::format(column)?)
+            }
+            data_type if is_text && zone_of(data_type).is_some() => {
+                Arc::new(with_full_offsets(column)?)
+            }
+            _ => Arc::clone(column),
+        };
         columns.push((field.name(), column));
     }
-    Ok(RecordBatch::try_from_iter(columns)?)
+    match columns.is_empty() {
+        true => Ok(batch.clone()),
+        false => Ok(RecordBatch::try_from_iter(columns)?),
+    }
+}
+
+fn with_full_offsets(instants: &ArrayRef) -> Result<StringArray> {
+    let options = CastOptions {
+        format_options: FormatOptions::new()
+            .with_timestamp_tz_format(Some("%Y-%m-%d %H:%M:%S%.6f%:z")),
+        ..CastOptions::default()
+    };
+    let texts = cast_with_options(instants, &DataType::Utf8, &options)?;
+    let texts = texts.as_string::<i32>().iter();
+    Ok(texts
+        .map(|text| text.map(|text| text.strip_suffix(":00").unwrap_or(text)))
+        .collect())
+}
+
+/// Encodes each interval as its microseconds, days and months.
+fn binary_intervals(column: &ArrayRef) -> Result<BinaryArray> {
+    let intervals = intervals(column)?;
+    let encoded = intervals.iter().map(|interval| {
+        let interval = interval?;
+        let micros = (interval.nanoseconds / 1_000).to_be_bytes();
+        Some(
+            [
+                &micros[..],
+                &interval.days.to_be_bytes(),
+                &interval.months.to_be_bytes(),
+            ]
+            .concat(),
+        )
+    });
+    Ok(encoded.collect())
 }
 
 pub(super) fn description(fields: &[FieldInfo]) -> RowDescription {

@@ -196,7 +196,7 @@ pub(super) fn out_of_range() -> DataFusionError {
 }
 
 /// Converts an argument to intervals. The whole days of a duration become days.
-pub(super) fn intervals(values: &dyn Array) -> EngineResult<IntervalMonthDayNanoArray> {
+pub(crate) fn intervals(values: &dyn Array) -> EngineResult<IntervalMonthDayNanoArray> {
     if !matches!(values.data_type(), DataType::Duration(_)) {
         return Ok(convert(values, &INTERVAL)?.as_primitive().clone());
     }

@@ -12,7 +12,9 @@ use crate::error::{Result, SqlErrorKind};
 const PARAMETERS_MAX: usize = u16::MAX as usize;
 
 /// Returns the token index and the parameter index of each `$1` or `?` placeholder.
-pub(crate) fn placeholders<'a>(tokens: &'a Tokens<'_>) -> impl Iterator<Item = (usize, usize)> + 'a {
+pub(crate) fn placeholders<'a>(
+    tokens: &'a Tokens<'_>,
+) -> impl Iterator<Item = (usize, usize)> + 'a {
     let mut unnumbered = 0..;
     let numbers = tokens.list.iter().map(move |(token, _)| match token {
         Token::Question => unnumbered.next(),

@@ -82,7 +82,7 @@ pub(super) async fn copy_writes_each_format(node: &TestNode) {
             "n,s\n1,\"a,\"\"b\"\"\tc\\\"\n2,\"\"\n3,\n",
         ),
         (
-            "(FORMAT text, DELIMITER ',', NULL 'none')",
+            "(FORMAT text, DELIMITER ',', NULL E'no\\156e')",
             "1,a\\,\"b\"\\tc\\\\\n2,\n3,none\n",
         ),
     ] {
@@ -96,9 +96,23 @@ pub(super) async fn copy_writes_each_format(node: &TestNode) {
             "COPY (SELECT * FROM generate_series(1, 9) LIMIT {limit}) TO STDOUT (FORMAT binary)"
         );
         let binary = BinaryCopyOutStream::new(client.copy_out(&sql).await.unwrap(), &[Type::INT8]);
-        let numbers: Vec<i64> = binary.map_ok(|row| row.get::<i64>(0)).try_collect().await.unwrap();
+        let numbers: Vec<i64> = binary
+            .map_ok(|row| row.get::<i64>(0))
+            .try_collect()
+            .await
+            .unwrap();
         assert_eq!(numbers, expected);
     }
+    let sql = "COPY (SELECT interval '1 month 2 days 3 seconds', NULL::interval) TO STDOUT BINARY";
+    let chunks: Vec<bytes::Bytes> = client
+        .copy_out(sql)
+        .await
+        .unwrap()
+        .try_collect()
+        .await
+        .unwrap();
+    let row = "0002 00000010 00000000002dc6c0 00000002 00000001 ffffffff ffff";
+    assert_eq!(hex::encode(&chunks.concat()[19..]), row.replace(' ', ""));
     for (sql, expected) in [
         ("COPY sites TO STDOUT (FORCE_QUOTE *)", "0A000"),
         (
@@ -134,6 +148,10 @@ pub(super) async fn settings_and_errors_behave_as_in_postgres(node: &TestNode) {
         (
             "SELECT current_setting('TimeZone'), current_schema",
             "Europe/Oslo public",
+        ),
+        (
+            "SELECT timestamp '2026-02-03 04:05' - timestamp '2026-02-01 00:00', NULL::interval, '-inf'::float8",
+            "2 days 04:05:00 NULL -Infinity",
         ),
         (
             "SET TIME ZONE '+03:00'; SELECT extract(hour FROM timestamptz '2026-01-01 12:00:00Z')",
