@@ -19,7 +19,7 @@ pub(crate) struct ChannelInput<'a> {
     pub(crate) campaign: &'a str,
     /// True when a page with a host referred the visitor.
     pub(crate) has_referrer: bool,
-    /// True when `source` is a host, whose words say nothing about the channel.
+    /// True when `source` is a host, which is not searched for channel keywords.
     pub(crate) is_host: bool,
 }
 
@@ -123,10 +123,10 @@ pub(crate) fn channel(input: ChannelInput<'_>) -> &'static str {
 fn is_paid_medium(medium: &str) -> bool {
     medium.contains("cp")
         || medium.starts_with("paid")
-        || has_word(
+        || (has_word(
             medium,
             &["ads", "paid", "ppc", "remarketing", "retargeting", "sem"],
-        )
+        ) && !has_word(medium, &["no", "non", "not"]))
 }
 
 /// `^(.*(([^a-df-z]|^)shop|shopping).*)$`
@@ -151,7 +151,7 @@ fn is_non_search_medium(medium: &str) -> bool {
 
 /// Returns true for a source or medium that names email, a newsletter or a service that sends them.
 fn is_email(text: &str) -> bool {
-    const WORDS: [&str; 16] = [
+    const WORDS: [&str; 15] = [
         "activecampaign",
         "beehiiv",
         "brevo",
@@ -160,7 +160,6 @@ fn is_email(text: &str) -> bool {
         "email",
         "emails",
         "klaviyo",
-        "mail",
         "mailchimp",
         "mailerlite",
         "mailing",
@@ -169,7 +168,9 @@ fn is_email(text: &str) -> bool {
         "sendgrid",
         "sendinblue",
     ];
-    text.contains("newsletter") || (has_word(text, &WORDS) && !has_word(text, &["direct"]))
+    text.contains("newsletter")
+        || matches!(text, "mail" | "e-mail" | "e_mail" | "e mail")
+        || has_word(text, &WORDS)
 }
 
 fn has_word(text: &str, words: &[&str]) -> bool {
@@ -251,6 +252,8 @@ mod tests {
         check("amazon", Some(Shopping), "e_mail", "", "Email");
         check("printer", None, "direct-mail", "", "Unassigned");
         check("facebook", Some(Social), "social_paid", "", "Paid Social");
+        check("facebook", Some(Social), "non-paid", "", "Organic Social");
+        check("daily-mail", None, "", "", "Referral");
         check("facebook", Some(Social), "unpaid", "", "Organic Social");
         check("", None, "", "spring", "Unassigned");
     }

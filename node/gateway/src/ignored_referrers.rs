@@ -1,4 +1,4 @@
-//! Referrers that are no source: payment and sign-in providers, and cached copies of the site's own pages.
+//! Referrers that do not count as a source: payment and sign-in providers, and cached copies of the site's pages.
 
 use std::sync::LazyLock;
 

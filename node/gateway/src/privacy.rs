@@ -23,7 +23,7 @@ const COMMUNITY_SEGMENTS: [&str; 6] = [
 /// The names of path parameters that hold a session id, as in `/cart;jsessionid=…`.
 const SESSION_PARAMETERS: [&str; 4] = ["jsessionid", "phpsessid", "sessionid", "sid"];
 
-/// Masks the email addresses and secrets in a path segment or query value, which may be percent-encoded. The rest of
+/// Masks the email addresses and secrets in a path segment, which may be percent-encoded. The rest of
 /// the text is kept. `previous` is the preceding path segment, which can show what the text is.
 pub(crate) fn mask_segment<'a>(segment: &'a str, previous: &str) -> Cow<'a, str> {
     if segment.len() < secrets::LENGTH_MIN && !may_hold_email(segment) && !segment.contains(';') {
@@ -50,6 +50,18 @@ pub(crate) fn mask_segment<'a>(segment: &'a str, previous: &str) -> Cow<'a, str>
         true => Cow::Borrowed(segment),
         false => Cow::Owned(masked),
     }
+}
+
+/// Like [`mask_segment`], for the value of a query parameter. Its name never exempts the value from masking.
+pub(crate) fn mask_value<'a>(value: &'a str, name: &str) -> Cow<'a, str> {
+    mask_segment(
+        value,
+        if secrets::suggests_secret(name) {
+            name
+        } else {
+            ""
+        },
+    )
 }
 
 /// Returns true for an email address, but not for a public handle such as `@jane@social.example`.
@@ -112,7 +124,11 @@ fn is_email_like(value: &str) -> bool {
 fn is_version_or_scale(text: &str) -> bool {
     let text = text.strip_prefix('v').unwrap_or(text);
     let rest = text.trim_start_matches(|letter: char| letter.is_ascii_digit());
-    rest.len() < text.len() && matches!(rest.as_bytes(), [b'.', b'0'..=b'9', ..] | [b'x', b'.', ..])
+    let is_image =
+        |extension: &str| ["avif", "gif", "jpeg", "jpg", "png", "svg", "webp"].contains(&extension);
+    rest.len() < text.len()
+        && (matches!(rest.as_bytes(), [b'.', b'0'..=b'9', ..])
+            || rest.strip_prefix("x.").is_some_and(is_image))
 }
 
 #[cfg(test)]
@@ -124,6 +140,7 @@ mod tests {
         let check = |value: &str, expected: &str| assert_eq!(mask_segment(value, ""), expected);
         check("jane@example.com", "[email]");
         check("jane%40163.com", "[email]");
+        check("jane@10x.com", "[email]");
         check("jane.doe+shop@mail.example.co.uk", "[email]");
         check("to=jane@example.com,list=7", "to=[email],list=7");
         check("d41d8cd98f00b204e9800998ecf8427e", "[token]");
@@ -172,6 +189,7 @@ mod tests {
     fn previous_segment_decides_doubtful_cases() {
         let hash = "2fd4e1c67a2d28fced849ee1bb76e7391b93eb12";
         assert_eq!(mask_segment(hash, "commit"), hash);
+        assert_eq!(mask_value("chess@board.example", "c"), EMAIL_MASK);
         assert_eq!(mask_segment(hash, "download"), TOKEN_MASK);
         assert_eq!(
             mask_segment("chess@board.example", "c"),

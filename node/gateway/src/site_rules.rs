@@ -34,6 +34,8 @@ pub struct SiteRulesInput {
     pub allowed_query_parameters: Vec<String>,
     /// True while pages must stay percent-encoded, because a node of the ring does not support readable page names yet.
     pub escapes_pages: bool,
+    /// True while a node of the ring hashes whole IPv6 addresses. All nodes must give a visitor the same id.
+    pub hashes_whole_addresses: bool,
     /// The site's secret key for long-lived visitor hashes.
     pub sketch_key: u64,
     /// The settings record of the site.
@@ -51,6 +53,7 @@ pub struct SiteRules {
     pub(crate) obeys_do_not_track: bool,
     pub(crate) allowed_query_parameters: Vec<String>,
     pub(crate) escapes_pages: bool,
+    pub(crate) hashes_whole_addresses: bool,
     pub(crate) sketch_key: u64,
     /// The excluded patterns, in the stored spelling of pages.
     pub(crate) excluded_paths: Vec<String>,
@@ -89,6 +92,7 @@ impl SiteRules {
             obeys_do_not_track: input.obeys_do_not_track,
             allowed_query_parameters: input.allowed_query_parameters,
             escapes_pages: input.escapes_pages,
+            hashes_whole_addresses: input.hashes_whole_addresses,
             sketch_key: input.sketch_key,
             excluded_paths: input
                 .config

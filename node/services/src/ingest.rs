@@ -2,7 +2,7 @@
 
 use std::sync::{
     Arc,
-    atomic::{AtomicBool, Ordering},
+    atomic::{AtomicU32, Ordering},
 };
 
 use quick_cache::sync::Cache;
@@ -21,15 +21,15 @@ const CACHED_SITES_MAX: usize = 50_000;
 pub struct MetadataSites {
     metadata_view: Arc<MetadataView>,
     cache: Cache<SiteId, CachedRules>,
-    /// Set once every node of the ring can match page goals against percent-decoded paths.
-    decodes_pages: AtomicBool,
+    /// The last result of [`Self::feature_level`], which never decreases.
+    feature_level: AtomicU32,
 }
 
 /// A site's rules and the inputs they were built from.
 #[derive(Clone)]
 struct CachedRules {
     site: Arc<Site>,
-    decodes_pages: bool,
+    feature_level: u32,
     rules: Arc<SiteRules>,
 }
 
@@ -39,33 +39,37 @@ impl MetadataSites {
         Self {
             metadata_view,
             cache: Cache::new(CACHED_SITES_MAX),
-            decodes_pages: AtomicBool::new(false),
+            feature_level: AtomicU32::new(0),
         }
     }
 
-    fn decodes_pages(&self) -> bool {
-        if !self.decodes_pages.load(Ordering::Relaxed) {
-            let is_enabled = self.metadata_view.is_feature_level_enabled(LEVEL_5);
-            self.decodes_pages.store(is_enabled, Ordering::Relaxed);
-            return is_enabled;
+    /// Returns the highest of the feature levels that affect the rules and that all nodes support.
+    fn feature_level(&self) -> u32 {
+        let known = self.feature_level.load(Ordering::Relaxed);
+        if known == LEVEL_7 {
+            return known;
         }
-        true
+        let mut levels = [LEVEL_7, LEVEL_5].into_iter();
+        let level = levels.find(|level| self.metadata_view.is_feature_level_enabled(*level));
+        let level = level.unwrap_or_default().max(known);
+        self.feature_level.store(level, Ordering::Relaxed);
+        level
     }
 }
 
 impl SiteLookup for MetadataSites {
     fn rules(&self, domain: &str) -> Option<Arc<SiteRules>> {
         let site = self.metadata_view.site_for_events(domain)?;
-        let decodes_pages = self.decodes_pages();
+        let feature_level = self.feature_level();
         if let Some(cached) = self.cache.get(&site.id)
             && Arc::ptr_eq(&cached.site, &site)
-            && cached.decodes_pages == decodes_pages
+            && cached.feature_level == feature_level
         {
             return Some(cached.rules);
         }
-        let rules = Arc::new(SiteRules::new(rules_input(&site, !decodes_pages)));
+        let rules = Arc::new(SiteRules::new(rules_input(&site, feature_level)));
         let entry = CachedRules {
-            decodes_pages,
+            feature_level,
             rules: Arc::clone(&rules),
             site,
         };
@@ -89,7 +93,7 @@ impl SiteLookup for MetadataSites {
     }
 }
 
-fn rules_input(site: &Site, escapes_pages: bool) -> SiteRulesInput {
+fn rules_input(site: &Site, feature_level: u32) -> SiteRulesInput {
     let settings = &site.settings;
     let hosts = site.domains().chain(&settings.allowed_origins);
     SiteRulesInput {
@@ -102,7 +106,8 @@ fn rules_input(site: &Site, escapes_pages: bool) -> SiteRulesInput {
         requires_consent: settings.require_consent,
         obeys_do_not_track: settings.obey_do_not_track,
         allowed_query_parameters: settings.allowed_query_parameters.clone(),
-        escapes_pages,
+        escapes_pages: feature_level < LEVEL_5,
+        hashes_whole_addresses: feature_level < LEVEL_7,
         sketch_key: settings.sketch_key,
         config: Arc::clone(&site.config),
     }

@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use ringtail_membership::NodeLifecycle;
-use ringtail_metadata::{Metadata, Scope, Site, SiteGenerationSet};
+use ringtail_metadata::{LEVEL_7, Metadata, Scope, Site, SiteGenerationSet};
 use ringtail_partition::PartitionError;
 use ringtail_proto::{ErrorKind, Generation, SiteGeneration, SiteId, UnixMillis};
 use ringtail_query::{
@@ -129,7 +129,9 @@ impl ReportService {
         mut request: QueryRequest,
         body: Bytes,
     ) -> Result<Bytes, ApiError> {
-        let body = match self.resolve_segments(&mut request, site.id)? {
+        let has_segments = self.resolve_segments(&mut request, site.id)?;
+        let has_newer_options = self.remove_newer_options(&mut request);
+        let body = match has_segments || has_newer_options {
             true => serde_json::to_vec(&request)
                 .map_err(ApiError::internal)?
                 .into(),
@@ -157,6 +159,18 @@ impl ReportService {
                 "the report did not finish within {REPORT_TIMEOUT:?}"
             ))),
         }
+    }
+
+    /// Removes the dashboard's options that an older node would reject if the query were forwarded to it. They only
+    /// refine the presentation. Returns `true` if any was removed.
+    fn remove_newer_options(&self, request: &mut QueryRequest) -> bool {
+        let include = &mut request.include;
+        let is_used = include.unrounded || include.empty_buckets;
+        if !is_used || self.access.metadata_view.is_feature_level_enabled(LEVEL_7) {
+            return false;
+        }
+        (include.unrounded, include.empty_buckets) = (false, false);
+        true
     }
 
     /// Replaces segment references with their filters. Returns `true` if the request had any.

@@ -146,7 +146,7 @@ async fn check_responses(name: &str, node: &TestNode, events: &[u32]) {
         let found = restrict_to_expected_fields(&expected, &found[&request_name]);
         assert_eq!(
             without_generation_details(found),
-            without_generation_details(expected),
+            without_generation_details(with_undefined_visit_metrics(expected)),
             "{request_name}"
         );
     }
@@ -303,4 +303,19 @@ async fn history_without_an_archive_is_not_backfilled() {
         let (page, _) = first_page(&node, site).await;
         by_source(&node, site, &page).await.unwrap_err();
     }
+}
+
+/// Corrects the rows of a released response in which no visit began. The released version showed 0 as their views per
+/// visit, bounce rate and duration, which are null now.
+fn with_undefined_visit_metrics(mut response: Value) -> Value {
+    let rows = response.as_array_mut().into_iter().flatten();
+    for row in rows.filter(|row| row["dimensions"] != json!([])) {
+        let metrics = row.get_mut("metrics").and_then(Value::as_array_mut);
+        if let Some(visit_metrics) = metrics.and_then(|metrics| metrics.get_mut(3..6))
+            && *visit_metrics == [json!(0.0), json!(0), json!(0)]
+        {
+            visit_metrics.fill(Value::Null);
+        }
+    }
+    response
 }

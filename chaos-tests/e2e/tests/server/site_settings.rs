@@ -211,6 +211,21 @@ async fn time_zone_changes_at_once_without_events_and_by_reprocessing_with_them(
     );
     assert_zone(&node, "Asia/Kathmandu", "2026-05-05 02:00:00").await;
 
+    // A later request wins, whether or not the earlier one is complete.
+    for zone in ["Pacific/Fiji", "Asia/Kathmandu"] {
+        let started = Instant::now();
+        // The request conflicts for a moment after a switch, until the new generation is accepted.
+        while !node
+            .cli(&["site", "set", "shop.test", "--timezone", zone])
+            .status
+            .success()
+        {
+            assert!(started.elapsed() < TIMEOUT, "cannot change to {zone}");
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+    assert_zone(&node, "Asia/Kathmandu", "2026-05-05 02:00:00").await;
+
     // The zone outlasts other settings and other rules.
     cli(
         &node,

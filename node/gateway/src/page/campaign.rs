@@ -7,7 +7,7 @@ use ringtail_proto::Text;
 
 use crate::{
     SiteRules,
-    privacy::{mask_emails, mask_segment},
+    privacy::{mask_emails, mask_value},
 };
 
 /// The campaign parameters of a URL. They are never stored in the path, so a page reached through two campaigns is one
@@ -121,12 +121,12 @@ impl FilteredQuery {
                 self.query.push_str(raw_name);
                 self.query.push('=');
                 self.query.push_str(&match rules.config().mask_urls {
-                    true => mask_segment(value, raw_name),
+                    true => mask_value(value, raw_name),
                     false => Cow::Borrowed(value),
                 });
             } else if let Some(field) = self.link_field(&name) {
                 // These parameters often contain personal referral codes.
-                if field.is_empty() && mask_segment(value, "") == value {
+                if field.is_empty() && mask_value(value, "") == value {
                     *field = campaign_value(value);
                 }
             }

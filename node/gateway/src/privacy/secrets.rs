@@ -70,8 +70,12 @@ fn is_secret_run(run: &[u8], previous: &str) -> bool {
     if run.len() >= HEX_LENGTH_MIN && run.iter().all(u8::is_ascii_hexdigit) {
         return has_lower || has_upper;
     }
-    let is_expected = || SECRET_HINTS.iter().any(|hint| previous.contains(hint));
-    has_lower && has_upper && (!is_made_of_words(run) || is_expected())
+    has_lower && has_upper && (!is_made_of_words(run) || suggests_secret(previous))
+}
+
+/// Returns true for a path segment or a parameter name that a secret usually follows.
+pub(super) fn suggests_secret(name: &str) -> bool {
+    SECRET_HINTS.iter().any(|hint| name.contains(hint))
 }
 
 /// Returns true for a run that is written like an ordinary part of a page's name, such as `notes`, `FAQ` or `2026`.

@@ -85,6 +85,7 @@ fn hash_address_and_agent(
     hasher.write_u64(site.id.0);
     match address.map(|address| address.to_canonical()) {
         Some(IpAddr::V4(address)) => hasher.write(&address.octets()),
+        Some(IpAddr::V6(address)) if site.hashes_whole_addresses => hasher.write(&address.octets()),
         Some(IpAddr::V6(address)) => hasher.write(&stable_part(address).octets()),
         None => hasher.write_u8(0),
     }

@@ -3,7 +3,7 @@
 use ringtail_api_model::SitePatch;
 use ringtail_gateway::stored_page_name;
 use ringtail_metadata::{Domain, GoalCondition};
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 
 use crate::error::ApiError;
 
@@ -42,7 +42,7 @@ pub(super) fn config_patch(change: &SitePatch) -> Map<String, Value> {
             change
                 .excluded_paths
                 .as_ref()
-                .map(|patterns| json!(patterns)),
+                .map(|patterns| patterns.iter().map(|pattern| widened(pattern)).collect()),
         ),
         ("ignored_referrers", hosts(&change.ignored_referrers)),
         ("counted_referrers", hosts(&change.counted_referrers)),
@@ -53,12 +53,24 @@ pub(super) fn config_patch(change: &SitePatch) -> Map<String, Value> {
     given.collect()
 }
 
+/// Turns `/blog*` into `/blog**`. People mean everything under `/blog`, but a single star stops at the next slash.
+fn widened(pattern: &str) -> String {
+    let pattern = pattern.trim();
+    let ends_a_name = pattern
+        .strip_suffix('*')
+        .is_some_and(|rest| rest.ends_with(char::is_alphanumeric));
+    match ends_a_name && !pattern.contains('?') {
+        true => format!("{pattern}*"),
+        false => pattern.to_owned(),
+    }
+}
+
 /// Returns the condition of a new page goal. Fails if no page of a site that keeps these query parameters can match.
 pub(super) fn page_condition(
     pattern: &str,
     kept_parameters: &[String],
 ) -> Result<GoalCondition, ApiError> {
-    let mut pattern = pattern.trim().to_owned();
+    let mut pattern = widened(pattern);
     let (path, query) = pattern.split_once('?').unwrap_or((&pattern, ""));
     let names = query
         .split('&')
@@ -74,14 +86,6 @@ pub(super) fn page_condition(
             "the pattern can never match, because the query parameter {name:?} is not stored; add it to the site's \
              allowed_query_parameters first, or use the pattern {path:?}"
         )));
-    }
-    // People write `/blog*` for everything under `/blog`, but a single star would stop at the next slash.
-    if query.is_empty()
-        && pattern
-            .strip_suffix('*')
-            .is_some_and(|rest| rest.ends_with(char::is_alphanumeric))
-    {
-        pattern.push('*');
     }
     if !pattern.is_ascii() {
         pattern = stored_page_name(&pattern);

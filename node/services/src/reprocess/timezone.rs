@@ -54,6 +54,18 @@ impl ReprocessService {
     ) -> Result<(), ApiError> {
         let (name, actor) = (zone::canonical_name(name)?, caller.actor());
         self.metadata.view().check_feature_level(LEVEL_7)?;
+        // The latest request replaces a change that is still being built.
+        self.metadata.read_barrier().await?;
+        let generations = self.metadata.view().generation_set(site.id);
+        let next = generations.as_ref().and_then(|set| set.next.as_ref());
+        if let Some(next) = next.filter(|next| next.record.label == LABEL) {
+            let (site, generation) = (site.id, next.record.generation);
+            self.execute(
+                caller,
+                MetadataCommand::CancelReprocess { site, generation },
+            )
+            .await?;
+        }
         let mut total = self.event_total(site, "all").await?;
         if !total.has_events() {
             self.set_timezone(site.id, &name, false, &actor).await?;
