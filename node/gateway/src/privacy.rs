@@ -24,7 +24,7 @@ const COMMUNITY_SEGMENTS: [&str; 6] = [
 const SESSION_PARAMETERS: [&str; 4] = ["jsessionid", "phpsessid", "sessionid", "sid"];
 
 /// Masks the email addresses and secrets in a path segment, which may be percent-encoded. The rest of
-/// the text is kept. `previous` is the preceding path segment, which can show what the text is.
+/// the text is kept. `previous` is the preceding path segment, which serves as context.
 pub(crate) fn mask_segment<'a>(segment: &'a str, previous: &str) -> Cow<'a, str> {
     if segment.len() < secrets::LENGTH_MIN && !may_hold_email(segment) && !segment.contains(';') {
         return Cow::Borrowed(segment);

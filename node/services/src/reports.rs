@@ -116,7 +116,6 @@ impl ReportService {
     }
 
     /// Runs a report query for one of the node's own jobs, without authorization.
-    #[cfg(feature = "forecast")]
     pub(crate) async fn query_internal(&self, site: &Site, body: Bytes) -> Result<Bytes, ApiError> {
         self.health.require_ready()?;
         self.query_site(site, QueryRequest::parse(&body)?, body)

@@ -1,4 +1,4 @@
-//! Tests of the settings that decide what is counted, and in which time zone.
+//! Tests of the site settings for exclusions, masking, referrers, goals and the time zone.
 
 use std::io::Write as _;
 

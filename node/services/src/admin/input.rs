@@ -1,4 +1,4 @@
-//! Converts what people type or paste into the form in which it is stored.
+//! Converts typed or pasted domains and patterns to their stored form.
 
 use ringtail_api_model::SitePatch;
 use ringtail_gateway::stored_page_name;
