@@ -35,7 +35,43 @@ fn whole_hours(offset: &str) -> Option<i32> {
 
 #[cfg(test)]
 mod tests {
+    use chrono::{DateTime, Offset as _, TimeZone as _};
+    use jiff::{Timestamp, tz::AmbiguousOffset};
+
     use super::*;
+
+    #[test]
+    fn arrow_and_reports_agree_on_every_clock_change_of_every_zone() {
+        let (from, to) = (Timestamp::UNIX_EPOCH, "2045-01-01T00:00Z".parse().unwrap());
+        let mut checked = 0;
+        for name in jiff::tz::db().available() {
+            let reports = TimeZone::get(name.as_str()).unwrap();
+            let arrow: Tz = name.as_str().parse().unwrap();
+            let changes = reports.following(from).map(|change| change.timestamp());
+            for change in changes.take_while(|change| *change < to) {
+                let before = change.as_second() - 1;
+                let offset_before = reports.to_offset(Timestamp::from_second(before).unwrap());
+                let naive = |second| DateTime::from_timestamp(second, 0).unwrap().naive_utc();
+                let offsets = [before, before + 1].map(|second| {
+                    let offset = arrow.offset_from_utc_datetime(&naive(second));
+                    offset.fix().local_minus_utc()
+                });
+                let expected = [offset_before, reports.to_offset(change)];
+                assert_eq!(offsets, expected.map(|it| it.seconds()), "{name} {change}");
+
+                // The earlier of the two wall clock times of a change is skipped or repeated.
+                let earlier = expected[0].min(expected[1]);
+                let local = naive(change.as_second() + i64::from(earlier.seconds()));
+                let found = arrow.offset_from_local_datetime(&local);
+                let found = found.latest().map(|it| it.fix().local_minus_utc());
+                let local = reports.to_ambiguous_timestamp(earlier.to_datetime(change));
+                let is_gap = matches!(local.offset(), AmbiguousOffset::Gap { .. });
+                assert_eq!(found, (!is_gap).then_some(offsets[1]), "{name} {change}");
+                checked += 1;
+            }
+        }
+        assert!(checked > 20_000, "{checked}");
+    }
 
     #[test]
     fn offsets_have_the_sign_that_postgres_gives_them() {
