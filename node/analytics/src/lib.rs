@@ -32,8 +32,8 @@ pub use goal::{Goal, GoalTrigger};
 pub use money::Money;
 pub use ringtail_proto::VisitTotals;
 pub use rows::{
-    HitSelection, HourRows, Minute, RowError, archived_visits, decode_minutes, fold_row,
-    has_unlisted_events,
+    FoundVisit, HitSelection, HourRows, HourVisits, Minute, RowError, VisitFinder, archived_visits,
+    decode_minutes, fold_row, has_unlisted_events,
 };
 pub use rule_file::{RuleFile, RuleFileError};
 pub use rules::{

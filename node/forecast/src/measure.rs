@@ -84,7 +84,8 @@ impl Measure {
 
     pub(crate) fn kind(&self) -> MetricKind {
         match self.metric.as_str() {
-            "visitors" | "visits" | "pageviews" | "events" | "engaged_visits" => MetricKind::Count,
+            "visitors" | "visits" | "pageviews" | "events" | "engaged_visits" | "bounces"
+            | "visit_pageviews" => MetricKind::Count,
             "total_revenue" => MetricKind::Amount,
             "bounce_rate" | "scroll_depth" | "group_conversion_rate" => MetricKind::Percent,
             _ => MetricKind::Mean,

@@ -23,6 +23,9 @@ pub(crate) enum Metric {
     TimeOnPage,
     EngagedVisits,
     GroupConversionRate,
+    Bounces,
+    VisitPageviews,
+    TotalVisitDuration,
 }
 
 /// The value of a metric in one row.
@@ -124,6 +127,7 @@ fn capped_visitors(cell: &Cell, visitors_max: Option<u64>, spans_day: bool) -> u
 }
 
 impl Metric {
+    /// The metrics that `*` selects.
     pub(crate) const ALL: [Self; 15] = [
         Self::VisitorCount,
         Self::Visits,
@@ -140,6 +144,13 @@ impl Metric {
         Self::TimeOnPage,
         Self::EngagedVisits,
         Self::GroupConversionRate,
+    ];
+
+    /// The numerators of the means per visit. Unlike the means, they can be summed over rows.
+    const NUMERATORS: [Self; 3] = [
+        Self::Bounces,
+        Self::VisitPageviews,
+        Self::TotalVisitDuration,
     ];
 
     pub(crate) const fn name(self) -> &'static str {
@@ -159,18 +170,28 @@ impl Metric {
             Self::TimeOnPage => "time_on_page",
             Self::EngagedVisits => "engaged_visits",
             Self::GroupConversionRate => "group_conversion_rate",
+            Self::Bounces => "bounces",
+            Self::VisitPageviews => "visit_pageviews",
+            Self::TotalVisitDuration => "total_visit_duration",
         }
     }
 
     pub(crate) fn parse(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|metric| metric.name() == name)
+        let mut metrics = Self::ALL.into_iter().chain(Self::NUMERATORS);
+        metrics.find(|metric| metric.name() == name)
     }
 
     /// Returns true for metrics over visits that start in the range. Among events, only entry pages have them.
     pub(crate) const fn is_entry_metric(self) -> bool {
         matches!(
             self,
-            Self::ViewsPerVisit | Self::BounceRate | Self::VisitDuration | Self::EngagedVisits
+            Self::ViewsPerVisit
+                | Self::BounceRate
+                | Self::VisitDuration
+                | Self::EngagedVisits
+                | Self::Bounces
+                | Self::VisitPageviews
+                | Self::TotalVisitDuration
         )
     }
 
@@ -184,7 +205,12 @@ impl Metric {
         match self {
             Self::ScrollDepth | Self::TimeOnPage => &[Measure::Engagement],
             Self::TotalRevenue | Self::AverageRevenue => &[Measure::Revenue],
-            Self::ViewsPerVisit | Self::BounceRate | Self::VisitDuration => &[Measure::WholeVisits],
+            Self::ViewsPerVisit
+            | Self::BounceRate
+            | Self::VisitDuration
+            | Self::Bounces
+            | Self::VisitPageviews
+            | Self::TotalVisitDuration => &[Measure::WholeVisits],
             Self::EngagedVisits => &[Measure::WholeVisits, Measure::EngagedVisits],
             _ => &[],
         }
@@ -238,6 +264,9 @@ impl Metric {
             Self::Pageviews => MetricValue::Integer(cell.pageviews),
             Self::Events => MetricValue::Integer(cell.events),
             Self::EngagedVisits => MetricValue::Integer(cell.engaged_visits),
+            Self::Bounces => MetricValue::Integer(cell.bounces),
+            Self::VisitPageviews => MetricValue::Integer(cell.visit_pageviews),
+            Self::TotalVisitDuration => MetricValue::Float(ratio(cell.duration_ms, 1000)),
             Self::ViewsPerVisit | Self::VisitDuration if cell.entrances == 0 => MetricValue::Absent,
             Self::ViewsPerVisit => {
                 MetricValue::Float(two_decimals(ratio(cell.visit_pageviews, cell.entrances)))

@@ -4,6 +4,7 @@ mod convert;
 mod events;
 pub(crate) mod exec;
 pub(crate) mod remote;
+mod visit_columns;
 mod visits;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
@@ -74,6 +75,7 @@ struct GroupScan {
     schema: SchemaRef,
     sites: BTreeMap<SiteId, (Arc<Site>, TimeZone)>,
     times: (i64, i64),
+    hour_visits: visit_columns::HourVisitsCache,
 }
 
 impl ScanSpec {
@@ -167,6 +169,7 @@ impl Scanner {
             schema: scan.schema(),
             sites: sites.collect::<Result<_>>()?,
             times: scan.times,
+            hour_visits: visit_columns::HourVisitsCache::new(),
         });
         if !self
             .ring

@@ -2,7 +2,9 @@
 
 mod bounds;
 pub(crate) mod columns;
+mod comments;
 mod reports;
+pub(crate) mod revenue;
 
 use std::{collections::BTreeMap, fmt, sync::Arc};
 
@@ -64,10 +66,11 @@ enum TableContent {
     Report(Report),
 }
 
-/// Returns the tables of the `public` schema with their columns.
+/// Returns the tables of the `public` schema with their columns and the columns' comments.
 pub(crate) fn schemas(zone: &Arc<str>) -> Vec<(&'static str, SchemaRef)> {
     let tables = contents(zone).into_iter();
-    tables.map(|(name, _, schema)| (name, schema)).collect()
+    let tables = tables.map(|(name, _, schema)| (name, comments::with_comments(name, &schema)));
+    tables.collect()
 }
 
 fn contents(zone: &Arc<str>) -> [(&'static str, TableContent, SchemaRef); 4] {

@@ -6,6 +6,7 @@ mod dense_columns;
 pub(crate) mod event_columns;
 pub(crate) mod hour_columns;
 pub(crate) mod hour_rows;
+mod hour_visits;
 pub(crate) mod joined_values;
 pub(crate) mod minute;
 pub(crate) mod packed_values;
@@ -17,5 +18,6 @@ pub(crate) mod version_1;
 
 pub use archived_visits::archived_visits;
 pub use hour_rows::{HitSelection, HourRows};
+pub use hour_visits::{FoundVisit, HourVisits, VisitFinder};
 pub use minute::Minute;
 pub use stored_hour::{RowError, decode_minutes, fold_row, has_unlisted_events};

@@ -16,14 +16,14 @@ use datafusion::arrow::{
     },
 };
 use jiff::{Timestamp, tz::TimeZone};
-use ringtail_analytics::DAY_MS;
+use ringtail_analytics::{DAY_MS, FoundVisit};
 use ringtail_proto::SiteId;
 use uuid::Uuid;
 
-use super::GroupScan;
+use super::{GroupScan, visit_columns};
 use crate::{
     error::{Result, SqlError, SqlErrorKind},
-    tables::columns::ColumnSource,
+    tables::columns::{Column, ColumnSource},
 };
 
 const NANOS_PER_MS: i64 = 1_000_000;
@@ -32,11 +32,19 @@ impl GroupScan {
     /// Returns the archive columns to read: the sources of the scan's columns, plus `filter_columns`.
     pub(super) fn archive_columns(&self, filter_columns: &[&'static str]) -> Vec<&'static str> {
         let sources = self.columns.iter().map(|column| column.archive_name);
-        sources.chain(filter_columns.iter().copied()).collect()
+        let visitor = self.visit_column().map(|_| "visitor");
+        let others = filter_columns.iter().copied().chain(visitor);
+        sources.chain(others).collect()
+    }
+
+    /// Returns a column for which the visits of the rows have to be looked up, if the scan has one.
+    fn visit_column(&self) -> Option<&'static Column> {
+        let mut columns = self.columns.iter().copied();
+        columns.find(|column| matches!(column.source, ColumnSource::Visit(_)))
     }
 
     /// Returns the scan's columns for the rows in `selected`.
-    pub(super) fn convert(
+    pub(super) async fn convert(
         &self,
         batch: &RecordBatch,
         selected: BooleanBuffer,
@@ -47,15 +55,23 @@ impl GroupScan {
             0 | 1 => filter.build(),
             _ => filter.optimize().build(),
         };
-        let sites = || {
-            filter
-                .filter(column(batch, "site")?)
-                .map_err(SqlError::from)
-        };
+        let filtered = |name| filter.filter(column(batch, name)?).map_err(SqlError::from);
+        let sites = || filtered("site");
+        let mut visits = Vec::new();
+        if let Some(time) = self.visit_column() {
+            let keys = [sites()?, filtered("visitor")?, filtered(time.archive_name)?];
+            let [sites, visitors, times] = &keys;
+            let found = self.find_visits(
+                sites.as_primitive::<UInt64Type>().values(),
+                visitors.as_primitive::<UInt64Type>().values(),
+                times.as_primitive::<Int64Type>().values(),
+            );
+            visits = found.await?;
+        }
         let columns = self.columns.iter().zip(self.schema.fields());
         let columns = columns.map(|(target, field)| {
-            let stored = filter.filter(column(batch, target.archive_name)?)?;
-            self.convert_column(target.source, &stored, &sites, field.data_type())
+            let stored = filtered(target.archive_name)?;
+            self.convert_column(target.source, &stored, &sites, &visits, field.data_type())
         });
         let columns = columns.collect::<Result<_>>()?;
         let rows = RecordBatchOptions::new().with_row_count(Some(filter.count()));
@@ -71,6 +87,7 @@ impl GroupScan {
         source: ColumnSource,
         stored: &ArrayRef,
         sites: &dyn Fn() -> Result<ArrayRef>,
+        visits: &[Option<FoundVisit>],
         data_type: &DataType,
     ) -> Result<ArrayRef> {
         let signed = || stored.as_primitive::<Int64Type>();
@@ -102,6 +119,7 @@ impl GroupScan {
                 Arc::new(ids.collect::<StringViewArray>())
             }
             ColumnSource::Properties => Arc::new(properties(stored)),
+            ColumnSource::Visit(column) => visit_columns::values(column, visits),
         })
     }
 
@@ -149,7 +167,7 @@ impl CachedOffset {
 }
 
 /// Returns each site with the length of its run of rows.
-fn site_runs(mut sites: &[u64]) -> impl Iterator<Item = (SiteId, usize)> {
+pub(super) fn site_runs(mut sites: &[u64]) -> impl Iterator<Item = (SiteId, usize)> {
     std::iter::from_fn(move || {
         let first = *sites.first()?;
         let rows = sites.partition_point(|site| *site == first);

@@ -65,9 +65,11 @@ pub(super) fn chunks(scan: &Arc<GroupScan>) -> Result<Chunks> {
     let (scan, sites) = (Arc::clone(scan), Arc::new(unmodified_sites));
     let archived = archived.map_ok(move |chunk| {
         let (scan, sites) = (Arc::clone(&scan), Arc::clone(&sites));
-        chunk
-            .map(move |batch| counted_rows(&scan, &sites, &batch?))
-            .boxed()
+        let counted = chunk.and_then(move |batch| {
+            let (scan, sites) = (Arc::clone(&scan), Arc::clone(&sites));
+            async move { counted_rows(&scan, &sites, &batch).await }
+        });
+        counted.boxed()
     });
     Ok(stream::iter(streamed).chain(archived).boxed())
 }
@@ -108,7 +110,7 @@ fn open_event_stream(
 }
 
 /// Returns the rows of these sites that the `events` metric counts.
-fn counted_rows(
+async fn counted_rows(
     scan: &GroupScan,
     sites: &BTreeSet<SiteId>,
     batch: &RecordBatch,
@@ -117,6 +119,7 @@ fn counted_rows(
     let is_event = convert::mask(batch, "name", |name| name != "engagement")?;
     let is_selected: BooleanBuffer = convert::site_mask(batch, |site| sites.contains(&site))?;
     scan.convert(batch, &(&is_counted & &is_event) & &is_selected)
+        .await
 }
 
 /// Reads an event stream up to the group's applied index at the start of the scan.
@@ -170,7 +173,8 @@ impl EventStreamReader {
                 }))
             }
         };
-        counted_rows(&self.scan, &self.sites, &rows.map_err(unavailable)?).map(Some)
+        let rows = rows.map_err(unavailable)?;
+        counted_rows(&self.scan, &self.sites, &rows).await.map(Some)
     }
 
     /// Returns the next slices of the selected sites, or an empty list at the end.

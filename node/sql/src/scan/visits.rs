@@ -99,6 +99,7 @@ async fn read_site(
         .view
         .hot_hours()
         .any(|hour| hour_range.contains(&hour));
+    let applied = scan.applied;
     let batches = std::iter::from_fn(move || {
         let mut visits = Vec::new();
         if std::mem::take(&mut is_hot_due) {
@@ -111,9 +112,13 @@ async fn read_site(
                 Err(error) => return Some(Err(error)),
             }
         }
-        (!visits.is_empty()).then(|| batch_of(&scan, serving, visits))
+        (!visits.is_empty()).then(|| batch_of(applied, serving, visits))
     });
-    Ok((local_hours, stream::iter(batches).boxed()))
+    let converted = stream::iter(batches).and_then(move |batch| {
+        let (scan, all) = (Arc::clone(&scan), BooleanBuffer::new_set(batch.num_rows()));
+        async move { scan.convert(&batch, all).await }
+    });
+    Ok((local_hours, converted.boxed()))
 }
 
 fn stored_hours(
@@ -145,7 +150,7 @@ fn stored_visits(snapshot: &ViewAt<SiteView>, hour: HourStart) -> Result<Vec<Vis
 }
 
 fn batch_of(
-    scan: &GroupScan,
+    index: LogIndex,
     serving: SiteGeneration,
     visits: Vec<(HourStart, VisitPart)>,
 ) -> Result<RecordBatch> {
@@ -154,11 +159,10 @@ fn batch_of(
         site: serving.site,
         generation: serving.generation,
         hour,
-        index: scan.applied,
+        index,
         part: Some(part),
     });
-    let batch = visit_rows(rows.collect()).map_err(unavailable)?;
-    scan.convert(&batch, BooleanBuffer::new_set(batch.num_rows()))
+    visit_rows(rows.collect()).map_err(unavailable)
 }
 
 async fn read_archive(
@@ -193,27 +197,25 @@ async fn read_archive(
     let columns = scan.archive_columns(&[VERSION_COLUMNS.as_slice(), &[START_COLUMN]].concat());
     let chunks = objects.chunks(&archive, &columns).map_ok(move |chunk| {
         let (scan, newest) = (Arc::clone(&scan), Arc::clone(&newest));
-        chunk
-            .map(move |batch| current_rows(&scan, &newest, &batch?))
-            .boxed()
+        let current = chunk.and_then(move |batch| {
+            let (scan, selected) = (Arc::clone(&scan), current_rows(&newest, &batch));
+            async move { scan.convert(&batch, selected?).await }
+        });
+        current.boxed()
     });
     Ok(chunks.boxed())
 }
 
-/// Returns the rows that start a visit and belong to the newest version of their hour.
-fn current_rows(
-    scan: &GroupScan,
-    newest: &NewestIndexes,
-    batch: &RecordBatch,
-) -> Result<RecordBatch> {
+/// Returns a mask of the rows that start a visit and belong to the newest version of their hour.
+fn current_rows(newest: &NewestIndexes, batch: &RecordBatch) -> Result<BooleanBuffer> {
     let mut is_current = BooleanBufferBuilder::new(batch.num_rows());
     for_each_run(batch, |hour, index, rows| {
         is_current.append_n(rows, newest.get(&hour) == Some(&index));
     })?;
     let is_current = is_current.finish();
     match convert::column(batch, START_COLUMN)?.nulls() {
-        Some(starts) => scan.convert(batch, &is_current & starts.inner()),
-        None => scan.convert(batch, is_current),
+        Some(starts) => Ok(&is_current & starts.inner()),
+        None => Ok(is_current),
     }
 }
 

@@ -5,6 +5,8 @@ use std::sync::Arc;
 use datafusion::arrow::datatypes::{DataType, Field, Schema, SchemaRef, TimeUnit};
 use serde::{Deserialize, Serialize};
 
+use super::revenue::RevenueColumn;
+
 /// The tables that are scanned.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) enum Rowset {
@@ -40,6 +42,18 @@ pub(crate) enum ColumnSource {
     /// Millionths of a currency unit.
     Money,
     Properties,
+    /// Unix milliseconds, which identify a visit together with the site and the visitor.
+    Visit(VisitColumn),
+}
+
+/// A value of the visit that a row belongs to. The archive does not have it, so it is read from the site's state.
+#[derive(Clone, Copy)]
+pub(crate) enum VisitColumn {
+    Id,
+    Source,
+    Channel,
+    Campaign,
+    Revenue(RevenueColumn),
 }
 
 const fn column(name: &'static str, archive_name: &'static str, source: ColumnSource) -> Column {
@@ -54,9 +68,15 @@ const fn text(name: &'static str) -> Column {
     column(name, name, ColumnSource::Text)
 }
 
-/// Lists a table's own columns, followed by the visitor attributes that both tables have.
+const fn visit_revenue(part: RevenueColumn) -> Column {
+    let source = ColumnSource::Visit(VisitColumn::Revenue(part));
+    column(part.name(), "first_ms", source)
+}
+
+/// Lists a table's columns, with the visitor attributes that both tables have in place of the semicolon. New columns go
+/// at the end, because clients may read them by position.
 macro_rules! with_attributes {
-    ($($own:expr),* $(,)?) => {
+    ($($own:expr),*; $($later:expr,)*) => {
         &[
             $($own,)*
             text("source"), text("channel"), text("referrer"),
@@ -64,6 +84,7 @@ macro_rules! with_attributes {
             text("country"), text("region"), text("city"),
             text("device"), text("browser"), text("browser_version"), text("os"), text("os_version"),
             text("screen"), text("language"),
+            $($later,)*
         ]
     };
 }
@@ -80,7 +101,11 @@ static EVENTS: &[Column] = with_attributes![
     text("currency"),
     column("props", "props", ColumnSource::Properties),
     text("user_id"),
-    column("id", "event_id", ColumnSource::Id),
+    column("id", "event_id", ColumnSource::Id);
+    column("visit_id", "time_ms", ColumnSource::Visit(VisitColumn::Id)),
+    column("visit_source", "time_ms", ColumnSource::Visit(VisitColumn::Source)),
+    column("visit_channel", "time_ms", ColumnSource::Visit(VisitColumn::Channel)),
+    column("visit_campaign", "time_ms", ColumnSource::Visit(VisitColumn::Campaign)),
 ];
 
 static VISITS: &[Column] = with_attributes![
@@ -94,7 +119,11 @@ static VISITS: &[Column] = with_attributes![
     column("pageviews", "visit_pageviews", ColumnSource::Count),
     column("duration", "visit_duration_ms", ColumnSource::Seconds),
     column("is_bounce", "is_bounce", ColumnSource::Flag),
-    column("is_engaged", "is_engaged", ColumnSource::Flag),
+    column("is_engaged", "is_engaged", ColumnSource::Flag);
+    column("id", "first_ms", ColumnSource::Visit(VisitColumn::Id)),
+    visit_revenue(RevenueColumn::Amount),
+    visit_revenue(RevenueColumn::Currency),
+    visit_revenue(RevenueColumn::ByCurrency),
 ];
 
 impl Rowset {
@@ -133,6 +162,9 @@ pub(crate) fn schema<'a>(
             ColumnSource::Seconds => (DataType::Float64, false),
             ColumnSource::Flag => (DataType::Boolean, false),
             ColumnSource::Money => (DataType::Decimal128(19, 6), true),
+            ColumnSource::Visit(VisitColumn::Id) => (DataType::Int64, true),
+            ColumnSource::Visit(VisitColumn::Revenue(part)) => (part.data_type(), true),
+            ColumnSource::Visit(_) => (DataType::Utf8View, true),
         };
         Field::new(column.name, data_type, is_nullable)
     });

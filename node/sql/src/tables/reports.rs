@@ -21,10 +21,14 @@ use ringtail_metadata::Site;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::{SiteTable, TableContent, TableReader, columns::instant};
+use super::{
+    SiteTable, TableContent, TableReader,
+    columns::instant,
+    revenue::{Amounts, RevenueColumn},
+};
 use crate::error::{Result, SqlErrorKind};
 
-/// The metrics of the `metrics` table. The first five are integers.
+/// The metrics of the `metrics` table before the column `is_exact`.
 const METRICS: [&str; 8] = [
     "visitors",
     "visits",
@@ -35,8 +39,19 @@ const METRICS: [&str; 8] = [
     "bounce_rate",
     "visit_duration",
 ];
-const INTEGER_METRICS: usize = 5;
-const MONEY_METRICS: [&str; 2] = ["total_revenue", "average_revenue"];
+/// The metrics after that column, which are the numerators of the means.
+const NUMERATORS: [&str; 3] = ["bounces", "visit_pageviews", "total_visit_duration"];
+const INTEGER_METRICS: [&str; 7] = [
+    "visitors",
+    "visits",
+    "pageviews",
+    "events",
+    "engaged_visits",
+    "bounces",
+    "visit_pageviews",
+];
+const TOTAL_REVENUE: &str = "total_revenue";
+const MONEY_METRICS: [&str; 2] = [TOTAL_REVENUE, "average_revenue"];
 /// The number of rows per report request.
 const PAGE_ROWS: usize = 10_000;
 /// The maximum number of rows from one `report` call or one scan of `metrics`. They are held in memory outside the
@@ -85,15 +100,13 @@ pub(super) fn metrics_schema() -> SchemaRef {
     ];
     fields.extend(METRICS.map(metric_field));
     fields.push(exact_field());
+    fields.extend(NUMERATORS.map(metric_field));
+    fields.extend(RevenueColumn::ALL.map(|part| Field::new(part.name(), part.data_type(), true)));
     Arc::new(Schema::new(fields))
 }
 
 fn metric_field(metric: &str) -> Field {
-    match METRICS
-        .iter()
-        .take(INTEGER_METRICS)
-        .any(|count| *count == metric)
-    {
+    match INTEGER_METRICS.contains(&metric) {
         true => Field::new(metric, DataType::Int64, true),
         false => Field::new(metric, DataType::Float64, true),
     }
@@ -117,10 +130,12 @@ pub(super) async fn metrics(
     schema: SchemaRef,
 ) -> Result<Vec<RecordBatch>> {
     // Always request `events`, so that the set of days does not depend on the selected columns.
-    let requested = METRICS
-        .iter()
-        .filter(|it| **it == "events" || schema.index_of(it).is_ok());
-    let metrics: Vec<String> = requested.map(|metric| (*metric).to_owned()).collect();
+    let is_selected = |column: &str| schema.index_of(column).is_ok();
+    let requested = METRICS.into_iter().chain(NUMERATORS);
+    let requested = requested.filter(|it| *it == "events" || is_selected(it));
+    let has_revenue = RevenueColumn::ALL.iter().any(|it| is_selected(it.name()));
+    let requested = requested.chain(has_revenue.then_some(TOTAL_REVENUE));
+    let metrics: Vec<String> = requested.map(str::to_owned).collect();
     let reports = sites.iter().filter_map(|site| {
         let report = Report {
             site: site.domain.to_string(),
@@ -156,6 +171,22 @@ fn date_range((from, to): (i64, i64), zone: &str) -> Option<Value> {
     };
     let (first, last) = (day(from)?, day(to.min(now))?);
     (first <= last).then(|| json!([first, last]))
+}
+
+/// Reads the revenue of a report row, which is null, one amount or a list of amounts.
+fn amounts(revenue: Option<&Value>) -> Amounts {
+    let list = match revenue {
+        Some(Value::Array(several)) => several.as_slice(),
+        one => one.map(std::slice::from_ref).unwrap_or_default(),
+    };
+    let amounts = list.iter().filter_map(|money| {
+        // The shortest decimal form is exact, whereas a product of floats is not.
+        let value = money.get("value")?.as_f64()?.to_string();
+        let (units, fraction) = value.split_once('.').unwrap_or((&value, ""));
+        let micros = format!("{units}{fraction:0<6.6}").parse().ok()?;
+        Some((money.get("currency")?.as_str()?.to_owned(), micros))
+    });
+    amounts.collect()
 }
 
 fn check_rows(rows: usize) -> Result<()> {
@@ -229,6 +260,10 @@ impl Report {
             });
         }
         let Some(index) = self.dimensions.iter().position(|it| column_of(it) == name) else {
+            if let Some(part) = RevenueColumn::ALL.into_iter().find(|it| it.name() == name) {
+                // The `metrics` table requests the revenue last.
+                return Ok(part.values(rows.map(|row| amounts(row.metrics.last()))));
+            }
             return Ok(match data_type {
                 DataType::Boolean => Arc::new(BooleanArray::from(vec![
                     meta.is_exact

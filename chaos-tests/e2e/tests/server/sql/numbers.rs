@@ -1,15 +1,17 @@
 //! Tests that SQL returns the same numbers as reports, wherever the rows are stored.
 
+use reqwest::Method;
+use serde_json::json;
 use tokio_postgres::Client;
 
 use super::{
-    FAST_CHECKPOINTS, SAMPLE, SHOP, assert_sql_error, command, connect, metric, node_with_data,
-    report_rows, rows, send_visits,
+    FAST_CHECKPOINTS, SAMPLE, SHOP, assert_sql_error, command, connect, event, metric,
+    node_with_data, report_rows, rows, send_visits, start,
 };
 use crate::support::{TestNode, WITHOUT_ARCHIVE};
 
 /// A report's dimension and metrics, and the equivalent SQL.
-const EQUIVALENT_QUERIES: [(&str, &[&str], &str); 7] = [
+const EQUIVALENT_QUERIES: [(&str, &[&str], &str); 10] = [
     (
         "time:day",
         &["events", "pageviews"],
@@ -41,6 +43,22 @@ const EQUIVALENT_QUERIES: [(&str, &[&str], &str); 7] = [
         "time:day",
         &["visitors", "visits"],
         "day, sum(visitors), sum(visits) FROM metrics",
+    ),
+    (
+        "visit:source",
+        &["events", "visits"],
+        "coalesce(visit_source, 'Direct / None'), count(*), count(DISTINCT visit_id) FROM events",
+    ),
+    (
+        "visit:channel",
+        &["visits", "bounces", "visit_pageviews"],
+        "coalesce(channel, 'Direct'), count(DISTINCT id), sum(is_bounce::int), sum(pageviews) FROM visits",
+    ),
+    (
+        "time:day",
+        &["bounce_rate", "visit_duration"],
+        "day, round(100 * sum(bounces) / sum(visits))::int, round(sum(total_visit_duration) / sum(visits))::int \
+         FROM metrics",
     ),
 ];
 
@@ -82,6 +100,10 @@ async fn assert_both_sites_match(stage: &str, node: &TestNode) {
     let together = "SELECT site, e.n, v.n FROM (SELECT site, count(*) AS n FROM events GROUP BY 1) e \
                     JOIN (SELECT site, count(*) AS n FROM visits GROUP BY 1) v USING (site) ORDER BY 1";
     assert_eq!(rows(&client, together).await, all, "{stage}");
+    let mismatched = "SELECT * FROM (SELECT visit_id AS id, count(*) AS n, sum(revenue) AS sold FROM events GROUP BY 1) e \
+                      FULL JOIN (SELECT id, events, revenue FROM visits) v USING (id) \
+                      WHERE n IS DISTINCT FROM events OR sold IS DISTINCT FROM revenue";
+    assert_eq!(rows(&client, mismatched).await, [""; 0], "{stage}");
 }
 
 /// Returns the number of archive objects of a table.
@@ -111,6 +133,73 @@ async fn the_tables_agree_with_the_reports_in_log_and_archive() {
 
     let node = TestNode::start_with(node.kill(), &[], &environment);
     assert_both_sites_match("killed", &node).await;
+}
+
+#[tokio::test]
+async fn revenue_belongs_to_the_source_of_its_visit() {
+    let node = start(FAST_CHECKPOINTS);
+    command(
+        &node,
+        &["site", "add", SHOP, "--timezone", "Asia/Kathmandu"],
+    );
+    let view = |visitor, minutes, page| event(SHOP, visitor, minutes, "pageview", page);
+    let sale = |visitor, minutes, amount: &str, currency: &str| {
+        let mut sale = event(SHOP, visitor, minutes, "Purchase", "/thanks");
+        sale["revenue"] = json!({"amount": amount, "currency": currency});
+        sale
+    };
+    // The first visit lasts 26 hours, so it is split in two. Its visitor returns with another campaign.
+    let mut events = vec![view(
+        "a",
+        2_000,
+        "/?utm_source=news&utm_medium=email&utm_campaign=long",
+    )];
+    events.extend((1..=78).map(|step| sale("a", 2_000 - step * 20, "0.10", "EUR")));
+    events.push(view(
+        "a",
+        400,
+        "/?utm_source=google&utm_medium=cpc&utm_campaign=back",
+    ));
+    events.extend([sale("a", 380, "5", "EUR"), sale("a", 355, "-1.25", "EUR")]);
+    events.push(view(
+        "b",
+        50,
+        "/?utm_source=bing&utm_medium=cpc&utm_campaign=mixed",
+    ));
+    events.extend([sale("b", 25, "3", "EUR"), sale("b", 1, "700", "JPY")]);
+    let body = json!({"site": SHOP, "events": events}).to_string();
+    let key = node.token();
+    let (status, response) = node
+        .send(Method::POST, "/api/v1/events", Some(&key), body)
+        .await;
+    assert!(status.is_success(), "{response}");
+    let client = connect(&node, &key).await;
+
+    for stage in ["in the log", "in the archive"] {
+        report_rows(&node, &key, SHOP, "time:day", &["events"]).await;
+        let of_events = "SELECT visit_campaign, visit_channel, currency, sum(revenue)::float8 FROM events \
+                         WHERE revenue <> 0 AND time > now() - INTERVAL '390 minutes' GROUP BY 1, 2, 3 ORDER BY 1, 3";
+        let expected = [
+            "back Paid Search EUR 3.75",
+            "mixed Paid Search EUR 3",
+            "mixed Paid Search JPY 700",
+        ];
+        assert_eq!(rows(&client, of_events).await, expected, "{stage}");
+        let of_visits = "SELECT utm_campaign, currency, revenue::float8, (revenue_by_currency ->> 'JPY')::numeric::int \
+                         FROM visits WHERE utm_campaign <> 'long' ORDER BY 1";
+        let expected = ["back EUR 3.75 NULL", "mixed EUR,JPY NULL 700"];
+        assert_eq!(rows(&client, of_visits).await, expected, "{stage}");
+        let by_visit = "SELECT v.events = count(*), v.revenue = sum(e.revenue) FROM events e JOIN visits v ON v.id = e.visit_id \
+                        WHERE v.currency = 'EUR' GROUP BY v.id, v.events, v.revenue";
+        assert_eq!(rows(&client, by_visit).await, ["t t"; 3], "{stage}");
+        for table in ["visits", "metrics"] {
+            let euros = format!(
+                "SELECT sum((revenue_by_currency ->> 'EUR')::numeric)::float8 FROM {table}"
+            );
+            assert_eq!(rows(&client, &euros).await, ["14.55"], "{stage}: {table}");
+        }
+        command(&node, &["archive", "seal"]);
+    }
 }
 
 #[tokio::test]

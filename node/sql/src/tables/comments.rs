@@ -1,0 +1,148 @@
+//! The comments that clients show for each column. They say what may be summed, so that a chart does not mislead.
+
+use std::sync::Arc;
+
+use datafusion::arrow::datatypes::{Field, Schema, SchemaRef};
+
+/// Returns a table's schema with each column's comment in the field metadata, under the key `comment`.
+pub(super) fn with_comments(table: &str, schema: &Schema) -> SchemaRef {
+    let fields = schema.fields().iter().map(|field| {
+        let comment = comment(table, field.name()).map(|it| ("comment".to_owned(), it.to_owned()));
+        Field::clone(field).with_metadata(comment.into_iter().collect())
+    });
+    Arc::new(Schema::new(fields.collect::<Vec<_>>()))
+}
+
+fn comment(table: &str, column: &str) -> Option<&'static str> {
+    let own = match table {
+        "events" => of_events(column),
+        "visits" => of_visits(column),
+        "metrics" => of_metrics(column),
+        _ => of_sites(column),
+    };
+    own.or_else(|| common(column))
+}
+
+fn of_events(column: &str) -> Option<&'static str> {
+    Some(match column {
+        "time" => "The time of the event.",
+        "name" => "The name of the event, which is pageview for a page view.",
+        "page" => "The path of the page.",
+        "hostname" => "The host name of the page.",
+        "revenue" => "The amount of the event. Sum it per currency.",
+        "currency" => "The ISO 4217 code of the revenue.",
+        "props" => "The custom properties as JSON. Read one with props ->> 'name'.",
+        "user_id" => "The user id that was sent with the event.",
+        "id" => "The id of the event.",
+        "source" | "channel" | "referrer" | "utm_source" | "utm_medium" | "utm_campaign"
+        | "utm_content" | "utm_term" => {
+            "The event's own value, which usually only the first event of a visit has. Group by visit_source, \
+             visit_channel or visit_campaign instead."
+        }
+        "visit_id" => {
+            "The id in the visits table. It is NULL for a late event until the next checkpoint. Do not sum."
+        }
+        "visit_source" => "The source of the event's visit, as in reports. NULL is direct traffic.",
+        "visit_channel" => "The channel of the event's visit, as in reports.",
+        "visit_campaign" => "The utm_campaign of the event's visit, as in reports.",
+        _ => return None,
+    })
+}
+
+fn of_visits(column: &str) -> Option<&'static str> {
+    Some(match column {
+        "time" => "The start of the visit.",
+        "entry_page" => "The first page viewed.",
+        "exit_page" => "The last page viewed.",
+        "events" => "The number of events in the visit. May be summed.",
+        "pageviews" => "The number of page views in the visit. May be summed.",
+        "duration" => "The seconds from the first to the last event. May be summed or averaged.",
+        "is_bounce" => "True for one page view and no interactive event.",
+        "is_engaged" => "True for a goal, two page views or ten seconds of engagement.",
+        "id" => {
+            "Matches visit_id in events. It changes if an earlier event joins the visit. Do not sum."
+        }
+        _ => return None,
+    })
+}
+
+fn of_metrics(column: &str) -> Option<&'static str> {
+    Some(match column {
+        "visitors" => {
+            "The distinct visitors of the day. Do not sum over days, because a returning visitor would count on each. \
+             Use report() for a longer period."
+        }
+        "visits" => "The visits that start on the day. May be summed.",
+        "pageviews" => "The page views of the day. May be summed.",
+        "events" => "The events of the day. May be summed.",
+        "engaged_visits" => "The engaged visits that start on the day. May be summed.",
+        "views_per_visit" => "Do not sum or average. Use sum(visit_pageviews) / sum(visits).",
+        "bounce_rate" => "Do not sum or average. Use 100 * sum(bounces) / sum(visits).",
+        "visit_duration" => "Do not sum or average. Use sum(total_visit_duration) / sum(visits).",
+        "is_exact" => "False if the visitors are estimated or the replica was behind.",
+        "bounces" => "The bounced visits that start on the day. May be summed.",
+        "visit_pageviews" => "The page views of the visits that start on the day. May be summed.",
+        "total_visit_duration" => "The seconds of the visits that start on the day. May be summed.",
+        _ => return None,
+    })
+}
+
+fn of_sites(column: &str) -> Option<&'static str> {
+    Some(match column {
+        "id" => "The numeric id of the site, as in the archive. Do not sum.",
+        "timezone" => "The time zone that defines the site's days.",
+        "created" => "The time at which the site was added.",
+        "is_paused" => "True while the site drops all events.",
+        _ => return None,
+    })
+}
+
+fn common(column: &str) -> Option<&'static str> {
+    Some(match column {
+        "site" => "The main domain of the site.",
+        "day" => "The date in the site's time zone.",
+        "visitor" => {
+            "The visitor's id. It changes daily unless the site sends its own ids. Do not sum."
+        }
+        "revenue" => {
+            "Sum it per currency. It is NULL if the row has several currencies; use revenue_by_currency then."
+        }
+        "currency" => "The ISO 4217 code of the revenue, or several codes separated by commas.",
+        "revenue_by_currency" => {
+            "The revenue per currency as JSON. Sum one with (revenue_by_currency ->> 'EUR')::numeric."
+        }
+        "source" => "The name of the traffic source. NULL is direct traffic.",
+        "channel" => "The kind of traffic source, such as Organic Search.",
+        "referrer" => "The referring page.",
+        "utm_source" | "utm_medium" | "utm_campaign" | "utm_content" | "utm_term" => {
+            "The campaign parameter of the entry page."
+        }
+        "country" | "region" | "city" => "The location of the visitor's address.",
+        "device" | "browser" | "browser_version" | "os" | "os_version" => {
+            "Derived from the user agent."
+        }
+        "screen" => "The size of the visitor's screen.",
+        "language" => "The language of the visitor's browser.",
+        _ => return None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::tables::schemas;
+
+    #[test]
+    fn every_column_has_a_comment_and_numbers_say_whether_to_sum_them() {
+        for (table, schema) in schemas(&"UTC".into()) {
+            for field in schema.fields() {
+                let comment = field.metadata().get("comment");
+                let comment = comment.unwrap_or_else(|| panic!("{table}.{}", field.name()));
+                let mentions_sums = comment.to_lowercase().contains("sum");
+                assert!(
+                    mentions_sums || !field.data_type().is_numeric(),
+                    "{comment}"
+                );
+            }
+        }
+    }
+}
