@@ -1,6 +1,7 @@
 //! The system catalog that tools inspect: `pg_catalog`, `information_schema` and related functions. It is the same for
 //! every caller and contains no site data.
 
+mod columns;
 pub(crate) mod functions;
 mod information_schema;
 pub(crate) mod settings;
@@ -9,6 +10,7 @@ pub(crate) mod tools;
 use std::sync::Arc;
 
 use datafusion::{
+    arrow::datatypes::{DECIMAL128_MAX_PRECISION, DataType, Field},
     catalog::{
         CatalogProvider as _, CatalogProviderList as _, MemoryCatalogProvider,
         MemoryCatalogProviderList, SchemaProvider,
@@ -36,6 +38,7 @@ pub(crate) fn register(context: &SessionContext) -> EngineResult<()> {
     }
     setup_pg_catalog(context, DATABASE, EmptyContextProvider).map_err(|error| *error)?;
     functions::register(context);
+    columns::register(context, &tables)?;
     // Added after `pg_catalog` is set up, so that tools do not list the standard views as user tables.
     let standard_views = information_schema::build(&tables)?;
     add_schema(
@@ -43,6 +46,22 @@ pub(crate) fn register(context: &SessionContext) -> EngineResult<()> {
         "information_schema",
         standard_views,
     )
+}
+
+/// Returns the comment of a table's column.
+pub(crate) fn comment(column: &Field) -> Option<&str> {
+    column.metadata().get("comment").map(String::as_str)
+}
+
+/// Returns the precision and scale of a decimal type as Postgres encodes them, or -1 for a type without them. The widest
+/// decimal stands for a `numeric` of any precision.
+pub(crate) fn type_modifier(data_type: &DataType) -> i32 {
+    match *data_type {
+        DataType::Decimal128(precision, scale @ 0..) if precision < DECIMAL128_MAX_PRECISION => {
+            (i32::from(precision) << 16 | i32::from(scale)) + 4
+        }
+        _ => -1,
+    }
 }
 
 /// Adds a schema to `state` without affecting other states.

@@ -46,7 +46,7 @@ use tonic::{Request, Response, Status, Streaming, metadata::MetadataMap};
 use self::metadata::{foreign_keys, primary_keys, sql_info};
 use crate::{
     SqlCaller,
-    catalog::{DATABASE, PUBLIC, UTC},
+    catalog::{DATABASE, PUBLIC, UTC, comment},
     engine::{EngineState, RowStream, StatementRequest},
     error::{Result, SqlError, SqlErrorKind},
     statement::{parameters, tokens::Tokens},
@@ -55,6 +55,8 @@ use crate::{
 
 const AUTHORIZATION: &str = "authorization";
 const TABLE: &str = "TABLE";
+/// The metadata key of a column's comment.
+const REMARKS: &str = "ARROW:FLIGHT:SQL:REMARKS";
 
 pub(crate) type FlightStream = BoxStream<'static, std::result::Result<FlightData, Status>>;
 type Reply<T> = std::result::Result<Response<T>, Status>;
@@ -93,6 +95,7 @@ impl FlightSql {
             caller: self.caller(metadata)?,
             zone: UTC.into(),
             deadline: self.0.deadline(),
+            has_durations: true,
         })
     }
 
@@ -191,6 +194,19 @@ fn portable_schema(schema: &Schema) -> SchemaRef {
         Field::new(field.name(), data_type, true)
     });
     Arc::new(Schema::new(fields.collect::<Vec<_>>()))
+}
+
+/// Returns the portable schema of a table with the comments of its columns.
+fn with_remarks(table: &Schema) -> Schema {
+    let portable = portable_schema(table);
+    let fields = portable.fields().iter().zip(table.fields());
+    let fields = fields.map(|(field, column)| {
+        let remarks = comment(column).map(|text| (REMARKS.to_owned(), text.to_owned()));
+        (**field)
+            .clone()
+            .with_metadata(remarks.into_iter().collect())
+    });
+    Schema::new(fields.collect::<Vec<_>>())
 }
 
 /// Encodes rows as a Flight stream on the SQL threads.
@@ -389,7 +405,7 @@ impl FlightSqlService for FlightSql {
     ) -> Reply<FlightStream> {
         let mut listed = query.into_builder();
         for (name, schema) in tables::schemas(&UTC.into()) {
-            listed.append(DATABASE, PUBLIC, name, TABLE, &portable_schema(&schema))?;
+            listed.append(DATABASE, PUBLIC, name, TABLE, &with_remarks(&schema))?;
         }
         self.listing(&request, listed.build())
     }
@@ -478,10 +494,10 @@ impl FlightSqlService for FlightSql {
 
     async fn get_flight_info_sql_info(
         &self,
-        _: CommandGetSqlInfo,
+        query: CommandGetSqlInfo,
         request: Request<FlightDescriptor>,
     ) -> Reply<FlightInfo> {
-        self.listing_info(request, &sql_info()?.schema())
+        self.listing_info(request, &sql_info(query)?.schema())
     }
 
     async fn do_get_sql_info(
@@ -489,7 +505,7 @@ impl FlightSqlService for FlightSql {
         query: CommandGetSqlInfo,
         request: Request<Ticket>,
     ) -> Reply<FlightStream> {
-        self.listing(&request, query.into_builder(&sql_info()?).build())
+        self.listing(&request, sql_info(query))
     }
 
     async fn register_sql_info(&self, _: i32, _: &SqlInfo) {}

@@ -27,6 +27,7 @@ mod semantics;
 mod session;
 mod statement;
 mod tables;
+mod zone_names;
 
 pub use engine::{PeerGuard, SqlEngine, SqlEngineOptions};
 pub use error::SqlError;

@@ -1,12 +1,17 @@
 //! Postgres semantics for timestamps without a time zone, which result from `AT TIME ZONE` and from adding an interval
 //! to a date.
 
-use std::sync::Arc;
+use std::{
+    collections::{HashMap, hash_map::Entry},
+    sync::Arc,
+};
 
 use datafusion::{
     arrow::{
-        array::AsArray as _,
-        datatypes::{DataType, TimeUnit::Nanosecond, TimestampNanosecondType},
+        array::{ArrayRef, AsArray as _, TimestampNanosecondArray},
+        datatypes::{
+            DataType, IntervalMonthDayNano, TimeUnit::Nanosecond, TimestampNanosecondType,
+        },
     },
     common::{DFSchema, Result as EngineResult, config::ConfigOptions},
     logical_expr::{
@@ -21,7 +26,7 @@ use jiff::{
     tz::{Offset, TimeZone},
 };
 
-use crate::{casts::zone_of, error::SqlErrorKind, semantics::intervals};
+use crate::{casts::zone_of, error::SqlErrorKind, semantics::intervals, zone_names};
 
 /// The function that implements `AT TIME ZONE`.
 pub(crate) const TIMEZONE: &str = "timezone";
@@ -60,9 +65,13 @@ impl ScalarUDFImpl for AtTimeZone {
     }
 
     fn coerce_types(&self, types: &[DataType]) -> EngineResult<Vec<DataType>> {
+        let zone = match types.first() {
+            Some(DataType::Interval(_) | DataType::Duration(_)) => intervals::INTERVAL,
+            _ => DataType::Utf8,
+        };
         Ok(match types {
-            [_, DataType::Timestamp(_, None)] => vec![DataType::Utf8, LOCAL_TIMESTAMP],
-            _ => vec![DataType::Utf8, self.instant.clone()],
+            [_, DataType::Timestamp(_, None)] => vec![zone, LOCAL_TIMESTAMP],
+            _ => vec![zone, self.instant.clone()],
         })
     }
 
@@ -74,20 +83,23 @@ impl ScalarUDFImpl for AtTimeZone {
     }
 
     fn invoke_with_args(&self, call: ScalarFunctionArgs) -> EngineResult<ColumnarValue> {
-        let [ColumnarValue::Scalar(name), times] = call.args.as_slice() else {
+        let [zones, times] = call.args.as_slice() else {
             return Err(SqlErrorKind::Invalid
-                .error("the time zone must be a constant")
+                .error("timezone requires a zone and a timestamp")
                 .into());
         };
-        let name = name.try_as_str().flatten().unwrap_or_default();
-        let zone = TimeZone::get(name).map_err(|_| {
-            SqlErrorKind::Invalid.error(format!(
-                "unknown time zone {name:?}; use a name such as Europe/Berlin"
-            ))
-        })?;
+        // A constant is looked up once.
+        let zone_count = match zones {
+            ColumnarValue::Scalar(_) => 1,
+            ColumnarValue::Array(_) => call.number_rows,
+        };
+        let zones = look_up(&zones.to_array(zone_count)?)?;
         let is_to_local = *call.return_type() == LOCAL_TIMESTAMP;
-        let convert = |nanos: i64| {
-            let time = Timestamp::from_nanosecond(nanos.into()).ok()?;
+        let convert = |(nanos, zone): (Option<i64>, &Option<TimeZone>)| {
+            let (time, zone) = (
+                Timestamp::from_nanosecond(nanos?.into()).ok()?,
+                zone.as_ref()?,
+            );
             let converted = match is_to_local {
                 true => Offset::UTC.to_timestamp(zone.to_datetime(time)),
                 false => zone
@@ -98,9 +110,57 @@ impl ScalarUDFImpl for AtTimeZone {
         };
         let times = times.to_array(call.number_rows)?;
         let times = times.as_primitive::<TimestampNanosecondType>();
-        let converted = times.unary_opt::<_, TimestampNanosecondType>(convert);
+        let converted: TimestampNanosecondArray = times
+            .iter()
+            .zip(zones.iter().cycle())
+            .map(convert)
+            .collect();
         let converted = converted.with_data_type(call.return_type().clone());
         Ok(ColumnarValue::Array(Arc::new(converted)))
+    }
+}
+
+/// Returns the zone for each name, or for each interval east of Greenwich.
+fn look_up(zones: &ArrayRef) -> EngineResult<Vec<Option<TimeZone>>> {
+    let Some(names) = zones.as_string_opt::<i32>() else {
+        let offsets = intervals::intervals(zones)?;
+        return offsets
+            .iter()
+            .map(|it| it.map(zone_at).transpose())
+            .collect();
+    };
+    let mut known: HashMap<&str, TimeZone> = HashMap::new();
+    let zones = names.iter().map(|name| {
+        let Some(name) = name else { return Ok(None) };
+        let zone = match known.entry(name) {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(entry) => entry.insert(zone_named(name)?),
+        };
+        Ok(Some(zone.clone()))
+    });
+    zones.collect()
+}
+
+fn zone_named(name: &str) -> EngineResult<TimeZone> {
+    // Postgres reads these names as abbreviations, which have no summer time.
+    let zone = match name.to_ascii_uppercase().as_str() {
+        "WET" => Some(TimeZone::UTC),
+        "CET" | "MET" => Some(TimeZone::fixed(Offset::constant(1))),
+        "EET" => Some(TimeZone::fixed(Offset::constant(2))),
+        _ => zone_names::parse(name),
+    };
+    let unknown = || format!("unknown time zone {name:?}; use a name such as Europe/Berlin");
+    zone.ok_or_else(|| SqlErrorKind::Invalid.error(unknown()).into())
+}
+
+fn zone_at(east: IntervalMonthDayNano) -> EngineResult<TimeZone> {
+    let seconds = i32::try_from(east.nanoseconds / 1_000_000_000).ok();
+    let offset = seconds.and_then(|seconds| Offset::from_seconds(seconds).ok());
+    match offset.filter(|_| (east.months, east.days) == (0, 0)) {
+        Some(offset) => Ok(TimeZone::fixed(offset)),
+        None => Err(SqlErrorKind::Invalid
+            .error("the offset of a time zone must be less than a day")
+            .into()),
     }
 }
 

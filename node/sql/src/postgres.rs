@@ -6,6 +6,7 @@ mod connection;
 mod copy;
 mod extended;
 mod parameter_types;
+mod prepare;
 mod session;
 mod startup;
 mod time_zone;

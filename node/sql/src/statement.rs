@@ -60,7 +60,7 @@ fn is_catalog_query(statements: &Vec<Statement>) -> bool {
     });
     let mentions_catalog = |statement: &Statement| {
         let text = statement.to_string().to_lowercase();
-        ["pg_", "information_schema", "::reg"]
+        ["pg_", "information_schema", "::reg", " as regclass"]
             .iter()
             .any(|mark| text.contains(mark))
     };

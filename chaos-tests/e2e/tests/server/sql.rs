@@ -221,8 +221,12 @@ async fn statements_and_clients_get_the_expected_results() {
     dialect::statements_have_postgres_semantics(&node).await;
     clients::catalog_supports_the_queries_of_bi_tools(&node).await;
     protocol::parameters_take_the_type_of_their_position(&node).await;
+    protocol::numeric_parameters_keep_their_decimals(&node).await;
+    protocol::prepare_and_execute_work_as_statements(&node).await;
     protocol::copy_writes_each_format(&node).await;
     protocol::settings_and_errors_behave_as_in_postgres(&node).await;
+    clients::catalog_has_the_comments_of_columns(&node).await;
+    clients::arrow_jdbc_driver_reads_all_metadata(&node);
     let expected = clients::expectations(&node).await;
     clients::psycopg_sqlalchemy_and_adbc_see_the_numbers(&node, expected.clone());
     clients::pgjdbc_lists_the_tables_and_sees_the_numbers(&node, expected);

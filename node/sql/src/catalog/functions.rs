@@ -24,7 +24,7 @@ use super::{
     DATABASE,
     settings::{self, TIME_ZONE, VERSION},
 };
-use crate::error::SqlErrorKind;
+use crate::{error::SqlErrorKind, zone_names};
 
 /// The function that implements `->>`.
 pub(crate) const JSON_EXTRACT_TEXT: &str = "json_extract_path_text";
@@ -158,7 +158,12 @@ impl ScalarUDFImpl for CurrentSetting {
         let value = name
             .and_then(settings::find)
             .and_then(|setting| match setting.name {
-                TIME_ZONE => call.config_options.execution.time_zone.clone(),
+                TIME_ZONE => call
+                    .config_options
+                    .execution
+                    .time_zone
+                    .as_deref()
+                    .map(zone_names::to_postgres),
                 _ => Some(setting.default.to_owned()),
             });
         Ok(ColumnarValue::Scalar(ScalarValue::Utf8(value)))

@@ -4,25 +4,26 @@
 use std::{collections::HashSet, ops::ControlFlow, sync::LazyLock};
 
 use datafusion::sql::sqlparser::ast::{
-    CastKind, DataType, Expr, Ident, JoinOperator, Query, SelectItem, SetExpr, Statement,
-    TableFactor, TableWithJoins, Value, visit_expressions_mut,
+    CastKind, DataType, Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, Ident,
+    JoinOperator, Query, SelectItem, SetExpr, Statement, TableFactor, TableWithJoins, Value,
+    visit_expressions_mut,
 };
 use datafusion_postgres::datafusion_pg_catalog::sql::PostgresCompatibilityParser;
 
+use super::columns::COL_DESCRIPTION;
 use crate::{
     error::Result,
     statement::{last_part, tokens::Tokens},
 };
 
-/// Functions that always return NULL, because there are no comments, sequences, indexes, views or routines, and
-/// tables have no size of their own.
-const NULL_FUNCTIONS: [&str; 14] = [
+/// Functions that always return NULL, because there are no sequences, indexes, views or routines, and tables have no
+/// comment and no size of their own.
+const NULL_FUNCTIONS: [&str; 13] = [
     "pg_size_pretty",
     "pg_table_size",
     "pg_database_size",
     "pg_get_partkeydef",
     "obj_description",
-    "col_description",
     "shobj_description",
     "pg_get_serial_sequence",
     "pg_get_indexdef",
@@ -40,20 +41,39 @@ const KEY_TABLES: [&str; 2] = ["pg_index", "pg_constraint"];
 /// Parts of the names of the lists that are always empty: privileges, storage options and policies.
 const EMPTY_LISTS: [&str; 4] = ["acl", "reloptions", "attoptions", "pg_policy"];
 
-const PHRASES: [(&[&str], &str); 5] = [
+/// Sequences of tokens, separated by spaces, and their replacements.
+const PHRASES: [(&str, &str); 9] = [
     // The catalog stores the names of these functions instead of their ids.
-    (&["typreceive", "<>", "0"], "typreceive <> '-'"),
-    (&["typsend", "<>", "0"], "typsend <> '-'"),
+    ("typreceive <> 0", "typreceive <> '-'"),
+    ("typsend <> 0", "typsend <> '-'"),
     // The catalog stores the unqualified name in `typinput`.
-    (&["pg_catalog.array_in", "::", "regproc"], "'array_in'"),
+    ("pg_catalog.array_in :: regproc", "'array_in'"),
+    // The catalog looks for unqualified tables only in `public`.
+    ("pg_class :: regclass", "'pg_catalog.pg_class'::regclass"),
     (
-        &["to_regtype", "("],
+        "to_regtype (",
         "(SELECT min(oid) FROM pg_catalog.pg_type WHERE typname = ",
     ),
     // The catalog's own `pg_settings` has only one setting.
+    ("pg_catalog . pg_settings", "information_schema.settings"),
+    // pgJDBC and pgcli look for composite types, and there are none.
     (
-        &["pg_catalog", ".", "pg_settings"],
-        "information_schema.settings",
+        "( select c . relkind = c from pg_catalog . pg_class c where c . oid = t . typrelid )",
+        " false ",
+    ),
+    // pgcli lists the arguments of functions, which the catalog does not store as arrays.
+    (
+        "p . proargnames , coalesce ( proallargtypes :: regtype [ ] , proargtypes :: regtype [ ] ) :: text [ ] , \
+         p . proargmodes , prorettype :: regtype :: text",
+        "NULL::text AS proargnames, NULL::text AS proargtypes, NULL::text AS proargmodes, format_type(prorettype, -1)",
+    ),
+    // Grafana splits the search path into its schemas.
+    (
+        "select case when trim ( s [ i ] ) = \"$user\" then user else trim ( s [ i ] ) end from generate_series ( \
+         array_lower ( string_to_array ( current_setting ( search_path ) , , ) , 1 ) , \
+         array_upper ( string_to_array ( current_setting ( search_path ) , , ) , 1 ) ) as i , \
+         string_to_array ( current_setting ( search_path ) , , ) s",
+        "current_schema()",
     ),
 ];
 
@@ -77,8 +97,11 @@ pub(crate) fn parse(tokens: &Tokens<'_>) -> Result<Vec<Statement>> {
         ControlFlow::<()>::Continue(())
     });
     let _ = visit_expressions_mut(&mut statements, |expression| {
-        match &*expression {
+        match &mut *expression {
             Expr::Case { .. } => remove_subqueries(expression),
+            Expr::Function(call) if last_part(&call.name) == COL_DESCRIPTION => {
+                remove_table_casts(call)
+            }
             Expr::Function(call) if NULL_FUNCTIONS.contains(&last_part(&call.name).as_str()) => {
                 *expression = null_text()
             }
@@ -117,11 +140,15 @@ fn replace_phrases(tokens: &Tokens<'_>) -> String {
     tokens.replaced(std::iter::from_fn(|| {
         loop {
             let rest = words.get(index..).filter(|rest| !rest.is_empty())?;
-            let begins =
-                |phrase: &[&str]| rest.get(..phrase.len()).is_some_and(|head| head == phrase);
+            let begins = |phrase: &str| {
+                let mut rest = rest.iter();
+                phrase
+                    .split(' ')
+                    .all(|word| rest.next().is_some_and(|it| it == word))
+            };
             let found = PHRASES.iter().find(|(phrase, _)| begins(phrase));
             let from = index;
-            index += found.map_or(1, |(phrase, _)| phrase.len());
+            index += found.map_or(1, |(phrase, _)| phrase.split(' ').count());
             if let Some((_, replacement)) = found {
                 return Some((from..index, (*replacement).to_owned()));
             }
@@ -227,6 +254,17 @@ fn remove_subqueries(case: &mut Expr) {
         }
         ControlFlow::<()>::Continue(())
     });
+}
+
+/// Removes the casts of the first argument to `regclass` and `oid`, which cannot look up a computed name.
+fn remove_table_casts(call: &mut Function) {
+    if let FunctionArguments::List(list) = &mut call.args
+        && let Some(FunctionArg::Unnamed(FunctionArgExpr::Expr(table))) = list.args.first_mut()
+    {
+        while let Expr::Cast { expr, .. } | Expr::Nested(expr) = table {
+            *table = std::mem::replace(&mut **expr, Expr::value(Value::Null));
+        }
+    }
 }
 
 fn null_text() -> Expr {

@@ -1,6 +1,9 @@
 //! Recognizes the statements that the connection handles itself instead of passing them to the engine.
 
-use super::copy::{self, CopyOptions};
+use super::{
+    copy::{self, CopyOptions},
+    prepare::{Execute, Prepare},
+};
 use crate::{
     catalog::settings::TIME_ZONE,
     error::{Result, SqlErrorKind},
@@ -33,6 +36,9 @@ pub(super) enum Command {
     ShowAll,
     ResetAll,
     DiscardAll,
+    Prepare(Prepare),
+    /// The connection replaces this command with the query of the prepared statement.
+    Execute(Execute),
     /// `None` deallocates all prepared statements.
     Deallocate(Option<String>),
     Declare {
@@ -92,11 +98,8 @@ impl Command {
             ["copy", ..] if let Some((sql, options)) = copy::parse(&tokens, words)? => {
                 Self::Copy(sql, options)
             }
-            ["prepare" | "execute", ..] => {
-                return Err(SqlErrorKind::NotSupported.error(
-                    "PREPARE and EXECUTE are not supported as statements; use the prepared statements of your driver",
-                ));
-            }
+            ["prepare", ..] => Self::Prepare(Prepare::parse(&tokens, words)?),
+            ["execute", ..] => Self::Execute(Execute::parse(&tokens, words)?),
             ["show", "all"] => Self::ShowAll,
             ["show", name @ ..] => Self::Show(setting_name(name)),
             ["discard", "all"] => Self::DiscardAll,

@@ -192,7 +192,7 @@ impl Connection {
             statements.push("");
         }
         for sql in statements {
-            let mut portal = Portal::new(Command::parse(sql)?);
+            let mut portal = Portal::new(self.command(sql)?);
             if let Some(schema) = self.start(&mut portal).await? {
                 let columns = values::description(&values::fields(&schema, &[])?);
                 self.writer
@@ -264,7 +264,10 @@ impl Connection {
                 let statement = self.session.statement_request(&self.shared, sql.clone());
                 let rows = self.shared.run(statement).await?;
                 match portal.described_schema.take() {
-                    Some(described_schema) => rows.cast_to(described_schema),
+                    Some(described) => {
+                        let schema = values::with_decimals_of(&described, &rows.schema);
+                        rows.cast_to(schema)
+                    }
                     None => rows,
                 }
             }
@@ -379,6 +382,10 @@ impl Connection {
                 }
             }
             Command::Copy(sql, options) => format!("COPY {}", self.copy_out(sql, &options).await?),
+            Command::Prepare(prepare) => {
+                self.prepare(prepare).await?;
+                "PREPARE".to_owned()
+            }
             Command::Declare { name, sql, is_held } => {
                 self.check_capacity(&name)?;
                 let mut cursor = Portal::new(Command::Query(sql));

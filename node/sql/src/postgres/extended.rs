@@ -33,12 +33,20 @@ const PREPARED_BYTES_MAX: usize = 8 << 20;
 pub(super) struct PreparedStatement {
     sql: String,
     /// The type of each parameter, if the client specified it or it was inferred.
-    types: Vec<Option<Type>>,
+    pub(super) types: Vec<Option<Type>>,
     /// The result columns, once they have been described to the client.
     described_schema: Option<SchemaRef>,
 }
 
 impl PreparedStatement {
+    /// Returns the statement with an expression in place of each parameter.
+    pub(super) fn bound(&self, expressions: &[String]) -> Result<String> {
+        match self.types.is_empty() {
+            true => Ok(self.sql.clone()),
+            false => parameters::bind(&self.sql, expressions),
+        }
+    }
+
     fn bytes(&self) -> usize {
         let columns = self
             .described_schema
@@ -50,25 +58,41 @@ impl PreparedStatement {
 
 impl Connection {
     pub(super) async fn parse(&mut self, parse: Parse) -> Result<()> {
-        let tokens = Tokens::new(&parse.query)?;
-        let parameter_count = parameters::count(&tokens);
         let known_type = |oid: &u32| Type::from_oid(*oid).filter(|it| *it != Type::UNKNOWN);
-        let mut types: Vec<_> = parse.type_oids.iter().map(known_type).collect();
+        let types = parse.type_oids.iter().map(known_type).collect();
+        self.add_statement(parse.name.unwrap_or_default(), parse.query, types)?;
+        self.writer
+            .enqueue(Backend::ParseComplete(ParseComplete::new()))
+            .await
+    }
+
+    /// Stores a statement with the parameter types that the client specified, and infers the others from its text.
+    pub(super) fn add_statement(
+        &mut self,
+        name: String,
+        sql: String,
+        mut types: Vec<Option<Type>>,
+    ) -> Result<()> {
+        let tokens = Tokens::new(&sql)?;
+        // The placeholders in a `PREPARE` belong to the statement that it prepares.
+        let is_prepare = tokens.words().first().is_some_and(|word| word == "prepare");
+        let parameter_count = if is_prepare {
+            0
+        } else {
+            parameters::count(&tokens)
+        };
         types.resize(types.len().max(parameter_count), None);
         parameter_types::infer(&tokens, &mut types);
         // A placeholder may stand where the parser accepts only a literal.
         if parameter_count == 0 {
-            check_syntax(&parse.query)?;
+            check_syntax(&sql)?;
         }
         let prepared = PreparedStatement {
-            sql: parse.query,
+            sql: parameter_types::without_numeric_casts(&tokens, &types),
             types,
             described_schema: None,
         };
-        self.store_prepared(parse.name.unwrap_or_default(), prepared)?;
-        self.writer
-            .enqueue(Backend::ParseComplete(ParseComplete::new()))
-            .await
+        self.store_prepared(name, prepared)
     }
 
     fn store_prepared(&mut self, name: String, prepared: PreparedStatement) -> Result<()> {
@@ -88,9 +112,11 @@ impl Connection {
         Ok(())
     }
 
-    fn statement(&self, name: &str) -> Result<&PreparedStatement> {
-        let unknown =
-            || SqlErrorKind::Unknown.error(format!("prepared statement {name:?} does not exist"));
+    pub(super) fn statement(&self, name: &str) -> Result<&PreparedStatement> {
+        let unknown = || {
+            SqlErrorKind::UnknownStatement
+                .error(format!("prepared statement {name:?} does not exist"))
+        };
         self.prepared.get(name).ok_or_else(unknown)
     }
 
@@ -117,8 +143,8 @@ impl Connection {
         let given = bind.parameters.iter().zip(formats).zip(&prepared.types);
         let expressions = given
             .map(|((bytes, code), kind)| values::expression(bytes.as_ref(), code, kind.as_ref()));
-        let sql = parameters::bind(&prepared.sql, &expressions.collect::<Result<Vec<_>>>()?)?;
-        let mut portal = Portal::new(Command::parse(&sql)?);
+        let sql = prepared.bound(&expressions.collect::<Result<Vec<_>>>()?)?;
+        let mut portal = Portal::new(self.command(&sql)?);
         portal.formats = bind.result_column_format_codes;
         portal
             .described_schema
@@ -161,7 +187,7 @@ impl Connection {
     }
 
     /// Plans a prepared statement to infer its remaining parameter types, and returns its result columns.
-    async fn plan_statement(&mut self, name: &str) -> Result<Option<SchemaRef>> {
+    pub(super) async fn plan_statement(&mut self, name: &str) -> Result<Option<SchemaRef>> {
         let PreparedStatement { sql, types, .. } = self.statement(name)?;
         let (sql, mut types) = (sql.clone(), types.clone());
         let lists = parameter_types::lists(&Tokens::new(&sql)?);
@@ -178,7 +204,7 @@ impl Connection {
         };
         let placeholders: Vec<String> = types.iter().enumerate().map(placeholder).collect();
         let (columns, described_schema) =
-            match Command::parse(&parameters::bind(&sql, &placeholders)?)? {
+            match self.command(&self.statement(name)?.bound(&placeholders)?)? {
                 Command::Query(typed) => {
                     let statement = self.session.statement_request(&self.shared, typed);
                     let description = self.shared.describe(statement).await?;

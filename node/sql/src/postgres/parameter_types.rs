@@ -30,6 +30,26 @@ pub(super) fn lists(tokens: &Tokens<'_>) -> Vec<usize> {
     numbers
 }
 
+/// Returns the statement without the casts of `numeric` parameters to `numeric`, which would keep only ten decimals.
+pub(super) fn without_numeric_casts(tokens: &Tokens<'_>, types: &[Option<Type>]) -> String {
+    let mut casts = Vec::new();
+    for_each_use(tokens, |number, before, after| {
+        let token = before.len();
+        let cast = match (before, after) {
+            (_, ["::", _, "(" | "[", ..]) => return,
+            (_, ["::", "numeric" | "decimal", ..]) => token..token + 3,
+            ([.., "cast", "("], ["as", "numeric" | "decimal", ")", ..]) => token - 2..token + 4,
+            _ => return,
+        };
+        if let (Some(Some(Type::NUMERIC)), Some((placeholder, _))) =
+            (types.get(number), tokens.list.get(token))
+        {
+            casts.push((cast, format!(" {placeholder} ")));
+        }
+    });
+    tokens.replaced(casts.into_iter())
+}
+
 /// Calls `each` with the parameter index of every placeholder, and the words before and after it.
 fn for_each_use(tokens: &Tokens<'_>, mut each: impl FnMut(usize, &[&str], &[&str])) {
     let words = tokens.words();
@@ -45,7 +65,7 @@ fn for_each_use(tokens: &Tokens<'_>, mut each: impl FnMut(usize, &[&str], &[&str
 }
 
 /// Returns the type whose name starts at the first word.
-fn named_type(words: &[&str]) -> Option<Type> {
+pub(super) fn named_type(words: &[&str]) -> Option<Type> {
     // A modifier such as `(10, 2)` does not change the type.
     let words = match words {
         [name, "(", _, ")", rest @ ..] | [name, "(", _, ",", _, ")", rest @ ..] => {
@@ -67,7 +87,7 @@ fn named_type(words: &[&str]) -> Option<Type> {
         ["int8" | "bigint", rest @ ..] => (Type::INT8, rest),
         ["numeric" | "decimal", rest @ ..] => (Type::NUMERIC, rest),
         ["bool" | "boolean", rest @ ..] => (Type::BOOL, rest),
-        ["text" | "varchar", rest @ ..] => (Type::TEXT, rest),
+        ["character", "varying", rest @ ..] | ["text" | "varchar", rest @ ..] => (Type::TEXT, rest),
         ["date", rest @ ..] => (Type::DATE, rest),
         ["interval", rest @ ..] => (Type::INTERVAL, rest),
         _ => return None,

@@ -15,6 +15,7 @@ use crate::{
     engine::{EngineState, StatementRequest},
     error::{Result, SqlErrorKind},
     runtime::Deadline,
+    zone_names,
 };
 
 /// The maximum length of a setting's value.
@@ -153,8 +154,9 @@ impl PostgresSession {
         let duration_max = shared.options.duration_max;
         StatementRequest {
             sql,
+            has_durations: false,
             caller: Arc::clone(&self.caller),
-            zone: value(TIME_ZONE).into(),
+            zone: zone_names::to_arrow(value(TIME_ZONE)).into(),
             deadline: Deadline::after(
                 timeout.map_or(duration_max, |timeout| timeout.min(duration_max)),
             ),

@@ -1,36 +1,40 @@
 //! The spellings of a time zone that `SET TIME ZONE` accepts.
 
 use datafusion::arrow::array::timezone::Tz;
-use jiff::tz::TimeZone;
+use jiff::tz::{Offset, TimeZone};
 
-use crate::catalog::UTC;
+use crate::{catalog::UTC, zone_names};
 
-/// Returns the IANA name for a zone name in any case, or for an offset of whole hours.
+/// Returns the name under which a setting is stored and shown, for a zone name in any case or for an offset.
 ///
 /// As in Postgres, a number or an interval counts east of Greenwich, while `+02:00` and `GMT+2` count west.
 pub(super) fn canonical_name(value: &str) -> Option<String> {
     let lower = value.to_ascii_lowercase();
-    let hours_east = if let Some(interval) = lower.strip_prefix("interval") {
-        whole_hours(interval.trim_end_matches("hourtominute"))
-    } else if let Some(offset) = lower
-        .strip_prefix("gmt")
-        .or_else(|| lower.strip_prefix("utc"))
-    {
-        whole_hours(offset).map(|hours| -hours)
-    } else {
-        whole_hours(value).map(|hours| if value.contains(':') { -hours } else { hours })
+    let offset = match (lower.strip_prefix("interval"), value.parse::<f64>()) {
+        (Some(interval), _) => Some(zone_names::offset(
+            interval.trim_end_matches("hourtominute"),
+        )?),
+        (None, Ok(hours)) => Some(from_hours(hours)?),
+        (None, Err(_)) => zone_names::posix_offset(value),
     };
-    let name = match hours_east {
-        Some(0) => UTC.to_owned(),
-        Some(hours) => format!("Etc/GMT{:+}", -hours),
-        None => TimeZone::get(value).ok()?.iana_name()?.to_owned(),
+    let is_known = |name: &String| name.parse::<Tz>().is_ok();
+    let Some(offset) = offset else {
+        return Some(TimeZone::get(value).ok()?.iana_name()?.to_owned()).filter(is_known);
     };
-    name.parse::<Tz>().is_ok().then_some(name)
+    // Drivers understand the IANA names, which exist for most whole hours.
+    let iana_name = match (offset.seconds() / 3_600, offset.seconds() % 3_600) {
+        (0, 0) => Some(UTC.to_owned()),
+        (hours, 0) => Some(format!("Etc/GMT{:+}", -hours)).filter(is_known),
+        _ => None,
+    };
+    Some(iana_name.unwrap_or_else(|| zone_names::fixed_name(offset)))
 }
 
-fn whole_hours(offset: &str) -> Option<i32> {
-    let hours: i8 = offset.strip_suffix(":00").unwrap_or(offset).parse().ok()?;
-    Some(hours.into())
+/// Returns `None` unless the offset is whole minutes and less than a day.
+fn from_hours(hours: f64) -> Option<Offset> {
+    let minutes = hours * 60.0;
+    let is_valid = hours.abs() < 24.0 && minutes.fract() == 0.0;
+    is_valid.then(|| Offset::from_seconds(minutes as i32 * 60).ok())?
 }
 
 #[cfg(test)]
@@ -83,8 +87,17 @@ mod tests {
             ("+09:00", Some("Etc/GMT+9")),
             ("GMT-3", Some("Etc/GMT-3")),
             ("UTC+0", Some("UTC")),
-            ("+05:30", None),
-            ("20", None),
+            ("+05:30", Some("<-05:30>+05:30")),
+            ("gmt-5:45", Some("<+05:45>-05:45")),
+            ("-3.5", Some("<-03:30>+03:30")),
+            ("interval+09:30", Some("<+09:30>-09:30")),
+            ("<+09:30>-09:30", Some("<+09:30>-09:30")),
+            ("15", Some("<+15:00>-15:00")),
+            ("+0530", None),
+            ("+05:60", None),
+            ("+-5:30", None),
+            ("0.001", None),
+            ("NaN", None),
             ("Mars/Olympus", None),
         ] {
             assert_eq!(canonical_name(value).as_deref(), expected, "{value}");

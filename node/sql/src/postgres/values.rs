@@ -7,7 +7,7 @@ use datafusion::{
     arrow::{
         array::{ArrayRef, AsArray as _, BinaryArray, RecordBatch, StringArray},
         compute::{CastOptions, cast_with_options},
-        datatypes::{DataType, Schema},
+        datatypes::{DataType, Schema, SchemaRef},
         util::display::FormatOptions,
     },
     common::ParamValues,
@@ -28,6 +28,7 @@ use pgwire::{
 
 use crate::{
     casts::zone_of,
+    catalog::type_modifier,
     error::{Result, SqlErrorKind},
     semantics::{intervals::intervals, text},
     statement::parameters::{literal, quoted},
@@ -51,7 +52,26 @@ pub(super) fn formats(codes: &[i16], values: usize) -> Result<Vec<i16>> {
 
 pub(super) fn fields(schema: &Schema, codes: &[i16]) -> Result<Vec<FieldInfo>> {
     let formats = Format::Individual(formats(codes, schema.fields().len())?);
-    Ok(arrow_schema_to_pg_fields(schema, &formats, None)?)
+    let fields = arrow_schema_to_pg_fields(schema, &formats, None)?.into_iter();
+    let fields = fields.zip(schema.fields());
+    Ok(fields
+        .map(|(field, column)| field.with_type_modifier(type_modifier(column.data_type())))
+        .collect())
+}
+
+/// Returns the described columns, but with the actual type where both are decimals. The client sees one `numeric` type,
+/// and the scale of a parameter is not known when a statement is described.
+pub(super) fn with_decimals_of(described: &Schema, actual: &Schema) -> SchemaRef {
+    let fields = described.fields().iter().enumerate().map(|(index, field)| {
+        let is_decimal = |data_type: &DataType| matches!(data_type, DataType::Decimal128(..));
+        match actual.fields().get(index).map(|it| it.data_type()) {
+            Some(own) if is_decimal(own) && is_decimal(field.data_type()) => {
+                Arc::new((**field).clone().with_data_type(own.clone()))
+            }
+            _ => Arc::clone(field),
+        }
+    });
+    Arc::new(Schema::new(fields.collect::<Vec<_>>()))
 }
 
 /// Encodes the columns that the library would send differently from Postgres. It omits the minutes of offsets, sends
@@ -138,7 +158,7 @@ pub(super) fn expression(bytes: Option<&Bytes>, code: i16, kind: Option<&Type>) 
         (Some(bytes), Some(&Type::NUMERIC)) if code == BINARY => {
             return decode_binary(bytes, &Type::NUMERIC);
         }
-        (Some(bytes), Some(&Type::NUMERIC)) if let Some(number) = plain_decimal(bytes) => {
+        (Some(bytes), Some(&Type::NUMERIC)) if let Some(number) = exact_decimal(bytes) => {
             return Ok(number);
         }
         (None, _) => "NULL".to_owned(),
@@ -156,24 +176,32 @@ pub(super) fn expression(bytes: Option<&Bytes>, code: i16, kind: Option<&Type>) 
     Ok(with_cast(&value, kind))
 }
 
-/// Converts text such as `-1.25` to a decimal of the same scale. Returns `None` for any other form.
-fn plain_decimal(bytes: &[u8]) -> Option<String> {
+/// Converts text such as `-1.25` or `1E-12` to a decimal of the same scale. Returns `None` for an integer and for any
+/// other form.
+fn exact_decimal(bytes: &[u8]) -> Option<String> {
     const DIGITS_MAX: usize = 38;
-    let text = str::from_utf8(bytes).ok()?;
-    let (whole, fraction) = text.strip_prefix('-').unwrap_or(text).split_once('.')?;
-    let digits = whole.len() + fraction.len();
-    let is_plain = (1..=DIGITS_MAX).contains(&digits)
-        && whole
-            .bytes()
-            .chain(fraction.bytes())
-            .all(|byte| byte.is_ascii_digit());
-    is_plain.then(|| {
-        format!(
-            "CAST({} AS NUMERIC({digits}, {}))",
-            quoted(text),
-            fraction.len()
-        )
-    })
+    let text = str::from_utf8(bytes)
+        .ok()
+        .filter(|it| it.contains(['.', 'e', 'E']))?;
+    let (sign, text) = text
+        .strip_prefix('-')
+        .map_or(("", text), |rest| ("-", rest));
+    let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
+    let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
+    let digits = [whole, fraction].concat();
+    if digits.is_empty() || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
+        return None;
+    }
+    let scale = i64::try_from(fraction.len()).ok()? - i64::from(exponent.parse::<i8>().ok()?);
+    let digits = digits + &"0".repeat(usize::try_from(-scale).unwrap_or_default());
+    let scale = usize::try_from(scale).unwrap_or_default();
+    let precision = digits.len().max(scale + 1);
+    let digits = (precision <= DIGITS_MAX).then(|| format!("{digits:0>precision$}"))?;
+    let (whole, fraction) = digits.split_at_checked(precision - scale)?;
+    let point = if scale == 0 { "" } else { "." };
+    Some(format!(
+        "CAST('{sign}{whole}{point}{fraction}' AS NUMERIC({precision}, {scale}))"
+    ))
 }
 
 /// Strips the UTC offset that JDBC appends to an untyped date, as in `2026-01-31 +01`.

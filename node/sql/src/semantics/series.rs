@@ -1,6 +1,8 @@
 //! `generate_series` with steps of days or months in a time zone. DataFusion ends such a series without an error at the
 //! first local time that a clock change skips or repeats.
 
+pub(crate) mod array;
+
 use std::sync::Arc;
 
 use datafusion::{

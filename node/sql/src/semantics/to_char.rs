@@ -1,4 +1,6 @@
-//! `to_char` for dates, times and intervals.
+//! `to_char` for dates, times, intervals and numbers.
+
+mod numbers;
 
 use std::sync::Arc;
 
@@ -8,12 +10,14 @@ use datafusion::{
         datatypes::{DataType, Time64NanosecondType, TimeUnit::Nanosecond},
     },
     common::Result as EngineResult,
+    logical_expr::Expr,
 };
 use jiff::{Zoned, civil::Time};
 
 use super::{
-    function::{Function, convert, exactly, map_pairs, strings, unsupported},
+    function::{Function, convert, exactly, floats, map_pairs, strings, unsupported},
     intervals::{HOUR_NANOS, MINUTE_NANOS, SECOND_NANOS, intervals},
+    scope::{NumberKind, Scope},
     text,
     times::{instant, time_zone, timestamps},
 };
@@ -22,6 +26,18 @@ pub(crate) const TO_CHAR: Function = Function {
     name: "postgres_to_char",
     returns: |_| DataType::Utf8,
     body: to_char,
+};
+
+/// `to_char` of a `double precision` value, as opposed to a `numeric` that is stored as a float.
+pub(super) const FLOAT_TO_CHAR: Function = Function {
+    name: "float8_to_char",
+    returns: |_| DataType::Utf8,
+    body: |arguments| {
+        let [values, patterns] = exactly(arguments)?;
+        let texts: StringArray =
+            map_pairs(&floats(values)?, &strings(patterns)?, numbers::format_float)?;
+        Ok(Arc::new(texts))
+    },
 };
 
 /// The supported patterns. Each one comes before its prefixes.
@@ -51,6 +67,20 @@ enum Part {
     Word(String, usize),
 }
 
+/// Selects the function for floats by the Postgres type of the argument. Returns true if the expression changed.
+pub(super) fn rewrite(expression: &mut Expr, scope: &Scope<'_>) -> bool {
+    if let Expr::ScalarFunction(call) = expression
+        && call.name() == TO_CHAR.name
+        && let Some(value) = call.args.first()
+        && scope.data_type(value).is_floating()
+        && scope.kind(value) == NumberKind::Float
+    {
+        call.func = Arc::new(FLOAT_TO_CHAR.udf());
+        return true;
+    }
+    false
+}
+
 fn to_char(arguments: &[ArrayRef]) -> EngineResult<ArrayRef> {
     let [values, patterns] = exactly(arguments)?;
     let patterns = strings(patterns)?;
@@ -76,10 +106,13 @@ fn to_char(arguments: &[ArrayRef]) -> EngineResult<ArrayRef> {
                 fields.format(pattern)
             })?
         }
+        data_type if data_type.is_floating() => {
+            map_pairs(&floats(values)?, &patterns, |value, pattern| {
+                numbers::format(&value.to_string(), pattern)
+            })?
+        }
         data_type if data_type.is_numeric() => {
-            return Err(unsupported(
-                "to_char does not support numbers; use round and a cast to text",
-            ));
+            map_pairs(&strings(values)?, &patterns, numbers::format)?
         }
         data_type => {
             let zone = time_zone(data_type)?;

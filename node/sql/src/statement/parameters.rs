@@ -68,6 +68,16 @@ pub(crate) fn literal(value: &ScalarValue) -> Result<String> {
         let elements: Vec<String> = elements.collect::<Result<_>>()?;
         return Ok(format!("ARRAY[{}]", elements.join(", ")));
     }
+    // A decoded value such as 0.001 has fewer digits than its scale, which Arrow rejects.
+    if let ScalarValue::Decimal128(digits, precision, scale @ 1..) = *value
+        && precision < scale.unsigned_abs()
+    {
+        return literal(&ScalarValue::Decimal128(
+            digits,
+            scale.unsigned_abs(),
+            scale,
+        ));
+    }
     let text = value.cast_to(&DataType::Utf8)?;
     let text = quoted(text.try_as_str().flatten().unwrap_or_default());
     Ok(match value.data_type() {

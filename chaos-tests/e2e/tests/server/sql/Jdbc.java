@@ -26,13 +26,17 @@ public class Jdbc {
             check(rows(catalog.getPrimaryKeys(null, "public", "events"), "COLUMN_NAME").isEmpty(), "keys");
             check(rows(catalog.getImportedKeys(null, "public", "events"), "FK_NAME").isEmpty(), "foreign keys");
             check(rows(catalog.getIndexInfo(null, "public", "events", false, true), "INDEX_NAME").isEmpty(), "indexes");
+            check(rows(catalog.getTypeInfo(), "TYPE_NAME", "DATA_TYPE").contains(List.of("\"int8\"", "-5")), "types");
+            ResultSet revenue = catalog.getColumns(null, "public", "events", "revenue");
+            check(rows(revenue, "COLUMN_SIZE", "DECIMAL_DIGITS").equals(List.of(List.of("19", "6"))), "precision");
             System.out.printf(
-                "{\"tables\": %s, \"sites\": %s, \"series\": %s, \"events\": %d, \"sale\": %s}%n",
+                "{\"tables\": %s, \"sites\": %s, \"series\": %s, \"events\": %d, \"sale\": %s, \"comment\": %s}%n",
                 rows(catalog.getTables(null, "public", "%", new String[] {"TABLE", "VIEW"}), "TABLE_NAME"),
                 rows(catalog.getColumns(null, "public", "sites", "%"), "COLUMN_NAME", "TYPE_NAME"),
                 series(connection),
                 events(connection),
-                sale(connection));
+                sale(connection),
+                rows(catalog.getColumns(null, "public", "sites", "timezone"), "REMARKS"));
         }
     }
 
@@ -73,6 +77,7 @@ public class Jdbc {
             statement.setInt(3, 1);
             ResultSet sale = statement.executeQuery();
             check(sale.next(), "a sale");
+            check(sale.getMetaData().getPrecision(2) == 19 && sale.getMetaData().getScale(2) == 6, "precision of a result");
             return "[%d.0, %s, \"%s\", \"%s\"]".formatted(
                 sale.getTimestamp(1).getTime() / 1000, sale.getBigDecimal(2), sale.getString(3), sale.getString(4));
         }

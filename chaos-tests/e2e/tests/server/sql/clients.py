@@ -16,7 +16,7 @@ import environment
 environment.ensure(
     sys.argv[1],
     "psycopg[binary]==3.3.11 psycopg2-binary==2.9.13 SQLAlchemy==2.1.10 "
-    "adbc-driver-flightsql==1.13.0 pyarrow==27.0.0 pandas==3.1.2",
+    "adbc-driver-flightsql==1.13.0 pyarrow==27.0.0 pandas==3.1.2 pgcli==4.7.1",
 )
 
 SITE = "semicomplete.com"
@@ -48,6 +48,9 @@ def with_psycopg():
             cursor.itersize = 500
             cursor.execute("SELECT page FROM events WHERE site = %s", (SITE,))
             assert sum(1 for _ in cursor) == events
+        for number in map(decimal.Decimal, ["0.000000000000123", "-41.000000000007", "2.5E+3"]):
+            for mark in ["%t", "%b"]:
+                assert connection.execute(f"SELECT {mark}", (number,), prepare=True).fetchone() == (number,)
         return {"series": results[0], "events": events, "sale": [sale[0].timestamp(), float(sale[1]), *sale[2:]]}
 
 
@@ -73,6 +76,18 @@ def with_sqlalchemy():
         })
     assert schemas[0] == schemas[1], schemas
     return schemas[0]
+
+
+def with_pgcli():
+    """Runs the queries from which pgcli builds its completions."""
+    from pgcli.pgexecute import PGExecute
+
+    node = PGExecute("ringtail", "anyone", os.environ["PGPASSWORD"], os.environ["PGHOST"], os.environ["PGPORT"])
+    assert list(node.datatypes()) == list(node.foreignkeys()) == []
+    return {
+        "tables": [table for schema, table in node.tables() if schema == "public"],
+        "lower": next(it.return_type for it in node.functions() if it.func_name == "lower" and it.return_type == "text"),
+    }
 
 
 def with_adbc():
@@ -118,5 +133,5 @@ def with_adbc():
     return {"series": series, "events": len(frame), "tables": tables, "sale": [time.timestamp(), float(revenue), *texts]}
 
 
-CLIENTS = {"psycopg": with_psycopg, "sqlalchemy": with_sqlalchemy, "adbc": with_adbc}
+CLIENTS = {"psycopg": with_psycopg, "sqlalchemy": with_sqlalchemy, "adbc": with_adbc, "pgcli": with_pgcli}
 print(json.dumps(CLIENTS[sys.argv[2]](), default=str))

@@ -10,6 +10,8 @@ use crate::{support::TestNode, tls::issue};
 const SCRIPT_DIRECTORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/server/sql");
 const TOOLS: &str = env!("CARGO_TARGET_TMPDIR");
 const PGJDBC: &str = "42.7.7";
+const ARROW_JDBC: &str = "18.3.0";
+const TIMEZONE_COMMENT: &str = "The time zone that defines the site's days.";
 const TABLES: [&str; 4] = ["events", "metrics", "sites", "visits"];
 
 /// Runs a client against the node and returns its stdout.
@@ -64,6 +66,10 @@ pub(super) async fn expectations(node: &TestNode) -> Value {
 
 pub(super) fn psycopg_sqlalchemy_and_adbc_see_the_numbers(node: &TestNode, mut expected: Value) {
     assert_eq!(python(node, "psycopg"), expected);
+    assert_eq!(
+        python(node, "pgcli"),
+        json!({"tables": TABLES, "lower": "text"})
+    );
     expected["tables"] = json!(TABLES);
     assert_eq!(python(node, "adbc"), expected);
     let sites = json!([
@@ -79,8 +85,9 @@ pub(super) fn psycopg_sqlalchemy_and_adbc_see_the_numbers(node: &TestNode, mut e
     );
 }
 
-pub(super) fn pgjdbc_lists_the_tables_and_sees_the_numbers(node: &TestNode, mut expected: Value) {
-    let jar = format!("{TOOLS}/postgresql-{PGJDBC}.jar");
+/// Returns the path of a library from Maven Central, which is downloaded on first use.
+fn jar(group: &str, artifact: &str, version: &str) -> String {
+    let jar = format!("{TOOLS}/{artifact}-{version}.jar");
     if !Path::new(&jar).exists() {
         let fetched = Command::new("mvn")
             .args([
@@ -88,11 +95,29 @@ pub(super) fn pgjdbc_lists_the_tables_and_sees_the_numbers(node: &TestNode, mut 
                 "--batch-mode",
                 "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy",
             ])
-            .arg(format!("-Dartifact=org.postgresql:postgresql:{PGJDBC}"))
+            .arg(format!("-Dartifact={group}:{artifact}:{version}"))
             .arg(format!("-DoutputDirectory={TOOLS}"))
             .output();
         assert!(fetched.as_ref().unwrap().status.success(), "{fetched:?}");
     }
+    jar
+}
+
+pub(super) fn arrow_jdbc_driver_reads_all_metadata(node: &TestNode) {
+    let mut java = Command::new("java");
+    java.args([
+        "-XX:TieredStopAtLevel=1",
+        "--add-opens=java.base/java.nio=ALL-UNNAMED",
+        "-cp",
+        &jar("org.apache.arrow", "flight-sql-jdbc-driver", ARROW_JDBC),
+        &format!("{SCRIPT_DIRECTORY}/FlightJdbc.java"),
+    ]);
+    assert_eq!(run(node, &mut java).trim(), TIMEZONE_COMMENT);
+}
+
+pub(super) fn pgjdbc_lists_the_tables_and_sees_the_numbers(node: &TestNode, mut expected: Value) {
+    let jar = jar("org.postgresql", "postgresql", PGJDBC);
+    expected["comment"] = json!([[TIMEZONE_COMMENT]]);
     expected["tables"] = json!(TABLES.map(|table| [table]));
     expected["sites"] = json!([
         ["site", "text"],
@@ -141,6 +166,8 @@ fn psql_describes_tables_over_tls() {
     assert!(psql(&["\\conninfo"]).contains("TLSv1.3"));
     for (command, expected) in [
         ("\\d+ sites", "timezone|text"),
+        ("\\d+ sites", TIMEZONE_COMMENT),
+        ("\\d events", "revenue|numeric(19,6)"),
         ("\\dt+", "public|visits|table"),
         ("\\dp", "public|events|table"),
         ("\\l+", "ringtail|"),
@@ -166,7 +193,7 @@ fn psql_describes_tables_over_tls() {
 }
 
 /// Catalog queries as each tool sends them, with one expected row, or `None` for an empty result.
-const CATALOG: [(&str, &str, Option<&str>); 20] = [
+const CATALOG: [(&str, &str, Option<&str>); 21] = [
     (
         "Grafana",
         "SELECT current_setting('server_version_num')::int / 100 AS version",
@@ -184,7 +211,16 @@ const CATALOG: [(&str, &str, Option<&str>); 20] = [
          array_upper(string_to_array(current_setting('search_path'),','),1)) as i, string_to_array(current_setting('search_path'),',') s) \
          THEN quote_ident(table_name) ELSE quote_ident(table_schema) || '.' || quote_ident(table_name) END AS \"table\" \
          FROM information_schema.tables WHERE quote_ident(table_schema) NOT IN ('information_schema', 'pg_catalog')",
-        Some("public.metrics"),
+        Some("metrics"),
+    ),
+    (
+        "Grafana",
+        "SELECT quote_ident(column_name), data_type FROM information_schema.columns WHERE CASE WHEN array_length(parse_ident('visits'),1) = 2 \
+         THEN quote_ident(table_schema) = (parse_ident('visits'))[1] ELSE quote_ident(table_name) = 'visits' AND quote_ident(table_schema) IN \
+         (SELECT CASE WHEN trim(s[i]) = '\"$user\"' THEN user ELSE trim(s[i]) END \
+         FROM generate_series(array_lower(string_to_array(current_setting('search_path'),','),1), \
+         array_upper(string_to_array(current_setting('search_path'),','),1)) as i, string_to_array(current_setting('search_path'),',') s) END",
+        Some("is_bounce boolean"),
     ),
     (
         "Grafana",
@@ -226,7 +262,7 @@ const CATALOG: [(&str, &str, Option<&str>); 20] = [
          (SELECT tc.table_name, kc.column_name FROM information_schema.table_constraints tc JOIN information_schema.key_column_usage kc \
          ON tc.constraint_name = kc.constraint_name WHERE tc.constraint_type = 'PRIMARY KEY') pk \
          ON c.table_name = pk.table_name AND c.column_name = pk.column_name WHERE c.udt_schema IN ('public', 'pg_catalog')",
-        Some("revenue numeric 7 f NULL NULL"),
+        Some("revenue numeric 7 f The amount of the event. Sum it per currency. NULL"),
     ),
     (
         "Metabase",
@@ -247,7 +283,7 @@ const CATALOG: [(&str, &str, Option<&str>); 20] = [
     (
         "DBeaver",
         "SELECT c.relname, c.relkind, d.description FROM pg_catalog.pg_class c LEFT JOIN pg_catalog.pg_description d ON d.objoid = c.oid \
-         AND d.classoid = 'pg_class'::regclass WHERE c.relnamespace = (SELECT oid FROM pg_namespace WHERE nspname = 'public')",
+         AND d.objsubid = 0 AND d.classoid = 'pg_class'::regclass WHERE c.relnamespace = (SELECT oid FROM pg_namespace WHERE nspname = 'public')",
         Some("sites r NULL"),
     ),
     (
@@ -255,7 +291,7 @@ const CATALOG: [(&str, &str, Option<&str>); 20] = [
         "SELECT c.relname, a.attname, pg_catalog.format_type(a.atttypid, a.atttypmod), d.description FROM pg_catalog.pg_attribute a \
          JOIN pg_catalog.pg_class c ON a.attrelid = c.oid LEFT JOIN pg_catalog.pg_attrdef ad ON a.attrelid = ad.adrelid AND a.attnum = ad.adnum \
          LEFT JOIN pg_catalog.pg_description d ON c.oid = d.objoid AND a.attnum = d.objsubid WHERE NOT a.attisdropped AND c.relname = 'metrics'",
-        Some("metrics day date NULL"),
+        Some("metrics day date The date in the site's time zone."),
     ),
     (
         "ADBC",
@@ -295,4 +331,18 @@ pub(super) async fn catalog_supports_the_queries_of_bi_tools(node: &TestNode) {
         let is_right = expected.map_or(found.is_empty(), |row| found.iter().any(|it| it == row));
         assert!(is_right, "{tool}: {sql}: {found:?}");
     }
+}
+
+pub(super) async fn catalog_has_the_comments_of_columns(node: &TestNode) {
+    let client = connect(node, &node.token()).await;
+    for sql in [
+        "SELECT col_description('sites'::regclass, 3)",
+        "SELECT col_description(CAST('public.sites' AS regclass)::oid, 3)",
+        "SELECT description FROM pg_description WHERE objoid = 'sites'::regclass AND objsubid = 3 \
+         AND classoid = 'pg_class'::regclass",
+    ] {
+        assert_eq!(rows(&client, sql).await, [TIMEZONE_COMMENT], "{sql}");
+    }
+    let absent = "SELECT col_description('sites'::regclass, 99), col_description(1, 1)";
+    assert_eq!(rows(&client, absent).await, ["NULL NULL"]);
 }

@@ -1,10 +1,13 @@
 //! Checks of the Postgres protocol: parameter types, `COPY`, settings and error codes.
 
+use std::error::Error;
+
+use bytes::BytesMut;
 use futures::TryStreamExt as _;
 use tokio_postgres::{
     Client,
     binary_copy::BinaryCopyOutStream,
-    types::{ToSql, Type},
+    types::{Format, FromSql, IsNull, ToSql, Type, to_sql_checked},
 };
 
 use super::{SHOP, assert_sql_error, connect, rows};
@@ -62,6 +65,113 @@ pub(super) async fn parameters_take_the_type_of_their_position(node: &TestNode) 
     }
     let error = client.prepare("SELEC 1").await.unwrap_err();
     assert_eq!(error.code().unwrap().code(), "42601");
+}
+
+/// A parameter in text form, which spares the test a decimal type.
+#[derive(Debug)]
+struct Text(&'static str);
+
+impl ToSql for Text {
+    fn to_sql(&self, _: &Type, out: &mut BytesMut) -> Result<IsNull, Box<dyn Error + Sync + Send>> {
+        out.extend_from_slice(self.0.as_bytes());
+        Ok(IsNull::No)
+    }
+
+    fn accepts(_: &Type) -> bool {
+        true
+    }
+
+    fn encode_format(&self, _: &Type) -> Format {
+        Format::Text
+    }
+
+    to_sql_checked!();
+}
+
+/// The number of decimals of a `numeric`.
+struct Scale(u8);
+
+impl FromSql<'_> for Scale {
+    fn from_sql(_: &Type, raw: &[u8]) -> Result<Self, Box<dyn Error + Sync + Send>> {
+        Ok(Self(raw[7]))
+    }
+
+    fn accepts(kind: &Type) -> bool {
+        *kind == Type::NUMERIC
+    }
+}
+
+pub(super) async fn numeric_parameters_keep_their_decimals(node: &TestNode) {
+    let client = connect(node, &node.token()).await;
+    for (sql, expected) in [
+        ("SELECT $1::numeric::text", "-7.00000000000123"),
+        ("SELECT CAST($1 AS decimal)::text", "-7.00000000000123"),
+        ("SELECT $1::numeric(4, 2)::text", "-7.00"),
+    ] {
+        let row = client.query_one(sql, &[&Text("-7.00000000000123")]).await;
+        assert_eq!(row.unwrap().get::<_, &str>(0), expected, "{sql}");
+    }
+    // The result is described before the scale of the parameter is known.
+    let row = client
+        .query_one("SELECT $1::numeric", &[&Text("0.000000000005")])
+        .await
+        .unwrap();
+    assert_eq!(row.get::<_, Scale>(0).0, 12);
+}
+
+pub(super) async fn prepare_and_execute_work_as_statements(node: &TestNode) {
+    let client = connect(node, &node.token()).await;
+    for (sql, expected) in [
+        ("PREPARE plain AS SELECT 6 * 7; EXECUTE plain", "42"),
+        (
+            "PREPARE \"Mixed\" (int, text) AS SELECT $1 * 2, $2 || '!'; EXECUTE \"Mixed\" (1 + 2, 'a,''b)')",
+            "6 a,'b)!",
+        ),
+        ("EXECUTE \"Mixed\" (2.6, 5)", "6 5!"),
+        ("EXECUTE \"Mixed\" ('4', NULL)", "8 NULL"),
+        (
+            "PREPARE exact (numeric) AS SELECT $1; EXECUTE exact (-0.000000000001)",
+            "-0.000000000001",
+        ),
+        (
+            "PREPARE listed AS SELECT site FROM sites WHERE site = ANY($1) LIMIT $2; EXECUTE listed (ARRAY['a', 'shop.test'], 5)",
+            SHOP,
+        ),
+        ("EXECUTE listed ('{a,shop.test}', 1)", SHOP),
+        (
+            "PREPARE cut AS SELECT date_trunc($1, timestamp '2026-05-17 10:00')::date; EXECUTE cut ('month')",
+            "2026-05-01",
+        ),
+        (
+            "DEALLOCATE PREPARE plain; PREPARE plain AS SELECT 1; EXECUTE plain",
+            "1",
+        ),
+    ] {
+        assert_eq!(rows(&client, sql).await, [expected], "{sql}");
+    }
+    // Drivers may send both statements through the extended protocol.
+    client
+        .execute("PREPARE next (bigint) AS SELECT $1 + 1", &[])
+        .await
+        .unwrap();
+    let row = client.query_one("EXECUTE next (8)", &[]).await.unwrap();
+    assert_eq!(row.get::<_, i64>(0), 9);
+    for (sql, code) in [
+        ("PREPARE plain AS SELECT 2", "42P05"),
+        ("PREPARE broken AS SELECT * FROM orders", "42P01"),
+        ("EXECUTE broken", "26000"),
+        ("EXECUTE next", "42601"),
+        ("EXECUTE next (1, 2)", "42601"),
+        ("EXECUTE next (1,)", "42601"),
+        ("EXECUTE next (1) LIMIT 1", "42601"),
+        ("EXECUTE next ('many')", "22P02"),
+        ("PREPARE again AS EXECUTE again", "42601"),
+        ("PREPARE typed (point) AS SELECT $1", "0A000"),
+        ("PREPARE erase AS DELETE FROM events", "25006"),
+        ("DEALLOCATE ALL; EXECUTE plain", "26000"),
+    ] {
+        assert_sql_error(&client, sql, code).await;
+    }
 }
 
 async fn copied(client: &Client, sql: &str) -> String {
@@ -157,6 +267,19 @@ pub(super) async fn settings_and_errors_behave_as_in_postgres(node: &TestNode) {
             "SET TIME ZONE '+03:00'; SELECT extract(hour FROM timestamptz '2026-01-01 12:00:00Z')",
             "9",
         ),
+        (
+            "SET TIME ZONE 'GMT+3:30'; SELECT timestamptz '2026-01-01 12:00:00Z'::text",
+            "2026-01-01 08:30:00-03:30",
+        ),
+        ("SET TIME ZONE 5.75; SHOW timezone", "<+05:45>-05:45"),
+        (
+            "SELECT count(*) FROM events WHERE time::timestamp <> time AT TIME ZONE 'Asia/Kathmandu' AND site = 'shop.test'",
+            "0",
+        ),
+        (
+            "SELECT count(*) FROM events JOIN sites USING (site) WHERE (time AT TIME ZONE timezone)::date <> day",
+            "0",
+        ),
     ] {
         assert_eq!(rows(&client, sql).await, [expected], "{sql}");
     }
@@ -173,7 +296,7 @@ pub(super) async fn settings_and_errors_behave_as_in_postgres(node: &TestNode) {
         ("SELECT * FROM orders", "42P01"),
         ("SELECT no_such_function(1)", "42883"),
         ("SELECT site, count(*) FROM sites", "42803"),
-        ("PREPARE one AS SELECT 1", "0A000"),
+        ("SET TIME ZONE '+05:75'", "invalid value"),
     ] {
         assert_sql_error(&client, sql, code).await;
     }
