@@ -20,7 +20,7 @@ use datafusion::{
 use crate::{
     catalog::UTC,
     local_time::{AtTimeZone, LOCAL_TIMESTAMP},
-    semantics::{text, times},
+    semantics::{intervals, text, times},
 };
 
 /// An analyzer rule that adjusts casts. It runs after the type coercion rule that inserts casts into comparisons.
@@ -90,6 +90,13 @@ fn adjust_cast(expression: Expr, schema: &DFSchema) -> Transformed<Expr> {
             cast.expr = Box::new(times::NORMALIZE.call(vec![*cast.expr, zone]));
             Transformed::yes(Expr::Cast(cast))
         }
+        Expr::Cast(mut cast)
+            if *cast.field.data_type() == intervals::INTERVAL
+                && source_is(&cast.expr, DataType::is_string) =>
+        {
+            intervals::TO_INTERVAL.wrap(&mut cast.expr);
+            Transformed::yes(Expr::Cast(cast))
+        }
         // Postgres rounds, while Arrow truncates.
         Expr::Cast(mut cast) if cast.field.data_type().is_integer() && has_fraction(&cast.expr) => {
             cast.expr = Box::new(round(vec![*cast.expr]));
@@ -110,7 +117,10 @@ fn adjust_cast(expression: Expr, schema: &DFSchema) -> Transformed<Expr> {
                 Ok(DataType::Timestamp(_, None) | DataType::Date32)
             ) && let Some(zone) = zone_of(outer.field.data_type()) =>
         {
-            let arguments = vec![lit(&*zone), cast(*outer.expr, LOCAL_TIMESTAMP)];
+            let arguments = vec![
+                lit(crate::zone_names::to_postgres(&zone)),
+                cast(*outer.expr, LOCAL_TIMESTAMP),
+            ];
             outer.expr = Box::new(AtTimeZone::function(&zone).call(arguments));
             Transformed::yes(Expr::Cast(outer))
         }

@@ -97,6 +97,8 @@ pub(crate) struct StatementRequest {
     /// The time zone for day boundaries and for displaying timestamps.
     pub(crate) zone: Arc<str>,
     pub(crate) deadline: Deadline,
+    /// True if the client receives differences of timestamps as Arrow durations instead of intervals.
+    pub(crate) has_durations: bool,
 }
 
 /// The result of a statement. Dropping it ends the statement.
@@ -188,7 +190,7 @@ impl EngineState {
         let describing = async move {
             let _permit = shared.admit(&statement).await?;
             let state = shared.state(&statement, false)?;
-            let plan = plan(&state, &statement.sql).await?;
+            let plan = plan(&state, &statement.sql, statement.has_durations).await?;
             let parameters = plan.get_parameter_types()?;
             // Some types are only determined by the optimizer, which may fail without the parameter values.
             let plan = match state.optimize(&plan) {
@@ -215,7 +217,8 @@ impl EngineState {
             let permit = shared.admit(&statement).await?;
             metrics::counter!("ringtail_sql_statements_total").increment(1);
             let state = shared.state(&statement, false)?;
-            let plan = state.optimize(&plan(&state, &statement.sql).await?)?;
+            let plan =
+                state.optimize(&plan(&state, &statement.sql, statement.has_durations).await?)?;
             subqueries::check(&plan)?;
             let plan = interrupt::interruptible(plan, &cancellation_check)?;
             let batch_rows = growth::batch_rows(&plan)?;
@@ -342,7 +345,7 @@ pub(crate) fn cast_batch(batch: &RecordBatch, schema: &SchemaRef) -> Result<Reco
     )?)
 }
 
-async fn plan(state: &SessionState, sql: &str) -> Result<LogicalPlan> {
+async fn plan(state: &SessionState, sql: &str, has_durations: bool) -> Result<LogicalPlan> {
     let statement = Statement::Statement(Box::new(statement::parse(sql)?));
     let plan = state.statement_to_plan(statement).await?;
     let read_only_options = SQLOptions::new()
@@ -353,7 +356,7 @@ async fn plan(state: &SessionState, sql: &str) -> Result<LogicalPlan> {
         .verify_plan(&plan)
         .map_err(|_| read_only())?;
     expansion::check(&plan)?;
-    Ok(semantics::apply(plan, state)?)
+    Ok(semantics::apply(plan, state, has_durations)?)
 }
 
 async fn execute(

@@ -34,6 +34,8 @@ pub(crate) enum SqlErrorKind {
     Grouping,
     NotSupported,
     Unknown,
+    UnknownStatement,
+    DuplicateStatement,
     ReadOnly,
     Limit,
     Memory,
@@ -69,6 +71,8 @@ impl SqlErrorKind {
             Self::Grouping => ("invalid", "42803", Code::InvalidArgument),
             Self::NotSupported => ("invalid", "0A000", Code::InvalidArgument),
             Self::Unknown => ("unknown", "42704", Code::NotFound),
+            Self::UnknownStatement => ("unknown", "26000", Code::NotFound),
+            Self::DuplicateStatement => ("invalid", "42P05", Code::InvalidArgument),
             Self::ReadOnly => ("read_only", "25006", Code::PermissionDenied),
             Self::Limit => ("limit", "54000", Code::OutOfRange),
             Self::Memory => ("memory", "53200", Code::ResourceExhausted),
@@ -116,6 +120,9 @@ pub(crate) fn unavailable(error: impl Display) -> SqlError {
 impl From<DataFusionError> for SqlError {
     fn from(error: DataFusionError) -> Self {
         let root = error.find_root();
+        if let Some(error) = explained(&root.message()) {
+            return error;
+        }
         let kind = match root {
             DataFusionError::External(source) => match source.downcast_ref::<Self>() {
                 Some(sql_error) => return sql_error.clone(),
@@ -141,6 +148,25 @@ impl From<DataFusionError> for SqlError {
         };
         kind.error(without_dump(&root.message()))
     }
+}
+
+/// Replaces the messages that report an ordinary limitation as a defect of the engine.
+fn explained(message: &str) -> Option<SqlError> {
+    if let Some((before, _)) = message.split_once("' failed to match any signature") {
+        let (_, name) = before.rsplit_once('\'')?;
+        let message =
+            format!("the function {name} does not accept these arguments; a cast may help");
+        return Some(SqlErrorKind::UnknownFunction.error(message));
+    }
+    if message.starts_with("regex parse error") {
+        return Some(SqlErrorKind::InvalidValue.error(message));
+    }
+    let is_unordered = message.contains("does not satisfy order requirements");
+    is_unordered.then(|| {
+        SqlErrorKind::NotSupported.error(
+            "this combination of conditions and sort keys is not supported; simplify one of them",
+        )
+    })
 }
 
 /// Classifies an error of the engine by its text, because errors from other nodes and from the optimizer have lost

@@ -1,21 +1,29 @@
 //! Rewrites a logical plan so that it computes the same values as Postgres.
 //!
 //! The rewriting runs before DataFusion coerces types. It may change the type of an expression, so it proceeds from the
-//! leaves of the plan and recomputes the schema of each node.
+//! leaves of the plan and recomputes the schema of each node. Two other steps serve the same purpose:
+//! `statement::rewrite` changes the syntax tree before planning, and [`crate::casts`] adjusts casts after type coercion.
 
 mod aggregates;
+mod checked;
 mod decimal;
 mod function;
+mod grouping;
+mod interval_percentile;
 pub(crate) mod intervals;
 mod lateral;
+pub(crate) mod markers;
 mod numbers;
 mod scope;
-mod series;
+pub(crate) mod series;
 mod set_operations;
+mod strings;
 pub(crate) mod subqueries;
 pub(crate) mod text;
+mod time_types;
 pub(crate) mod times;
 pub(crate) mod to_char;
+mod window_keys;
 
 use std::sync::Arc;
 
@@ -27,43 +35,55 @@ use datafusion::{
     },
     execution::{FunctionRegistry as _, SessionState},
     logical_expr::{
-        Expr, LogicalPlan, LogicalPlanBuilder, Projection, Subquery, expr_rewriter::NamePreserver,
+        Distinct, Expr, LogicalPlan, LogicalPlanBuilder, Projection, Subquery,
+        expr_rewriter::NamePreserver,
     },
 };
 
+use crate::catalog::UTC;
 use scope::{Columns, NumberKind, Scope};
 
 /// Registers the functions that rewritten plans call.
 pub(crate) fn register(state: &mut SessionState) -> EngineResult<()> {
-    let modules: [&[function::Function]; 5] = [
+    let modules: &[&[function::Function]] = &[
+        &checked::FUNCTIONS,
         &decimal::FUNCTIONS,
+        &markers::FUNCTIONS,
+        &strings::FUNCTIONS,
         &intervals::FUNCTIONS,
         &text::FUNCTIONS,
         &times::FUNCTIONS,
-        &[to_char::TO_CHAR],
+        &[to_char::TO_CHAR, to_char::FLOAT_TO_CHAR],
     ];
     for function in modules.concat() {
         state.register_udf(Arc::new(function.udf()))?;
     }
+    interval_percentile::register(state)?;
     series::register(state);
+    state.register_udf(Arc::new(series::array::function(crate::catalog::UTC)))?;
+    state.register_expr_planner(Arc::new(time_types::DatePlusDuration))?;
     for function in aggregates::functions() {
         state.register_udaf(function)?;
     }
     Ok(())
 }
 
-/// Rewrites the plan of a statement.
-pub(crate) fn apply(plan: LogicalPlan, state: &SessionState) -> EngineResult<LogicalPlan> {
+/// Rewrites the plan of a statement. If `has_durations` is true, differences of timestamps are returned as Arrow
+/// durations instead of intervals.
+pub(crate) fn apply(
+    plan: LogicalPlan,
+    state: &SessionState,
+    has_durations: bool,
+) -> EngineResult<LogicalPlan> {
     let planned = Arc::clone(plan.schema());
     let plan = rewrite_plan(plan, None, state)?.0.data;
-    // Arrow clients receive the difference of two timestamps as a duration.
-    let mut has_durations = false;
+    let mut is_converted = false;
     let columns = plan.schema().iter().zip(planned.fields());
     let columns = columns.map(|((table, field), planned)| {
         let column = Expr::from((table, field));
         match (planned.data_type(), field.data_type()) {
-            (DataType::Duration(_), DataType::Interval(_)) => {
-                has_durations = true;
+            (DataType::Duration(_), DataType::Interval(_)) if has_durations => {
+                is_converted = true;
                 let duration = intervals::DURATION.call(vec![column]);
                 duration.alias_qualified(table.cloned(), field.name())
             }
@@ -71,7 +91,7 @@ pub(crate) fn apply(plan: LogicalPlan, state: &SessionState) -> EngineResult<Log
         }
     });
     let columns = columns.collect();
-    match has_durations {
+    match is_converted {
         true => Projection::try_new(columns, Arc::new(plan)).map(LogicalPlan::Projection),
         false => Ok(plan),
     }
@@ -110,6 +130,10 @@ fn rewrite_plan(
             let keys = sort.expr.iter_mut().map(|key| &mut key.expr);
             plan.transformed |= intervals::compare_by_length(keys, &scope);
         }
+        LogicalPlan::Distinct(Distinct::On(on)) => {
+            let order = on.sort_expr.iter_mut().flatten().map(|key| &mut key.expr);
+            plan.transformed |= intervals::compare_by_length(order.chain(&mut on.on_expr), &scope);
+        }
         LogicalPlan::Subquery(subquery) => update_outer_references(subquery, outer),
         LogicalPlan::Union(union) => plan.transformed |= set_operations::unify_types(union)?,
         _ => {}
@@ -125,9 +149,11 @@ fn rewrite_plan(
         set_operations::check_recursion(query, &kinds)?;
     }
     let plan = plan
-        .transform_data(set_operations::count_copies)?
+        .transform_data(set_operations::correct_join)?
         .transform_data(lateral::rewrite)?
-        .transform_data(|node| subqueries::join_tests(node, state))?;
+        .transform_data(|node| subqueries::join_tests(node, state))?
+        .transform_data(window_keys::precompute)?
+        .transform_data(grouping::rewrite)?;
     Ok((plan, kinds))
 }
 
@@ -138,24 +164,36 @@ fn rewrite_expr(
     state: &SessionState,
 ) -> EngineResult<Transformed<Expr>> {
     let is_scalar = matches!(expression, Expr::ScalarSubquery(_));
-    let subquery = match &mut expression {
-        Expr::ScalarSubquery(subquery) => subquery,
-        Expr::Exists(test) => &mut test.subquery,
-        Expr::InSubquery(test) => &mut test.subquery,
-        Expr::SetComparison(test) => &mut test.subquery,
+    let (subquery, compared) = match &mut expression {
+        Expr::ScalarSubquery(subquery) => (subquery, None),
+        Expr::Exists(test) => (&mut test.subquery, None),
+        Expr::InSubquery(test) => (&mut test.subquery, Some(&mut test.expr)),
+        Expr::SetComparison(test) => (&mut test.subquery, Some(&mut test.expr)),
         Expr::OuterReferenceColumn(..) => {
             let is_changed = update_outer_reference(&mut expression, scope.outer);
             return Ok(Transformed::new_transformed(expression, is_changed));
         }
         _ => {
+            if markers::remove(&mut expression) {
+                return Ok(Transformed::yes(expression));
+            }
+            let zone = state.config_options().execution.time_zone.as_deref();
+            let has_casts = time_types::add_casts(&mut expression, scope, zone.unwrap_or(UTC));
             let rules = [
                 numbers::rewrite,
                 times::rewrite,
                 intervals::rewrite,
+                to_char::rewrite,
+                interval_percentile::rewrite,
                 aggregates::rewrite,
+                strings::rewrite,
             ];
             let is_changed = rules.iter().any(|rule| rule(&mut expression, scope));
-            return Ok(Transformed::new_transformed(expression, is_changed));
+            let is_marked = markers::mark_list(&mut expression);
+            return Ok(Transformed::new_transformed(
+                expression,
+                has_casts || is_changed || is_marked,
+            ));
         }
     };
     let plan = Arc::unwrap_or_clone(std::mem::take(&mut subquery.subquery));
@@ -165,7 +203,11 @@ fn rewrite_expr(
     if let Some(kind) = kinds.first().filter(|_| is_scalar) {
         scope.record_subquery(subquery, *kind);
     }
-    Ok(Transformed::new_transformed(expression, plan.transformed))
+    let is_changed = plan.transformed || compared.is_some();
+    if let Some(value) = compared {
+        subqueries::align_operands(value, subquery, scope)?;
+    }
+    Ok(Transformed::new_transformed(expression, is_changed))
 }
 
 fn update_outer_references(subquery: &mut Subquery, outer: Option<&Scope<'_>>) {

@@ -37,6 +37,8 @@ pub(crate) fn base_states(threads: usize) -> EngineResult<BaseStates> {
     let options = config.options_mut();
     options.sql_parser.dialect = Dialect::PostgreSQL;
     options.execution.time_zone = Some(UTC.to_owned());
+    // The check rejects plans that only disagree about whether a column can be NULL.
+    options.execution.skip_physical_aggregate_schema_check = true;
     let context = SessionContext::new_with_config(config);
     catalog::register(&context)?;
     let mut local_state = context.state();

@@ -5,7 +5,7 @@ use crate::semantics::text;
 
 /// Returns the rows of a statement, with `|` between values and `;` between rows.
 async fn result_text(state: SessionState, sql: String) -> Result<String> {
-    let plan = state.optimize(&plan(&state, &sql).await?)?;
+    let plan = state.optimize(&plan(&state, &sql, false).await?)?;
     subqueries::check(&plan)?;
     let planner = state.query_planner();
     let physical = planner.create_physical_plan(&plan, &state).await?;
@@ -85,7 +85,7 @@ fn result_types_are_stable() {
     let sql = "SELECT sum(n), extract(day FROM now()), 100.0 * sum(n) / count(*), now() - now() \
                FROM (SELECT 1::bigint AS n) t";
     let state = (states.new_state)(false);
-    let planning = async move { plan(&state, sql).await };
+    let planning = async move { plan(&state, sql, true).await };
     let plan = runtime.block_on(runtime.spawn(planning.boxed()));
     let plan = plan.unwrap().unwrap();
     let types = plan.schema().fields().iter();

@@ -6,7 +6,7 @@ use super::*;
 fn plan_error(states: &BaseStates, sql: String) -> SqlError {
     let (_threads, runtime) = SqlThreads::start(1).unwrap();
     let state = (states.new_state)(false);
-    let planning = async move { plan(&state, &sql).await.map(drop) };
+    let planning = async move { plan(&state, &sql, false).await.map(drop) };
     let planned = runtime.block_on(runtime.spawn(planning.boxed()));
     planned.unwrap().unwrap_err()
 }

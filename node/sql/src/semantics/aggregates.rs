@@ -1,4 +1,4 @@
-//! Aggregates of intervals, and `percentile_cont` at full precision.
+//! Aggregates of intervals, and `avg` and `percentile_cont` at full precision.
 
 use std::{
     cmp::Ordering,
@@ -27,7 +27,7 @@ use super::{
 type SharedAggregate = LazyLock<Arc<AggregateUDF>>;
 
 static AVERAGE: SharedAggregate = LazyLock::new(|| of_intervals("interval_avg", None));
-static MINIMUM: SharedAggregate =
+pub(super) static MINIMUM: SharedAggregate =
     LazyLock::new(|| of_intervals("interval_min", Some(Ordering::Less)));
 static MAXIMUM: SharedAggregate =
     LazyLock::new(|| of_intervals("interval_max", Some(Ordering::Greater)));
@@ -67,21 +67,40 @@ pub(super) fn rewrite(expression: &mut Expr, scope: &Scope<'_>) -> bool {
         Expr::AggregateFunction(call) => {
             let function = for_intervals(call.func.name(), &call.params.args);
             let is_replaced = function.map(|function| call.func = function).is_some();
-            let keys = call.params.order_by.iter_mut().map(|key| &mut key.expr);
-            intervals::compare_by_length(keys, scope) || is_replaced
+            let (name, params) = (call.func.name(), &mut call.params);
+            let is_widened = widen_average(name, &mut params.args, scope);
+            let is_counting_values = name == "count" && params.distinct;
+            let counted = params.args.iter_mut().filter(|_| is_counting_values);
+            let keys = params.order_by.iter_mut().map(|key| &mut key.expr);
+            intervals::compare_by_length(keys.chain(counted), scope) || is_replaced || is_widened
         }
         Expr::WindowFunction(call) => {
             let (name, params) = (call.fun.name(), &mut call.params);
+            let is_widened = widen_average(name, &mut params.args, scope);
             // Only the average can remove values from a moving frame.
             let is_supported = name == "avg" || params.window_frame.start_bound.is_unbounded();
             let function = for_intervals(name, &params.args).filter(|_| is_supported);
             let function = function.map(WindowFunctionDefinition::AggregateUDF);
             let is_replaced = function.map(|function| call.fun = function).is_some();
             let keys = params.order_by.iter_mut().map(|key| &mut key.expr);
-            intervals::compare_by_length(keys.chain(&mut params.partition_by), scope) || is_replaced
+            intervals::compare_by_length(keys.chain(&mut params.partition_by), scope)
+                || is_replaced
+                || is_widened
         }
         _ => false,
     }
+}
+
+/// Gives the average of decimals at least 16 places. DataFusion cuts it off four places after its argument.
+fn widen_average(function: &str, arguments: &mut [Expr], scope: &Scope<'_>) -> bool {
+    let ("avg", [value]) = (function, arguments) else {
+        return false;
+    };
+    let is_short = matches!(scope.data_type(value), DataType::Decimal128(_, ..12));
+    if is_short {
+        *value = cast(take(value), DataType::Decimal128(34, 12));
+    }
+    is_short
 }
 
 /// DataFusion's implementation interpolates with only six digits.

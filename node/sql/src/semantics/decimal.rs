@@ -48,7 +48,18 @@ pub(super) const TRUNCATE: Function = binary("numeric_trunc", |it| {
 pub(super) const DIVIDE_FLOATS: Function =
     binary("float8div", |it| apply(it, |a, b| Ok(a / divisor(b)?)));
 
-pub(super) const FUNCTIONS: [Function; 8] = [
+/// Rounds `double precision` values to whole numbers. Halves go to the even one.
+pub(super) const ROUND_FLOAT: Function = Function {
+    name: "float8round",
+    returns: |_| DataType::Float64,
+    body: |arguments| {
+        let [values] = exactly(arguments)?;
+        let rounded: Float64Array = floats(values)?.unary(f64::round_ties_even);
+        Ok(Arc::new(rounded))
+    },
+};
+
+pub(super) const FUNCTIONS: [Function; 9] = [
     ADD,
     SUBTRACT,
     MULTIPLY,
@@ -57,6 +68,7 @@ pub(super) const FUNCTIONS: [Function; 8] = [
     ROUND,
     TRUNCATE,
     DIVIDE_FLOATS,
+    ROUND_FLOAT,
 ];
 
 /// Returns true for the functions of this module whose result is `numeric`.

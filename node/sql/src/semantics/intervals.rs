@@ -6,15 +6,15 @@ use datafusion::{
     arrow::{
         array::{
             Array, ArrayRef, AsArray as _, Decimal128Array, DurationNanosecondArray, Float64Array,
-            Int32Array, IntervalMonthDayNanoArray,
+            Int32Array, IntervalMonthDayNanoArray, StringArray,
         },
         datatypes::{
             DataType, DurationNanosecondType, IntervalMonthDayNano as Interval, IntervalUnit,
             TimeUnit::Nanosecond,
         },
     },
-    common::{DataFusionError, Result as EngineResult},
-    logical_expr::{Expr, Operator},
+    common::{DataFusionError, Result as EngineResult, ScalarValue},
+    logical_expr::{Expr, Operator, lit},
 };
 
 use super::{
@@ -31,9 +31,9 @@ pub(super) const MINUTE_NANOS: i64 = 60 * SECOND_NANOS;
 pub(super) const HOUR_NANOS: i64 = 60 * MINUTE_NANOS;
 pub(super) const DAY_NANOS: i64 = 24 * HOUR_NANOS;
 
-/// Converts a duration to an interval of days and less than 24 hours.
-const FROM_DURATION: Function = Function {
-    name: "duration_to_interval",
+/// Converts text or a duration to an interval.
+pub(crate) const TO_INTERVAL: Function = Function {
+    name: "to_interval",
     returns: |_| INTERVAL,
     body: |arguments| Ok(Arc::new(intervals(first_argument(arguments)?)?)),
 };
@@ -47,7 +47,7 @@ pub(super) const DURATION: Function = Function {
 const LENGTH: DataType = DataType::Decimal128(38, 0);
 
 /// Returns the length of an interval. Arrow would compare the months, days and time one after another.
-const SORT_KEY: Function = Function {
+pub(super) const SORT_KEY: Function = Function {
     name: "interval_sort_key",
     returns: |_| LENGTH,
     body: |arguments| {
@@ -81,6 +81,19 @@ const LEAST: Function = Function {
     body: |arguments| extremes(arguments, Ordering::Less),
 };
 
+/// `nullif`. Its third argument is NULL, which makes the result nullable.
+const NULL_IF: Function = Function {
+    name: "interval_nullif",
+    returns: |_| INTERVAL,
+    body: |arguments| {
+        let [values, others, _] = exactly(arguments)?;
+        let (values, others) = (intervals(values)?, intervals(others)?);
+        let pairs = values.iter().zip(&others);
+        let kept = pairs.map(|(a, b)| a.filter(|_| a.map(length) != b.map(length)));
+        Ok(Arc::new(kept.collect::<IntervalMonthDayNanoArray>()))
+    },
+};
+
 /// `date_part` for the units that are always whole.
 pub(super) const WHOLE_PART: Function = Function {
     name: "interval_whole_part",
@@ -105,14 +118,15 @@ pub(super) const EPOCH: Function = Function {
     },
 };
 
-pub(super) const FUNCTIONS: [Function; 9] = [
-    FROM_DURATION,
+pub(super) const FUNCTIONS: [Function; 10] = [
+    TO_INTERVAL,
     DURATION,
     SORT_KEY,
     MULTIPLY,
     DIVIDE,
     GREATEST,
     LEAST,
+    NULL_IF,
     WHOLE_PART,
     EPOCH,
 ];
@@ -134,7 +148,7 @@ pub(super) fn rewrite(expression: &mut Expr, scope: &Scope<'_>) -> bool {
             Minus => {
                 let is_duration = matches!(scope.data_type(expression), DataType::Duration(_));
                 if is_duration {
-                    FROM_DURATION.wrap(expression);
+                    TO_INTERVAL.wrap(expression);
                 }
                 is_duration
             }
@@ -154,10 +168,14 @@ pub(super) fn rewrite(expression: &mut Expr, scope: &Scope<'_>) -> bool {
             let function = match call.name() {
                 "greatest" => GREATEST,
                 "least" => LEAST,
+                "nullif" => NULL_IF,
                 _ => return false,
             };
             let has_interval = call.args.iter().any(|it| is_interval(it, scope));
             if has_interval {
+                if function.name == NULL_IF.name {
+                    call.args.push(lit(ScalarValue::IntervalMonthDayNano(None)));
+                }
                 *expression = function.call(take(&mut call.args));
             }
             has_interval
@@ -197,12 +215,35 @@ pub(super) fn out_of_range() -> DataFusionError {
 
 /// Converts an argument to intervals. The whole days of a duration become days.
 pub(crate) fn intervals(values: &dyn Array) -> EngineResult<IntervalMonthDayNanoArray> {
+    if values.data_type().is_string() {
+        let texts: StringArray = map(&strings(values)?, |text| Ok(with_units(text)))?;
+        return Ok(convert(&texts, &INTERVAL)?.as_primitive().clone());
+    }
     if !matches!(values.data_type(), DataType::Duration(_)) {
         return Ok(convert(values, &INTERVAL)?.as_primitive().clone());
     }
     let nanos = convert(values, &DataType::Duration(Nanosecond))?;
     let nanos = nanos.as_primitive::<DurationNanosecondType>();
     Ok(nanos.unary(|nanos| Interval::new(0, (nanos / DAY_NANOS) as i32, nanos % DAY_NANOS)))
+}
+
+/// Spells out a time such as `-02:30` in the text of an interval, because Arrow requires units.
+fn with_units(text: &str) -> String {
+    let words = text.split_whitespace().map(|word| {
+        let sign = if word.starts_with('-') { "-" } else { "" };
+        let fields: Vec<_> = word.trim_start_matches(['+', '-']).split(':').collect();
+        match fields.as_slice() {
+            [minutes, seconds] if seconds.contains('.') => {
+                format!("{sign}{minutes} minutes {sign}{seconds} seconds")
+            }
+            [hours, minutes] => format!("{sign}{hours} hours {sign}{minutes} minutes"),
+            [hours, minutes, seconds] => {
+                format!("{sign}{hours} hours {sign}{minutes} minutes {sign}{seconds} seconds")
+            }
+            _ => word.to_owned(),
+        }
+    });
+    words.collect::<Vec<_>>().join(" ")
 }
 
 fn durations(values: &IntervalMonthDayNanoArray) -> EngineResult<ArrayRef> {
@@ -239,7 +280,7 @@ fn extremes(arguments: &[ArrayRef], wanted: Ordering) -> EngineResult<ArrayRef> 
     Ok(Arc::new(results))
 }
 
-/// A scaled duration remains a duration, so that the planner accepts it as an argument of `avg`.
+/// A scaled duration remains a duration, which is the type that Arrow clients receive.
 fn scaled_type(data_type: &DataType) -> DataType {
     match data_type {
         DataType::Duration(_) => DataType::Duration(Nanosecond),
@@ -266,7 +307,7 @@ pub(super) fn divide(interval: Interval, number: f64) -> EngineResult<Interval> 
 }
 
 /// Scales each field. A fraction of a month becomes days, at 30 per month, and a fraction of a day becomes time.
-fn scale(interval: Interval, operation: impl Fn(f64) -> f64) -> EngineResult<Interval> {
+pub(super) fn scale(interval: Interval, operation: impl Fn(f64) -> f64) -> EngineResult<Interval> {
     let to_six_places = |value: f64| (value * 1e6).round_ties_even() / 1e6;
     let months = operation(interval.months.into());
     let days = operation(interval.days.into());

@@ -5,10 +5,11 @@ use std::mem::take;
 use datafusion::{
     arrow::datatypes::{DECIMAL128_MAX_PRECISION, DECIMAL256_MAX_PRECISION, DataType},
     common::ScalarValue,
-    logical_expr::{BinaryExpr, Expr, Operator, binary_expr, cast, lit},
+    logical_expr::{BinaryExpr, Expr, Operator, binary_expr, cast, expr::ScalarFunction, lit},
 };
 
 use super::{
+    checked,
     decimal::{self, Decimal},
     scope::{NumberKind, Scope},
 };
@@ -18,10 +19,39 @@ const SCALE_MAX: i8 = 16;
 /// The type in which such results are computed before they are rounded.
 const WIDE_DECIMAL: DataType = DataType::Decimal256(DECIMAL256_MAX_PRECISION, 20);
 
+/// The functions that are undefined or overflow for some arguments.
+const PARTIAL_FUNCTIONS: [&str; 8] = ["sqrt", "power", "exp", "ln", "log", "log10", "asin", "acos"];
+
 /// Rewrites arithmetic and rounding. Returns true if the expression changed.
 pub(super) fn rewrite(expression: &mut Expr, scope: &Scope<'_>) -> bool {
     let rewritten = match expression {
         Expr::BinaryExpr(binary) if binary.op.is_numerical_operators() => arithmetic(binary, scope),
+        Expr::Negative(operand) if is_numeric_float(operand, scope) => {
+            Some(decimal::SUBTRACT.call(vec![lit(0.0), take(operand)]))
+        }
+        // DataFusion's `nullif` distinguishes the two zeros of a float.
+        Expr::ScalarFunction(call) if call.name() == "nullif" => {
+            let floats = call.args.iter_mut().filter(|it| is_float(it, scope));
+            let mut is_changed = false;
+            for float in floats {
+                *float = take(float) + lit(0.0);
+                is_changed = true;
+            }
+            return is_changed;
+        }
+        Expr::Cast(it) if it.field.data_type().is_integer() && is_float(&it.expr, scope) => {
+            decimal::ROUND_FLOAT.wrap(&mut it.expr);
+            return true;
+        }
+        Expr::ScalarFunction(call) if PARTIAL_FUNCTIONS.contains(&call.name()) => {
+            Some(with_finite_result(call, scope))
+        }
+        Expr::ScalarFunction(call)
+            if call.name() == "round"
+                && matches!(call.args.as_slice(), [value] if is_float(value, scope)) =>
+        {
+            Some(decimal::ROUND_FLOAT.call(take(&mut call.args)))
+        }
         Expr::ScalarFunction(call)
             if ["round", "trunc", "floor", "ceil"].contains(&call.name()) =>
         {
@@ -32,6 +62,16 @@ pub(super) fn rewrite(expression: &mut Expr, scope: &Scope<'_>) -> bool {
                 }
                 ("trunc", [DataType::Float64, _]) => {
                     Some(decimal::TRUNCATE.call(take(&mut call.args)))
+                }
+                // The scale of the result would change during planning if the number of places needed a cast.
+                ("round", [DataType::Decimal128(..), DataType::Int64]) => {
+                    return call.args.last_mut().and_then(narrow_literal).is_some();
+                }
+                // Adding zero turns a negative zero, which `numeric` does not have, into a positive one.
+                (_, [DataType::Float64])
+                    if call.args.iter().all(|it| is_numeric_float(it, scope)) =>
+                {
+                    Some(decimal::ADD.call(vec![take(expression), lit(0.0)]))
                 }
                 // DataFusion keeps the scale of the argument.
                 ("trunc" | "floor" | "ceil", [DataType::Decimal128(_, 1..)]) => {
@@ -45,6 +85,34 @@ pub(super) fn rewrite(expression: &mut Expr, scope: &Scope<'_>) -> bool {
     rewritten.map(|rewritten| *expression = rewritten).is_some()
 }
 
+fn narrow_literal(number: &mut Expr) -> Option<()> {
+    let ScalarValue::Int64(Some(value)) = number.as_literal()? else {
+        return None;
+    };
+    *number = lit(i32::try_from(*value).ok()?);
+    Some(())
+}
+
+/// Returns true for a `numeric` value that is stored as a float.
+fn is_numeric_float(value: &Expr, scope: &Scope<'_>) -> bool {
+    scope.data_type(value) == DataType::Float64 && scope.kind(value) == NumberKind::Numeric
+}
+
+/// Returns true for a `double precision` value.
+fn is_float(value: &Expr, scope: &Scope<'_>) -> bool {
+    scope.data_type(value) == DataType::Float64 && scope.kind(value) == NumberKind::Float
+}
+
+/// Computes a function with floats, because DataFusion would keep the scale of a decimal argument.
+fn with_finite_result(call: &mut ScalarFunction, scope: &Scope<'_>) -> Expr {
+    let check = match call.args.iter().map(|it| scope.kind(it)).max() {
+        Some(NumberKind::Numeric) => checked::FINITE_NUMERIC,
+        _ => checked::FINITE_FLOAT,
+    };
+    let arguments = call.args.drain(..).map(|it| cast(it, DataType::Float64));
+    check.call(vec![call.func.call(arguments.collect())])
+}
+
 fn arithmetic(binary: &mut BinaryExpr, scope: &Scope<'_>) -> Option<Expr> {
     let BinaryExpr { left, op, right } = binary;
     let (left, op, right) = (&mut **left, *op, &mut **right);
@@ -53,6 +121,15 @@ fn arithmetic(binary: &mut BinaryExpr, scope: &Scope<'_>) -> Option<Expr> {
         return None;
     }
     let is_division = op == Operator::Divide;
+    if !is_division && op != Operator::Modulo && types.iter().all(DataType::is_signed_integer) {
+        let [left_bytes, right_bytes] = types.each_ref().map(DataType::primitive_width);
+        return Some(checked::integer_operation(
+            take(left),
+            op,
+            take(right),
+            right_bytes > left_bytes,
+        ));
+    }
     let function = match scope.kind(left).max(scope.kind(right)) {
         // DataFusion combines the unsigned result of `row_number` and a signed integer into a decimal.
         NumberKind::Integer | NumberKind::BigInt => {
@@ -61,8 +138,11 @@ fn arithmetic(binary: &mut BinaryExpr, scope: &Scope<'_>) -> Option<Expr> {
             return (is_division && types.iter().any(is_wide))
                 .then(|| signed(left) / signed(right));
         }
-        NumberKind::Float if is_division && types.contains(&DataType::Float64) => {
+        NumberKind::Float if is_division && types.iter().any(|it| *it != DataType::Float32) => {
             decimal::DIVIDE_FLOATS
+        }
+        NumberKind::Float if op == Operator::Multiply && types.contains(&DataType::Float64) => {
+            return Some(checked::FINITE_FLOAT.call(vec![take(left) * take(right)]));
         }
         NumberKind::Float => return None,
         NumberKind::Numeric

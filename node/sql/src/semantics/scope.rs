@@ -10,7 +10,7 @@ use datafusion::{
     },
 };
 
-use super::{decimal, intervals};
+use super::{checked, decimal, intervals, markers};
 use crate::{limits::growth::BOUNDED, named_cast::NAMED_CAST};
 
 /// The Postgres type of a number. An operation has the greater kind of its operands.
@@ -139,10 +139,11 @@ impl<'a> Scope<'a> {
                 NumberKind::Integer => NumberKind::BigInt,
                 other => other.max(NumberKind::Numeric),
             }),
-            "avg" | "round" | "trunc" | "floor" | "ceil" | "ceiling" | "sign" => {
-                first().max(Some(NumberKind::Numeric))
-            }
+            "avg" | "round" | "trunc" | "floor" | "ceil" | "ceiling" | "sign" | "stddev"
+            | "stddev_pop" | "var" | "var_pop" => first().max(Some(NumberKind::Numeric)),
             "date_part" => Some(NumberKind::Numeric),
+            _ if name == markers::FLOAT_PART.name => Some(NumberKind::Float),
+            _ if checked::is_integer_operation(name) => self.greatest(arguments),
             _ if decimal::is_numeric(name) || intervals::is_part(name) => Some(NumberKind::Numeric),
             _ => None,
         }

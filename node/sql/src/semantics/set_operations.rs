@@ -1,8 +1,9 @@
-//! Corrects the plans of `UNION`, `EXCEPT ALL`, `INTERSECT ALL` and recursive queries.
+//! Corrects the plans of `UNION`, `EXCEPT`, `INTERSECT` and recursive queries.
 
 use std::sync::Arc;
 
 use datafusion::{
+    arrow::datatypes::DataType,
     common::{
         DFSchema, NullEquality, Result as EngineResult,
         tree_node::{Transformed, TreeNode as _},
@@ -10,17 +11,22 @@ use datafusion::{
     functions_window::row_number::row_number,
     logical_expr::{
         Distinct, Expr, ExprFunctionExt as _, JoinType, LogicalPlan, Operator, Projection,
-        RecursiveQuery, Union, Window, ident, type_coercion::binary::type_union_coercion,
+        RecursiveQuery, Union, Window, cast, ident, type_coercion::binary::type_union_coercion,
     },
 };
 
-use super::{function::unsupported, scope::NumberKind};
+use super::{
+    function::unsupported,
+    intervals::{INTERVAL, SORT_KEY},
+    scope::NumberKind,
+    time_types::common_type,
+};
 
 /// Fails if a recursive query could divide a `numeric` column that is stored as an integer. The type of such a column is
 /// fixed before the first iteration, so the fraction would be lost.
 pub(super) fn check_recursion(query: &RecursiveQuery, kinds: &[NumberKind]) -> EngineResult<()> {
     let mut columns = query.static_term.schema().fields().iter().zip(kinds);
-    if !columns.any(|(field, kind)| field.data_type().is_integer() && *kind == NumberKind::Numeric)
+    if !columns.any(|(field, kind)| field.data_type().is_integer() && *kind >= NumberKind::Numeric)
     {
         return Ok(());
     }
@@ -42,6 +48,7 @@ pub(super) fn check_recursion(query: &RecursiveQuery, kinds: &[NumberKind]) -> E
 
 /// Gives each column of a union the common type of its inputs. Returns true if the schema changed.
 pub(super) fn unify_types(union: &mut Union) -> EngineResult<bool> {
+    let has_casts = unify_times(union.inputs.iter_mut().collect())?;
     let fields = union
         .schema
         .iter()
@@ -63,29 +70,95 @@ pub(super) fn unify_types(union: &mut Union) -> EngineResult<bool> {
     if is_changed {
         union.schema = Arc::new(schema);
     }
+    Ok(is_changed || has_casts)
+}
+
+/// Casts the dates and timestamps in each column to their common type. Returns true if an input changed.
+fn unify_times(inputs: Vec<&mut Arc<LogicalPlan>>) -> EngineResult<bool> {
+    let types: Vec<_> = inputs.iter().map(|input| column_types(input)).collect();
+    let mut is_changed = false;
+    for (input, own) in inputs.into_iter().zip(&types) {
+        let column = |(index, own)| {
+            common_type(
+                own,
+                types.iter().filter_map(move |it| it.get::<usize>(index)),
+            )
+        };
+        let common: Vec<_> = own.iter().enumerate().map(column).collect();
+        if common != *own {
+            *input = cast_columns(Arc::clone(input), &common)?;
+            is_changed = true;
+        }
+    }
     Ok(is_changed)
 }
 
-/// Makes `EXCEPT ALL` and `INTERSECT ALL` count duplicates. DataFusion plans them as joins in which one row on the right
-/// matches all of its copies on the left. Numbering the copies on both sides pairs them one to one.
-pub(super) fn count_copies(node: LogicalPlan) -> EngineResult<Transformed<LogicalPlan>> {
-    match node {
-        LogicalPlan::Join(mut join)
+/// Corrects `EXCEPT` and `INTERSECT`, which DataFusion plans as joins.
+///
+/// In such a join, one row on the right matches all of its copies on the left. With `ALL`, the copies on both sides are
+/// therefore numbered, which pairs them one to one.
+pub(super) fn correct_join(node: LogicalPlan) -> EngineResult<Transformed<LogicalPlan>> {
+    let mut join = match node {
+        LogicalPlan::Join(join)
             if matches!(join.join_type, JoinType::LeftSemi | JoinType::LeftAnti)
-                && join.null_equality == NullEquality::NullEqualsNull
-                && !matches!(*join.left, LogicalPlan::Distinct(Distinct::All(_))) =>
+                && join.null_equality == NullEquality::NullEqualsNull =>
         {
-            let (left, right) = ("__left_copy", "__right_copy");
-            let output = columns(&join.left);
-            join.left = numbered(join.left, left)?;
-            join.right = numbered(join.right, right)?;
-            join.on.push((ident(left), ident(right)));
-            let join = Arc::new(LogicalPlan::Join(join).recompute_schema()?);
-            let projection = Projection::try_new(output, join)?;
-            Ok(Transformed::yes(LogicalPlan::Projection(projection)))
+            join
         }
-        other => Ok(Transformed::no(other)),
+        other => return Ok(Transformed::no(other)),
+    };
+    let has_copies = !matches!(*join.left, LogicalPlan::Distinct(Distinct::All(_)));
+    unify_times(vec![&mut join.left, &mut join.right])?;
+    let output = columns(&join.left);
+    join.on = keys(&join.left)
+        .into_iter()
+        .zip(keys(&join.right))
+        .collect();
+    if has_copies {
+        let (left, right) = ("__left_copy", "__right_copy");
+        join.left = numbered(join.left, left)?;
+        join.right = numbered(join.right, right)?;
+        join.on.push((ident(left), ident(right)));
     }
+    let join = Arc::new(LogicalPlan::Join(join).recompute_schema()?);
+    let projection = Projection::try_new(output, join)?;
+    Ok(Transformed::yes(LogicalPlan::Projection(projection)))
+}
+
+/// Returns the values that decide whether two rows are equal.
+pub(super) fn keys(plan: &LogicalPlan) -> Vec<Expr> {
+    let columns = columns(plan).into_iter().zip(column_types(plan));
+    let key = |(column, data_type)| match data_type == INTERVAL {
+        true => SORT_KEY.call(vec![column]),
+        false => column,
+    };
+    columns.map(key).collect()
+}
+
+pub(super) fn column_types(plan: &LogicalPlan) -> Vec<DataType> {
+    let fields = plan.schema().fields().iter();
+    fields.map(|field| field.data_type().clone()).collect()
+}
+
+/// Casts the columns of a plan and keeps their names.
+pub(super) fn cast_columns(
+    plan: Arc<LogicalPlan>,
+    types: &[DataType],
+) -> EngineResult<Arc<LogicalPlan>> {
+    let output =
+        plan.schema()
+            .iter()
+            .zip(types)
+            .map(|((table, field), data_type)| {
+                let column = Expr::from((table, field));
+                match field.data_type() == data_type {
+                    true => column,
+                    false => cast(column, data_type.clone())
+                        .alias_qualified(table.cloned(), field.name()),
+                }
+            });
+    let projection = Projection::try_new(output.collect(), plan)?;
+    Ok(Arc::new(LogicalPlan::Projection(projection)))
 }
 
 pub(super) fn columns(plan: &LogicalPlan) -> Vec<Expr> {
@@ -94,7 +167,7 @@ pub(super) fn columns(plan: &LogicalPlan) -> Vec<Expr> {
 
 /// Adds a column that numbers the copies of each row.
 fn numbered(input: Arc<LogicalPlan>, name: &str) -> EngineResult<Arc<LogicalPlan>> {
-    let number = row_number().partition_by(columns(&input)).build()?;
+    let number = row_number().partition_by(keys(&input)).build()?;
     let window = Window::try_new(vec![number.alias(name)], input)?;
     Ok(Arc::new(LogicalPlan::Window(window)))
 }

@@ -1,8 +1,9 @@
-//! `EXISTS` and `IN (SELECT …)` as values. DataFusion supports them only in conditions.
+//! `EXISTS`, `IN`, `ANY` and `ALL` with subqueries as values. DataFusion supports them only in conditions.
 
-use std::sync::Arc;
+use std::{mem::take, sync::Arc};
 
 use datafusion::{
+    arrow::datatypes::DataType,
     common::{
         Column, Result as EngineResult, ScalarValue,
         tree_node::{Transformed, TreeNode as _, TreeNodeRecursion},
@@ -10,18 +11,27 @@ use datafusion::{
     execution::SessionState,
     functions_aggregate::expr_fn::count,
     logical_expr::{
-        Expr, ExprSchemable as _, Filter, JoinType, LogicalPlan, LogicalPlanBuilder, Subquery,
+        EmptyRelation, Expr, ExprSchemable as _, Filter, JoinType, LogicalPlan, LogicalPlanBuilder,
+        Projection, Subquery, cast,
         expr::{Exists, InSubquery},
         expr_rewriter::NamePreserver,
-        lit, scalar_subquery, when,
+        lit, scalar_subquery,
+        utils::{conjunction, split_conjunction},
+        when,
     },
-    optimizer::{OptimizerRule as _, decorrelate_predicate_subquery::DecorrelatePredicateSubquery},
+    optimizer::{
+        OptimizerRule as _, decorrelate_predicate_subquery::DecorrelatePredicateSubquery,
+        rewrite_set_comparison::RewriteSetComparison,
+    },
 };
 
 use super::{
     function::{invalid, unsupported},
+    intervals::{INTERVAL, SORT_KEY},
     lateral,
-    set_operations::columns,
+    scope::Scope,
+    set_operations::{column_types, columns, keys},
+    time_types::common_type,
 };
 use crate::error::SqlErrorKind;
 
@@ -52,7 +62,7 @@ const fn is_test(expression: &Expr) -> bool {
     matches!(expression, Expr::Exists(_) | Expr::InSubquery(_))
 }
 
-/// Replaces the subquery tests and the limited subqueries of a projection or aggregation with columns that are joined to its input.
+/// Replaces the subqueries that DataFusion cannot plan in a node with columns that are joined to its input.
 pub(super) fn join_tests(
     node: LogicalPlan,
     state: &SessionState,
@@ -60,13 +70,17 @@ pub(super) fn join_tests(
     let input = match &node {
         LogicalPlan::Projection(projection) => Arc::clone(&projection.input),
         LogicalPlan::Aggregate(aggregate) => Arc::clone(&aggregate.input),
+        LogicalPlan::Filter(filter) => {
+            let joined = join_conditions(filter, state)?;
+            return Ok(joined.map_or_else(|| Transformed::no(node), Transformed::yes));
+        }
         _ => return Ok(Transformed::no(node)),
     };
     let (mut joined, names) = (JoinedInput { input, state }, NamePreserver::new(&node));
     let mut node = node.map_expressions(|expression| {
-        if !expression
-            .exists(|part| Ok(is_test(part) || matches!(part, Expr::ScalarSubquery(_))))?
-        {
+        if !expression.exists(|part| {
+            Ok(is_test(part) || matches!(part, Expr::ScalarSubquery(_) | Expr::SetComparison(_)))
+        })? {
             return Ok(Transformed::no(expression));
         }
         let name = names.save(&expression);
@@ -77,6 +91,7 @@ pub(super) fn join_tests(
                 test.negated,
             )),
             Expr::ScalarSubquery(subquery) => joined.first_value(subquery),
+            Expr::SetComparison(_) => joined.compare_with_set(part),
             other => Ok(Transformed::no(other)),
         })?;
         Ok(rewritten.update_data(|expression| name.restore(expression)))
@@ -90,6 +105,82 @@ pub(super) fn join_tests(
         _ => {}
     }
     node.map_data(LogicalPlan::recompute_schema)
+}
+
+/// Computes `IN (SELECT …)` as a value in those conditions in which NULL and false can have different effects, such as
+/// `NOT IN`. DataFusion does not always distinguish them. Returns `None` if there is no such condition.
+fn join_conditions(filter: &Filter, state: &SessionState) -> EngineResult<Option<LogicalPlan>> {
+    let input = Arc::clone(&filter.input);
+    let (mut joined, mut conditions) = (JoinedInput { input, state }, Vec::new());
+    for condition in split_conjunction(&filter.predicate) {
+        if matches!(condition, Expr::InSubquery(test) if !test.negated)
+            || condition.contains_outer()
+        {
+            conditions.push(condition.clone());
+            continue;
+        }
+        let rewritten = condition.clone().transform_up(|part| match part {
+            Expr::InSubquery(test)
+                if test.expr.nullable(joined.input.schema())?
+                    || test
+                        .subquery
+                        .subquery
+                        .schema()
+                        .fields()
+                        .iter()
+                        .any(|it| it.is_nullable()) =>
+            {
+                Ok(negate(
+                    joined.contains(*test.expr, test.subquery)?,
+                    test.negated,
+                ))
+            }
+            other => Ok(Transformed::no(other)),
+        })?;
+        conditions.push(rewritten.data);
+    }
+    let is_changed = !Arc::ptr_eq(&joined.input, &filter.input);
+    let Some(predicate) = conjunction(conditions).filter(|_| is_changed) else {
+        return Ok(None);
+    };
+    let rows = LogicalPlan::Filter(Filter::try_new(predicate, joined.input)?);
+    let projection = Projection::try_new(columns(&filter.input), Arc::new(rows))?;
+    Ok(Some(LogicalPlan::Projection(projection)))
+}
+
+/// Makes `IN`, `ANY` and `ALL` compare intervals by length, and times in their common type.
+///
+/// The subquery's column also gets a name of its own. DataFusion would confuse it with an outer column of the same name.
+pub(super) fn align_operands(
+    value: &mut Expr,
+    subquery: &mut Subquery,
+    scope: &Scope<'_>,
+) -> EngineResult<()> {
+    let rows = Arc::clone(&subquery.subquery);
+    let (Ok([mut key]), Ok([key_type])) = (
+        <[Expr; 1]>::try_from(keys(&rows)),
+        <[DataType; 1]>::try_from(column_types(&rows)),
+    ) else {
+        return Err(invalid(
+            "the subquery of IN, ANY or ALL must return exactly one column",
+        ));
+    };
+    if key_type == INTERVAL {
+        SORT_KEY.wrap(value);
+    }
+    let value_type = scope.data_type(value);
+    for (operand, own, other) in [
+        (value, &value_type, &key_type),
+        (&mut key, &key_type, &value_type),
+    ] {
+        let common = common_type(own, [other]);
+        if common != *own {
+            *operand = cast(take(operand), common);
+        }
+    }
+    let projection = Projection::try_new(vec![key.alias("__candidate")], rows)?;
+    subquery.subquery = Arc::new(LogicalPlan::Projection(projection));
+    Ok(())
 }
 
 fn negate(test: Expr, is_negated: bool) -> Transformed<Expr> {
@@ -112,6 +203,26 @@ impl JoinedInput<'_> {
             .ok_or_else(|| unsupported(UNSUPPORTED))?;
         self.input = Arc::new(plan);
         Ok(Transformed::yes(value))
+    }
+
+    /// Lets the optimizer express `ANY` or `ALL` with `EXISTS`, and joins those tests.
+    fn compare_with_set(&mut self, comparison: Expr) -> EngineResult<Transformed<Expr>> {
+        let no_rows = LogicalPlan::EmptyRelation(EmptyRelation {
+            produce_one_row: false,
+            schema: Arc::clone(self.input.schema()),
+        });
+        let filter = LogicalPlan::Filter(Filter::try_new(comparison, Arc::new(no_rows))?);
+        let filter = RewriteSetComparison::new()
+            .rewrite(filter, self.state)?
+            .data;
+        let tests = filter
+            .expressions()
+            .pop()
+            .ok_or_else(|| unsupported(UNSUPPORTED))?;
+        tests.transform_up(|part| match part {
+            Expr::Exists(test) => Ok(negate(self.exists(test.subquery)?, test.negated)),
+            other => Ok(Transformed::no(other)),
+        })
     }
 
     fn exists(&mut self, subquery: Subquery) -> EngineResult<Expr> {

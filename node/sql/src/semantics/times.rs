@@ -28,7 +28,7 @@ use super::{
 use crate::casts::zone_of;
 
 /// Adds an interval to a timestamp in the time zone of its type.
-const ADD_INTERVAL: Function = Function {
+pub(super) const ADD_INTERVAL: Function = Function {
     name: "timestamptz_pl_interval",
     returns: in_nanoseconds,
     body: |arguments| {
@@ -66,12 +66,14 @@ const AGE: Function = Function {
     body: |arguments| {
         let [ends, starts] = exactly(arguments)?;
         let (ends, starts) = (local_times(ends)?, local_times(starts)?);
-        let ages: IntervalMonthDayNanoArray = map_pairs(ends, starts, |end, start| {
-            Ok(match end >= start {
-                true => age(end, start),
-                false => age(start, end).wrapping_neg(),
-            })
-        })?;
+        let ages: IntervalMonthDayNanoArray =
+            map_pairs(ends, starts, |(end_nanos, end), (start_nanos, start)| {
+                // In a repeated hour, the local times can be in the other order.
+                Ok(match end_nanos >= start_nanos {
+                    true => age(end, start),
+                    false => age(start, end).wrapping_neg(),
+                })
+            })?;
         Ok(Arc::new(ages))
     },
 };
@@ -179,10 +181,11 @@ pub(super) fn instant(nanos: i64) -> EngineResult<Timestamp> {
     Timestamp::from_nanosecond(nanos.into()).map_err(|_| out_of_range())
 }
 
-fn local_times(values: &dyn Array) -> EngineResult<Vec<Option<DateTime>>> {
+/// Returns each timestamp together with its local time.
+fn local_times(values: &dyn Array) -> EngineResult<Vec<Option<(i64, DateTime)>>> {
     let zone = time_zone(values.data_type())?;
     map(&timestamps(values)?, |nanos| {
-        Ok(zone.to_datetime(instant(nanos)?))
+        Ok((nanos, zone.to_datetime(instant(nanos)?)))
     })
 }
 

@@ -3,6 +3,8 @@
 mod columns;
 mod lists;
 mod patterns;
+mod precedence;
+mod sets;
 mod synonyms;
 mod syntax;
 
@@ -10,7 +12,7 @@ use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
     BinaryOperator, Expr, FunctionArguments, Ident, Query, Select, Statement, TableFactor,
-    VisitMut as _, VisitorMut,
+    UnaryOperator, VisitMut as _, VisitorMut,
 };
 
 use super::last_part;
@@ -19,14 +21,15 @@ use crate::{
     error::{Result, SqlError, SqlErrorKind},
     limits::growth::BOUNDED,
     named_cast::NAMED_CAST,
-    semantics::intervals,
+    semantics::{intervals, markers},
 };
-use syntax::{call, is_interval, take_expr};
+use syntax::{arguments, call, is_interval, take_expr};
 
 /// Functions that are not wrapped, because the planner must see them in place and they do not make values longer.
 const UNWRAPPED_FUNCTIONS: [&str; 5] = ["unnest", "grouping", "rollup", "cube", "count"];
 
 pub(super) fn rewrite(statement: &mut Statement) -> Result<()> {
+    precedence::correct(statement);
     statement
         .visit(&mut Rewriter)
         .break_value()
@@ -64,6 +67,7 @@ impl VisitorMut for Rewriter {
 
     fn pre_visit_select(&mut self, select: &mut Select) -> ControlFlow<SqlError> {
         columns::assign_names(select);
+        sets::move_series_to_from(select);
         ControlFlow::Continue(())
     }
 
@@ -77,6 +81,8 @@ impl VisitorMut for Rewriter {
         }
         let rewrites = [
             lists::as_list,
+            sets::as_unnest,
+            sets::as_percentiles,
             patterns::as_concatenation,
             as_property,
             as_interval_product,
@@ -113,6 +119,7 @@ impl VisitorMut for Rewriter {
             Expr::Tuple(parts) => !parts.is_empty(),
             _ => false,
         };
+        add_markers(expression);
         if may_grow {
             *expression = call(BOUNDED, vec![take_expr(expression)]);
         } else if matches!(expression, Expr::Cast { expr, .. } if !matches!(**expr, Expr::Value(_)))
@@ -120,6 +127,24 @@ impl VisitorMut for Rewriter {
             *expression = call(NAMED_CAST, vec![take_expr(expression)]);
         }
         ControlFlow::Continue(())
+    }
+}
+
+fn add_markers(expression: &mut Expr) {
+    let mark = |name, value: &mut Expr| *value = call(name, vec![take_expr(value)]);
+    match expression {
+        Expr::UnaryOp {
+            op: UnaryOperator::Minus,
+            expr,
+        } if !matches!(**expr, Expr::Value(_)) => mark(markers::NEGATED.name, expr),
+        Expr::Function(function) => match last_part(&function.name).as_str() {
+            "avg" => arguments(function)
+                .into_iter()
+                .for_each(|it| mark(markers::AVERAGED.name, it)),
+            "date_part" => mark(markers::FLOAT_PART.name, expression),
+            _ => {}
+        },
+        _ => {}
     }
 }
 

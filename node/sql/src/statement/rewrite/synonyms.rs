@@ -38,13 +38,32 @@ pub(super) fn translate(expression: &mut Expr) {
             expr,
             data_type:
                 DataType::Varchar(Some(CharacterLength::IntegerLength { length, .. }))
-                | DataType::CharacterVarying(Some(CharacterLength::IntegerLength { length, .. }))
-                | DataType::Char(Some(CharacterLength::IntegerLength { length, .. }))
-                | DataType::Character(Some(CharacterLength::IntegerLength { length, .. })),
+                | DataType::CharacterVarying(Some(CharacterLength::IntegerLength { length, .. })),
+            ..
+        } => prefix(take_expr(expr), *length),
+        // Trailing spaces are not part of a `char` value.
+        Expr::Cast {
+            expr,
+            data_type: DataType::Char(length) | DataType::Character(length),
             ..
         } => {
-            let length = Expr::value(Value::Number(length.to_string(), false));
-            call("left", vec![cast(take_expr(expr), DataType::Text), length])
+            let length = match length {
+                Some(CharacterLength::IntegerLength { length, .. }) => *length,
+                _ => 1,
+            };
+            call("rtrim", vec![prefix(take_expr(expr), length)])
+        }
+        // The planner cannot parse a time of day in an interval, but the cast can.
+        Expr::Interval(literal)
+            if literal.leading_field.is_none()
+                && is_text(&literal.value)
+                && literal.value.to_string().contains(':') =>
+        {
+            let (fields, precision) = (None, None);
+            cast(
+                take_expr(&mut literal.value),
+                DataType::Interval { fields, precision },
+            )
         }
         // The digits of a literal such as `1.50` would be lost in a float.
         Expr::Cast {
@@ -202,6 +221,11 @@ pub(super) fn translate_fetch(query: &mut Query) {
             limit_by: Vec::new(),
         });
     }
+}
+
+fn prefix(value: Expr, length: u64) -> Expr {
+    let length = Expr::value(Value::Number(length.to_string(), false));
+    call("left", vec![cast(value, DataType::Text), length])
 }
 
 fn one() -> Expr {
