@@ -29,6 +29,17 @@ pub(crate) fn for_sql_clients() -> anyhow::Result<()> {
     require_programs(&[("javac", "openjdk-17-jdk-headless")])
 }
 
+/// Provides the PostgreSQL server of the differential test, and the library that sets the clock of its node.
+pub(crate) fn for_differential_test() -> anyhow::Result<()> {
+    // The path contains the version, which depends on the Debian release.
+    let versions = fs::read_dir("/usr/lib/postgresql").into_iter().flatten();
+    let mut servers = versions.flatten().map(|it| it.path().join("bin/postgres"));
+    if !servers.any(|server| server.exists()) {
+        install("the PostgreSQL server", "postgresql")?;
+    }
+    ensure_installed("/usr/bin/faketime", "faketime")
+}
+
 /// The programs that run and download Cassandra.
 const CASSANDRA: [(&str, &str); 2] = [("java", "openjdk-17-jre-headless"), ("mvn", "maven")];
 
@@ -237,18 +248,23 @@ pub(crate) fn nats_server(tools: &Path) -> anyhow::Result<PathBuf> {
     Ok(PathBuf::from("/usr/sbin/nats-server"))
 }
 
-/// Installs a Debian package if its program is missing. Fails with instructions if that is not permitted.
+/// Installs a Debian package if its program is missing.
 fn ensure_installed(program: &str, package: &str) -> anyhow::Result<()> {
     if !Path::new(program).exists() {
-        if !rustix::process::geteuid().is_root() || !Path::new("/usr/bin/apt-get").exists() {
-            bail!("{program} is missing; on Debian: sudo apt-get install {package}");
-        }
-        run(Command::new("apt-get").args(["update", "--quiet"]))?;
-        run(Command::new("apt-get")
-            .args(["install", "--yes", "--quiet", "--no-install-recommends"])
-            .arg(package)
-            .env("DEBIAN_FRONTEND", "noninteractive"))?;
+        install(program, package)?;
     }
     eprintln!("{program}");
     Ok(())
+}
+
+/// Installs the Debian package of a missing program. Fails with instructions if that is not permitted.
+fn install(program: &str, package: &str) -> anyhow::Result<()> {
+    if !rustix::process::geteuid().is_root() || !Path::new("/usr/bin/apt-get").exists() {
+        bail!("{program} is missing; on Debian: sudo apt-get install {package}");
+    }
+    run(Command::new("apt-get").args(["update", "--quiet"]))?;
+    run(Command::new("apt-get")
+        .args(["install", "--yes", "--quiet", "--no-install-recommends"])
+        .arg(package)
+        .env("DEBIAN_FRONTEND", "noninteractive"))
 }

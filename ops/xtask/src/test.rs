@@ -100,6 +100,7 @@ fn install_prerequisites(selection: &Selection) -> anyhow::Result<()> {
     }
     if selection.includes(Suite::E2e) {
         prerequisites::for_sql_clients()?;
+        prerequisites::for_differential_test()?;
     }
     if selection.includes(Suite::Cassandra) {
         prerequisites::for_cassandra()?;

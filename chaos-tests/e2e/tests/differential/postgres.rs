@@ -1,0 +1,90 @@
+//! A temporary PostgreSQL server from Debian's package.
+
+use std::{
+    fs,
+    os::unix::{fs::chown, process::CommandExt as _},
+    path::{Path, PathBuf},
+    process::{Child, Command},
+    time::Instant,
+};
+
+use ringtail_e2e::ring::{POLL_INTERVAL, TIMEOUT};
+use rustix::process::{Pid, Signal, geteuid, kill_process};
+use tempfile::TempDir;
+use tokio_postgres::{Client, Config, NoTls};
+
+/// The user and group `nobody`. PostgreSQL refuses to run as root.
+const NOBODY: u32 = 65_534;
+
+/// A server that listens only on a socket in its own folder. It is stopped on drop.
+pub(crate) struct PostgresServer {
+    process: Child,
+    folder: TempDir,
+}
+
+impl PostgresServer {
+    pub(crate) fn start() -> Self {
+        // Another user may be unable to enter `TMPDIR`, and the path of a socket must be short.
+        let folder = tempfile::tempdir_in("/tmp").unwrap();
+        if geteuid().is_root() {
+            chown(folder.path(), Some(NOBODY), Some(NOBODY)).unwrap();
+        }
+        // Like a node, this locale sorts by code point and knows the case of all letters.
+        let created = command("initdb", folder.path())
+            .args(["--no-sync", "--auth=trust", "--username=postgres"])
+            .args(["--encoding=UTF8", "--locale=C.UTF-8"])
+            .output()
+            .unwrap();
+        assert!(created.status.success(), "{created:?}");
+        let process = command("postgres", folder.path())
+            .args(["--listen_addresses=", "--fsync=off", "--jit=off"])
+            .args(["--log_min_messages=panic", "-k"])
+            .arg(folder.path())
+            .spawn()
+            .unwrap();
+        Self { process, folder }
+    }
+
+    /// Waits until the server accepts a connection.
+    pub(crate) async fn connect(&self) -> Client {
+        let mut config = Config::new();
+        config.user("postgres").host_path(self.folder.path());
+        let started_at = Instant::now();
+        loop {
+            match config.connect(NoTls).await {
+                Ok((client, connection)) => {
+                    tokio::spawn(connection);
+                    return client;
+                }
+                Err(error) => assert!(started_at.elapsed() < TIMEOUT, "{error:?}"),
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+}
+
+impl Drop for PostgresServer {
+    fn drop(&mut self) {
+        // Unlike SIGKILL, this signal lets the server end its child processes and free its shared memory.
+        let _ = kill_process(Pid::from_child(&self.process), Signal::INT);
+        let _ = self.process.wait();
+    }
+}
+
+fn command(program: &str, folder: &Path) -> Command {
+    let mut command = Command::new(installed(program));
+    command.current_dir(folder).env_clear();
+    command.env("PGDATA", folder.join("data"));
+    if geteuid().is_root() {
+        command.uid(NOBODY).gid(NOBODY);
+    }
+    command
+}
+
+/// Returns the path of a program in the oldest installed version.
+fn installed(program: &str) -> PathBuf {
+    let versions = fs::read_dir("/usr/lib/postgresql").into_iter().flatten();
+    let paths = versions.map(|version| version.unwrap().path().join("bin").join(program));
+    let path = paths.filter(|path| path.exists()).min();
+    path.expect("PostgreSQL is missing; on Debian: sudo apt-get install postgresql")
+}
