@@ -13,8 +13,8 @@ use rustix::process::{Pid, Signal, geteuid, kill_process};
 use tempfile::TempDir;
 use tokio_postgres::{Client, Config, NoTls};
 
-/// The user and group `nobody`. PostgreSQL refuses to run as root.
-const NOBODY: u32 = 65_534;
+/// The id of the unprivileged user and group. PostgreSQL refuses to run as root.
+const UNPRIVILEGED_ID: u32 = 65_534;
 
 /// A server that listens only on a socket in its own folder. It is stopped on drop.
 pub(crate) struct PostgresServer {
@@ -27,7 +27,7 @@ impl PostgresServer {
         // Another user may be unable to enter `TMPDIR`, and the path of a socket must be short.
         let folder = tempfile::tempdir_in("/tmp").unwrap();
         if geteuid().is_root() {
-            chown(folder.path(), Some(NOBODY), Some(NOBODY)).unwrap();
+            chown(folder.path(), Some(UNPRIVILEGED_ID), Some(UNPRIVILEGED_ID)).unwrap();
         }
         // Like a node, this locale sorts by code point and knows the case of all letters.
         let created = command("initdb", folder.path())
@@ -76,7 +76,7 @@ fn command(program: &str, folder: &Path) -> Command {
     command.current_dir(folder).env_clear();
     command.env("PGDATA", folder.join("data"));
     if geteuid().is_root() {
-        command.uid(NOBODY).gid(NOBODY);
+        command.uid(UNPRIVILEGED_ID).gid(UNPRIVILEGED_ID);
     }
     command
 }

@@ -30,9 +30,10 @@ pub(crate) fn duplicates(sources: &[SourceFile]) -> Vec<String> {
 }
 
 /// Test programs and benchmarks export no types. A `disabled.rs` replaces a module when its feature is off, and so repeats
-/// that module's names.
+/// that module's names. The replacement for chrono-tz has to use that crate's names.
 fn can_export(path: &str) -> bool {
-    path.ends_with(".rs") && path.contains("/src/") && !path.ends_with("/disabled.rs")
+    let is_replacement = path.ends_with("/disabled.rs") || path.contains("/chrono-tz/");
+    path.ends_with(".rs") && path.contains("/src/") && !is_replacement
 }
 
 #[cfg(test)]
