@@ -1,4 +1,4 @@
-//! The comments that clients show for each column. They say what may be summed, so that a chart does not mislead.
+//! The comments that clients show for each column. They mark the values that can be summed, so that charts are correct.
 
 use std::sync::Arc;
 
