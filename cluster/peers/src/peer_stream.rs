@@ -24,6 +24,8 @@ use crate::PeerIdentity;
 pub struct PeerInfo {
     /// The node that the client's certificate names. `None` for a node that is joining.
     pub identity: Option<PeerIdentity>,
+    /// True if the client addressed the ring from which this one was recovered.
+    pub is_former_member: bool,
     /// The client's address.
     pub from: SocketAddr,
     /// The local address that the client connected to.
@@ -48,6 +50,17 @@ impl ConnectionLifetime {
             while listener.changed().await.is_ok() {}
             "the listener has stopped"
         }))
+    }
+
+    /// Fails once the lifetime has ended. Blocked writes check it too, because the server does not read while it cannot
+    /// write.
+    fn check(&mut self, context: &mut Context<'_>) -> io::Result<()> {
+        let Poll::Ready(reason) = self.0.as_mut().poll(context) else {
+            return Ok(());
+        };
+        // A completed future must not be polled again.
+        self.0 = Box::pin(std::future::ready(reason));
+        Err(io::Error::new(io::ErrorKind::ConnectionAborted, reason))
     }
 
     /// Additionally limits the lifetime to `longest`, and holds the permit until it ends.
@@ -98,9 +111,7 @@ impl AsyncRead for PeerStream {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        if let Poll::Ready(text) = self.lifetime.0.as_mut().poll(context) {
-            return Poll::Ready(Err(io::Error::new(io::ErrorKind::ConnectionAborted, text)));
-        }
+        self.lifetime.check(context)?;
         Pin::new(&mut self.stream).poll_read(context, buffer)
     }
 }
@@ -111,11 +122,19 @@ impl AsyncWrite for PeerStream {
         context: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write(context, bytes)
+        let written = Pin::new(&mut self.stream).poll_write(context, bytes);
+        if written.is_pending() {
+            self.lifetime.check(context)?;
+        }
+        written
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_flush(context)
+        let flushed = Pin::new(&mut self.stream).poll_flush(context);
+        if flushed.is_pending() {
+            self.lifetime.check(context)?;
+        }
+        flushed
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {

@@ -26,6 +26,8 @@ use crate::{
 
 /// How long a browser may cache a preflight response: one day.
 const PREFLIGHT_SECONDS: &str = "86400";
+/// The number of steps in which the time limit of a body elapses.
+const TIMEOUT_STEPS: u32 = 10;
 const ALLOWED_HEADERS: &str = "content-type, content-encoding, authorization, x-debug-request";
 const EXPOSED_HEADERS: &str = "x-plausible-dropped, x-ringtail-dropped, x-ringtail-left-out";
 
@@ -120,9 +122,17 @@ pub(crate) async fn read_body(
     }
     let ms_max = gateway.settings().body_read_ms_max;
     let reading = read_chunks(payload, bytes_max);
-    let body = tokio::time::timeout(Duration::from_millis(ms_max), reading).await;
-    let body = body.map_err(|_| CollectError::BodyTimeout { ms_max })??;
-    Ok((encoding, body))
+    // A frozen or starved process loses only one step, so it still reads a body that has arrived in the meantime.
+    let deadline = async {
+        for _ in 0..TIMEOUT_STEPS {
+            tokio::time::sleep(Duration::from_millis(ms_max) / TIMEOUT_STEPS).await;
+        }
+    };
+    tokio::select! {
+        biased;
+        body = reading => Ok((encoding, body?)),
+        () = deadline => Err(CollectError::BodyTimeout { ms_max }),
+    }
 }
 
 async fn read_chunks(payload: &mut web::Payload, bytes_max: usize) -> Result<Bytes, CollectError> {

@@ -1,23 +1,33 @@
 //! The client-facing servers: HTTP, gRPC and the Postgres protocol.
 
 mod acceptor;
+mod budget;
 mod connection;
+mod countdown;
+mod grpc_limits;
+mod grpc_server;
+mod http_limits;
 mod http_server;
+mod partial_request;
+#[cfg(test)]
+mod tests;
 
 use std::{io, net::TcpListener, sync::Arc, time::Duration};
 
+use actix_web::web::ServiceConfig;
 use metrics_exporter_prometheus::PrometheusHandle;
-use ringtail_api::{grpc_routes, ready_routes, replaying_routes};
+use ringtail_api::{grpc_routes, hide_metrics, metrics_route, ready_routes, replaying_routes};
 use ringtail_membership::NodeLifecycle;
 use ringtail_proto::wire;
-use tokio::{sync::oneshot, task::JoinHandle};
 use tokio_rustls::TlsAcceptor;
-use tonic::transport::{Server as GrpcServer, server::TcpIncoming};
 use tonic_health::{pb::health_server::HealthServer, server::HealthService};
 
 use self::{
     acceptor::ClientAcceptor,
+    grpc_limits::LimitedRoutes,
+    grpc_server::GrpcServer,
     http_server::{HttpOptions, HttpRoutes, HttpServer},
+    partial_request::ClientLimits,
 };
 use crate::{
     certificate::ServerCertificate,
@@ -30,15 +40,12 @@ use crate::{
 
 /// The divisor that gives gRPC's share of the connection limit. gRPC has few clients that each send many events.
 const GRPC_SHARE: u64 = 4;
-/// The HTTP/2 flow control window of a stream, enough for a few hundred event batches.
-const STREAM_WINDOW_BYTES: u32 = 2 << 20;
-const CONNECTION_WINDOW_BYTES: u32 = 8 << 20;
 /// The ALPN protocol names.
 const HTTP: &str = "http/1.1";
 const GRPC: &str = "h2";
 const POSTGRES: &str = "postgresql";
-/// The maximum number of connections while the node replays its log.
-const REPLAYING_CONNECTIONS_MAX: usize = 1_024;
+/// The maximum number of connections to a server that serves only probes and metrics.
+const SMALL_SERVER_CONNECTIONS_MAX: usize = 1_024;
 
 /// The sockets on which the node accepts clients.
 pub(crate) struct ClientListeners {
@@ -54,8 +61,7 @@ pub(crate) struct ClientListeners {
 /// The running servers.
 pub(crate) struct Frontend {
     http: HttpServer,
-    grpc_stop: oneshot::Sender<()>,
-    grpc_task: JoinHandle<Result<(), tonic::transport::Error>>,
+    grpc: GrpcServer,
 }
 
 impl Frontend {
@@ -70,63 +76,91 @@ impl Frontend {
             proxies: node.proxy_protocol(config),
             tls: tls(listeners.certificate.as_ref(), protocol),
         };
+        let limits = ClientLimits::default();
         let options = HttpOptions {
+            limits: limits.clone(),
             threads: config.threads,
             connections_max: (connections_max - connections_max / GRPC_SHARE) as usize,
             drain_seconds_max: config.drain_seconds_max,
             acceptor: acceptor(HTTP),
         };
         let (health, grpc) = (Arc::clone(&node.health), acceptor(GRPC));
-        let http = HttpServer::start(listeners.http, options, health, routes(node))?;
-        let (grpc_stop, grpc_task) = start_grpc(node, listeners.grpc, grpc)
+        let http = HttpServer::start(listeners.http, options, health, routes(config, node))?;
+        let grpc_connections_max = (connections_max / GRPC_SHARE) as usize;
+        let grpc = limited_routes(node, limits)
+            .and_then(|routes| {
+                GrpcServer::start(listeners.grpc, grpc, grpc_connections_max, routes)
+            })
             .map_err(|error| ExitError::new(ExitKind::Address, format!("grpc: {error}")))?;
         if let Some(postgres) = listeners.postgres {
             let tls = tls(listeners.certificate.as_ref(), POSTGRES);
             node.sql.serve_postgres(postgres, tls)?;
         }
-        Ok(Self {
-            http,
-            grpc_stop,
-            grpc_task,
-        })
+        Ok(Self { http, grpc })
     }
 
     /// Stops accepting connections and waits up to `drain` for in-flight requests.
     pub(crate) async fn stop(self, drain: Duration) {
-        // The receiver is gone if the server has already stopped.
-        let _ = self.grpc_stop.send(());
-        let grpc_abort = self.grpc_task.abort_handle();
-        let stopped = futures::future::join(
-            self.http.stop(drain),
-            tokio::time::timeout(drain, self.grpc_task),
-        );
-        let ((), grpc) = stopped.await;
-        if grpc.is_err() {
-            grpc_abort.abort();
-        }
+        futures::future::join(self.http.stop(drain), self.grpc.stop(drain)).await;
     }
 }
 
 /// Starts a temporary HTTP server that reports the node as live but not ready during log replay.
 pub(crate) fn start_replay_server(
+    config: &Config,
     listener: &TcpListener,
     health: &Arc<NodeLifecycle>,
     metrics: &PrometheusHandle,
     certificate: Option<&Arc<ServerCertificate>>,
 ) -> Result<HttpServer, ExitError> {
+    let routes = replaying_routes(Arc::clone(health), telemetry::renderer(metrics));
+    start_small_server(listener, client_routes(config, routes), certificate)
+}
+
+/// Starts the HTTP server for `metrics_address`.
+pub(crate) fn start_metrics_server(
+    listener: &TcpListener,
+    metrics: &PrometheusHandle,
+    certificate: Option<&Arc<ServerCertificate>>,
+) -> Result<HttpServer, ExitError> {
+    let renderer = telemetry::renderer(metrics);
+    let routes: HttpRoutes = Arc::new(move |routes| metrics_route(routes, renderer.clone()));
+    start_small_server(listener, routes, certificate)
+}
+
+/// Starts an HTTP server with one thread, for probes and metrics.
+pub(crate) fn start_small_server(
+    listener: &TcpListener,
+    routes: HttpRoutes,
+    certificate: Option<&Arc<ServerCertificate>>,
+) -> Result<HttpServer, ExitError> {
     let fail = |error: io::Error| ExitError::new(ExitKind::Address, format!("http: {error}"));
     let options = HttpOptions {
+        limits: ClientLimits::default(),
         threads: 1,
-        connections_max: REPLAYING_CONNECTIONS_MAX,
+        connections_max: SMALL_SERVER_CONNECTIONS_MAX,
         drain_seconds_max: 0,
         acceptor: ClientAcceptor {
             proxies: ProxyProtocol::new(None),
             tls: tls(certificate, HTTP),
         },
     };
-    let routes = replaying_routes(Arc::clone(health), telemetry::renderer(metrics));
     let listener = listener.try_clone().map_err(fail)?;
-    HttpServer::start(listener, options, Arc::clone(health), Arc::new(routes))
+    HttpServer::start(listener, options, Arc::default(), routes)
+}
+
+/// Returns `routes` without the metrics if those have an address of their own.
+fn client_routes(
+    config: &Config,
+    routes: impl Fn(&mut ServiceConfig) + Send + Sync + 'static,
+) -> HttpRoutes {
+    let hides_metrics = !config.metrics_address.is_empty();
+    Arc::new(move |service| {
+        if hides_metrics {
+            hide_metrics(service);
+        }
+        routes(service);
+    })
 }
 
 fn tls(certificate: Option<&Arc<ServerCertificate>>, protocol: &str) -> Option<TlsAcceptor> {
@@ -134,28 +168,24 @@ fn tls(certificate: Option<&Arc<ServerCertificate>>, protocol: &str) -> Option<T
 }
 
 /// Returns the HTTP routes of a node that is ready.
-fn routes(node: &RunningNode) -> HttpRoutes {
+fn routes(config: &Config, node: &RunningNode) -> HttpRoutes {
     let renderer = telemetry::renderer(&node.metrics);
     let gateway = Arc::clone(&node.gateway);
-    Arc::new(ready_routes(
-        &node.services,
-        &node.forecast_service,
-        gateway,
-        node.health_view.clone(),
-        renderer,
-    ))
+    client_routes(
+        config,
+        ready_routes(
+            &node.services,
+            &node.forecast_service,
+            gateway,
+            node.health_view.clone(),
+            renderer,
+            &config.public_url,
+        ),
+    )
 }
 
-type GrpcTask = JoinHandle<Result<(), tonic::transport::Error>>;
-
-fn start_grpc(
-    node: &RunningNode,
-    listener: TcpListener,
-    acceptor: ClientAcceptor,
-) -> io::Result<(oneshot::Sender<()>, GrpcTask)> {
-    listener.set_nonblocking(true)?;
-    let incoming = TcpIncoming::from(tokio::net::TcpListener::from_std(listener)?);
-    let incoming = acceptor.connections(incoming);
+/// Returns the gRPC services of a node that is ready.
+fn limited_routes(node: &RunningNode, limits: ClientLimits) -> io::Result<LimitedRoutes> {
     let reflection = || {
         tonic_reflection::server::Builder::configure()
             .register_encoded_file_descriptor_set(wire::DESCRIPTORS)
@@ -164,20 +194,19 @@ fn start_grpc(
     let reflection_v1 = reflection().build_v1().map_err(io::Error::other)?;
     // evans and older releases of Postman and Kreya only support v1alpha.
     let reflection_v1alpha = reflection().build_v1alpha().map_err(io::Error::other)?;
-    let (stop, stopped) = oneshot::channel::<()>();
-    let server = GrpcServer::builder()
-        .initial_stream_window_size(Some(STREAM_WINDOW_BYTES))
-        .initial_connection_window_size(Some(CONNECTION_WINDOW_BYTES))
-        .add_routes(node.sql.add_flight_sql(grpc_routes(&node.services)))
+    let routes = node
+        .sql
+        .add_flight_sql(grpc_routes(&node.services))
         .add_service(HealthServer::new(HealthService::from_health_reporter(
             node.grpc_health.clone(),
         )))
         .add_service(reflection_v1)
         .add_service(reflection_v1alpha)
-        .add_service(node.collector())
-        .serve_with_incoming_shutdown(incoming, async {
-            // An error means that the sender was dropped, which also requests a shutdown.
-            let _ = stopped.await;
-        });
-    Ok((stop, tokio::spawn(server)))
+        .add_service(node.collector());
+    let access = node.services.admin.access.clone();
+    Ok(LimitedRoutes {
+        routes: routes.prepare(),
+        limits,
+        is_key: Arc::new(move |secret| access.authenticate(secret).is_ok()),
+    })
 }

@@ -1,7 +1,7 @@
 //! The gRPC service `ringtail.v1.Collector`: single batches, or a stream that acknowledges each batch when it is
 //! durable.
 
-use std::{borrow::Cow, net::IpAddr, sync::Arc};
+use std::{borrow::Cow, net::IpAddr, sync::Arc, time::Duration};
 
 use futures::{FutureExt, StreamExt, stream::FuturesUnordered};
 use ringtail_proto::{
@@ -11,9 +11,14 @@ use ringtail_proto::{
         collector_server::{Collector, CollectorServer},
     },
 };
+use ringtail_runtime::{
+    stage_span,
+    trace::{self, TraceParent},
+};
 use tokio::sync::{mpsc, watch};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming, metadata::MetadataMap};
+use tracing::{Instrument as _, Span};
 
 use super::{fields::InvalidValue, money::parse_revenue};
 use crate::{
@@ -26,6 +31,9 @@ use crate::{
     responses::{DroppedEvent, EventError, EventIgnoredFields},
     sender::{BatchSender, VisitorClaims},
 };
+
+/// A stream ends if its client reads no acknowledgement for this long, which frees the batches that are buffered for it.
+const ACK_WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// The gRPC collector service, backed by a [`Gateway`].
 #[derive(Clone)]
@@ -55,14 +63,23 @@ impl Collector for CollectorService {
         request: Request<CollectRequest>,
     ) -> Result<Response<CollectResponse>, Status> {
         let caller = Caller::from_request(&request);
+        let span = collect_span(
+            request
+                .metadata()
+                .get(trace::HEADER)
+                .and_then(|value| value.to_str().ok()),
+        );
         let in_flight = self
             .gateway
             .begin_collect(&caller.context(), request.get_ref())
+            .instrument(span.clone())
             .await;
         let response = match in_flight {
             Ok(in_flight) => in_flight.applied().await,
             Err(error) => Err(error),
         };
+        let response =
+            response.inspect_err(|error| trace::record_error(&span, error.kind().name()));
         let response = response.map_err(|error| status(&error))?;
         Ok(Response::new(CollectResponse {
             accepted: response.accepted,
@@ -131,14 +148,15 @@ async fn run_stream(
             // Send acknowledgements before accepting more batches.
             biased;
             Some(ack) = waiting.next(), if !waiting.is_empty() => {
-                if acks.send(Ok(ack)).await.is_err() {
+                if acks.send_timeout(Ok(ack), ACK_WAIT_MAX).await.is_err() {
                     return;
                 }
             }
             () = closed(&mut closing), if is_open => is_open = false,
             request = requests.message(), if is_open && waiting.len() < batches_max => match request {
                 Ok(Some(request)) => {
-                    let submitted = gateway.begin_collect(&caller.context(), &request).await;
+                    let span = collect_span(None);
+                    let submitted = gateway.begin_collect(&caller.context(), &request).instrument(span.clone()).await;
                     let gateway = Arc::clone(&gateway);
                     let sequence = request.sequence;
                     waiting.push(async move {
@@ -146,6 +164,7 @@ async fn run_stream(
                             Ok(in_flight) => in_flight.committed().await.inspect_err(|error| gateway.count_rejected(error)),
                             Err(error) => Err(error),
                         };
+                        let outcome = outcome.inspect_err(|error| trace::record_error(&span, error.kind().name()));
                         acknowledgement(sequence, outcome)
                     }.boxed());
                 }
@@ -158,6 +177,14 @@ async fn run_stream(
             },
         }
     }
+}
+
+fn collect_span(traceparent: Option<&str>) -> Span {
+    stage_span!(
+        TraceParent::sample(|| traceparent),
+        "collect",
+        interface = "grpc"
+    )
 }
 
 async fn closed(closing: &mut watch::Receiver<bool>) {

@@ -12,7 +12,7 @@ use tokio_rustls::TlsAcceptor;
 use tokio_util::either::Either;
 use tonic::transport::server::TcpConnectInfo;
 
-use super::connection::{ClientConnection, ClientStream};
+use super::connection::{ClientConnection, ClientStream, ConnectionMonitor};
 use crate::proxy_protocol::ProxyProtocol;
 
 /// The first byte of a TLS handshake.
@@ -35,7 +35,11 @@ pub(super) struct ClientAcceptor {
 
 impl ClientAcceptor {
     /// Reads the PROXY header and performs the TLS handshake, where they are enabled.
-    pub(super) async fn accept(&self, mut stream: TcpStream) -> io::Result<ClientConnection> {
+    pub(super) async fn accept<M: ConnectionMonitor>(
+        &self,
+        mut stream: TcpStream,
+        monitor: M,
+    ) -> io::Result<ClientConnection<M>> {
         let info = TcpConnectInfo {
             local_addr: stream.local_addr().ok(),
             remote_addr: Some(self.proxies.source(&mut stream).await?),
@@ -45,22 +49,22 @@ impl ClientAcceptor {
             Some(tls) => timeout(HANDSHAKE_TIMEOUT, negotiate_tls(stream, tls)).await??,
             None => Either::Left(stream),
         };
-        Ok(ClientConnection::new(stream, info))
+        Ok(ClientConnection::new(stream, info, monitor))
     }
 
     /// Sets up the connections of a gRPC server, skipping those whose setup fails.
-    pub(super) fn connections(
+    pub(super) fn connections<M: ConnectionMonitor>(
         self,
-        streams: impl Stream<Item = io::Result<TcpStream>>,
-    ) -> impl Stream<Item = io::Result<ClientConnection>> {
+        streams: impl Stream<Item = io::Result<(TcpStream, M)>>,
+    ) -> impl Stream<Item = io::Result<ClientConnection<M>>> {
         let opened = streams.map(move |stream| {
             let acceptor = self.clone();
             async move {
-                let stream = match stream {
-                    Ok(stream) => stream,
+                let (stream, monitor) = match stream {
+                    Ok(accepted) => accepted,
                     Err(error) => return Some(Err(error)),
                 };
-                match acceptor.accept(stream).await {
+                match acceptor.accept(stream, monitor).await {
                     Ok(connection) => Some(Ok(connection)),
                     Err(error) => {
                         tracing::debug!(%error, "connection setup failed");
@@ -99,6 +103,7 @@ mod tests {
     use tokio::net::TcpListener;
 
     use super::*;
+    use crate::frontend::{http_limits::HttpMonitor, partial_request::ClientLimits};
 
     #[tokio::test]
     async fn grpc_client_address_comes_from_the_proxy_header() {
@@ -109,6 +114,8 @@ mod tests {
             tls: None,
         };
         let streams = tokio_stream::wrappers::TcpListenerStream::new(listener);
+        let streams =
+            streams.map(|stream| Ok((stream?, HttpMonitor::new(ClientLimits::default()))));
         let mut connections = std::pin::pin!(acceptor.connections(streams));
         // A connection that breaks off does not affect the others.
         drop(TcpStream::connect(address).await.unwrap());

@@ -1,4 +1,4 @@
-//! A client connection that tracks the client's address and detects when the client disconnects.
+//! A client connection that tracks the client's address, detects when the client disconnects, and enforces limits.
 
 use std::{
     io,
@@ -13,21 +13,36 @@ use tokio::{
 };
 use tokio_rustls::server::TlsStream;
 use tokio_util::{either::Either, sync::CancellationToken};
-use tonic::transport::server::{Connected, TcpConnectInfo};
+use tonic::transport::server::TcpConnectInfo;
 
 /// A plain or TLS stream.
 pub(super) type ClientStream = Either<TcpStream, TlsStream<TcpStream>>;
 
+/// Decides when a connection has exceeded its limits.
+pub(super) trait ConnectionMonitor: Unpin {
+    /// Whether the limits are checked when a read blocks. They are always checked on a flush and when a write blocks.
+    const IS_CHECKED_ON_READ: bool;
+
+    fn record_read(&mut self, bytes: usize);
+
+    fn record_write(&mut self);
+
+    /// Resolves when the connection must be closed, with a last response for the client if there is one.
+    fn poll_expired(&mut self, context: &mut Context<'_>) -> Poll<Option<String>>;
+}
+
 /// An accepted client connection.
-pub(super) struct ClientConnection {
+pub(super) struct ClientConnection<M> {
+    monitor: M,
     stream: ClientStream,
     info: TcpConnectInfo,
     disconnected: CancellationToken,
 }
 
-impl ClientConnection {
-    pub(super) fn new(stream: ClientStream, info: TcpConnectInfo) -> Self {
+impl<M: ConnectionMonitor> ClientConnection<M> {
+    pub(super) fn new(stream: ClientStream, info: TcpConnectInfo, monitor: M) -> Self {
         Self {
+            monitor,
             stream,
             info,
             disconnected: CancellationToken::new(),
@@ -47,38 +62,63 @@ impl ClientConnection {
     pub(super) fn disconnected(&self) -> CancellationToken {
         self.disconnected.clone()
     }
-}
 
-impl Connected for ClientConnection {
-    type ConnectInfo = TcpConnectInfo;
+    pub(super) const fn info(&self) -> &TcpConnectInfo {
+        &self.info
+    }
 
-    fn connect_info(&self) -> TcpConnectInfo {
-        self.info.clone()
+    pub(super) const fn monitor(&self) -> &M {
+        &self.monitor
+    }
+
+    /// Fails a blocked operation once the connection has exceeded its limits.
+    fn poll_blocked<T>(&mut self, context: &mut Context<'_>) -> Poll<io::Result<T>> {
+        ready!(self.monitor.poll_expired(context));
+        Poll::Ready(Err(io::ErrorKind::TimedOut.into()))
+    }
+
+    fn finish_write(
+        &mut self,
+        written: Poll<io::Result<usize>>,
+        context: &mut Context<'_>,
+    ) -> Poll<io::Result<usize>> {
+        if written.is_pending() {
+            return self.poll_blocked(context);
+        }
+        self.monitor.record_write();
+        written
     }
 }
 
-impl AsyncRead for ClientConnection {
+impl<M: ConnectionMonitor> AsyncRead for ClientConnection<M> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         let (before, capacity) = (buffer.filled().len(), buffer.remaining());
-        let read = ready!(Pin::new(&mut self.stream).poll_read(context, buffer));
-        if capacity > 0 && buffer.filled().len() == before {
-            self.disconnected.cancel();
+        let Poll::Ready(read) = Pin::new(&mut self.stream).poll_read(context, buffer) else {
+            return match M::IS_CHECKED_ON_READ {
+                true => self.poll_blocked(context),
+                false => Poll::Pending,
+            };
+        };
+        match buffer.filled().len() - before {
+            0 if capacity > 0 => self.disconnected.cancel(),
+            bytes => self.monitor.record_read(bytes),
         }
         Poll::Ready(read)
     }
 }
 
-impl AsyncWrite for ClientConnection {
+impl<M: ConnectionMonitor> AsyncWrite for ClientConnection<M> {
     fn poll_write(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write(context, bytes)
+        let written = Pin::new(&mut self.stream).poll_write(context, bytes);
+        self.finish_write(written, context)
     }
 
     fn poll_write_vectored(
@@ -86,7 +126,8 @@ impl AsyncWrite for ClientConnection {
         context: &mut Context<'_>,
         buffers: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write_vectored(context, buffers)
+        let written = Pin::new(&mut self.stream).poll_write_vectored(context, buffers);
+        self.finish_write(written, context)
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -94,10 +135,24 @@ impl AsyncWrite for ClientConnection {
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_flush(context)
+        let Poll::Ready(flushed) = Pin::new(&mut self.stream).poll_flush(context) else {
+            return self.poll_blocked(context);
+        };
+        let Poll::Ready(response) = self.monitor.poll_expired(context) else {
+            return Poll::Ready(flushed);
+        };
+        if let Some(response) = response {
+            // The response is lost if the socket is full, but then the client is not reading anyway.
+            let _ = Pin::new(&mut self.stream).poll_write(context, response.as_bytes());
+            let _ = Pin::new(&mut self.stream).poll_shutdown(context);
+        }
+        Poll::Ready(Err(io::ErrorKind::TimedOut.into()))
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_shutdown(context)
+        match Pin::new(&mut self.stream).poll_shutdown(context) {
+            Poll::Pending => self.poll_blocked(context),
+            done => done,
+        }
     }
 }

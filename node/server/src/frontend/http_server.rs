@@ -15,16 +15,19 @@ use ringtail_api::{DisconnectToken, TlsConnection, close_when_stopping, handle_h
 use ringtail_membership::NodeLifecycle;
 use tokio::{net::TcpStream, task::JoinHandle, time::timeout};
 
-use super::{acceptor::ClientAcceptor, connection::ClientConnection};
+use super::{
+    acceptor::ClientAcceptor,
+    connection::ClientConnection,
+    http_limits::{HttpMonitor, track_request},
+    partial_request::ClientLimits,
+};
 use crate::exit::{ExitError, ExitKind};
 
-const KEEP_ALIVE: Duration = Duration::from_secs(75);
-const REQUEST_HEAD_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a client gets to acknowledge that its connection is closing.
 const DISCONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Registers routes and their application data. It is called once for each worker thread.
-pub(super) type HttpRoutes = Arc<dyn Fn(&mut ServiceConfig) + Send + Sync>;
+pub(crate) type HttpRoutes = Arc<dyn Fn(&mut ServiceConfig) + Send + Sync>;
 
 /// The options of an HTTP server.
 pub(super) struct HttpOptions {
@@ -36,6 +39,8 @@ pub(super) struct HttpOptions {
     pub(super) drain_seconds_max: u64,
     /// Sets up accepted connections.
     pub(super) acceptor: ClientAcceptor,
+    /// The time and memory limits of requests.
+    pub(super) limits: ClientLimits,
 }
 
 /// A running HTTP server.
@@ -56,6 +61,7 @@ impl HttpServer {
             App::new()
                 .wrap_fn(move |request, service| close_when_stopping(&health, request, service))
                 .wrap_fn(handle_head_and_compress)
+                .wrap_fn(track_request)
                 .configure(|config| routes(config))
         };
         // actix's `HttpServer` has no hook that runs before a connection's first request.
@@ -65,13 +71,17 @@ impl HttpServer {
             .shutdown_timeout(options.drain_seconds_max)
             .disable_signals();
         let (stopping, acceptor) = (server.graceful_shutdown_signal(), options.acceptor);
+        let limits = options.limits;
         let server = server.listen("http", listener, move || {
             let (stopping, acceptor) = (stopping.clone(), acceptor.clone());
+            let limits = limits.clone();
             let http = HttpService::build()
-                .keep_alive(KEEP_ALIVE)
-                .client_request_timeout(REQUEST_HEAD_TIMEOUT)
+                .keep_alive(limits.idle)
+                // Zero disables this timer, which `HttpMonitor` replaces.
+                .client_request_timeout(Duration::ZERO)
                 .client_disconnect_timeout(DISCONNECT_TIMEOUT)
-                .on_connect_ext(|connection: &ClientConnection, data| {
+                .on_connect_ext(|connection: &ClientConnection<HttpMonitor>, data| {
+                    data.insert(connection.monitor().clone());
                     data.insert(DisconnectToken(connection.disconnected()));
                     if connection.is_encrypted() {
                         data.insert(TlsConnection);
@@ -83,9 +93,9 @@ impl HttpServer {
                 })
                 .finish(map_config(app(), |()| AppConfig::default()));
             fn_service(move |stream: TcpStream| {
-                let acceptor = acceptor.clone();
+                let (acceptor, monitor) = (acceptor.clone(), HttpMonitor::new(limits.clone()));
                 async move {
-                    let connection = acceptor.accept(stream).await?;
+                    let connection = acceptor.accept(stream, monitor).await?;
                     let source = connection.source();
                     Ok::<_, DispatchError>((connection, Protocol::Http1, source))
                 }
@@ -164,6 +174,7 @@ mod tests {
             threads: 1,
             connections_max: 8,
             drain_seconds_max: 0,
+            limits: ClientLimits::default(),
             acceptor: ClientAcceptor {
                 proxies: ProxyProtocol::new(None),
                 tls: None,

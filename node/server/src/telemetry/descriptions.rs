@@ -173,6 +173,10 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
         "Requests rejected entirely, by error kind.",
     ),
     (
+        "ringtail_collect_unfinished_requests_total",
+        "HTTP and gRPC requests abandoned before they had arrived completely, by reason: timeout or memory.",
+    ),
+    (
         "ringtail_disk_free_bytes",
         "Free space on the disk of the data directory.",
     ),
@@ -289,6 +293,10 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     (
         "ringtail_query_session_checkpoints_total",
         "Checkpoints forced to satisfy a consistency token.",
+    ),
+    (
+        "ringtail_quota_rejections_total",
+        "Requests rejected because a share or a shared resource was used up, by resource.",
     ),
     (
         "ringtail_replicate_apply_seconds",
@@ -415,6 +423,10 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     (
         "ringtail_reprocess_renewals",
         "Sites whose history from before an upgrade is being backfilled, by state.",
+    ),
+    (
+        "ringtail_retention_failures_total",
+        "Steps of expiring old days that failed and are retried.",
     ),
     (
         "ringtail_route_breaker_refused_total",
@@ -545,6 +557,10 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
         "Tasks of distributed statements that ran on this node.",
     ),
     ("ringtail_subscriptions", "Open event subscriptions."),
+    (
+        "ringtail_trace_spans_total",
+        "Spans sent to the OpenTelemetry collector, by outcome.",
+    ),
 ];
 
 /// Registers all descriptions. The recorder looks them up by name, regardless of the metric type.

@@ -1,0 +1,131 @@
+//! The time and memory limits of a request head, body or gRPC message that has not arrived completely.
+
+use std::{
+    sync::Arc,
+    task::{Context, Poll},
+    time::Duration,
+};
+
+use super::{
+    budget::{BudgetReservation, ReceiveBudget},
+    countdown::Countdown,
+};
+
+/// A request of up to this size is not charged to the budget, so beacons neither lock it nor are evicted. The buffers of
+/// every connection are this large anyway.
+const FREE_BYTES: usize = 16 << 10;
+/// A body that arrives at this rate never times out.
+const BYTES_PER_SECOND_MIN: f64 = 8_192.0;
+
+/// The limits that apply to all client connections of a node.
+#[derive(Clone)]
+pub(super) struct ClientLimits {
+    pub(super) budget: Arc<ReceiveBudget>,
+    /// The time limit for a request head, and for the first bytes of a connection.
+    pub(super) head: Duration,
+    /// How far a body may fall behind the minimum rate. It exceeds the gateway's own limit for beacons, so that a
+    /// dialect can respond in its own format.
+    pub(super) body: Duration,
+    /// The time limit for a connection without requests.
+    pub(super) idle: Duration,
+}
+
+impl Default for ClientLimits {
+    fn default() -> Self {
+        Self {
+            budget: Arc::default(),
+            head: Duration::from_secs(10),
+            body: Duration::from_secs(20),
+            idle: Duration::from_secs(75),
+        }
+    }
+}
+
+impl ClientLimits {
+    /// Returns a countdown for an idle connection. Its ticks are long, because a node may have many such connections.
+    pub(super) fn idle_countdown(&self) -> Countdown {
+        Countdown::new(self.idle, self.idle / 5)
+    }
+}
+
+/// The reason why the node stopped receiving a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum ReceiveFailure {
+    TimedOut,
+    Evicted,
+}
+
+impl ReceiveFailure {
+    pub(super) const fn message(self) -> &'static str {
+        match self {
+            Self::TimedOut => "the request did not arrive completely in time",
+            Self::Evicted => "the node holds too many unfinished requests; try again",
+        }
+    }
+
+    /// Counts the failure in the metrics.
+    pub(super) fn record(self) {
+        let reason = match self {
+            Self::TimedOut => "timeout",
+            Self::Evicted => "memory",
+        };
+        metrics::counter!("ringtail_collect_unfinished_requests_total", "reason" => reason)
+            .increment(1);
+    }
+}
+
+/// Tracks the size and the remaining time of one partially received request.
+pub(super) struct PartialRequest {
+    bytes: usize,
+    limit: Duration,
+    countdown: Countdown,
+    reservation: Option<BudgetReservation>,
+}
+
+impl PartialRequest {
+    pub(super) fn new(limit: Duration) -> Self {
+        Self {
+            bytes: 0,
+            limit,
+            countdown: Countdown::new(limit, limit / 10),
+            reservation: None,
+        }
+    }
+
+    pub(super) const fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// Records received bytes.
+    pub(super) const fn add(&mut self, bytes: usize) {
+        self.bytes += bytes;
+    }
+
+    /// Grants the time that `bytes` of a body take at the minimum rate.
+    pub(super) fn extend(&mut self, bytes: usize) {
+        let time = Duration::from_secs_f64(bytes as f64 / BYTES_PER_SECOND_MIN);
+        self.countdown.extend(time, self.limit);
+    }
+
+    /// Starts a new time limit. The received bytes remain charged.
+    pub(super) fn set_limit(&mut self, limit: Duration) {
+        self.limit = limit;
+        self.countdown = Countdown::new(limit, limit / 10);
+    }
+
+    /// Charges the received bytes to the budget, and resolves when the request must be abandoned.
+    pub(super) fn poll_failure(
+        &mut self,
+        budget: &Arc<ReceiveBudget>,
+        context: &mut Context<'_>,
+    ) -> Poll<ReceiveFailure> {
+        if self.bytes > FREE_BYTES {
+            let reservation = self.reservation.get_or_insert_with(|| budget.reserve());
+            if !reservation.resize(self.bytes, context.waker()) {
+                return Poll::Ready(ReceiveFailure::Evicted);
+            }
+        }
+        let elapsed = self.countdown.poll_elapsed(context);
+        elapsed.map(|()| ReceiveFailure::TimedOut)
+    }
+}

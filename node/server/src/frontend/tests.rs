@@ -1,0 +1,314 @@
+//! Tests of the client limits on real sockets, with short time limits.
+
+use std::{
+    convert::Infallible,
+    future::poll_fn,
+    net::SocketAddr,
+    pin::Pin,
+    task::{Context, Poll},
+};
+
+use actix_web::{HttpResponse, web};
+use bytes::Bytes;
+use futures::{StreamExt as _, stream};
+use http_body::Frame;
+use tokio::{
+    io::{AsyncReadExt as _, AsyncWriteExt as _},
+    net::TcpStream,
+    time::{sleep, timeout},
+};
+use tonic::{
+    Code, Request, Status,
+    body::Body,
+    codegen::{Service as _, http},
+    service::Routes,
+    transport::{Channel, Endpoint},
+};
+use tonic_health::pb::{HealthCheckRequest, health_client::HealthClient};
+
+use super::{budget::ReceiveBudget, *};
+
+const LIMIT: Duration = Duration::from_millis(1_000);
+const PATIENCE: Duration = Duration::from_secs(30);
+const GET: &str = "GET / HTTP/1.1\r\nhost: node\r\n\r\n";
+
+fn limits() -> ClientLimits {
+    ClientLimits {
+        budget: Arc::new(ReceiveBudget::new(100_000)),
+        head: LIMIT,
+        body: LIMIT,
+        idle: 2 * LIMIT,
+    }
+}
+
+fn listen() -> (TcpListener, SocketAddr, ClientAcceptor) {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap();
+    let acceptor = ClientAcceptor {
+        proxies: ProxyProtocol::new(None),
+        tls: None,
+    };
+    (listener, address, acceptor)
+}
+
+fn http_server(limits: ClientLimits) -> (HttpServer, SocketAddr) {
+    let (listener, address, acceptor) = listen();
+    let options = HttpOptions {
+        threads: 1,
+        connections_max: 64,
+        drain_seconds_max: 0,
+        acceptor,
+        limits,
+    };
+    let late = async || {
+        sleep(3 * LIMIT).await;
+        "late"
+    };
+    let routes: HttpRoutes = Arc::new(move |config| {
+        let streamed = move || async move {
+            let chunks = stream::once(late()).map(|text| Ok::<_, Infallible>(Bytes::from(text)));
+            HttpResponse::Ok().streaming(chunks)
+        };
+        config
+            .route("/", web::get().to(async || "hello"))
+            .route(
+                "/",
+                web::post().to(async |body: Bytes| body.len().to_string()),
+            )
+            .route("/large", web::get().to(async || vec![b'x'; 32 << 20]))
+            .route("/late", web::to(late))
+            .route("/stream", web::get().to(streamed));
+    });
+    let server = HttpServer::start(listener, options, Arc::default(), routes).unwrap();
+    (server, address)
+}
+
+fn post(length: usize) -> String {
+    format!(
+        "POST / HTTP/1.1\r\nhost: node\r\nconnection: close\r\ncontent-length: {length}\r\n\r\n"
+    )
+}
+
+/// Returns everything that the server sends until it closes the connection.
+async fn read_until_closed(client: &mut TcpStream) -> String {
+    let mut received = Vec::new();
+    // A reset also closes the connection.
+    let closed = timeout(PATIENCE, client.read_to_end(&mut received)).await;
+    assert!(closed.is_ok(), "the connection is still open");
+    String::from_utf8_lossy(&received).into_owned()
+}
+
+/// Sends the parts with a pause after each, and returns the server's responses.
+async fn exchange(address: SocketAddr, parts: &[&str]) -> String {
+    let mut client = TcpStream::connect(address).await.unwrap();
+    for part in parts {
+        if client.write_all(part.as_bytes()).await.is_err() {
+            break;
+        }
+        sleep(LIMIT / 4).await;
+    }
+    read_until_closed(&mut client).await
+}
+
+#[tokio::test]
+async fn only_incomplete_requests_get_408() {
+    let (server, address) = http_server(limits());
+    let check = async |parts: &[&str], statuses: &[&str], end: &str| {
+        let received = exchange(address, parts).await;
+        let responses = received.split("HTTP/1.1 ").skip(1);
+        let found: Vec<_> = responses.map(|response| &response[..3]).collect();
+        assert_eq!(found, statuses, "{received}");
+        assert!(received.ends_with(end), "{received}");
+    };
+    let error = r#""kind":"invalid_request"}"#;
+    let (head, block) = (post(80_000), "x".repeat(10_000));
+    let steady: Vec<&str> = [head.as_str()]
+        .into_iter()
+        .chain([block.as_str(); 8])
+        .collect();
+    let stalled = [head.as_str(), "x"];
+    let chunked = "POST /none HTTP/1.1\r\nhost: node\r\ntransfer-encoding: chunked\r\n\r\n";
+    let late_with_body = ["POST /late HTTP/1.1\r\nhost: node\r\ncontent-length: 1\r\n\r\nx"];
+    let drained = [chunked, "1\r\nx\r\n"];
+    tokio::join!(
+        check(&[], &[], ""),
+        check(&[GET], &["200"], "hello"),
+        check(&["GET / HT"], &["408"], error),
+        check(&[GET, "GET / HT"], &["200", "408"], error),
+        check(&stalled, &["408"], error),
+        check(&steady, &["200"], "80000"),
+        check(&drained, &["404"], ""),
+        check(&late_with_body, &["200"], "late"),
+        check(
+            &["GET /stream HTTP/1.1\r\nhost: node\r\n\r\n"],
+            &["200"],
+            "late\r\n0\r\n\r\n"
+        ),
+    );
+    server.abort().await;
+}
+
+#[tokio::test]
+async fn trickling_client_and_client_that_does_not_read_are_disconnected() {
+    let (server, address) = http_server(limits());
+    let trickle = async |start: &str| {
+        let mut client = TcpStream::connect(address).await.unwrap();
+        client.write_all(start.as_bytes()).await.unwrap();
+        let sending = async {
+            while client.write_all(b"x").await.is_ok() {
+                sleep(LIMIT / 20).await;
+            }
+        };
+        timeout(PATIENCE, sending).await.expect(start);
+    };
+    let body = post(80_000);
+    tokio::join!(
+        trickle("GET / HTTP/1.1\r\nlong: "),
+        trickle(&body),
+        trickle("GET /large HTTP/1.1\r\nhost: node\r\n\r\nGET /"),
+    );
+    server.abort().await;
+}
+
+#[tokio::test]
+async fn upload_is_evicted_by_a_newer_one_but_a_small_request_is_not() {
+    let (server, address) = http_server(ClientLimits {
+        budget: limits().budget,
+        ..ClientLimits::default()
+    });
+    let begin = async |length: usize| {
+        let mut client = TcpStream::connect(address).await.unwrap();
+        let request = post(length + 1) + &"x".repeat(length);
+        client.write_all(request.as_bytes()).await.unwrap();
+        // The only worker has read the upload by the time that it answers a later request.
+        assert!(exchange(address, &[&post(0)]).await.contains("200 OK"));
+        client
+    };
+    let (small, mut older, newer) = (begin(500).await, begin(60_000).await, begin(60_000).await);
+    let response = read_until_closed(&mut older).await;
+    assert!(
+        response.starts_with("HTTP/1.1 503") && response.contains("overloaded"),
+        "{response}"
+    );
+    for mut client in [small, newer] {
+        client.write_all(b"x").await.unwrap();
+        assert!(read_until_closed(&mut client).await.contains("200 OK"));
+    }
+    server.abort().await;
+}
+
+fn grpc_server(limits: ClientLimits, connections_max: usize) -> (GrpcServer, SocketAddr) {
+    let (listener, address, acceptor) = listen();
+    let reflection = tonic_reflection::server::Builder::configure()
+        .build_v1()
+        .unwrap();
+    let routes = LimitedRoutes {
+        routes: Routes::new(tonic_health::server::health_reporter().1).add_service(reflection),
+        limits,
+        is_key: Arc::new(|secret| secret == "valid"),
+    };
+    let server = GrpcServer::start(listener, acceptor, connections_max, routes).unwrap();
+    (server, address)
+}
+
+async fn channel(address: SocketAddr) -> Channel {
+    let endpoint = Endpoint::from_shared(format!("http://{address}")).unwrap();
+    endpoint.connect().await.unwrap()
+}
+
+/// A request body that stalls after its first bytes.
+struct StalledBody(Option<Bytes>);
+
+impl http_body::Body for StalledBody {
+    type Data = Bytes;
+    type Error = Status;
+
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        _: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
+        match self.0.take() {
+            Some(bytes) => Poll::Ready(Some(Ok(Frame::data(bytes)))),
+            None => Poll::Pending,
+        }
+    }
+}
+
+async fn stalled_call(address: SocketAddr, path: &str, sent: Vec<u8>) -> http::Response<Body> {
+    let request = http::Request::post(path).body(Body::new(StalledBody(Some(sent.into()))));
+    let mut channel = channel(address).await;
+    poll_fn(|context| channel.poll_ready(context))
+        .await
+        .unwrap();
+    let response = timeout(PATIENCE, channel.call(request.unwrap())).await;
+    response.unwrap().unwrap()
+}
+
+#[tokio::test]
+async fn grpc_stream_may_pause_only_between_messages() {
+    let idle = 2 * PATIENCE;
+    let (_server, address) = grpc_server(ClientLimits { idle, ..limits() }, 8);
+    let ends_within = async |sent: &[u8], time: Duration| {
+        let path = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo";
+        let mut body = stalled_call(address, path, sent.to_vec()).await.into_body();
+        let frames =
+            stream::poll_fn(|context| http_body::Body::poll_frame(Pin::new(&mut body), context));
+        timeout(time, frames.count()).await.is_ok()
+    };
+    // The request to list the services, and then the start of another message.
+    let sent = [0, 0, 0, 0, 2, 0x3a, 0, 0, 0];
+    let ended = tokio::join!(
+        ends_within(&sent[..7], 3 * LIMIT),
+        ends_within(&sent, PATIENCE)
+    );
+    assert_eq!(ended, (false, true));
+}
+
+#[tokio::test]
+async fn stalled_grpc_call_is_ended() {
+    let idle = PATIENCE;
+    let (_server, address) = grpc_server(ClientLimits { idle, ..limits() }, 8);
+    let check = async |sent: Vec<u8>, expected: Code| {
+        let response = stalled_call(address, "/grpc.health.v1.Health/Check", sent).await;
+        let status = Status::from_header_map(response.headers());
+        assert_eq!(status.unwrap().code(), expected);
+    };
+    tokio::join!(
+        check(vec![0, 0, 0], Code::DeadlineExceeded),
+        // The message is complete, but the body does not end.
+        check(vec![0; 5], Code::DeadlineExceeded),
+        check(
+            [[0, 0, 9, 0, 0].as_slice(), &[0; 200_000]].concat(),
+            Code::Unavailable
+        ),
+    );
+}
+
+#[tokio::test]
+async fn idle_grpc_connection_stays_open_only_with_a_key() {
+    let (_server, address) = grpc_server(limits(), 8);
+    let watch = async |key: &str| {
+        let mut request = Request::new(HealthCheckRequest::default());
+        let value = format!("Bearer {key}").parse().unwrap();
+        request.metadata_mut().insert("authorization", value);
+        let mut client = HealthClient::new(channel(address).await);
+        let mut states = client.watch(request).await.unwrap().into_inner();
+        states.message().await.unwrap();
+        (client, states)
+    };
+    let ((_first, mut keyed), (_second, mut keyless)) =
+        (watch("valid").await, watch("wrong").await);
+    exchange(address, &[]).await;
+    exchange(address, &["PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"]).await;
+    assert!(timeout(PATIENCE, keyless.message()).await.unwrap().is_err());
+    assert!(timeout(LIMIT, keyed.message()).await.is_err());
+}
+
+#[tokio::test]
+async fn grpc_connections_are_limited() {
+    let (_server, address) = grpc_server(ClientLimits::default(), 1);
+    let mut client = HealthClient::new(channel(address).await);
+    client.check(HealthCheckRequest::default()).await.unwrap();
+    // An accepted connection would receive the server's settings.
+    assert_eq!(exchange(address, &[]).await, "");
+}
