@@ -75,14 +75,39 @@ pub(crate) fn forwarded_for<'r>(
 /// hop with a hidden address remains in the list.
 fn parse_forwarded(list: &str) -> String {
     let address = |hop: &str| {
-        let mut pairs = hop.split(';').filter_map(|pair| pair.split_once('='));
+        let pairs = split_outside_quotes(hop, b';').into_iter();
+        let mut pairs = pairs.filter_map(|pair| pair.split_once('='));
         let found = pairs.find(|(name, _)| name.trim().eq_ignore_ascii_case("for"));
-        found.map_or_else(String::new, |(_, address)| {
-            address.trim().trim_matches('"').to_owned()
-        })
+        let address = found.map(|(_, address)| address.trim().trim_matches('"'));
+        // A comma would add a hop to the list.
+        address
+            .filter(|address| !address.contains(','))
+            .unwrap_or_default()
+            .to_owned()
     };
-    let hops: Vec<String> = list.split(',').map(address).collect();
+    let hops: Vec<String> = split_outside_quotes(list, b',')
+        .into_iter()
+        .map(address)
+        .collect();
     hops.join(",")
+}
+
+/// Splits `text` at each separator that is not in a quoted string. It is scanned from the end, where proxies append, so
+/// that an unbalanced quote from the client cannot hide their entries.
+fn split_outside_quotes(text: &str, separator: u8) -> Vec<&str> {
+    let (mut parts, mut end, mut is_quoted) = (Vec::new(), text.len(), false);
+    for (position, byte) in text.bytes().enumerate().rev() {
+        if byte == b'"' {
+            let is_escaped = is_quoted && text[..position].ends_with('\\');
+            is_quoted = !is_quoted || is_escaped;
+        } else if byte == separator && !is_quoted {
+            parts.push(&text[position + 1..end]);
+            end = position;
+        }
+    }
+    parts.push(&text[..end]);
+    parts.reverse();
+    parts
 }
 
 #[cfg(test)]
@@ -97,6 +122,23 @@ mod tests {
         check("Anna’s iPhone".as_bytes(), "Anna’s iPhone");
         check(b"Caf\xe9/1.0", "Café/1.0");
         check(b"", "");
+    }
+
+    #[test]
+    fn quoted_strings_in_forwarded_are_not_split() {
+        for (header, expected) in [
+            (r#"for=192.0.2.1;host="a,for=192.0.2.9""#, "192.0.2.1"),
+            (r#"host="a;for=192.0.2.9";for=192.0.2.1"#, "192.0.2.1"),
+            (
+                r#"for=192.0.2.1;host="a\",for=192.0.2.9;b=\"""#,
+                "192.0.2.1",
+            ),
+            (r#"host="é\\", for=192.0.2.1"#, ",192.0.2.1"),
+            (r#"host=", for="[::1]:4""#, ",[::1]:4"),
+            (r#"for="192.0.2.1,192.0.2.9""#, ""),
+        ] {
+            assert_eq!(parse_forwarded(header), expected, "{header}");
+        }
     }
 
     #[test]

@@ -9,11 +9,20 @@ use std::{
 
 use ppp::{HeaderResult, v1, v2};
 use ringtail_gateway::TrustedProxies;
-use tokio::{io::AsyncReadExt as _, net::TcpStream, time::timeout};
+use tokio::{
+    io::AsyncReadExt as _,
+    net::TcpStream,
+    time::{sleep, timeout},
+};
 
-/// The maximum header size, which allows for a few hundred bytes of extensions. Proxies send the header in one write.
-const HEADER_BYTES_MAX: usize = 1_024;
-/// How long a trusted proxy may take to send its first bytes.
+/// The first bytes of a version 1 header, which is one line of text.
+const V1_PREFIX: &[u8] = b"PROXY ";
+const V1_BYTES_MAX: usize = 107;
+/// The length of the fixed part of a version 2 header. It ends with the length of the rest.
+const V2_FIXED_BYTES: usize = 16;
+/// The delay before looking again at first bytes that may be the start of a header.
+const PEEK_INTERVAL: Duration = Duration::from_millis(20);
+/// How long a trusted proxy may take to send its header.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Reads PROXY headers from trusted proxies, if the protocol is enabled.
@@ -39,24 +48,49 @@ impl ProxyProtocol {
     }
 }
 
+/// Consumes the header, which may arrive in pieces, and nothing after it.
 async fn read(stream: &mut TcpStream) -> io::Result<Option<SocketAddr>> {
-    let mut header = vec![0; HEADER_BYTES_MAX];
-    let peeked = stream.peek(&mut header).await?;
-    header.truncate(peeked);
-    let Some((source, header_bytes)) = parse(&header)? else {
-        return Ok(None);
-    };
-    header.truncate(header_bytes);
-    stream.read_exact(&mut header).await?;
-    Ok(source)
+    let mut buffer = [0; V1_BYTES_MAX];
+    loop {
+        let peeked = stream.peek(&mut buffer).await?;
+        let start = buffer.get(..peeked).unwrap_or_default();
+        if start.starts_with(v2::PROTOCOL_PREFIX) {
+            return parse(&read_v2(stream).await?);
+        }
+        if start.starts_with(V1_PREFIX) {
+            let line = start.iter().position(|byte| *byte == b'\n');
+            return parse(&read_v1(stream, line.map_or(peeked, |end| end + 1)).await?);
+        }
+        let may_be_header = V1_PREFIX.starts_with(start) || v2::PROTOCOL_PREFIX.starts_with(start);
+        if start.is_empty() || !may_be_header {
+            return Ok(None);
+        }
+        sleep(PEEK_INTERVAL).await;
+    }
 }
 
-/// Returns the source address, if there is one, and the header length. Returns `None` if the bytes are not a PROXY
-/// header.
-fn parse(bytes: &[u8]) -> io::Result<Option<(Option<SocketAddr>, usize)>> {
-    if !bytes.starts_with(b"PROXY ") && !bytes.starts_with(v2::PROTOCOL_PREFIX) {
-        return Ok(None);
+/// Reads a line of which `known_bytes` have already arrived.
+async fn read_v1(stream: &mut TcpStream, known_bytes: usize) -> io::Result<Vec<u8>> {
+    let mut header = vec![0; known_bytes];
+    stream.read_exact(&mut header).await?;
+    while !header.ends_with(b"\n") && header.len() < V1_BYTES_MAX {
+        header.push(stream.read_u8().await?);
     }
+    Ok(header)
+}
+
+async fn read_v2(stream: &mut TcpStream) -> io::Result<Vec<u8>> {
+    let mut fixed = [0; V2_FIXED_BYTES];
+    stream.read_exact(&mut fixed).await?;
+    let [.., high, low] = fixed;
+    let mut header = fixed.to_vec();
+    let rest = u16::from_be_bytes([high, low]);
+    stream.take(rest.into()).read_to_end(&mut header).await?;
+    Ok(header)
+}
+
+/// Returns the source address in a header, if it has one.
+fn parse(bytes: &[u8]) -> io::Result<Option<SocketAddr>> {
     let from = |address: IpAddr, port: u16| Some(SocketAddr::new(address.to_canonical(), port));
     let invalid = |error: String| io::Error::new(io::ErrorKind::InvalidData, error);
     match HeaderResult::parse(bytes) {
@@ -67,7 +101,7 @@ fn parse(bytes: &[u8]) -> io::Result<Option<(Option<SocketAddr>, usize)>> {
                 v1::Addresses::Tcp6(ip) => from(ip.source_address.into(), ip.source_port),
                 v1::Addresses::Unknown => None,
             };
-            Ok(Some((source, header.header.len())))
+            Ok(source)
         }
         HeaderResult::V2(header) => {
             let header = header.map_err(|error| invalid(error.to_string()))?;
@@ -77,7 +111,7 @@ fn parse(bytes: &[u8]) -> io::Result<Option<(Option<SocketAddr>, usize)>> {
                 (_, v2::Addresses::IPv6(ip)) => from(ip.source_address.into(), ip.source_port),
                 _ => None,
             };
-            Ok(Some((source, header.header.len())))
+            Ok(source)
         }
     }
 }
@@ -140,6 +174,42 @@ mod tests {
         check(&version_2(1, 0x21, &ipv6), "2001:db8::7").await;
         // The proxy's own health check.
         check(&version_2(0, 0x11, &ipv4), "127.0.0.1").await;
+    }
+
+    #[tokio::test]
+    async fn header_may_be_long_and_arrive_in_pieces() {
+        let ipv4 = [192, 0, 2, 7, 10, 0, 0, 1, 0x12, 0x67, 0, 80];
+        let long = [ipv4.as_slice(), &[4, 0x10, 0], &[0; 0x1000]].concat();
+        let line = b"PROXY TCP4 192.0.2.7 10.0.0.1 4711 80\r\nGET /".to_vec();
+        for (sent, expected, rest) in [
+            (version_2(1, 0x11, &long), "192.0.2.7", "GET /"),
+            (line, "192.0.2.7", "GET /"),
+            (
+                b"PROPFIND /a HTTP/1.1".to_vec(),
+                "127.0.0.1",
+                "PROPFIND /a HTTP/1.1",
+            ),
+        ] {
+            let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+            let address = listener.local_addr().unwrap();
+            let send = async {
+                let mut client = TcpStream::connect(address).await.unwrap();
+                client.set_nodelay(true).unwrap();
+                for piece in [&sent[..3], &sent[3..14], &sent[14..18], &sent[18..]] {
+                    client.write_all(piece).await.unwrap();
+                    sleep(2 * PEEK_INTERVAL).await;
+                }
+            };
+            let receive = async {
+                let (mut stream, _) = listener.accept().await.unwrap();
+                let protocol = ProxyProtocol::new(Some("127.0.0.0/8".parse().unwrap()));
+                let source = protocol.source(&mut stream).await.unwrap();
+                let mut remaining = String::new();
+                stream.read_to_string(&mut remaining).await.unwrap();
+                assert_eq!((&*source.ip().to_string(), &*remaining), (expected, rest));
+            };
+            tokio::join!(send, receive);
+        }
     }
 
     #[tokio::test]

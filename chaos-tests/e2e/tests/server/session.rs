@@ -181,3 +181,63 @@ async fn cookie_is_secure_behind_tls() {
         assert!(cookie.ends_with("; Secure"), "{header:?}: {cookie}");
     }
 }
+
+/// Returns the `Set-Cookie` value with which the node renews a session.
+async fn renewed(node: &TestNode, cookie: &str, host: &str) -> String {
+    let pair = cookie.split(';').next().unwrap();
+    let headers = [
+        ("cookie", pair),
+        ("sec-fetch-site", "same-origin"),
+        ("host", host),
+    ];
+    let (status, headers, session) =
+        send_with_headers(node, Method::GET, SESSION, &headers, json!({})).await;
+    assert_eq!(status, StatusCode::OK, "{session}");
+    headers[SET_COOKIE].to_str().unwrap().to_owned()
+}
+
+#[tokio::test]
+async fn renewal_behind_a_proxy_keeps_the_cookie_secure_and_links_use_the_public_url() {
+    let environment = [("RINGTAIL_PUBLIC_URL", "https://stats.test/")];
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &environment);
+    wait_for_latest_features(&node).await;
+    let credentials = json!({"key": node.token()});
+    let browser = [
+        ("origin", "https://other.test"),
+        ("sec-fetch-site", "same-origin"),
+    ];
+    let (_, headers, _) =
+        send_with_headers(&node, Method::POST, SIGN_IN, &browser, credentials.clone()).await;
+    let secure = headers[SET_COOKIE].to_str().unwrap();
+    assert!(secure.ends_with("; Secure"), "{secure}");
+    assert_eq!(renewed(&node, secure, "10.0.0.1:8080").await, secure);
+    // A browser that reaches the node directly over HTTP would reject a `Secure` cookie.
+    let (_, plain) = sign_in(&node, credentials).await;
+    assert!(
+        !renewed(&node, &plain, "10.0.0.1:8080")
+            .await
+            .contains("Secure")
+    );
+    assert_eq!(renewed(&node, &plain, "stats.test").await, secure);
+
+    node.admin(Method::POST, SITES, json!({"domain": "one.test"}))
+        .await;
+    for (path, body, expected) in [
+        (
+            "/api/v1/sign-in-links",
+            json!({}),
+            "https://stats.test/#sign-in=",
+        ),
+        (
+            "/api/v1/sites/one.test/links",
+            json!({"name": "a"}),
+            "https://stats.test/one.test#token=",
+        ),
+    ] {
+        let link = node.admin(Method::POST, path, body).await;
+        assert!(
+            link["url"].as_str().unwrap().starts_with(expected),
+            "{link}"
+        );
+    }
+}

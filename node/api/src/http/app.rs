@@ -5,9 +5,12 @@ use std::sync::Arc;
 use actix_web::web::{self, ServiceConfig};
 use ringtail_gateway::Gateway;
 use ringtail_membership::NodeLifecycle;
-use ringtail_services::{NodeServices, access::SignInLinks, forecast::ForecastService};
+use ringtail_services::{NodeServices, forecast::ForecastService};
 
-use super::health::{HealthView, MetricsRenderer};
+use super::{
+    health::{HealthView, MetricsRenderer},
+    session::PublicUrl,
+};
 
 /// Returns the routes of a node that is still replaying its log.
 pub fn replaying_routes(
@@ -28,12 +31,15 @@ pub fn ready_routes(
     gateway: Arc<Gateway>,
     health: HealthView,
     metrics: MetricsRenderer,
+    public_url: &str,
 ) -> impl Fn(&mut ServiceConfig) + Send + Sync + use<> {
     let view = web::Data::new(health);
+    let public_url = web::Data::new(PublicUrl(public_url.trim_end_matches('/').to_owned()));
     let metrics = web::Data::new(metrics);
     let access = web::Data::new(services.admin.access.clone());
     let admin = web::Data::new(services.admin.clone());
-    let sign_in_links = web::Data::new(SignInLinks::new(Arc::clone(&admin.clock)));
+    let sign_in_links = web::Data::new(services.sign_in.clone());
+    let quotas = web::Data::new(services.quotas.clone());
     let reports = web::Data::new(services.reports.clone());
     let realtime = web::Data::new(services.realtime.clone());
     let imports = web::Data::new(services.imports.clone());
@@ -50,10 +56,12 @@ pub fn ready_routes(
     move |config| {
         config
             .app_data(view.clone())
+            .app_data(public_url.clone())
             .app_data(metrics.clone())
             .app_data(access.clone())
             .app_data(admin.clone())
             .app_data(sign_in_links.clone())
+            .app_data(quotas.clone())
             .app_data(reports.clone())
             .app_data(forecasting.clone())
             .app_data(realtime.clone())

@@ -5,6 +5,7 @@
 
 use actix_web::{HttpRequest, HttpResponse, http::header, web};
 use ringtail_api_model::SessionDocument;
+use ringtail_metadata::LEVEL_7;
 use ringtail_proto::ErrorKind;
 use ringtail_services::{
     ApiError,
@@ -17,6 +18,12 @@ use super::{HttpError, TlsConnection};
 
 /// How long a browser stays signed in after it last opened the page: 90 days.
 const AGE_SECONDS_MAX: u32 = 90 * 86_400;
+
+/// Ends the value of a `Secure` cookie. Browsers do not send a cookie's attributes, and a renewal must not weaken them.
+const SECURE_SUFFIX: &str = ".s";
+
+/// The `public_url` setting without a trailing slash, or an empty string.
+pub(super) struct PublicUrl(pub(super) String);
 
 /// Returns the signed-in caller and renews the cookie.
 pub(super) async fn show(
@@ -65,9 +72,19 @@ pub(super) async fn sign_out(
 /// Returns the `Set-Cookie` value that signs a browser in.
 pub(super) fn cookie(access: &AccessControl, request: &HttpRequest, secret: &str) -> String {
     let (name, value) = (cookie_name(access), hex::encode(secret));
-    let is_encrypted = base_url(request).starts_with("https:");
-    let secure = if is_encrypted { "; Secure" } else { "" };
-    format!("{name}={value}; Path=/; Max-Age={AGE_SECONDS_MAX}; HttpOnly; SameSite=Lax{secure}")
+    let was_secure =
+        cookie_value(access, request).is_some_and(|value| value.ends_with(SECURE_SUFFIX));
+    let (suffix, secure) = match was_secure || is_encrypted(request) {
+        // Older nodes cannot decode a value with the suffix.
+        true if access.metadata_view.is_feature_level_enabled(LEVEL_7) => {
+            (SECURE_SUFFIX, "; Secure")
+        }
+        true => ("", "; Secure"),
+        false => ("", ""),
+    };
+    format!(
+        "{name}={value}{suffix}; Path=/; Max-Age={AGE_SECONDS_MAX}; HttpOnly; SameSite=Lax{secure}"
+    )
 }
 
 /// Returns the unverified secret from the session cookie, or `None` if there is no cookie.
@@ -79,13 +96,7 @@ pub(super) fn secret(
     access: &AccessControl,
     request: &HttpRequest,
 ) -> Result<Option<String>, ApiError> {
-    let name = cookie_name(access);
-    let cookies = request.headers().get_all(header::COOKIE);
-    let mut cookies = cookies
-        .filter_map(|cookies| cookies.to_str().ok())
-        .flat_map(|cookies| cookies.split(';'))
-        .filter_map(|cookie| cookie.trim().split_once('='));
-    let Some((_, value)) = cookies.find(|(found, _)| *found == name) else {
+    let Some(value) = cookie_value(access, request) else {
         return Ok(None);
     };
     if !is_same_origin(request) {
@@ -93,9 +104,19 @@ pub(super) fn secret(
             "the session cookie is not valid for cross-origin requests; send a key instead";
         return Err(ApiError::new(ErrorKind::Forbidden, message));
     }
-    let secret = hex::decode(value).ok();
+    let secret = hex::decode(value.strip_suffix(SECURE_SUFFIX).unwrap_or(value)).ok();
     let secret = secret.and_then(|secret| String::from_utf8(secret).ok());
     Ok(Some(secret.unwrap_or_default()))
+}
+
+fn cookie_value<'a>(access: &AccessControl, request: &'a HttpRequest) -> Option<&'a str> {
+    let name = cookie_name(access);
+    let cookies = request.headers().get_all(header::COOKIE);
+    cookies
+        .filter_map(|cookies| cookies.to_str().ok())
+        .flat_map(|cookies| cookies.split(';'))
+        .filter_map(|cookie| cookie.trim().split_once('='))
+        .find_map(|(found, value)| (found == name).then_some(value))
 }
 
 /// Returns a cookie name that is specific to the ring, because browsers send cookies to all ports of a host.
@@ -119,8 +140,30 @@ fn is_same_origin(request: &HttpRequest) -> bool {
     }
 }
 
-/// Returns the node's base URL as the client sees it. Behind a proxy, this is the proxy's URL.
+/// Returns `true` if the browser uses HTTPS. Without an `Origin`, a request for the host of `public_url` is assumed to
+/// use the scheme of that URL.
+fn is_encrypted(request: &HttpRequest) -> bool {
+    if request_url(request).starts_with("https:") {
+        return true;
+    }
+    let public =
+        public_url(request).and_then(|url| url.strip_prefix("https://")?.split('/').next());
+    header_text(request, "origin").is_none()
+        && public.is_some_and(|host| host.eq_ignore_ascii_case(request.connection_info().host()))
+}
+
+fn public_url(request: &HttpRequest) -> Option<&str> {
+    let url = request.app_data::<web::Data<PublicUrl>>()?;
+    Some(url.0.as_str()).filter(|url| !url.is_empty())
+}
+
+/// Returns the base URL for links: `public_url`, or else the URL that the client used.
 pub(super) fn base_url(request: &HttpRequest) -> String {
+    public_url(request).map_or_else(|| request_url(request), str::to_owned)
+}
+
+/// Returns the node's base URL as the client sees it. Behind a proxy, this is the proxy's URL.
+fn request_url(request: &HttpRequest) -> String {
     let origin = header_text(request, "origin").filter(|_| is_same_origin(request));
     let node = request.connection_info();
     let scheme = match request.conn_data::<TlsConnection>() {
