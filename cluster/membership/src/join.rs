@@ -1,6 +1,6 @@
 //! The client side of joining a ring.
 
-use std::{fmt::Display, path::Path, time::Duration};
+use std::{error::Error as _, fmt::Display, path::Path, time::Duration};
 
 use ringtail_metadata::JoinAttempt;
 use ringtail_peers::{NodeCredentials, PeerIdentity, RingAuthority, admission_channel};
@@ -17,8 +17,8 @@ use crate::{
     error::{MembershipError, MembershipErrorKind},
 };
 
-/// The maximum number of attempts while the ring has no leader.
-const ATTEMPTS_MAX: usize = 20;
+/// The maximum number of attempts while the ring has no leader or this node's host name has an outdated record.
+const ATTEMPTS_MAX: usize = 120;
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 /// The number of hex digits in the fingerprint of a certificate authority.
 const FINGERPRINT_DIGITS: usize = 64;
@@ -176,7 +176,8 @@ async fn send_join_request(
         };
         match JoiningClient::new(channel).join(request.clone()).await {
             Ok(reply) => return Ok(reply.into_inner()),
-            Err(status) if status.code() == Code::Unavailable => {
+            // A status with a source comes from a broken connection and not from the ring.
+            Err(status) if status.code() == Code::Unavailable || status.source().is_some() => {
                 rejection = status.message().to_owned();
                 sleep(RETRY_INTERVAL).await;
             }

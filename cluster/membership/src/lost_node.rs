@@ -3,7 +3,11 @@
 //! The old node only loses its address. It keeps its votes until the reconciler has initialized the new node's
 //! replicas.
 
-use std::{collections::HashMap, net::IpAddr, time::Duration};
+use std::{
+    collections::HashMap,
+    net::{IpAddr, SocketAddr},
+    time::Duration,
+};
 
 use parking_lot::Mutex;
 use ringtail_metadata::{Actor, Metadata, NewNode, Node, NodeAddresses, NodeInfo, PlacementMap};
@@ -20,6 +24,8 @@ const UNRESPONSIVE_MIN: Duration = Duration::from_secs(5);
 /// The maximum gap between probes. After a longer gap the old node's state is unknown, so the timer restarts. A joining
 /// node retries more often than this.
 const PROBE_GAP_MAX: Duration = Duration::from_secs(8);
+/// The time limit of a name lookup. Together with a probe, it stays below `PROBE_GAP_MAX`.
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// The time limit of a probe.
 const RESPONSE_TIMEOUT: Duration = Duration::from_millis(1_500);
 
@@ -53,10 +59,15 @@ impl AddressTakeover {
     ) -> Result<(), Status> {
         let address = &joiner.node_info.addresses.peer;
         if !resolves_to(address, from).await {
-            return Err(Status::permission_denied(format!(
+            let message = format!(
                 "peer address {address} belongs to node {old}, but this request comes from {from}; join from \
                  that address or remove the old node first"
-            )));
+            );
+            return Err(match address.parse::<SocketAddr>() {
+                Ok(_) => Status::permission_denied(message),
+                // Name servers keep the old machine's record for a while, so a retry may succeed.
+                Err(_) => Status::unavailable(message),
+            });
         }
         let metadata_view = self.metadata.view();
         let node = metadata_view.node(old);
@@ -120,7 +131,7 @@ impl AddressTakeover {
 
 /// Returns `true` if `address` resolves to the caller's IP address.
 async fn resolves_to(address: &str, from: IpAddr) -> bool {
-    let Ok(Ok(mut resolved)) = timeout(RESPONSE_TIMEOUT, lookup_host(address)).await else {
+    let Ok(Ok(mut resolved)) = timeout(LOOKUP_TIMEOUT, lookup_host(address)).await else {
         return false;
     };
     resolved.any(|entry| entry.ip().to_canonical() == from.to_canonical())

@@ -2,6 +2,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    path::PathBuf,
     sync::Arc,
     time::Duration,
 };
@@ -14,6 +15,7 @@ use rustls::{ClientConfig, pki_types::ServerName};
 use tokio::{
     io::{AsyncRead, AsyncWrite},
     net::TcpStream,
+    runtime::Handle,
     sync::watch,
     time::{Instant, timeout},
 };
@@ -21,9 +23,9 @@ use tokio_rustls::{TlsConnector, client::TlsStream};
 use tonic::transport::{Channel, Endpoint, Uri};
 use tower::service_fn;
 
-use crate::{NodeCredentials, PeerError, tls};
+use crate::{NodeCredentials, PeerError, resolver::Resolver, tls};
 
-/// The timeout for connecting, including the handshake.
+/// The timeout for connecting, including the handshake but not the name lookup.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(1_000);
 /// An idle connection is pinged at this interval, and closed if the ping times out.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(2);
@@ -57,6 +59,7 @@ struct Inner {
     own: NodeId,
     config: Arc<ClientConfig>,
     peers: RwLock<BTreeMap<NodeId, Peer>>,
+    resolver: Arc<Resolver>,
 }
 
 struct Peer {
@@ -65,6 +68,8 @@ struct Peer {
     reached_since: watch::Receiver<Option<Instant>>,
     link: Arc<PeerLink>,
     channel: Channel,
+    /// The runtime that drives all connections to the node.
+    runtime: Handle,
 }
 
 impl Peers {
@@ -80,8 +85,14 @@ impl Peers {
                 own: identity.node,
                 config: tls::client(credentials)?,
                 peers: RwLock::default(),
+                resolver: Arc::default(),
             }),
         })
+    }
+
+    /// Keeps the results of name lookups in `file`, so that a restarted node reaches the others without a name server.
+    pub fn cache_lookups_in(&self, file: PathBuf) {
+        self.inner.resolver.persist_in(file);
     }
 
     /// Sets the addresses (`host:port`) of all nodes. A changed address is used from the next connection on, and nodes
@@ -115,6 +126,7 @@ impl Peers {
                         connector: TlsConnector::from(self.inner.config.clone()),
                         name,
                         address: receiver,
+                        resolver: Arc::clone(&self.inner.resolver),
                         state: state.clone(),
                         reached_since: since,
                     };
@@ -125,6 +137,7 @@ impl Peers {
                         reached_since,
                         channel: channel(endpoint(), Arc::clone(&link)),
                         link,
+                        runtime: Handle::current(),
                     };
                     peers.insert(*node, peer);
                 }
@@ -144,12 +157,17 @@ impl Peers {
     /// control window that Raft needs. The connection closes when its last clone is dropped.
     #[must_use]
     pub fn separate_channel(&self, node: NodeId) -> Option<Channel> {
-        let shared = Arc::clone(&self.inner.peers.read().get(&node)?.link);
-        // This channel's threads may be slow, so its failures must not affect the node's state.
+        let peers = self.inner.peers.read();
+        let peer = peers.get(&node)?;
+        let shared = &peer.link;
+        // The caller's threads may be starved, and the other node closes a connection that does not answer its pings.
+        let _runtime = peer.runtime.enter();
+        // Failures of this channel must not affect the node's state.
         let link = Arc::new(PeerLink {
             connector: shared.connector.clone(),
             name: shared.name.clone(),
             address: shared.address.clone(),
+            resolver: Arc::clone(&shared.resolver),
             state: Arc::new(watch::Sender::new(PeerState::Unknown)),
             reached_since: watch::Sender::new(None),
         });
@@ -189,6 +207,7 @@ struct PeerLink {
     connector: TlsConnector,
     name: ServerName<'static>,
     address: watch::Receiver<String>,
+    resolver: Arc<Resolver>,
     state: Arc<watch::Sender<PeerState>>,
     reached_since: watch::Sender<Option<Instant>>,
 }
@@ -215,7 +234,8 @@ fn channel(endpoint: Endpoint, link: Arc<PeerLink>) -> Channel {
         let link = link.clone();
         async move {
             let address = link.address.borrow().clone();
-            let connected = connect(&link.connector, link.name.clone(), &address).await;
+            let connected =
+                connect(&link.connector, link.name.clone(), &link.resolver, &address).await;
             link.record_attempt(&address, connected.as_ref().err());
             connected.map(TokioIo::new)
         }
@@ -226,10 +246,12 @@ fn channel(endpoint: Endpoint, link: Arc<PeerLink>) -> Channel {
 async fn connect(
     connector: &TlsConnector,
     name: ServerName<'static>,
+    resolver: &Arc<Resolver>,
     address: &str,
 ) -> std::io::Result<TlsStream<TcpStream>> {
+    let resolved = resolver.resolve(address).await?;
     let connecting = async {
-        let stream = TcpStream::connect(address).await?;
+        let stream = TcpStream::connect(resolved.as_slice()).await?;
         stream.set_nodelay(true)?;
         connector.connect(name, stream).await
     };
@@ -261,7 +283,11 @@ pub async fn admission_channel(address: &str, fingerprint: [u8; 32]) -> Result<C
     let target = address.to_owned();
     let connect = service_fn(move |_uri: Uri| {
         let (connector, name, target) = (connector.clone(), name.clone(), target.clone());
-        async move { connect(&connector, name, &target).await.map(TokioIo::new) }
+        async move {
+            connect(&connector, name, &Arc::default(), &target)
+                .await
+                .map(TokioIo::new)
+        }
     });
     endpoint()
         .connect_with_connector(connect)
@@ -285,7 +311,7 @@ pub async fn connect_raw(
 ) -> Result<impl AsyncRead + AsyncWrite + Unpin, PeerError> {
     let connector = TlsConnector::from(tls::client(credentials)?);
     let name = tls::server_name(credentials.identity().cluster, node)?;
-    connect(&connector, name, address)
+    connect(&connector, name, &Arc::default(), address)
         .await
         .map_err(|error| PeerError::Address {
             address: address.to_owned(),

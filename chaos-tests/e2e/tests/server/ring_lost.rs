@@ -59,6 +59,16 @@ async fn node_without_its_disk_rejoins_at_its_old_address_and_replaces_its_old_i
 
 /// Requests to join at the given peer address, and returns the response.
 async fn join_at(node: &TestNode, token: &str, address: &str) -> Result<peer::JoinReply, Status> {
+    join_as(7, node, token, address).await
+}
+
+/// Like [`join_at`], with the given attempt ID.
+async fn join_as(
+    attempt: u8,
+    node: &TestNode,
+    token: &str,
+    address: &str,
+) -> Result<peer::JoinReply, Status> {
     let (secret, digits) = token.rsplit_once('.').unwrap();
     let mut fingerprint = [0; 32];
     hex::decode_to_slice(digits, &mut fingerprint).unwrap();
@@ -70,7 +80,7 @@ async fn join_at(node: &TestNode, token: &str, address: &str) -> Result<peer::Jo
             ..peer::NodeAddresses::default()
         }),
         zone: String::new(),
-        attempt: vec![7; 16].into(),
+        attempt: vec![attempt; 16].into(),
         feature_level: 99,
     };
     let joined = JoiningClient::new(channel).join(request).await;
@@ -108,6 +118,24 @@ async fn address_of_a_healthy_or_recently_seen_node_cannot_be_taken() {
     let guess = format!("99.{}.{digits}", "a".repeat(64));
     let guessed = join_at(&nodes[0], &guess, &address).await.unwrap_err();
     assert!(guessed.message().contains("is unknown"), "{guessed}");
+}
+
+#[tokio::test]
+async fn joiner_is_asked_to_retry_while_its_host_name_points_elsewhere() {
+    let first = TestNode::start();
+    let listener = std::net::TcpListener::bind("127.0.0.9:0").unwrap();
+    let port = listener.local_addr().unwrap().port();
+    // The resolver accepts the short form of a loopback address, which the node takes for a host name.
+    for (attempt, address, expected) in [
+        (1, &format!("127.9:{port}"), Code::Unavailable),
+        (2, &format!("127.0.0.9:{port}"), Code::PermissionDenied),
+    ] {
+        let (own, other) = (new_token(&first), new_token(&first));
+        join_as(attempt, &first, &own, address).await.unwrap();
+        let rejection = join_at(&first, &other, address).await.unwrap_err();
+        assert_eq!(rejection.code(), expected, "{rejection}");
+        assert!(rejection.message().contains("comes from"), "{rejection}");
+    }
 }
 
 #[tokio::test]

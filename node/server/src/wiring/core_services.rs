@@ -46,6 +46,7 @@ impl CoreServices {
         metrics::gauge!("ringtail_replicate_certificate_expires_seconds")
             .set(credentials.expires_unix_seconds() as f64);
         let peers = Peers::new(&credentials).map_err(ExitError::damaged)?;
+        peers.cache_lookups_in(data.resolved_addresses());
         let store = open_store(data)?;
         let machine = MetadataMachine::open(Arc::clone(&store)).map_err(ExitError::damaged)?;
         let known = match machine.view().peer_addresses() {
