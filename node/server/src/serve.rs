@@ -26,7 +26,9 @@ use crate::{
     disk_watch,
     exit::{ExitError, ExitKind, exit_error},
     file_limit,
-    frontend::{ClientListeners, Frontend, start_replay_server},
+    frontend::{
+        ClientListeners, Frontend, start_metrics_server, start_replay_server, start_small_server,
+    },
     notify::{READY, STOPPING, notify},
     reload::ConfigReloader,
     sql,
@@ -41,7 +43,8 @@ pub(crate) fn serve(
     join: Option<JoinOptions>,
 ) -> Result<(), ExitError> {
     let config = loaded.config;
-    let logging = LogFilterHandle::start(&config.log, config.log_format)?;
+    let traces = telemetry::traces::TraceExport::start(&config)?;
+    let logging = LogFilterHandle::start(&config.log, config.log_format, traces.as_ref())?;
     check_unknown_variables(&loaded.unknown_variables, &config)?;
     for key in OBSOLETE_SETTINGS {
         if let Some(origin) = loaded.origins.get(key) {
@@ -75,6 +78,25 @@ pub(crate) fn serve(
     result.map_err(|error| match error.exit {
         ExitKind::Removed => add_spool_instructions(error, &data),
         _ => disk_watch::classify_full_disk(error, &DiskFreeSpace::new(data), reserve_bytes),
+    })
+}
+
+/// Tells other nodes that this one has no data, until it receives a signal.
+pub(crate) fn stand_by(config: &Config) -> Result<(), ExitError> {
+    if require_data(&config.data_directory).is_ok() {
+        let directory = config.data_directory.display();
+        let message = format!("{directory} contains a node's data; start without --standby");
+        return Err(ExitError::new(ExitKind::Usage, message));
+    }
+    let certificate = ServerCertificate::open(config)?;
+    actix_rt::System::new().block_on(async {
+        let mut signals = ShutdownSignals::listen()?;
+        let http = bind("http", config.http_address)?;
+        let routes = Arc::new(ringtail_api::standby_routes);
+        let server = start_small_server(&http, routes, certificate.as_ref())?;
+        signals.received().await;
+        server.abort().await;
+        Ok(())
     })
 }
 
@@ -146,8 +168,15 @@ async fn run(
         },
     };
     let data = open_or_join(locked, join, &addresses).await?;
+    telemetry::traces::start_sampling(&config, data.identity.node);
     let health = Arc::new(NodeLifecycle::default());
-    let replaying = start_replay_server(&http, &health, &metrics, certificate.as_ref())?;
+    let metrics_address = config.metrics_address().map_err(ExitError::failure)?;
+    let _metrics_server = metrics_address
+        .map(|address| {
+            start_metrics_server(&bind("metrics", address)?, &metrics, certificate.as_ref())
+        })
+        .transpose()?;
+    let replaying = start_replay_server(&config, &http, &health, &metrics, certificate.as_ref())?;
     let opening = async {
         let free_space = DiskFreeSpace::new(config.data_directory.clone());
         disk_watch::wait_for_startup_space(&free_space, config.disk_reserve_bytes).await;

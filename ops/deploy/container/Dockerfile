@@ -5,14 +5,15 @@ COPY . .
 RUN cargo build --locked --profile dist --package ringtail
 
 FROM debian:bookworm-slim
-# The CA certificates are needed for S3 archives, and curl for the health check.
+# The CA certificates are needed for S3 archives, and curl and openssl for the health check and the start script.
 RUN apt-get update \
-    && apt-get install --yes --no-install-recommends ca-certificates curl \
+    && apt-get install --yes --no-install-recommends ca-certificates curl openssl \
     && rm -rf /var/lib/apt/lists/* \
     && useradd --uid 10001 --home-dir /var/lib/ringtail --shell /usr/sbin/nologin ringtail \
     && install --directory --owner ringtail --group ringtail --mode 700 /var/lib/ringtail /run/ringtail
 COPY --from=build /source/target/dist/ringtail /usr/bin/ringtail
 COPY ops/deploy/container/start /usr/lib/ringtail/start
+COPY LICENSE node/server/licences/third-party.txt /usr/share/doc/ringtail/
 
 USER ringtail
 # The data directory is `ringtail-data` below this one, which is the default of `serve` and all other commands.

@@ -4,10 +4,8 @@
 name: ringtail
 
 x-node: &node
-  build:
-    context: ../../..
-    dockerfile: ops/deploy/container/Dockerfile
   image: ringtail
+  pull_policy: never
   restart: unless-stopped
   # The maximum duration of a graceful shutdown.
   stop_grace_period: 2m
@@ -22,6 +20,10 @@ x-ring: &ring
 services:
   node-1:
     <<: *node
+    # Only one service builds the image, because concurrent builds of the same tag can fail.
+    build:
+      context: ../../..
+      dockerfile: ops/deploy/container/Dockerfile
     environment: {<<: *ring, RINGTAIL_PEER_ADVERTISED: "node-1:7000"}
     # The port is published on loopback only, because nodes serve plain HTTP. Put a TLS proxy in front of them.
     ports: ["127.0.0.1:8080:8080"]

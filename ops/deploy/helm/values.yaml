@@ -20,6 +20,19 @@ settings: {}
 # archive.
 environmentSecret: ""
 
+# A Secret whose keys become files in /etc/ringtail, for settings such as `tls_certificate_file: /etc/ringtail/tls.crt`,
+# `tls_key_file` and `smtp_password_file`. With a certificate, the probes use HTTPS.
+filesSecret: ""
+
+# The address on which all ports listen. Use "[::]" in an IPv6 cluster.
+listenAddress: 0.0.0.0
+
+# A pod port for /metrics, such as 9090, which the service then no longer exposes. With 0, the HTTP port serves them.
+metricsPort: 0
+
+# The cluster's DNS domain, such as cluster.local. If set, nodes find each other without trying the search domains.
+clusterDomain: ""
+
 # A Secret that holds the ring's admin token under the key `admin.token`. If empty, the chart generates a token and
 # keeps it.
 adminTokenSecret: ""

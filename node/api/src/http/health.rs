@@ -1,6 +1,9 @@
 //! The health and metrics routes. They require no key and reveal no site names.
 
-use std::sync::Arc;
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, Ordering},
+};
 
 use actix_web::{HttpResponse, web};
 use ringtail_api_model::HealthDocument;
@@ -13,6 +16,8 @@ use ringtail_router::IngestGate;
 pub struct HealthView {
     /// The lifecycle state of the node.
     pub health: Arc<NodeLifecycle>,
+    /// True once the node has been an up-to-date voter of all its groups.
+    pub has_caught_up: Arc<AtomicBool>,
     /// Reports whether the node accepts events.
     pub gate: Arc<IngestGate>,
     /// The local view of the metadata.
@@ -37,11 +42,24 @@ pub(super) async fn live() -> HttpResponse {
 pub(super) async fn ready(view: web::Data<HealthView>) -> HttpResponse {
     let ingest = ingest_state(&view.gate, &view.metadata_view);
     let document = document(view.health.state().name(), Some(ingest));
-    if view.health.is_ready() {
+    if view.health.is_ready() && !view.gate.is_paused() {
         HttpResponse::Ok().json(document)
     } else {
         HttpResponse::ServiceUnavailable().json(document)
     }
+}
+
+/// Reports whether the node is ready and has caught up with the ring since it started.
+pub(super) async fn caught_up(view: web::Data<HealthView>) -> HttpResponse {
+    match view.has_caught_up.load(Ordering::Relaxed) {
+        true => ready(view).await,
+        false => HttpResponse::ServiceUnavailable().json(document("catching_up", None)),
+    }
+}
+
+/// Reports that the node has no data and belongs to no ring.
+pub(super) async fn standby() -> HttpResponse {
+    HttpResponse::ServiceUnavailable().json(document("standby", None))
 }
 
 /// Reports the state at the path that Plausible's clients use.

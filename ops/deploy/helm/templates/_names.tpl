@@ -10,5 +10,9 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 
 {{- /* The DNS domain of the pods, which nodes use to reach each other. */ -}}
 {{- define "ringtail.peers" -}}
-{{ .Release.Name }}-peers.{{ .Release.Namespace }}.svc
+{{ .Release.Name }}-peers.{{ .Release.Namespace }}.svc{{ with .Values.clusterDomain }}.{{ trimSuffix "." . }}.{{ end }}
+{{- end }}
+
+{{- define "ringtail.probeScheme" -}}
+{{ if (.Values.settings).tls_certificate_file }}HTTPS{{ else }}HTTP{{ end }}
 {{- end }}

@@ -41,19 +41,24 @@ spec:
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            # The nodes that a new node contacts. The list is independent of `replicas`, so scaling restarts no node.
+            # The nodes that a new node contacts. The list has at most three, so further scaling restarts no node.
             - name: RING
-              value: "{{ range $number := until 3 }}{{ if $number }} {{ end }}{{ $.Release.Name }}-{{ $number }}.{{ include "ringtail.peers" $ }}{{ end }}"
+              value: "{{ range $number := until (int (min 3 .Values.replicas)) }}{{ if $number }} {{ end }}{{ $.Release.Name }}-{{ $number }}.{{ include "ringtail.peers" $ }}{{ end }}"
+            - name: RING_DOMAIN
+              value: {{ include "ringtail.peers" . }}
             - name: ADMIN_TOKEN_FILE
               value: /run/ringtail/admin.token
-            - name: RINGTAIL_PEER_ADDRESS
-              value: 0.0.0.0:7000
-            - name: RINGTAIL_PEER_ADVERTISED
-              value: $(POD).{{ include "ringtail.peers" . }}:7000
+            {{- if not (hasKey (.Values.settings | default dict) "zone") }}
             # Pods have this label since Kubernetes 1.35. On older versions the zone is empty.
             - name: RINGTAIL_ZONE
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
-            {{- range $name, $value := .Values.settings }}
+            {{- end }}
+            {{- $settings := dict "peer_advertised" (printf "$(POD).%s:7000" (include "ringtail.peers" .)) }}
+            {{- range $name, $port := dict "http" 8080 "grpc" 7001 "postgres" 5432 "peer" 7000 "metrics" .Values.metricsPort }}
+            {{- if $port }}{{ $_ := set $settings (printf "%s_address" $name) (printf "%s:%v" ($.Values.listenAddress | default "0.0.0.0") $port) }}{{ end }}
+            {{- end }}
+            {{- range $name, $value := .Values.settings }}{{ $_ := set $settings $name $value }}{{ end }}
+            {{- range $name, $value := $settings }}
             - name: RINGTAIL_{{ upper $name }}
               value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }}
             {{- end }}
@@ -66,17 +71,21 @@ spec:
             - {name: grpc, containerPort: 7001}
             - {name: postgres, containerPort: 5432}
             - {name: peer, containerPort: 7000}
-          # A node does not respond while it is waiting to join its ring.
+            {{- with .Values.metricsPort }}
+            - {name: metrics, containerPort: {{ . }}}
+            {{- end }}
+          # A node does not respond while it is joining its ring.
           startupProbe:
-            httpGet: {path: /health/live, port: http}
+            httpGet: {path: /health/live, port: http, scheme: {{ include "ringtail.probeScheme" . }}}
             periodSeconds: 2
             failureThreshold: 300
           livenessProbe:
-            httpGet: {path: /health/live, port: http}
+            httpGet: {path: /health/live, port: http, scheme: {{ include "ringtail.probeScheme" . }}}
             timeoutSeconds: 5
             failureThreshold: 6
+          # Updates and the disruption budget stop the next pod as soon as this one is ready.
           readinessProbe:
-            httpGet: {path: /health/ready, port: http}
+            httpGet: {path: /health/caught-up, port: http, scheme: {{ include "ringtail.probeScheme" . }}}
             periodSeconds: 2
             failureThreshold: 2
           lifecycle:
@@ -94,7 +103,14 @@ spec:
             - {name: admin-token, mountPath: /run/ringtail, readOnly: true}
             # An import from standard input is buffered here.
             - {name: import, mountPath: /tmp}
+            {{- if .Values.filesSecret }}
+            - {name: files, mountPath: /etc/ringtail, readOnly: true}
+            {{- end }}
       volumes:
+        {{- with .Values.filesSecret }}
+        - name: files
+          secret: {secretName: {{ . }}}
+        {{- end }}
         - name: admin-token
           secret: {secretName: {{ include "ringtail.adminTokenSecret" . }}}
         - name: import

@@ -1,0 +1,87 @@
+//! Tests of the routes and addresses that an orchestrator uses.
+
+use std::net::TcpListener;
+
+use reqwest::{Method, StatusCode};
+use serde_json::json;
+use tokio::time::{sleep, timeout};
+
+use crate::support::{
+    TestNode, failed_start_in,
+    ring::{POLL_INTERVAL, TIMEOUT, ring_of_three},
+};
+
+const CAUGHT_UP: &str = "/health/caught-up";
+
+async fn status(node: &TestNode, path: &str) -> StatusCode {
+    node.send(Method::GET, path, None, "").await.0
+}
+
+async fn wait_until_caught_up(node: &TestNode) {
+    let caught_up = async {
+        while status(node, CAUGHT_UP).await != StatusCode::OK {
+            sleep(POLL_INTERVAL).await;
+        }
+    };
+    timeout(TIMEOUT, caught_up).await.unwrap();
+}
+
+#[tokio::test]
+async fn replacement_has_caught_up_only_as_a_voter_of_all_groups_and_stays_so() {
+    let (mut nodes, _) = ring_of_three().await;
+    let lost = nodes.pop().unwrap();
+    let address = lost.peer.clone();
+    drop(lost.kill());
+    let token = nodes[0]
+        .admin(Method::POST, "/api/v1/ring/tokens", json!({"name": "a"}))
+        .await;
+    let token = token["token"].as_str().unwrap();
+    let arguments = [
+        "--peer",
+        &address,
+        "--join",
+        &nodes[0].peer,
+        "--token",
+        token,
+    ];
+    let replacement = TestNode::start_in(tempfile::tempdir().unwrap(), &arguments);
+    wait_until_caught_up(&replacement).await;
+    let ring = nodes[0].admin(Method::GET, "/api/v1/ring", json!({})).await;
+    for group in ring["groups"].as_array().unwrap() {
+        assert_eq!(group["voters"], json!([1, 2, 4]), "{ring:#}");
+    }
+    drop(nodes);
+    assert_eq!(status(&replacement, CAUGHT_UP).await, StatusCode::OK);
+}
+
+#[tokio::test]
+async fn single_node_catches_up_and_serves_metrics_only_on_their_own_address() {
+    let free = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = free.local_addr().unwrap().to_string();
+    drop(free);
+    let environment = [("RINGTAIL_METRICS_ADDRESS", address.as_str())];
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &environment);
+    wait_until_caught_up(&node).await;
+    assert_eq!(status(&node, "/metrics").await, StatusCode::NOT_FOUND);
+    let client = reqwest::Client::builder().no_proxy().build().unwrap();
+    let get = async |path: &str| {
+        client
+            .get(format!("http://{address}{path}"))
+            .send()
+            .await
+            .unwrap()
+    };
+    assert!(
+        get("/metrics")
+            .await
+            .text()
+            .await
+            .unwrap()
+            .contains("ringtail_")
+    );
+    assert_eq!(get("/api/v1/sites").await.status(), StatusCode::NOT_FOUND);
+
+    // A node with data must never tell the others that it has none.
+    let error = failed_start_in(&node.terminate().await, &["--standby"]);
+    assert!(error.contains("contains a node's data"), "{error}");
+}
