@@ -10,7 +10,7 @@ use prost::Message as _;
 /// Set this variable to regenerate the committed files.
 const WRITE: &str = "RINGTAIL_UPDATE";
 
-const SOURCES: [&str; 13] = [
+const SOURCES: [&str; 14] = [
     "ringtail/v1/collector.proto",
     "ringtail/v1/reports.proto",
     "ringtail/v1/subscribe.proto",
@@ -24,6 +24,7 @@ const SOURCES: [&str; 13] = [
     "ringtail/peer/v1/objects.proto",
     "ringtail/peer/v1/feed.proto",
     "ringtail/peer/v1/backup.proto",
+    "ringtail/peer/v1/sessions.proto",
 ];
 
 /// Packages hidden from clients: the peer protocol and the log format.

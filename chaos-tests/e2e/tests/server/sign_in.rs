@@ -114,3 +114,34 @@ async fn the_command_prints_the_link() {
     assert_eq!(status, StatusCode::OK);
     assert_eq!(signed_in["token"], node.token().trim());
 }
+
+#[tokio::test]
+async fn link_works_once_at_any_node() {
+    let first = TestNode::start();
+    let second = first.start_joining();
+    let token = first.token();
+    for (creator, other) in [(&first, &second), (&second, &first)] {
+        let code = code(&link(creator, &token, "").await.1);
+        let random = &code[..32];
+        for wrong in [
+            random.to_owned(),
+            format!("{random}-9"),
+            format!("{random}-x"),
+            code[1..].to_owned(),
+        ] {
+            let (status, _) = exchange(other, json!({"code": wrong})).await;
+            assert_eq!(status, StatusCode::UNAUTHORIZED, "{wrong}");
+        }
+        let (status, signed_in) = exchange(other, json!({"code": code})).await;
+        assert_eq!(status, StatusCode::OK, "{signed_in}");
+        assert_eq!(signed_in["token"], token.trim());
+        for node in [creator, other] {
+            let (status, _) = exchange(node, json!({"code": code})).await;
+            assert_eq!(status, StatusCode::UNAUTHORIZED);
+        }
+    }
+    let code = code(&link(&second, &token, "").await.1);
+    drop(second.kill());
+    let (status, response) = exchange(&first, json!({"code": code})).await;
+    assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE, "{response}");
+}

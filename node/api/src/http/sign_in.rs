@@ -6,8 +6,9 @@ use ringtail_metadata::{Scope, Secret};
 use ringtail_proto::ErrorKind;
 use ringtail_services::{
     ApiError,
-    access::{AccessControl, ApiCaller, LIFETIME as SIGN_IN_LIFETIME, SignInLinks},
+    access::{AccessControl, ApiCaller, LIFETIME as SIGN_IN_LIFETIME, SignInService},
     admin::AdminService,
+    quotas::SharedResource,
 };
 
 use super::{
@@ -18,7 +19,7 @@ use super::{
 /// Creates a sign-in link for the caller's own key. The body is optional.
 pub(super) async fn create_link(
     admin: web::Data<AdminService>,
-    links: web::Data<SignInLinks>,
+    links: web::Data<SignInService>,
     caller: web::ReqData<ApiCaller>,
     request: HttpRequest,
     body: Result<web::Bytes, Error>,
@@ -37,7 +38,13 @@ pub(super) async fn create_link(
     }
     let token = Secret::from_text(&secret);
     let token = token.ok_or_else(|| ApiError::internal("an accepted key is not a valid secret"))?;
-    let code = links.create(token)?;
+    let acquire = || {
+        admin
+            .access
+            .shares
+            .acquire(SharedResource::SignInLinks, &caller)
+    };
+    let code = links.create(token, acquire)?;
     let url = format!("{}/{path}#sign-in={code}", base_url(&request));
     let document = SignInLinkDocument {
         url,
@@ -51,7 +58,7 @@ pub(super) async fn create_link(
 /// Signs a browser in. The code or key in the body is the credential, so no `Authorization` header is needed.
 pub(super) async fn exchange(
     admin: web::Data<AdminService>,
-    links: web::Data<SignInLinks>,
+    links: web::Data<SignInService>,
     request: HttpRequest,
     sign_in: web::Json<SignInRequest>,
 ) -> Result<HttpResponse, HttpError> {
@@ -59,7 +66,7 @@ pub(super) async fn exchange(
         SignInRequest {
             code: Some(code),
             key: None,
-        } => links.exchange(&code)?.expose().to_owned(),
+        } => links.exchange(&code).await?.expose().to_owned(),
         SignInRequest {
             code: None,
             key: Some(key),
