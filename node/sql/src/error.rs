@@ -120,7 +120,7 @@ pub(crate) fn unavailable(error: impl Display) -> SqlError {
 impl From<DataFusionError> for SqlError {
     fn from(error: DataFusionError) -> Self {
         let root = error.find_root();
-        if let Some(error) = explained(&root.message()) {
+        if let Some(error) = translate_engine_error(&root.message()) {
             return error;
         }
         let kind = match root {
@@ -151,7 +151,15 @@ impl From<DataFusionError> for SqlError {
 }
 
 /// Replaces the messages that report an ordinary limitation as a defect of the engine.
-fn explained(message: &str) -> Option<SqlError> {
+fn translate_engine_error(message: &str) -> Option<SqlError> {
+    if let Some((_, reason)) = message.split_once("' user-defined coercion failed with: ") {
+        let reason = reason.split(". No function matches").next()?;
+        let reason = reason.rsplit("error: ").next()?;
+        return Some(
+            SqlErrorKind::UnknownFunction
+                .error(reason.trim_start_matches("Error during planning: ")),
+        );
+    }
     if let Some((before, _)) = message.split_once("' failed to match any signature") {
         let (_, name) = before.rsplit_once('\'')?;
         let message =

@@ -35,7 +35,7 @@ use datafusion::{
     },
     execution::{FunctionRegistry as _, SessionState},
     logical_expr::{
-        Distinct, Expr, LogicalPlan, LogicalPlanBuilder, Projection, Subquery,
+        Distinct, Expr, JoinConstraint, LogicalPlan, LogicalPlanBuilder, Projection, Subquery,
         expr_rewriter::NamePreserver,
     },
 };
@@ -52,6 +52,7 @@ pub(crate) fn register(state: &mut SessionState) -> EngineResult<()> {
         &strings::FUNCTIONS,
         &intervals::FUNCTIONS,
         &text::FUNCTIONS,
+        &time_types::FUNCTIONS,
         &times::FUNCTIONS,
         &[to_char::TO_CHAR, to_char::FLOAT_TO_CHAR],
     ];
@@ -68,12 +69,12 @@ pub(crate) fn register(state: &mut SessionState) -> EngineResult<()> {
     Ok(())
 }
 
-/// Rewrites the plan of a statement. If `has_durations` is true, differences of timestamps are returned as Arrow
+/// Rewrites the plan of a statement. If `returns_durations` is true, differences of timestamps are returned as Arrow
 /// durations instead of intervals.
 pub(crate) fn apply(
     plan: LogicalPlan,
     state: &SessionState,
-    has_durations: bool,
+    returns_durations: bool,
 ) -> EngineResult<LogicalPlan> {
     let planned = Arc::clone(plan.schema());
     let plan = rewrite_plan(plan, None, state)?.0.data;
@@ -82,7 +83,7 @@ pub(crate) fn apply(
     let columns = columns.map(|((table, field), planned)| {
         let column = Expr::from((table, field));
         match (planned.data_type(), field.data_type()) {
-            (DataType::Duration(_), DataType::Interval(_)) if has_durations => {
+            (DataType::Duration(_), DataType::Interval(_)) if returns_durations => {
                 is_converted = true;
                 let duration = intervals::DURATION.call(vec![column]);
                 duration.alias_qualified(table.cloned(), field.name())
@@ -133,6 +134,14 @@ fn rewrite_plan(
         LogicalPlan::Distinct(Distinct::On(on)) => {
             let order = on.sort_expr.iter_mut().flatten().map(|key| &mut key.expr);
             plan.transformed |= intervals::compare_by_length(order.chain(&mut on.on_expr), &scope);
+        }
+        LogicalPlan::Join(join) if join.join_constraint == JoinConstraint::Using => {
+            let keys = join.on.iter_mut().flat_map(|(left, right)| [left, right]);
+            if intervals::compare_by_length(keys, &scope) {
+                // The keys of `USING` must be plain columns.
+                join.join_constraint = JoinConstraint::On;
+                plan.transformed = true;
+            }
         }
         LogicalPlan::Subquery(subquery) => update_outer_references(subquery, outer),
         LogicalPlan::Union(union) => plan.transformed |= set_operations::unify_types(union)?,

@@ -1,4 +1,4 @@
-//! Runs a statement on both servers and judges the node's answer.
+//! Runs a statement on both servers and compares the results.
 
 use tokio_postgres::{
     Client, Error, SimpleQueryMessage,

@@ -1,4 +1,4 @@
-//! Adds the comments and the precisions of columns to `pg_catalog`, which knows only their names and types.
+//! Adds the comments and the precisions of columns to `pg_catalog`, which contains only their names and types.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -39,12 +39,12 @@ struct Column<'a> {
 /// Replaces `pg_attribute` and `pg_description` with completed copies, and registers `col_description`.
 pub(super) fn register(context: &SessionContext, tables: &[(&str, SchemaRef)]) -> EngineResult<()> {
     // The catalog is in memory, so reading it never waits.
-    let completed = unconstrained(complete(context, tables)).now_or_never();
+    let completed = unconstrained(build_pg_catalog(context, tables)).now_or_never();
     let schema = completed.ok_or_else(|| missing("data"))??;
     add_schema(&mut context.state_ref().write(), PG_CATALOG, schema)
 }
 
-async fn complete(
+async fn build_pg_catalog(
     context: &SessionContext,
     tables: &[(&str, SchemaRef)],
 ) -> EngineResult<Arc<dyn SchemaProvider>> {

@@ -99,7 +99,17 @@ fn list_after_name(tokens: &Tokens<'_>) -> Option<(Vec<Range<usize>>, usize)> {
 fn typed_argument(argument: &str, kind: Option<&Type>) -> Result<String> {
     let as_text_parameter =
         |text: &str| values::expression(Some(&Bytes::copy_from_slice(text.as_bytes())), 0, kind);
-    match (Tokens::new(argument)?.list.as_slice(), kind) {
+    let tokens = Tokens::new(argument)?;
+    // The argument is copied to each use of its parameter, where such a function would return another value.
+    let is_volatile = |token: &Token| {
+        let names = ["random", "uuid", "gen_random_uuid", "clock_timestamp"];
+        matches!(token, Token::Word(word) if names.iter().any(|name| word.value.eq_ignore_ascii_case(name)))
+    };
+    if tokens.list.iter().any(|(token, _)| is_volatile(token)) {
+        return Err(SqlErrorKind::NotSupported
+            .error("an argument of EXECUTE cannot call a volatile function"));
+    }
+    match (tokens.list.as_slice(), kind) {
         ([(Token::SingleQuotedString(text), _)], _) => as_text_parameter(text),
         // A cast to `NUMERIC` would keep only ten decimals.
         ([(Token::Number(..), _)], Some(&Type::NUMERIC)) => as_text_parameter(argument),

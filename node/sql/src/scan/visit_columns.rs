@@ -27,7 +27,7 @@ struct SegmentCount;
 
 impl Weighter<HourKey, Arc<HourVisits>> for SegmentCount {
     fn weight(&self, _: &HourKey, hour: &Arc<HourVisits>) -> u64 {
-        // The cache would reject an hour that exceeds its capacity, although large hours gain the most.
+        // The weight is capped so that the cache accepts large hours. It then holds at most four of them.
         (hour.segment_count() as u64 + 2).min(CACHED_SEGMENTS_MAX / 4)
     }
 }

@@ -23,11 +23,36 @@ const SUMMAND: DataType = DataType::Decimal128(20, 0);
 
 /// Rewrites an aggregation, a window or a `DISTINCT`.
 pub(super) fn rewrite(node: LogicalPlan) -> EngineResult<Transformed<LogicalPlan>> {
+    reject_distinct_intervals(&node)?;
     let grouped = group_by_length(node)?;
     match grouped.transformed {
         true => Ok(grouped),
         false => check_sums(grouped.data),
     }
+}
+
+/// Fails for a sum or average of distinct intervals, which would treat `1 day` and `24 hours` as two values.
+fn reject_distinct_intervals(node: &LogicalPlan) -> EngineResult<()> {
+    let LogicalPlan::Aggregate(aggregate) = node else {
+        return Ok(());
+    };
+    let schema = aggregate.input.schema();
+    for call in &aggregate.aggr_expr {
+        if let Expr::AggregateFunction(call) = call.clone().unalias()
+            && call.params.distinct
+            && call.func.name() != "count"
+            && call
+                .params
+                .args
+                .iter()
+                .any(|it| it.get_type(schema).is_ok_and(|it| it == INTERVAL))
+        {
+            return Err(unsupported(
+                "DISTINCT is not supported in this aggregate of intervals; use it in a subquery",
+            ));
+        }
+    }
+    Ok(())
 }
 
 /// Computes the sums of `bigint` values as decimals, and casts the results back.

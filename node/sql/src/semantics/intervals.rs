@@ -232,7 +232,12 @@ fn with_units(text: &str) -> String {
     let words = text.split_whitespace().map(|word| {
         let sign = if word.starts_with('-') { "-" } else { "" };
         let fields: Vec<_> = word.trim_start_matches(['+', '-']).split(':').collect();
+        let is_above = |field: Option<&&str>, max| {
+            field.is_some_and(|it| it.parse().is_ok_and(|it: u64| it > max))
+        };
         match fields.as_slice() {
+            // The text stays as it is, so that the cast rejects it.
+            _ if is_above(fields.get(1), 59) || is_above(fields.get(2), 60) => word.to_owned(),
             [minutes, seconds] if seconds.contains('.') => {
                 format!("{sign}{minutes} minutes {sign}{seconds} seconds")
             }

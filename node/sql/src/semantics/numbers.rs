@@ -29,6 +29,9 @@ pub(super) fn rewrite(expression: &mut Expr, scope: &Scope<'_>) -> bool {
         Expr::Negative(operand) if is_numeric_float(operand, scope) => {
             Some(decimal::SUBTRACT.call(vec![lit(0.0), take(operand)]))
         }
+        Expr::Negative(operand) if scope.data_type(operand).is_signed_integer() => Some(
+            checked::integer_operation(lit(0_i8), Operator::Minus, take(operand), true),
+        ),
         // DataFusion's `nullif` distinguishes the two zeros of a float.
         Expr::ScalarFunction(call) if call.name() == "nullif" => {
             let floats = call.args.iter_mut().filter(|it| is_float(it, scope));
@@ -39,7 +42,11 @@ pub(super) fn rewrite(expression: &mut Expr, scope: &Scope<'_>) -> bool {
             }
             return is_changed;
         }
-        Expr::Cast(it) if it.field.data_type().is_integer() && is_float(&it.expr, scope) => {
+        Expr::Cast(it)
+            if it.field.data_type().is_integer()
+                && (is_float(&it.expr, scope)
+                    || scope.data_type(&it.expr) == DataType::Float32) =>
+        {
             decimal::ROUND_FLOAT.wrap(&mut it.expr);
             return true;
         }
@@ -141,8 +148,9 @@ fn arithmetic(binary: &mut BinaryExpr, scope: &Scope<'_>) -> Option<Expr> {
         NumberKind::Float if is_division && types.iter().any(|it| *it != DataType::Float32) => {
             decimal::DIVIDE_FLOATS
         }
-        NumberKind::Float if op == Operator::Multiply && types.contains(&DataType::Float64) => {
-            return Some(checked::FINITE_FLOAT.call(vec![take(left) * take(right)]));
+        NumberKind::Float if op != Operator::Modulo && types.contains(&DataType::Float64) => {
+            let result = binary_expr(take(left), op, take(right));
+            return Some(checked::FINITE_FLOAT.call(vec![result]));
         }
         NumberKind::Float => return None,
         NumberKind::Numeric

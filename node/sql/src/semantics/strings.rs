@@ -149,9 +149,18 @@ fn capitalize(text: &str) -> String {
 /// Translates the escapes that have another meaning in the `regex` crate, and lets `.` match a line break.
 fn translate_pattern(pattern: &str) -> String {
     let (mut characters, mut translated) = (pattern.chars(), String::new());
-    let mut has_dot = false;
+    let (mut has_dot, mut is_in_brackets) = (false, false);
     while let Some(character) = characters.next() {
         has_dot |= character == '.';
+        if character == '['
+            && is_in_brackets
+            && let Some((class, rest)) = unicode_class(characters.as_str())
+        {
+            translated += class;
+            characters = rest.chars();
+            continue;
+        }
+        is_in_brackets = character == '[' || (is_in_brackets && character != ']');
         if character != '\\' {
             translated.push(character);
             continue;
@@ -172,6 +181,29 @@ fn translate_pattern(pattern: &str) -> String {
         true => format!("(?s){translated}"),
         false => translated,
     }
+}
+
+/// Translates a class such as `:alpha:]` at the start of `text`, which the `regex` crate would restrict to ASCII. Also
+/// returns the text after it.
+fn unicode_class(text: &str) -> Option<(&'static str, &str)> {
+    const CLASSES: [(&str, &str); 13] = [
+        (":alpha:]", r"\p{Alphabetic}"),
+        (":alnum:]", r"\p{Alphabetic}\d"),
+        (":word:]", r"\w"),
+        (":upper:]", r"\p{Uppercase}"),
+        (":lower:]", r"\p{Lowercase}"),
+        (":space:]", r"\s"),
+        (":cntrl:]", r"\p{Cc}"),
+        (":print:]", r"\P{Cc}"),
+        (":graph:]", r"[^\p{Cc}\s]"),
+        (":punct:]", r"[^\p{Alphabetic}\d\p{Cc}\s]"),
+        (":blank:]", "[:blank:]"),
+        (":digit:]", "[:digit:]"),
+        (":xdigit:]", "[:xdigit:]"),
+    ];
+    CLASSES
+        .iter()
+        .find_map(|(name, class)| Some((*class, text.strip_prefix(name)?)))
 }
 
 /// Translates `\1`, `\&` and `\\` to the syntax of the `regex` crate, in which `$` is special instead.

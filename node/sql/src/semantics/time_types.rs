@@ -1,20 +1,38 @@
 //! Converts dates and timestamps that occur together to the type that Postgres chooses. DataFusion would often drop the
 //! time zone.
 
-use std::{iter::once, mem::take};
+use std::{iter::once, mem::take, sync::Arc};
 
 use datafusion::{
-    arrow::datatypes::{DataType, IntervalMonthDayNano as Interval, TimeUnit},
-    common::{DFSchema, Result as EngineResult, ScalarValue},
+    arrow::{
+        array::{ArrayRef, AsArray as _},
+        datatypes::{DataType, TimeUnit, TimestampNanosecondType},
+    },
+    common::{DFSchema, Result as EngineResult},
     logical_expr::{
-        Expr, ExprSchemable as _, Operator, cast, lit,
+        Expr, ExprSchemable as _, Operator, cast,
         planner::{ExprPlanner, PlannerResult, RawBinaryExpr},
     },
     sql::sqlparser::ast::BinaryOperator,
 };
 
-use super::{scope::Scope, times::ADD_INTERVAL};
-use crate::{casts::zone_of, local_time::LOCAL_TIMESTAMP};
+use super::{
+    function::{Function, invalid},
+    scope::Scope,
+};
+use crate::{casts::zone_of, limits::growth::first_argument, local_time::LOCAL_TIMESTAMP};
+
+const ROUND_TO_SECONDS: Function = Function {
+    name: "timestamp_round_seconds",
+    returns: DataType::clone,
+    body: |arguments| round_timestamps(arguments, 1_000_000_000),
+};
+const ROUND_TO_MILLISECONDS: Function = Function {
+    name: "timestamp_round_milliseconds",
+    returns: DataType::clone,
+    body: |arguments| round_timestamps(arguments, 1_000_000),
+};
+pub(super) const FUNCTIONS: [Function; 2] = [ROUND_TO_SECONDS, ROUND_TO_MILLISECONDS];
 
 /// Plans the sum of a date and the difference of two timestamps, which Arrow does not support.
 #[derive(Debug)]
@@ -126,9 +144,9 @@ fn unify_compared(operands: Vec<&mut Expr>, scope: &Scope<'_>) -> bool {
 
 /// Makes a cast such as `time::timestamp(0)` round instead of truncating.
 fn round_before_cast(value: &mut Expr, target: &DataType, scope: &Scope<'_>) -> bool {
-    let half_nanos = match target {
-        DataType::Timestamp(TimeUnit::Second, _) => 500_000_000,
-        DataType::Timestamp(TimeUnit::Millisecond, _) => 500_000,
+    let round = match target {
+        DataType::Timestamp(TimeUnit::Second, _) => ROUND_TO_SECONDS,
+        DataType::Timestamp(TimeUnit::Millisecond, _) => ROUND_TO_MILLISECONDS,
         _ => return false,
     };
     let is_finer = matches!(
@@ -136,8 +154,19 @@ fn round_before_cast(value: &mut Expr, target: &DataType, scope: &Scope<'_>) -> 
         DataType::Timestamp(TimeUnit::Nanosecond, _)
     );
     if is_finer {
-        let half = ScalarValue::IntervalMonthDayNano(Some(Interval::new(0, 0, half_nanos)));
-        *value = ADD_INTERVAL.call(vec![take(value), lit(half)]);
+        round.wrap(value);
     }
     is_finer
+}
+
+/// Rounds to a multiple of `unit_nanos`. Halves round away from the year 2000, from which Postgres counts.
+fn round_timestamps(arguments: &[ArrayRef], unit_nanos: i64) -> EngineResult<ArrayRef> {
+    const YEAR_2000_NANOS: i64 = 946_684_800_000_000_000;
+    let times = first_argument(arguments)?.as_primitive_opt::<TimestampNanosecondType>();
+    let times = times.ok_or_else(|| invalid("only timestamps can be rounded"))?;
+    let rounded = times.unary::<_, TimestampNanosecondType>(|nanos| {
+        let shifted = nanos.saturating_add(unit_nanos / 2 - i64::from(nanos < YEAR_2000_NANOS));
+        shifted.saturating_sub(shifted.rem_euclid(unit_nanos))
+    });
+    Ok(Arc::new(rounded.with_timezone_opt(times.timezone())))
 }

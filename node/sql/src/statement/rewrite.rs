@@ -29,7 +29,7 @@ use syntax::{arguments, call, is_interval, take_expr};
 const UNWRAPPED_FUNCTIONS: [&str; 5] = ["unnest", "grouping", "rollup", "cube", "count"];
 
 pub(super) fn rewrite(statement: &mut Statement) -> Result<()> {
-    precedence::correct(statement);
+    precedence::fix_precedence(statement);
     statement
         .visit(&mut Rewriter)
         .break_value()

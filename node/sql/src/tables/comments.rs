@@ -82,7 +82,9 @@ fn of_metrics(column: &str) -> Option<&'static str> {
         "is_exact" => "False if the visitors are estimated or the replica was behind.",
         "bounces" => "The bounced visits that start on the day. May be summed.",
         "visit_pageviews" => "The page views of the visits that start on the day. May be summed.",
-        "total_visit_duration" => "The seconds of the visits that start on the day. May be summed.",
+        "total_visit_duration" => {
+            "The total duration in seconds of the visits that start on the day. May be summed."
+        }
         _ => return None,
     })
 }

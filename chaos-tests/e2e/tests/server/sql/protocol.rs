@@ -67,7 +67,7 @@ pub(super) async fn parameters_take_the_type_of_their_position(node: &TestNode) 
     assert_eq!(error.code().unwrap().code(), "42601");
 }
 
-/// A parameter in text form, which spares the test a decimal type.
+/// A text-format parameter, so that the test needs no decimal type.
 #[derive(Debug)]
 struct Text(&'static str);
 

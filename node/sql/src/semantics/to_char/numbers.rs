@@ -80,7 +80,7 @@ fn rounded(unsigned: &str, scale: usize) -> Vec<char> {
 
 impl Pattern {
     fn parse(text: &str) -> EngineResult<Self> {
-        let refused = || {
+        let unsupported_pattern = || {
             unsupported(format!(
                 "to_char does not support the pattern {text:?} for numbers; use 9, 0, a point or D, a comma or G, \
                  FM, and one leading or trailing S or MI, and put literal text in double quotes"
@@ -109,7 +109,7 @@ impl Pattern {
                         is_padded = false;
                         continue;
                     }
-                    _ => return Err(refused()),
+                    _ => return Err(unsupported_pattern()),
                 },
                 _ => Part::Literal(character),
             });
@@ -132,7 +132,7 @@ impl Pattern {
             && parts.iter().filter(|it| is_sign(it)).count() <= 1
             && [0, whole.len() + fraction.len()].contains(&digits_before_sign);
         if !is_supported {
-            return Err(refused());
+            return Err(unsupported_pattern());
         }
         let is_sign_last = parts.contains(&Part::Sign) && digits_before_sign > 0;
         Ok(Self {

@@ -9,7 +9,7 @@ use datafusion::sql::sqlparser::ast::{
 use super::syntax::{operation, take_expr};
 
 /// Regroups `a IS DISTINCT FROM b AND c` and `-a ^ b`, in which the parser lets the first operator take all that follows.
-pub(super) fn correct(statement: &mut Statement) {
+pub(super) fn fix_precedence(statement: &mut Statement) {
     let _ = visit_expressions_mut(statement, |expression| {
         regroup(expression);
         ControlFlow::<()>::Continue(())

@@ -3,8 +3,9 @@
 use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
-    Array, Expr, FunctionArguments, Ident, Select, SelectItem, TableFactor, TableFunctionArgs,
-    TableWithJoins, Value, visit_expressions,
+    Array, CaseWhen, Expr, FunctionArguments, Ident, Select, SelectItem, TableFactor,
+    TableFunctionArgs, TableWithJoins, Value, helpers::attached_token::AttachedToken,
+    visit_expressions,
 };
 
 use super::syntax::{arguments, call, take_expr};
@@ -107,8 +108,15 @@ pub(super) fn as_percentiles(expression: &Expr) -> Option<Expr> {
         }
         Expr::Function(single)
     });
-    Some(Expr::Array(Array {
-        elem: calls.collect(),
-        named: true,
-    }))
+    let elem: Vec<Expr> = calls.collect();
+    // Without rows, the result is NULL and not an array of NULLs.
+    let condition = Expr::IsNotNull(Box::new(elem.first()?.clone()));
+    let result = Expr::Array(Array { elem, named: true });
+    Some(Expr::Case {
+        case_token: AttachedToken::empty(),
+        end_token: AttachedToken::empty(),
+        operand: None,
+        conditions: vec![CaseWhen { condition, result }],
+        else_result: None,
+    })
 }
