@@ -7,6 +7,7 @@ use ringtail_proto::{
     stored::{BatchWriter, PartitionEntry, partition_entry::Body},
 };
 use tokio::time::Instant;
+use tracing::Span;
 
 use crate::{
     RouteError,
@@ -65,6 +66,8 @@ pub(crate) struct InFlightEntry {
     pub(crate) may_be_written: bool,
     /// The error of the last attempt.
     pub(crate) failure: Option<RouteError>,
+    /// The span of the current step: `forward` or `replicate` during an attempt, and then `apply`.
+    pub(crate) span: Span,
     pub(crate) entry: OutgoingEntry,
 }
 

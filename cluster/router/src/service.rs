@@ -12,6 +12,7 @@ use ringtail_proto::{
         forward_reply::Answer,
     },
 };
+use ringtail_runtime::trace::TraceParent;
 use tokio::sync::{Semaphore, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
@@ -66,9 +67,10 @@ impl EventsService {
 
     /// Submits one forwarded entry and updates the metrics.
     fn submit(&self, request: ForwardRequest) -> Result<EntrySubmission, RouteError> {
-        let submission = self
-            .router
-            .submit_forwarded(GroupId(request.group), request.entry);
+        let trace = TraceParent::from_peer(&request.traceparent);
+        let submission =
+            self.router
+                .submit_forwarded(GroupId(request.group), request.entry, &trace);
         match &submission {
             Ok(_) => self.forwarded.increment(1),
             Err(error) => {

@@ -2,8 +2,12 @@
 
 use bytes::Bytes;
 use ringtail_proto::GroupId;
-use ringtail_runtime::boxed;
+use ringtail_runtime::{
+    boxed, stage_span,
+    trace::{self, TraceParent},
+};
 use tokio::sync::oneshot;
+use tracing::Span;
 
 use crate::{Applied, Durability, RouteError, budget::BudgetPermit};
 
@@ -136,11 +140,14 @@ pub(crate) struct ReplySender<T> {
     applied: Option<oneshot::Sender<Result<T, RouteError>>>,
     is_proposed: bool,
     budget_permit: Option<BudgetPermit>,
+    /// The `route` span, which lasts until the submission is durable or rejected.
+    span: Span,
 }
 
 impl ReplySender<Applied> {
     pub(crate) fn for_events(group: GroupId, budget_permit: BudgetPermit) -> (Self, Submission) {
-        let (reply_sender, responses) = reply_channel(group, budget_permit);
+        let (reply_sender, responses) =
+            reply_channel(group, budget_permit, &TraceParent::current());
         (reply_sender, Submission { responses })
     }
 
@@ -155,8 +162,9 @@ impl ReplySender<Bytes> {
     pub(crate) fn for_entry(
         group: GroupId,
         budget_permit: BudgetPermit,
+        trace: &TraceParent,
     ) -> (Self, EntrySubmission) {
-        let (reply_sender, responses) = reply_channel(group, budget_permit);
+        let (reply_sender, responses) = reply_channel(group, budget_permit, trace);
         (reply_sender, EntrySubmission { responses })
     }
 
@@ -164,7 +172,8 @@ impl ReplySender<Bytes> {
         group: GroupId,
         budget_permit: BudgetPermit,
     ) -> (Self, CommandSubmission) {
-        let (reply_sender, responses) = reply_channel(group, budget_permit);
+        let (reply_sender, responses) =
+            reply_channel(group, budget_permit, &TraceParent::current());
         (reply_sender, CommandSubmission { responses })
     }
 }
@@ -172,6 +181,7 @@ impl ReplySender<Bytes> {
 fn reply_channel<T>(
     group: GroupId,
     budget_permit: BudgetPermit,
+    trace: &TraceParent,
 ) -> (ReplySender<T>, ReplyReceiver<T>) {
     let (committed_sender, committed) = oneshot::channel();
     let (applied_sender, applied) = oneshot::channel();
@@ -181,6 +191,12 @@ fn reply_channel<T>(
         applied: Some(applied_sender),
         is_proposed: false,
         budget_permit: Some(budget_permit),
+        span: stage_span!(
+            trace,
+            "route",
+            group = group.0,
+            durability = tracing::field::Empty
+        ),
     };
     (
         reply_sender,
@@ -199,8 +215,20 @@ impl<T> ReplySender<T> {
         self.is_proposed = true;
     }
 
+    /// Returns the position below the `route` span. It is not sampled once the submission is durable.
+    pub(crate) fn trace(&self) -> TraceParent {
+        TraceParent::of(&self.span)
+    }
+
     pub(crate) fn reply_committed(&mut self, response: Result<Durability, RouteError>) {
         if let Some(sender) = self.committed.take() {
+            let span = std::mem::replace(&mut self.span, Span::none());
+            match &response {
+                Ok(durability) => {
+                    span.record("durability", tracing::field::debug(durability));
+                }
+                Err(error) => trace::record_error(&span, error.kind().name()),
+            }
             // The submitter may be gone; the events are processed anyway.
             drop(sender.send(response));
         }

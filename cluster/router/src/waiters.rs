@@ -2,6 +2,8 @@
 
 use bytes::Bytes;
 use ringtail_proto::{GroupId, Verdict};
+use ringtail_runtime::trace::TraceParent;
+use tracing::Span;
 
 use crate::{Applied, Durability, RouteError, submission::ReplySender};
 
@@ -24,6 +26,20 @@ pub(crate) struct EventsWaiter {
 }
 
 impl EntryWaiters {
+    /// Creates a span in the trace of the first sampled submission, with links to the other sampled ones. Returns a
+    /// disabled span if there is none.
+    pub(crate) fn span(&self, create: impl FnOnce(TraceParent) -> Span) -> Span {
+        let waiters = match self {
+            Self::Single(reply_sender) => return create(reply_sender.trace()),
+            Self::Events { waiters, .. } => waiters,
+        };
+        let traces = waiters.iter().map(|waiter| waiter.reply_sender.trace());
+        let mut sampled = traces.filter(TraceParent::is_sampled);
+        let span = create(sampled.next().unwrap_or_default());
+        sampled.for_each(|other| other.link_from(&span));
+        span
+    }
+
     pub(crate) fn reply_committed(&mut self, response: &Result<Durability, RouteError>) {
         match self {
             Self::Single(reply_sender) => reply_sender.reply_committed(response.clone()),

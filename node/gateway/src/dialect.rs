@@ -3,7 +3,12 @@
 use actix_web::{HttpRequest, HttpResponse, http::Method, web};
 use metrics::Counter;
 use ringtail_proto::DropReason;
+use ringtail_runtime::{
+    stage_span,
+    trace::{self, TraceParent},
+};
 use serde_json::json;
+use tracing::Instrument as _;
 
 use crate::{
     CollectError, Gateway, GatewaySettings, body,
@@ -101,14 +106,17 @@ async fn serve<D: Dialect>(
     if let Some(response) = D::intercept(&request, &gateway) {
         return response;
     }
-    let outcome = match receive::<D>(&request, &mut payload, &gateway, &events).await {
-        Ok(events) => events.deliver(&*gateway.sink).await,
-        Err(error) => Err(error),
+    let parent = TraceParent::sample(|| request.headers().get(trace::HEADER)?.to_str().ok());
+    let span = stage_span!(parent, "collect", interface = D::NAME);
+    let outcome = async {
+        let events = receive::<D>(&request, &mut payload, &gateway, &events).await?;
+        events.deliver(&*gateway.sink).await
     };
-    match outcome {
+    match outcome.instrument(span.clone()).await {
         Ok(outcome) => D::respond(&request, outcome),
         Err(error) => {
             gateway.count_rejected(&error);
+            trace::record_error(&span, error.kind().name());
             D::respond_to_error(&request, &error, payload)
         }
     }

@@ -46,6 +46,8 @@ documented_settings! {
         /// The HTTP address for events, the API and the dashboard. Port 0 picks a free port.
         #[serde(deserialize_with = "address::deserialize")]
         pub http_address: SocketAddr,
+        /// A separate address for `/metrics`, which the HTTP address then does not serve; empty for none.
+        pub metrics_address: String,
         /// The gRPC address. Port 0 picks a free port.
         #[serde(deserialize_with = "address::deserialize")]
         pub grpc_address: SocketAddr,
@@ -134,7 +136,8 @@ documented_settings! {
         pub smtp_ca_file: PathBuf,
         /// The sender of emails, such as `Stats <stats@example.org>`. Required with `smtp_server`.
         pub mail_from: String,
-        /// The URL of the dashboard for links in emails and webhooks; empty for no links.
+        /// The URL of the dashboard for all links. If it is empty, emails and webhooks have no links, and sign-in links
+        /// and shared links use the address of the request.
         pub public_url: String,
         /// Networks (CIDR) that the webhooks of all sites may reach in addition to the public internet.
         pub webhook_networks: Vec<String>,
@@ -146,6 +149,12 @@ documented_settings! {
         pub log: String,
         /// `text`, or `json` for one JSON object per line.
         pub log_format: LogFormat,
+        /// The OpenTelemetry collector that receives traces by OTLP over gRPC, such as `http://127.0.0.1:4317`; empty
+        /// for no traces. The connection is not encrypted. A sampled request that sends events joins the trace in its
+        /// `traceparent` header. Followers report no `apply` spans.
+        pub otlp_endpoint: String,
+        /// One in this many requests is traced, chosen at random by the node that receives it.
+        pub trace_one_in: u64,
     }
 }
 
@@ -155,6 +164,7 @@ impl Default for Config {
             data_directory: PathBuf::from("ringtail-data"),
             requires_data: false,
             http_address: SocketAddr::from(([127, 0, 0, 1], 8080)),
+            metrics_address: String::new(),
             grpc_address: SocketAddr::from(([127, 0, 0, 1], 7001)),
             postgres_address: SocketAddr::from(([127, 0, 0, 1], 5432)),
             peer_address: SocketAddr::from(([127, 0, 0, 1], 7000)),
@@ -199,6 +209,8 @@ impl Default for Config {
             drain_seconds_max: 10,
             log: "info".to_owned(),
             log_format: LogFormat::Text,
+            otlp_endpoint: String::new(),
+            trace_one_in: 100,
         }
     }
 }
@@ -247,6 +259,7 @@ impl Config {
             ("sql_seconds_max", self.sql_seconds_max, 1, 86_400),
             ("sql_rows_max", self.sql_rows_max, 1, 1 << 44),
             ("alert_check_seconds", self.alert_check_seconds, 1, 600),
+            ("trace_one_in", self.trace_one_in, 1, 1_000_000_000),
             ("drain_seconds_max", self.drain_seconds_max, 0, 600),
             (
                 "snapshot_bytes_per_second_max",
@@ -267,6 +280,8 @@ impl Config {
 
     fn validate_strings(&self) -> Result<(), String> {
         self.trusted_proxies()?;
+        self.metrics_address()?;
+        crate::telemetry::traces::parse_endpoint(&self.otlp_endpoint)?;
         check_levels(&self.log).map_err(|error| format!("log: {error}"))?;
         if !self.peer_advertised.is_empty() && !address::is_host_and_port(&self.peer_advertised) {
             return Err(format!(
@@ -282,6 +297,17 @@ impl Config {
             true => Ok(()),
             false => Err("tls_certificate_file and tls_key_file must be set together".to_owned()),
         }
+    }
+
+    /// Parses the separate address for metrics.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the address is neither empty nor valid.
+    pub(crate) fn metrics_address(&self) -> Result<Option<SocketAddr>, String> {
+        let text = Some(self.metrics_address.as_str()).filter(|text| !text.is_empty());
+        let address = text.map(parse_listen_address).transpose();
+        address.map_err(|error| format!("metrics_address: {error}"))
     }
 
     /// Parses the networks of the trusted proxies.
@@ -329,6 +355,7 @@ mod tests {
             ),
             ("http_address = \"nowhere\"", "as 127.0.0.1:8080"),
             ("trusted_proxies = [\"10.0.0.1/33\"]", "10.0.0.1/33"),
+            ("metrics_address = \"9090\"", "metrics_address: "),
             ("peer_advertised = \"x\"", "HOST:PORT"),
             ("archive = \"s4://bucket\"", "s4://bucket"),
             ("log = \"loud=louder\"", "is not a valid log filter"),

@@ -1,8 +1,9 @@
-//! Logging and metrics.
+//! Logging, metrics and traces.
 
 mod descriptions;
 mod logging;
 mod process;
+pub(crate) mod traces;
 
 use std::sync::Arc;
 

@@ -8,7 +8,12 @@ use ringtail_proto::{
     },
 };
 use ringtail_query::{QueryRequest, SiteInfo};
+use ringtail_runtime::{
+    stage_span,
+    trace::{self, TraceParent},
+};
 use tonic::{Request, Response, Status};
+use tracing::Instrument as _;
 
 use crate::{
     error::ApiError,
@@ -62,7 +67,18 @@ impl Queries for PeerQueryService {
             read_position: from_wire(message.seen),
             now: UnixMillis(message.now_ms),
         };
-        let response = self.reports.report_local(query, policy).await?;
+        let span = stage_span!(
+            TraceParent::from_peer(&message.traceparent),
+            "query",
+            site = message.site
+        );
+        let response = self
+            .reports
+            .report_local(query, policy)
+            .instrument(span.clone())
+            .await;
+        let response =
+            response.inspect_err(|error| trace::record_error(&span, error.kind.name()))?;
         Ok(Response::new(peer::ReportReply { response }))
     }
 

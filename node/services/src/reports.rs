@@ -12,12 +12,16 @@ use ringtail_proto::{ErrorKind, Generation, SiteGeneration, SiteId, UnixMillis};
 use ringtail_query::{
     ConsistencyToken, QueryError, QueryRequest, ReadPosition, ReplicaView, SiteInfo,
 };
-use ringtail_runtime::Clock;
+use ringtail_runtime::{
+    Clock, stage_span,
+    trace::{self, TraceParent},
+};
 use serde_json::{Value, json};
 use tokio::{
     task::spawn_blocking,
     time::{Instant, timeout_at},
 };
+use tracing::Instrument as _;
 
 use self::forwarder::ReportForwarder;
 use crate::{
@@ -112,7 +116,12 @@ impl ReportService {
             Some(_) => self.access.site(caller, Scope::Admin, &request.site_id)?,
             None => self.access.viewable_site(caller, &request.site_id)?,
         };
-        self.query_site(&site, request, body).await
+        let span = stage_span!(TraceParent::sample(|| None), "query", site = site.id.0);
+        let report = self
+            .query_site(&site, request, body)
+            .instrument(span.clone())
+            .await;
+        report.inspect_err(|error| trace::record_error(&span, error.kind.name()))
     }
 
     /// Runs a report query for one of the node's own jobs, without authorization.

@@ -9,6 +9,7 @@ mod breaker;
 mod clock;
 mod jobs;
 mod priority;
+pub mod trace;
 
 use std::{
     any::Any,

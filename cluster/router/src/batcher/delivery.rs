@@ -8,8 +8,9 @@ use futures::{
     FutureExt as _,
     future::{BoxFuture, ready},
 };
-use ringtail_runtime::Backoff;
+use ringtail_runtime::{Backoff, stage_span, trace};
 use tokio::time::{Instant, timeout, timeout_at};
+use tracing::Span;
 
 use super::Batcher;
 use crate::{
@@ -65,6 +66,7 @@ impl Batcher {
             deadline,
             may_be_written: false,
             failure: None,
+            span: Span::none(),
             entry,
         })
     }
@@ -85,9 +87,19 @@ impl Batcher {
 
     fn attempt(&mut self, mut in_flight: InFlightEntry, context: &mut Context<Self>) {
         let leader = self.deps.leadership.leader();
-        let attempt = self.send_to_leader(&mut in_flight, leader);
+        let (group, events) = (self.deps.group, in_flight.entry.events);
+        let span = in_flight.entry.waiting.span(|trace| match leader {
+            Leader::Here => stage_span!(trace, "replicate", group = group.0, events),
+            _ => stage_span!(
+                trace,
+                "forward",
+                leader = leader.peer().map(|node| node.0),
+                events
+            ),
+        });
+        let attempt = span.in_scope(|| self.send_to_leader(&mut in_flight, leader));
+        in_flight.span = span;
         self.pipeline.is_proposing = true;
-        let group = self.deps.group;
         let attempting = async move {
             let result = timeout_at(in_flight.deadline, attempt).await;
             let message = "timed out waiting for capacity to send to the leader".to_owned();
@@ -149,7 +161,7 @@ impl Batcher {
         context.spawn(
             committing.map(move |(in_flight, proposed, committed), batcher, context| {
                 match committed {
-                    Ok(()) => batcher.on_committed(in_flight, proposed, started, context),
+                    Ok(()) => batcher.on_committed(in_flight, leader, proposed, started, context),
                     Err(error) => {
                         drop(proposed);
                         batcher.on_failed(in_flight, leader, error, context);
@@ -164,6 +176,7 @@ impl Batcher {
     fn on_committed(
         &mut self,
         mut in_flight: InFlightEntry,
+        leader: Leader,
         proposed: Box<dyn Proposed>,
         started: Duration,
         context: &mut Context<Self>,
@@ -171,6 +184,14 @@ impl Batcher {
         self.outage.end();
         self.pipeline.resolve(in_flight.entry.kind);
         self.deps.metrics.committed(self.elapsed_since(started));
+        // The leader reports the `apply` span of a forwarded entry.
+        in_flight.span = match leader {
+            Leader::Here => in_flight
+                .entry
+                .waiting
+                .span(|trace| stage_span!(trace, "apply", group = self.deps.group.0)),
+            _ => Span::none(),
+        };
         in_flight
             .entry
             .waiting
@@ -199,6 +220,7 @@ impl Batcher {
             Ok(reply) => waiting.reply_applied(reply),
             Err(error) => {
                 self.deps.metrics.failed(&error);
+                trace::record_error(&in_flight.span, error.kind().name());
                 tracing::warn!(group = %self.deps.group, %error, "replicate: an entry is committed, but its reply was lost");
                 waiting.reply_pending(&error);
             }
@@ -214,6 +236,8 @@ impl Batcher {
         error: RouteError,
         context: &mut Context<Self>,
     ) {
+        trace::record_error(&in_flight.span, error.kind().name());
+        in_flight.span = Span::none();
         in_flight.may_be_written |= error.may_commit();
         let reason = RetryReason::from_error(&error);
         if reason.is_some() {

@@ -78,6 +78,7 @@ impl Peer {
         channel: Option<Channel>,
         group: GroupId,
         entry: Bytes,
+        traceparent: String,
     ) -> Result<Box<dyn Proposed>, RouteError> {
         let unavailable = |message: String| RouteError::Unavailable { group, message };
         if !self.try_admit() {
@@ -110,6 +111,7 @@ impl Peer {
             sequence,
             group: group.0,
             entry,
+            traceparent,
         };
         if !stream.send(request).await {
             return Err(lost());

@@ -13,7 +13,7 @@ use ringtail_proto::{
     },
 };
 use ringtail_raft::Channels;
-use ringtail_runtime::Clock;
+use ringtail_runtime::{Clock, trace::TraceParent};
 use tokio::{runtime::Handle, time::timeout};
 use tonic::{Status, transport::Channel};
 
@@ -102,7 +102,10 @@ impl LeaderLink for TonicLink {
         entry: Bytes,
     ) -> BoxFuture<'static, Result<Box<dyn Proposed>, RouteError>> {
         let channel = (self.channels)(leader);
-        self.peer(leader).forward(channel, group, entry).boxed()
+        let traceparent = TraceParent::current().to_header();
+        self.peer(leader)
+            .forward(channel, group, entry, traceparent)
+            .boxed()
     }
 }
 

@@ -7,6 +7,7 @@ use ringtail_proto::{
     GroupId, SiteId,
     stored::{PartitionEntry, partition_entry::Body},
 };
+use ringtail_runtime::trace::TraceParent;
 
 use super::Router;
 use crate::{
@@ -32,6 +33,7 @@ impl Router {
         &self,
         group: GroupId,
         entry: Bytes,
+        trace: &TraceParent,
     ) -> Result<EntrySubmission, RouteError> {
         self.inner.gate.check_commands()?;
         let group_queue = self.group_queue(group)?;
@@ -44,7 +46,7 @@ impl Router {
         if events > 0 {
             self.inner.gate.check_events()?;
         }
-        self.submit_encoded(group, entry, events, EntryKind::Peer)
+        self.submit_encoded(group, entry, events, EntryKind::Peer, trace)
     }
 
     /// Submits an entry from the spool.
@@ -55,7 +57,13 @@ impl Router {
         self.inner.gate.check_commands()?;
         let group = entry.group;
         let events = self.check_entry(group, &entry.bytes)?;
-        self.submit_encoded(group, entry.bytes, events, EntryKind::Spool)
+        self.submit_encoded(
+            group,
+            entry.bytes,
+            events,
+            EntryKind::Spool,
+            &TraceParent::default(),
+        )
     }
 
     /// Returns the spool, for the service that stores copies in it.
@@ -121,11 +129,12 @@ impl Router {
         entry: Bytes,
         events: usize,
         kind: EntryKind,
+        trace: &TraceParent,
     ) -> Result<EntrySubmission, RouteError> {
         let group_queue = self.group_queue(group)?;
         let budget_permit = self.inner.budget.reserve_bytes(entry.len())?;
         let admission_permit = group_queue.admission.acquire()?;
-        let (reply_sender, submission) = ReplySender::for_entry(group, budget_permit);
+        let (reply_sender, submission) = ReplySender::for_entry(group, budget_permit, trace);
         let bytes = UntimedEntry::new(entry);
         let entry = EncodedEntry {
             bytes,

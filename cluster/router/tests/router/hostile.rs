@@ -34,6 +34,7 @@ async fn forward(ring: &Ring, entries: Vec<(u32, Bytes)>) -> Vec<ForwardReply> {
     let count = entries.len();
     let requests = entries.into_iter().zip(0..);
     let requests = requests.map(|((group, entry), sequence)| ForwardRequest {
+        traceparent: String::new(),
         sequence,
         group,
         entry,
@@ -150,6 +151,7 @@ async fn oversized_message_ends_only_its_own_stream() {
     .await;
     let mut client = ring.wires[&(2, 1)].client();
     let request = ForwardRequest {
+        traceparent: String::new(),
         sequence: 0,
         group: 1,
         entry: vec![0; 10_000 + (80 << 10)].into(),

@@ -16,6 +16,7 @@ use tracing_subscriber::{
     util::SubscriberInitExt as _,
 };
 
+use super::traces::TraceExport;
 use crate::exit::ExitError;
 
 /// The format of log lines.
@@ -33,12 +34,16 @@ pub(crate) enum LogFormat {
 pub(crate) struct LogFilterHandle(reload::Handle<Targets, Registry>);
 
 impl LogFilterHandle {
-    /// Starts logging to stderr.
+    /// Starts logging to stderr, and passes sampled spans to `traces`.
     ///
     /// # Errors
     ///
     /// Fails if `levels` is not a valid filter.
-    pub(crate) fn start(levels: &str, format: LogFormat) -> Result<Self, ExitError> {
+    pub(crate) fn start(
+        levels: &str,
+        format: LogFormat,
+        traces: Option<&TraceExport>,
+    ) -> Result<Self, ExitError> {
         let (levels, handle) = reload::Layer::new(targets(levels).map_err(ExitError::failure)?);
         let is_json = format == LogFormat::Json;
         let text = fmt::layer()
@@ -55,6 +60,7 @@ impl LogFilterHandle {
             .with(levels)
             .with((!is_json).then_some(text))
             .with(is_json.then_some(json))
+            .with(traces.map(TraceExport::layer))
             .try_init()
             .map_err(ExitError::failure)?;
         Ok(Self(handle))
@@ -104,6 +110,8 @@ fn targets(filter: &str) -> Result<Targets, ParseError> {
         filter => filter.parse()?,
     };
     Ok(targets
+        // These spans exist only for sampled requests, and are exported whatever the log level.
+        .with_target(ringtail_runtime::trace::TARGET, Level::INFO)
         .with_target("openraft", Level::ERROR)
         // The mirror logs its own connection errors.
         .with_target("scylla", LevelFilter::OFF)

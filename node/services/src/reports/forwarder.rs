@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use ringtail_proto::{ErrorKind, wire::peer};
+use ringtail_runtime::trace::TraceParent;
 use tokio::{sync::Semaphore, time::Instant};
 
 use super::{AuthorizedQuery, ReadPolicy};
@@ -56,6 +57,7 @@ impl ReportForwarder {
             must_not_merge: policy.merge_policy == MergePolicy::Never,
             generation: query.site.generation.0,
             switches: query.site.switches,
+            traceparent: TraceParent::current().to_header(),
         };
         let call = self
             .peers
