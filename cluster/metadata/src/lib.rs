@@ -59,6 +59,7 @@ pub use handle::{
     membership::NewNode,
     metadata::{Actor, DEADLINE, ENTRY_BYTES_MAX, Metadata, MetadataDeps, NewKey},
     new_ring::{MetadataSnapshotView, NewRing, begin_new_ring, row_for_new_ring},
+    recovered_ring::{reserve_node_ids, skip_lost_entries},
     restored_generations::restrict_to_restored_generations,
     ring_link::RingLink,
 };
@@ -76,7 +77,7 @@ pub use machine::{
 };
 pub use node_state::NodeState;
 pub use records::{
-    alert::{Alert, Interval, Trigger},
+    alert::{Alert, Interval, Trigger, WebhookFormat},
     annotation::Annotation,
     cluster_record::{
         CLUSTER_RECORD_NAME_BYTES_MAX, ClusterRecord, ClusterRecordKey, ClusterRecordWrite,

@@ -18,6 +18,32 @@ pub enum AlertTrigger {
     Silence,
 }
 
+/// The format of a webhook's body.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum WebhookBodyFormat {
+    /// Ringtail's fields, which Slack and Mattermost also accept.
+    #[serde(alias = "slack")]
+    Json,
+    /// A Discord message.
+    Discord,
+    /// Ringtail's fields and an Adaptive Card for Microsoft Teams.
+    Teams,
+    /// A Google Chat message.
+    GoogleChat,
+}
+
+/// The outcome of a test notification.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct WebhookTestResult {
+    /// Whether the receiver responded with a 2xx status.
+    pub is_sent: bool,
+    /// The reason why the delivery failed.
+    pub error: Option<String>,
+}
+
 /// The period that one email report covers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
@@ -81,6 +107,9 @@ pub struct NewAlert {
     pub silence_minutes: Option<u32>,
     /// A URL to which notifications are posted.
     pub webhook: Option<String>,
+    /// The format of the webhook's body. By default it is inferred from the URL's host. It needs feature level 7.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub webhook_format: Option<WebhookBodyFormat>,
     /// Up to 10 email addresses.
     #[serde(default)]
     pub mail: Vec<String>,
@@ -115,6 +144,16 @@ pub struct AlertDocument {
     pub silence_minutes: u32,
     /// The URL to which notifications are posted.
     pub webhook: Option<String>,
+    /// The format of the webhook's body, if one was chosen.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub webhook_format: Option<WebhookBodyFormat>,
+    /// The secret that verifies the webhook's `webhook-id`, `webhook-timestamp` and `webhook-signature` headers, as
+    /// specified by Standard Webhooks. To change it, add the alert again. It is absent, and webhooks are unsigned, while
+    /// some node is below feature level 7.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub webhook_secret: Option<String>,
     /// The email recipients.
     pub mail: Vec<String>,
     /// Whether notifications are muted.

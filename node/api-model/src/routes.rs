@@ -130,7 +130,7 @@ routes! {
         /// Streams past and then new events, without an end.
         ///
         /// A cursor follows each group of events, and is sent every ten seconds when there are none. A node serves 32
-        /// subscriptions, and 8 for one key.
+        /// subscriptions, and 8 for one site or key.
         Subscribe: GET "/api/v1/subscribe", ReadSite {
             query::<SubscribeParameters>(), stream::<SubscriptionLine>(JSON_LINES)
         }
@@ -150,6 +150,9 @@ routes! {
         /// Returns the settings of a site.
         GetSite: GET "/api/v1/sites/{domain}", ViewSite { json::<SiteDocument>(200) }
         /// Renames, pauses or configures a site.
+        ///
+        /// The status is 409 if a name belongs to another site, with or without `www.`, or if the site's quota does not
+        /// let the caller claim it.
         ChangeSite: PATCH "/api/v1/sites/{domain}", AdminSite { body::<SitePatch>(), json::<SiteDocument>(200) }
         /// Deletes a site and starts purging its data.
         DeleteSite: DELETE "/api/v1/sites/{domain}", AdminGlobal { json::<ErasureDocument>(202) }
@@ -159,6 +162,19 @@ routes! {
         AddGoal: POST "/api/v1/sites/{domain}/goals", AdminSite { body::<NewGoal>(), json::<GoalDocument>(201) }
         /// Removes a goal. Its events are kept.
         RemoveGoal: DELETE "/api/v1/sites/{domain}/goals/{id}", AdminSite { json::<RemovedGoal>(200) }
+    }
+
+    "Quotas and usage" {
+        /// Returns the default quota of all sites.
+        GetDefaultQuota: GET "/api/v1/quota", AdminGlobal { json::<QuotaDocument>(200) }
+        /// Changes the default quota of all sites. The status is 409 while some node is below feature level 7.
+        ChangeDefaultQuota: PATCH "/api/v1/quota", AdminGlobal { body::<QuotaLimits>(), json::<QuotaDocument>(200) }
+        /// Returns the quota of a site.
+        GetQuota: GET "/api/v1/sites/{domain}/quota", AdminSite { json::<QuotaDocument>(200) }
+        /// Overrides limits for one site.
+        ChangeQuota: PATCH "/api/v1/sites/{domain}/quota", AdminGlobal { body::<QuotaLimits>(), json::<QuotaDocument>(200) }
+        /// Returns the events of sites in one month, for billing.
+        GetUsage: GET "/api/v1/usage", AdminSite { query::<UsageParameters>(), json::<UsagePage>(200) }
     }
 
     "Segments and annotations" {
@@ -208,6 +224,19 @@ routes! {
         }
         /// Removes an alert.
         RemoveAlert: DELETE "/api/v1/sites/{domain}/alerts/{id}", AdminSite { json::<RemovedRecord>(200) }
+        /// Posts a test notification to the webhook of an alert, even if it is muted.
+        ///
+        /// The body has the usual fields and `is_test`. It is not retried or stored, and it counts towards the site's
+        /// 300 attempts per hour on this node (429 beyond that).
+        TestAlert: POST "/api/v1/sites/{domain}/alerts/{id}/test", AdminSite { json::<WebhookTestResult>(200) }
+        /// Shows the page that an email's unsubscribe link opens. It changes nothing.
+        ConfirmUnsubscribe: GET "/api/v1/unsubscribe/{token}", Public { content(200, HTML) }
+        /// Removes the recipient of an email from its alert or email report (RFC 8058).
+        ///
+        /// Any node accepts the link, and repeating the request has no effect. The status is 404 for an invalid link.
+        /// Emails have the link if `public_url` is set and all nodes are at feature level 7. Mail providers offer it
+        /// only if it uses HTTPS and the SMTP server's DKIM signature covers both `List-Unsubscribe` headers.
+        Unsubscribe: POST "/api/v1/unsubscribe/{token}", Public { content(200, HTML) }
         /// Lists the email reports of a site.
         ListEmailReports: GET "/api/v1/sites/{domain}/reports", AdminSite { json::<EmailReportList>(200) }
         /// Adds an email report and sends the latest period at once.
@@ -232,9 +261,12 @@ routes! {
         /// Lists keys.
         ListKeys: GET "/api/v1/keys", AdminSite { query::<KeyListParameters>(), json::<KeyPage>(200) }
         /// Adds a key. A ring holds up to 2,500,000 keys that are not revoked.
+        ///
+        /// Unless the caller has a permanent key for all sites, the new key expires no later than the caller's and is
+        /// revoked together with it.
         AddKey: POST "/api/v1/keys", AdminSite { body::<NewApiKey>(), json::<CreatedKey>(201) }
-        /// Revokes a key.
-        RevokeKey: DELETE "/api/v1/keys/{id}", AdminGlobal { json::<KeyDocument>(200) }
+        /// Revokes a key, and the keys that have it as their parent.
+        RevokeKey: DELETE "/api/v1/keys/{id}", AdminSite { json::<KeyDocument>(200) }
         /// Lists the shared links of a site.
         ListLinks: GET "/api/v1/sites/{domain}/links", AdminSite { json::<LinkList>(200) }
         /// Creates a shared link. A site holds up to 100 links.
@@ -243,7 +275,7 @@ routes! {
         RemoveLink: DELETE "/api/v1/sites/{domain}/links/{id}", AdminSite { json::<RemovedRecord>(200) }
         /// Creates a link that signs a browser in once with the caller's key.
         ///
-        /// The body may be empty. The status is 429 while 1,000 links are unused.
+        /// The body may be empty. The status is 429 while too many links are unused.
         AddSignInLink: POST "/api/v1/sign-in-links", AnyKey { body::<NewSignInLink>(), json::<SignInLinkDocument>(201) }
         /// Signs a browser in by setting a cookie.
         ///
@@ -338,6 +370,10 @@ routes! {
         Live: GET "/health/live", Public { json::<HealthDocument>(200) }
         /// Succeeds while the node can run queries. A full disk stops ingest but leaves the node ready.
         Ready: GET "/health/ready", Public { json::<HealthDocument>(200), json::<HealthDocument>(503) }
+        /// Like `/health/ready`, but fails from the start of the node until it is an up-to-date voter of all its groups.
+        /// A rolling update that waits for this keeps every group's majority. A later outage of other nodes does not
+        /// affect it.
+        CaughtUp: GET "/health/caught-up", Public { json::<HealthDocument>(200), json::<HealthDocument>(503) }
         /// Returns the state of the node at the path that Plausible's clients check.
         PlausibleHealth: GET "/api/health", Public { json::<HealthDocument>(200) }
         /// Returns metrics in the Prometheus text format. No metric names a site.

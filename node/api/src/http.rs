@@ -19,6 +19,7 @@ mod keys;
 mod links;
 mod middleware;
 mod query;
+mod quotas;
 mod records;
 mod reprocess;
 mod ring;
@@ -28,6 +29,8 @@ mod sign_in;
 mod sites;
 mod status;
 mod subscribe;
+#[cfg(feature = "forecast")]
+mod unsubscribe;
 
 use std::sync::Arc;
 
@@ -51,6 +54,7 @@ pub use app::{ready_routes, replaying_routes};
 pub use disconnect::{DisconnectToken, cancel_on_disconnect};
 pub use health::{HealthView, MetricsRenderer};
 pub use middleware::handle_head_and_compress;
+pub use routes::{hide_metrics, metrics_route, standby_routes};
 
 /// Marks connections whose TLS is terminated by this node.
 pub struct TlsConnection;

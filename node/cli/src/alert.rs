@@ -5,6 +5,7 @@ use jiff::{SignedDuration, Timestamp};
 use ringtail_api_model::{
     AlertDocument, AlertList, AlertTrigger, BucketInterval, EmailPeriod, EmailReportDocument,
     EmailReportList, MuteChange, MuteSetting, NewAlert, NewEmailReport, NotifierActivity,
+    WebhookBodyFormat, WebhookTestResult,
 };
 use serde::Serialize;
 use serde_json::Value;
@@ -22,6 +23,20 @@ use crate::exit::{ExitError, ExitKind};
 pub struct NotifierArguments<R: Args> {
     #[command(subcommand)]
     command: NotifierCommand<R>,
+}
+
+#[derive(Args)]
+pub struct AlertCommandArguments {
+    #[command(subcommand)]
+    command: AlertCommand,
+}
+
+#[derive(Subcommand)]
+enum AlertCommand {
+    #[command(flatten)]
+    Notifier(Box<NotifierCommand<AlertArguments>>),
+    /// Post a test notification to its webhook.
+    Test(RecordSelector),
 }
 
 #[derive(Subcommand)]
@@ -52,7 +67,7 @@ struct RecordSelector {
 }
 
 #[derive(Args)]
-pub struct AlertArguments {
+struct AlertArguments {
     /// The name of the alert.
     name: String,
     /// The condition that triggers the alert.
@@ -78,6 +93,9 @@ pub struct AlertArguments {
     /// The URL to which notifications are posted.
     #[arg(long, value_name = "URL")]
     webhook: Option<String>,
+    /// The format of the webhook's body. Defaults to the one that the URL's host requires.
+    #[arg(long, requires = "webhook", value_parser = choice::<WebhookBodyFormat>(&["json", "slack", "discord", "teams", "google_chat"]))]
+    webhook_format: Option<WebhookBodyFormat>,
     /// An email address to notify. Can be repeated.
     #[arg(long, value_name = "ADDRESS", required_unless_present = "webhook")]
     mail: Vec<String>,
@@ -117,6 +135,7 @@ impl Record for AlertArguments {
             change_percent_min: Some(self.change_percent_min),
             silence_minutes: Some(self.silence_minutes),
             webhook: self.webhook,
+            webhook_format: self.webhook_format,
             mail: self.mail,
             muted: None,
         }
@@ -156,6 +175,31 @@ impl Record for EmailReportArguments {
 
     fn render_list(list: &EmailReportList) -> String {
         field_table!(list.reports; origin.id, name, every, activity.state, mail)
+    }
+}
+
+pub(super) async fn run_alert(
+    arguments: AlertCommandArguments,
+    client: &Client,
+    output: Output,
+) -> Result<(), ExitError> {
+    let selector = match arguments.command {
+        AlertCommand::Notifier(command) => {
+            return run(NotifierArguments { command: *command }, client, output).await;
+        }
+        AlertCommand::Test(selector) => selector,
+    };
+    let path = format!(
+        "{}/{}/test",
+        path_of::<AlertArguments>(&selector.site),
+        selector.id
+    );
+    let result = client.post_empty::<WebhookTestResult>(&path).await?;
+    match &result.body.error {
+        Some(error) => Err(ExitError::failure(format!(
+            "the test was not delivered: {error}"
+        ))),
+        None => output.show(&result, |_| "the webhook accepted the test".to_owned()),
     }
 }
 

@@ -10,7 +10,7 @@ use super::{
     client::{Client, LocalNode, server_address},
     dashboard, erase, event, export, forecast, goal, import, key,
     output::Output,
-    query, record, reprocess, ring, site, status, subscribe, token,
+    query, quota, record, reprocess, ring, site, status, subscribe, token,
 };
 use crate::exit::ExitError;
 
@@ -28,7 +28,7 @@ pub enum ClientCommand {
     /// Add, list and remove links that share a site's dashboard.
     Link(RemoteArguments<record::RecordArguments<record::LinkArguments>>),
     /// Add, list, mute and remove alerts for drops, spikes and silence.
-    Alert(RemoteArguments<alert::NotifierArguments<alert::AlertArguments>>),
+    Alert(RemoteArguments<alert::AlertCommandArguments>),
     /// Add, list, mute and remove weekly or monthly email reports.
     #[command(name = "email-report", alias = "report")]
     Report(RemoteArguments<alert::NotifierArguments<alert::EmailReportArguments>>),
@@ -74,6 +74,10 @@ pub enum ClientCommand {
     Erase(RemoteArguments<erase::EraseArguments>),
     /// Show the audit log of changes, with their author, time and reason.
     Audit(RemoteArguments<audit::AuditArguments>),
+    /// Show and set the limits of sites, and suspend a site.
+    Quota(RemoteArguments<quota::QuotaArguments>),
+    /// Show the events of each site in a month.
+    Usage(RemoteArguments<quota::UsageArguments>),
 }
 
 /// A command's own arguments together with the server options.
@@ -128,7 +132,7 @@ impl ClientCommand {
                 command.run(local, record::run::<record::AnnotationArguments>)
             }
             Self::Link(command) => command.run(local, record::run::<record::LinkArguments>),
-            Self::Alert(command) => command.run(local, alert::run::<alert::AlertArguments>),
+            Self::Alert(command) => command.run(local, alert::run_alert),
             Self::Report(command) => command.run(local, alert::run::<alert::EmailReportArguments>),
             Self::Key(command) => command.run(local, key::run),
             Self::Dashboard(command) => command.run(local, dashboard::run),
@@ -150,6 +154,8 @@ impl ClientCommand {
             Self::Reprocess(command) => command.run(local, reprocess::run),
             Self::Erase(command) => command.run(local, erase::run),
             Self::Audit(command) => command.run(local, audit::run),
+            Self::Quota(command) => command.run(local, quota::run),
+            Self::Usage(command) => command.run(local, quota::usage),
         }
     }
 }

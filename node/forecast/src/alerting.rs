@@ -3,9 +3,9 @@
 mod incident;
 
 use async_trait::async_trait;
-use jiff::{SignedDuration, civil::DateTime};
-use ringtail_metadata::{Alert, Interval, Notice, Outbox, Trigger};
-use ringtail_proto::ErrorKind;
+use jiff::{SignedDuration, Timestamp, civil::DateTime};
+use ringtail_metadata::{Alert, Interval, Notice, Outbox, Stored, Trigger};
+use ringtail_proto::{ErrorKind, SiteId};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -133,6 +133,29 @@ impl Notification for Alert {
                 source.site.timezone
             ),
         })
+    }
+}
+
+/// Returns a notice that has all fields of a real one, and `is_test`.
+pub(crate) fn test_notice(site: SiteId, alert: &Stored<Alert>, now: Timestamp) -> Notice {
+    let mut content = json!(AlertContent {
+        on: alert.record.on,
+        is_firing: false,
+        metric: measure(&alert.record)
+            .map_or_else(|_| alert.record.metric.clone(), |measure| measure.metric),
+        currency: alert.record.currency.clone(),
+        odd: None,
+        internal: InternalContent::default(),
+    });
+    if let Value::Object(content) = &mut content {
+        content.insert("is_test".to_owned(), true.into());
+    }
+    Notice {
+        id: format!("{site}-{}-{}-test", alert.id, now.as_millisecond()),
+        at: now,
+        reason: "This is a test. The alert has not fired.".to_owned(),
+        content,
+        deliveries: Vec::new(),
     }
 }
 
@@ -291,14 +314,16 @@ async fn last_hour_with_events(
 ) -> Result<Option<DateTime>, ForecastError> {
     let days =
         [source.now.checked_sub(SILENCE_LOOKBACK)?, source.now].map(|at| source.local(at).date());
-    let query = json!({
-        "metrics": ["events"],
-        "date_range": days,
-        "dimensions": ["time:hour"],
-        "filters": alert.filters,
-        "order_by": [["time:hour", "desc"]],
-    });
-    let report = source.run_query(query).await?;
+    let query = |days: &serde_json::Value| {
+        json!({
+            "metrics": ["events"],
+            "date_range": days,
+            "dimensions": ["time:hour"],
+            "filters": alert.filters,
+            "order_by": [["time:hour", "desc"]],
+        })
+    };
+    let (report, _) = source.run_history_query(days, query).await?;
     let last = report.results.iter().find(|row| row.number(0) > 0.0);
     Ok(last.map(|row| row.label().parse()).transpose()?)
 }

@@ -9,6 +9,26 @@ const TABLE: &str = r#"<table role="presentation" width="100%" cellpadding="0" c
 /// The number of figures per row that fit on a phone.
 const FIGURES_PER_ROW: usize = 3;
 
+/// The licence of the country database requires this credit wherever countries are shown.
+const CREDIT: (&str, &str) = ("IP Geolocation by DB-IP", "https://db-ip.com");
+
+/// The links in an email to one recipient.
+#[derive(Clone, Debug, Default)]
+pub struct EmailLinks {
+    /// The URL of the site's dashboard.
+    pub dashboard: Option<String>,
+    /// The URL that removes the recipient.
+    pub unsubscribe: Option<String>,
+}
+
+impl EmailLinks {
+    /// Returns the label and the URL of each link below the footer.
+    fn in_footer(&self) -> impl Iterator<Item = (&str, &str)> {
+        let unsubscribe = self.unsubscribe.as_deref().map(|url| ("Unsubscribe", url));
+        unsubscribe.into_iter().chain([CREDIT])
+    }
+}
+
 /// The content of an email.
 #[derive(Clone, Debug)]
 pub struct Email {
@@ -60,9 +80,10 @@ pub struct EmailLine {
 }
 
 impl Email {
-    /// Renders the email as plain text. `link` is the URL of the site's dashboard.
+    /// Renders the email as plain text.
     #[must_use]
-    pub fn text(&self, link: Option<&str>) -> String {
+    pub fn text(&self, links: &EmailLinks) -> String {
+        let link = links.dashboard.as_deref();
         let mut parts = vec![format!(
             "{}\n{}",
             one_line(&self.site),
@@ -70,16 +91,31 @@ impl Email {
         )];
         parts.extend(self.blocks.iter().filter_map(EmailBlock::text));
         parts.extend(link.map(|link| format!("Open the dashboard: {}", one_line(link))));
-        parts.push(format!("-- \n{}\n", one_line(&self.footer)));
+        let links = links
+            .in_footer()
+            .map(|(label, url)| format!("{label}: {}\n", one_line(url)));
+        parts.push(format!(
+            "-- \n{}\n{}",
+            one_line(&self.footer),
+            links.collect::<String>()
+        ));
         parts.join("\n\n")
     }
 
     /// Renders the email as HTML that loads no external resources.
     #[must_use]
-    pub fn html(&self, link: Option<&str>) -> String {
+    pub fn html(&self, links: &EmailLinks) -> String {
+        let link = links.dashboard.as_deref();
         let [subject, site, title, footer] =
             [&self.subject, &self.site, &self.title, &self.footer].map(|text| escape_html(text));
         let blocks: String = self.blocks.iter().filter_map(EmailBlock::html).collect();
+        let anchor = |(label, url)| {
+            format!(
+                r#"<br><a href="{}" style="{MUTED}">{label}</a>"#,
+                escape_html(url)
+            )
+        };
+        let anchors: String = links.in_footer().map(anchor).collect();
         let button = link.map(escape_html).map_or_else(String::new, |link| {
             format!(
                 r#"<p style="margin:28px 0 8px"><a href="{link}" style="padding:10px 16px;border-radius:8px;background:#a8500b;color:#ffffff;text-decoration:none">Open the dashboard</a></p>"#
@@ -94,7 +130,7 @@ impl Email {
 <h1 style="margin:0 0 12px;font-size:20px;line-height:1.3">{title}</h1>
 {blocks}{button}
 </div>
-<p style="max-width:520px;margin:12px auto;padding:0 22px;{MUTED}">{footer}</p>
+<p style="max-width:520px;margin:12px auto;padding:0 22px;{MUTED}">{footer}{anchors}</p>
 </body></html>
 "#
         )
@@ -227,14 +263,21 @@ mod tests {
         }
     }
 
+    fn links(url: &str) -> EmailLinks {
+        EmailLinks {
+            dashboard: Some(url.to_owned()),
+            unsubscribe: Some(url.to_owned()),
+        }
+    }
+
     #[test]
     fn text_cannot_inject_markup_or_line_breaks() {
         let hostile = "\"><img src=x onerror=alert(1)>\r\n&lt;";
-        let [plain, html] = ["word", hostile].map(|text| email(text).html(Some(text)));
+        let [plain, html] = ["word", hostile].map(|text| email(text).html(&links(text)));
         let escaped = "&quot;&gt;&lt;img src=x onerror=alert(1)&gt;  &amp;lt;";
-        assert_eq!(html.matches(escaped).count(), 13);
+        assert_eq!(html.matches(escaped).count(), 14);
         assert_eq!(html.replace(escaped, "word"), plain);
-        let [plain, text] = ["word", hostile].map(|text| email(text).text(Some(text)));
+        let [plain, text] = ["word", hostile].map(|text| email(text).text(&links(text)));
         assert_eq!(text.lines().count(), plain.lines().count());
     }
 }

@@ -140,7 +140,8 @@ pub(crate) fn versus_usual(measure: &Measure, cause: &AnomalyCause) -> String {
     }
 }
 
-/// Describes the best explanation, or states that there is none.
+/// Describes the best explanation, or states that there is none. Webhooks rely on the quotation marks to find the text
+/// that a visitor chose.
 pub(crate) fn cause(measure: &Measure, best: Option<&AnomalyCause>) -> String {
     let Some(cause) = best else {
         return "No single source, page, country, device or browser explains the difference."

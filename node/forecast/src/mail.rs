@@ -1,18 +1,25 @@
 //! Sends email through the operator's SMTP server. This is the only module that uses lettre.
 
+mod smtp;
+
+use jiff::Timestamp;
 use lettre::{
-    Address, AsyncSmtpTransport, AsyncTransport as _, Message, Tokio1Executor,
+    Address, Message,
     message::{
         Mailbox, MultiPart,
         header::{HeaderName, HeaderValue},
     },
     transport::smtp::{
         authentication::Credentials,
-        client::{Certificate, CertificateStore, Tls, TlsParameters},
+        client::{Certificate, CertificateStore, TlsParameters},
+        extension::ClientId,
     },
 };
+use reqwest::Url;
 
-use crate::{Email, ForecastError, format::one_line, transport::DeliveryError};
+pub(crate) use self::smtp::ATTEMPT_MAX;
+use self::smtp::SmtpClient;
+use crate::{Email, EmailLinks, ForecastError, format::one_line, transport::DeliveryError};
 
 /// The encryption of the connection to the SMTP server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,11 +47,20 @@ pub struct MailOptions {
     pub authorities: Option<Vec<u8>>,
     /// The sender, as `stats@example.org` or `Name <stats@example.org>`.
     pub from: String,
+    /// The URL of the dashboard, whose host name greets the server. Without one, the sender's domain is used.
+    pub public_url: Option<String>,
+}
+
+/// The headers of an email. They are the same in every attempt, so that mail clients show a duplicate only once.
+pub(crate) struct MailHeaders<'a> {
+    pub(crate) to: &'a str,
+    pub(crate) id: &'a str,
+    pub(crate) date: Timestamp,
 }
 
 /// Sends emails, using a new connection for each.
 pub struct Mailer {
-    transport: AsyncSmtpTransport<Tokio1Executor>,
+    client: SmtpClient,
     from: Mailbox,
 }
 
@@ -55,76 +71,103 @@ impl Mailer {
     ///
     /// Fails if the sender address or the certificates are invalid, or if a password would be sent unencrypted.
     pub fn new(options: MailOptions) -> Result<Self, ForecastError> {
-        let from = options.from.parse().map_err(|error| {
+        let mut from: Mailbox = options.from.parse().map_err(|error| {
             ForecastError::invalid(format!(
                 "mail_from {:?} is not a valid sender address: {error}",
                 options.from
             ))
         })?;
+        from.email = with_ascii_domain(&from.email).unwrap_or(from.email);
         let tls = match options.security {
-            SmtpSecurity::StartTls => Tls::Required(tls(&options)?),
-            SmtpSecurity::Tls => Tls::Wrapper(tls(&options)?),
+            SmtpSecurity::StartTls | SmtpSecurity::Tls => Some(tls(&options)?),
             SmtpSecurity::None if options.login.is_some() => {
                 let message = "smtp_user requires smtp_security starttls or tls; otherwise the password would be sent \
                      unencrypted";
                 return Err(ForecastError::invalid(message));
             }
-            SmtpSecurity::None => Tls::None,
+            SmtpSecurity::None => None,
         };
-        let transport = AsyncSmtpTransport::<Tokio1Executor>::builder_dangerous(options.host);
-        let mut transport = transport.port(options.port).tls(tls);
-        if let Some((user, password)) = options.login {
-            transport = transport.credentials(Credentials::new(user, password));
-        }
-        Ok(Self {
-            transport: transport.build(),
-            from,
-        })
+        let client = SmtpClient {
+            hello: ClientId::Domain(hello_name(options.public_url.as_deref(), &from.email)),
+            host: options.host,
+            port: options.port,
+            security: options.security,
+            tls,
+            credentials: options.login.map(Credentials::from),
+        };
+        Ok(Self { client, from })
     }
 
-    /// Sends an email. `id` is the same for every attempt, so that mail clients show duplicates only once.
     pub(crate) async fn send(
         &self,
         email: &Email,
-        link: Option<&str>,
-        to: &str,
-        id: &str,
+        links: &EmailLinks,
+        headers: &MailHeaders<'_>,
     ) -> Result<(), DeliveryError> {
         let message = self
-            .message(email, link, to, id)
+            .message(email, links, headers)
             .map_err(DeliveryError::permanent)?;
-        let sent = self.transport.send(message).await;
-        sent.map(drop).map_err(|error| {
-            // A rejected login is temporary because the operator can fix it. A rejected mailbox is permanent.
-            let code = error.status().map(|code| code.to_string());
-            match code.is_some_and(|code| code.starts_with("55")) {
-                true => DeliveryError::permanent(error),
-                false => DeliveryError::temporary(error),
-            }
-        })
+        self.client.send(&message).await
     }
 
     fn message(
         &self,
         email: &Email,
-        link: Option<&str>,
-        to: &str,
-        id: &str,
+        links: &EmailLinks,
+        headers: &MailHeaders<'_>,
     ) -> Result<Message, ForecastError> {
-        // This header suppresses out-of-office replies (RFC 3834).
-        let automatic = HeaderName::new_from_ascii_str("Auto-Submitted");
-        Message::builder()
+        let header = |name, value: &str| {
+            HeaderValue::new(HeaderName::new_from_ascii_str(name), value.to_owned())
+        };
+        let mut message = Message::builder()
             .from(self.from.clone())
-            .to(parse_address(to)?.into())
+            .to(parse_address(headers.to)?.into())
             .subject(one_line(&email.subject))
-            .message_id(Some(format!("<{id}@{}>", self.from.email.domain())))
-            .raw_header(HeaderValue::new(automatic, "auto-generated".to_owned()))
-            .multipart(MultiPart::alternative_plain_html(
-                email.text(link),
-                email.html(link),
-            ))
-            .map_err(ForecastError::internal)
+            .date(headers.date.into())
+            .message_id(Some(format!(
+                "<{}@{}>",
+                headers.id,
+                self.from.email.domain()
+            )))
+            // This header suppresses out-of-office replies (RFC 3834).
+            .raw_header(header("Auto-Submitted", "auto-generated"));
+        // Parsing encodes the URL as ASCII.
+        if let Some(url) = links
+            .unsubscribe
+            .as_deref()
+            .and_then(|url| Url::parse(url).ok())
+        {
+            message = message.raw_header(header("List-Unsubscribe", &format!("<{url}>")));
+            // RFC 8058 allows one-click requests only over HTTPS.
+            if url.scheme() == "https" {
+                message = message.raw_header(header(
+                    "List-Unsubscribe-Post",
+                    "List-Unsubscribe=One-Click",
+                ));
+            }
+        }
+        let bodies = MultiPart::alternative_plain_html(email.text(links), email.html(links));
+        message.multipart(bodies).map_err(ForecastError::internal)
     }
+}
+
+/// Returns a fully qualified host name for `EHLO`. Some relays reject an address or `localhost`.
+fn hello_name(public_url: Option<&str>, from: &Address) -> String {
+    let url = public_url.and_then(|url| Url::parse(url).ok());
+    let host = url
+        .as_ref()
+        .and_then(Url::domain)
+        .filter(|host| host.contains('.'));
+    host.unwrap_or(from.domain()).to_owned()
+}
+
+/// Converts an internationalized domain to Punycode, which every server accepts.
+fn with_ascii_domain(address: &Address) -> Option<Address> {
+    Address::new(
+        address.user(),
+        idna::domain_to_ascii(address.domain()).ok()?,
+    )
+    .ok()
 }
 
 /// Parses one bare address. Rejects the quoted forms, which can contain arbitrary text.
@@ -133,7 +176,7 @@ pub(crate) fn parse_address(text: &str) -> Result<Address, ForecastError> {
         character.is_whitespace() || character.is_control() || "\"<>[],;:".contains(character)
     };
     let address = text.parse().ok().filter(|_| !text.contains(is_forbidden));
-    address.ok_or_else(|| {
+    address.as_ref().and_then(with_ascii_domain).ok_or_else(|| {
         ForecastError::invalid(format!(
             "{text:?} is not a valid email address such as name@example.org"
         ))
@@ -177,6 +220,19 @@ mod tests {
     }
 
     #[test]
+    fn greeting_is_a_fully_qualified_ascii_name() {
+        let from = parse_address("stats@bücher.example").unwrap();
+        for (public_url, expected) in [
+            (Some("https://stats.example:8443/a"), "stats.example"),
+            (Some("http://localhost:8080"), "xn--bcher-kva.example"),
+            (Some("http://127.0.0.1"), "xn--bcher-kva.example"),
+            (None, "xn--bcher-kva.example"),
+        ] {
+            assert_eq!(hello_name(public_url, &from), expected);
+        }
+    }
+
+    #[test]
     fn subject_cannot_inject_a_header() {
         let mailer = Mailer::new(MailOptions {
             host: "127.0.0.1".to_owned(),
@@ -185,6 +241,7 @@ mod tests {
             login: None,
             authorities: None,
             from: "Stats <stats@example.org>".to_owned(),
+            public_url: None,
         });
         let email = Email {
             subject: "a\r\nBcc: b@example.org\r\n\r\nbody".to_owned(),
@@ -195,13 +252,22 @@ mod tests {
         };
         let message = mailer
             .unwrap()
-            .message(&email, None, "a@example.org", "1")
+            .message(
+                &email,
+                &EmailLinks::default(),
+                &MailHeaders {
+                    to: "a@example.org",
+                    id: "1",
+                    date: Timestamp::UNIX_EPOCH,
+                },
+            )
             .unwrap();
         let headers = message.headers().to_string();
         assert!(
             headers.contains("Subject: a  Bcc: b@example.org    body\r\n"),
             "{headers}"
         );
+        assert!(headers.contains("Date: Thu, 01 Jan 1970"), "{headers}");
         assert_eq!(message.envelope().to().len(), 1);
     }
 }

@@ -139,9 +139,9 @@ impl Measure {
         first: DateTime,
         end: DateTime,
     ) -> Result<Series, ForecastError> {
-        let days = json!([first.date(), grid.shift(end, -1).date()]);
-        let query = self.query(&days, &format!("time:{}", grid.name()), 10_000);
-        let report = source.run_query(query).await?;
+        let days = [first.date(), grid.shift(end, -1).date()];
+        let query = |days: &Value| self.query(days, &format!("time:{}", grid.name()), 10_000);
+        let (report, first_day) = source.run_history_query(days, query).await?;
         if self.currency.is_none() {
             self.currency = self.main_currency(&report);
         }
@@ -150,7 +150,9 @@ impl Measure {
         let observe = |index| {
             let bucket = grid.shift(first, index);
             match grid.occurrences(bucket, &source.zone) {
-                1 => self.observation(rows.get(grid.label(bucket).as_str()).copied()),
+                1 if bucket.date() >= first_day => {
+                    self.observation(rows.get(grid.label(bucket).as_str()).copied())
+                }
                 _ => Observation::default(),
             }
         };

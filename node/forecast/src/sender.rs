@@ -4,7 +4,6 @@
 //! deliveries: each step replaces it in the log with a compare-and-swap.
 
 mod deliveries;
-mod quota;
 mod round;
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
@@ -17,9 +16,10 @@ use tokio::{
     task::{Id, JoinSet},
 };
 
-use self::{quota::SendQuota, round::RecordRound};
+use self::round::RecordRound;
 use crate::{
     ForecastError, Forecaster, Notification, NotificationTransport, ReportProvider, ReportSource,
+    SigningKey,
 };
 
 /// The maximum number of sites processed concurrently. Most of them are waiting for a recipient.
@@ -47,7 +47,6 @@ pub struct SenderOptions {
 pub struct NotificationSender {
     options: SenderOptions,
     evaluations: Semaphore,
-    send_quota: SendQuota,
 }
 
 impl NotificationSender {
@@ -58,7 +57,6 @@ impl NotificationSender {
         let sender = Arc::new(Self {
             options,
             evaluations: Semaphore::new(EVALUATIONS_MAX),
-            send_quota: SendQuota::default(),
         });
         let (mut tasks, mut busy) = (JoinSet::new(), HashMap::<Id, SiteId>::new());
         loop {
@@ -113,11 +111,14 @@ impl NotificationSender {
             let round = async {
                 let source = ReportSource::new(&self.options.reports, Arc::clone(site))?;
                 let outbox = records.outbox(owner.id)?;
+                let key =
+                    SigningKey::load_or_create(&self.options.metadata, &self.options.actor).await?;
                 RecordRound {
                     sender: self,
                     source,
                     owner,
                     outbox,
+                    key,
                 }
                 .run()
                 .await

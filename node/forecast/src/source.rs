@@ -3,9 +3,13 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use jiff::{Timestamp, civil::DateTime, tz::TimeZone};
+use jiff::{
+    Timestamp,
+    civil::{Date, DateTime},
+    tz::TimeZone,
+};
 use ringtail_metadata::Site;
-use ringtail_proto::UnixMillis;
+use ringtail_proto::{ErrorKind, UnixMillis};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -49,6 +53,7 @@ pub(crate) struct ReportMeta {
     pub(crate) is_fresh: bool,
     /// The start (inclusive) and end (exclusive) of the range.
     pub(crate) date_range: [Timestamp; 2],
+    expired_before: Option<Timestamp>,
 }
 
 impl ReportSource {
@@ -69,6 +74,27 @@ impl ReportSource {
     /// Returns the site's local time at an instant.
     pub(crate) fn local(&self, at: Timestamp) -> DateTime {
         self.zone.to_datetime(at)
+    }
+
+    /// Runs the query for a range of days. If it needs visits that the site's retention has deleted, the expired days
+    /// are left out. Returns the report and its first day.
+    pub(crate) async fn run_history_query(
+        &self,
+        [first, last]: [Date; 2],
+        query: impl Fn(&Value) -> Value,
+    ) -> Result<(ReportResponse, Date), ForecastError> {
+        let error = match self.run_query(query(&json!([first, last]))).await {
+            Err(error) if error.kind == ErrorKind::InvalidRequest => error,
+            report => return Ok((report?, first)),
+        };
+        let today = self.run_query(json!({"metrics": ["events"], "date_range": "day"}));
+        let kept = today.await.ok().and_then(|today| today.meta.expired_before);
+        match kept.map(|kept| self.local(kept).date()) {
+            Some(kept) if first < kept && kept <= last => {
+                Ok((self.run_query(query(&json!([kept, last]))).await?, kept))
+            }
+            _ => Err(error),
+        }
     }
 
     /// Adds the site to a query and runs it.

@@ -2,18 +2,20 @@
 
 use std::{fmt::Display, time::Duration};
 
-use ringtail_metadata::{Notice, Notifier, Stored};
-use ringtail_proto::ErrorKind;
-use serde_json::{Value, json};
+use jiff::Timestamp;
+use ringtail_metadata::{Alert, MetadataError, Notice, Notifier, Site, Stored};
+use ringtail_proto::{ErrorKind, UnixMillis};
 use tokio::time::timeout;
 
-use crate::{Email, ForecastError, Mailer, WebhookClient, format, mail::parse_address};
+use crate::{
+    Email, EmailLinks, ForecastError, Mailer, SigningKey, WebhookClient,
+    alerting::test_notice,
+    format,
+    mail::{MailHeaders, parse_address},
+    quota::SendQuota,
+    unsubscribe, webhook_body,
+};
 
-/// The key of the part of a notice's content that webhooks do not receive.
-const INTERNAL_KEY: &str = "internal";
-
-/// The time limit for one delivery attempt.
-pub(crate) const ATTEMPT_MAX: Duration = Duration::from_secs(15);
 const NO_MAIL: &str =
     "email is not configured on this node; the operator must set smtp_server and mail_from";
 
@@ -21,10 +23,18 @@ const NO_MAIL: &str =
 pub struct NotificationTransport {
     /// The mailer, or `None` if no SMTP server is configured.
     pub mailer: Option<Mailer>,
-    /// The webhook client.
-    pub webhooks: WebhookClient,
-    /// The public URL of the dashboard, or `None` if messages should have no link.
-    pub public_url: Option<String>,
+    webhooks: WebhookClient,
+    public_url: Option<String>,
+    pub(crate) quota: SendQuota,
+}
+
+/// A notice together with its origin.
+pub(crate) struct OutgoingNotice<'a, T> {
+    pub(crate) site: &'a Site,
+    pub(crate) owner: &'a Stored<T>,
+    pub(crate) notice: &'a Notice,
+    /// `None` while a node of the ring is below feature level 7.
+    pub(crate) key: Option<&'a SigningKey>,
 }
 
 /// The reason why a delivery attempt failed.
@@ -33,6 +43,8 @@ pub(crate) struct DeliveryError {
     pub(crate) message: String,
     /// True if retrying would fail in the same way.
     pub(crate) is_permanent: bool,
+    /// The delay that the receiver requested before the next attempt.
+    pub(crate) retry_after: Duration,
 }
 
 impl DeliveryError {
@@ -41,6 +53,7 @@ impl DeliveryError {
         Self {
             message,
             is_permanent: false,
+            retry_after: Duration::ZERO,
         }
     }
 
@@ -53,12 +66,34 @@ impl DeliveryError {
 }
 
 impl NotificationTransport {
+    /// Creates the transport. Without the dashboard's `public_url`, messages have no links.
+    #[must_use]
+    pub fn new(
+        mailer: Option<Mailer>,
+        webhooks: WebhookClient,
+        public_url: Option<String>,
+    ) -> Self {
+        Self {
+            mailer,
+            webhooks,
+            public_url,
+            quota: SendQuota::default(),
+        }
+    }
+
     /// Rejects recipients that this node can never reach.
     ///
     /// # Errors
     ///
-    /// Fails if an address is invalid or not allowed, or if there are email recipients but no SMTP server.
+    /// Fails if there is no recipient, if an address is invalid or not allowed, or if there are email recipients but no SMTP server.
     pub fn check(&self, record: &impl Notifier) -> Result<(), ForecastError> {
+        if record.mail().is_empty() && record.webhook().is_none() {
+            return Err(MetadataError::InvalidField {
+                field: "mail".to_owned(),
+                reason: "an email address or a webhook is required".to_owned(),
+            }
+            .into());
+        }
         if let Some(webhook) = record.webhook() {
             self.webhooks.check(webhook)?;
         }
@@ -71,67 +106,112 @@ impl NotificationTransport {
         }
     }
 
-    pub(crate) async fn send_email(
+    /// Posts a test notification to an alert's webhook, once. Returns the reason if the delivery failed.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the alert has no webhook, or if the site has used up its attempts for this hour.
+    pub async fn send_test(
         &self,
+        site: &Site,
+        alert: &Stored<Alert>,
+        key: Option<&SigningKey>,
+        now: UnixMillis,
+    ) -> Result<Option<String>, ForecastError> {
+        if alert.record.webhook.is_none() {
+            return Err(ForecastError::invalid("the alert has no webhook"));
+        }
+        let now = Timestamp::from_millisecond(now.0)?;
+        if !self.quota.try_acquire(site.id, now) {
+            let message = "the site has sent too many notifications in this hour";
+            return Err(ForecastError::new(ErrorKind::RateLimited, message));
+        }
+        let outgoing = OutgoingNotice {
+            site,
+            owner: alert,
+            notice: &test_notice(site.id, alert, now),
+            key,
+        };
+        let sent = self.send_webhook(&outgoing, now).await;
+        Ok(sent.err().map(|error| error.message))
+    }
+
+    /// Sends an email to the recipient with this index in the notice's deliveries.
+    pub(crate) async fn send_email<T>(
+        &self,
+        outgoing: &OutgoingNotice<'_, T>,
         email: &Email,
-        to: &str,
-        id: &str,
+        (index, to): (usize, &str),
     ) -> Result<(), DeliveryError> {
         let mailer = self
             .mailer
             .as_ref()
             .ok_or_else(|| DeliveryError::temporary(NO_MAIL))?;
-        with_attempt_timeout(mailer.send(email, self.link(&email.site).as_deref(), to, id)).await
+        let token = outgoing
+            .key
+            .map(|key| unsubscribe::token(key, outgoing.site.id, outgoing.owner, to));
+        let links = EmailLinks {
+            dashboard: self.dashboard_link(outgoing.site),
+            unsubscribe: token
+                .and_then(|token| self.link(&format!("{}/{token}", unsubscribe::PATH))),
+        };
+        let id = format!("{}.{index}", outgoing.notice.id);
+        let headers = MailHeaders {
+            to,
+            id: &id,
+            date: outgoing.notice.at,
+        };
+        mailer.send(email, &links, &headers).await
     }
 
-    pub(crate) async fn send_webhook(
+    pub(crate) async fn send_webhook<T: Notifier>(
         &self,
-        site: &str,
-        owner: &Stored<impl Notifier>,
-        notice: &Notice,
+        outgoing: &OutgoingNotice<'_, T>,
+        now: Timestamp,
     ) -> Result<(), DeliveryError> {
-        let name = owner.record.name();
-        // Chat services display `text` and would interpret `<!channel>` in a page name as a command.
-        let text = format!("{site}, {name}: {}", notice.reason);
-        let text = text
-            .replace('&', "&amp;")
-            .replace('<', "&lt;")
-            .replace('>', "&gt;");
-        let mut body = json!({
-            "id": notice.id,
-            "at": notice.at,
-            "site": site,
-            "alert": {"id": owner.id, "name": name},
-            "reason": notice.reason,
-            "text": text,
-            "url": self.link(site),
-        });
-        if let (Value::Object(body), Value::Object(content)) = (&mut body, &notice.content) {
-            body.extend(content.clone());
-            body.remove(INTERNAL_KEY);
-        }
-        with_attempt_timeout(
-            self.webhooks
-                .send(owner.record.webhook().unwrap_or_default(), &body),
-        )
-        .await
+        let OutgoingNotice {
+            site,
+            owner,
+            notice,
+            key,
+        } = *outgoing;
+        let url = self
+            .webhooks
+            .check(owner.record.webhook().unwrap_or_default());
+        let url = url.map_err(DeliveryError::permanent)?;
+        let format = owner
+            .record
+            .webhook_format()
+            .unwrap_or_else(|| webhook_body::infer_format(&url));
+        let link = self.dashboard_link(site);
+        let body = webhook_body::body(
+            format,
+            &site.domain.to_string(),
+            owner,
+            notice,
+            link.as_deref(),
+        );
+        let secret = key.map(|key| key.webhook_secret(site.id, owner));
+        self.webhooks
+            .send(url, &notice.id, &body, secret, now)
+            .await
     }
 
-    fn link(&self, site: &str) -> Option<String> {
+    fn dashboard_link(&self, site: &Site) -> Option<String> {
+        self.link(&format!("/{}", site.domain))
+    }
+
+    fn link(&self, path: &str) -> Option<String> {
         let base = self.public_url.as_deref()?;
-        Some(format!("{}/{site}", base.trim_end_matches('/')))
+        Some(format!("{}{path}", base.trim_end_matches('/')))
     }
 }
 
-async fn with_attempt_timeout(
-    attempt: impl Future<Output = Result<(), DeliveryError>>,
-) -> Result<(), DeliveryError> {
-    let timed_out = |_elapsed| {
-        Err(DeliveryError::temporary(format!(
-            "no response within {ATTEMPT_MAX:?}"
-        )))
-    };
-    timeout(ATTEMPT_MAX, attempt)
-        .await
-        .unwrap_or_else(timed_out)
+/// Runs one step of an attempt, which fails temporarily if it exceeds its time limit.
+pub(crate) async fn within<T>(
+    limit: Duration,
+    step: impl Future<Output = T>,
+) -> Result<T, DeliveryError> {
+    let result = timeout(limit, step).await;
+    result.map_err(|_elapsed| DeliveryError::temporary(format!("no response within {limit:?}")))
 }

@@ -4,18 +4,28 @@ use std::{
     error::Error,
     net::{IpAddr, Ipv4Addr, SocketAddr},
     sync::{Arc, OnceLock},
+    time::Duration,
 };
 
+use jiff::{Timestamp, fmt::rfc2822::DateTimeParser};
 use reqwest::{
     Client, StatusCode, Url,
     dns::{Addrs, Name, Resolve, Resolving},
+    header::{CONTENT_TYPE, RETRY_AFTER},
     redirect::Policy,
 };
 use ringtail_access_log::is_public;
 use serde_json::Value;
 
-use crate::{ForecastError, transport::DeliveryError};
+use crate::{
+    ForecastError, WebhookSecret,
+    transport::{DeliveryError, within},
+};
 
+/// The time limit for one attempt.
+pub(crate) const ATTEMPT_MAX: Duration = Duration::from_secs(15);
+/// The longest delay that a receiver can request.
+const RETRY_AFTER_MAX: Duration = Duration::from_hours(24);
 const NOT_PUBLIC: &str =
     "is not on the public internet and is not allowed by the node's webhook_networks";
 
@@ -99,29 +109,63 @@ impl WebhookClient {
         self.targets.check(address)
     }
 
-    /// Posts `body`. The response body is never read, and errors omit the URL, which is often a secret.
-    pub(crate) async fn send(&self, address: &str, body: &Value) -> Result<(), DeliveryError> {
-        let url = self.check(address).map_err(DeliveryError::permanent)?;
+    /// Posts `body`, signed if there is a secret. The response body is never read, and errors omit the URL, which is
+    /// often a secret.
+    pub(crate) async fn send(
+        &self,
+        url: Url,
+        id: &str,
+        body: &Value,
+        secret: Option<WebhookSecret>,
+        now: Timestamp,
+    ) -> Result<(), DeliveryError> {
         let client = self.client.get_or_init(|| self.new_client()).clone()?;
-        let response = client.post(url).json(body).send().await;
+        let (mut request, body) = (client.post(url), body.to_string());
+        if let Some(secret) = secret {
+            request = request
+                .header("webhook-id", id)
+                .header("webhook-timestamp", now.as_second())
+                .header("webhook-signature", secret.sign(id, now.as_second(), &body));
+        }
+        let request = request.header(CONTENT_TYPE, "application/json").body(body);
+        let response = within(ATTEMPT_MAX, request.send()).await?;
         let response =
             response.map_err(|error| DeliveryError::temporary(root_cause(&error.without_url())))?;
-        match response.status() {
-            status if status.is_success() => Ok(()),
-            status if status.is_redirection() => Err(DeliveryError::permanent(format!(
-                "the webhook responded with {status}; redirects are not followed"
-            ))),
-            status @ (StatusCode::REQUEST_TIMEOUT | StatusCode::TOO_MANY_REQUESTS) => Err(
-                DeliveryError::temporary(format!("the webhook responded with {status}")),
-            ),
-            status if status.is_client_error() => Err(DeliveryError::permanent(format!(
-                "the webhook responded with {status}"
-            ))),
-            status => Err(DeliveryError::temporary(format!(
-                "the webhook responded with {status}"
-            ))),
+        let status = response.status();
+        let message = format!("the webhook responded with {status}");
+        let is_busy = matches!(
+            status,
+            StatusCode::REQUEST_TIMEOUT | StatusCode::TOO_MANY_REQUESTS
+        );
+        if status.is_success() {
+            Ok(())
+        } else if status.is_redirection() {
+            Err(DeliveryError::permanent(format!(
+                "{message}; redirects are not followed"
+            )))
+        } else if status.is_client_error() && !is_busy {
+            Err(DeliveryError::permanent(message))
+        } else {
+            let header = response.headers().get(RETRY_AFTER);
+            let wait = header.and_then(|header| parse_retry_after(header.to_str().ok()?, now));
+            Err(DeliveryError {
+                retry_after: wait.unwrap_or_default(),
+                ..DeliveryError::temporary(message)
+            })
         }
     }
+}
+
+/// Parses a number of seconds or an HTTP date.
+fn parse_retry_after(header: &str, now: Timestamp) -> Option<Duration> {
+    let wait = match header.parse() {
+        Ok(seconds) => Duration::from_secs(seconds),
+        Err(_) => {
+            let date = DateTimeParser::new().parse_timestamp(header).ok()?;
+            date.duration_since(now).try_into().ok()?
+        }
+    };
+    Some(wait.min(RETRY_AFTER_MAX))
 }
 
 fn root_cause(error: &dyn Error) -> String {
@@ -153,6 +197,25 @@ fn is_internet_address(address: IpAddr) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn retry_after_is_a_bounded_delay_or_date() {
+        let now = "2026-01-01T00:00:00Z".parse().unwrap();
+        for (header, seconds) in [
+            ("3600", Some(3_600)),
+            ("18446744073709551615", Some(86_400)),
+            ("Thu, 01 Jan 2026 00:02:00 GMT", Some(120)),
+            ("Wed, 31 Dec 2025 00:00:00 GMT", None),
+            ("-1", None),
+            ("soon", None),
+        ] {
+            assert_eq!(
+                parse_retry_after(header, now),
+                seconds.map(Duration::from_secs),
+                "{header}"
+            );
+        }
+    }
 
     /// This test only validates strings. It does not resolve names or open connections.
     #[test]

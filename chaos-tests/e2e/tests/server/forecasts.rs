@@ -7,6 +7,8 @@ mod mail;
 mod receivers;
 mod shifts;
 mod shop;
+mod unsubscribe;
+mod webhooks;
 
 use reqwest::Method;
 use serde_json::{Value, json};

@@ -62,6 +62,31 @@ impl Metadata {
         self.change_records(site, by, why, decide).await
     }
 
+    /// Applies `change` to the newest version of a record. If another write commits first, `change` is called again
+    /// with its result.
+    ///
+    /// # Errors
+    /// See [`Self::put_record`].
+    pub async fn update_record<T: Record>(
+        &self,
+        site: SiteId,
+        id: u64,
+        change: impl Fn(T) -> T,
+        by: &Actor,
+        why: &str,
+    ) -> Result<Stored<T>, MetadataError> {
+        let decide = |records: &SiteRecords| -> Result<_, MetadataError> {
+            let mut result = records.get::<T>(id)?;
+            result.record = change(result.record);
+            Ok(RecordChange {
+                rows: vec![result.to_row()],
+                summary: audit_summary("change", &result, site),
+                result,
+            })
+        };
+        self.change_records(site, by, why, decide).await
+    }
+
     /// Removes a record and its outbox from a site.
     ///
     /// # Errors

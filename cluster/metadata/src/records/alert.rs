@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::{
     error::MetadataError,
-    feature_level::LEVEL_6,
+    feature_level::{LEVEL_6, LEVEL_7},
     fields::{NAME_BYTES_MAX, check_name, check_text},
     records::{
         recipients::{Muted, Notifier, check_recipients},
@@ -50,6 +50,9 @@ pub struct Alert {
     /// The URL to which notifications are posted.
     #[serde(default)]
     pub webhook: Option<String>,
+    /// The format of the webhook's body, or `None` to infer it from the URL. Nodes below level 7 reject this field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub webhook_format: Option<WebhookFormat>,
     /// The email addresses to which notifications are sent.
     #[serde(default)]
     pub mail: Vec<String>,
@@ -68,6 +71,21 @@ pub enum Trigger {
     Spike,
     /// No events arrived for a given time.
     Silence,
+}
+
+/// The format of a webhook's body.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum WebhookFormat {
+    /// Ringtail's fields, which Slack and Mattermost also accept.
+    #[serde(alias = "slack")]
+    Json,
+    /// A Discord message.
+    Discord,
+    /// Ringtail's fields and an Adaptive Card for Microsoft Teams.
+    Teams,
+    /// A Google Chat message.
+    GoogleChat,
 }
 
 /// The width of buckets that have an expected value.
@@ -110,6 +128,18 @@ impl Record for Alert {
 impl Notifier for Alert {
     fn mail(&self) -> &[String] {
         &self.mail
+    }
+
+    fn remove_address(&mut self, address: &str) {
+        self.mail.retain(|other| other != address);
+    }
+
+    fn webhook_format(&self) -> Option<WebhookFormat> {
+        self.webhook_format
+    }
+
+    fn feature_level(&self) -> u32 {
+        self.webhook_format.map_or(Self::LEVEL, |_| LEVEL_7)
     }
 
     fn webhook(&self) -> Option<&str> {

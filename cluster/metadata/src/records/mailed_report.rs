@@ -64,6 +64,10 @@ impl Notifier for MailedReport {
         &self.mail
     }
 
+    fn remove_address(&mut self, address: &str) {
+        self.mail.retain(|other| other != address);
+    }
+
     fn webhook(&self) -> Option<&str> {
         None
     }

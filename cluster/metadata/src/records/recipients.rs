@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     error::MetadataError,
     fields::{check_list_length, check_text},
-    records::record::Record,
+    records::{alert::WebhookFormat, record::Record},
 };
 
 /// The maximum number of email addresses per record.
@@ -20,6 +20,19 @@ const WEBHOOK_BYTES_MAX: usize = 2_000;
 pub trait Notifier: Record + PartialEq + Send + Sync + 'static {
     /// Returns the recipients' email addresses.
     fn mail(&self) -> &[String];
+
+    /// Removes an email address from the recipients.
+    fn remove_address(&mut self, address: &str);
+
+    /// Returns the format that was chosen for the webhook, if any.
+    fn webhook_format(&self) -> Option<WebhookFormat> {
+        None
+    }
+
+    /// Returns the feature level that all nodes need in order to read this record.
+    fn feature_level(&self) -> u32 {
+        Self::LEVEL
+    }
 
     /// Returns the webhook URL.
     fn webhook(&self) -> Option<&str>;
@@ -63,14 +76,9 @@ impl Muted {
 }
 
 /// Checks the number and size of the recipients. Only the sender can check whether they are reachable.
+/// A stored record has no recipients if the last one has unsubscribed.
 pub(crate) fn check_recipients(record: &impl Notifier) -> Result<(), MetadataError> {
     let mail = record.mail();
-    if mail.is_empty() && record.webhook().is_none() {
-        return Err(MetadataError::invalid(
-            "mail",
-            "an email address or a webhook is required",
-        ));
-    }
     check_list_length("mail addresses", mail.len(), ADDRESSES_MAX)?;
     for (index, address) in mail.iter().enumerate() {
         check_text("mail address", address, ADDRESS_BYTES_MAX)?;

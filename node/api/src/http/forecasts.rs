@@ -6,9 +6,9 @@ use std::sync::Arc;
 use actix_web::{HttpRequest, HttpResponse, Route, web};
 use ringtail_api_model::{
     ApiRoute, DeliveryDocument, DeliveryOutcome, NotificationDocument, NotifierActivity,
-    NotifierState,
+    NotifierState, WebhookTestResult,
 };
-use ringtail_forecast::{ForecastRequest, Notification};
+use ringtail_forecast::{ForecastRequest, Notification, SigningKey};
 use ringtail_metadata::{Alert, DeliveryState, MailedReport, Muted, Scope, Site, Stored};
 use ringtail_services::{
     ApiError,
@@ -23,6 +23,7 @@ use serde_json::{Map, Value, json};
 use super::{
     HttpError, cancel_on_disconnect,
     records::{record_id, remove as remove_record},
+    unsubscribe,
 };
 
 #[derive(Deserialize)]
@@ -38,6 +39,8 @@ struct RecordWithActivity<T> {
     record: RecordDocument<T>,
     #[serde(flatten)]
     activity: NotifierActivity,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    webhook_secret: Option<String>,
 }
 
 /// The path parameters: a site and, for routes of a single record, its ID.
@@ -55,6 +58,9 @@ pub(super) fn handler(route: ApiRoute) -> Option<Route> {
         ApiRoute::AddAlert | ApiRoute::ReplaceAlert => web::to(put::<Alert>),
         ApiRoute::MuteAlert => web::to(mute::<Alert>),
         ApiRoute::RemoveAlert => web::to(remove_record::<Alert>),
+        ApiRoute::TestAlert => web::to(send_test),
+        ApiRoute::ConfirmUnsubscribe => web::to(unsubscribe::confirm),
+        ApiRoute::Unsubscribe => web::to(unsubscribe::unsubscribe),
         ApiRoute::ListEmailReports => web::to(list::<MailedReport>),
         ApiRoute::AddEmailReport | ApiRoute::ReplaceEmailReport => web::to(put::<MailedReport>),
         ApiRoute::MuteEmailReport => web::to(mute::<MailedReport>),
@@ -118,9 +124,14 @@ async fn put<T: Notification>(
     forecast_service.transport.check(&record)?;
     // The record may refer to a goal or segment that was just created on another node.
     admin.metadata.read_barrier().await?;
+    admin
+        .metadata_view
+        .check_feature_level(record.feature_level())?;
     record
         .check_reports(&source(&reports, &admin, Arc::clone(&site))?)
         .await?;
+    // The response includes the webhook's secret.
+    SigningKey::load_or_create(&admin.metadata, &caller.actor()).await?;
     let put = admin
         .metadata
         .put_record(site.id, id, record, &caller.actor(), AUDIT_REASON)
@@ -141,18 +152,33 @@ async fn mute<T: Notification>(
 ) -> Result<HttpResponse, HttpError> {
     let site = admin.access.site(&caller, Scope::Admin, &path.domain)?;
     let id = record_id(path.id.as_deref().unwrap_or_default())?;
-    admin.metadata.read_barrier().await?;
-    let record = admin
-        .metadata_view
-        .records(site.id)
-        .get::<T>(id)?
-        .record
-        .with_muted(body.muted);
+    let change = |record: T| record.with_muted(body.muted);
     let put = admin
         .metadata
-        .put_record(site.id, Some(id), record, &caller.actor(), AUDIT_REASON)
+        .update_record(site.id, id, change, &caller.actor(), AUDIT_REASON)
         .await?;
     Ok(HttpResponse::Ok().json(document(&admin, &site, put)?))
+}
+
+async fn send_test(
+    forecast_service: web::Data<ForecastService>,
+    admin: web::Data<AdminService>,
+    caller: web::ReqData<ApiCaller>,
+    path: web::Path<RecordPath>,
+) -> Result<HttpResponse, HttpError> {
+    let site = admin.access.site(&caller, Scope::Admin, &path.domain)?;
+    let id = record_id(path.id.as_deref().unwrap_or_default())?;
+    admin.metadata.read_barrier().await?;
+    let alert = admin.metadata_view.records(site.id).get::<Alert>(id)?;
+    let key = SigningKey::load_or_create(&admin.metadata, &caller.actor()).await?;
+    let transport = &forecast_service.transport;
+    let error = transport
+        .send_test(&site, &alert, key.as_ref(), admin.clock.now())
+        .await?;
+    Ok(HttpResponse::Ok().json(WebhookTestResult {
+        is_sent: error.is_none(),
+        error,
+    }))
 }
 
 /// Returns a record as JSON, with its state and notification history.
@@ -197,7 +223,9 @@ fn document<T: Notification>(
         problem: outbox.problem.clone(),
         notices: notifications.collect(),
     };
+    let key = SigningKey::load(&admin.metadata_view)?.filter(|_| record.record.webhook().is_some());
     Ok(json!(RecordWithActivity {
+        webhook_secret: key.map(|key| key.webhook_secret(site.id, &record).expose()),
         record: record.into(),
         activity
     }))

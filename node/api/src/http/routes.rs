@@ -11,8 +11,8 @@ use ringtail_metadata::{Annotation, Segment, SharedLink};
 
 use super::{
     archive, assets, authorization::authorize, backups, erasures, events, export, forecasts,
-    health, imports, json_config, keys, links, query, records, reprocess, ring, session, sign_in,
-    sites, status, subscribe,
+    health, imports, json_config, keys, links, query, quotas, records, reprocess, ring, session,
+    sign_in, sites, status, subscribe,
 };
 
 /// The size limit of a request that contains a rule file.
@@ -31,14 +31,31 @@ pub(super) fn register(config: &mut web::ServiceConfig) {
 pub(super) fn register_replaying(config: &mut web::ServiceConfig) {
     register_route(config, ApiRoute::Live, web::to(health::live));
     register_route(config, ApiRoute::Ready, web::to(health::replaying));
+    register_route(config, ApiRoute::CaughtUp, web::to(health::replaying));
     register_route(config, ApiRoute::Metrics, web::to(health::metrics));
 }
 
+/// Registers the routes of `serve --standby`.
+pub fn standby_routes(config: &mut web::ServiceConfig) {
+    register_route(config, ApiRoute::Live, web::to(health::live));
+    config.default_service(web::to(health::standby));
+}
+
+/// Registers the only route of `metrics_address`.
+pub fn metrics_route(config: &mut web::ServiceConfig, metrics: health::MetricsRenderer) {
+    config.app_data(web::Data::new(metrics));
+    register_route(config, ApiRoute::Metrics, web::to(health::metrics));
+}
+
+/// Makes the metrics route respond with 404. Call it before the other routes are registered.
+pub fn hide_metrics(config: &mut web::ServiceConfig) {
+    register_route(config, ApiRoute::Metrics, web::to(super::not_found));
+}
+
 fn register_route(config: &mut web::ServiceConfig, route: ApiRoute, mut handler: Route) {
-    let policy = route.policy();
-    if policy != AccessPolicy::Public {
+    if route.policy() != AccessPolicy::Public {
         handler = handler.wrap(from_fn(move |request, next| {
-            authorize(policy, request, next)
+            authorize(route, request, next)
         }));
     }
     // Widgets on other origins send a key and no cookie. They must be able to read errors too.
@@ -90,6 +107,9 @@ fn handler(route: ApiRoute) -> Option<Route> {
         | ApiRoute::ReplaceAlert
         | ApiRoute::MuteAlert
         | ApiRoute::RemoveAlert
+        | ApiRoute::TestAlert
+        | ApiRoute::ConfirmUnsubscribe
+        | ApiRoute::Unsubscribe
         | ApiRoute::ListEmailReports
         | ApiRoute::AddEmailReport
         | ApiRoute::ReplaceEmailReport
@@ -108,6 +128,9 @@ fn handler(route: ApiRoute) -> Option<Route> {
         ApiRoute::GetSite => web::to(sites::show),
         ApiRoute::ChangeSite => web::to(sites::change),
         ApiRoute::DeleteSite => web::to(erasures::delete_site),
+        ApiRoute::GetDefaultQuota | ApiRoute::GetQuota => web::to(quotas::show),
+        ApiRoute::ChangeDefaultQuota | ApiRoute::ChangeQuota => web::to(quotas::change),
+        ApiRoute::GetUsage => web::to(quotas::usage),
         ApiRoute::ListGoals => web::to(sites::goals),
         ApiRoute::AddGoal => web::to(sites::add_goal),
         ApiRoute::RemoveGoal => web::to(sites::remove_goal),
@@ -155,6 +178,7 @@ fn handler(route: ApiRoute) -> Option<Route> {
         ApiRoute::GetBackup => web::to(backups::show),
         ApiRoute::Live => web::to(health::live),
         ApiRoute::Ready => web::to(health::ready),
+        ApiRoute::CaughtUp => web::to(health::caught_up),
         ApiRoute::PlausibleHealth => web::to(health::plausible),
         ApiRoute::Metrics => web::to(health::metrics),
         ApiRoute::OpenApi => web::to(assets::openapi),

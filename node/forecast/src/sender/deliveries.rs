@@ -6,8 +6,10 @@ use jiff::Timestamp;
 use ringtail_metadata::{Delivery, DeliveryState, Notice, Outbox, RECORD_BYTES_MAX};
 use ringtail_runtime::Backoff;
 
-use crate::transport::{ATTEMPT_MAX, DeliveryError};
+use crate::{mail, transport::DeliveryError, webhook};
 
+/// The time allowed for storing the start and the outcome of an attempt.
+const STORE_TIME: Duration = Duration::from_secs(15);
 /// With one round per minute, the last attempt is about eight and a half hours after the first.
 const ATTEMPTS_MAX: u32 = 10;
 const NOTICES_MAX: usize = 5;
@@ -84,12 +86,13 @@ pub(super) fn before_attempt(delivery: &Delivery, now: Timestamp) -> Delivery {
         next.error = Some("the last attempt was interrupted".to_owned());
     } else {
         next.attempts += 1;
-        next.due = later(now, 2 * ATTEMPT_MAX);
+        next.due = later(now, attempt_max(delivery) + STORE_TIME);
     }
     next
 }
 
-/// Returns the state to store after an attempt. Retry delays start at `first_wait` and double each time.
+/// Returns the state to store after an attempt. Retry delays start at `first_wait` and double each time,
+/// unless the receiver requests a longer one.
 pub(super) fn after_attempt(
     mut delivery: Delivery,
     outcome: Result<(), DeliveryError>,
@@ -103,10 +106,13 @@ pub(super) fn after_attempt(
         }
         Err(_) => DeliveryState::Waiting,
     };
+    let requested = outcome.as_ref().err().map(|failure| failure.retry_after);
     delivery.error = outcome.err().map(|failure| failure.message);
     delivery.due = later(
         now,
-        Backoff::new(first_wait, Duration::MAX).after(delivery.attempts),
+        Backoff::new(first_wait, Duration::MAX)
+            .after(delivery.attempts)
+            .max(requested.unwrap_or_default()),
     );
     delivery
 }
@@ -125,6 +131,13 @@ pub(super) fn record_metric(delivery: &Delivery) {
     };
     metrics::counter!("ringtail_notice_deliveries_total", "by" => channel, "outcome" => outcome)
         .increment(1);
+}
+
+fn attempt_max(delivery: &Delivery) -> Duration {
+    match delivery.to == Delivery::WEBHOOK {
+        true => webhook::ATTEMPT_MAX,
+        false => mail::ATTEMPT_MAX,
+    }
 }
 
 fn is_waiting(delivery: &Delivery) -> bool {
@@ -188,7 +201,12 @@ mod tests {
     fn interrupted_attempt_is_retried_after_a_delay_up_to_the_limit() {
         let outbox = outbox(1, &["a".to_owned()]);
         let mut delivery = before_attempt(&first(&outbox, 0), START);
-        assert!(!is_due(&outbox, 0, &delivery, later(START, ATTEMPT_MAX)));
+        assert!(!is_due(
+            &outbox,
+            0,
+            &delivery,
+            later(START, mail::ATTEMPT_MAX)
+        ));
         while is_due(&outbox, 0, &delivery, delivery.due) {
             delivery = before_attempt(&delivery, delivery.due);
         }
@@ -196,6 +214,21 @@ mod tests {
             (delivery.state, delivery.attempts),
             (DeliveryState::Failed, ATTEMPTS_MAX)
         );
+    }
+
+    #[test]
+    fn receiver_can_only_lengthen_the_delay() {
+        let started = before_attempt(&first(&outbox(1, &["a".to_owned()]), 0), START);
+        for (retry_after, expected) in [(MINUTE / 2, MINUTE), (60 * MINUTE, 60 * MINUTE)] {
+            let error = DeliveryError {
+                retry_after,
+                ..DeliveryError::temporary("busy")
+            };
+            assert_eq!(
+                after_attempt(started.clone(), Err(error), START, MINUTE).due,
+                later(START, expected)
+            );
+        }
     }
 
     #[test]

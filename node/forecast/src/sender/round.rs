@@ -5,7 +5,10 @@ use ringtail_metadata::{Delivery, DeliveryState, Notice, Outbox, Stored};
 use ringtail_proto::{ErrorKind, UnixMillis};
 
 use super::{NotificationSender, deliveries, record_failure};
-use crate::{Email, ForecastError, Notification, ReportSource, format, transport::DeliveryError};
+use crate::{
+    Email, ForecastError, Notification, ReportSource, SigningKey, format,
+    transport::{DeliveryError, OutgoingNotice},
+};
 
 pub(super) struct RecordRound<'a, T> {
     pub(super) sender: &'a NotificationSender,
@@ -13,6 +16,7 @@ pub(super) struct RecordRound<'a, T> {
     pub(super) owner: Stored<T>,
     /// The outbox as stored in the log.
     pub(super) outbox: Outbox,
+    pub(super) key: Option<SigningKey>,
 }
 
 impl<T: Notification> RecordRound<'_, T> {
@@ -31,7 +35,13 @@ impl<T: Notification> RecordRound<'_, T> {
         let (record, source) = (&self.owner.record, &self.source);
         let mut next = self.outbox.clone();
         let now = UnixMillis(source.now.as_millisecond());
-        if record.muted().is_muted_at(now) || source.site.is_paused {
+        let quota = self
+            .sender
+            .options
+            .metadata
+            .view()
+            .quota(Some(source.site.id));
+        if record.muted().is_muted_at(now) || source.site.is_paused || quota.suspended {
             record.skip(source, &mut next)?;
             deliveries::cancel_others(&mut next, &[]);
             return Ok(next);
@@ -77,15 +87,12 @@ impl<T: Notification> RecordRound<'_, T> {
         let Some(notice) = self.outbox.notices.get(notice_index).cloned() else {
             return Ok(());
         };
-        let (transport, site) = (
-            &self.sender.options.transport,
-            self.source.site.domain.to_string(),
-        );
+        let transport = &self.sender.options.transport;
         let mut email = None;
         for (delivery_index, delivery) in notice.deliveries.iter().enumerate() {
             let now = self.now()?;
             if !deliveries::is_due(&self.outbox, notice_index, delivery, now)
-                || !self.sender.send_quota.try_acquire(self.source.site.id, now)
+                || !transport.quota.try_acquire(self.source.site.id, now)
             {
                 continue;
             }
@@ -97,6 +104,12 @@ impl<T: Notification> RecordRound<'_, T> {
             let started = deliveries::before_attempt(delivery, now);
             self.write_delivery((notice_index, delivery_index), &started)
                 .await?;
+            let outgoing = OutgoingNotice {
+                site: &self.source.site,
+                owner: &self.owner,
+                notice: &notice,
+                key: self.key.as_ref(),
+            };
             let outcome = match email.as_ref().filter(|_| is_mail) {
                 _ if started.state == DeliveryState::Failed => {
                     deliveries::record_metric(&started);
@@ -104,15 +117,11 @@ impl<T: Notification> RecordRound<'_, T> {
                 }
                 Some(Ok(email)) => {
                     transport
-                        .send_email(
-                            email,
-                            &delivery.to,
-                            &format!("{}.{delivery_index}", notice.id),
-                        )
+                        .send_email(&outgoing, email, (delivery_index, &delivery.to))
                         .await
                 }
                 Some(Err(failure)) => Err(failure.clone()),
-                None => transport.send_webhook(&site, &self.owner, &notice).await,
+                None => transport.send_webhook(&outgoing, now).await,
             };
             let ended = deliveries::after_attempt(
                 started,

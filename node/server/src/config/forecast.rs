@@ -37,11 +37,11 @@ fn build_transport(config: &Config) -> Result<NotificationTransport, String> {
         return Err("public_url must start with https:// or http://".to_owned());
     }
     let mailer = mail_options(config)?.map(Mailer::new).transpose();
-    Ok(NotificationTransport {
-        mailer: mailer.map_err(|error| error.message)?,
-        webhooks: WebhookClient::new(targets),
+    Ok(NotificationTransport::new(
+        mailer.map_err(|error| error.message)?,
+        WebhookClient::new(targets),
         public_url,
-    })
+    ))
 }
 
 fn mail_options(config: &Config) -> Result<Option<MailOptions>, String> {
@@ -85,5 +85,6 @@ fn mail_options(config: &Config) -> Result<Option<MailOptions>, String> {
             .map(|password| (config.smtp_user.clone(), password.trim_end().to_owned())),
         authorities: authorities.transpose()?.map(String::into_bytes),
         from: config.mail_from.clone(),
+        public_url: Some(config.public_url.clone()).filter(|url| !url.is_empty()),
     }))
 }

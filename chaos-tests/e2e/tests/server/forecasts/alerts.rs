@@ -15,7 +15,7 @@ use crate::support::{
 };
 
 /// Returns a silence alert. It fires at once because the shop's last event was yesterday.
-fn silence(name: &str, webhook: &str) -> Value {
+pub(super) fn silence(name: &str, webhook: &str) -> Value {
     json!({"name": name, "on": "silence", "silence_minutes": 30, "webhook": webhook})
 }
 
@@ -126,6 +126,11 @@ async fn spike_alert_reports_start_and_end() {
     assert_eq!(
         (&post["on"], &post["odd"]["rows"][0]["name"]),
         (&json!("spike"), &json!("forum.example"))
+    );
+    let text = post["text"].as_str().unwrap();
+    assert!(
+        text.contains("Source “`forum\u{2024}example`” explains"),
+        "{text}"
     );
     wait_for_record(&node, &node.token(), ALERTS, "More", has_sent).await;
     // The test cannot wait for the next day, so it switches to today's hours, which have no spike.

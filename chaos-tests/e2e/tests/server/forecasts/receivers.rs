@@ -34,6 +34,7 @@ impl Inbox {
 }
 
 /// An HTTP server that records each request body, adding the request's `path` and the response status (`answered`).
+/// For the path `/signed`, it also adds the `raw` body and the `headers`. A 429 has `Retry-After`.
 pub(super) struct WebhookServer {
     pub(super) port: u16,
     pub(super) inbox: Inbox,
@@ -56,8 +57,13 @@ impl WebhookServer {
                 let status = shared_status.load(Ordering::SeqCst);
                 body["answered"] = status.into();
                 drop(posts.send(body));
+                let retry_after = if status == 429 {
+                    "retry-after: 3600\r\n"
+                } else {
+                    ""
+                };
                 let response = format!(
-                    "HTTP/1.1 {status} X\r\nlocation: /elsewhere\r\ncontent-length: 6\r\n\r\nsecret"
+                    "HTTP/1.1 {status} X\r\n{retry_after}location: /elsewhere\r\ncontent-length: 6\r\n\r\nsecret"
                 );
                 drop(stream.write_all(response.as_bytes()).await);
             }
@@ -93,8 +99,16 @@ async fn read_post(stream: &mut TcpStream) -> Option<Value> {
         .find_map(|line| line.strip_prefix("content-length: "));
     let mut body = vec![0; length.unwrap().parse().unwrap()];
     reader.read_exact(&mut body).await.ok()?;
-    let mut body: Value = serde_json::from_slice(&body).unwrap();
+    let raw = String::from_utf8(body).unwrap();
+    let mut body: Value = serde_json::from_str(&raw).unwrap();
     body["path"] = head.split(' ').nth(1).into();
+    if body["path"] == "/signed" {
+        body["raw"] = raw.into();
+        body["headers"] = head
+            .lines()
+            .filter_map(|line| line.split_once(": "))
+            .collect();
+    }
     Some(body)
 }
 

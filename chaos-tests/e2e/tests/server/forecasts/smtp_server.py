@@ -36,7 +36,8 @@ class Mailboxes:
         mail = email.message_from_bytes(envelope.content, policy=email.policy.default)
         text, html = (mail.get_body([kind]).get_content() for kind in ("plain", "html"))
         headers = {name: str(value) for name, value in mail.items()}
-        print(json.dumps({"to": envelope.rcpt_tos, "headers": headers, "text": text, "html": html}), flush=True)
+        received = {"hello": session.host_name, "to": envelope.rcpt_tos, "headers": headers, "text": text, "html": html}
+        print(json.dumps(received), flush=True)
         return "250 OK"
 
 

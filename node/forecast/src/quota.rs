@@ -11,11 +11,11 @@ const ATTEMPTS_PER_HOUR_MAX: u32 = 300;
 
 /// The current hour and the number of attempts of each site in it.
 #[derive(Default)]
-pub(super) struct SendQuota(Mutex<(i64, HashMap<SiteId, u32>)>);
+pub(crate) struct SendQuota(Mutex<(i64, HashMap<SiteId, u32>)>);
 
 impl SendQuota {
     /// Counts an attempt and returns true, or returns false if the site has reached its limit.
-    pub(super) fn try_acquire(&self, site: SiteId, now: Timestamp) -> bool {
+    pub(crate) fn try_acquire(&self, site: SiteId, now: Timestamp) -> bool {
         let (mut counts, hour) = (self.0.lock(), now.as_second() / 3_600);
         if counts.0 != hour {
             *counts = (hour, HashMap::new());
