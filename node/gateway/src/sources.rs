@@ -3,12 +3,10 @@
 use std::sync::OnceLock;
 
 use hashbrown::HashMap;
-use serde::Deserialize;
 
 use crate::{site_rules::without_www, spammers::Spammers};
 
-const REFERRERS: &str = include_str!("../data/referrers/referrers.json");
-const EXTRA_SOURCES: &str = include_str!("../data/referrers/more.txt");
+const SOURCES: &str = include_str!("../data/referrers/sources.txt");
 
 /// The kind of a traffic source, which determines the channel.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -24,7 +22,7 @@ pub(crate) enum SourceKind {
 }
 
 impl SourceKind {
-    /// Parses a kind as it is written in the lists.
+    /// Parses a kind as it is written in the list.
     fn from_word(word: &str) -> Self {
         match word {
             "ai" => Self::AiAssistant,
@@ -46,15 +44,11 @@ pub(crate) struct TrafficSource {
     pub(crate) kind: SourceKind,
 }
 
-#[derive(Deserialize)]
-struct ReferrerRecord {
-    medium: String,
-    source: &'static str,
-}
-
 struct SourceLists {
-    /// By host, or host and path.
+    /// By host, or host and path. The host can end in `.*`.
     hosts: HashMap<&'static str, TrafficSource>,
+    /// The hosts whose subdomains are included whatever their kind.
+    parents: HashMap<&'static str, TrafficSource>,
     /// By name or nickname in lower case.
     names: HashMap<String, TrafficSource>,
     spammers: Spammers,
@@ -75,32 +69,29 @@ impl Sources {
 
     /// Returns the source of a referring page, by lowercase host and path.
     pub(crate) fn by_page(&self, host: &str, path: &str) -> Option<TrafficSource> {
-        let hosts = &self.lists().hosts;
+        let (lists, host) = (self.lists(), without_www(host));
         let first = path
             .trim_start_matches('/')
             .split('/')
             .next()
             .unwrap_or_default();
-        if !first.is_empty() {
-            let page = format!("{}/{first}", without_www(host));
-            if let Some(source) = hosts.get(page.as_str()) {
-                return Some(*source);
-            }
-        }
-        if let Some(source) = hosts.get(host).or_else(|| hosts.get(without_www(host))) {
-            return Some(*source);
+        if let Some(source) = lists.find(host, first).or_else(|| lists.find(host, "")) {
+            return Some(source);
         }
         // Try the parent domains. A subdomain of a search engine, such as documents or news, is not the search itself.
         let mut parent = host;
         while let Some((_, rest)) = parent.split_once('.') {
             parent = rest;
-            match hosts.get(parent) {
+            if let Some(source) = lists.parents.get(parent) {
+                return Some(*source);
+            }
+            match lists.find(parent, "") {
                 Some(source) if matches!(source.kind, SourceKind::Search | SourceKind::Email) => {
                     return host
                         .strip_prefix("m.")
-                        .and_then(|bare| (bare == parent).then_some(*source));
+                        .and_then(|bare| (bare == parent).then_some(source));
                 }
-                Some(source) => return Some(*source),
+                Some(source) => return Some(source),
                 None => {}
             }
         }
@@ -128,28 +119,19 @@ impl Sources {
 
 impl SourceLists {
     fn load() -> Self {
-        let rows: std::collections::HashMap<&'static str, ReferrerRecord> =
-            serde_json::from_str(REFERRERS).expect("the referrer list is compiled in and tested");
         let mut lists = Self {
-            hosts: HashMap::with_capacity(rows.len()),
+            hosts: HashMap::new(),
+            parents: HashMap::new(),
             names: HashMap::new(),
             spammers: Spammers::load(),
         };
-        for (host, row) in rows {
-            let source = TrafficSource {
-                name: row.source,
-                kind: SourceKind::from_word(&row.medium),
-            };
-            lists.add(host.trim_end_matches('/'), source);
-        }
-        for line in EXTRA_SOURCES.lines() {
-            lists.add_extra(line);
+        for line in SOURCES.lines().filter(|line| !line.starts_with('#')) {
+            lists.add(line);
         }
         lists
     }
 
-    /// Adds a line of Ringtail's own list, which overrides the third-party list. Comments are skipped.
-    fn add_extra(&mut self, line: &'static str) {
+    fn add(&mut self, line: &'static str) {
         let mut parts = line.split('|').map(str::trim);
         let (Some(kind), Some(name), Some(words)) = (parts.next(), parts.next(), parts.next())
         else {
@@ -157,31 +139,43 @@ impl SourceLists {
         };
         let kind = SourceKind::from_word(kind);
         let source = TrafficSource { name, kind };
-        self.names.insert(name.to_lowercase(), source);
+        self.names.entry(name.to_lowercase()).or_insert(source);
         for word in words.split(' ') {
-            match word.contains('.') {
-                true => drop(self.hosts.insert(word, source)),
-                false => drop(self.names.insert(word.to_owned(), source)),
+            if let Some(parent) = word.strip_prefix("*.") {
+                self.parents.insert(parent, source);
+                self.hosts.insert(parent, source);
+            } else if word.contains('.') {
+                self.hosts.insert(word, source);
+            } else {
+                self.names.insert(word.to_owned(), source);
             }
         }
     }
 
-    /// Adds a host. If hosts of several kinds share a name, the name gets the first kind in declaration order.
-    ///
-    /// Campaigns can name only the search engines of Ringtail's own list. Many obscure ones have everyday names, such as
-    /// "Meta" and "Web".
-    fn add(&mut self, host: &'static str, source: TrafficSource) {
-        self.hosts.insert(host, source);
-        if source.kind == SourceKind::Search {
-            return;
+    /// Looks up a host with the first segment of a path, which may be empty. An exact host precedes a pattern.
+    fn find(&self, host: &str, segment: &str) -> Option<TrafficSource> {
+        let get = |host: &str| match segment {
+            "" => self.hosts.get(host).copied(),
+            _ => self
+                .hosts
+                .get(format!("{host}/{segment}").as_str())
+                .copied(),
+        };
+        get(host).or_else(|| get(&format!("{}.*", without_country(host)?)))
+    }
+}
+
+/// Removes `.com` or a country's suffix, such as `.de`, `.co.uk` or `.com.br`. Returns `None` for other suffixes.
+fn without_country(host: &str) -> Option<&str> {
+    match host.rsplit_once('.')? {
+        (name, "com") => Some(name),
+        (name, country) if country.len() == 2 => {
+            let shorter = name
+                .strip_suffix(".co")
+                .or_else(|| name.strip_suffix(".com"));
+            Some(shorter.unwrap_or(name))
         }
-        let named = self
-            .names
-            .entry(source.name.to_lowercase())
-            .or_insert(source);
-        if source.kind < named.kind {
-            *named = source;
-        }
+        _ => None,
     }
 }
 
@@ -247,6 +241,13 @@ mod tests {
         check("org.telegram.messenger", "/", Some(("Telegram", Social)));
         check("outlook.office.com", "/", Some(("Outlook.com", Email)));
         check("semicomplete.com", "/", None);
+        check("www.google.com.br", "/url", Some(("Google", Search)));
+        check("de.search.yahoo.com", "/", Some(("Yahoo!", Search)));
+        check("mg.mail.yahoo.com", "/", Some(("Yahoo! Mail", Email)));
+        check("help.yahoo.com", "/", None);
+        check("en.wikipedia.org", "/wiki/A", Some(("Wikipedia", Other)));
+        check("google.example", "/", None);
+        check("google.example.de", "/", None);
         check("notgoogle.com", "/", None);
         check("", "", None);
         check("com", "", None);
@@ -272,22 +273,29 @@ mod tests {
         check("youtube", Some(("YouTube", Video)));
         check("yahoo", Some(("Yahoo!", Search)));
         check("chatgpt.com", Some(("ChatGPT", AiAssistant)));
+        check("gmx", Some(("GMX", Email)));
         check("our newsletter", None);
         check("", None);
     }
 
     #[test]
-    fn every_line_of_our_own_list_is_read() {
+    fn every_entry_of_the_list_is_found() {
         let sources = Sources::new();
         let is_source = |line: &&str| !line.is_empty() && !line.starts_with('#');
-        for line in EXTRA_SOURCES.lines().filter(is_source) {
+        for line in SOURCES.lines().filter(is_source) {
             let [kind, name, words] = line.split(" | ").collect::<Vec<_>>()[..] else {
                 panic!("{line}");
             };
-            assert_ne!(SourceKind::from_word(kind), SourceKind::Other, "{line}");
+            let (is_other, kind) = (kind == "other", SourceKind::from_word(kind));
+            assert_eq!(kind == SourceKind::Other, is_other, "{line}");
             for word in words.split(' ') {
-                let found = sources.by_name(word).unwrap();
-                assert_eq!(found.name, name, "{word}");
+                let page = word.replace("*.", "www2.").replace(".*", ".com");
+                let (host, path) = page.split_once('/').unwrap_or((&page, ""));
+                let found = match host.contains('.') {
+                    true => sources.by_page(host, path),
+                    false => sources.by_name(word),
+                };
+                assert_eq!(found, Some(TrafficSource { name, kind }), "{word}");
             }
         }
     }

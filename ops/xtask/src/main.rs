@@ -70,7 +70,7 @@ enum Command {
         #[arg(long, default_value = "ringtail-data")]
         data_dir: PathBuf,
     },
-    /// Updates the lists of browsers, robots, sources, spammers and countries from their packages. Requires network
+    /// Updates the lists of browsers, robots, spammers and countries from their packages. Requires network
     /// access.
     Lists,
     /// Starts a ring of nodes on loopback, or restarts it from its data, and serves until ctrl-C.
