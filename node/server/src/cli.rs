@@ -1,6 +1,8 @@
 //! Command-line parsing and dispatch. Data goes to stdout and everything else to stderr.
 
 mod config;
+mod licences;
+mod recover;
 #[cfg(test)]
 #[cfg(feature = "mirror")]
 mod reference;
@@ -41,6 +43,9 @@ enum RootCommand {
     /// Create the first node of a new ring from a backup or the mirror; needs no running node.
     #[command(display_order = 23)]
     Restore(restore::RestoreArguments),
+    /// Create the first node of a new ring from the surviving nodes, after a majority was lost for good.
+    #[command(display_order = 23)]
+    Recover(recover::RecoverArguments),
     /// Prepare ScyllaDB or Cassandra for mirroring checkpoints.
     #[cfg(feature = "mirror")]
     #[command(display_order = 24)]
@@ -48,6 +53,9 @@ enum RootCommand {
     /// Print all settings with their meaning, effective value and origin.
     #[command(display_order = 1)]
     Config(config::ConfigArguments),
+    /// Print the licences of Ringtail and of the third-party code and data in it.
+    #[command(display_order = 90, alias = "licenses")]
+    Licences,
 }
 
 const MORE_SETTINGS: &str = "\
@@ -70,6 +78,10 @@ struct ServeArguments {
         hide_env_values = true
     )]
     token: Option<String>,
+    /// Start no node, and only report on `/health/ready` that the data directory is empty. Containers use this to agree
+    /// that no ring exists yet.
+    #[arg(long, conflicts_with = "join")]
+    standby: bool,
 }
 
 /// The settings that can be given as flags.
@@ -136,9 +148,11 @@ impl RootCommand {
             Self::Serve(arguments) => arguments.run(),
             Self::Remote(command) => command.run(&local_node()?),
             Self::Restore(arguments) => arguments.run(),
+            Self::Recover(arguments) => arguments.run(),
             #[cfg(feature = "mirror")]
             Self::Store(arguments) => arguments.run(),
             Self::Config(arguments) => arguments.run(),
+            Self::Licences => licences::run(),
         }
     }
 }
@@ -186,6 +200,9 @@ impl ServeArguments {
         let layers = self.settings.layers();
         let loaded = layers.load()?;
         let config = &loaded.config;
+        if self.standby {
+            return crate::serve::stand_by(config);
+        }
         let join = self
             .join
             .zip(self.token)

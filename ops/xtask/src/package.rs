@@ -30,8 +30,8 @@ const FILES: [(&str, &str, u32); 5] = [
     ),
     ("LICENSE", "usr/share/doc/ringtail/copyright", 0o644),
     (
-        "node/gateway/data/README.md",
-        "usr/share/doc/ringtail/data.md",
+        "node/server/licences/third-party.txt",
+        "usr/share/doc/ringtail/third-party.txt",
         0o644,
     ),
 ];

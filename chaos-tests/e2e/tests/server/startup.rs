@@ -229,3 +229,13 @@ async fn node_that_is_not_ready_serves_liveness_and_metrics() {
         .await;
     }
 }
+
+#[test]
+fn licences_are_printed_without_a_node() {
+    let output = crate::support::ringtail(&["licences"], &[]);
+    assert!(output.status.success(), "{output:?}");
+    let text = String::from_utf8(output.stdout).unwrap();
+    for part in ["Apache License", "\ntokio 1.", "solid-js", "DB-IP"] {
+        assert!(text.contains(part), "{part}");
+    }
+}

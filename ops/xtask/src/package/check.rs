@@ -48,6 +48,10 @@ pub(crate) fn check_service(workspace: &Workspace) -> anyhow::Result<()> {
         .arg("--extract")
         .arg(&package)
         .arg(&root))?;
+    for notice in ["copyright", "third-party.txt"] {
+        let notice = root.join("usr/share/doc/ringtail").join(notice);
+        ensure!(notice.is_file(), "the package lacks {}", notice.display());
+    }
     // The service uses this program to reload the node.
     fs::create_dir_all(root.join("bin"))?;
     fs::copy("/bin/kill", root.join("bin/kill"))?;
