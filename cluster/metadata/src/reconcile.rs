@@ -16,6 +16,7 @@ mod plan;
 mod raft_group;
 mod replica_count;
 mod step;
+mod zones;
 
 pub use control::{GroupControl, GroupMembers, LogBounds, NodeHealthSource, OpenGroups};
 pub use drain::{DrainProgress, drain_progress};
@@ -26,3 +27,4 @@ pub use placement_reconciler::{PlacementReconciler, PlacementReconcilerOptions};
 pub use plan::{PlanOptions, ReconcilePlan, plan};
 pub use replica_count::{desired_replicas, under_replicated};
 pub use step::{ReconcileStep, StepOptions, next_step};
+pub use zones::groups_stopped_by_zone;

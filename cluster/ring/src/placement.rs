@@ -22,6 +22,8 @@ pub struct PlacementOptions {
     /// The maximum number of replicas on a node, in percent of the mean. Default 125 (consistent hashing with bounded
     /// loads).
     pub load_percent_max: usize,
+    /// Whether spreading a group over the zones takes precedence over the load limit. Default true.
+    pub prefers_zones: bool,
 }
 
 impl Default for PlacementOptions {
@@ -30,6 +32,7 @@ impl Default for PlacementOptions {
             replicas_max: 3,
             points_per_node: 128,
             load_percent_max: 125,
+            prefers_zones: true,
         }
     }
 }
@@ -42,8 +45,8 @@ pub struct Placement {
 }
 
 impl Placement {
-    /// Places groups on nodes. Each group takes the nodes that follow it on the hash ring, skipping full nodes and,
-    /// while other zones remain, nodes in a zone it already uses. The result depends only on the arguments.
+    /// Places groups on nodes. Each group is spread over the zones as evenly as their sizes allow. Within that rule,
+    /// it takes the nodes that follow it on the hash ring and are not full. The result depends only on the arguments.
     ///
     /// The number of replicas is the largest odd number that exceeds neither `replicas_max` nor the number of nodes.
     #[must_use]
@@ -71,6 +74,7 @@ impl Placement {
             loads: BTreeMap::new(),
             load_max,
             replicas,
+            prefers_zones: options.prefers_zones,
         };
         let place = |group: GroupId| {
             let candidates: Vec<&RingNode> = ring
@@ -159,32 +163,34 @@ struct ReplicaChooser {
     loads: BTreeMap<NodeId, usize>,
     load_max: usize,
     replicas: usize,
+    prefers_zones: bool,
 }
 
 impl ReplicaChooser {
-    /// Chooses the first suitable candidates. Each pass relaxes the requirements: a new zone and free capacity, then
-    /// only free capacity, then any node.
+    /// Chooses the replicas one by one, each time the first of the candidates with the lowest cost.
     fn choose(&mut self, candidates: &[&RingNode]) -> Vec<NodeId> {
         let mut chosen: Vec<&RingNode> = Vec::with_capacity(self.replicas);
-        for (needs_zone, needs_capacity) in [(true, true), (false, true), (false, false)] {
-            for candidate in candidates {
-                if chosen.len() == self.replicas {
-                    break;
-                }
-                let is_taken = chosen.iter().any(|other| other.id == candidate.id);
-                let shares_zone = chosen.iter().any(|other| other.shares_zone_with(candidate));
-                let is_full = self.load(candidate.id) >= self.load_max;
-                let is_skipped =
-                    is_taken || (needs_zone && shares_zone) || (needs_capacity && is_full);
-                if !is_skipped {
-                    chosen.push(candidate);
-                }
-            }
+        for _ in 0..self.replicas {
+            let free = candidates.iter().filter(|node| !chosen.contains(node));
+            let next = free.min_by_key(|node| self.cost(node, &chosen));
+            chosen.extend(next);
         }
         for node in &chosen {
             *self.loads.entry(node.id).or_default() += 1;
         }
         chosen.into_iter().map(|node| node.id).collect()
+    }
+
+    /// Returns the cost of adding a node to a group, with the more important part first.
+    fn cost(&self, node: &RingNode, chosen: &[&RingNode]) -> (usize, usize) {
+        let in_zone = chosen.iter().filter(|other| other.shares_zone_with(node));
+        let in_zone = in_zone.count();
+        let overload = (self.load(node.id) + 1).saturating_sub(self.load_max);
+        match (self.prefers_zones, overload) {
+            (true, _) => (in_zone, overload),
+            (false, 0) => (0, in_zone.min(1)),
+            (false, _) => (1, 0),
+        }
     }
 
     fn load(&self, node: NodeId) -> usize {

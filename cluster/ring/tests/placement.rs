@@ -63,6 +63,65 @@ fn replicas_are_in_different_zones_if_there_are_enough() {
     assert!(placement.groups.values().all(|nodes| nodes.len() == 3));
 }
 
+/// Returns nodes in zones of the given sizes.
+fn zoned(sizes: &[usize]) -> Vec<RingNode> {
+    let zones = sizes.iter().zip(["a", "b", "c", "d"]);
+    let zones = zones.flat_map(|(size, zone)| vec![zone; *size]);
+    let nodes = zones.zip(1..);
+    nodes
+        .map(|(zone, id)| RingNode::new(NodeId(id)).in_zone(zone))
+        .collect()
+}
+
+#[test]
+fn groups_are_spread_evenly_over_zones_of_any_size() {
+    // All combinations of up to four zones with up to four nodes each.
+    for number in 1..5_usize.pow(4) {
+        let sizes = [1, 5, 25, 125].map(|unit| number / unit % 5);
+        let nodes = zoned(&sizes);
+        for replicas_max in [3, 5] {
+            let options = PlacementOptions {
+                replicas_max,
+                points_per_node: 8,
+                ..PlacementOptions::default()
+            };
+            for replicas in Placement::compute(&groups(16), &nodes, &options)
+                .groups
+                .values()
+            {
+                let counts = ["a", "b", "c", "d"].map(|zone| {
+                    let in_zone = |id: &&NodeId| nodes[id.0 as usize - 1].zone == zone;
+                    replicas.iter().filter(in_zone).count()
+                });
+                let most = *counts.iter().max().unwrap();
+                // No replica could move to a zone that has at least two fewer.
+                for (count, size) in counts.into_iter().zip(sizes) {
+                    assert!(
+                        count == size || count + 1 >= most,
+                        "{sizes:?}: {replicas:?}"
+                    );
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn nodes_of_a_small_zone_share_its_replicas() {
+    let loads = place(64, &zoned(&[2, 2, 10])).loads();
+    assert_eq!([1, 2, 3, 4].map(|id| loads[&NodeId(id)]), [32; 4]);
+}
+
+#[test]
+fn load_limit_holds_if_zones_are_not_preferred() {
+    let options = PlacementOptions {
+        prefers_zones: false,
+        ..PlacementOptions::default()
+    };
+    let loads = Placement::compute(&groups(16), &zoned(&[2, 2, 1]), &options).loads();
+    assert_eq!(loads.values().max(), Some(&12));
+}
+
 #[test]
 fn a_plan_prints_its_changes() {
     let one = place(3, &nodes([1]));

@@ -21,14 +21,19 @@ fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
-fn assert_command_fails(node: &TestNode, token: &str, arguments: &[&str], expected: &str) {
+pub(crate) fn assert_command_fails(
+    node: &TestNode,
+    token: &str,
+    arguments: &[&str],
+    expected: &str,
+) {
     let output = node.cli_as(token, arguments);
     let printed = text(&output.stderr);
     assert_eq!(output.status.code(), Some(4), "{arguments:?}: {printed}");
     assert!(printed.contains(expected), "{arguments:?}: {printed}");
 }
 
-fn assert_command_succeeds(node: &TestNode, token: &str, arguments: &[&str]) {
+pub(crate) fn assert_command_succeeds(node: &TestNode, token: &str, arguments: &[&str]) {
     let output = node.cli_as(token, arguments);
     assert!(
         output.status.success(),
@@ -58,7 +63,7 @@ async fn wait_for_status_code(node: &TestNode, token: &str, code: i32) -> Output
     }
 }
 
-async fn wait_until_converged(node: &TestNode, token: &str, voters: usize) {
+pub(crate) async fn wait_until_converged(node: &TestNode, token: &str, voters: usize) {
     let description = format!("converged on {voters} replicas");
     wait_for_ring(node, token, &description, |ring| is_converged(ring, voters)).await;
 }
@@ -184,7 +189,7 @@ async fn without_a_quorum_status_responds_quickly_and_results_are_marked_stale()
     drop(nodes.pop().unwrap().kill());
     let status = wait_for_status_code(&nodes[0], &token, STOPPED).await;
     let printed = text(&status.stdout);
-    let expected = "2 of 3 nodes are not responding: counting has stopped and events are spooled to disk. Start node 2 or 3.";
+    let expected = "2 of 3 nodes are not responding: counting has stopped and events are spooled to disk. Start node 2 or 3. After a permanent loss, use `ringtail recover`.";
     assert_eq!(printed.lines().next(), Some(expected), "{printed}");
     let query = "query --site ring.test --metrics pageviews --range all";
     let query: Vec<&str> = query.split(' ').collect();
@@ -220,4 +225,23 @@ async fn status_reports_a_full_disk_first() {
     let status = wait_for_status_code(&node, &node.token(), STOPPED).await;
     let printed = text(&status.stdout);
     assert!(printed.starts_with("All disks are full"), "{printed}");
+}
+
+/// Polls a node until the first line of its status starts with `expected`, and returns the summary.
+pub(crate) async fn wait_for_summary(node: &TestNode, token: &str, expected: &str) -> Value {
+    let started_at = Instant::now();
+    loop {
+        let (_, status) = node
+            .send(Method::GET, "/api/v1/status", Some(token), "")
+            .await;
+        let summary = &status["summary"];
+        if summary["text"]
+            .as_str()
+            .is_some_and(|text| text.starts_with(expected))
+        {
+            return summary.clone();
+        }
+        assert!(started_at.elapsed() < TIMEOUT, "{summary}");
+        sleep(4 * POLL_INTERVAL).await;
+    }
 }

@@ -8,8 +8,9 @@ use crate::{
         command::CommandOutcome,
         decision::{Change, CommandRules, Decision},
     },
+    reconcile::PlanOptions,
     ring::{
-        group_placement::{GroupPlacement, METADATA_GROUP, METADATA_VOTERS_MAX, set_of},
+        group_placement::{GroupPlacement, METADATA_GROUP, set_of},
         ring_state::RingState,
     },
 };
@@ -47,10 +48,9 @@ impl CommandRules<'_> {
         target: Vec<NodeId>,
     ) -> Result<Decision, MetadataError> {
         let placement = self.group_placement(group)?;
-        let replicas_max = match group {
-            METADATA_GROUP => METADATA_VOTERS_MAX,
-            _ => self.view.replicas_max(),
-        };
+        let replicas_max = PlanOptions::default()
+            .for_ring(self.view)
+            .replicas_max(group);
         if target.len() > replicas_max {
             let reason = format!("{} nodes are more than the ring keeps", target.len());
             return Err(MetadataError::invalid("target", reason));

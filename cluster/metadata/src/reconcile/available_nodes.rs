@@ -1,6 +1,6 @@
 //! Adjusts a group's desired placement to the nodes that are currently available.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ringtail_proto::NodeId;
 
@@ -10,27 +10,64 @@ use crate::ring::group_placement::GroupPlacement;
 pub(super) struct AvailableNodes<'a> {
     /// The nodes on which groups can be placed.
     pub(super) active: BTreeSet<NodeId>,
+    /// The zone of each active node that has one.
+    pub(super) zones: BTreeMap<NodeId, &'a str>,
     /// The nodes that are connected.
     pub(super) reachable: &'a BTreeSet<NodeId>,
 }
 
 impl AvailableNodes<'_> {
     /// Returns the target to use now for a group whose desired nodes are `desired`. An unreachable node gets no new
-    /// replica; other nodes substitute for it, preferably those that already have one. If that would cost the group a
-    /// reachable replica, the group waits for the node instead.
+    /// replica, and loses its replica first if the group shrinks. Other nodes substitute for it, preferably those that
+    /// already have a replica. If that would cost the group a reachable replica, the group waits for the node instead.
     pub(super) fn target(&self, desired: &[NodeId], placement: &GroupPlacement) -> Vec<NodeId> {
-        let can_hold = |node: &&NodeId| self.can_hold(placement, **node);
-        let mut target: Vec<NodeId> = desired.iter().filter(can_hold).copied().collect();
-        for node in placement.voters.iter().chain(self.reachable) {
-            let is_free = self.active.contains(node) && !target.contains(node);
-            if is_free && target.len() < desired.len() {
-                target.push(*node);
-            }
+        let remaining = placement
+            .voters
+            .iter()
+            .filter(|node| self.is_usable(**node));
+        if desired.len() < placement.voters.len() && remaining.count() >= desired.len() {
+            return self.substitute(desired, placement, |node| self.is_usable(node));
         }
+        let target = self.substitute(desired, placement, |node| self.can_hold(placement, node));
         match self.count_reachable(&target) < self.count_reachable(&placement.voters) {
             true => desired.to_vec(),
             false => target,
         }
+    }
+
+    /// Replaces the desired nodes that are not eligible with other active nodes.
+    fn substitute(
+        &self,
+        desired: &[NodeId],
+        placement: &GroupPlacement,
+        is_eligible: impl Fn(NodeId) -> bool,
+    ) -> Vec<NodeId> {
+        let mut target = desired.to_vec();
+        target.retain(|node| is_eligible(*node));
+        for _ in target.len()..desired.len() {
+            let free = self.active.iter().copied();
+            let free = free.filter(|node| is_eligible(*node) && !target.contains(node));
+            let next = free.min_by_key(|node| {
+                (
+                    !placement.voters.contains(node),
+                    self.count_in_zone(*node, &target),
+                )
+            });
+            target.extend(next);
+        }
+        target
+    }
+
+    /// Returns how many of `others` are in the same named zone as `node`.
+    fn count_in_zone(&self, node: NodeId, others: &[NodeId]) -> usize {
+        let zones = others.iter().filter_map(|other| self.zones.get(other));
+        zones
+            .filter(|zone| self.zones.get(&node) == Some(zone))
+            .count()
+    }
+
+    fn is_usable(&self, node: NodeId) -> bool {
+        self.active.contains(&node) && self.reachable.contains(&node)
     }
 
     /// Returns true if the group is moving to an unreachable node.

@@ -80,10 +80,8 @@ impl PlacementReconciler {
         options: PlanOptions,
     ) -> ReconcilePlan {
         let view = metadata.view();
-        let mut options = options;
-        options.placement.replicas_max = view.replicas_max();
         let (nodes, placement) = (view.nodes(), view.placement());
-        plan(&nodes, reachable, &placement, &options)
+        plan(&nodes, reachable, &placement, &options.for_ring(&view))
     }
 
     /// Runs until the future is dropped.

@@ -7,14 +7,15 @@ use ringtail_ring::{
     GroupMove, Placement, PlacementOptions, PlacementPlan, RingNode, replication_factor,
 };
 
-use super::{
-    available_nodes::AvailableNodes,
-    replica_count::{desired_replicas, replicas_max_of},
-};
-use crate::ring::{
-    group_placement::{GroupPlacement, METADATA_GROUP, METADATA_VOTERS_MAX},
-    node::Node,
-    placement_map::PlacementMap,
+use super::{available_nodes::AvailableNodes, replica_count::desired_replicas};
+use crate::{
+    feature_level::LEVEL_7,
+    ring::{
+        group_placement::{GroupPlacement, METADATA_GROUP, METADATA_VOTERS_DEFAULT},
+        node::Node,
+        placement_map::PlacementMap,
+    },
+    view::MetadataView,
 };
 
 /// The limits of a plan.
@@ -22,6 +23,8 @@ use crate::ring::{
 pub struct PlanOptions {
     /// How partitions are placed.
     pub placement: PlacementOptions,
+    /// The maximum number of voters of the metadata group. Default 3.
+    pub metadata_voters_max: usize,
     /// The maximum number of concurrent moves. Default 4, because copying competes with visitor traffic for disk and
     /// network.
     pub moves_max: usize,
@@ -31,7 +34,32 @@ impl Default for PlanOptions {
     fn default() -> Self {
         Self {
             placement: PlacementOptions::default(),
+            metadata_voters_max: METADATA_VOTERS_DEFAULT,
             moves_max: 4,
+        }
+    }
+}
+
+impl PlanOptions {
+    /// Applies the ring's replica count and feature level. Below level 7 the plan equals that of older nodes, because
+    /// otherwise each version would report the other's placement as unfinished.
+    #[must_use]
+    pub fn for_ring(mut self, view: &MetadataView) -> Self {
+        let is_level_7 = view.is_feature_level_enabled(LEVEL_7);
+        self.placement.replicas_max = view.replicas_max();
+        self.placement.prefers_zones = is_level_7;
+        self.metadata_voters_max = match is_level_7 {
+            true => view.replicas_max().max(METADATA_VOTERS_DEFAULT),
+            false => METADATA_VOTERS_DEFAULT,
+        };
+        self
+    }
+
+    /// Returns the maximum number of replicas of a group.
+    pub(crate) const fn replicas_max(&self, group: GroupId) -> usize {
+        match group {
+            METADATA_GROUP => self.metadata_voters_max,
+            _ => self.placement.replicas_max,
         }
     }
 }
@@ -87,6 +115,11 @@ pub fn plan(
     }
     let available = AvailableNodes {
         active: active.iter().map(|node| node.id).collect(),
+        zones: active
+            .iter()
+            .filter(|node| options.placement.prefers_zones && !node.zone.is_empty())
+            .map(|node| (node.id, node.zone.as_str()))
+            .collect(),
         reachable,
     };
     let mut desired = desired_placement(&active, placements, options);
@@ -94,7 +127,7 @@ pub fn plan(
         let Some(placement) = placements.get(group) else {
             continue;
         };
-        let replicas_max = replicas_max_of(*group, options.placement.replicas_max);
+        let replicas_max = options.replicas_max(*group);
         let replicas = desired_replicas(active.len(), replicas_max, placement.voters.len());
         let others = available
             .active
@@ -147,29 +180,35 @@ fn desired_placement(
         .collect();
     let mut desired = Placement::compute(&partitions, &ring, &options.placement);
     if let Some(placement) = placements.get(&METADATA_GROUP) {
-        let voters = metadata_voters(active, &placement.target);
+        let voters = metadata_voters(active, &placement.target, options);
         desired.groups.insert(METADATA_GROUP, voters);
     }
     desired
 }
 
-/// Chooses the metadata group's voters. Current voters are kept where possible; new ones are chosen by zone diversity,
-/// then oldest first.
-fn metadata_voters(active: &[&Arc<Node>], current: &[NodeId]) -> Vec<NodeId> {
-    let count = replication_factor(active.len(), METADATA_VOTERS_MAX);
-    let find = |id: &NodeId| active.iter().find(|node| node.id == *id);
-    let mut chosen: Vec<&Arc<Node>> = current.iter().filter_map(find).copied().collect();
-    chosen.truncate(count);
-    while chosen.len() < count {
-        let is_free = |node: &&&Arc<Node>| chosen.iter().all(|other| other.id != node.id);
-        let shares_zone = |node: &Node| {
-            !node.zone.is_empty() && chosen.iter().any(|other| other.zone == node.zone)
+/// Chooses the metadata group's voters. They are spread over the zones; within that rule, current voters are kept and
+/// new ones are chosen oldest first.
+fn metadata_voters(
+    active: &[&Arc<Node>],
+    current: &[NodeId],
+    options: &PlanOptions,
+) -> Vec<NodeId> {
+    let mut chosen: Vec<&Arc<Node>> = Vec::new();
+    for _ in 0..replication_factor(active.len(), options.metadata_voters_max) {
+        let cost = |node: &Node| {
+            let shares_zone =
+                |other: &&&Arc<Node>| !node.zone.is_empty() && other.zone == node.zone;
+            let in_zone = chosen.iter().filter(shares_zone).count();
+            let position = current.iter().position(|voter| *voter == node.id);
+            let position = position.unwrap_or(usize::MAX);
+            match options.placement.prefers_zones {
+                true => (in_zone, position, node.id),
+                false => (position, in_zone.min(1), node.id),
+            }
         };
-        let free = active.iter().filter(is_free);
-        let Some(next) = free.min_by_key(|node| (shares_zone(node), node.id)) else {
-            break;
-        };
-        chosen.push(next);
+        let free = active.iter().filter(|node| !chosen.contains(node));
+        let next = free.min_by_key(|node| cost(node));
+        chosen.extend(next);
     }
     chosen.iter().map(|node| node.id).collect()
 }

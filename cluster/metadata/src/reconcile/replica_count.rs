@@ -5,13 +5,10 @@ use std::{collections::BTreeSet, sync::Arc};
 use ringtail_proto::{GroupId, NodeId};
 use ringtail_ring::replication_factor;
 
+use super::PlanOptions;
 use crate::{
     node_state::NodeState,
-    ring::{
-        group_placement::{METADATA_GROUP, METADATA_VOTERS_MAX},
-        node::Node,
-        placement_map::PlacementMap,
-    },
+    ring::{node::Node, placement_map::PlacementMap},
 };
 
 /// Returns the desired number of replicas for a group that has `current` of them, given the number of nodes. A
@@ -24,14 +21,6 @@ pub const fn desired_replicas(nodes: usize, replicas_max: usize, current: usize)
     replication_factor(nodes, replicas_max)
 }
 
-/// Returns the maximum number of replicas of a group. The `replicas_max` setting applies only to partitions.
-pub(super) fn replicas_max_of(group: GroupId, replicas_max: usize) -> usize {
-    match group {
-        METADATA_GROUP => METADATA_VOTERS_MAX,
-        _ => replicas_max,
-    }
-}
-
 /// Returns the groups that have fewer reachable replicas than the ring's size allows. A drained node counts towards the
 /// size until it is removed.
 #[must_use]
@@ -39,7 +28,7 @@ pub fn under_replicated(
     nodes: &[Arc<Node>],
     reachable: &BTreeSet<NodeId>,
     placements: &PlacementMap,
-    replicas_max: usize,
+    options: &PlanOptions,
 ) -> Vec<GroupId> {
     let has_joined = |node: &&Arc<Node>| node.is_member() && node.state != NodeState::Joining;
     let count = nodes.iter().filter(has_joined).count();
@@ -49,8 +38,7 @@ pub fn under_replicated(
             .voters
             .iter()
             .filter(|node| reachable.contains(node));
-        reachable_voters.count()
-            < desired_replicas(count, replicas_max_of(**group, replicas_max), current)
+        reachable_voters.count() < desired_replicas(count, options.replicas_max(**group), current)
     });
     groups.map(|(group, _)| *group).collect()
 }

@@ -88,5 +88,6 @@ pub(crate) fn set_of(nodes: &[NodeId]) -> BTreeSet<NodeId> {
 /// The metadata group, which every node of the ring hosts.
 pub const METADATA_GROUP: GroupId = GroupId(0);
 
-/// The maximum number of voters of the metadata group. All other nodes are learners.
-pub(crate) const METADATA_VOTERS_MAX: usize = 3;
+/// The number of voters of the metadata group, unless the ring has more replicas per group. All other nodes are
+/// learners.
+pub(crate) const METADATA_VOTERS_DEFAULT: usize = 3;

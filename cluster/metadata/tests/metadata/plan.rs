@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use ringtail_metadata::{
     GroupPlacement, METADATA_GROUP, Node, NodeAddresses, NodeState, PlacementMap,
-    reconcile::{PlanOptions, ReconcilePlan, plan, under_replicated},
+    reconcile::{PlanOptions, ReconcilePlan, groups_stopped_by_zone, plan, under_replicated},
 };
 use ringtail_proto::{GroupId, NodeId, UnixMillis};
 
@@ -22,6 +22,13 @@ fn node(id: u64, zone: &str, state: NodeState) -> Arc<Node> {
 fn active(count: u64) -> Vec<Arc<Node>> {
     (1..=count)
         .map(|id| node(id, "", NodeState::Active))
+        .collect()
+}
+
+fn zoned(zones: &[&str]) -> Vec<Arc<Node>> {
+    let nodes = (1..).zip(zones);
+    nodes
+        .map(|(id, zone)| node(id, zone, NodeState::Active))
         .collect()
 }
 
@@ -163,12 +170,6 @@ fn moving_group_is_redirected_only_if_it_cannot_reach_its_target() {
 
 #[test]
 fn metadata_group_keeps_three_voters_in_different_zones() {
-    let zoned = |zones: &[&str]| -> Vec<Arc<Node>> {
-        let nodes = (1..).zip(zones);
-        nodes
-            .map(|(id, zone)| node(id, zone, NodeState::Active))
-            .collect()
-    };
     let target = |nodes: &[Arc<Node>], placement: &PlacementMap| {
         let plan = planned(nodes, placement);
         let moved = plan
@@ -318,7 +319,7 @@ fn under_replicated_groups_are_reported() {
         let reachable = reachable
             .filter(|node| !unreachable.contains(&node.0))
             .collect();
-        let found = under_replicated(nodes, &reachable, &placement, 3);
+        let found = under_replicated(nodes, &reachable, &placement, &PlanOptions::default());
         assert_eq!(
             !found.is_empty(),
             expect,
@@ -349,4 +350,70 @@ fn without_an_active_node_nothing_is_planned() {
     ];
     assert!(planned(&nodes, &all_on_first_node(4)).is_done());
     assert!(planned(&[], &PlacementMap::new()).is_done());
+}
+
+#[test]
+fn growing_ring_survives_any_zone_once_it_has_three() {
+    // Every order in which six nodes of three zones can join.
+    for number in 0..3_usize.pow(5) {
+        let zones = [243, 1, 3, 9, 27, 81].map(|unit| ["a", "b", "c"][number / unit % 3]);
+        let mut placement = all_on_first_node(4);
+        for count in 3..=zones.len() {
+            let nodes = zoned(&zones[..count]);
+            execute_plan(&nodes, &mut placement);
+            let stopped = groups_stopped_by_zone(&nodes, &placement);
+            let zone_count = zones[..count].iter().collect::<BTreeSet<_>>().len();
+            assert_eq!(
+                stopped.is_empty(),
+                zone_count != 2,
+                "{zones:?} {count}: {stopped:?}"
+            );
+        }
+    }
+}
+
+#[test]
+fn groups_with_half_of_their_voters_in_one_zone_are_reported() {
+    let voters: [&[u64]; 4] = [&[1, 3, 5], &[1, 2, 3], &[3, 5], &[1, 5, 6]];
+    let placement = (0..).map(GroupId).zip(voters.map(converged_on)).collect();
+    let stopped = groups_stopped_by_zone(&zoned(&["a", "a", "b", "c", "", ""]), &placement);
+    let expected =
+        [("a", 1), ("b", 2)].map(|(zone, group)| (zone.to_owned(), vec![GroupId(group)]));
+    assert_eq!(stopped, expected.into());
+}
+
+#[test]
+fn substitute_for_an_unreachable_node_is_in_an_unused_zone() {
+    let mut nodes = zoned(&["a", "b", "c", "a", "b", "d"]);
+    nodes[0] = node(1, "a", NodeState::Draining);
+    let placement = PlacementMap::from([(METADATA_GROUP, converged_on(&[1, 2, 3]))]);
+    let plan = planned_with_unreachable(&[4], &nodes, &placement);
+    assert_eq!(plan.next[0].target, ids(&[2, 3, 6]));
+}
+
+#[test]
+fn five_voters_shrink_to_the_reachable_ones() {
+    let mut options = PlanOptions {
+        metadata_voters_max: 5,
+        ..PlanOptions::default()
+    };
+    options.placement.replicas_max = 5;
+    let mut nodes = active(5);
+    let all = ids(&[1, 2, 3, 4, 5]);
+    let grown = plan(
+        &nodes,
+        &all.iter().copied().collect(),
+        &all_on_first_node(0),
+        &options,
+    );
+    assert_eq!(grown.next[0].target, all);
+    // Nodes 1 and 2 are lost, and only the first has been removed so far.
+    nodes[0] = node(1, "", NodeState::Left);
+    let groups = (0..8).map(|group| (GroupId(group), converged_on(&[1, 2, 3, 4, 5])));
+    let reachable = ids(&[3, 4, 5]).into_iter().collect();
+    let shrunk = plan(&nodes, &reachable, &groups.collect(), &options);
+    assert_eq!(shrunk.all.moves.len(), 8);
+    for change in shrunk.all.moves {
+        assert_eq!(BTreeSet::from_iter(change.target), reachable);
+    }
 }
