@@ -1,10 +1,13 @@
 //! Assessment of the ring's health, with advice for the operator. It is a pure function of its input.
 
-use std::{cmp::Reverse, fmt};
+use std::{cmp::Reverse, collections::BTreeMap, fmt};
 
-use ringtail_proto::NodeId;
+use ringtail_proto::{GroupId, NodeId};
 use serde::Serialize;
 use serde_json::{Value, json};
+
+/// The advice for a group without a majority.
+const RECOVERY_ADVICE: &str = "After a permanent loss, use `ringtail recover`.";
 
 /// The facts about a ring from which its health is assessed.
 #[derive(Clone, Debug, Default)]
@@ -25,6 +28,10 @@ pub struct HealthInput {
     pub mirror_failures: Vec<(NodeId, String)>,
     /// The nodes that cannot write to the archive, with the reason.
     pub archive_failures: Vec<(NodeId, String)>,
+    /// The number of files that wait in the spool of each responding node.
+    pub spool_files: BTreeMap<NodeId, u64>,
+    /// The groups that would lose their quorum with each zone.
+    pub stopped_by_zone: BTreeMap<String, Vec<GroupId>>,
 }
 
 /// The voter counts of a group.
@@ -88,6 +95,10 @@ pub(crate) enum HealthFinding {
     MirrorFails(FailingNodes),
     /// Nodes cannot write to the archive.
     ArchiveFails(FailingNodes),
+    /// Acknowledged events wait in spools and are not counted yet.
+    Spooled { nodes: Vec<NodeId>, files: u64 },
+    /// Losing a zone would stop groups. This does not affect the exit code, because with two zones it is permanent.
+    ZoneRisk { zone: String, groups: Vec<GroupId> },
 }
 
 /// A set of nodes with the same kind of failure.
@@ -106,6 +117,7 @@ impl HealthSummary {
             unresponsive_nodes(input),
             full_disks(input),
             few_replicas(input),
+            spooled(input),
             (input.unconverged > 0).then_some(HealthFinding::Unsettled {
                 groups: input.unconverged,
             }),
@@ -113,6 +125,7 @@ impl HealthSummary {
             failing(input, &input.archive_failures).map(HealthFinding::ArchiveFails),
         ];
         let mut findings: Vec<HealthFinding> = findings.into_iter().flatten().collect();
+        findings.extend(zone_risks(input));
         findings.sort_by_key(|finding| Reverse(finding.condition()));
         let mut findings = findings.into_iter();
         Self {
@@ -165,8 +178,8 @@ impl VoterCounts {
 impl HealthFinding {
     const fn condition(&self) -> ClusterHealth {
         match self {
-            Self::Well { .. } => ClusterHealth::Healthy,
-            Self::Unsettled { .. } => ClusterHealth::Converging,
+            Self::Well { .. } | Self::ZoneRisk { .. } => ClusterHealth::Healthy,
+            Self::Unsettled { .. } | Self::Spooled { .. } => ClusterHealth::Converging,
             Self::Silent {
                 groups_stopped: 1..,
                 ..
@@ -215,12 +228,12 @@ impl fmt::Display for HealthFinding {
                     ),
                     (stopped, _) if stopped == *groups_all => write!(
                         out,
-                        "counting has stopped and events are spooled to disk. Start {names}."
+                        "counting has stopped and events are spooled to disk. Start {names}. {RECOVERY_ADVICE}"
                     ),
                     (stopped, _) => write!(
                         out,
                         "{stopped} of {groups_all} groups have stopped counting and their events are spooled \
-                         to disk. Start {names}."
+                         to disk. Start {names}. {RECOVERY_ADVICE}"
                     ),
                 }
             }
@@ -249,6 +262,24 @@ impl fmt::Display for HealthFinding {
                 out,
                 "{groups} groups are moving or electing a leader: wait before you stop a node."
             ),
+            Self::Spooled { nodes, files } => {
+                let (files, nodes) = (
+                    pluralize(*files as usize, "spool file"),
+                    join(nodes, " and "),
+                );
+                write!(
+                    out,
+                    "Acknowledged events in {files} on node {nodes} are not counted yet: wait before you stop a node."
+                )
+            }
+            Self::ZoneRisk { zone, groups } => {
+                let noun = if groups.len() == 1 { "group" } else { "groups" };
+                write!(
+                    out,
+                    "Losing zone {zone} would stop {noun} {}: add nodes in other zones.",
+                    join(groups, ", ")
+                )
+            }
             Self::MirrorFails(failing) => {
                 let (affected, reason) = (affected_nodes(failing), &failing.reason);
                 write!(out, "Checkpoints{affected} are not mirrored: {reason}")
@@ -313,6 +344,23 @@ fn few_replicas(input: &HealthInput) -> Option<HealthFinding> {
     })
 }
 
+fn spooled(input: &HealthInput) -> Option<HealthFinding> {
+    let waiting = input.spool_files.iter().filter(|(_, files)| **files > 0);
+    let nodes: Vec<NodeId> = waiting.map(|(node, _)| *node).collect();
+    let files = input.spool_files.values().sum();
+    (files > 0).then_some(HealthFinding::Spooled { nodes, files })
+}
+
+fn zone_risks(input: &HealthInput) -> impl Iterator<Item = HealthFinding> {
+    let zones = input.stopped_by_zone.clone().into_iter();
+    zones.map(|(zone, groups)| HealthFinding::ZoneRisk { zone, groups })
+}
+
+fn join(items: &[impl ToString], separator: &str) -> String {
+    let items: Vec<String> = items.iter().map(ToString::to_string).collect();
+    items.join(separator)
+}
+
 fn pluralize(number: usize, noun: &str) -> String {
     match number {
         1 => format!("1 {noun}"),
@@ -322,8 +370,7 @@ fn pluralize(number: usize, noun: &str) -> String {
 
 /// Formats nodes as `node 1 or 2`.
 fn join_with_or(nodes: &[NodeId]) -> String {
-    let nodes: Vec<String> = nodes.iter().map(ToString::to_string).collect();
-    format!("node {}", nodes.join(" or "))
+    format!("node {}", join(nodes, " or "))
 }
 
 /// Formats nodes as ` of node 1 and 2`, or returns an empty string if all nodes are affected.
@@ -332,8 +379,7 @@ fn affected_nodes(failing: &FailingNodes) -> String {
     if nodes.len() >= failing.nodes_all {
         return String::new();
     }
-    let nodes: Vec<String> = nodes.iter().map(ToString::to_string).collect();
-    format!(" of node {}", nodes.join(" and "))
+    format!(" of node {}", join(nodes, " and "))
 }
 
 #[cfg(test)]
@@ -365,6 +411,20 @@ mod tests {
     }
 
     #[test]
+    fn spooled_events_and_zone_risks_replace_the_healthy_message() {
+        let mut input = ring(3, &[], &[(3, 3); 5]);
+        input.stopped_by_zone = [("a".to_owned(), vec![GroupId(0), GroupId(3)])].into();
+        input.spool_files = [(NodeId(1), 0)].into();
+        let zone = "Losing zone a would stop groups 0, 3: add nodes in other zones.";
+        check(&input, ClusterHealth::Healthy, &[zone]);
+        input
+            .spool_files
+            .extend([(NodeId(2), 300), (NodeId(3), 14)]);
+        let spooled = "Acknowledged events in 314 spool files on node 2 and 3 are not counted yet: wait before you stop a node.";
+        check(&input, ClusterHealth::Converging, &[spooled, zone]);
+    }
+
+    #[test]
     fn findings_are_described_with_advice() {
         use ClusterHealth::{AtRisk, Converging, Healthy, Stopped};
         check(
@@ -392,7 +452,7 @@ mod tests {
             Stopped,
             &[
                 "2 of 3 nodes are not responding: counting has stopped and events are spooled to disk. Start \
-                 node 1 or 2.",
+                 node 1 or 2. After a permanent loss, use `ringtail recover`.",
             ],
         );
         check(
@@ -400,7 +460,7 @@ mod tests {
             Stopped,
             &[
                 "1 of 2 nodes is not responding: 1 of 2 groups have stopped counting and their events are \
-                 spooled to disk. Start node 2.",
+                 spooled to disk. Start node 2. After a permanent loss, use `ringtail recover`.",
             ],
         );
         let moving = HealthInput {

@@ -58,6 +58,7 @@ struct HealthSample {
     is_stopping: bool,
     erasure_required_bytes: u64,
     disk_free_bytes: Option<u64>,
+    spool_files: u64,
     failures: ExportFailures,
     at: Duration,
 }
@@ -129,6 +130,7 @@ impl NodeHealthMonitor {
             is_stopping: reply.is_stopping,
             erasure_required_bytes: reply.erasing_wants_bytes,
             disk_free_bytes: reply.disk_free_bytes,
+            spool_files: reply.spool_files,
             failures: ExportFailures {
                 mirror: non_empty(&reply.mirror_failure),
                 archive: non_empty(&reply.archive_failure),
@@ -221,6 +223,12 @@ impl NodeHealthMonitor {
             true => self.free_space.free_bytes().ok(),
             false => self.recent_sample(node)?.disk_free_bytes,
         }
+    }
+
+    /// Returns the number of spool files that a peer last reported.
+    pub fn spool_files(&self, node: NodeId) -> u64 {
+        self.recent_sample(node)
+            .map_or(0, |sample| sample.spool_files)
     }
 
     /// Returns the mirror and archive errors that a peer reported.

@@ -76,6 +76,13 @@ impl Budget {
         self.bytes.load(Ordering::Relaxed)
     }
 
+    pub(crate) fn events_in_flight(&self) -> usize {
+        let shards = self.sites.iter();
+        shards
+            .map(|shard| shard.lock().values().sum::<usize>())
+            .sum()
+    }
+
     fn reserve_events(&self, site: SiteId, events: usize) -> Result<(), RouteError> {
         let mut sites = self.shard(site).lock();
         let in_flight = sites.entry(site).or_insert(0);

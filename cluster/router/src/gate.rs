@@ -1,6 +1,9 @@
-//! The switch that sheds ingest while the disk is near its limit.
+//! The switch that sheds ingest while the disk is near its limit or the node is leaving.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, AtomicUsize, Ordering},
+};
 
 use crate::RouteError;
 
@@ -10,6 +13,18 @@ use crate::RouteError;
 pub struct IngestGate {
     is_storage_full: AtomicBool,
     is_stopping: AtomicBool,
+    pauses: AtomicUsize,
+}
+
+/// A guard that makes the node reject the events of its clients. Spooled and forwarded entries are not affected.
+#[derive(Debug)]
+#[must_use = "ingest resumes when the guard is dropped"]
+pub struct IngestPause(Arc<IngestGate>);
+
+impl Drop for IngestPause {
+    fn drop(&mut self) {
+        self.0.pauses.fetch_sub(1, Ordering::AcqRel);
+    }
 }
 
 impl IngestGate {
@@ -23,6 +38,18 @@ impl IngestGate {
     #[must_use]
     pub fn is_storage_full(&self) -> bool {
         self.is_storage_full.load(Ordering::Acquire)
+    }
+
+    /// Rejects the events of this node's clients until the guard is dropped.
+    pub fn pause(self: Arc<Self>) -> IngestPause {
+        self.pauses.fetch_add(1, Ordering::AcqRel);
+        IngestPause(self)
+    }
+
+    /// Returns true while an [`IngestPause`] exists.
+    #[must_use]
+    pub fn is_paused(&self) -> bool {
+        self.pauses.load(Ordering::Acquire) > 0
     }
 
     /// Rejects all further events and commands.

@@ -43,7 +43,7 @@ mod weight;
 
 pub use durability::Applied;
 pub use error::RouteError;
-pub use gate::IngestGate;
+pub use gate::{IngestGate, IngestPause};
 pub use leadership::{GroupLeadership, HintedLeadership, Leader, RaftLeadership};
 pub use link::{
     Channels, LeaderLink, LinkError, NoPeers, PeerNodes, SpoolFileStates, SpoolLink, TonicLink,
@@ -53,5 +53,5 @@ pub use replicated_log::{Proposed, RaftLog, ReplicatedLog};
 pub use ringtail_proto::Durability;
 pub use router::{Executor, GroupRoute, Router, RouterDeps};
 pub use service::{Callers, EventsService};
-pub use spool::SpoolLocation;
+pub use spool::{MergedSpools, SpoolLocation};
 pub use submission::{CommandSubmission, EntrySubmission, Submission};

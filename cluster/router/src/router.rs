@@ -106,10 +106,10 @@ impl Router {
         &self.inner.options
     }
 
-    /// Returns the number of spool files that this node has yet to forward.
+    /// Returns the number of spool files that this node has yet to forward, including copies whose owner has left.
     #[must_use]
     pub fn spool_files_waiting(&self) -> usize {
-        self.inner.spool.files_waiting()
+        self.inner.spool.files_waiting() + self.inner.spool.orphaned_copies()
     }
 
     /// Returns the receive time of the oldest spool file, including copies stored for other nodes.
@@ -134,6 +134,12 @@ impl Router {
     #[must_use]
     pub fn bytes_in_flight(&self) -> usize {
         self.inner.budget.bytes_in_flight()
+    }
+
+    /// Returns the number of events of this node's clients between submission and verdict.
+    #[must_use]
+    pub fn events_in_flight(&self) -> usize {
+        self.inner.budget.events_in_flight()
     }
 
     /// Returns the group of a site.
@@ -237,6 +243,10 @@ impl Router {
         }
         let group_queue = self.group_queue(self.group_of(site))?;
         let budget_permit = self.reserve_budget(site, count, bytes)?;
+        // This check follows the reservation, so that `events_in_flight` includes all events that precede a pause.
+        if self.inner.gate.is_paused() {
+            return Err(RouteError::Stopping);
+        }
         let admission_permit = group_queue.admission.acquire()?;
         let (reply_sender, submission) = ReplySender::for_events(group_queue.group, budget_permit);
         if count == 0 && import.is_none() {

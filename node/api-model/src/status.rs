@@ -15,7 +15,7 @@ pub struct HealthDocument {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(nullable = false))]
     pub ingest: Option<String>,
-    /// `live`, or the state of the node: `replaying`, `ready`, `draining` or `failed`.
+    /// `live`, or the state of the node: `standby`, `replaying`, `catching_up`, `ready`, `draining` or `failed`.
     pub status: String,
 }
 
@@ -119,6 +119,21 @@ pub enum HealthFindingDocument {
     Unsettled {
         /// The number of those groups.
         groups: usize,
+    },
+    /// Acknowledged events wait in spools and are not counted yet.
+    Spooled {
+        /// The ids of the nodes with such events.
+        nodes: Vec<u64>,
+        /// The number of spool files.
+        files: u64,
+    },
+    /// Losing one zone would stop some groups. Only a ring with several zones reports this, and the condition is not
+    /// affected.
+    ZoneRisk {
+        /// The name of the zone.
+        zone: String,
+        /// The groups that have at least half of their voters in the zone.
+        groups: Vec<u32>,
     },
     /// Some nodes cannot write to the mirror.
     MirrorFails {

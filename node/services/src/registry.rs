@@ -18,7 +18,7 @@ use tokio::sync::Semaphore;
 use tonic::service::Routes;
 
 use crate::{
-    access::AccessControl,
+    access::{AccessControl, SignInLinks, SignInService},
     admin::{AdminService, SettingsPusher},
     archive::{ArchiveAdminService, ArchiveService},
     backfill::BackfillTracker,
@@ -28,6 +28,7 @@ use crate::{
     lookup::EventLookupService,
     mirror::MirrorService,
     peer_queries::PeerQueryService,
+    quotas::QuotaService,
     read_path::{LocalReplicas, PeerReplicas},
     realtime::RealtimeService,
     reports::ReportService,
@@ -43,6 +44,10 @@ pub struct NodeServices {
     pub(crate) deps: ServiceDeps,
     /// Sites, goals, keys and records.
     pub admin: AdminService,
+    /// Quotas and usage.
+    pub quotas: QuotaService,
+    /// Sign-in links for the dashboard.
+    pub sign_in: SignInService,
     /// Report queries.
     pub reports: ReportService,
     /// Current visitors.
@@ -136,7 +141,17 @@ impl NodeServices {
         };
         Self {
             deps: deps.clone(),
+            sign_in: SignInService {
+                node,
+                peers: deps.peers.clone(),
+                local: Arc::new(SignInLinks::new(Arc::clone(&deps.clock))),
+            },
             admin: admin(deps, &access, &reprocess),
+            quotas: QuotaService {
+                access: access.clone(),
+                metadata: deps.metadata.clone().fail_fast(),
+                reports: reports.clone(),
+            },
             erasures: ErasureService {
                 access: access.clone(),
                 node_health: Arc::clone(&deps.node_health),
@@ -194,6 +209,7 @@ impl NodeServices {
         let routes = routes
             .add_service(members.restrict(node_status_service(&self.deps).server()))
             .add_service(members.restrict(queries.server()))
+            .add_service(members.restrict(self.sign_in.server()))
             .add_service(members.restrict(event_streams.server()))
             .add_service(members.restrict(uploads.server()));
         match self.deps.archive.objects() {
@@ -219,12 +235,7 @@ fn ring(deps: &ServiceDeps, access: &AccessControl) -> RingAdminService {
         access: access.clone(),
         metadata: deps.metadata.clone().fail_fast(),
         partitions: Arc::clone(&deps.partitions),
-        poller: ClusterPoller {
-            node: deps.identity.node,
-            metadata: deps.metadata.clone(),
-            peers: deps.peers.clone(),
-            own: node_status_service(deps),
-        },
+        poller: poller(deps),
         node_health: Arc::clone(&deps.node_health),
         fingerprint: fingerprint(&deps.credentials).into(),
     }
@@ -256,13 +267,22 @@ fn subscriptions(deps: &ServiceDeps, access: &AccessControl) -> SubscriptionServ
         metadata_view: deps.metadata.view(),
         peers: deps.peers.clone(),
         archive_permits: Arc::new(Semaphore::new(ARCHIVE_READS_MAX)),
-        open: Arc::default(),
+    }
+}
+
+fn poller(deps: &ServiceDeps) -> ClusterPoller {
+    ClusterPoller {
+        node: deps.identity.node,
+        metadata: deps.metadata.clone(),
+        peers: deps.peers.clone(),
+        own: node_status_service(deps),
     }
 }
 
 fn node_status_service(deps: &ServiceDeps) -> NodeStatusService {
     NodeStatusService {
         node: deps.identity.node,
+        metadata: deps.metadata.clone(),
         health: Arc::clone(&deps.health),
         raft: Arc::clone(&deps.raft),
         router: deps.router.clone(),
@@ -278,6 +298,7 @@ fn node_status_service(deps: &ServiceDeps) -> NodeStatusService {
 fn status(deps: &ServiceDeps, access: AccessControl) -> StatusService {
     StatusService {
         access,
+        poller: poller(deps),
         health: Arc::clone(&deps.health),
         identity: deps.identity.clone(),
         raft: Arc::clone(&deps.raft),
@@ -289,7 +310,8 @@ fn status(deps: &ServiceDeps, access: AccessControl) -> StatusService {
         mirror_service: deps.mirror.clone(),
         gateway: Arc::clone(&deps.gateway),
         ring: ClusterOverview {
-            metadata: deps.metadata.clone(),
+        router: deps.router.clone(),
+        metadata: deps.metadata.clone(),
             health: PeerHealth {
                 node: deps.identity.node,
                 peers: deps.peers.clone(),

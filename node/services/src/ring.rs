@@ -3,6 +3,7 @@
 mod cluster_status;
 mod document;
 mod gauges;
+mod ingest_pause;
 mod node_status;
 mod overview;
 mod removal_check;
@@ -19,8 +20,7 @@ use ringtail_metadata::{
     Metadata, MetadataCommand, NodeState, PeerReachability, Scope, reconcile::drain_progress,
 };
 use ringtail_partition::Partitions;
-use ringtail_peers::PeerState;
-use ringtail_proto::{ErrorKind, NodeId, SiteId, wire::peer::NodeLookReply};
+use ringtail_proto::{ErrorKind, NodeId, SiteId};
 
 use self::{document::RingSnapshot, removal_check::RemovalCheck};
 use super::reprocess::ActiveBuilds;
@@ -122,9 +122,9 @@ impl RingAdminService {
             warnings.extend(self.check_replica_loss(node, state, is_forced).await?);
         }
         if state == NodeState::Left {
-            let status = self.poller.poll_node(node).await;
-            let is_reachable = self.poller.peers.state(node) == PeerState::Reached;
-            warnings.extend(check_spool_loss(node, status, is_reachable, is_forced)?);
+            // A removal that would be rejected must not interrupt the node.
+            self.metadata.check_removal(node, is_forced).await?;
+            warnings.extend(self.poller.pause_ingest(node, is_forced).await?);
         }
         self.metadata
             .execute(command, &caller.actor(), AUDIT_REASON)
@@ -225,76 +225,6 @@ impl RingAdminService {
             metadata: &self.metadata,
             node_health: &self.node_health,
             cluster_status: self.poller.poll_sites(sites).await,
-        }
-    }
-}
-
-/// Checks whether removing a node would lose spooled events. Unless forced, this fails if the node has any, or if it is
-/// reachable but did not respond. Returns a warning if the node is unreachable.
-fn check_spool_loss(
-    node: NodeId,
-    status: Result<NodeLookReply, String>,
-    is_reachable: bool,
-    is_forced: bool,
-) -> Result<Option<String>, ApiError> {
-    let lost = "will be lost unless another node has a copy";
-    match status {
-        Ok(reply) if reply.spool_files == 0 => Ok(None),
-        Ok(reply) => {
-            let files = reply.spool_files;
-            let message = format!(
-                "{files} files of acknowledged events are spooled on node {node} and {lost}"
-            );
-            match is_forced {
-                true => Ok(Some(message)),
-                false => Err(ApiError::new(
-                    ErrorKind::Conflict,
-                    format!("{message}; wait until they are forwarded, or force the removal"),
-                )),
-            }
-        }
-        Err(reason) if is_reachable && !is_forced => Err(ApiError::new(
-            ErrorKind::Conflict,
-            format!(
-                "node {node} is running but did not report its spool ({reason}); try again, or force the removal"
-            ),
-        )),
-        Err(_) => Ok(Some(format!(
-            "node {node} is not responding; any acknowledged events in its spool {lost}"
-        ))),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn node_with_spooled_events_is_not_removed() {
-        let check = |response: Result<u64, &str>, is_reachable, is_forced| {
-            let status = response.map(|spool_files| NodeLookReply {
-                spool_files,
-                ..NodeLookReply::default()
-            });
-            check_spool_loss(
-                NodeId(3),
-                status.map_err(str::to_owned),
-                is_reachable,
-                is_forced,
-            )
-            .map_err(|error| error.to_string())
-        };
-        let hiccup = check(Err("no response within 1s"), true, false);
-        assert!(hiccup.unwrap_err().contains("try again"));
-        assert_eq!(check(Ok(0), false, false), Ok(None));
-        let rejected = check(Ok(2), false, false).unwrap_err();
-        assert!(
-            rejected.contains("2 files of acknowledged events"),
-            "{rejected}"
-        );
-        for (response, expected) in [(Ok(2), "2 files"), (Err("silent"), "is not responding")] {
-            let warning = check(response, false, true).unwrap().unwrap();
-            assert!(warning.contains(expected), "{warning}");
         }
     }
 }

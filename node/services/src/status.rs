@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use futures::future::join_all;
 use ringtail_api_model::{
     BundledListDocument, IngestProblemsDocument, LocalGroupDocument, MetadataReplicaDocument,
     NodeUsageDocument, StatusDocument,
@@ -23,7 +24,7 @@ use crate::{
     backfill::BackfillTracker,
     error::ApiError,
     mirror::MirrorService,
-    ring::ClusterOverview,
+    ring::{ClusterOverview, ClusterPoller},
     wire::{api_time, node_ids},
 };
 
@@ -43,6 +44,7 @@ pub struct StatusService {
     pub(crate) mirror_service: MirrorService,
     pub(crate) gateway: Arc<Gateway>,
     pub(crate) ring: ClusterOverview,
+    pub(crate) poller: ClusterPoller,
     pub(crate) backfills: BackfillTracker,
 }
 
@@ -64,7 +66,7 @@ impl StatusService {
                     written + partition.value_bytes,
                 )
             });
-        let summary = HealthSummary::assess(&self.ring.health_input()).document();
+        let summary = self.summary().await.document();
         let left_out = self.gateway.events_with_ignored_fields().into_iter();
         Ok(StatusDocument {
             summary: serde_json::from_value(summary).map_err(ApiError::internal)?,
@@ -107,6 +109,21 @@ impl StatusService {
                 .map(|partition| self.group(partition))
                 .collect(),
         })
+    }
+
+    /// Assesses the ring's health. The nodes are asked for their spools, because their last reports are seconds old.
+    async fn summary(&self) -> HealthSummary {
+        let mut input = self.ring.health_input();
+        let polls = input
+            .spool_files
+            .iter_mut()
+            .map(|(node, files)| async move {
+                if let Ok(reply) = self.poller.poll_node(*node).await {
+                    *files = reply.spool_files;
+                }
+            });
+        join_all(polls).await;
+        HealthSummary::assess(&input)
     }
 
     fn group(&self, partition: &PartitionStatus) -> LocalGroupDocument {

@@ -17,7 +17,10 @@ use tonic::Code;
 
 use crate::support::{
     TestNode, failed_start, failed_start_in,
-    ring::{POLL_INTERVAL, TIMEOUT, is_converged, ring_of_three, wait_for_ring},
+    ring::{
+        POLL_INTERVAL, SITE, TIMEOUT, is_converged, ring_of_three, send, try_to_send_to,
+        wait_for_ring,
+    },
     serve,
 };
 
@@ -239,6 +242,42 @@ async fn removed_node_is_denied_despite_its_certificate() {
             .await
             .unwrap_err(),
     );
+}
+
+#[tokio::test]
+#[ignore = "slow: the pause lasts 30 seconds"]
+async fn node_that_is_paused_but_not_removed_accepts_events_again() {
+    let first = TestNode::start();
+    let token = first.token();
+    first
+        .admin(Method::POST, "/api/v1/sites", json!({"domain": SITE}))
+        .await;
+    let second = first.start_joining();
+    let status = first.admin(Method::GET, "/api/v1/status", json!({})).await;
+    let cluster: uuid::Uuid = status["node"]["cluster"].as_str().unwrap().parse().unwrap();
+    let identity = PeerIdentity {
+        cluster: cluster.as_u128(),
+        node: NodeId(1),
+    };
+    let credentials = NodeCredentials::load(&first.path("tls"), identity)
+        .unwrap()
+        .unwrap();
+    let peers = Peers::new(&credentials).unwrap();
+    peers
+        .set_addresses(&[(NodeId(2), second.peer.clone())].into())
+        .unwrap();
+    let mut client = LookClient::new(peers.channel(NodeId(2)).unwrap());
+    client
+        .pause_ingest(peer::PauseIngestRequest {})
+        .await
+        .unwrap();
+
+    let readiness = async || second.send(Method::GET, "/health/ready", None, "").await.0;
+    assert_eq!(readiness().await, StatusCode::SERVICE_UNAVAILABLE);
+    let (status, _) = try_to_send_to(&second, &token, SITE, 0).await;
+    assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE);
+    send(&second, &token, 0).await;
+    assert_eq!(readiness().await, StatusCode::OK);
 }
 
 #[tokio::test]

@@ -1,4 +1,4 @@
-//! The methods of [`Metadata`] through which nodes join the ring.
+//! The methods of [`Metadata`] through which nodes join and leave the ring.
 
 use std::sync::Arc;
 
@@ -17,6 +17,7 @@ use crate::{
         decide_ring::NodeJoinRequest,
         decision::CommandRules,
     },
+    node_state::NodeState,
     ring::node::{Node, NodeInfo},
 };
 
@@ -78,6 +79,20 @@ impl Metadata {
             node_info: join_request.node_info.clone(),
         };
         rules.join_node(join_request).map(drop)
+    }
+
+    /// Checks whether a node could be removed now, without changing anything.
+    ///
+    /// # Errors
+    /// Returns the reason why the removal would be rejected, or fails like [`Self::read_barrier`].
+    #[boxed]
+    pub async fn check_removal(&self, node: NodeId, is_forced: bool) -> Result<(), MetadataError> {
+        self.read_barrier().await?;
+        let (view, at) = (self.view(), self.deps.now());
+        let rules = CommandRules { view: &view, at };
+        rules
+            .set_node_state(node, NodeState::Left, is_forced)
+            .map(drop)
     }
 
     /// Consumes a token and adds the node to the ring. The node stays in the joining state until it connects.

@@ -116,6 +116,13 @@ impl Spool {
         states
     }
 
+    /// Returns the number of copies whose owner has left the ring and that are not adopted yet.
+    pub(crate) fn orphaned_copies(&self) -> usize {
+        let copies = self.index.lock().copies_by_owner(usize::MAX);
+        let orphaned = copies.iter().filter(|(owner, _)| self.has_left(**owner));
+        orphaned.map(|(_, files)| files.len()).sum()
+    }
+
     /// Returns true if a node has left the ring. Returns false while this node does not know any peers yet.
     fn has_left(&self, owner: NodeId) -> bool {
         let peers = self.link.peers();

@@ -8,7 +8,7 @@ use ringtail_membership::{
     LifecycleState, check_feature_level,
     data_directory::{BOOTSTRAP_NODE, DataDirectory},
 };
-use ringtail_metadata::{Actor, Key, Metadata, NewKey, Scope};
+use ringtail_metadata::{Actor, Key, Metadata, MetadataError, NewKey, Scope};
 use ringtail_proto::wire::v1::collector_server::CollectorServer;
 use ringtail_raft::Group;
 use tokio::time::timeout;
@@ -20,6 +20,8 @@ use crate::exit::{ExitError, exit_error};
 const LEADERS_WAIT_MAX: Duration = Duration::from_secs(10);
 /// The delay between attempts to fetch the ring's salts.
 const SALTS_RETRY_INTERVAL: Duration = Duration::from_millis(200);
+/// The delay between attempts to register a new admin token.
+const TOKEN_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 impl RunningNode {
     /// Waits until every group has applied its log, then delivers pending settings. Replay has no time limit, because a
@@ -107,8 +109,27 @@ async fn ensure_admin_token(
         expires: None,
     };
     let is_known = metadata.view().key_of_hash(&secret.hash()).is_some();
-    let adopted = metadata.adopt_key(key, &secret, actor, "first start").await;
-    let adopted = adopted.map_err(ExitError::failure)?;
+    let adopted = loop {
+        match metadata
+            .adopt_key(key.clone(), &secret, actor, "first start")
+            .await
+        {
+            Ok(adopted) => break adopted,
+            // `KeyExists` means that an attempt with an unknown outcome has succeeded.
+            Err(
+                error @ (MetadataError::Unavailable { .. }
+                | MetadataError::InDoubt { .. }
+                | MetadataError::KeyExists { .. }),
+            ) => {
+                tracing::warn!(%error, "waiting for a majority of the nodes to register the new admin.token");
+                tokio::time::sleep(TOKEN_RETRY_INTERVAL).await;
+            }
+            Err(error) => {
+                let message = format!("cannot register the new admin.token: {error}");
+                return Err(ExitError::failure(message));
+            }
+        }
+    };
     if !is_known {
         warn_about_previous_tokens(metadata, &adopted);
     }

@@ -35,7 +35,7 @@ impl RingSnapshot<'_> {
             &nodes,
             &responsive,
             &placement,
-            metadata_view.replicas_max(),
+            &PlanOptions::default().for_ring(&metadata_view),
         );
         let nodes = nodes.iter().map(|node| self.node(node));
         let groups = placement.iter();

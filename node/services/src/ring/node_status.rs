@@ -5,6 +5,7 @@ use std::sync::Arc;
 use ringtail_gateway::Gateway;
 use ringtail_history::Removal;
 use ringtail_membership::{MembershipGuard, NodeHealthMonitor, NodeLifecycle};
+use ringtail_metadata::Metadata;
 use ringtail_partition::Partitions;
 use ringtail_peers::caller;
 use ringtail_proto::{
@@ -27,6 +28,7 @@ const SITES_MAX: usize = 1_000;
 #[derive(Clone)]
 pub(crate) struct NodeStatusService {
     pub(crate) node: NodeId,
+    pub(crate) metadata: Metadata,
     pub(crate) health: Arc<NodeLifecycle>,
     pub(crate) raft: Arc<RaftNode>,
     pub(crate) router: Router,
@@ -154,8 +156,16 @@ impl Look for NodeStatusService {
             caller_age: self.membership_guard.record_incarnation(node, incarnation),
             mirror_failure: self.mirror_service.failure().unwrap_or_default(),
             archive_failure: self.archive_service.failure().unwrap_or_default(),
+            spool_files: self.router.spool_files_waiting() as u64,
             ..self.node_health.local_health()
         }))
+    }
+
+    async fn pause_ingest(
+        &self,
+        _request: Request<peer::PauseIngestRequest>,
+    ) -> Result<Response<peer::PauseIngestReply>, Status> {
+        Ok(Response::new(self.pause_for_removal().await))
     }
 
     async fn leaving(

@@ -5,10 +5,14 @@ use std::{collections::BTreeSet, sync::Arc};
 use ringtail_membership::{ExportFailures, HealthInput, PeerHealth, VoterCounts};
 use ringtail_metadata::{
     Metadata, Node, NodeState,
-    reconcile::{NodeHealthSource as _, PlacementReconciler, PlanOptions, under_replicated},
+    reconcile::{
+        NodeHealthSource as _, PlacementReconciler, PlanOptions, groups_stopped_by_zone,
+        under_replicated,
+    },
 };
 use ringtail_proto::{GroupId, NodeId};
 use ringtail_raft::{Group, RaftNode};
+use ringtail_router::Router;
 
 use crate::{archive::ArchiveService, mirror::MirrorService};
 
@@ -19,6 +23,7 @@ pub(crate) struct ClusterOverview {
     pub(crate) metadata: Metadata,
     pub(crate) health: PeerHealth,
     pub(crate) raft: Arc<RaftNode>,
+    pub(crate) router: Router,
     pub(crate) archive_service: ArchiveService,
     pub(crate) mirror_service: MirrorService,
 }
@@ -49,7 +54,7 @@ impl ClusterOverview {
                 .filter(|node| responsive.contains(node))
                 .count(),
         });
-        let replicas_max = metadata_view.replicas_max();
+        let options = PlanOptions::default().for_ring(&metadata_view);
         let failures = ids.clone().map(|node| (node, self.failures(node)));
         let failures: Vec<(NodeId, ExportFailures)> = failures.collect();
         let collect_failures = |failure: fn(&ExportFailures) -> &Option<String>| {
@@ -66,13 +71,25 @@ impl ClusterOverview {
                 .map(|node| node.id)
                 .collect(),
             groups: votes.collect(),
-            under_replicated: under_replicated(&nodes, &responsive, &placement, replicas_max).len(),
+            under_replicated: under_replicated(&nodes, &responsive, &placement, &options).len(),
             unconverged: self.unconverged_groups(&responsive),
             full: ids
                 .filter(|node| self.health.node_health.is_full(*node))
                 .collect(),
             mirror_failures: collect_failures(|failures| &failures.mirror),
             archive_failures: collect_failures(|failures| &failures.archive),
+            spool_files: responsive
+                .iter()
+                .map(|node| (*node, self.spool_files(*node)))
+                .collect(),
+            stopped_by_zone: groups_stopped_by_zone(&nodes, &placement),
+        }
+    }
+
+    fn spool_files(&self, node: NodeId) -> u64 {
+        match node == self.health.node {
+            true => self.router.spool_files_waiting() as u64,
+            false => self.health.node_health.spool_files(node),
         }
     }
 

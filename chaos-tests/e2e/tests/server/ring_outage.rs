@@ -1,0 +1,87 @@
+//! Tests of the status and of a node's start around a time without a quorum.
+
+use std::{fs, os::unix::fs::symlink, path::Path, thread};
+
+use reqwest::{Method, StatusCode};
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+
+use crate::{
+    ring_replicas::wait_for_summary,
+    support::{
+        TestNode,
+        ring::{POLL_INTERVAL, SITE, TIMEOUT, try_to_send_to, wait_for_count},
+        serve,
+    },
+};
+
+async fn wait_for_log(log: &Path, expected: &str) {
+    let started_at = Instant::now();
+    loop {
+        let logged = fs::read_to_string(log).unwrap();
+        if logged.contains(expected) {
+            return;
+        }
+        assert!(started_at.elapsed() < 2 * TIMEOUT, "{logged}");
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+#[tokio::test]
+async fn status_reports_events_in_the_spool_of_another_node() {
+    let (spooling, log) = TestNode::start_logged();
+    let token = spooling.token();
+    spooling
+        .admin(Method::POST, "/api/v1/sites", json!({"domain": SITE}))
+        .await;
+    let others = [spooling.start_joining(), spooling.start_joining()];
+    wait_for_summary(&spooling, &token, "All is well: 3 nodes, 3 replicas").await;
+    others.iter().for_each(TestNode::freeze);
+    let (status, response) = try_to_send_to(&spooling, &token, SITE, 0).await;
+    assert_eq!(status, StatusCode::ACCEPTED, "{response}");
+    // A link to itself in the file's place makes forwarding fail until the file is back.
+    let files = fs::read_dir(spooling.path("spool")).unwrap();
+    let file = files
+        .map(|file| file.unwrap().path())
+        .find(|file| file.is_file())
+        .unwrap();
+    let (saved, link) = (spooling.path("saved"), spooling.path("link"));
+    fs::hard_link(&file, &saved).unwrap();
+    symlink(&file, &link).unwrap();
+    fs::rename(&link, &file).unwrap();
+    wait_for_log(log.path(), "a spool file cannot be read now").await;
+    others.iter().for_each(TestNode::thaw);
+
+    let expected = "Acknowledged events in 1 spool file on node 1 are not counted yet";
+    let summary = wait_for_summary(&others[0], &token, expected).await;
+    assert_eq!(summary["exit_code"], 10);
+    assert_eq!(
+        summary["findings"][0],
+        json!({"kind": "spooled", "nodes": [1], "files": 1})
+    );
+    fs::rename(&saved, &file).unwrap();
+    wait_for_summary(&others[0], &token, "All is well").await;
+    wait_for_count(&others[0], &token, 1).await;
+}
+
+#[tokio::test]
+#[ignore = "slow: the node waits 20 seconds for its leaders first"]
+async fn start_with_a_new_admin_token_waits_for_the_metadata() {
+    let new_token = TestNode::start().token();
+    let first = TestNode::start();
+    let data = first.start_joining().terminate().await;
+    fs::write(data.path().join("admin.token"), &new_token).unwrap();
+    first.freeze();
+    let log = tempfile::NamedTempFile::new().unwrap();
+    let mut command = serve(data.path(), &[]);
+    command.stderr(log.reopen().unwrap());
+    let starting = thread::spawn(move || TestNode::run(command, data));
+    wait_for_log(
+        log.path(),
+        "waiting for a majority of the nodes to register the new admin.token",
+    )
+    .await;
+    first.thaw();
+    let second = starting.join().unwrap();
+    second.admin(Method::GET, "/api/v1/sites", json!({})).await;
+}
