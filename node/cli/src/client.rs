@@ -62,6 +62,13 @@ impl<T: DeserializeOwned> Reply<T> {
     }
 }
 
+/// A request that did not succeed.
+pub(super) struct FailedRequest {
+    /// The status of the response, or `None` if there was no complete response.
+    pub(super) status: Option<StatusCode>,
+    pub(super) error: ExitError,
+}
+
 /// An HTTP client for one server.
 pub(super) struct Client {
     http: reqwest::Client,
@@ -164,14 +171,17 @@ impl Client {
         self.send(Method::DELETE, path, None).await
     }
 
-    /// Posts raw bytes and returns the response.
-    pub(super) async fn post_bytes<T: DeserializeOwned>(
+    /// Posts a body of the given content type. An error includes the response's status, so that the caller can decide
+    /// whether to retry.
+    pub(super) async fn try_post<T: DeserializeOwned>(
         &self,
         path: &str,
-        body: Vec<u8>,
-    ) -> Result<Reply<T>, ExitError> {
-        let body = (body, "application/octet-stream");
-        self.send(Method::POST, path, Some(body)).await
+        body: (Vec<u8>, &str),
+    ) -> Result<Reply<T>, FailedRequest> {
+        let response = self.exchange(Method::POST, path, Some(body)).await;
+        let status = response.as_ref().ok().map(|(status, _)| *status);
+        let reply = response.and_then(|response| Reply::parse(self.parse_response(response)?));
+        reply.map_err(|error| FailedRequest { status, error })
     }
 
     /// Builds a request with the caller's token.
@@ -308,7 +318,7 @@ impl Client {
     }
 }
 
-fn json_body(body: &impl Serialize) -> Result<(Vec<u8>, &'static str), ExitError> {
+pub(super) fn json_body(body: &impl Serialize) -> Result<(Vec<u8>, &'static str), ExitError> {
     let bytes = serde_json::to_vec(body).map_err(ExitError::failure)?;
     Ok((bytes, "application/json"))
 }

@@ -9,6 +9,7 @@ mod last_line;
 mod log;
 mod objects;
 mod recent;
+mod retry;
 mod source_file;
 
 use std::path::PathBuf;
@@ -19,6 +20,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use self::{
     counts::ImportCounts,
     log::{Log, LogImporter},
+    retry::RetryPolicy,
     source_file::SourceFile,
 };
 use super::{client::Client, output::Output};
@@ -75,6 +77,7 @@ pub(super) async fn run(
     let importer = LogImporter {
         client,
         progress: &progress,
+        retries: RetryPolicy::new(progress.clone()),
         format: arguments.format.as_deref(),
         all_hosts: arguments.all_hosts,
         is_dry_run: arguments.dry_run,

@@ -14,11 +14,32 @@ const HEADER_LINES_MAX: usize = 16;
 
 /// Lines to send to the server, each with a line ending.
 pub(super) struct Chunk {
+    /// The position that the new lines follow.
+    pub(super) after: ImportPosition,
     /// The number of new lines.
     pub(super) lines: u64,
     /// The number of earlier lines that are resent first, to restore the parser's state.
     pub(super) context_lines: usize,
     pub(super) bytes: Vec<u8>,
+}
+
+impl Chunk {
+    /// Turns the new lines up to `server` into context lines and returns their number. Returns `None` if that position
+    /// is not in this chunk.
+    pub(super) fn skip_to(&mut self, server: ImportPosition) -> Option<u64> {
+        let count = server.lines.checked_sub(self.after.lines)?;
+        let lines = self.bytes.split_inclusive(|byte| *byte == b'\n');
+        let mut position = self.after;
+        for line in lines.skip(self.context_lines).take(count as usize) {
+            position.advance(without_line_end(line));
+        }
+        (position == server).then(|| {
+            self.after = server;
+            self.lines -= count;
+            self.context_lines += count as usize;
+            count
+        })
+    }
 }
 
 /// How a log compares with the lines that the server has already imported.
@@ -130,7 +151,7 @@ impl ChunkReader {
     pub(super) fn next(&mut self) -> Result<Option<Chunk>, ExitError> {
         let (mut bytes, context_lines) = self.recent.take();
         let start = bytes.len();
-        let before = self.position.lines;
+        let after = self.position;
         bytes.reserve(CHUNK_BYTES + LINE_BYTES_MAX);
         while bytes.len() - start < CHUNK_BYTES {
             let line = bytes.len();
@@ -150,8 +171,9 @@ impl ChunkReader {
             }
         }
         self.recent.extend(bytes.get(start..).unwrap_or_default());
-        let lines = self.position.lines - before;
+        let lines = self.position.lines - after.lines;
         Ok((lines > 0).then_some(Chunk {
+            after,
             lines,
             context_lines,
             bytes,

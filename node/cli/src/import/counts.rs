@@ -34,6 +34,9 @@ pub(super) struct ImportCounts {
     /// The number of last lines that are still being written and are left for the next import.
     #[serde(skip_serializing_if = "is_zero")]
     unfinished: u64,
+    /// The number of lines that were imported by a request whose response, with their outcomes, was lost.
+    #[serde(skip_serializing_if = "is_zero")]
+    unreported: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     form: Option<String>,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
@@ -65,6 +68,7 @@ pub(super) fn parse_counts(response: ImportChunkReceipt, lines: u64) -> ImportCo
         duplicates: response.duplicates,
         dropped: response.dropped,
         unfinished: 0,
+        unreported: 0,
         form: response.form,
         other_hosts: response.other_hosts,
         first_unread: response.first_unread.map(|first| UnparsedLine {
@@ -80,6 +84,7 @@ impl ImportCounts {
         self.accepted += other.accepted;
         self.duplicates += other.duplicates;
         self.unfinished += other.unfinished;
+        self.unreported += other.unreported;
         for (reason, count) in other.dropped {
             *self.dropped.entry(reason).or_default() += count;
         }
@@ -101,6 +106,12 @@ impl ImportCounts {
         self.duplicates += lines;
     }
 
+    /// Adds lines that were imported by a failed request.
+    pub(super) fn add_unreported(&mut self, lines: u64) {
+        self.lines += lines;
+        self.unreported += lines;
+    }
+
     fn dropped_for(&self, reasons: &[&str]) -> u64 {
         let count = |reason: &&str| self.dropped.get(*reason).copied().unwrap_or(0);
         reasons.iter().map(count).sum()
@@ -110,7 +121,9 @@ impl ImportCounts {
     fn has_only_other_hosts(&self) -> bool {
         let is_own = |reason: &String| !NON_SITE_REASONS.contains(&reason.as_str());
         let is_any_own = self.dropped.keys().any(is_own);
-        self.accepted + self.duplicates == 0 && !is_any_own && self.dropped_for(&[OTHER_HOST]) > 0
+        self.accepted + self.duplicates + self.unreported == 0
+            && !is_any_own
+            && self.dropped_for(&[OTHER_HOST]) > 0
     }
 
     /// Returns an error message if most lines could not be parsed or no page view belongs to the site.
@@ -124,8 +137,9 @@ impl ImportCounts {
             ));
         }
         let first = self.first_unread.as_ref()?;
-        let considered =
-            self.lines - self.duplicates.min(self.lines) - self.dropped_for(&["blank", "comment"]);
+        let considered = self.lines
+            - (self.duplicates + self.unreported).min(self.lines)
+            - self.dropped_for(&["blank", "comment"]);
         let unparsed = self.dropped_for(&["malformed", "too_long"]);
         (considered >= LINES_MIN && unparsed * 4 > considered * 3).then(|| {
             format!(
@@ -150,6 +164,12 @@ impl ImportCounts {
         ]);
         if self.unfinished > 0 {
             rows.push(row("unfinished".to_owned(), self.unfinished));
+        }
+        if self.unreported > 0 {
+            rows.push(row(
+                "imported, outcome unreported".to_owned(),
+                self.unreported,
+            ));
         }
         let dropped = self.dropped.iter();
         rows.extend(dropped.map(|(reason, count)| row(format!("dropped: {reason}"), *count)));

@@ -3,16 +3,19 @@
 use std::borrow::Cow;
 
 use indicatif::ProgressBar;
+use reqwest::StatusCode;
 use ringtail_access_log::{ImportPosition, default_source};
 use ringtail_api_model::{FinishedImport, ImportPositionDocument, ImportReference};
+use serde::de::DeserializeOwned;
 
 use super::super::{
-    client::{Client, encoded},
+    client::{Client, Reply, encoded, json_body},
     output::print_note,
 };
 use super::{
-    chunks::{ChunkReader, PrefixMatch},
+    chunks::{Chunk, ChunkReader, PrefixMatch},
     counts::{ImportCounts, parse_counts},
+    retry::RetryPolicy,
     source_file::SourceFile,
 };
 use crate::exit::{ExitError, ExitKind};
@@ -41,6 +44,7 @@ impl<'a> Log<'a> {
 pub(super) struct LogImporter<'a> {
     pub(super) client: &'a Client,
     pub(super) progress: &'a ProgressBar,
+    pub(super) retries: RetryPolicy,
     pub(super) format: Option<&'a str>,
     pub(super) all_hosts: bool,
     pub(super) is_dry_run: bool,
@@ -57,7 +61,7 @@ impl LogImporter<'_> {
             return Ok(ImportCounts::default());
         };
         let mut counts = ImportCounts::default();
-        let Some((source, mut server)) = self.find_resume_point(site, log, &first).await? else {
+        let Some((source, server)) = self.find_resume_point(site, log, &first).await? else {
             counts.add_already_imported(log.chunks.position().lines);
             return Ok(counts);
         };
@@ -65,43 +69,108 @@ impl LogImporter<'_> {
         let mut is_changed = false;
         while let Some(chunk) = log.chunks.next()? {
             self.progress.set_position(log.chunks.bytes_read());
-            let mut path = format!(
-                "/api/v1/imports/lines?site={}&source={}&after_line={}&after_hash={}",
-                encoded(site),
-                encoded(&source),
-                server.lines,
-                server.hash_text(),
-            );
-            if chunk.context_lines > 0 {
-                path = format!("{path}&recalled_lines={}", chunk.context_lines);
-            }
-            if let Some(format) = self.format {
-                path = format!("{path}&format={}", encoded(format));
-            }
-            if self.all_hosts {
-                path.push_str("&all_hosts=true");
-            }
-            if self.is_dry_run {
-                path.push_str("&dry_run=true");
-            }
-            let response = self.client.post_bytes(&path, chunk.bytes).await?;
-            counts.add(parse_counts(response.body, chunk.lines));
-            server = log.chunks.position();
+            counts.add(self.send_chunk(site, &source, chunk).await?);
             is_changed = true;
         }
         if log.chunks.is_last_line_unfinished() {
             counts.add_unfinished();
         }
         if is_changed && !self.is_dry_run {
-            let body = ImportReference {
-                site: site.to_owned(),
-                source,
-            };
-            self.client
-                .post::<FinishedImport>("/api/v1/imports/finish", &body)
+            self.post::<FinishedImport>("/api/v1/imports/finish", site, &source)
                 .await?;
         }
         Ok(counts)
+    }
+
+    /// Imports a chunk. After a temporary failure, it continues at the position that the server has reached.
+    async fn send_chunk(
+        &self,
+        site: &str,
+        source: &str,
+        mut chunk: Chunk,
+    ) -> Result<ImportCounts, ExitError> {
+        let mut counts = ImportCounts::default();
+        let mut is_interrupted = false;
+        while chunk.lines > 0 {
+            let path = self.chunk_path(site, source, &chunk);
+            let body = (chunk.bytes.clone(), "application/octet-stream");
+            let conflict = match self.client.try_post(&path, body).await {
+                Ok(reply) => {
+                    self.retries.record_progress();
+                    counts.add(parse_counts(reply.body, chunk.lines));
+                    break;
+                }
+                // Spooled lines of an earlier attempt can advance the position at any time.
+                Err(failure) if is_interrupted && failure.status == Some(StatusCode::CONFLICT) => {
+                    Some(failure.error)
+                }
+                Err(failure) => {
+                    self.retries.wait(failure).await?;
+                    None
+                }
+            };
+            if self.is_dry_run {
+                continue;
+            }
+            is_interrupted = true;
+            match (chunk.skip_to(self.start(site, source).await?), conflict) {
+                (Some(0), Some(conflict)) => return Err(conflict),
+                (Some(0), None) => {}
+                (Some(lines), _) => {
+                    self.retries.record_progress();
+                    counts.add_unreported(lines);
+                }
+                (None, _) => {
+                    let message = format!(
+                        "another command has continued the import {source}; run this one again"
+                    );
+                    return Err(ExitError::new(ExitKind::Rejected, message));
+                }
+            }
+        }
+        Ok(counts)
+    }
+
+    fn chunk_path(&self, site: &str, source: &str, chunk: &Chunk) -> String {
+        let mut path = format!(
+            "/api/v1/imports/lines?site={}&source={}&after_line={}&after_hash={}",
+            encoded(site),
+            encoded(source),
+            chunk.after.lines,
+            chunk.after.hash_text(),
+        );
+        if chunk.context_lines > 0 {
+            path = format!("{path}&recalled_lines={}", chunk.context_lines);
+        }
+        if let Some(format) = self.format {
+            path = format!("{path}&format={}", encoded(format));
+        }
+        if self.all_hosts {
+            path.push_str("&all_hosts=true");
+        }
+        if self.is_dry_run {
+            path.push_str("&dry_run=true");
+        }
+        path
+    }
+
+    /// Calls an idempotent route of an import, retrying after temporary failures.
+    async fn post<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        site: &str,
+        source: &str,
+    ) -> Result<Reply<T>, ExitError> {
+        let body = ImportReference {
+            site: site.to_owned(),
+            source: source.to_owned(),
+        };
+        loop {
+            match self.client.try_post(path, json_body(&body)?).await {
+                Ok(reply) => return Ok(reply),
+                Err(failure) => self.retries.wait(failure).await?,
+            }
+        }
     }
 
     /// Finds the log's source name and import position, and advances the log to that position. Returns `None` if the
@@ -114,6 +183,7 @@ impl LogImporter<'_> {
     ) -> Result<Option<(String, ImportPosition)>, ExitError> {
         for source in candidate_names(log.name, first, self.all_hosts) {
             let server = self.start(site, &source).await?;
+            self.retries.record_progress();
             match log.chunks.skip(server)? {
                 PrefixMatch::Complete => return Ok(Some((source, server))),
                 // Unnamed logs with the same first line are the same log; only a given name can cover several logs.
@@ -136,13 +206,8 @@ impl LogImporter<'_> {
 
     /// Starts or resumes an import and returns its position.
     async fn start(&self, site: &str, source: &str) -> Result<ImportPosition, ExitError> {
-        let body = ImportReference {
-            site: site.to_owned(),
-            source: source.to_owned(),
-        };
         let reply = self
-            .client
-            .post::<ImportPositionDocument>("/api/v1/imports", &body)
+            .post::<ImportPositionDocument>("/api/v1/imports", site, source)
             .await?;
         let (mark, lines) = (reply.json, reply.body.line);
         let hash = hex::decode(reply.body.hash).ok();
