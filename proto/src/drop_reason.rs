@@ -60,7 +60,7 @@ drop_reasons! {
     Malformed = 8, "malformed";
     /// A field is longer than its limit.
     TooLong = 9, "too_long";
-    /// The time is more than 72 hours before receipt.
+    /// The time is more than 72 hours before receipt, or on a day that the retention has expired.
     TooLate = 10, "too_late";
     /// Applying the event failed, so every replica skips it.
     Poisoned = 11, "poisoned";
@@ -74,6 +74,10 @@ drop_reasons! {
     SpamReferrer = 15, "spam_referrer";
     /// The page matches one of the site's excluded paths.
     ExcludedPath = 16, "excluded_path";
+    /// The operator has suspended the site.
+    Suspended = 17, "suspended";
+    /// The site has reached its limit of events for the month.
+    OverQuota = 18, "over_quota";
 }
 
 impl DropReason {

@@ -7,13 +7,15 @@ use ringtail_archive::{Archive, ArchiveSelection, Replay, ReplayItem};
 use ringtail_partition::{
     ApplyAt, GenerationBuild, Partitions, PendingBuild, ReplaySlice, SiteChange,
 };
-use ringtail_proto::{GroupId, LogIndex, SiteGeneration, SiteId};
+use ringtail_proto::{GroupId, LogIndex, SiteGeneration, SiteId, stored::site_command::Change};
 use ringtail_runtime::{boxed, ticker};
 
 use crate::{DesiredGenerations, HistoryError, HistoryOptions, Removal};
 
 /// The number of events applied in one batch. A batch always contains at least one whole entry.
 const BATCH_EVENTS: usize = 4_096;
+/// The approximate memory that an applied event needs.
+const EVENT_BYTES: usize = 100;
 
 /// The background job that builds the generations that this node's replicas lack.
 pub struct GenerationBuilder {
@@ -171,11 +173,11 @@ impl GenerationBuilder {
             let item = replay.next().await?;
             let is_end = item.is_none();
             if is_end || item.as_ref().is_some_and(|item| batch.is_full_before(item)) {
-                let events = batch.events;
+                let weight = batch.weight();
                 if !self.apply(build, std::mem::take(&mut batch)).await? {
                     return Ok(ReplayOutcome::Reset);
                 }
-                unwritten += events;
+                unwritten += weight;
                 let is_paused = self.desired_state.is_paused(build.site());
                 if is_end || is_paused || unwritten >= self.options.build_events_max {
                     build.checkpoint().await?;
@@ -213,20 +215,33 @@ impl GenerationBuilder {
 struct ReplayBatch {
     slices: Vec<ArchivedSlice>,
     events: usize,
+    /// The size of the totals of expired days.
+    totals_bytes: usize,
 }
 
 impl ReplayBatch {
+    /// Returns the memory that the batch needs until the next checkpoint, as a number of events.
+    const fn weight(&self) -> usize {
+        self.events + self.totals_bytes / EVENT_BYTES
+    }
+
     /// Returns true if `item` starts a new entry and the batch is already full.
     fn is_full_before(&self, item: &ReplayItem) -> bool {
         let last = self.slices.last();
         let is_next =
             last.is_some_and(|ArchivedSlice(last)| last.entry().index != item.entry().index);
-        is_next && self.events >= BATCH_EVENTS
+        is_next && self.weight() >= BATCH_EVENTS
     }
 
     fn add(&mut self, item: ReplayItem) {
-        if let ReplayItem::Events(slice) = &item {
-            self.events += slice.codes.len();
+        match &item {
+            ReplayItem::Events(slice) => self.events += slice.codes.len(),
+            ReplayItem::Command { command, .. } => {
+                if let Some(Change::Expiry(expiry)) = &command.change {
+                    let bytes = expiry.totals.iter().map(|totals| totals.rollup.len());
+                    self.totals_bytes += bytes.sum::<usize>();
+                }
+            }
         }
         self.slices.push(ArchivedSlice(item));
     }

@@ -44,8 +44,11 @@ pub enum RemovedRows {
 }
 
 impl Removal {
-    /// The id of the removal that enforces retention. If it has removed rows of a site, that is recorded permanently.
+    /// The id of the removal that enforces retention below feature level 7. If it has removed rows of a site, that is
+    /// recorded, and no generation can be built until an [`Self::EXPIRY`] covers those rows.
     pub const RETENTION: u64 = 0;
+    /// The id of the removal of expired rows. Their totals are in the log, so generations can be built without them.
+    pub const EXPIRY: u64 = u64::MAX;
 
     pub(crate) const fn key(&self) -> (SiteId, u64) {
         (self.site, self.name)

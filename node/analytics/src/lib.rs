@@ -47,7 +47,7 @@ pub use scan::{
 };
 pub use settings::AppliedSettings;
 pub use state::{
-    DICTIONARY_BYTES_MAX, IMPORT_SOURCES_MAX, ImportProgress, LATE_EVENTS_HARD_MAX,
+    DICTIONARY_BYTES_MAX, ExpiryBounds, IMPORT_SOURCES_MAX, ImportProgress, LATE_EVENTS_HARD_MAX,
     LATE_EVENTS_MAX, RECENT_MINUTES, RangeVersion, RecentCell, RecentTable, SiteHeader, SiteState,
     SiteView, StateError, VisitSpan,
 };

@@ -206,13 +206,19 @@ pub struct StatsMetadata {
     pub session: String,
     /// Late events that are accepted but not yet included.
     pub pending_late: u64,
-    /// False if a number is an estimate or `unlisted_events` is present.
+    /// False if a number is an estimate, `unlisted_events` is present, or expired visits could have changed a number.
     pub is_exact: bool,
     /// Events that filters and combined dimensions did not see, because only the first 1,000 events of a visit in
     /// one hour are listed.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(nullable = false))]
     pub unlisted_events: Option<u64>,
+    /// The time (RFC 3339) before which the site's retention has left only totals by hour and single dimensions by
+    /// day. A query that needs more of those days is rejected. Over several of them, the visitors of a dimension's
+    /// value may be summed, and a truncated comparison extends to the end of its hour or day.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub expired_before: Option<String>,
     /// The metrics that are estimates.
     pub approximate: Vec<MetricEstimate>,
     /// The start of the period and its exclusive end.

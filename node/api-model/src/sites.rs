@@ -36,7 +36,7 @@ pub struct SiteDocument {
     pub obey_do_not_track: bool,
     /// Whether a late sale keeps the source of the visitor's previous visit.
     pub keep_source: bool,
-    /// Days for which the archive keeps events; 0 keeps them forever.
+    /// Days for which individual events and visits are kept; 0 keeps them forever.
     pub archive_days: u32,
     /// Whether parts of page URLs that look like secrets or email addresses are masked.
     #[serde(default)]
@@ -120,7 +120,8 @@ pub struct SitePatch {
     /// for up to 7 days.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub keep_source: Option<bool>,
-    /// Days for which the archive keeps events; 0 keeps them forever. Reports are not affected.
+    /// Days for which individual events and visits are kept; 0 keeps them forever. Older days keep only their totals
+    /// and accept no more events. This cannot be undone.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub archive_days: Option<u32>,
     /// The IANA time zone in which days begin and end. If the site has events, they are reprocessed in the background,

@@ -40,7 +40,8 @@ pub(super) struct SiteSettings {
     /// last 7 days.
     #[arg(long, value_name = "true|false")]
     keep_source: Option<bool>,
-    /// The number of days that the archive retains events and visits; 0 retains them forever. Reports are not affected.
+    /// The number of days that individual events and visits are kept; 0 keeps them forever. Older days keep only their
+    /// totals and accept no more events. This cannot be undone.
     #[arg(long, value_name = "N")]
     archive_days: Option<u32>,
     /// Mask the parts of page URLs that look like secrets or email addresses.

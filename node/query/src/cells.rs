@@ -357,7 +357,7 @@ const fn to_millis(hour: HourStart) -> UnixMillis {
 }
 
 /// Returns the end of the day. A day and a half after its start is in the next day, whether the day has 23 or 25 hours.
-fn day_end(zone: &Zone, hour: HourStart) -> HourStart {
+pub(crate) fn day_end(zone: &Zone, hour: HourStart) -> HourStart {
     let start = zone.day_of(to_millis(hour));
     zone.day_of(UnixMillis(start.0 + DAY_MS + DAY_MS / 2))
 }

@@ -66,6 +66,10 @@ pub(crate) struct SpanResult {
     pub(crate) exceeds_exact_sums: bool,
     /// True if the only row is a total without any activity.
     pub(crate) is_empty_total: bool,
+    /// True if the span includes expired hours with data.
+    pub(crate) has_expired_days: bool,
+    /// True if the expired visits could have given other numbers than their totals.
+    pub(crate) lacks_visits: bool,
     /// The denominators that all rows share.
     denominators: Denominators,
     groups: GroupVisitors,
@@ -79,6 +83,9 @@ impl SpanResult {
         cells: &CellReader<'_>,
         visits: &VisitCounter<'_>,
     ) -> Result<Self, QueryError> {
+        if let Some(result) = Self::from_expired(plan, span, cells)? {
+            return Ok(result);
+        }
         let is_imprecise = plan
             .metrics
             .iter()
@@ -149,6 +156,8 @@ impl SpanResult {
             overflow_events: 0,
             exceeds_exact_sums: false,
             is_empty_total: false,
+            has_expired_days: false,
+            lacks_visits: false,
             denominators,
             groups,
         }

@@ -67,7 +67,10 @@ impl SpanResult {
                 Some(dimension) => Some(counter.table(bucket, dimension)?),
                 None => None,
             };
-            let is_estimated = table.as_ref().is_some_and(BucketValues::has_estimates)
+            // A value's visitors can count once for each expired day, but the total is still distinct.
+            let is_expired = bucket.start.0 < cells.source.expired_before().0;
+            let is_estimated = (is_expired
+                || table.as_ref().is_some_and(BucketValues::has_estimates))
                 && plan.metrics.iter().any(|metric| metric.is_visitor_metric());
             let total = match table.is_none() || is_estimated {
                 true if range_total.is_some() && (bucket.start, bucket.end) == bounds => {
@@ -81,7 +84,11 @@ impl SpanResult {
                 .map(|total| VisitorCount::from_cell(total, None, spans_day));
             let visitors = |cell: &Cell| {
                 let visitors_max = total_visitors.map(|total| total.count);
-                VisitorCount::from_cell(cell, visitors_max, spans_day)
+                let mut visitors = VisitorCount::from_cell(cell, visitors_max, spans_day);
+                if is_expired {
+                    visitors.count = visitors.count.min(visitors_max.unwrap_or(u64::MAX));
+                }
+                visitors
             };
             let mut add = |values: Vec<RowValue>, cell: &Cell| {
                 let inputs = MetricInputs::new(cell, visitors(cell));

@@ -19,6 +19,7 @@ mod countries;
 mod csv;
 mod dimension;
 mod error;
+mod expired;
 mod filter;
 mod groups;
 mod lane;

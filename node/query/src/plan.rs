@@ -10,6 +10,7 @@ use crate::{
     comparison::comparison_range,
     dimension::{Interval, QueryDimension, ValueDimension},
     error::{QueryError, invalid},
+    expired,
     filter::Filters,
     metric::{Metric, Rounding},
     paired_buckets::PairedBuckets,
@@ -135,7 +136,12 @@ impl QueryPlan {
             QueryDimension::Value(_) => None,
         });
         let other_range = match &request.include.compare {
-            Some(compare) => Some(comparison_range(compare, period, &range, &context)?),
+            Some(compare) => {
+                let mut other = comparison_range(compare, period, &range, &context)?;
+                let has_dimension = cell_dimension(&values, &filters).is_some();
+                other.range = expired::round_end(other.range, has_dimension, source);
+                Some(other)
+            }
             None => None,
         };
         if request.include.empty_buckets && (interval.is_none() || !values.is_empty()) {

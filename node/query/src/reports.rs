@@ -15,6 +15,7 @@ use crate::{
     count_visits::VisitCounter,
     dimension::{Interval, QueryDimension},
     error::QueryError,
+    expired::{EXPIRED_NOTE, expired_before},
     lane::ScanLane,
     metric::{Metric, MetricValue},
     order::sort_rows,
@@ -270,6 +271,12 @@ impl ResponseBuilder<'_> {
             let buckets = span.buckets.iter();
             buckets.map(|bucket| bucket.label.clone()).collect()
         };
+        let results = || std::iter::once(result).chain(compared);
+        let lacks_visits = results().any(|result| result.lacks_visits);
+        let mut notes = self.notes(result, overflow_events.is_some());
+        if results().any(|result| result.has_expired_days) {
+            notes.push(EXPIRED_NOTE);
+        }
         let has_time_labels = plan.include.time_labels && plan.interval.is_some();
         ResponseMeta {
             index: self.position.index.0,
@@ -279,7 +286,8 @@ impl ResponseBuilder<'_> {
             is_fresh: self.position.is_fresh,
             session: self.consistency_token(source).to_string(),
             pending_late: source.pending_late(),
-            is_exact: approximate.is_empty() && overflow_events.is_none(),
+            is_exact: approximate.is_empty() && overflow_events.is_none() && !lacks_visits,
+            expired_before: expired_before(source).map(|at| plan.calendar.rfc3339(at)),
             unlisted_events: overflow_events,
             approximate,
             date_range: self.bounds(&plan.main),
@@ -291,7 +299,7 @@ impl ResponseBuilder<'_> {
             remainder: self.remainder(result),
             goals: self.goals(source),
             imports_included: plan.include.imports,
-            notes: self.notes(result, overflow_events.is_some()),
+            notes,
         }
     }
 

@@ -60,6 +60,9 @@ pub(crate) struct ResponseMeta {
     /// comparison range.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) unlisted_events: Option<NonZeroU64>,
+    /// The time before which only totals remain, if any day of the site has expired.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) expired_before: Option<String>,
     /// The estimated metrics and their largest relative standard error.
     pub(crate) approximate: Vec<ApproximateMetric>,
     /// The start (inclusive) and end (exclusive) of the range.

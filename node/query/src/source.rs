@@ -25,6 +25,9 @@ pub trait SiteSource: Sync {
     fn hot_from(&self) -> HourStart;
     /// Returns the earliest hour with data, hot or stored.
     fn first_hour(&self) -> Option<HourStart>;
+    /// Returns the hour before which only totals remain.
+    fn expired_before(&self) -> HourStart;
+
     /// Folds the hot hours in `from..to` into cells of a dimension.
     fn fold(&self, from: HourStart, to: HourStart, dimension: Dimension) -> CellTable;
     /// Folds the visits of a hot or stored hour that began before `until`. The sums include the later events of those
@@ -159,6 +162,10 @@ impl SiteSource for SiteView {
 
     fn first_hour(&self) -> Option<HourStart> {
         Self::first_hour(self)
+    }
+
+    fn expired_before(&self) -> HourStart {
+        self.expiry().expired_before
     }
 
     fn fold(&self, from: HourStart, to: HourStart, dimension: Dimension) -> CellTable {

@@ -184,8 +184,11 @@ impl BackfillJob {
             }
             checked => checked?,
         }
-        let redacted =
+        let mut redacted =
             redacted_rules(generation_set.as_deref(), &[], true).map_err(ApiError::internal)?;
+        self.reprocess
+            .fix_timezone(site, [&mut redacted.rules])
+            .await?;
         tracing::info!(site = %site.domain, "backfill: rebuilding a site so that filters cover its whole history");
         self.execute(MetadataCommand::BeginErasure {
             site: site.id,

@@ -12,13 +12,14 @@ use crate::{
     erasure::{ErasureJob, Residue, SEARCHES_MAX},
     registry::NodeServices,
     reprocess::ReprocessService,
+    retention::RetentionJob,
     ring::export_ring_metrics,
 };
 
 const TIMEZONE_CHANGES_INTERVAL: Duration = Duration::from_secs(2);
 
 impl NodeServices {
-    /// Starts erasure, backfill, changes of time zone, archiving, mirroring and the ring's gauges.
+    /// Starts erasure, retention, backfill, changes of time zone, archiving, mirroring and the ring's gauges.
     pub fn start_jobs(
         &self,
         jobs: &mut JobRunner,
@@ -31,6 +32,12 @@ impl NodeServices {
             "backfill",
             Arc::new(backfill_job(self, free_space, disk_reserve_bytes)).run(),
         );
+        let allowances = self
+            .quotas
+            .clone()
+            .refresh_allowances(Arc::clone(&deps.gateway));
+        jobs.spawn("monthly allowances", allowances);
+        jobs.spawn("retention", retention_job(self).run());
         advance_timezone_changes(jobs, self);
         export_ring_metrics(jobs, self.status.ring.clone());
         deps.archive
@@ -62,6 +69,7 @@ fn erasure_job(services: &NodeServices) -> ErasureJob {
     ErasureJob {
         node: deps.identity.node,
         actor: deps.actor.clone(),
+        clock: Arc::clone(&deps.clock),
         metadata: deps.metadata.clone(),
         partitions: Arc::clone(&deps.partitions),
         replica_manager: Arc::clone(&deps.replica_manager),
@@ -74,6 +82,18 @@ fn erasure_job(services: &NodeServices) -> ErasureJob {
         reprocess: reprocess(services),
         residue: Residue::default(),
         searches: Semaphore::new(SEARCHES_MAX),
+    }
+}
+
+fn retention_job(services: &NodeServices) -> RetentionJob {
+    let deps = &services.deps;
+    RetentionJob {
+        metadata: deps.metadata.clone(),
+        partitions: Arc::clone(&deps.partitions),
+        router: deps.router.clone(),
+        reprocess: reprocess(services),
+        clock: Arc::clone(&deps.clock),
+        expired_sites: deps.archive.expired_sites.clone(),
     }
 }
 

@@ -20,11 +20,13 @@ pub mod lookup;
 #[cfg_attr(not(feature = "mirror"), path = "mirror/disabled.rs")]
 pub mod mirror;
 mod peer_queries;
+pub mod quotas;
 pub mod read_path;
 pub mod realtime;
 mod registry;
 pub mod reports;
 pub mod reprocess;
+mod retention;
 pub mod ring;
 pub mod status;
 pub mod subscriptions;

@@ -51,8 +51,9 @@ impl ReprocessService {
         self.metadata.read_barrier().await?;
         // Read the site after the barrier, because the rules record the current settings revision.
         let site = self.access.site(caller, Scope::Admin, domain)?;
-        let rules = new_rules::encode_rules(&request, &site, &self.metadata.view())?;
+        let mut rules = new_rules::encode_rules(&request, &site, &self.metadata.view())?;
         self.check_history_available(&site).await?;
+        self.fix_timezone(&site, [&mut rules]).await?;
         let command = MetadataCommand::Reprocess {
             site: site.id,
             rules,
@@ -172,7 +173,16 @@ impl ReprocessService {
         self.replicas(site).await?.check_history_available(site)
     }
 
-    /// Fails unless all replicas have built the generation.
+    /// Returns true if every replica responds and has built all of the site's generations.
+    pub(crate) async fn is_built_everywhere(&self, site: &Site, set: &SiteGenerationSet) -> bool {
+        let Ok(replicas) = self.replicas(site).await else {
+            return false;
+        };
+        let mut generations = set.desired_generations().into_iter();
+        generations.all(|record| replicas.is_built_everywhere(record.generation))
+    }
+
+    /// Fails unless a majority of the replicas responds and all of those have built the generation.
     pub(crate) async fn check_complete(
         &self,
         site: &Site,

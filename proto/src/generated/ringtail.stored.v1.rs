@@ -195,7 +195,7 @@ pub struct ImportMark {
 pub struct SiteCommand {
     #[prost(uint64, tag = "1")]
     pub site: u64,
-    #[prost(oneof = "site_command::Change", tags = "2, 3")]
+    #[prost(oneof = "site_command::Change", tags = "2, 3, 4")]
     pub change: ::core::option::Option<site_command::Change>,
 }
 /// Nested message and enum types in `SiteCommand`.
@@ -207,7 +207,37 @@ pub mod site_command {
         /// Finishes an import and merges the pending late events.
         #[prost(bytes, tag = "3")]
         ImportFinished(::prost::bytes::Bytes),
+        /// Sent only once all nodes have feature level 7.
+        #[prost(message, tag = "4")]
+        Expiry(super::Expiry),
     }
+}
+/// Enforces a site's retention. A first command closes the days that have expired, so that their
+/// numbers are final. Later commands replace the visits of those days with their totals. The totals
+/// are part of the command, because a later generation has no events to count them from.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct Expiry {
+    /// Events before this time are dropped from now on.
+    #[prost(sint64, tag = "1")]
+    pub closed_before_ms: i64,
+    /// Set if only totals remain of the hours before this time.
+    #[prost(sint64, optional, tag = "2")]
+    pub expired_before_ms: ::core::option::Option<i64>,
+    /// The totals of the hours that expire with this command.
+    #[prost(message, repeated, tag = "3")]
+    pub totals: ::prost::alloc::vec::Vec<HourTotals>,
+    /// The key of each property slot that the totals refer to.
+    #[prost(bytes = "bytes", repeated, tag = "4")]
+    pub property_keys: ::prost::alloc::vec::Vec<::prost::bytes::Bytes>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct HourTotals {
+    /// The start of the local hour.
+    #[prost(sint64, tag = "1")]
+    pub hour_ms: i64,
+    /// An encoded hour rollup. That of a day's first hour also has the dimensions of the whole day.
+    #[prost(bytes = "bytes", tag = "2")]
+    pub rollup: ::prost::bytes::Bytes,
 }
 /// The site settings that the state machine reads. A newer revision replaces an older one.
 #[derive(Clone, PartialEq, ::prost::Message)]

@@ -24,6 +24,7 @@ use crate::{
 
 const SETTINGS: &str = "settings";
 const IMPORT_FINISHED: &str = "import_finished";
+const EXPIRY: &str = "expiry";
 const OTHER: &str = "other";
 const SLICE: &str = "slice";
 
@@ -51,6 +52,7 @@ impl ChangeWriter {
         let kind = match command.change {
             Some(Change::Settings(_)) => SETTINGS,
             Some(Change::ImportFinished(_)) => IMPORT_FINISHED,
+            Some(Change::Expiry(_)) => EXPIRY,
             None => OTHER,
         };
         self.push(entry, command.site, None, kind, command.encode_to_vec());
@@ -140,7 +142,7 @@ pub(crate) fn read(batch: &RecordBatch) -> Option<Vec<(EntryHead, ChangeRow)>> {
             let value = values.value(row);
             let change = match (kinds.get(row)?, value_at(slices, row)) {
                 (SLICE, Some(slice)) => ChangeRow::Slice(slice, SiteEvents::decode(value).ok()?),
-                (SETTINGS | IMPORT_FINISHED | OTHER, None) => {
+                (SETTINGS | IMPORT_FINISHED | EXPIRY | OTHER, None) => {
                     ChangeRow::Command(SiteCommand::decode(value).ok()?)
                 }
                 _ => return None,

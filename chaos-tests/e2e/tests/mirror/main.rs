@@ -4,6 +4,7 @@
 mod equal;
 mod erased;
 mod evicted;
+mod expired;
 mod fixture;
 mod load;
 mod lost;
@@ -28,6 +29,10 @@ const SLOW_TESTS: &[SharedTest<MirrorFixture>] = &[
     (
         "keyspace_of_another_ring_is_rejected_and_the_node_still_serves",
         startup::other_ring,
+    ),
+    (
+        "rejected_metadata_is_reported_in_the_status",
+        startup::rejected_metadata,
     ),
     (
         "invalid_configuration_is_rejected_at_startup",
@@ -64,6 +69,10 @@ const SLOW_TESTS: &[SharedTest<MirrorFixture>] = &[
     (
         "mirror_keeps_no_data_of_an_erased_visitor_or_a_deleted_site",
         erased::leaves_no_data,
+    ),
+    (
+        "mirror_keeps_only_the_totals_of_expired_days",
+        expired::keeps_only_totals,
     ),
 ];
 

@@ -5,6 +5,7 @@ mod events;
 mod files;
 mod one_node;
 mod reports;
+mod retention;
 mod several_nodes;
 
 use reqwest::Method;

@@ -485,7 +485,7 @@ async fn imported_history_is_archived_and_each_rule_changes_its_report() {
 }
 
 #[tokio::test]
-async fn switch_requires_every_replica_to_be_ready() {
+async fn reprocessing_continues_while_one_of_three_replicas_is_down() {
     let first = start();
     let token = first.token();
     add_site(&first, SITE).await;
@@ -498,18 +498,13 @@ async fn switch_requires_every_replica_to_be_ready() {
         .await;
     }
     send(&first, &token, 1).await;
+    let data = third.kill();
     post(&second, &token, &reprocess_path(SITE)).await;
     wait_until_built(&second, &token, SITE).await;
-    third.freeze();
-    let path = format!("{}/switch", reprocess_path(SITE));
-    let (status, response) = first.send(Method::POST, &path, Some(&token), "{}").await;
-    assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE, "{response}");
-    assert!(
-        response.to_string().contains("is not responding"),
-        "{response}"
-    );
-    third.thaw();
-    post(&first, &token, &path).await;
+    for step in ["switch", "accept"] {
+        post(&first, &token, &format!("{}/{step}", reprocess_path(SITE))).await;
+    }
+    let third = TestNode::start_with(data, &[], LOCAL_ARCHIVE);
     // A client that has seen the new generation never sees the old one again, on any node.
     let mut query = json!({"site_id": SITE, "metrics": ["pageviews"], "date_range": "all"});
     for node in [&first, &second, &third, &first] {
@@ -528,6 +523,11 @@ async fn switch_requires_every_replica_to_be_ready() {
         assert_eq!(report["meta"]["generation"], json!(1), "{report:#}");
         assert_eq!(report["results"][0]["metrics"][0], json!(1));
         query["session"] = report["meta"]["session"].clone();
+    }
+    let begin = Instant::now();
+    while hashes(&third, &token).await != hashes(&first, &token).await {
+        assert!(begin.elapsed() < TIMEOUT, "the replica did not catch up");
+        sleep(POLL_INTERVAL).await;
     }
 }
 

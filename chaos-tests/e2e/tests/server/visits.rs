@@ -191,7 +191,8 @@ async fn sql_over_the_archive_matches_the_reports() {
     assert_retention_keeps_reports(&node, &token).await;
 }
 
-/// Checks that retention deletes archived events but leaves reports unchanged. The whole log is from 2015.
+/// Checks that retention deletes archived events but leaves reports unchanged, also after reprocessing. The whole log
+/// is from 2015.
 async fn assert_retention_keeps_reports(node: &TestNode, token: &str) {
     let before = report(node, "time:day", &["visits", "pageviews"]).await;
     let set = node.cli(&["site", "set", SITE, "--archive-days", "400"]);
@@ -208,9 +209,12 @@ async fn assert_retention_keeps_reports(node: &TestNode, token: &str) {
     }
     let after = report(node, "time:day", &["visits", "pageviews"]).await;
     assert_eq!(after, before);
-    let rejected = node.cli(&["reprocess", "--site", SITE]);
-    let printed = String::from_utf8(rejected.stderr).unwrap();
-    assert!(printed.contains("lacks the oldest events"), "{printed}");
+    for step in [&["reprocess"][..], &["reprocess", "switch"]] {
+        let output = node.cli(&[step, &["--site", SITE]].concat());
+        assert!(output.status.success(), "{output:?}");
+    }
+    let rebuilt = report(node, "time:day", &["visits", "pageviews"]).await;
+    assert_eq!(rebuilt, before);
 }
 
 async fn bytes_by_table(node: &TestNode, token: &str) -> BTreeMap<String, u64> {

@@ -5,6 +5,7 @@
 //! Merging is associative and commutative, so hours can be merged into days and days into months in any order.
 
 mod codec;
+mod expired_totals;
 mod fold;
 mod registers;
 mod roll_up_job;
@@ -15,6 +16,7 @@ mod uniques;
 mod uniques_stored;
 
 pub use codec::RollupDecodeError;
+pub(crate) use expired_totals::expired_totals;
 pub use fold::{Dictionary, fold_dimension, fold_hour};
 pub(crate) use fold::{DimensionFold, value_text, with_version};
 pub use roll_up_job::{RollUpError, remove_rollups_covering, roll_up};

@@ -128,43 +128,48 @@ impl RollUpPass<'_> {
                 return Ok(false);
             }
         };
-        let mut sums: Vec<(Dimension, Option<CellTable>)> = rollup_dimensions()
-            .map(|dimension| (dimension, None))
-            .collect();
+        let mut sums = DaySums::default();
         for (row, bytes) in &rollups {
-            let rollup = self.full_hour_rollup(*row, bytes)?;
-            for (dimension, sum) in &mut sums {
-                if let Some(table) = rollup.table(*dimension) {
-                    let precision = CellTable::precision_of(*dimension);
-                    let both = sum.iter().chain([table]);
-                    *sum = Some(CellTable::merge_all(precision, both));
-                }
-            }
+            sums.add(&full_hour_rollup(self.rows, *row, bytes, self.sketch_key)?);
         }
-        for (dimension, sum) in sums {
-            write_rollup(
-                day_row(day, dimension),
-                dimension,
-                sum.as_slice(),
-                &mut self.writes,
-            );
+        for (dimension, sum) in sums.0 {
+            write_rollup(day_row(day, dimension), dimension, &[sum], &mut self.writes);
         }
         Ok(true)
     }
+}
 
-    /// Returns all dimensions of an hour, from its rollup or from its rows.
-    fn full_hour_rollup(&self, row: SiteRow, bytes: &[u8]) -> Result<HourRollup, RollUpError> {
-        let SiteRow::HourRollup(hour) = row else {
-            return Ok(HourRollup::new(Vec::new()));
-        };
-        if HourRollup::covers(bytes, Dimension::Page) {
-            return HourRollup::decode(bytes).map_err(|source| RollUpError::Decode { row, source });
+/// The merged tables of a day's hours, for the dimensions that have values.
+#[derive(Default)]
+pub(super) struct DaySums(pub(super) Vec<(Dimension, CellTable)>);
+
+impl DaySums {
+    pub(super) fn add(&mut self, hour: &HourRollup) {
+        for (dimension, table) in hour.tables() {
+            match self.0.iter_mut().find(|(known, _)| known == dimension) {
+                Some((_, sum)) => sum.merge(table),
+                None => self.0.push((*dimension, table.clone())),
+            }
         }
-        let rows = self.rows.get(SiteRow::Rows(hour))?.unwrap_or_default();
-        let rows = HourRows::decode(&rows).map_err(|source| RollUpError::Rows { hour, source })?;
-        let rollup = fold_hour(rows.iter(), &rows, self.sketch_key);
-        Ok(rollup.truncate())
     }
+}
+
+/// Returns all dimensions of an hour, from its rollup or from its rows.
+pub(super) fn full_hour_rollup(
+    rows: &dyn RowReader,
+    row: SiteRow,
+    bytes: &[u8],
+    sketch_key: u64,
+) -> Result<HourRollup, RollUpError> {
+    let SiteRow::HourRollup(hour) = row else {
+        return Ok(HourRollup::new(Vec::new()));
+    };
+    if HourRollup::covers(bytes, Dimension::Page) {
+        return HourRollup::decode(bytes).map_err(|source| RollUpError::Decode { row, source });
+    }
+    let rows = rows.get(SiteRow::Rows(hour))?.unwrap_or_default();
+    let rows = HourRows::decode(&rows).map_err(|source| RollUpError::Rows { hour, source })?;
+    Ok(fold_hour(rows.iter(), &rows, sketch_key).truncate())
 }
 
 /// Returns the writes that remove the day and month rollups covering an hour. They must be in the same batch as the
@@ -202,17 +207,17 @@ pub fn remove_rollups_covering(
 
 /// The hours of a local day or month.
 #[derive(Clone, Copy)]
-struct Span {
-    start: HourStart,
+pub(super) struct Span {
+    pub(super) start: HourStart,
     /// The first hour after the span.
-    end: HourStart,
+    pub(super) end: HourStart,
 }
 
 const fn start_time(hour: HourStart) -> UnixMillis {
     UnixMillis(hour.0)
 }
 
-fn day_of(zone: &Zone, hour: HourStart) -> Span {
+pub(super) fn day_of(zone: &Zone, hour: HourStart) -> Span {
     let start = zone.day_of(start_time(hour));
     // A day and a half after the start is in the next day, whether this day has 23 or 25 hours.
     let end = zone.day_of(UnixMillis(start.0.saturating_add(DAY_MS + DAY_MS / 2)));
@@ -227,7 +232,7 @@ fn month_of(zone: &Zone, hour: HourStart) -> Span {
 }
 
 /// Returns the earliest hour in `from..to` that has a rollup.
-fn first_hour(
+pub(super) fn first_hour(
     rows: &dyn RowReader,
     from: HourStart,
     to: HourStart,
@@ -297,7 +302,10 @@ fn write_rollup(
     });
 }
 
-fn hour_rollups(rows: &dyn RowReader, span: Span) -> Result<Vec<(SiteRow, Bytes)>, RowReadError> {
+pub(super) fn hour_rollups(
+    rows: &dyn RowReader,
+    span: Span,
+) -> Result<Vec<(SiteRow, Bytes)>, RowReadError> {
     let mut rollups = Vec::new();
     rows.range(
         SiteRow::HourRollup(span.start),

@@ -104,6 +104,15 @@ impl CellTable {
             .any(|cell| cell.revenue.iter().any(|sum| sum.events > 0))
     }
 
+    /// Replaces the hashes of all visitors with ones under `key`, which leaves the counts unchanged.
+    pub(super) fn rekey_visitors(&mut self, key: &[u8; 32]) {
+        let cells = self.cells.iter_mut().map(|(_, cell)| cell);
+        let remainder = self.remainder.iter_mut().map(|rest| &mut rest.cell);
+        for cell in cells.chain(remainder) {
+            cell.visitors.rekey(key);
+        }
+    }
+
     /// Returns the approximate memory usage in bytes.
     #[must_use]
     pub fn memory_bytes(&self) -> usize {

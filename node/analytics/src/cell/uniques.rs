@@ -139,6 +139,22 @@ impl Uniques {
         }
     }
 
+    /// Replaces each hash with one under `key`. A sketch has no hashes and is left unchanged.
+    pub(super) fn rekey(&mut self, key: &[u8; 32]) {
+        let Repr::Exact(hashes) = &mut self.repr else {
+            return;
+        };
+        for hash in hashes.iter_mut() {
+            let mut bytes = [0; 8];
+            let mut hasher = blake3::Hasher::new_keyed(key);
+            hasher.update(&hash.to_le_bytes());
+            hasher.finalize_xof().fill(&mut bytes);
+            *hash = u64::from_le_bytes(bytes);
+        }
+        hashes.sort_unstable();
+        hashes.dedup();
+    }
+
     /// Returns the heap memory used by the set.
     pub(super) fn heap_bytes(&self) -> usize {
         match &self.repr {

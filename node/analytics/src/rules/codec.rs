@@ -5,6 +5,8 @@ use super::{RuleSet, RuleSetError};
 const VERSION: u8 = 1;
 /// The version of a rule set with a trailer that only rings of level 5 support.
 const LEVEL_5_VERSION: u8 = 2;
+/// The version of a rule set with a trailer and a fixed zone, which only rings of level 7 support.
+const FIXED_ZONE_VERSION: u8 = 3;
 
 /// The trailer: whether sales keep the source of the previous visit, and [`RuleSet::is_of_level_5`].
 type Trailer = (Option<bool>, bool);
@@ -20,6 +22,9 @@ impl RuleSet {
         self.check()?;
         let trailer: Trailer = (self.settings.keeps_source, self.is_of_level_5);
         let bytes = match trailer {
+            trailer if self.settings.is_zone_fixed => {
+                postcard::to_extend(&(self, trailer), vec![FIXED_ZONE_VERSION])
+            }
             (None, false) => postcard::to_extend(self, vec![VERSION]),
             trailer => postcard::to_extend(&(self, trailer), vec![LEVEL_5_VERSION]),
         };
@@ -51,10 +56,11 @@ impl RuleSet {
             None => Err(RuleSetError::Malformed {
                 message: "it is empty".to_owned(),
             }),
-            Some((version @ (&VERSION | &LEVEL_5_VERSION), body)) => {
+            Some((version @ (&VERSION | &LEVEL_5_VERSION | &FIXED_ZONE_VERSION), body)) => {
                 let (mut rules, mut rest): (Self, _) =
                     postcard::take_from_bytes(body).map_err(malformed)?;
-                if *version == LEVEL_5_VERSION {
+                rules.settings.is_zone_fixed = *version == FIXED_ZONE_VERSION;
+                if *version != VERSION {
                     let (trailer, end): (Trailer, _) =
                         postcard::take_from_bytes(rest).map_err(malformed)?;
                     (rules.settings.keeps_source, rules.is_of_level_5) = trailer;
@@ -72,7 +78,7 @@ impl RuleSet {
             }),
             Some((found, _)) => Err(RuleSetError::Newer {
                 found: *found,
-                known: LEVEL_5_VERSION,
+                known: FIXED_ZONE_VERSION,
             }),
         }
     }

@@ -102,7 +102,15 @@ impl CompiledRules {
     #[must_use]
     pub fn rewrite_settings(&self, command: &SiteSettings) -> SiteSettings {
         let mut settings = command.clone();
-        if command.revision > self.rewrite_settings.revision_max {
+        let is_overridden = command.revision <= self.rewrite_settings.revision_max;
+        if let Some(zone) = &self.rewrite_settings.zone
+            && (is_overridden
+                || self.rewrite_settings.is_zone_fixed && command.timezone != zone.name)
+        {
+            settings.timezone = Bytes::copy_from_slice(zone.name.as_bytes());
+            settings.transitions = zone.transitions.iter().map(stored_transition).collect();
+        }
+        if !is_overridden {
             return settings;
         }
         if let Some(minutes) = self.rewrite_settings.visit_timeout_minutes {
@@ -113,10 +121,6 @@ impl CompiledRules {
         }
         if let Some(keeps_source) = self.rewrite_settings.keeps_source {
             settings.keeps_source = keeps_source;
-        }
-        if let Some(zone) = &self.rewrite_settings.zone {
-            settings.timezone = Bytes::copy_from_slice(zone.name.as_bytes());
-            settings.transitions = zone.transitions.iter().map(stored_transition).collect();
         }
         settings
     }

@@ -92,7 +92,7 @@ impl GenerationState {
         Ok(rewritten.verdicts(verdicts))
     }
 
-    /// Applies a change of the site's settings or the end of an import.
+    /// Applies a change of the site's settings, the end of an import or an expiry.
     ///
     /// # Errors
     ///

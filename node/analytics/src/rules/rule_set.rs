@@ -112,6 +112,10 @@ pub struct SettingsRules {
     /// Whether sales keep the source of the previous visit. It is stored in the trailer of the encoded set.
     #[serde(skip)]
     pub keeps_source: Option<bool>,
+    /// Whether `zone` also overrides the commands after `revision_max`. A site's first event normally fixes its zone,
+    /// but that event may have expired. It is stored in the trailer of the encoded set.
+    #[serde(skip)]
+    pub is_zone_fixed: bool,
 }
 
 impl Default for SettingsRules {
@@ -122,6 +126,7 @@ impl Default for SettingsRules {
             goals: None,
             zone: None,
             keeps_source: None,
+            is_zone_fixed: false,
         }
     }
 }

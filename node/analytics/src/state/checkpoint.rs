@@ -43,6 +43,7 @@ impl SiteState {
         if let Some(hot_from) = self.hot_from {
             self.advance_hot_window(hot_from, rows, &mut writes)?;
         }
+        self.write_expiry(rows, &mut writes)?;
         self.dedup
             .checkpoint(self.leader_time, self.index, rows, &mut writes)?;
         self.lines.checkpoint(self.leader_time, rows, &mut writes)?;
@@ -108,7 +109,8 @@ impl SiteState {
                 runs.entry(segment.hour).or_default().push(run);
             }
         }
-        for hour in stale {
+        let expiry = self.expiry.applied;
+        for hour in stale.iter().filter(|hour| !expiry.is_deleted(**hour)) {
             let stored = match *hour < stored_before {
                 true => read_hour(rows, *hour)?,
                 false => None,
@@ -116,6 +118,14 @@ impl SiteState {
             let runs = runs.remove(hour).unwrap_or_default();
             let stored = self.merge_with_stored(*hour, stored.unwrap_or_default(), runs);
             let encoded = stored.encode();
+            writes.push(RowWrite {
+                row: SiteRow::Rows(*hour),
+                value: Some(encoded.clone()),
+            });
+            // The totals of an expired hour are final.
+            if *hour < expiry.expired_before {
+                continue;
+            }
             let key = self.settings.sketch_key;
             let rollup = match stored.lists_events() {
                 true => {
@@ -128,10 +138,6 @@ impl SiteState {
                     fold_hour(rows.iter(), &rows, key).encode()
                 }
             };
-            writes.push(RowWrite {
-                row: SiteRow::Rows(*hour),
-                value: Some(encoded),
-            });
             writes.push(RowWrite {
                 row: SiteRow::HourRollup(*hour),
                 value: Some(rollup),
@@ -246,6 +252,7 @@ impl SiteState {
             recent,
             hot_slots: self.hot_slots.clone(),
             v1_runs: None,
+            expiry: self.expiry.stored,
             trailer: SiteRowTrailer {
                 keeps_source: self.ever_kept_source.then_some(self.settings.keeps_source),
                 runs,

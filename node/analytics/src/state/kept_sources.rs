@@ -170,7 +170,7 @@ impl SiteState {
                     continue;
                 }
                 changed.record(&row.ids, first_ms, last_ms);
-                if !self.runs.covers(&row.ids, first_ms, last_ms) {
+                if self.can_load_run(row) {
                     let run = store.load_run(row, &settings.zone, &mut self.interner)?;
                     self.runs.adopt(run);
                 }
@@ -243,6 +243,7 @@ impl SiteState {
         let zone = &self.settings.zone;
         let first_hour = self.first_hour.unwrap_or(hot_from);
         let since = UnixMillis((earliest_ms - SOURCE_KEPT_MS_MAX).max(first_hour.0));
+        let since = since.max(self.expiry.applied.deleted_before());
         let hours: Vec<HourStart> = zone.hours(since, UnixMillis(hot_from.0 - 1)).collect();
         for hour in hours.into_iter().rev() {
             let last_ms = zone.hour_end(hour).0 - 1;

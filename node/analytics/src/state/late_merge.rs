@@ -45,11 +45,7 @@ impl SiteState {
         for hour in settings.zone.hours(UnixMillis(since), until) {
             let hour = store.get(hour)?;
             for row in &hour.hour.rows {
-                if row.run_last_ms >= since
-                    && !self
-                        .runs
-                        .covers(&row.ids, row.run_first_ms, row.run_last_ms)
-                {
+                if row.run_last_ms >= since && self.can_load_run(row) {
                     let run = store.load_run(row, &settings.zone, &mut self.interner)?;
                     self.runs.adopt(run);
                 }
@@ -80,8 +76,7 @@ impl SiteState {
                 for row in ids.iter().flat_map(|id| hour.rows_of(*id)) {
                     let is_near = row.run_first_ms <= last_ms.saturating_add(timeout_ms)
                         && row.run_last_ms >= first_ms.saturating_sub(timeout_ms);
-                    let (first, last) = (row.run_first_ms, row.run_last_ms);
-                    if is_near && !self.runs.covers(&row.ids, first, last) {
+                    if is_near && self.can_load_run(row) {
                         let run = store.load_run(row, &settings.zone, &mut self.interner)?;
                         self.runs.adopt(run);
                         is_any_loaded = true;

@@ -6,6 +6,7 @@ use ringtail_proto::{HourStart, RowReader, SiteId, SiteRow};
 
 use super::{
     error::StateError,
+    expiry::ExpiryState,
     hour_sums::HourSums,
     recent::RecentMinutes,
     rewrite_log::RewriteLog,
@@ -108,6 +109,7 @@ impl SiteState {
         state.leader_time = body.leader_time;
         state.timeout_ms_max = body.timeout_ms_max;
         state.first_hour = body.first_hour;
+        state.expiry = ExpiryState::from_stored(body.expiry);
         state.imports = Arc::new(body.imports);
         state.dropped = Arc::new(body.dropped);
         state.dedup = Dedup::load(&body.dedup, rows)?;

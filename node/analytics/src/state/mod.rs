@@ -3,6 +3,7 @@
 mod batch_tables;
 mod checkpoint;
 pub(crate) mod error;
+mod expiry;
 pub(crate) mod hot_runs;
 mod hour_cache;
 mod hour_sums;
@@ -23,6 +24,7 @@ mod view;
 
 pub(crate) use batch_tables::BatchTables;
 pub use error::StateError;
+pub use expiry::ExpiryBounds;
 pub(crate) use imports::is_invalid_mark;
 pub use imports::{IMPORT_SOURCES_MAX, ImportProgress};
 pub use load::SiteHeader;

@@ -176,6 +176,11 @@ impl RecentMinutes {
         time_ms >= first_minute(leader_time)
     }
 
+    /// Removes the minutes before a time. Without new events, a site would keep its last minutes forever.
+    pub(crate) fn remove_before(&mut self, time_ms: i64) {
+        self.minutes = self.minutes.split_off(&time_ms);
+    }
+
     /// Translates every value id in place.
     pub(crate) fn remap(&mut self, remap: &mut dyn Remap) {
         for minute in self.minutes.values_mut() {

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use ringtail_proto::{HourStart, LogIndex, Text, UnixMillis};
 use serde::{Deserialize, Serialize};
 
-use super::{imports::Imports, recent::StoredRecent};
+use super::{expiry::ExpiryBounds, imports::Imports, recent::StoredRecent};
 use crate::{
     AppliedSettings, Zone,
     dedup::StoredDedup,
@@ -21,9 +21,10 @@ use crate::{
     },
 };
 
-/// The newest version, in which a [`SiteRowTrailer`] follows the body, is written only if events are listed or sales
-/// keep sources.
-const SITE_VERSIONS: RangeInclusive<u8> = 2..=3;
+/// A row has the lowest version that can hold it. In version 3 a [`SiteRowTrailer`] follows the body, and in version 4
+/// the [`ExpiryBounds`] follow that.
+const SITE_VERSIONS: RangeInclusive<u8> = 2..=4;
+const TRAILER_VERSION: u8 = 3;
 const HOT_VERSIONS: RangeInclusive<u8> = 1..=2;
 /// Hot state is written often and read only after a restart.
 const COMPRESSION_LEVEL: i32 = 1;
@@ -48,6 +49,8 @@ pub(super) struct SiteRowBody {
     pub(super) v1_runs: Option<RunsV1>,
     #[serde(skip)]
     pub(super) trailer: SiteRowTrailer,
+    #[serde(skip)]
+    pub(super) expiry: ExpiryBounds,
 }
 
 /// The fields that older binaries do not support.
@@ -68,18 +71,23 @@ impl SiteRowBody {
             self.v1_runs = v1_runs;
         }
         match &self.trailer {
+            trailer if self.expiry != ExpiryBounds::NONE => {
+                encode(*SITE_VERSIONS.end(), &(&self, trailer, self.expiry))
+            }
             SiteRowTrailer {
                 keeps_source: None,
                 runs: None,
             } => encode(*SITE_VERSIONS.start(), &self),
-            trailer => encode(*SITE_VERSIONS.end(), &(&self, trailer)),
+            trailer => encode(TRAILER_VERSION, &(&self, trailer)),
         }
     }
 
     pub(super) fn decode(bytes: &[u8]) -> Result<Self, RowError> {
         let plain = unpack(strip_version(bytes, SITE_VERSIONS)?)?;
         let (mut body, rest) = postcard::take_from_bytes::<Self>(&plain).map_err(damaged)?;
-        if !rest.is_empty() {
+        if bytes.first() == Some(SITE_VERSIONS.end()) {
+            (body.trailer, body.expiry) = postcard::from_bytes(rest).map_err(damaged)?;
+        } else if !rest.is_empty() {
             body.trailer = postcard::from_bytes(rest).map_err(damaged)?;
         }
         if let Some(old) = body.v1_runs.take() {

@@ -15,6 +15,7 @@ use ringtail_proto::{
 use super::{
     batch_tables::BatchTables,
     error::StateError,
+    expiry::ExpiryState,
     hot_runs::{AddOutcome, HotRuns},
     hour_sums::HourSums,
     imports::{Imports, MarkVerdict},
@@ -74,6 +75,7 @@ pub struct SiteState {
     pub(super) recent: RecentMinutes,
     /// The earliest hour with an accepted event.
     pub(super) first_hour: Option<HourStart>,
+    pub(super) expiry: ExpiryState,
     pub(super) dirty_since: Option<LogIndex>,
     pub(super) is_checkpoint_requested: bool,
     /// The hot rows in the store, oldest first.
@@ -111,6 +113,7 @@ impl SiteState {
             dropped: Arc::default(),
             recent: RecentMinutes::default(),
             first_hour: None,
+            expiry: ExpiryState::default(),
             dirty_since: None,
             is_checkpoint_requested: false,
             hot_slots: Vec::new(),
@@ -248,7 +251,7 @@ impl SiteState {
         Ok(verdicts)
     }
 
-    /// Applies a change of the site's settings or the end of an import.
+    /// Applies a change of the site's settings, the end of an import or an expiry.
     ///
     /// # Errors
     ///
@@ -270,6 +273,7 @@ impl SiteState {
                 self.is_checkpoint_requested = true;
                 Ok(())
             }
+            Some(stored::site_command::Change::Expiry(expiry)) => self.expire(expiry, rows),
             None => Ok(()),
         }
     }
@@ -355,6 +359,9 @@ impl SiteState {
                 .contains(id, event.time_ms, self.leader_time, rows)?
         {
             return Ok(Verdict::Duplicate);
+        }
+        if time_ms < self.expiry.applied.closed_before.0 {
+            return Ok(self.drop_event(DropReason::TooLate));
         }
         let flags = EventFlags(event.flags | self.flags);
         if flags.is_level_5() {

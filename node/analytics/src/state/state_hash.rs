@@ -11,22 +11,34 @@ use crate::rows::stored_hour::{StoredHour, rows_of_run};
 impl SiteState {
     /// Returns a blake3 hash over the minutes and visit segments of all hours, stored or in memory, with late events
     /// merged. It uses a canonical order and strings instead of value ids. Equal sets of accepted events have equal
-    /// hashes as long as no value cap is exceeded.
+    /// hashes as long as no value cap is exceeded. Expired hours are hashed by their totals.
     ///
     /// # Errors
     ///
     /// Fails if a row cannot be read.
     pub fn state_hash(&self, rows: &dyn RowReader) -> Result<[u8; 32], StateError> {
         let mut merged = self.clone();
-        let mut hours = stored_hours(rows)?;
+        let expired_before = self.expiry.applied.expired_before;
+        let mut hours = stored_hours(rows, expired_before)?;
         for write in merged.checkpoint(rows)? {
-            if let (SiteRow::Rows(hour), Some(value)) = (write.row, write.value) {
-                hours.insert(hour, value);
-            }
+            match write.value {
+                Some(value) => hours.insert(write.row, value),
+                None => hours.remove(&write.row),
+            };
         }
         let hot_from = merged.hot_from.unwrap_or(HourStart(i64::MIN));
         let mut hashes: Vec<[u8; 32]> = Vec::new();
-        for (hour, bytes) in hours {
+        for (row, bytes) in hours {
+            let hour = match row {
+                SiteRow::Rows(hour) if hour >= expired_before => hour,
+                SiteRow::HourRollup(hour) if hour < expired_before => {
+                    let mut hash = blake3::Hasher::new();
+                    hash.update(&hour.0.to_le_bytes()).update(&bytes);
+                    hashes.push(*hash.finalize().as_bytes());
+                    continue;
+                }
+                _ => continue,
+            };
             let stored = StoredHour::decode(&bytes).map_err(|source| StateError::Row {
                 row: SiteRow::Rows(hour),
                 source,
@@ -58,18 +70,20 @@ impl SiteState {
     }
 }
 
-fn stored_hours(rows: &dyn RowReader) -> Result<BTreeMap<HourStart, Bytes>, StateError> {
+/// Returns the totals of the expired hours and the visits of all later hours.
+fn stored_hours(
+    rows: &dyn RowReader,
+    expired_before: HourStart,
+) -> Result<BTreeMap<SiteRow, Bytes>, StateError> {
     let mut hours = BTreeMap::new();
-    rows.range(
-        SiteRow::Rows(HourStart(i64::MIN)),
-        SiteRow::Rows(HourStart(i64::MAX)),
-        &mut |row, value| {
-            if let SiteRow::Rows(hour) = row {
-                hours.insert(hour, value);
-            }
-            ControlFlow::Continue(())
-        },
-    )?;
+    let mut add = |row, value| {
+        hours.insert(row, value);
+        ControlFlow::Continue(())
+    };
+    let (first, last) = (HourStart(i64::MIN), HourStart(i64::MAX));
+    rows.range(SiteRow::Rows(expired_before), SiteRow::Rows(last), &mut add)?;
+    let last = SiteRow::HourRollup(expired_before);
+    rows.range(SiteRow::HourRollup(first), last, &mut add)?;
     Ok(hours)
 }
 

@@ -11,6 +11,7 @@ use ringtail_proto::{
 
 use super::{
     error::StateError,
+    expiry::ExpiryBounds,
     hot_runs::RunChunk,
     imports::{ImportProgress, Imports},
     recent::{RecentCell, RecentMinutes, RecentTable},
@@ -50,6 +51,7 @@ pub struct SiteView {
     hours: BTreeMap<HourStart, (Arc<Minutes>, RemainderCounts)>,
     hot_from: Option<HourStart>,
     first_hour: Option<HourStart>,
+    expiry: ExpiryBounds,
     rewrite_log: RewriteLog,
     /// Whether a checkpoint can still change the in-memory data.
     is_dirty: bool,
@@ -100,6 +102,7 @@ impl SiteState {
                 .collect(),
             hot_from: self.hot_from,
             first_hour: self.first_hour,
+            expiry: self.expiry.stored,
             rewrite_log: self.rewrite_log.clone(),
             is_dirty: self.dirty_since.is_some(),
             pending_late: self.late.len(),
@@ -153,6 +156,12 @@ impl SiteView {
     #[must_use]
     pub const fn first_hour(&self) -> Option<HourStart> {
         self.first_hour
+    }
+
+    /// Returns how far the site's days have expired in the stored rows.
+    #[must_use]
+    pub const fn expiry(&self) -> ExpiryBounds {
+        self.expiry
     }
 
     /// Returns the number of accepted events that are not visible yet because they belong to stored hours.

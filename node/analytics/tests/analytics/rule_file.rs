@@ -101,6 +101,7 @@ fn file_is_parsed_into_the_expected_rule_set() {
         ],
         settings: SettingsRules {
             revision_max: u64::MAX,
+            is_zone_fixed: false,
             visit_timeout_minutes: Some(45),
             goals: Some(vec![
                 GoalRule {

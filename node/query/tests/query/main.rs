@@ -9,6 +9,7 @@ mod comparisons;
 mod conservation;
 mod conversions;
 mod discarded_rollups;
+mod expired_days;
 mod filters;
 mod hot_hours;
 mod limits;

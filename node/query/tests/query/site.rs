@@ -292,6 +292,24 @@ impl TestSite {
         self.rows.write(writes);
     }
 
+    /// Expires the days before an instant, at the current time.
+    pub(crate) fn expire(&mut self, before: &str) {
+        loop {
+            let view = self.state.view();
+            let next = view.next_expiry(millis(before), &[1; 32], &self.rows);
+            let Some(expiry) = next.unwrap() else { return };
+            let command = SiteCommand {
+                site: 7,
+                change: Some(Change::Expiry(expiry)),
+            };
+            self.index += 1;
+            self.state
+                .apply_command(LogIndex(self.index), self.now, &command, &self.rows)
+                .unwrap();
+            self.checkpoint();
+        }
+    }
+
     /// Replaces each hourly rollup with the marker that an older version left for a discarded rollup. Returns their
     /// number.
     pub(crate) fn discard_rollups(&mut self) -> usize {

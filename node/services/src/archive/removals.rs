@@ -3,14 +3,16 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use ringtail_history::{Removal, RemovalSource, RemovedRows};
-use ringtail_metadata::{Erasure, MetadataView};
+use ringtail_metadata::{Erasure, LEVEL_7, MetadataView};
 use ringtail_proto::{SiteId, UnixMillis};
 
 use super::erased_rows::removal;
+use crate::retention::ExpiredSites;
 
 /// Derives archive removals from the metadata.
 pub(super) struct MetadataRemovals {
     pub(super) metadata_view: Arc<MetadataView>,
+    pub(super) expired_sites: ExpiredSites,
 }
 
 impl RemovalSource for MetadataRemovals {
@@ -34,21 +36,37 @@ impl RemovalSource for MetadataRemovals {
 
 impl MetadataRemovals {
     fn site_removals(&self, site: SiteId, open: &[Arc<Erasure>], now: UnixMillis) -> Vec<Removal> {
-        // Keep the events that a generation is being built from, or replicas would build different results.
-        let generation_set = self.metadata_view.generation_set(site);
-        let is_needed = generation_set.is_some_and(|generation_set| {
-            generation_set.next.is_some() || generation_set.successor.is_some()
-        }) || open.iter().any(|erasure| erasure.is_visible());
-        let days = self.metadata_view.archive_days(site).filter(|_| !is_needed);
-        let retention = days.map(|days| Removal {
+        let cutoff = self.metadata_view.archive_days(site);
+        let cutoff = cutoff.map(|days| retention_cutoff(now, days));
+        let retention = match self.metadata_view.is_feature_level_enabled(LEVEL_7) {
+            true => {
+                let deleted_before = self.expired_sites.deleted_before(site, &self.metadata_view);
+                let before = cutoff
+                    .zip(deleted_before)
+                    .map(|(one, other)| one.min(other));
+                before.map(|before| (Removal::EXPIRY, before))
+            }
+            false => {
+                let before = cutoff.filter(|_| !self.is_history_needed(site, open));
+                before.map(|before| (Removal::RETENTION, before))
+            }
+        };
+        let retention = retention.map(|(name, before)| Removal {
             site,
-            name: Removal::RETENTION,
-            before: retention_cutoff(now, days),
+            name,
+            before,
             rows: RemovedRows::EventsAndVisits,
             is_urgent: false,
         });
         let erased = open.iter().filter_map(|erasure| removal(erasure));
         retention.into_iter().chain(erased).collect()
+    }
+
+    /// Returns true if a generation is or will be built from the site's events.
+    fn is_history_needed(&self, site: SiteId, open: &[Arc<Erasure>]) -> bool {
+        let generation_set = self.metadata_view.generation_set(site);
+        generation_set.is_some_and(|set| set.next.is_some() || set.successor.is_some())
+            || open.iter().any(|erasure| erasure.is_visible())
     }
 }
 

@@ -22,6 +22,7 @@ use ringtail_runtime::JobRunner;
 use tokio::sync::watch;
 
 use super::{desired_generations::MetadataGenerations, removals::MetadataRemovals};
+use crate::retention::ExpiredSites;
 
 /// The interval between attempts to open an unreachable archive.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
@@ -45,6 +46,7 @@ pub struct ArchiveService {
     disk_reserve_bytes: u64,
     archiver: Arc<OnceLock<Arc<NodeArchiver>>>,
     builder: Arc<OnceLock<Arc<NodeBuilder>>>,
+    pub(crate) expired_sites: ExpiredSites,
 }
 
 type NodeArchiver = Archiver;
@@ -68,6 +70,7 @@ impl ArchiveService {
             disk_reserve_bytes,
             archiver: Arc::default(),
             builder: Arc::default(),
+            expired_sites: ExpiredSites::default(),
         };
         let Some(options) = &archive_service.options else {
             return Ok(archive_service);
@@ -178,6 +181,7 @@ impl ArchiveService {
     ) {
         let removals = MetadataRemovals {
             metadata_view: Arc::clone(&metadata_view),
+            expired_sites: self.expired_sites.clone(),
         };
         let desired: Arc<dyn DesiredGenerations> = Arc::new(MetadataGenerations { metadata_view });
         let options = self.history.clone();

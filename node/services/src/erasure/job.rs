@@ -27,7 +27,7 @@ use ringtail_partition::{PartitionError, Partitions};
 use ringtail_proto::{LogIndex, NodeId};
 use ringtail_raft::RaftNode;
 use ringtail_router::Router;
-use ringtail_runtime::ticker;
+use ringtail_runtime::{Clock, ticker};
 use tokio::{sync::Semaphore, time::Instant};
 
 use crate::{archive::ArchiveService, mirror::MirrorService, reprocess::ReprocessService};
@@ -45,6 +45,7 @@ const PURGE_INTERVAL: Duration = Duration::from_secs(2);
 pub(crate) struct ErasureJob {
     pub(crate) node: NodeId,
     pub(crate) actor: Actor,
+    pub(crate) clock: Arc<dyn Clock>,
     pub(crate) metadata: Metadata,
     pub(crate) partitions: Arc<Partitions>,
     pub(crate) replica_manager: Arc<ReplicaManager>,
@@ -67,6 +68,8 @@ pub(crate) struct Residue {
     checkpointed: Mutex<BTreeMap<ErasureId, LogIndex>>,
     /// The last log segment that may contain data of each erasure's subject.
     segments: Mutex<BTreeMap<ErasureId, SegmentId>>,
+    /// The erasures for which the log segment was closed without waiting for the spools of other nodes.
+    closed_early: Mutex<BTreeSet<ErasureId>>,
     /// When this process first saw each erasure whose subject is not resolved yet.
     first_seen: Mutex<BTreeMap<ErasureId, Instant>>,
     throttle: Mutex<Option<PurgeThrottle>>,
@@ -90,6 +93,7 @@ impl Residue {
         let is_kept = |id: &ErasureId| erasures.iter().any(|erasure| erasure.id == *id);
         self.checkpointed.lock().retain(|id, _| is_kept(id));
         self.segments.lock().retain(|id, _| is_kept(id));
+        self.closed_early.lock().retain(is_kept);
     }
 
     /// Returns `true` if a purge round should run. Rounds are expensive and a node or store may be down for days, so

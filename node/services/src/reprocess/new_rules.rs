@@ -84,12 +84,31 @@ pub(super) fn with_timezone(
     if visit_timeout_minutes.is_none() && goals.is_none() && keeps_source.is_none() {
         settings.revision_max = site.settings.revision;
     }
+    settings.zone = Some(zone_rule(name)?);
+    rules.encode().map_err(ApiError::invalid)
+}
+
+/// Returns the rules with their time zone fixed to `name`. Fails if they set another zone.
+pub(super) fn with_fixed_timezone(rules: &[u8], name: &str) -> Result<Vec<u8>, ApiError> {
+    let mut rules = RuleSet::decode_or_default(rules).map_err(ApiError::internal)?;
+    let settings = &mut rules.settings;
+    if settings.zone.as_ref().is_some_and(|zone| zone.name != name) {
+        let message = format!(
+            "the time zone cannot change, because only daily totals in {name} remain of the site's expired days"
+        );
+        return Err(ApiError::new(ErrorKind::Conflict, message));
+    }
+    settings.zone = Some(zone_rule(name.to_owned())?);
+    settings.is_zone_fixed = true;
+    rules.encode().map_err(ApiError::invalid)
+}
+
+fn zone_rule(name: String) -> Result<ZoneRule, ApiError> {
     let transitions = zone::transitions(&name)?.into_iter();
     let transitions = transitions
         .map(|change| (change.from_ms, change.offset_seconds))
         .collect();
-    settings.zone = Some(ZoneRule { name, transitions });
-    rules.encode().map_err(ApiError::invalid)
+    Ok(ZoneRule { name, transitions })
 }
 
 /// Returns the serving rules for a new generation, upgraded to store all events individually if all nodes support that.

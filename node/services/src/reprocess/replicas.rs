@@ -51,11 +51,8 @@ impl SiteReplicas {
     /// Fails unless all of the site's events are in the archive or the log. The error is a conflict if that is
     /// permanent, and "unavailable" while it is unknown.
     pub(super) fn check_history_available(&self, site: &Site) -> Result<(), ApiError> {
-        self.check_hosted()?;
-        for (node, status) in &self.statuses {
-            let status = status
-                .as_ref()
-                .map_err(|reason| self.unresponsive_error(*node, reason))?;
+        self.check_majority()?;
+        for (node, status) in self.responsive() {
             let Some(archive) = status.archive else {
                 return Err(conflict(format!(
                     "node {node} has no archive, so the history cannot be rebuilt; set `archive` on all nodes"
@@ -63,8 +60,9 @@ impl SiteReplicas {
             };
             if status.shortened.contains(&self.site.0) {
                 return Err(conflict(format!(
-                    "the archive lacks the oldest events of site {}, because `archive_days` removed them or \
-                     the ring was restored from a mirror; a rebuild would lose the reports for that period",
+                    "the archive lacks the oldest events of site {}, because the ring was restored from a mirror, or \
+                     `archive_days` removed them below feature level 7 and their totals are not saved yet; a \
+                     rebuild would lose the reports for that period",
                     self.site
                 )));
             }
@@ -89,13 +87,16 @@ impl SiteReplicas {
         Ok(())
     }
 
-    /// Fails unless all replicas have built the generation.
+    /// Returns true if every replica responds and has built the generation.
+    pub(super) fn is_built_everywhere(&self, generation: u32) -> bool {
+        self.statuses.values().all(Result::is_ok) && self.check_complete(generation).is_ok()
+    }
+
+    /// Fails unless a majority of the replicas responds and all of those have built the generation. A replica that is
+    /// down builds it when it returns, and forwards queries until then.
     pub(super) fn check_complete(&self, generation: u32) -> Result<(), ApiError> {
-        self.check_hosted()?;
-        for (node, status) in &self.statuses {
-            let status = status
-                .as_ref()
-                .map_err(|reason| self.unresponsive_error(*node, reason))?;
+        self.check_majority()?;
+        for (node, status) in self.responsive() {
             let is_complete = find_generation(status, self.site, generation)
                 .is_some_and(|status| status.is_complete);
             if !is_complete {
@@ -111,7 +112,7 @@ impl SiteReplicas {
     /// Returns the replicas' build progress for a generation.
     pub(super) fn document(&self, generation: u32) -> BuildDocument {
         let mut progress = 1.0_f64;
-        let mut is_complete = !self.statuses.is_empty();
+        let has_majority = self.check_majority().is_ok();
         let mut events = 0;
         let replicas = self
             .statuses
@@ -120,8 +121,9 @@ impl SiteReplicas {
                 let found = status.as_ref().ok();
                 let found = found.and_then(|status| find_generation(status, self.site, generation));
                 let fraction = found.map_or(0.0, built_fraction);
-                progress = progress.min(fraction);
-                is_complete &= found.is_some_and(|status| status.is_complete);
+                if status.is_ok() || !has_majority {
+                    progress = progress.min(fraction);
+                }
                 events = events.max(found.map_or(0, |status| status.events));
                 ReplicaBuildDocument {
                     node: TextId(node.0),
@@ -133,19 +135,31 @@ impl SiteReplicas {
             })
             .collect();
         BuildDocument {
-            is_complete,
+            is_complete: self.check_complete(generation).is_ok(),
             progress,
             events,
             replicas,
         }
     }
 
-    fn check_hosted(&self) -> Result<(), ApiError> {
+    fn responsive(&self) -> impl Iterator<Item = (NodeId, &GroupLook)> {
+        let statuses = self.statuses.iter();
+        statuses.filter_map(|(node, status)| Some((*node, status.as_ref().ok()?)))
+    }
+
+    /// Fails unless more than half of the replicas respond.
+    fn check_majority(&self) -> Result<(), ApiError> {
         if self.statuses.is_empty() {
             let message = format!("partition {} is not assigned to any node yet", self.group);
             return Err(ApiError::new(ErrorKind::Unavailable, message));
         }
-        Ok(())
+        let mut statuses = self.statuses.iter();
+        match statuses.find_map(|(node, status)| Some((*node, status.as_ref().err()?))) {
+            Some((node, reason)) if 2 * self.responsive().count() <= self.statuses.len() => {
+                Err(self.unresponsive_error(node, reason))
+            }
+            _ => Ok(()),
+        }
     }
 
     fn unresponsive_error(&self, node: NodeId, reason: &str) -> ApiError {

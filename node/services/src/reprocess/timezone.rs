@@ -35,6 +35,7 @@ struct EventTotalRow {
 struct EventTotalMeta {
     timezone: String,
     pending_late: u64,
+    expired_before: Option<String>,
 }
 
 impl EventTotal {
@@ -81,7 +82,8 @@ impl ReprocessService {
             return Ok(());
         }
         let view = self.metadata.view();
-        let rules = new_rules::with_timezone(name, site, &view)?;
+        let mut rules = new_rules::with_timezone(name, site, &view)?;
+        self.fix_timezone(site, [&mut rules]).await?;
         self.check_history_available(site).await?;
         let command = MetadataCommand::Reprocess {
             site: site.id,
@@ -89,6 +91,25 @@ impl ReprocessService {
             label: LABEL.to_owned(),
         };
         self.execute(caller, command).await
+    }
+
+    /// If any of the site's days have expired, fixes the time zone of new generations to the one in which their totals
+    /// were counted. Fails with a conflict if the rules set another zone.
+    pub(crate) async fn fix_timezone(
+        &self,
+        site: &Site,
+        rules: impl IntoIterator<Item = &mut Vec<u8>>,
+    ) -> Result<(), ApiError> {
+        if !self.metadata.view().is_feature_level_enabled(LEVEL_7) {
+            return Ok(());
+        }
+        let meta = self.event_total(site, "day").await?.meta;
+        if meta.expired_before.is_some() {
+            for rules in rules {
+                *rules = new_rules::with_fixed_timezone(rules, &meta.timezone)?;
+            }
+        }
+        Ok(())
     }
 
     /// Sets the site's time zone to that of its serving generation.

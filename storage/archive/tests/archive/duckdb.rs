@@ -123,6 +123,7 @@ fn changes(log: &[TestEntry]) -> Value {
                 let kind = match command.change {
                     Some(Change::Settings(_)) => "settings",
                     Some(Change::ImportFinished(_)) => "import_finished",
+                    Some(Change::Expiry(_)) => "expiry",
                     None => "other",
                 };
                 *kinds.entry(kind).or_default() += 1;

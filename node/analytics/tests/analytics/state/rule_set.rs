@@ -42,6 +42,7 @@ fn full() -> RuleSet {
         ],
         settings: SettingsRules {
             revision_max: 7,
+            is_zone_fixed: false,
             visit_timeout_minutes: Some(45),
             goals: Some(vec![
                 GoalRule {
@@ -100,10 +101,10 @@ fn invalid_bytes_are_rejected() {
         RuleSet::decode(&longer),
         Err(RuleSetError::Malformed { .. })
     ));
-    let newer = RuleSet::decode(&[&[3], &bytes[1..]].concat()).unwrap_err();
+    let newer = RuleSet::decode(&[&[4], &bytes[1..]].concat()).unwrap_err();
     assert_eq!(
         newer.to_string(),
-        "the rule set has version 3, but this binary supports versions up to 2"
+        "the rule set has version 4, but this binary supports versions up to 3"
     );
     assert!(CompiledRules::decode(&bytes).unwrap().is_some());
     assert!(

@@ -1,5 +1,5 @@
 //! Coordination of erasures by the leader of the site's group. The leader resolves the subject, starts a generation
-//! that excludes it, and switches to that generation once all replicas have built it.
+//! that excludes it, and switches to that generation once all responsive replicas have built it.
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
@@ -16,6 +16,8 @@ use crate::{archive::exclusions, error::ApiError};
 
 /// The delay after which only late events can still have a time before the erasure's cutoff.
 const INGESTION_GRACE_PERIOD: Duration = Duration::from_millis(AHEAD_MS_MAX as u64 + 1_000);
+/// The time without a response after which an erasure no longer waits for a node's spool.
+const DOWN_AFTER_MS: i64 = 15_000;
 
 impl ErasureJob {
     /// Advances the erasures of sites whose groups this node leads. Returns those whose subject must still be resolved.
@@ -96,6 +98,7 @@ impl ErasureJob {
         }
         let generation_set = metadata_view.generation_set(site);
         let checked = self.reprocess.check_history_available(&known).await;
+        let site_record = known;
         let known = erasures
             .iter()
             .filter(|erasure| erasure.site == site && erasure.stage == ErasureStage::Resolved);
@@ -117,7 +120,7 @@ impl ErasureJob {
             }
             redacted => redacted,
         };
-        let redacted = match (redacted, known.first()) {
+        let mut redacted = match (redacted, known.first()) {
             (Ok(redacted), _) => redacted,
             (Err(error), None) => return Err(error.into()),
             (Err(error), Some(erasure)) => {
@@ -128,6 +131,16 @@ impl ErasureJob {
                     .await;
             }
         };
+        let next = redacted.next.as_mut().map(|(_, rules)| rules);
+        let rules: Vec<_> = next.into_iter().chain([&mut redacted.rules]).collect();
+        if let Err(error) = self.reprocess.fix_timezone(&site_record, rules).await {
+            return match (error.kind, known.first()) {
+                (ErrorKind::Conflict | ErrorKind::InvalidRequest, Some(erasure)) => {
+                    self.reject(erasure.id, &error).await
+                }
+                _ => Ok(()),
+            };
+        }
         let erasures: Vec<ErasureId> = known.iter().map(|erasure| erasure.id).collect();
         let numbers: Vec<u64> = erasures.iter().map(|erasure| erasure.0).collect();
         tracing::info!(%site, erasures = ?numbers, "erase: building a generation without the subjects");
@@ -155,7 +168,8 @@ impl ErasureJob {
 
 impl ErasureJob {
     /// Returns `true` once the events accepted by any node before the cutoff have reached the log. Only then can all
-    /// linked visitors be found.
+    /// linked visitors be found. A node that is down is skipped: the exclusions drop its spooled events when it
+    /// returns, but cannot link further visitors through them.
     async fn is_ingestion_complete(&self, erasure: &Erasure) -> bool {
         let since = {
             let mut first_seen = self.residue.first_seen.lock();
@@ -165,11 +179,14 @@ impl ErasureJob {
             return false;
         }
         let cluster_status = self.reprocess.poller.poll().await;
-        let mut responses = cluster_status.nodes.values();
-        responses.all(|response| {
-            response
-                .as_ref()
-                .is_ok_and(|status| status.spool_files == 0)
+        let down_before_ms = self.clock.now().0 - DOWN_AFTER_MS;
+        let mut responses = cluster_status.nodes.iter();
+        responses.all(|(node, response)| match response {
+            Ok(status) => status.spool_files == 0,
+            Err(_) => {
+                let last_response = self.node_health.last_response_time(*node);
+                last_response.is_none_or(|last| last.0 < down_before_ms)
+            }
         })
     }
 

@@ -249,8 +249,15 @@ impl ErasureJob {
         let nodes = self.metadata.view().nodes();
         let members = nodes.iter().filter(|node| node.is_member());
         let members: Vec<NodeId> = members.map(|node| node.id).collect();
-        due.retain(|erasure| is_purged_by(erasure, &members, ErasureLocation::Spool));
         let log = self.raft.log();
+        due.retain(|erasure| {
+            let is_due = is_purged_by(erasure, &members, ErasureLocation::Spool);
+            // Another node may be down for days, so let the log drop the entries that it has now.
+            if !is_due && self.residue.closed_early.lock().insert(erasure.id) {
+                let _ended = log.end_segment();
+            }
+            is_due
+        });
         let is_new = |erasure: &&Arc<Erasure>| {
             let segments = self.residue.segments.lock();
             !segments.contains_key(&erasure.id)

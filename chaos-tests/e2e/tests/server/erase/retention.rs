@@ -1,0 +1,170 @@
+//! Tests of retention on real nodes, together with erasure and a node that is down.
+
+use std::fs;
+
+use jiff::{SignedDuration, Timestamp};
+use reqwest::{Method, StatusCode};
+use serde_json::{Value, json};
+use tokio::time::{Instant, sleep};
+use tokio_postgres::NoTls;
+
+use super::{
+    LOCAL_ARCHIVE, TIMEOUT, add_site,
+    erasures::{assert_command_fails, cli, erasure, wait_for_state},
+    events::{JANE, send, unrelated_view, view},
+    files::{assert_clean, wait_until_stored},
+    reports::{wait_for_expected_metrics, wait_for_metrics},
+    start,
+};
+use crate::support::{
+    TestNode,
+    data_search::DataSearch,
+    ring::{
+        BROWSER, POLL_INTERVAL, SITE, ring_of_three_with, wait_for_count, wait_for_latest_features,
+    },
+};
+
+/// Imports one visit to `/order/AGE` for each age in days.
+fn import(node: &TestNode, ages: &[i64]) {
+    let lines = ages.iter().map(|age| {
+        let time = Timestamp::now() - SignedDuration::from_hours(24 * age);
+        let day = time.strftime("%d/%b/%Y");
+        format!("192.0.2.1 - - [{day}:10:00:00 +0000] \"GET /order/{age} HTTP/1.1\" 200 9 \"-\" \"{BROWSER}\"\n")
+    });
+    let folder = tempfile::tempdir().unwrap();
+    let log = folder.path().join("access.log");
+    fs::write(&log, lines.collect::<String>()).unwrap();
+    let output = node.cli(&[
+        "import",
+        "access-log",
+        "--site",
+        SITE,
+        log.to_str().unwrap(),
+    ]);
+    assert!(output.status.success(), "{output:?}");
+}
+
+/// Waits until the SQL tables have `count` events and as many visits.
+async fn wait_for_rows(node: &TestNode, token: &str, count: i64) {
+    let address = format!(
+        "postgresql://any:{}@{}/ringtail",
+        token.trim(),
+        node.postgres
+    );
+    let (client, connection) = tokio_postgres::connect(&address, NoTls).await.unwrap();
+    tokio::spawn(connection);
+    let sql = "SELECT (SELECT count(*) FROM events) AS e, (SELECT count(*) FROM visits) AS v";
+    let started_at = Instant::now();
+    loop {
+        node.send(Method::POST, "/api/v1/archive/seal", Some(token), "{}")
+            .await;
+        let found = client.query_one(sql, &[]).await;
+        let found = found.map(|row| [0, 1].map(|column| row.get::<usize, i64>(column)));
+        if found.as_ref().is_ok_and(|found| *found == [count; 2]) {
+            return;
+        }
+        assert!(started_at.elapsed() < TIMEOUT, "{found:?}");
+        sleep(5 * POLL_INTERVAL).await;
+    }
+}
+
+/// Returns the state hashes of a node's site generations.
+async fn hashes(node: &TestNode, token: &str) -> Vec<Value> {
+    let path = "/api/v1/ring/hashes";
+    let (_, response) = node.send(Method::GET, path, Some(token), "").await;
+    let groups = response["groups"].as_array().into_iter().flatten();
+    groups.map(|group| group["sites"].clone()).collect()
+}
+
+#[tokio::test]
+async fn retention_deletes_visits_and_their_totals_survive_reprocessing() {
+    let (node, token) = start().await;
+    add_site(&node, SITE).await;
+    import(&node, &[500, 100, 33, 29, 2]);
+    wait_for_count(&node, &token, 5).await;
+    let expected = wait_for_metrics(&node, &token).await;
+    wait_for_rows(&node, &token, 5).await;
+
+    cli(&node, &["site", "set", SITE, "--archive-days", "30"]);
+    wait_for_rows(&node, &token, 2).await;
+    assert_eq!(wait_for_metrics(&node, &token).await, expected);
+    let mut one_visit = json!({
+        "site_id": SITE, "date_range": "all", "metrics": ["events"],
+        "dimensions": ["visit:browser"], "filters": [["is", "event:page", ["/order/29"]]],
+    });
+    let (path, body) = ("/api/v2/query", one_visit.to_string());
+    let (status, response) = node.send(Method::POST, path, Some(&token), body).await;
+    assert_eq!(status, StatusCode::BAD_REQUEST, "{response}");
+    assert!(response.to_string().contains("retention"), "{response}");
+
+    // A filtered forecast leaves out the expired part of its history.
+    let forecast = json!({
+        "site_id": SITE, "metric": "events", "date_range": "7d",
+        "filters": [["contains", "event:page", ["/order"]]],
+    });
+    node.admin(Method::POST, "/api/v1/forecast", forecast).await;
+
+    import(&node, &[200]);
+    let change_zone = ["site", "set", SITE, "--timezone", "Asia/Tokyo"];
+    assert_command_fails(&node, &change_zone, "expired days");
+    cli(&node, &["reprocess", "--site", SITE]);
+    cli(&node, &["reprocess", "switch", "--site", SITE]);
+    cli(&node, &["reprocess", "accept", "--site", SITE]);
+    let node = TestNode::start_with(node.kill(), &[], LOCAL_ARCHIVE);
+    wait_for_expected_metrics(&node, &token, &expected).await;
+    one_visit["date_range"] = json!("30d");
+    assert_eq!(node.metrics(one_visit).await, json!([1]));
+    wait_for_rows(&node, &token, 2).await;
+}
+
+#[tokio::test]
+async fn erasure_keeps_expired_totals_and_continues_while_a_node_is_down() {
+    let (mut nodes, token) = ring_of_three_with(LOCAL_ARCHIVE).await;
+    wait_for_latest_features(&nodes[0]).await;
+    import(&nodes[0], &[500, 100, 5]);
+    send(&nodes[0], &token, &unrelated_view(1)).await;
+    wait_for_count(&nodes[0], &token, 4).await;
+    let expected = wait_for_metrics(&nodes[0], &token).await;
+    send(
+        &nodes[0],
+        &token,
+        &view(2, "/only-jane-read-this", "phone", JANE),
+    )
+    .await;
+    let jane = DataSearch::new(&["/only-jane-read-this"], &[]);
+    cli(&nodes[0], &["site", "set", SITE, "--archive-days", "30"]);
+    wait_until_stored(&jane, &Vec::from_iter(&nodes), &token).await;
+    wait_for_rows(&nodes[0], &token, 3).await;
+
+    let data = nodes.pop().unwrap().kill();
+    // This waits until all groups have a leader again.
+    send(&nodes[0], &token, &unrelated_view(1)).await;
+    wait_for_count(&nodes[0], &token, 5).await;
+    let started = cli(
+        &nodes[0],
+        &["erase", "--site", SITE, "--user", JANE, "--detach"],
+    );
+    let id = started["id"].as_str().unwrap();
+    wait_for_state(&nodes[0], &token, id, &["clearing"]).await;
+    wait_for_expected_metrics(&nodes[1], &token, &expected).await;
+    let started_at = Instant::now();
+    while nodes
+        .iter()
+        .any(|node| !jane.find(node.data.path()).is_empty())
+    {
+        let found = jane.find(nodes[0].data.path());
+        assert!(started_at.elapsed() < TIMEOUT, "{found:?}");
+        sleep(10 * POLL_INTERVAL).await;
+    }
+    assert_eq!(erasure(&nodes[0], &token, id).await["state"], "clearing");
+
+    nodes.push(TestNode::start_with(data, &[], LOCAL_ARCHIVE));
+    wait_for_state(&nodes[0], &token, id, &["done"]).await;
+    let first_hashes = hashes(&nodes[0], &token).await;
+    assert!(!first_hashes.is_empty());
+    for node in &nodes {
+        assert_clean(&jane, node);
+        wait_for_expected_metrics(node, &token, &expected).await;
+        assert_eq!(hashes(node, &token).await, first_hashes);
+    }
+}

@@ -1,0 +1,99 @@
+//! Reports on days that have expired under the site's retention. Only the site's total for each hour and each single
+//! dimension for each day remain of them.
+
+use ringtail_analytics::{ExpiryBounds, Zone};
+use ringtail_proto::{HourStart, SiteRow, UnixMillis};
+
+use crate::{
+    cells::{CellReader, day_end},
+    count::SpanResult,
+    error::{QueryError, invalid},
+    period::TimeRange,
+    plan::{Grain, QueryPlan, Span},
+    source::SiteSource,
+};
+
+/// Added when a result includes expired days.
+pub(crate) const EXPIRED_NOTE: &str = "only totals remain of the days before expired_before: goals count from their creation, and the visitors of a dimension's value may be summed over those days";
+
+/// Returns the start of the first day that has not expired, or `None` if no day has.
+pub(crate) fn expired_before(source: &dyn SiteSource) -> Option<UnixMillis> {
+    let before = source.expired_before();
+    (before != ExpiryBounds::NONE.expired_before).then_some(UnixMillis(before.0))
+}
+
+/// Extends a comparison range that was truncated within an expired day to the end of the hour, or of the day if the
+/// query has a dimension.
+pub(crate) fn round_end(
+    range: TimeRange,
+    has_dimension: bool,
+    source: &dyn SiteSource,
+) -> TimeRange {
+    if !range.is_truncated || range.end.0 >= source.expired_before().0 {
+        return range;
+    }
+    let zone = source.zone();
+    let last_hour = zone.hour_of(UnixMillis(range.end.0 - 1));
+    let end = match has_dimension {
+        true => UnixMillis(day_end(zone, last_hour).0),
+        false => zone.hour_end(last_hour),
+    };
+    TimeRange { end, ..range }
+}
+
+impl SpanResult {
+    /// Counts a span from totals if it includes expired hours with data, and returns `None` otherwise. Fails if the
+    /// totals cannot answer the query.
+    pub(crate) fn from_expired(
+        plan: &QueryPlan,
+        span: &Span,
+        cells: &CellReader<'_>,
+    ) -> Result<Option<Self>, QueryError> {
+        let (zone, expired_before) = (cells.source.zone(), cells.source.expired_before());
+        let first = zone.hour_of(span.range.start);
+        let end = span.range.end.0.min(expired_before.0);
+        if first.0 >= end {
+            return Ok(None);
+        }
+        let last = SiteRow::HourRollup(HourStart(end - 1));
+        if cells
+            .rows
+            .first(SiteRow::HourRollup(first), last)?
+            .is_none()
+        {
+            return Ok(None);
+        }
+        let has_dimension = plan.cell_dimension().is_some();
+        let start_of = if has_dimension {
+            Zone::day_of
+        } else {
+            Zone::hour_of
+        };
+        let mut bounds = span
+            .buckets
+            .iter()
+            .flat_map(|bucket| [bucket.start, bucket.end]);
+        let is_aligned = bounds.all(|at| at.0 >= expired_before.0 || start_of(zone, at).0 == at.0);
+        if !matches!(span.grain, Ok(Grain::Hours)) || !is_aligned {
+            let date = plan.calendar.date(UnixMillis(expired_before.0));
+            return invalid(format!(
+                "the visits before {date} were deleted under the site's retention, and only totals by hour and \
+                 single dimensions by day remain; query from that date on, or use fewer filters and dimensions"
+            ));
+        }
+        let mut result = Self::from_sums(plan, span, Grain::Hours, cells)?;
+        let sums_visitors = has_dimension
+            && plan.metrics.iter().any(|metric| metric.is_visitor_metric())
+            && span.buckets.iter().any(|bucket| {
+                bucket.start.0 < expired_before.0
+                    && bucket.end.0 > day_end(zone, HourStart(bucket.start.0)).0
+            });
+        let is_imprecise = plan
+            .metrics
+            .iter()
+            .any(|metric| metric.is_imprecise_in_sums());
+        result.has_expired_days = true;
+        result.lacks_visits = sums_visitors || is_imprecise || plan.prefers_visits();
+        Ok(Some(result))
+    }
+}
