@@ -10,6 +10,7 @@ mod ids;
 mod import_period;
 mod page_name;
 mod page_pattern;
+mod quota;
 mod row;
 mod site_config;
 pub mod stored;
@@ -29,6 +30,7 @@ pub use ids::{
 pub use import_period::ImportPeriod;
 pub use page_name::page_name;
 pub use page_pattern::{matches_page, matches_page_exactly};
+pub use quota::Quota;
 pub use row::{RowReadError, RowReader, RowWrite, SiteRow};
 pub use site_config::{InvalidSetting, SettingsSchema, SiteConfig};
 pub use text::Text;

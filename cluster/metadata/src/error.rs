@@ -341,6 +341,12 @@ pub enum MetadataError {
         /// The most records of the kind.
         max: u32,
     },
+    /// A site has as many valid keys as its quota allows.
+    #[error("the site has reached its quota of {max} keys; revoke one first")]
+    TooManySiteKeys {
+        /// The limit.
+        max: u32,
+    },
 }
 
 impl MetadataError {
@@ -393,6 +399,7 @@ impl MetadataError {
             | Self::TooManyAliases { .. }
             | Self::TooManyGoals { .. }
             | Self::TooManyKeys { .. }
+            | Self::TooManySiteKeys { .. }
             | Self::TooManyJoinTokens { .. }
             | Self::TooManyErasures { .. }
             | Self::TooManyRecords { .. }

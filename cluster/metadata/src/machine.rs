@@ -4,6 +4,7 @@ pub(crate) mod command;
 pub(crate) mod decide;
 pub(crate) mod decide_cluster_records;
 pub(crate) mod decide_erasure;
+mod decide_keys;
 pub(crate) mod decide_placement;
 pub(crate) mod decide_ring;
 pub(crate) mod decision;
@@ -35,6 +36,7 @@ use crate::{
         rows::{Head, RowFamily},
     },
     records::record::RecordRow,
+    records::{cluster_record::ClusterRecord as _, quota::QuotaRecord},
     ring::{
         cluster::Cluster,
         group_placement::{GroupPlacement, METADATA_GROUP},
@@ -150,6 +152,12 @@ impl MetadataMachine {
         self.shared.applied.subscribe()
     }
 
+    /// Returns the time of the last applied entry.
+    #[must_use]
+    pub fn applied_time(&self) -> UnixMillis {
+        self.shared.apply_state.lock().at()
+    }
+
     /// Returns the position up to which the store is complete. It becomes durable when the store is persisted.
     #[must_use]
     pub fn current_durable_index(&self) -> DurableIndex {
@@ -161,22 +169,18 @@ impl MetadataMachine {
     /// # Errors
     /// Fails if the store cannot be read.
     pub fn audit(&self, max: usize) -> Result<Vec<AuditRecord>, MetadataError> {
-        let (snapshot, next) = {
+        let (snapshot, first) = {
             let apply_state = self.shared.apply_state.lock();
-            (apply_state.rows.snapshot(), apply_state.head.audit_next)
+            let view = &self.shared.view;
+            let first = view.with_audit_index(|index| index.first_of_latest(max));
+            (
+                apply_state.rows.snapshot(),
+                first.unwrap_or(apply_state.head.audit_next),
+            )
         };
-        let first = next.saturating_sub(max as u64);
         let mut records = Vec::new();
-        rows::read_family(
-            &*snapshot,
-            "audit row",
-            RowFamily::Audit,
-            first,
-            |_, record| {
-                records.push(record);
-                ControlFlow::Continue(())
-            },
-        )?;
+        let add = |_, record| records.push(record);
+        rows::read_extended_family(&*snapshot, "audit row", RowFamily::Audit, first, add)?;
         records.reverse();
         Ok(records)
     }
@@ -248,6 +252,11 @@ impl MetadataMachine {
             let record = AuditRecord {
                 index,
                 at: head.at,
+                site: self
+                    .shared
+                    .view
+                    .key_of_actor(&entry.who)
+                    .and_then(|key| key.site),
                 who: entry.who,
                 why: entry.why,
                 what: summary,
@@ -321,7 +330,11 @@ impl MetadataMachine {
             }
             Change::ClusterRecord(row) => {
                 batch.put(&rows::cluster_record_row(row.id), encode(&row));
+                let is_quota = *row.kind == *QuotaRecord::KIND;
                 self.shared.view.cluster_records().put(row);
+                if is_quota {
+                    self.shared.view.advance_quota_revision();
+                }
             }
             Change::RemoveClusterRecord(id) => {
                 batch.remove(&rows::cluster_record_row(id));
@@ -354,7 +367,7 @@ impl MetadataMachine {
                 self.shared.view.put_site(site);
             }
             Change::Key(key) => {
-                batch.put(&rows::key_row(key.id), encode(&*key));
+                batch.put(&rows::key_row(key.id), rows::key_to_row(&key));
                 self.shared.view.put_key(key);
             }
             Change::RemoveKey(key) => {
@@ -364,16 +377,31 @@ impl MetadataMachine {
         }
     }
 
-    /// Appends a record to the audit log and evicts the oldest records beyond the limit.
+    /// Appends a record to the audit log. Evicts the oldest records beyond the site's share, and then those beyond the
+    /// limit of the ring.
     fn append_audit_record(&self, head: &mut Head, batch: &mut GroupBatch, record: &AuditRecord) {
-        batch.put(&rows::audit_row(head.audit_next), encode(record));
-        head.audit_next += 1;
-        let limits = self.shared.view.cluster().map(|cluster| cluster.limits);
-        let records_max = u64::from(limits.unwrap_or_default().audit_records_max);
-        while head.audit_next - head.audit_first > records_max {
-            batch.remove(&rows::audit_row(head.audit_first));
-            head.audit_first += 1;
-        }
+        let view = &self.shared.view;
+        batch.put(
+            &rows::audit_row(head.audit_next),
+            rows::audit_to_row(record),
+        );
+        let limits = view.cluster().map(|cluster| cluster.limits);
+        let records_max = limits.unwrap_or_default().audit_records_max as usize;
+        let share = record
+            .site
+            .map(|site| (site, view.quota(Some(site)).audit_records as usize));
+        let share = share.filter(|(_, share)| *share > 0);
+        view.with_audit_index(|index| {
+            index.insert(head.audit_next, record.site);
+            head.audit_next += 1;
+            while let Some(number) = share
+                .and_then(|(site, share)| index.evict_of_site(site, share))
+                .or_else(|| index.evict(records_max))
+            {
+                batch.remove(&rows::audit_row(number));
+            }
+            head.audit_first = index.first().unwrap_or(head.audit_next);
+        });
     }
 }
 
@@ -412,10 +440,12 @@ pub(crate) fn load(snapshot: &dyn GroupSnapshot, view: &MetadataView) -> Result<
         view.put_ring_state(ring);
     }
     rows::read_sites(snapshot, |site| view.put_site(Arc::new(site)))?;
-    rows::read_family::<Key>(snapshot, "key row", RowFamily::Keys, 0, |_, key| {
+    rows::read_extended_family(snapshot, "key row", RowFamily::Keys, 0, |_, key: Key| {
         view.put_key(Arc::new(key));
-        ControlFlow::Continue(())
     })?;
+    let add =
+        |number, record: AuditRecord| view.with_audit_index(|it| it.insert(number, record.site));
+    rows::read_extended_family(snapshot, "audit row", RowFamily::Audit, 0, add)?;
     rows::read_generation_sets(snapshot, |generation_set| {
         view.put_generation_set(Arc::new(generation_set))
     })?;

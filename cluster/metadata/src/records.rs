@@ -6,6 +6,7 @@ pub(crate) mod cluster_record;
 pub(crate) mod kinds;
 pub(crate) mod mailed_report;
 pub(crate) mod outbox;
+pub(crate) mod quota;
 pub(crate) mod recipients;
 pub(crate) mod record;
 pub(crate) mod segment;

@@ -1,14 +1,16 @@
 //! The in-memory view of the metadata, in which every request looks up sites, keys and groups.
 
+pub(crate) mod audit_index;
 pub(crate) mod cluster_records;
 pub(crate) mod opened_link;
+mod quotas;
 pub(crate) mod sharded;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{
         Arc,
-        atomic::{AtomicI64, AtomicUsize, Ordering},
+        atomic::{AtomicI64, AtomicU64, AtomicUsize, Ordering},
     },
 };
 
@@ -25,6 +27,7 @@ use crate::{
     },
     domain::Domain,
     error::MetadataError,
+    feature_level::LEVEL_7,
     ids::{ErasureId, JoinTokenId, KeyId},
     records::{record::SiteRecords, stored_config::StoredConfig},
     ring::{
@@ -41,7 +44,7 @@ use crate::{
         settings::{SettingsPush, settings_of},
         site_retention::SiteRetention,
     },
-    view::{cluster_records::ClusterRecords, sharded::Sharded},
+    view::{audit_index::AuditIndex, cluster_records::ClusterRecords, sharded::Sharded},
 };
 
 /// A key and its last use, which is tracked in memory and persisted once a minute.
@@ -59,6 +62,7 @@ const NEVER: i64 = i64::MIN;
 pub struct MetadataView {
     /// Replaced as a whole when a snapshot is installed.
     tables: ArcSwap<Tables>,
+    quota_revision: AtomicU64,
 }
 
 struct Tables {
@@ -67,6 +71,7 @@ struct Tables {
     keys: Sharded<KeyId, KeyEntry>,
     secrets: Sharded<SecretHash, KeyId>,
     key_index: Mutex<KeyIndex>,
+    audit_index: Mutex<AuditIndex>,
     ring: Mutex<RingTables>,
     nodes: ArcSwap<Vec<Arc<Node>>>,
     tokens: ArcSwap<Vec<Arc<JoinToken>>>,
@@ -102,6 +107,7 @@ impl Tables {
             keys: Sharded::new(),
             secrets: Sharded::new(),
             key_index: Mutex::default(),
+            audit_index: Mutex::default(),
             ring: Mutex::default(),
             nodes: ArcSwap::default(),
             tokens: ArcSwap::default(),
@@ -126,6 +132,7 @@ impl MetadataView {
     pub(crate) fn new() -> Self {
         Self {
             tables: ArcSwap::from_pointee(Tables::new()),
+            quota_revision: AtomicU64::new(0),
         }
     }
 
@@ -143,6 +150,7 @@ impl MetadataView {
             }
         }
         self.tables.store(next);
+        self.advance_quota_revision();
     }
 
     /// Returns the site for a domain or alias as typed by a user: in any case or script and with surrounding
@@ -253,6 +261,13 @@ impl MetadataView {
     #[must_use]
     pub fn keys_of(&self, site: SiteId) -> Vec<Arc<Key>> {
         self.keys_after(Some(site), KeyId(0), usize::MAX).0
+    }
+
+    /// Returns the key that an actor stands for. Returns `None` below level 7, because older nodes ignore that key when
+    /// they apply a command.
+    pub(crate) fn key_of_actor(&self, actor: &str) -> Option<Arc<Key>> {
+        let id = Key::id_of_actor(actor).filter(|_| self.is_feature_level_enabled(LEVEL_7));
+        self.stored_key(id?)
     }
 
     /// Returns the revoked key that is evicted first.
@@ -478,19 +493,9 @@ impl MetadataView {
         )
     }
 
-    /// Returns a site's archive retention in days, or `None` if it is unlimited.
-    #[must_use]
-    pub fn archive_days(&self, site: SiteId) -> Option<u32> {
-        let retention = self.tables().retentions.get(&site);
-        retention.map(|retention| retention.archive_days)
-    }
-
-    /// Returns the sites with a limited archive retention, ordered by site.
-    #[must_use]
-    pub fn retentions(&self) -> Vec<SiteRetention> {
-        let mut retentions = self.tables().retentions.values();
-        retentions.sort_unstable_by_key(|retention| retention.site);
-        retentions
+    /// Runs `access` with the index of the audit log.
+    pub(crate) fn with_audit_index<T>(&self, access: impl FnOnce(&mut AuditIndex) -> T) -> T {
+        access(&mut self.tables().audit_index.lock())
     }
 
     pub(crate) fn put_retention(&self, retention: SiteRetention) {

@@ -52,6 +52,9 @@ pub struct KeyDocument {
     pub last_used: Option<ApiTime>,
     /// Whether the key is revoked.
     pub revoked: bool,
+    /// The key that created this one, if this one is revoked together with it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub parent: Option<TextId>,
 }
 
 /// A new key with its secret.

@@ -20,6 +20,7 @@ pub mod generated_file;
 mod imports;
 mod keys;
 mod policy;
+mod quotas;
 mod records;
 mod reports;
 mod reprocess;
@@ -30,8 +31,8 @@ mod status;
 
 pub use self::{
     alerts::*, archive::*, collect::*, common::*, erasures::*, events::*, forecast::*, imports::*,
-    keys::*, policy::*, records::*, reports::*, reprocess::*, ring::*, routes::*, sites::*,
-    status::*,
+    keys::*, policy::*, quotas::*, records::*, reports::*, reprocess::*, ring::*, routes::*,
+    sites::*, status::*,
 };
 
 /// The OpenAPI document of the HTTP API.

@@ -81,7 +81,7 @@ pub const RPC_POLICIES: &[(&str, AccessPolicy)] = &[
     ("ringtail.v1.Admin/ListAnnotations", AccessPolicy::ViewSite),
     ("ringtail.v1.Admin/AddKey", AccessPolicy::AdminSite),
     ("ringtail.v1.Admin/ListKeys", AccessPolicy::AdminSite),
-    ("ringtail.v1.Admin/RevokeKey", AccessPolicy::AdminGlobal),
+    ("ringtail.v1.Admin/RevokeKey", AccessPolicy::AdminSite),
     ("ringtail.v1.Admin/Status", AccessPolicy::AdminGlobal),
     ("arrow.flight.protocol.FlightService/*", AccessPolicy::SqlSession),
     ("grpc.health.v1.Health/*", AccessPolicy::Public),

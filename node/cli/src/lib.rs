@@ -25,6 +25,7 @@ mod key;
 mod output;
 mod progress;
 mod query;
+mod quota;
 mod record;
 mod reprocess;
 mod ring;

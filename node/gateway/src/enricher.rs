@@ -9,7 +9,7 @@ use ringtail_runtime::Clock;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::{
-    GatewaySettings, Hit, Salts, SiteLookup, SiteRules,
+    CountRequests, GatewaySettings, Hit, Salts, SiteLookup, SiteRules,
     agents::{Agent, Agents},
     counters::Counters,
     countries::Countries,
@@ -33,6 +33,7 @@ pub(crate) struct Enricher {
     pub(crate) ids: EventIds,
     pub(crate) counters: Counters,
     pub(crate) recent_drops: RecentDrops,
+    pub(crate) count_requests: CountRequests,
     pub(crate) caches: WorkerCachePool,
     /// A secret hash seed, so that clients cannot target a cache slot.
     pub(crate) seed: u64,
@@ -58,6 +59,7 @@ impl Enricher {
             ids: EventIds::new(random()),
             counters: Counters::new(),
             recent_drops: RecentDrops::new(),
+            count_requests: CountRequests::default(),
             caches: WorkerCachePool::new(),
             seed,
             unknown_client: Arc::new(ClientInfo::default()),

@@ -8,6 +8,7 @@ use ringtail_runtime::Clock;
 use tokio::sync::watch;
 
 use crate::{
+    CountRequests, Rate,
     batch::EnrichedBatch,
     enricher::{EnrichMode, Enricher},
     error::CollectError,
@@ -95,6 +96,18 @@ impl Gateway {
     #[must_use]
     pub fn site(&self, domain: &str) -> Option<Arc<SiteRules>> {
         self.enricher.sites.rules(domain)
+    }
+
+    /// Returns the queue of sites whose events of the month have to be counted.
+    #[must_use]
+    pub fn count_requests(&self) -> &CountRequests {
+        &self.enricher.count_requests
+    }
+
+    /// Returns the reason for which the site's quota excludes an import, if it does.
+    #[must_use]
+    pub fn import_rejection(&self, site: &SiteRules) -> Option<DropReason> {
+        crate::steps::site::check_quota(&self.enricher, site, self.enricher.clock.now()).err()
     }
 
     /// Returns the reason why this node recently dropped an event, or `None` if it did not or the record has been
@@ -251,7 +264,9 @@ impl Gateway {
     fn check_site_rate(&self, site: &SiteRules, events: usize) -> Result<(), CollectError> {
         let now = self.enricher.clock.now();
         let count = u32::try_from(events).unwrap_or(u32::MAX);
-        let taken = site.rate.take(self.settings().site_rate, now, count);
+        let rate = site.events_per_second.map(Rate::per_second);
+        let rate = rate.unwrap_or(self.settings().site_rate);
+        let taken = site.rate.take(rate, now, count);
         taken.map_err(|retry_after_ms| self.rate_limited("site", events, retry_after_ms))
     }
 

@@ -11,6 +11,7 @@
 
 mod address;
 mod agents;
+mod allowance;
 mod batch;
 mod batch_order;
 mod body;
@@ -53,6 +54,7 @@ mod worker_cache;
 pub const LISTS: &str = include_str!("../data/lists.json");
 
 pub use address::{Network, TrustedProxies};
+pub use allowance::{CountRequests, MonthlyAllowance};
 pub use batch::CommittedBatch;
 pub use body::Encoding;
 pub use dialects::collector::CollectorService;
@@ -65,7 +67,7 @@ pub use hit::{Hit, PrivacySignals};
 pub use ignored_fields::IgnoredFields;
 pub use importer::{ImportChunk, ImportOptions, Importer, LineSkipReason};
 pub use page::stored_page_name;
-pub use rate::Rate;
+pub use rate::{Rate, RateBucket};
 pub use request_context::RequestContext;
 pub use responses::{EventsResponse, PlausibleResponse};
 /// A custom log format for [`ImportOptions`].

@@ -43,13 +43,17 @@ impl Rate {
 ///
 /// The integer is the time at which the bucket will be full again.
 #[derive(Debug, Default)]
-pub(crate) struct RateBucket(AtomicI64);
+pub struct RateBucket(AtomicI64);
 
 impl RateBucket {
     /// Takes `count` from the bucket, or returns the number of milliseconds to wait before a retry.
     ///
     /// A batch larger than the burst is accepted when the bucket is full, and delays later requests accordingly.
-    pub(crate) fn take(&self, rate: Rate, now: UnixMillis, count: u32) -> Result<(), u32> {
+    ///
+    /// # Errors
+    ///
+    /// Fails if the rate is exceeded.
+    pub fn take(&self, rate: Rate, now: UnixMillis, count: u32) -> Result<(), u32> {
         if rate.events == 0 || count == 0 {
             return Ok(());
         }

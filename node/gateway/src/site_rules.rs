@@ -9,7 +9,7 @@ use jiff::{Timestamp, tz::TimeZone};
 use parking_lot::Mutex;
 use ringtail_proto::{SiteConfig, SiteId, UnixMillis};
 
-use crate::{rate::RateBucket, stored_page_name};
+use crate::{MonthlyAllowance, rate::RateBucket, stored_page_name};
 
 /// The site settings from which [`SiteRules`] are built.
 #[derive(Clone, Debug, Default)]
@@ -40,6 +40,12 @@ pub struct SiteRulesInput {
     pub sketch_key: u64,
     /// The settings record of the site.
     pub config: Arc<SiteConfig>,
+    /// Events of a suspended site are dropped.
+    pub is_suspended: bool,
+    /// The site's rate limit, if it differs from the node's.
+    pub events_per_second: Option<u32>,
+    /// The site's limit of events per month, if it has one.
+    pub allowance: Option<Arc<MonthlyAllowance>>,
 }
 
 /// The settings of one site, prepared for enrichment.
@@ -60,6 +66,9 @@ pub struct SiteRules {
     config: Arc<SiteConfig>,
     /// An id that is unique within this process, so that caches can detect different rules without comparing them.
     pub(crate) instance_id: u64,
+    pub(crate) is_suspended: bool,
+    pub(crate) events_per_second: Option<u32>,
+    pub(crate) allowance: Option<Arc<MonthlyAllowance>>,
     pub(crate) rate: RateBucket,
     pub(crate) stored_drops: RateBucket,
     hosts: Vec<String>,
@@ -102,6 +111,9 @@ impl SiteRules {
                 .collect(),
             config: input.config,
             instance_id: NEXT_INSTANCE_ID.fetch_add(1, Ordering::Relaxed),
+            is_suspended: input.is_suspended,
+            events_per_second: input.events_per_second,
+            allowance: input.allowance,
             rate: RateBucket::default(),
             stored_drops: RateBucket::default(),
             hosts: input

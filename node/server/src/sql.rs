@@ -11,8 +11,8 @@ use ringtail_partition::Partitions;
 use ringtail_peers::Peers;
 use ringtail_proto::{ErrorKind, GroupId, LogIndex, SiteId};
 use ringtail_services::{
-    ApiError, access::ApiCaller, archive::ArchiveService, read_path::LocalReplicas,
-    reports::ReportService,
+    ApiError, access::ApiCaller, archive::ArchiveService, quotas::SharedResource,
+    read_path::LocalReplicas, reports::ReportService,
 };
 use ringtail_sql::{RingAccess, SqlEngine, SqlEngineOptions, SqlError};
 use tokio_rustls::TlsAcceptor;
@@ -38,7 +38,7 @@ struct NodeSqlHost {
 struct AuthenticatedReader {
     reports: ReportService,
     caller: ApiCaller,
-    key: u64,
+    tenant: u64,
 }
 
 impl SqlService {
@@ -101,8 +101,9 @@ impl ringtail_sql::SqlHost for NodeSqlHost {
         caller
             .require(Scope::Read, caller.site())
             .map_err(sql_error)?;
-        let key = match &caller {
-            ApiCaller::Key(key) => key.id.0,
+        let tenant = match &caller {
+            // The highest bit separates the ids of sites from those of keys.
+            ApiCaller::Key(key) => key.site.map_or(key.id.0, |site| site.0 | 1 << 63),
             ApiCaller::Link(_) => {
                 return Err(SqlError::new(
                     ErrorKind::Forbidden,
@@ -114,7 +115,7 @@ impl ringtail_sql::SqlHost for NodeSqlHost {
         Ok(Arc::new(AuthenticatedReader {
             reports,
             caller,
-            key,
+            tenant,
         }))
     }
 
@@ -139,8 +140,14 @@ impl ringtail_sql::SqlHost for NodeSqlHost {
 }
 
 impl ringtail_sql::SqlCaller for AuthenticatedReader {
-    fn key(&self) -> u64 {
-        self.key
+    fn tenant(&self) -> u64 {
+        self.tenant
+    }
+
+    fn admit_connection(&self) -> Result<Box<dyn Send + Sync>, SqlError> {
+        let shares = &self.reports.access.shares;
+        let permit = shares.acquire(SharedResource::SqlConnections, &self.caller);
+        Ok(Box::new(permit.map_err(sql_error)?))
     }
 
     fn site(&self) -> Option<SiteId> {

@@ -1,23 +1,27 @@
 //! Authentication and authorization of API callers.
 
 mod sign_in_links;
+mod sign_in_routing;
 
 use std::sync::Arc;
 
 use ringtail_api_model::{AccessPolicy, CallerScope};
 use ringtail_metadata::{Actor, Key, KeyRejection, MetadataView, Scope, SharedLinkRef, Site};
-use ringtail_proto::{ErrorKind, SiteId};
+use ringtail_proto::{ErrorKind, SiteId, UnixMillis};
 use ringtail_runtime::Clock;
 
-use crate::{error::ApiError, wire::api_scope};
+use crate::{error::ApiError, quotas::Shares, wire::api_scope};
 
 pub use sign_in_links::{LIFETIME, SignInLinks};
+pub use sign_in_routing::SignInService;
 
 /// Authenticates callers and checks their permissions.
 #[derive(Clone)]
 pub struct AccessControl {
     /// The metadata in which keys and sites are looked up.
     pub metadata_view: Arc<MetadataView>,
+    /// The callers' shares of this node's resources.
+    pub shares: Arc<Shares>,
     clock: Arc<dyn Clock>,
 }
 
@@ -76,9 +80,28 @@ impl AccessControl {
 
     pub(crate) fn new(metadata_view: Arc<MetadataView>, clock: Arc<dyn Clock>) -> Self {
         Self {
+            shares: Arc::new(Shares::new(Arc::clone(&metadata_view))),
             metadata_view,
             clock,
         }
+    }
+
+    pub(crate) fn now(&self) -> UnixMillis {
+        self.clock.now()
+    }
+
+    /// Counts an administrative change against the quota of the caller's site.
+    pub fn count_change(&self, caller: &ApiCaller) -> Result<(), ApiError> {
+        self.shares.count_change(caller, self.now())
+    }
+
+    fn check_not_suspended(&self, caller: &ApiCaller) -> Result<(), ApiError> {
+        let site = caller.site();
+        if site.is_none() || !self.metadata_view.quota(site).suspended {
+            return Ok(());
+        }
+        let message = "the site is suspended; contact the operator of this service";
+        Err(ApiError::new(ErrorKind::Forbidden, message))
     }
 
     /// Authenticates the secret of a key or a shared link.
@@ -91,7 +114,10 @@ impl AccessControl {
                 .key_by_secret(secret, now)
                 .map(ApiCaller::Key),
         };
-        caller.map_err(|rejection| ApiError::new(ErrorKind::Unauthenticated, rejection))
+        let caller =
+            caller.map_err(|rejection| ApiError::new(ErrorKind::Unauthenticated, rejection))?;
+        self.check_not_suspended(&caller)?;
+        Ok(caller)
     }
 
     /// Returns the site if the caller has the `needed` scope on it. A site outside the caller's reach is reported as
@@ -129,8 +155,10 @@ impl AccessControl {
         self.metadata_view.site(site).is_some()
     }
 
-    /// Fails if the caller's key or link was revoked, deleted or has expired since it was authenticated.
+    /// Fails if the caller's key or link was revoked, deleted or has expired since it was authenticated, or if its site
+    /// was suspended.
     pub fn revalidate(&self, caller: &ApiCaller) -> Result<(), ApiError> {
+        self.check_not_suspended(caller)?;
         let now = self.clock.now();
         let id = match caller {
             ApiCaller::Key(key) => key.id,
@@ -215,8 +243,7 @@ impl ApiCaller {
     /// Returns a name that identifies the caller's key or link.
     pub fn name(&self) -> String {
         match self {
-            Self::Key(key) if key.name.is_empty() => format!("key {}", key.id),
-            Self::Key(key) => format!("key {} ({})", key.id, key.name),
+            Self::Key(key) => key.actor_name(),
             Self::Link(link) => format!("link {} of site {}", link.id, link.site),
         }
     }

@@ -1,6 +1,7 @@
 //! Administration of sites, goals and keys. Changes go through the metadata group, and a site's settings are then
 //! delivered to its partition's log.
 
+mod claims;
 mod documents;
 mod input;
 mod records;
@@ -96,14 +97,19 @@ impl AdminService {
         domain: &str,
         change: SitePatch,
     ) -> Result<SiteDocument, ApiError> {
-        let site = self.access.site(caller, Scope::Admin, domain)?.id;
-        if let Some(domain) = &change.domain {
-            let domain = Domain::parse(input::host_of(domain))?;
+        let site = self.access.site(caller, Scope::Admin, domain)?;
+        let name = change.domain.as_deref().map(input::host_of);
+        let name = name.map(Domain::parse).transpose()?;
+        let aliases = change.aliases.as_deref().map(domains).transpose()?;
+        for name in name.iter().chain(aliases.iter().flatten()) {
+            claims::check(&self.metadata_view, caller, &site, name)?;
+        }
+        let site = site.id;
+        if let Some(domain) = name {
             self.execute(caller, MetadataCommand::RenameSite { site, domain })
                 .await?;
         }
-        if let Some(aliases) = &change.aliases {
-            let aliases = domains(aliases)?;
+        if let Some(aliases) = aliases {
             self.execute(caller, MetadataCommand::SetAliases { site, aliases })
                 .await?;
         }
@@ -268,10 +274,22 @@ impl AdminService {
         })
     }
 
-    /// Revokes a key.
+    /// Revokes a key. A site's admin can revoke only the keys of that site.
     pub async fn revoke_key(&self, caller: &ApiCaller, id: &str) -> Result<KeyDocument, ApiError> {
-        caller.require(Scope::Admin, None)?;
+        caller.require(Scope::Admin, caller.site())?;
         let key = key_id(id)?;
+        if let Some(site) = caller.site() {
+            self.metadata.read_barrier().await?;
+            let stored = self
+                .metadata_view
+                .key(key)
+                .filter(|it| it.site == Some(site));
+            let stored = stored.ok_or(MetadataError::UnknownKey { key })?;
+            // Revocations are exempt from the rate limit, so a repeated one must not reach the log.
+            if stored.is_revoked {
+                return Ok(self.key_document(&stored));
+            }
+        }
         self.execute(caller, MetadataCommand::RevokeKey { key })
             .await?;
         self.key(key)

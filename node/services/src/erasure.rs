@@ -14,13 +14,14 @@ use ringtail_metadata::{
     CommandOutcome, Domain, Erasure, ErasureId, ErasureLocation, ErasureStage, ErasureSubject,
     Metadata, MetadataCommand, MetadataError, Scope, Site,
 };
-use ringtail_proto::ErrorKind;
+use ringtail_proto::{ErrorKind, SiteId};
 
 use crate::{
     access::{AccessControl, ApiCaller},
     admin::AUDIT_REASON,
     error::ApiError,
     mirror::MirrorService,
+    quotas::{ResourceUse, SharePermit, SharedResource},
     reprocess::ReprocessService,
     wire::api_time,
 };
@@ -49,10 +50,29 @@ impl ErasureService {
         self.metadata.read_barrier().await?;
         let site = self.access.site(caller, Scope::Admin, domain)?;
         let subject = subject_of(&requested, &site)?;
+        let _permit = self.admit(caller, site.id, &subject)?;
         self.reprocess.check_history_available(&site).await?;
         let site = site.id;
         self.begin(caller, MetadataCommand::Erase { site, subject })
             .await
+    }
+
+    /// Checks that the site has room for another erasure. The permit covers it until it is in the metadata.
+    fn admit(
+        &self,
+        caller: &ApiCaller,
+        site: SiteId,
+        subject: &ErasureSubject,
+    ) -> Result<SharePermit, ApiError> {
+        let mut others = self.metadata.view().erasures();
+        others.retain(|it| it.is_open() && (it.site, &it.subject) != (site, subject));
+        let stored = ResourceUse {
+            own: others.iter().filter(|it| it.site == site).count(),
+            total: others.len(),
+        };
+        self.access
+            .shares
+            .acquire_beyond(SharedResource::Erasures, caller, stored)
     }
 
     /// Deletes a site and all of its data. Its domain becomes available immediately.

@@ -19,20 +19,19 @@ use ringtail_proto::{
     stored::{SiteCommand, site_command::Change},
 };
 use ringtail_router::{Router, Submission};
-use tokio::{sync::Semaphore, task::spawn_blocking};
+use tokio::task::spawn_blocking;
 
 use self::batches::{ImportBatch, build_batches, end_of_lines};
 use crate::{
     access::{AccessControl, ApiCaller},
     error::ApiError,
     ingest::mark_rules,
+    quotas::SharedResource,
     read_path::{LocalReplicas, PeerReplicas},
 };
 
 pub(crate) use self::counts::ImportCounts;
 
-/// The maximum number of chunks that this node processes concurrently.
-const CHUNKS_MAX: usize = 8;
 const SOURCE_BYTES_MAX: usize = 128;
 
 /// Imports access logs.
@@ -45,7 +44,6 @@ pub struct ImportService {
     router: Router,
     local: LocalReplicas,
     peers: PeerReplicas,
-    chunks: Arc<Semaphore>,
 }
 
 /// A chunk of complete lines that follows an import position.
@@ -89,7 +87,6 @@ impl ImportService {
             router,
             local,
             peers,
-            chunks: Arc::new(Semaphore::new(CHUNKS_MAX)),
         }
     }
 
@@ -113,7 +110,11 @@ impl ImportService {
         chunk: LogChunk,
     ) -> Result<ImportChunkReceipt, ApiError> {
         let site = self.site(caller, domain, source)?;
-        let _permit = self.chunks.acquire().await.map_err(ApiError::internal)?;
+        let _permit = self
+            .access
+            .shares
+            .wait_for(SharedResource::ImportChunks, caller)
+            .await;
         let position = match chunk.is_dry_run {
             true => chunk.after,
             false => self.cursor(site.id, source).await?.position,
@@ -209,6 +210,11 @@ impl ImportService {
         };
         if chunk.is_dry_run {
             return Ok(self.gateway.dry_run_importer(rules, options));
+        }
+        if let Some(reason) = self.gateway.import_rejection(&rules) {
+            let message =
+                format!("the quota of site {domain} does not allow more events ({reason})");
+            return Err(ApiError::new(ErrorKind::Forbidden, message));
         }
         self.ensure_import_key(site.id).await?;
         self.gateway

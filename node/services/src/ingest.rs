@@ -7,11 +7,12 @@ use std::sync::{
 
 use quick_cache::sync::Cache;
 use ringtail_gateway::{
-    EventSink, KeyGrant, Salts, SinkError, SinkSubmission, SiteLookup, SiteRules, SiteRulesInput,
+    EventSink, KeyGrant, MonthlyAllowance, Salts, SinkError, SinkSubmission, SiteLookup, SiteRules,
+    SiteRulesInput,
 };
 use ringtail_membership::SaltStore;
 use ringtail_metadata::{LEVEL_5, LEVEL_7, MetadataView, Scope, Site};
-use ringtail_proto::{Event, EventFlags, SiteId, UnixMillis, Verdict};
+use ringtail_proto::{Event, EventFlags, Quota, SiteId, UnixMillis, Verdict};
 use ringtail_router::{Applied, Durability, RouteError, Router, Submission};
 
 /// The maximum number of sites with cached rules. Evicted rules are rebuilt on the site's next event.
@@ -30,6 +31,9 @@ pub struct MetadataSites {
 struct CachedRules {
     site: Arc<Site>,
     feature_level: u32,
+    quota_revision: u64,
+    quota: Quota,
+    allowance: Option<Arc<MonthlyAllowance>>,
     rules: Arc<SiteRules>,
 }
 
@@ -61,15 +65,37 @@ impl SiteLookup for MetadataSites {
     fn rules(&self, domain: &str) -> Option<Arc<SiteRules>> {
         let site = self.metadata_view.site_for_events(domain)?;
         let feature_level = self.feature_level();
-        if let Some(cached) = self.cache.get(&site.id)
-            && Arc::ptr_eq(&cached.site, &site)
-            && cached.feature_level == feature_level
-        {
-            return Some(cached.rules);
+        let quota_revision = self.metadata_view.quota_revision();
+        let cached = self.cache.get(&site.id);
+        let current = cached
+            .as_ref()
+            .filter(|it| Arc::ptr_eq(&it.site, &site) && it.feature_level == feature_level);
+        if current.is_some_and(|it| it.quota_revision == quota_revision) {
+            return cached.map(|it| it.rules);
         }
-        let rules = Arc::new(SiteRules::new(rules_input(&site, feature_level)));
+        let quota = self.metadata_view.quota(Some(site.id));
+        // The allowance outlives a change of the settings, which a site could otherwise use to reset it.
+        let kept = cached.as_ref().and_then(|it| it.allowance.clone());
+        let allowance = match quota.events_per_month {
+            0 => None,
+            max => kept
+                .filter(|it| it.events_max == max)
+                .or_else(|| Some(Arc::new(MonthlyAllowance::new(site.id, max)))),
+        };
+        let rules = match current.filter(|it| it.quota == quota) {
+            Some(current) => Arc::clone(&current.rules),
+            None => Arc::new(SiteRules::new(rules_input(
+                &site,
+                feature_level,
+                &quota,
+                allowance.clone(),
+            ))),
+        };
         let entry = CachedRules {
             feature_level,
+            quota_revision,
+            quota,
+            allowance,
             rules: Arc::clone(&rules),
             site,
         };
@@ -93,7 +119,12 @@ impl SiteLookup for MetadataSites {
     }
 }
 
-fn rules_input(site: &Site, feature_level: u32) -> SiteRulesInput {
+fn rules_input(
+    site: &Site,
+    feature_level: u32,
+    quota: &Quota,
+    allowance: Option<Arc<MonthlyAllowance>>,
+) -> SiteRulesInput {
     let settings = &site.settings;
     let hosts = site.domains().chain(&settings.allowed_origins);
     SiteRulesInput {
@@ -110,6 +141,9 @@ fn rules_input(site: &Site, feature_level: u32) -> SiteRulesInput {
         hashes_whole_addresses: feature_level < LEVEL_7,
         sketch_key: settings.sketch_key,
         config: Arc::clone(&site.config),
+        is_suspended: quota.suspended,
+        events_per_second: quota.events_per_second,
+        allowance,
     }
 }
 

@@ -8,22 +8,18 @@ use futures::{FutureExt as _, Stream, stream};
 use ringtail_membership::NodeLifecycle;
 use ringtail_proto::{ErrorKind, SiteId, UnixMillis, wire::peer};
 use ringtail_runtime::Clock;
-use tokio::{
-    sync::{OwnedSemaphorePermit, Semaphore},
-    time::{Instant, timeout_at},
-};
+use tokio::time::{Instant, timeout_at};
 
 use self::poller::{CountWatcher, SitePollers};
 use crate::{
     access::{AccessControl, ApiCaller},
     error::ApiError,
+    quotas::{SharePermit, SharedResource},
     read_path::{FailoverError, Freshness, LocalReplicas, PeerReplicas},
 };
 
 /// The maximum time between two messages of a stream, so that dead connections are detected.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(10);
-/// The maximum number of concurrent streams.
-const STREAMS_MAX: usize = 2_000;
 /// The time limit for getting a count from other nodes.
 const COUNT_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -45,7 +41,6 @@ pub struct RealtimeService {
     pub access: AccessControl,
     counter: VisitorCounter,
     pollers: SitePollers,
-    streams: Arc<Semaphore>,
 }
 
 /// Counts visitors on a local or remote replica.
@@ -82,7 +77,6 @@ impl RealtimeService {
             access,
             counter,
             pollers,
-            streams: Arc::new(Semaphore::new(STREAMS_MAX)),
         }
     }
 
@@ -94,11 +88,10 @@ impl RealtimeService {
         domain: &str,
     ) -> Result<impl Stream<Item = RealtimeCount> + Send + use<>, ApiError> {
         let site = self.access.viewable_site(caller, domain)?.id;
-        let permit = Arc::clone(&self.streams).try_acquire_owned().map_err(|_| {
-            let message =
-                format!("the limit of {STREAMS_MAX} open streams on this node is reached");
-            ApiError::new(ErrorKind::Overloaded, message)
-        })?;
+        let permit = self
+            .access
+            .shares
+            .acquire(SharedResource::RealtimeStreams, caller)?;
         let follower = CountStream {
             access: self.access.clone(),
             caller: caller.clone(),
@@ -195,7 +188,7 @@ struct CountStream {
     health: Arc<NodeLifecycle>,
     watcher: CountWatcher,
     last: Option<(RealtimeCount, Instant)>,
-    _permit: OwnedSemaphorePermit,
+    _permit: SharePermit,
 }
 
 impl CountStream {

@@ -12,17 +12,16 @@ mod follower;
 mod idle_streams;
 mod service;
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use futures::{Stream, stream};
-use parking_lot::Mutex;
 use ringtail_history::EventPosition;
 use ringtail_membership::NodeLifecycle;
 use ringtail_metadata::{MetadataView, Scope};
 use ringtail_partition::Partitions;
 use ringtail_peers::Peers;
-use ringtail_proto::{ErrorKind, GroupId, NodeId, SiteId, wire::v1};
+use ringtail_proto::{GroupId, NodeId, SiteId, wire::v1};
 use tokio::{
     sync::{Semaphore, mpsc, watch},
     task::JoinSet,
@@ -39,14 +38,11 @@ use crate::{
     access::{AccessControl, ApiCaller},
     archive::ArchiveService,
     error::ApiError,
+    quotas::SharedResource,
 };
 
 pub(crate) use service::EventStreamService;
 
-/// The maximum number of subscriptions on one node.
-const SUBSCRIPTIONS_MAX: usize = 32;
-/// The maximum number of subscriptions per key on one node.
-const SUBSCRIPTIONS_PER_KEY_MAX: usize = 8;
 /// The maximum number of queued batches, of up to a megabyte each. Followers wait while the queue is full.
 const QUEUED_BATCHES_MAX: usize = 8;
 /// The maximum number of archive objects in memory for all subscriptions, including those served for other nodes.
@@ -69,8 +65,6 @@ pub struct SubscriptionService {
     pub(crate) peers: Peers,
     /// Limits concurrent archive reads. A reader takes one permit for each object.
     pub(crate) archive_permits: Arc<Semaphore>,
-    /// Open subscriptions by key.
-    pub open: Arc<Mutex<BTreeMap<String, usize>>>,
 }
 
 /// The parameters of a subscription.
@@ -110,7 +104,10 @@ impl SubscriptionService {
                 None
             }
         };
-        let permit = self.permit(caller)?;
+        let permit = self
+            .access
+            .shares
+            .acquire(SharedResource::Subscriptions, caller)?;
         let groups = self.groups(site);
         let cursor = match &request.from {
             StartPosition::First | StartPosition::Now => SubscriptionCursor::new(site),
@@ -151,7 +148,7 @@ impl SubscriptionService {
             has_failed: false,
             responded: Instant::now(),
             _followers: followers,
-            _permit: permit,
+            _permit: SubscriptionPermit::new(permit),
         };
         Ok(stream::unfold(subscription, |mut subscription| async {
             let response = subscription.next().await?;
@@ -177,22 +174,6 @@ impl SubscriptionService {
                 groups.filter(|group| *group != GroupId(0)).collect()
             }
         }
-    }
-
-    fn permit(&self, caller: &ApiCaller) -> Result<SubscriptionPermit, ApiError> {
-        let key = caller.name();
-        let mut open = self.open.lock();
-        let all: usize = open.values().sum();
-        let own = open.get(&key).copied().unwrap_or_default();
-        if all >= SUBSCRIPTIONS_MAX || own >= SUBSCRIPTIONS_PER_KEY_MAX {
-            let message = format!(
-                "too many subscriptions: {all} on this node (limit {SUBSCRIPTIONS_MAX}), {own} with this key \
-                 (limit {SUBSCRIPTIONS_PER_KEY_MAX})"
-            );
-            return Err(ApiError::new(ErrorKind::Overloaded, message));
-        }
-        *open.entry(key.clone()).or_default() += 1;
-        Ok(SubscriptionPermit::new(key, Arc::clone(&self.open)))
     }
 }
 

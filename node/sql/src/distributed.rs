@@ -34,7 +34,7 @@ use url::Url;
 use crate::{
     RingAccess,
     engine::{EngineState, StatementRequest},
-    error::{SqlErrorKind, unavailable},
+    error::{SqlError, SqlErrorKind, unavailable},
     limits::interrupt,
     runtime::Deadline,
     scan::{ScanSpec, Scanner, exec::ScanExec},
@@ -71,6 +71,8 @@ impl Workers {
         groups.sort_unstable();
         groups.dedup();
         let hosts = groups.iter().flat_map(|group| ring.hosts_of(*group));
+        // A node that is being drained may stop at any time.
+        let hosts = hosts.filter(|node| ring.is_active(*node));
         let mut nodes: Vec<NodeId> = hosts.chain([ring.node]).collect();
         nodes.sort_unstable_by_key(|node| (*node != ring.node, *node));
         nodes.dedup();
@@ -90,7 +92,7 @@ impl Workers {
             .worker
             .to_local_worker_context(url_of(shared.ring.node)?);
         let mut headers = HeaderMap::new();
-        headers.insert(KEY_HEADER, statement.caller.key().into());
+        headers.insert(KEY_HEADER, statement.caller.tenant().into());
         // Add a millisecond so that the coordinating node reports the timeout first.
         let remaining_ms = statement.deadline.remaining().as_millis() as u64 + 1;
         headers.insert(TIME_HEADER, remaining_ms.into());
@@ -108,6 +110,18 @@ impl WorkerResolver for Workers {
     fn get_urls(&self) -> EngineResult<Vec<Url>> {
         self.0.iter().copied().map(url_of).collect()
     }
+}
+
+/// Converts an error that occurs after rows were sent to the client. Lost connections and unavailable replicas arrive as
+/// internal errors, because errors lose their types between nodes.
+pub(crate) fn worker_error(error: SqlError) -> SqlError {
+    if error.kind != SqlErrorKind::Internal {
+        return error;
+    }
+    tracing::warn!(%error, "a distributed statement failed after its first rows");
+    unavailable(
+        "a node that ran part of the statement has failed or left the ring; run the statement again",
+    )
 }
 
 /// Builds a state that creates distributed plans.

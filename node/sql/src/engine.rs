@@ -28,10 +28,9 @@ use datafusion::{
 };
 use datafusion_distributed::Worker;
 use futures::{
-    FutureExt as _, StreamExt as _, TryStreamExt as _,
-    future::BoxFuture,
-    stream::{self, BoxStream},
+    FutureExt as _, StreamExt as _, TryStreamExt as _, future::BoxFuture, stream::BoxStream,
 };
+use ringtail_proto::wire::peer::statements_server::StatementsServer;
 use tokio::runtime::Handle;
 use tokio_rustls::TlsAcceptor;
 use tonic::{
@@ -45,7 +44,8 @@ use crate::{
     error::{Result, SqlError, SqlErrorKind},
     flight::FlightSql,
     limits::{QuotaPermit, Quotas, expansion, growth, interrupt, window},
-    postgres,
+    postgres::{self, cancel::CancelRegistry},
+    read_ahead::read_ahead,
     runtime::{Deadline, OnSqlThreads, SqlThreads},
     scan::{Scanner, remote::PeerScans},
     semantics::{self, subqueries},
@@ -79,6 +79,7 @@ pub struct SqlEngine {
 
 /// The state shared by all statements on a node.
 pub(crate) struct EngineState {
+    pub(crate) cancels: Arc<CancelRegistry>,
     pub(crate) ring: Arc<RingAccess>,
     pub(crate) scanner: Arc<Scanner>,
     pub(crate) options: SqlEngineOptions,
@@ -98,7 +99,7 @@ pub(crate) struct StatementRequest {
     pub(crate) zone: Arc<str>,
     pub(crate) deadline: Deadline,
     /// True if the client receives differences of timestamps as Arrow durations instead of intervals.
-    pub(crate) has_durations: bool,
+    pub(crate) returns_durations: bool,
 }
 
 /// The result of a statement. Dropping it ends the statement.
@@ -131,6 +132,7 @@ impl SqlEngine {
             runtime,
             quotas: Quotas::new(options.memory_bytes_max),
             states: OnceLock::new(),
+            cancels: Arc::default(),
         });
         Ok(Self {
             shared,
@@ -162,14 +164,16 @@ impl SqlEngine {
         routes.add_service(self.on_sql_threads(service))
     }
 
-    /// Adds the services that other nodes call to scan this node's groups and to run parts of their plans.
+    /// Adds the services that other nodes call to scan this node's groups, run parts of their plans and cancel statements.
     #[must_use]
     pub fn add_peer_services(&self, routes: Routes, guard: PeerGuard) -> Routes {
         let guard = move |request| guard(request);
         let scans = FlightServiceServer::new(PeerScans(Arc::clone(&self.shared)));
         let scans = self.on_sql_threads(scans.max_decoding_message_size(usize::MAX));
         let worker = self.on_sql_threads(self.shared.worker.clone().into_worker_server());
+        let cancels = StatementsServer::from_arc(Arc::clone(&self.shared.cancels));
         routes
+            .add_service(InterceptedService::new(cancels, guard.clone()))
             .add_service(InterceptedService::new(scans, guard.clone()))
             .add_service(InterceptedService::new(worker, guard))
     }
@@ -190,7 +194,7 @@ impl EngineState {
         let describing = async move {
             let _permit = shared.admit(&statement).await?;
             let state = shared.state(&statement, false)?;
-            let plan = plan(&state, &statement.sql, statement.has_durations).await?;
+            let plan = plan(&state, &statement.sql, statement.returns_durations).await?;
             let parameters = plan.get_parameter_types()?;
             // Some types are only determined by the optimizer, which may fail without the parameter values.
             let plan = match state.optimize(&plan) {
@@ -213,12 +217,13 @@ impl EngineState {
         let caller_token = Arc::new(());
         let cancellation_check =
             interrupt::cancellation_check(deadline, Some(Arc::downgrade(&caller_token)));
+        let caller = Arc::clone(&statement.caller);
         let running = async move {
             let permit = shared.admit(&statement).await?;
             metrics::counter!("ringtail_sql_statements_total").increment(1);
             let state = shared.state(&statement, false)?;
-            let plan =
-                state.optimize(&plan(&state, &statement.sql, statement.has_durations).await?)?;
+            let plan = state
+                .optimize(&plan(&state, &statement.sql, statement.returns_durations).await?)?;
             subqueries::check(&plan)?;
             let plan = interrupt::interruptible(plan, &cancellation_check)?;
             let batch_rows = growth::batch_rows(&plan)?;
@@ -238,8 +243,9 @@ impl EngineState {
         let started = deadline.spawn(&self.runtime, running.boxed());
         Box::pin(async move {
             let RowStream { schema, batches } = started.await?;
-            let batches = batches.inspect(move |_| {
+            let batches = batches.map(move |batch| {
                 let _held = &caller_token;
+                caller.check().and(batch)
             });
             Ok(RowStream {
                 schema,
@@ -261,7 +267,7 @@ impl EngineState {
 
     async fn admit(&self, statement: &StatementRequest) -> Result<QuotaPermit> {
         statement.caller.check()?;
-        self.quotas.admit_statement(statement.caller.key()).await
+        self.quotas.admit_statement(statement.caller.tenant()).await
     }
 
     fn state(&self, statement: &StatementRequest, is_distributed: bool) -> Result<SessionState> {
@@ -290,8 +296,8 @@ impl EngineState {
         workers.configure(self, statement, batch_rows, &mut state)?;
         let started = async {
             let mut rows = RowStream::new(execute(state, plan, batch_rows, permit).await?);
-            let first = rows.batches.try_next().await?;
-            rows.batches = stream::iter(first.map(Ok)).chain(rows.batches).boxed();
+            let batches = read_ahead(rows.batches).await?;
+            rows.batches = batches.map_err(distributed::worker_error).boxed();
             Ok::<_, SqlError>(rows)
         };
         match started.await {
@@ -345,7 +351,7 @@ pub(crate) fn cast_batch(batch: &RecordBatch, schema: &SchemaRef) -> Result<Reco
     )?)
 }
 
-async fn plan(state: &SessionState, sql: &str, has_durations: bool) -> Result<LogicalPlan> {
+async fn plan(state: &SessionState, sql: &str, returns_durations: bool) -> Result<LogicalPlan> {
     let statement = Statement::Statement(Box::new(statement::parse(sql)?));
     let plan = state.statement_to_plan(statement).await?;
     let read_only_options = SQLOptions::new()
@@ -356,7 +362,7 @@ async fn plan(state: &SessionState, sql: &str, has_durations: bool) -> Result<Lo
         .verify_plan(&plan)
         .map_err(|_| read_only())?;
     expansion::check(&plan)?;
-    Ok(semantics::apply(plan, state, has_durations)?)
+    Ok(semantics::apply(plan, state, returns_durations)?)
 }
 
 async fn execute(

@@ -95,7 +95,7 @@ impl FlightSql {
             caller: self.caller(metadata)?,
             zone: UTC.into(),
             deadline: self.0.deadline(),
-            has_durations: true,
+            returns_durations: true,
         })
     }
 

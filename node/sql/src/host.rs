@@ -35,8 +35,15 @@ pub trait SqlHost: Send + Sync {
 
 /// A client that has authenticated with a key with read access.
 pub trait SqlCaller: Send + Sync {
-    /// Returns the key's id, which is the same on all nodes.
-    fn key(&self) -> u64;
+    /// Returns the id under which statements are limited, which is the same on all nodes. All keys of a site share one.
+    fn tenant(&self) -> u64;
+
+    /// Counts a Postgres connection against the caller's quota until the result is dropped.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the caller or the node has too many connections.
+    fn admit_connection(&self) -> Result<Box<dyn Send + Sync>, SqlError>;
 
     /// Returns the site that the key is restricted to, or `None` if it can read all sites.
     fn site(&self) -> Option<SiteId>;
@@ -67,7 +74,8 @@ pub struct RingAccess {
 }
 
 impl RingAccess {
-    /// Returns the nodes that host a group and are not known to be unreachable, with this node first.
+    /// Returns the nodes that host a group and are not known to be unreachable. This node is first, and nodes that are
+    /// leaving the ring are last.
     pub(crate) fn hosts_of(&self, group: GroupId) -> Vec<NodeId> {
         let placement = self.metadata.placement();
         let hosts = placement
@@ -75,8 +83,15 @@ impl RingAccess {
             .map(|replica_set| replica_set.hosts.clone());
         let mut hosts = hosts.unwrap_or_default();
         hosts.retain(|node| self.peers.state(*node) != PeerState::Unreachable);
-        hosts.sort_by_key(|node| *node != self.node);
+        hosts.sort_by_key(|node| (*node != self.node, !self.is_active(*node)));
         hosts
+    }
+
+    /// Returns true unless the node is joining, draining or removed.
+    pub(crate) fn is_active(&self, node: NodeId) -> bool {
+        self.metadata
+            .node(node)
+            .is_some_and(|node| node.is_active())
     }
 
     /// Returns the sites that a caller may read, restricted to `domains` if given.

@@ -1,4 +1,4 @@
-//! Concurrency and memory limits for statements, per key and per node. The submodules bound the resources that the
+//! Concurrency and memory limits for statements, per key and per node. All keys of a site count as one. The submodules bound the resources that the
 //! memory pool does not track.
 
 pub(crate) mod expansion;
@@ -33,8 +33,6 @@ const RUNNING_MAX: usize = 32;
 const RUNNING_PER_KEY_MAX: usize = 8;
 /// The maximum number of running and waiting statements per key.
 const PENDING_PER_KEY_MAX: usize = 128;
-/// The maximum number of Postgres connections per key and node.
-const CONNECTIONS_PER_KEY_MAX: usize = 64;
 
 /// The quotas of the node and of all active keys.
 pub(crate) struct Quotas {
@@ -47,11 +45,10 @@ pub(crate) struct Quotas {
 pub(crate) struct KeyQuota {
     pending: Arc<Semaphore>,
     running: Arc<Semaphore>,
-    connections: Arc<Semaphore>,
     memory: Arc<MemoryBudget>,
 }
 
-/// A permit for a statement or a connection. It is released on drop.
+/// A permit for a statement. It is released on drop.
 pub(crate) struct QuotaPermit {
     pub(crate) quota: Arc<KeyQuota>,
     gauge: metrics::Gauge,
@@ -76,7 +73,6 @@ impl Quotas {
         let quota = Arc::new(KeyQuota {
             pending: Arc::new(Semaphore::new(PENDING_PER_KEY_MAX)),
             running: Arc::new(Semaphore::new(RUNNING_PER_KEY_MAX)),
-            connections: Arc::new(Semaphore::new(CONNECTIONS_PER_KEY_MAX)),
             memory: MemoryBudget::new(self.memory.bytes_max / 2, Some(Arc::clone(&self.memory))),
         });
         keys.insert(key, Arc::downgrade(&quota));
@@ -88,7 +84,7 @@ impl Quotas {
         let quota = self.for_key(key);
         let pending = Arc::clone(&quota.pending).try_acquire_owned().map_err(|_| {
             SqlErrorKind::Overloaded.error(format!(
-                "this key already has {PENDING_PER_KEY_MAX} running or queued statements on this node"
+                "this key or its site already has {PENDING_PER_KEY_MAX} running or queued statements on this node"
             ))
         })?;
         let mut permits = vec![pending];
@@ -98,18 +94,6 @@ impl Quotas {
         }
         let gauge = metrics::gauge!("ringtail_sql_statements_running");
         Ok(QuotaPermit::new(quota, permits, gauge))
-    }
-
-    pub(crate) fn admit_connection(&self, key: u64) -> Result<QuotaPermit> {
-        let quota = self.for_key(key);
-        let permit = Arc::clone(&quota.connections).try_acquire_owned();
-        let permit = permit.map_err(|_| {
-            SqlErrorKind::Overloaded.error(format!(
-                "this key already has {CONNECTIONS_PER_KEY_MAX} connections to this node"
-            ))
-        })?;
-        let gauge = metrics::gauge!("ringtail_sql_connections");
-        Ok(QuotaPermit::new(quota, vec![permit], gauge))
     }
 }
 

@@ -1,6 +1,6 @@
 //! The audit log of metadata changes.
 
-use ringtail_proto::{LogIndex, UnixMillis};
+use ringtail_proto::{LogIndex, SiteId, UnixMillis};
 use serde::{Deserialize, Serialize};
 
 use crate::error::MetadataError;
@@ -20,4 +20,6 @@ pub struct AuditRecord {
     pub what: String,
     /// The reason for the rejection, or `None` if the command was executed.
     pub refused: Option<MetadataError>,
+    /// The site whose share of the log the record counts against. It is set if a key of that site made the request.
+    pub site: Option<SiteId>,
 }

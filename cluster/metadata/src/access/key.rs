@@ -64,9 +64,26 @@ pub struct Key {
     pub last_used: Option<UnixMillis>,
     /// True if the key is permanently revoked.
     pub is_revoked: bool,
+    /// The key that created this one, if revoking it also revokes this one.
+    pub parent: Option<KeyId>,
 }
 
 impl Key {
+    /// Returns the name of the key in the audit log, such as `key 3 (deploy)`.
+    #[must_use]
+    pub fn actor_name(&self) -> String {
+        match self.name.is_empty() {
+            true => format!("key {}", self.id),
+            false => format!("key {} ({})", self.id, self.name),
+        }
+    }
+
+    /// Returns the id in the result of [`Self::actor_name`], or `None` if the actor is not a key.
+    pub(crate) fn id_of_actor(actor: &str) -> Option<KeyId> {
+        let id = actor.strip_prefix("key ")?.split(' ').next()?;
+        id.parse().ok().map(KeyId)
+    }
+
     /// Returns true if the key has expired.
     #[must_use]
     pub fn is_expired(&self, now: UnixMillis) -> bool {
@@ -222,6 +239,7 @@ mod tests {
             expires: None,
             last_used: None,
             is_revoked: false,
+            parent: None,
         };
         let (here, there) = (Some(SiteId(1)), Some(SiteId(2)));
         let check = |key: &Key, needed, site, expect| {

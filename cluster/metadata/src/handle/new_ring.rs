@@ -131,9 +131,13 @@ pub fn begin_new_ring(store: &dyn CheckpointStore, ring: NewRing) -> Result<u32,
         why: String::new(),
         what: ring.audit_summary,
         refused: None,
+        site: None,
     };
     let mut batch = GroupBatch::new();
-    batch.put(&rows::audit_row(head.audit_next), encode(&record));
+    batch.put(
+        &rows::audit_row(head.audit_next),
+        rows::audit_to_row(&record),
+    );
     head.audit_next += 1;
     head.at = record.at;
     batch.put(&rows::HEAD, encode(&head));

@@ -3,14 +3,14 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use ringtail_proto::{SiteId, UnixMillis};
+use ringtail_proto::SiteId;
 use ringtail_ring::SlotTable;
 
 use crate::{
     access::key::Key,
     domain::Domain,
     error::MetadataError,
-    feature_level::LEVEL_5,
+    feature_level::{LEVEL_5, LEVEL_7},
     ids::{ClusterId, GoalId, KeyId},
     machine::{
         command::{CommandOutcome, MetadataCommand},
@@ -79,6 +79,7 @@ pub(crate) fn decide(
             expires,
         } => rules.add_key(
             head,
+            actor,
             Key {
                 id: KeyId(0),
                 name,
@@ -89,6 +90,7 @@ pub(crate) fn decide(
                 expires,
                 last_used: None,
                 is_revoked: false,
+                parent: None,
             },
         ),
         MetadataCommand::RevokeKey { key } => rules.revoke_key(key),
@@ -383,60 +385,6 @@ impl CommandRules<'_> {
         Decision::change(CommandOutcome::Done, Change::Records(site, rows))
     }
 
-    fn add_key(&self, head: &mut Head, mut key: Key) -> Result<Decision, MetadataError> {
-        let max = self.limits()?.keys_max;
-        if let Some(site) = key.site {
-            self.site(site)?;
-        }
-        if let Some(key) = self.view.key_of_hash(&key.secret_hash) {
-            return Err(MetadataError::KeyExists { key });
-        }
-        let mut changes = Vec::new();
-        if is_at_limit(self.view.key_count(), max) {
-            let Some(revoked) = self.view.oldest_revoked_key() else {
-                return Err(MetadataError::TooManyKeys { max });
-            };
-            changes.push(Change::RemoveKey(revoked));
-        }
-        head.last_key += 1;
-        key.id = KeyId(head.last_key);
-        let outcome = CommandOutcome::Key(key.id);
-        changes.push(Change::Key(Arc::new(key)));
-        Ok(Decision { outcome, changes })
-    }
-
-    fn revoke_key(&self, id: KeyId) -> Result<Decision, MetadataError> {
-        let Some(key) = self.view.stored_key(id) else {
-            return Err(MetadataError::UnknownKey { key: id });
-        };
-        let key = Key {
-            is_revoked: true,
-            ..Key::clone(&key)
-        };
-        Decision::change(CommandOutcome::Key(id), Change::Key(Arc::new(key)))
-    }
-
-    fn touch_keys(&self, used: &[(KeyId, UnixMillis)]) -> Result<Decision, MetadataError> {
-        let mut changes = Vec::with_capacity(used.len());
-        for (id, time) in max_by_id(used) {
-            // The key may have been evicted since its use was recorded.
-            let Some(key) = self.view.stored_key(id) else {
-                continue;
-            };
-            if key.last_used < Some(time) {
-                let last_used = Some(time);
-                changes.push(Change::Key(Arc::new(Key {
-                    last_used,
-                    ..Key::clone(&key)
-                })));
-            }
-        }
-        Ok(Decision {
-            outcome: CommandOutcome::Done,
-            changes,
-        })
-    }
-
     fn confirm_settings_delivered(
         &self,
         delivered: &[(SiteId, u64)],
@@ -512,12 +460,18 @@ impl CommandRules<'_> {
         }
     }
 
+    /// Fails if events for the domain already reach another site. A site keeps the names that it has, because older
+    /// versions allowed two sites whose names differ only in `www.`.
     fn check_domain_available(
         &self,
         domain: &Domain,
         owner: Option<SiteId>,
     ) -> Result<(), MetadataError> {
-        match self.view.site_by_exact_domain(domain) {
+        let site = match self.view.is_feature_level_enabled(LEVEL_7) {
+            true => self.view.site_by_domain(domain.as_str()),
+            false => self.view.site_by_exact_domain(domain),
+        };
+        match site {
             Some(site) if Some(site.id) != owner => Err(MetadataError::SiteExists {
                 domain: domain.clone(),
                 site: site.id,
@@ -536,7 +490,7 @@ impl CommandRules<'_> {
 }
 
 /// Returns the greatest value for each id, ordered by id.
-fn max_by_id<K: Ord + Copy, V: Ord + Copy>(values: &[(K, V)]) -> BTreeMap<K, V> {
+pub(crate) fn max_by_id<K: Ord + Copy, V: Ord + Copy>(values: &[(K, V)]) -> BTreeMap<K, V> {
     let mut newest = BTreeMap::new();
     for (id, value) in values {
         let greatest = newest.entry(*id).or_insert(*value);

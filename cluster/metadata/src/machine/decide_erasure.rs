@@ -259,11 +259,15 @@ impl CommandRules<'_> {
         let mut changes = Vec::new();
         if erasures.len() >= ERASURES_MAX {
             let mut done = erasures.iter().filter(|erasure| !erasure.is_open());
-            let Some(oldest) = done.next() else {
+            let oldest = done.next();
+            // The operator must be able to delete a site however many erasures are open.
+            let is_exempt = subject == ErasureSubject::Site
+                && self.view.is_feature_level_enabled(crate::LEVEL_7);
+            if oldest.is_none() && !is_exempt {
                 let max = ERASURES_MAX as u32;
                 return Err(MetadataError::TooManyErasures { max });
-            };
-            changes.push(Change::RemoveErasure(oldest.id));
+            }
+            changes.extend(oldest.map(|oldest| Change::RemoveErasure(oldest.id)));
         }
         let last = erasures.last().map_or(0, |erasure| erasure.id.0);
         let erasure = Erasure {

@@ -32,6 +32,7 @@ use ringtail_raft::LogPosition;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use crate::{
+    access::{audit::AuditRecord, key::Key},
     error::MetadataError,
     ids::{ErasureId, JoinTokenId, KeyId},
     records::record::SiteRecords,
@@ -72,7 +73,7 @@ pub(crate) struct Head {
     pub(crate) last_site: u64,
     pub(crate) last_goal: u64,
     pub(crate) last_key: u64,
-    /// The audit log holds the records `audit_first..audit_next`.
+    /// The audit log holds the records `audit_first..audit_next`, except those that their site has evicted.
     pub(crate) audit_first: u64,
     pub(crate) audit_next: u64,
     /// The time of the last entry, which never decreases.
@@ -224,6 +225,21 @@ pub(crate) fn read_sites(
     })
 }
 
+/// Reads keys or audit records, whose rows have one more field in version 2.
+pub(crate) fn read_extended_family<T: DeserializeOwned>(
+    snapshot: &dyn GroupSnapshot,
+    subject: &str,
+    family: RowFamily,
+    first: u64,
+    mut visit: impl FnMut(u64, T),
+) -> Result<(), MetadataError> {
+    let decode = |row: &[u8]| decode_extended::<_, 1>(subject, row);
+    read_family_with(snapshot, family, first, decode, |number, value| {
+        visit(number, value);
+        ControlFlow::Continue(())
+    })
+}
+
 /// Reads all nodes.
 pub(crate) fn read_nodes(
     snapshot: &dyn GroupSnapshot,
@@ -363,6 +379,16 @@ pub(crate) fn site_to_row(site: &Site) -> Bytes {
 /// Decodes the output of [`site_to_row`].
 pub(crate) fn site_from_row(row: &[u8]) -> Result<Site, MetadataError> {
     decode_extended::<_, 2>("site row", row)
+}
+
+/// Encodes a key's row. Version 1 ends before [`Key::parent`].
+pub(crate) fn key_to_row(key: &Key) -> Bytes {
+    encode_extended::<_, 1>(key, key.parent.is_some())
+}
+
+/// Encodes an audit row. Version 1 ends before [`AuditRecord::site`].
+pub(crate) fn audit_to_row(record: &AuditRecord) -> Bytes {
+    encode_extended::<_, 1>(record, record.site.is_some())
 }
 
 /// Encodes a value whose last `FIELDS` fields were added in version 2. If they are all empty, each encodes as one zero

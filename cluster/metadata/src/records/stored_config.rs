@@ -17,7 +17,7 @@ use crate::{
 /// They stay JSON, so that a node keeps the settings of a newer version when it changes another one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub(crate) struct StoredConfig(Map<String, Value>);
+pub(crate) struct StoredConfig(pub(crate) Map<String, Value>);
 
 impl StoredConfig {
     /// The id of a site's only settings record. The ids of other records start at 1.

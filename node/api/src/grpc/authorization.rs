@@ -37,6 +37,13 @@ impl<S> AuthorizedService<S> {
             .access
             .authenticate(bearer_secret(header.and_then(|value| value.to_str().ok()))?)?;
         self.access.authorize(&caller, policy, None)?;
+        // As over HTTP, reading and revoking do not count as changes.
+        if policy == AccessPolicy::AdminSite
+            && !path.contains("/List")
+            && !path.ends_with("/RevokeKey")
+        {
+            self.access.count_change(&caller)?;
+        }
         Ok(caller)
     }
 }

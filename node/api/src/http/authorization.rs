@@ -8,7 +8,7 @@ use actix_web::{
     middleware::Next,
     web,
 };
-use ringtail_api_model::AccessPolicy;
+use ringtail_api_model::{AccessPolicy, ApiRoute};
 use ringtail_services::{
     ApiError,
     access::{AccessControl, ApiCaller},
@@ -21,17 +21,17 @@ use super::{HttpError, secret};
 const FORM: &str = "application/x-www-form-urlencoded";
 
 #[derive(Deserialize)]
-struct SiteInPath {
-    domain: Option<String>,
+pub(super) struct SiteInPath {
+    pub(super) domain: Option<String>,
 }
 
-/// Rejects a request that does not satisfy the policy. Otherwise passes the caller to the handler in `ReqData`.
+/// Rejects a request that does not satisfy the route's policy. Otherwise passes the caller to the handler in `ReqData`.
 pub(super) async fn authorize(
-    policy: AccessPolicy,
+    route: ApiRoute,
     mut request: ServiceRequest,
     next: Next<BoxBody>,
 ) -> Result<ServiceResponse, Error> {
-    match authorized_caller(policy, request.request()) {
+    match authorized_caller(route, request.request()) {
         Ok(caller) => {
             request.extensions_mut().insert(caller);
             default_to_json(request.headers_mut());
@@ -41,13 +41,20 @@ pub(super) async fn authorize(
     }
 }
 
-fn authorized_caller(policy: AccessPolicy, request: &HttpRequest) -> Result<ApiCaller, ApiError> {
+fn authorized_caller(route: ApiRoute, request: &HttpRequest) -> Result<ApiCaller, ApiError> {
     let access = request.app_data::<web::Data<AccessControl>>();
     let access =
         access.ok_or_else(|| ApiError::internal("the application has no access service"))?;
     let caller = access.authenticate(&secret(access, request)?)?;
     let path: SiteInPath = request.match_info().load().map_err(ApiError::invalid)?;
-    access.authorize(&caller, policy, path.domain.as_deref())?;
+    access.authorize(&caller, route.policy(), path.domain.as_deref())?;
+    // A leaked key must not be able to prevent its own revocation by using up the rate.
+    if route.policy() == AccessPolicy::AdminSite
+        && route.method() != "GET"
+        && route != ApiRoute::RevokeKey
+    {
+        access.count_change(&caller)?;
+    }
     Ok(caller)
 }
 

@@ -1,8 +1,11 @@
-//! Looks up the site by the event's domain.
+//! Looks up the site by the event's domain, and checks that it accepts events.
 
-use ringtail_proto::DropReason;
+use ringtail_proto::{DropReason, UnixMillis};
 
-use crate::enricher::StepContext;
+use crate::{
+    SiteRules,
+    enricher::{EnrichMode, Enricher, StepContext},
+};
 
 pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
     let domain = context.hit.domain;
@@ -19,12 +22,34 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
             rules
         }
     };
-    let is_paused = rules.is_paused;
+    let admitted = match rules.is_paused {
+        true => Err(DropReason::Paused),
+        false => check_quota(context.enricher, &rules, context.received_at),
+    };
     context.builder.site = Some(rules);
-    if is_paused {
-        Err(DropReason::Paused)
-    } else {
-        Ok(())
+    match admitted {
+        // An import would advance past dropped lines, so its chunks are rejected as a whole before they get here.
+        Err(DropReason::Suspended | DropReason::OverQuota)
+            if !matches!(context.mode, EnrichMode::Live) =>
+        {
+            Ok(())
+        }
+        admitted => admitted,
+    }
+}
+
+/// Takes one event from the site's quota.
+pub(crate) fn check_quota(
+    enricher: &Enricher,
+    site: &SiteRules,
+    now: UnixMillis,
+) -> Result<(), DropReason> {
+    match &site.allowance {
+        _ if site.is_suspended => Err(DropReason::Suspended),
+        Some(allowance) if !enricher.count_requests.admit(allowance, now) => {
+            Err(DropReason::OverQuota)
+        }
+        _ => Ok(()),
     }
 }
 

@@ -9,12 +9,10 @@ use ringtail_metadata::{Secret, SecretHash};
 use ringtail_proto::ErrorKind;
 use ringtail_runtime::Clock;
 
-use crate::error::ApiError;
+use crate::{error::ApiError, quotas::SharePermit};
 
 /// How long a code is valid.
 pub const LIFETIME: Duration = Duration::from_secs(5 * 60);
-/// The maximum number of unused codes.
-const CODES_MAX: usize = 1_000;
 /// 128 random bits.
 const CODE_BYTES: usize = 16;
 
@@ -28,6 +26,7 @@ struct UnusedCode {
     token: Secret,
     /// The expiry time on the monotonic clock.
     expires: Duration,
+    _permit: SharePermit,
 }
 
 impl SignInLinks {
@@ -39,22 +38,29 @@ impl SignInLinks {
         }
     }
 
-    /// Creates a code that can be exchanged for `token`.
-    pub fn create(&self, token: Secret) -> Result<String, ApiError> {
+    /// Creates a code that can be exchanged for `token`. `acquire` is called once expired codes have released their
+    /// permits.
+    pub fn create(
+        &self,
+        token: Secret,
+        acquire: impl FnOnce() -> Result<SharePermit, ApiError>,
+    ) -> Result<String, ApiError> {
         let mut random = [0; CODE_BYTES];
         getrandom::fill(&mut random).map_err(ApiError::internal)?;
         let code = hex::encode(random);
         let now = self.clock.elapsed();
         let mut unused = self.unused.lock();
         unused.retain(|_, link| link.expires > now);
-        if unused.len() >= CODES_MAX {
-            let message =
-                format!("{CODES_MAX} sign-in links are unused; use one or wait until they expire");
-            return Err(ApiError::new(ErrorKind::RateLimited, message));
-        }
         let expires = now + LIFETIME;
         // Codes are looked up by hash, so the lookup time reveals nothing about them.
-        unused.insert(SecretHash::of(&code), UnusedCode { token, expires });
+        unused.insert(
+            SecretHash::of(&code),
+            UnusedCode {
+                token,
+                expires,
+                _permit: acquire()?,
+            },
+        );
         Ok(code)
     }
 
@@ -64,11 +70,13 @@ impl SignInLinks {
         found
             .filter(|link| link.expires > self.clock.elapsed())
             .map(|link| link.token)
-            .ok_or_else(|| {
-                let message = "this sign-in link has expired or was already used";
-                ApiError::new(ErrorKind::Unauthenticated, message)
-            })
+            .ok_or_else(invalid_code)
     }
+}
+
+pub(super) fn invalid_code() -> ApiError {
+    let message = "this sign-in link has expired or was already used";
+    ApiError::new(ErrorKind::Unauthenticated, message)
 }
 
 #[cfg(test)]
@@ -77,17 +85,38 @@ mod tests {
     use ringtail_runtime::FixedClock;
 
     use super::*;
+    use crate::quotas::{Holdings, SharedResource};
 
-    fn links() -> (SignInLinks, Arc<FixedClock>) {
+    const CODES_MAX: usize = 1_000;
+
+    /// Links with the permits of one node.
+    struct TestLinks(SignInLinks, Arc<Holdings>);
+
+    impl TestLinks {
+        fn create(&self, token: Secret) -> Result<String, ApiError> {
+            self.0.create(token, || {
+                self.1.acquire_for_test(SharedResource::SignInLinks)
+            })
+        }
+
+        fn exchange(&self, code: &str) -> Result<Secret, ApiError> {
+            self.0.exchange(code)
+        }
+    }
+
+    fn links() -> (TestLinks, Arc<FixedClock>) {
         let clock = Arc::new(FixedClock::new(UnixMillis(0)));
-        (SignInLinks::new(clock.clone()), clock)
+        (
+            TestLinks(SignInLinks::new(clock.clone()), Arc::default()),
+            clock,
+        )
     }
 
     fn token() -> Secret {
         Secret::from_text("a token for the tests").unwrap()
     }
 
-    fn assert_rejected(links: &SignInLinks, code: &str) {
+    fn assert_rejected(links: &TestLinks, code: &str) {
         let rejection = links.exchange(code).unwrap_err();
         assert_eq!(rejection.kind, ErrorKind::Unauthenticated);
     }
@@ -133,6 +162,6 @@ mod tests {
         links.create(token()).unwrap_err();
         clock.advance(Duration::from_secs(300));
         links.create(token()).unwrap();
-        assert_eq!(links.unused.lock().len(), 1);
+        assert_eq!(links.0.unused.lock().len(), 1);
     }
 }

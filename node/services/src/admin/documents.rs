@@ -59,5 +59,6 @@ pub(super) fn describe_key(key: &Key, site: Option<&Site>) -> KeyDocument {
         expires: key.expires.map(api_time),
         last_used: key.last_used.map(api_time),
         revoked: key.is_revoked,
+        parent: key.parent.map(|parent| TextId(parent.0)),
     }
 }

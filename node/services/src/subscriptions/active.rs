@@ -1,8 +1,7 @@
 //! The state of an open subscription.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
-use parking_lot::Mutex;
 use ringtail_membership::NodeLifecycle;
 use ringtail_proto::{ErrorKind, SiteId, wire::v1};
 use tokio::{
@@ -14,36 +13,26 @@ use tokio::{
 use super::{
     AccessControl, ApiCaller, POLL_INTERVAL, cursor::SubscriptionCursor, follower::FollowerMessage,
 };
-use crate::error::ApiError;
+use crate::{error::ApiError, quotas::SharePermit};
 
 /// The interval at which an idle subscriber is sent its cursor.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Counts a subscription against the limits for as long as it is open.
 pub(super) struct SubscriptionPermit {
-    key: String,
-    /// Open subscriptions by key.
-    open: Arc<Mutex<BTreeMap<String, usize>>>,
+    _share: SharePermit,
 }
 
 impl SubscriptionPermit {
-    /// Creates a permit for a subscription that is already counted in `open`.
-    pub(super) fn new(key: String, open: Arc<Mutex<BTreeMap<String, usize>>>) -> Self {
+    pub(super) fn new(share: SharePermit) -> Self {
         metrics::gauge!("ringtail_subscriptions").increment(1.0);
-        Self { key, open }
+        Self { _share: share }
     }
 }
 
 impl Drop for SubscriptionPermit {
     fn drop(&mut self) {
         metrics::gauge!("ringtail_subscriptions").decrement(1.0);
-        let mut open = self.open.lock();
-        if let Some(count) = open.get_mut(&self.key) {
-            *count -= 1;
-            if *count == 0 {
-                open.remove(&self.key);
-            }
-        }
     }
 }
 

@@ -1,6 +1,6 @@
 //! Handles one client connection: receives statements and sends their rows.
 
-use std::{collections::HashMap, sync::Arc};
+use std::{collections::HashMap, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use datafusion::arrow::{
@@ -34,6 +34,8 @@ use crate::{
 
 /// The number of messages to read ahead. A disconnect can only be detected by reading.
 const READ_AHEAD_MAX: usize = 8;
+/// How often a connection checks its key, so that an idle one with a revoked key gives up its place.
+const KEY_CHECK_INTERVAL: Duration = Duration::from_secs(30);
 /// The maximum number of portals and cursors per connection.
 const PORTALS_MAX: usize = 8;
 
@@ -109,6 +111,13 @@ impl Connection {
             }
             Ok(())
         };
+        let caller = Arc::clone(&self.session.caller);
+        let revocation = async {
+            loop {
+                tokio::time::sleep(KEY_CHECK_INTERVAL).await;
+                caller.check()?;
+            }
+        };
         let handling = async {
             self.send_ready().await?;
             while let Some(message) = messages.recv().await {
@@ -123,6 +132,7 @@ impl Connection {
         let outcome = tokio::select! {
             outcome = reading => outcome,
             outcome = handling => outcome,
+            outcome = revocation => outcome,
         };
         self.portals.clear();
         match outcome {
@@ -360,6 +370,8 @@ impl Connection {
         portal: &mut Portal,
         rows_max: Option<usize>,
     ) -> Result<bool> {
+        // A cursor may still hold rows that were read before the key was revoked.
+        self.session.caller.check()?;
         let formats = portal.formats.clone();
         let tag = match portal.command.clone() {
             Command::Empty => {

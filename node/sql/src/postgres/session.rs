@@ -22,7 +22,7 @@ use crate::{
 const VALUE_BYTES_MAX: usize = 256;
 
 pub(super) struct PostgresSession {
-    caller: Arc<dyn SqlCaller>,
+    pub(super) caller: Arc<dyn SqlCaller>,
     /// The settings from connection startup. `values` holds the current ones.
     initial: HashMap<&'static str, String>,
     values: HashMap<&'static str, String>,
@@ -154,7 +154,7 @@ impl PostgresSession {
         let duration_max = shared.options.duration_max;
         StatementRequest {
             sql,
-            has_durations: false,
+            returns_durations: false,
             caller: Arc::clone(&self.caller),
             zone: zone_names::to_arrow(value(TIME_ZONE)).into(),
             deadline: Deadline::after(

@@ -1,9 +1,8 @@
 //! Connection startup: negotiates TLS, checks the database name and authenticates the key given as the password.
 
-use std::{collections::HashMap, net::IpAddr, sync::Arc, time::Duration};
+use std::{net::IpAddr, sync::Arc, time::Duration};
 
 use futures::TryStreamExt as _;
-use parking_lot::Mutex;
 use pgwire::{
     api::ClientInfo as _,
     messages::{
@@ -13,15 +12,12 @@ use pgwire::{
     tokio::server::negotiate_tls,
 };
 use quick_cache::sync::Cache;
-use tokio::{
-    net::TcpStream,
-    sync::Notify,
-    time::{Instant, timeout_at},
-};
+use tokio::{net::TcpStream, time::Instant};
 use tokio_rustls::TlsAcceptor;
 
 use super::{
     connection::Connection,
+    handshakes::HandshakeSlot,
     session::PostgresSession,
     wire::{self, MessageReader, MessageWriter},
 };
@@ -30,11 +26,8 @@ use crate::{
     catalog::DATABASE,
     engine::EngineState,
     error::{Result, SqlErrorKind},
-    limits::QuotaPermit,
 };
 
-/// The time limit from connecting until the password arrives.
-const STARTUP_WAIT_MAX: Duration = Duration::from_secs(30);
 /// After this many wrong passwords from one address, further attempts are rejected until the pause ends.
 const FAILURES_MAX: u32 = 10;
 const FAILURES_PAUSE: Duration = Duration::from_secs(30);
@@ -48,15 +41,25 @@ pub(super) struct PostgresAcceptor {
     tls: Option<TlsAcceptor>,
     /// The number of wrong passwords per address and the time of the first one.
     failures: Cache<IpAddr, (u32, Instant)>,
-    /// The cancellation signals, keyed by the process id and secret of a cancel request.
-    cancels: Mutex<HashMap<(i32, i32), Arc<Notify>>>,
 }
 
-/// Registers a connection for cancel requests until it is dropped.
-struct CancelRegistration<'a> {
-    acceptor: &'a PostgresAcceptor,
-    key: (i32, i32),
-    signal: Arc<Notify>,
+/// Counts an authenticated connection against its caller's quota until it is dropped.
+struct ConnectionPermit {
+    _share: Box<dyn Send + Sync>,
+}
+
+impl ConnectionPermit {
+    fn new(caller: &dyn SqlCaller) -> Result<Self> {
+        let share = caller.admit_connection()?;
+        metrics::gauge!("ringtail_sql_connections").increment(1);
+        Ok(Self { _share: share })
+    }
+}
+
+impl Drop for ConnectionPermit {
+    fn drop(&mut self) {
+        metrics::gauge!("ringtail_sql_connections").decrement(1);
+    }
 }
 
 impl PostgresAcceptor {
@@ -65,34 +68,33 @@ impl PostgresAcceptor {
             shared,
             tls,
             failures: Cache::new(FAILING_ADDRESSES_MAX),
-            cancels: Mutex::default(),
         }
     }
 
     /// Serves a connection until it closes.
-    pub(super) async fn serve_connection(&self, socket: TcpStream, from: IpAddr) -> Result<()> {
+    pub(super) async fn serve_connection(
+        &self,
+        socket: TcpStream,
+        from: IpAddr,
+        mut slot: HandshakeSlot,
+    ) -> Result<()> {
         let is_local = from.to_canonical().is_loopback() || from == socket.local_addr()?.ip();
-        let deadline = Instant::now() + STARTUP_WAIT_MAX;
-        let timed_out = |_| {
-            SqlErrorKind::Protocol.error(format!(
-                "no password was received within {STARTUP_WAIT_MAX:?}"
-            ))
-        };
-        let negotiated = timeout_at(deadline, negotiate_tls::<()>(socket, self.tls.clone())).await;
-        let Some(socket) = negotiated.map_err(timed_out)?? else {
+        let negotiated = slot.run(negotiate_tls::<()>(socket, self.tls.clone()));
+        let Some(socket) = negotiated.await?? else {
             return Ok(());
         };
         let (is_secure, socket) = (socket.is_secure() || is_local, socket.into_parts());
         let write_timeout = self.shared.options.duration_max;
         let (mut reader, mut writer) = wire::open(socket.io, socket.read_buf, write_timeout);
         let handshake = self.handshake(&mut reader, &mut writer, from, is_secure);
-        let authenticated = timeout_at(deadline, handshake).await.map_err(timed_out);
+        let authenticated = slot.run(handshake).await;
+        drop(slot);
         let (session, _permit) = match authenticated.flatten() {
             Ok(Some(authenticated)) => authenticated,
             Ok(None) => return Ok(()),
             Err(error) => return writer.send_fatal(&error).await,
         };
-        let registration = CancelRegistration::new(self)?;
+        let registration = self.shared.cancels.register(self.shared.ring.node)?;
         let (process, secret) = registration.key;
         writer
             .enqueue(Backend::Authentication(Authentication::Ok))
@@ -111,16 +113,14 @@ impl PostgresAcceptor {
         writer: &mut MessageWriter,
         from: IpAddr,
         is_secure: bool,
-    ) -> Result<Option<(PostgresSession, QuotaPermit)>> {
+    ) -> Result<Option<(PostgresSession, ConnectionPermit)>> {
         let startup = match reader.try_next().await? {
             Some(Frontend::Startup(startup)) => startup,
             Some(Frontend::CancelRequest(request)) => {
-                let key = request
-                    .secret_key
-                    .as_i32()
-                    .map(|secret| (request.pid, secret));
-                let signal = key.and_then(|key| self.cancels.lock().get(&key).cloned());
-                signal.inspect(|signal| signal.notify_waiters());
+                if let Some(secret) = request.secret_key.as_i32() {
+                    let (cancels, ring) = (&self.shared.cancels, &self.shared.ring);
+                    cancels.cancel_in_ring(ring, (request.pid, secret)).await;
+                }
                 return Ok(None);
             }
             _ => return Ok(None),
@@ -150,7 +150,7 @@ impl PostgresAcceptor {
             return Ok(None);
         };
         let caller = self.authenticate(&password.into_password()?.password, from)?;
-        let permit = self.shared.quotas.admit_connection(caller.key())?;
+        let permit = ConnectionPermit::new(&*caller)?;
         Ok(Some((
             PostgresSession::new(caller, &startup.parameters),
             permit,
@@ -185,25 +185,5 @@ fn check_database(startup: &Startup) -> Result<()> {
         Some(other) => Err(SqlErrorKind::NoDatabase.error(format!(
             "database {other:?} does not exist; connect to {DATABASE}"
         ))),
-    }
-}
-
-impl<'a> CancelRegistration<'a> {
-    fn new(acceptor: &'a PostgresAcceptor) -> Result<Self> {
-        let random = getrandom::u64().map_err(|error| SqlErrorKind::Internal.error(error))?;
-        let key = ((random >> 33) as i32, random as i32);
-        let signal = Arc::new(Notify::new());
-        acceptor.cancels.lock().insert(key, Arc::clone(&signal));
-        Ok(Self {
-            acceptor,
-            key,
-            signal,
-        })
-    }
-}
-
-impl Drop for CancelRegistration<'_> {
-    fn drop(&mut self) {
-        self.acceptor.cancels.lock().remove(&self.key);
     }
 }

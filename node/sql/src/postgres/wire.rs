@@ -1,9 +1,6 @@
 //! Reads and writes protocol messages with size and time limits.
 
-use std::{
-    io::{Cursor, Write as _},
-    time::Duration,
-};
+use std::{io::Cursor, time::Duration};
 
 use bytes::BytesMut;
 use futures::SinkExt as _;
@@ -14,7 +11,6 @@ use pgwire::{
 };
 use tokio::{
     io::{AsyncReadExt as _, Chain, ReadHalf, WriteHalf, split},
-    net::TcpStream,
     time::timeout,
 };
 use tokio_util::codec::{Decoder, Encoder, FramedRead, FramedWrite};
@@ -119,18 +115,6 @@ impl MessageWriter {
         });
         self.is_broken |= outcome.is_err();
         outcome
-    }
-}
-
-/// Sends the reason for rejecting a connection, without blocking.
-pub(super) fn reject(socket: TcpStream, error: &SqlError) {
-    let mut bytes = BytesMut::new();
-    if let (Ok(()), Ok(mut socket)) = (
-        error_response("FATAL", error).encode(&mut bytes),
-        socket.into_std(),
-    ) {
-        // If the write fails, the client only sees the connection close.
-        let _ = socket.write(&bytes);
     }
 }
 

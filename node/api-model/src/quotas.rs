@@ -1,0 +1,110 @@
+//! Quotas and usage of sites.
+
+use serde::{Deserialize, Serialize};
+
+/// The limits of a site. The number 0 means no limit, and null in a change restores the default.
+///
+/// The limits from `subscriptions` on apply to the site's own keys and links, not to keys for all sites. The last
+/// quarter of each shared resource is reserved for sites that hold none of it.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct QuotaLimits {
+    /// Drops the site's events as `suspended`, pauses its notifications, and rejects its keys and links with 403.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub suspended: Option<bool>,
+    /// Lets the site's own keys give it any free domain. By default they can only add subdomains of its names.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub may_claim_domains: Option<bool>,
+    /// Events per second on each node. By default, the node's `site_events_per_second_max` applies.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub events_per_second: Option<u32>,
+    /// Counted events per calendar month of the site; unlimited by default. Further events are dropped as `over_quota`,
+    /// and imports are rejected. A node that receives few of the site's events can take a minute to notice.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub events_per_month: Option<u64>,
+    /// The longest retention that the site can have; unlimited by default. Older events are deleted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub retention_days: Option<u32>,
+    /// Subscriptions and exports on each node; 8 of the node's 32 by default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub subscriptions: Option<u32>,
+    /// Streams of current visitors on each node; 500 of the node's 2,000 by default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub realtime_streams: Option<u32>,
+    /// Postgres connections to each node; 64 of the node's 512 by default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sql_connections: Option<u32>,
+    /// Import chunks in progress on each node; 4 of the node's 8 by default. Further chunks wait.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub import_chunks: Option<u32>,
+    /// Unused sign-in links on each node; 100 of the node's 1,000 by default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sign_in_links: Option<u32>,
+    /// Administrative changes per minute on each node; 600 by default, with a burst of twice that. Revoking a key is exempt.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub changes_per_minute: Option<u32>,
+    /// Unfinished erasures; 250 of the ring's 1,000 by default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub erasures: Option<u32>,
+    /// Valid keys, beyond which the site cannot add more; 1,000 by default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub keys: Option<u32>,
+    /// Audit records of the site's keys; 1,000 of the ring's 10,000 by default. The site's oldest ones are evicted first.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub audit_records: Option<u32>,
+}
+
+/// The quota of a site, or the defaults for all sites.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct QuotaDocument {
+    /// The site's domain, or null for the defaults.
+    pub site: Option<String>,
+    /// The limits in effect.
+    pub limits: QuotaLimits,
+    /// The limits that were set explicitly at this level.
+    pub overrides: QuotaLimits,
+}
+
+/// Selects a month and a page of sites.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields, default)]
+pub struct UsageParameters {
+    /// Returns only this site. Without it, the caller's key determines the sites.
+    pub site: Option<String>,
+    /// A month such as `2026-05`, in each site's time zone. The default is the current month.
+    pub month: Option<String>,
+    /// The `next` value of the previous page.
+    pub after: Option<u64>,
+    /// The page size: 100 by default and 1,000 at most.
+    pub limit: Option<usize>,
+}
+
+/// The usage of one site in one month. It equals the site's reports, so imports and erasures change it.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct SiteUsage {
+    /// The site's domain.
+    pub site: String,
+    /// The month, such as `2026-05`.
+    pub month: String,
+    /// The counted events, including page views.
+    pub events: u64,
+    /// The counted page views.
+    pub pageviews: u64,
+    /// The site's limit of events per month, or 0 if it has none.
+    pub events_per_month: u64,
+    /// Whether the site is suspended.
+    pub suspended: bool,
+}
+
+/// The usage of one page of sites, oldest site first.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct UsagePage {
+    /// The sites.
+    pub sites: Vec<SiteUsage>,
+    /// The `after` parameter for the next page, or null on the last page.
+    pub next: Option<u64>,
+}

@@ -1,0 +1,128 @@
+//! Enforces a site's limit of events per month without counting each event across nodes.
+//!
+//! The site's reports are the source of the count. After each count, a node accepts a fraction of the remainder and then
+//! requests another count, so counts are rare while the limit is far away.
+
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, AtomicI64, Ordering::Relaxed},
+};
+
+use parking_lot::Mutex;
+use ringtail_proto::{SiteId, UnixMillis};
+use tokio::sync::Notify;
+
+/// The age at which a count is repeated, so that a quiet node notices the events that other nodes accept.
+const COUNT_AGE_MS_MAX: i64 = 60_000;
+
+/// The part of a site's monthly events that this node may accept before the next count.
+#[derive(Debug)]
+pub struct MonthlyAllowance {
+    /// The site.
+    pub site: SiteId,
+    /// The site's limit of events per month.
+    pub events_max: u64,
+    remaining: AtomicI64,
+    counted_at_ms: AtomicI64,
+    /// Events are dropped before this time.
+    exhausted_until_ms: AtomicI64,
+    is_count_requested: AtomicBool,
+}
+
+impl MonthlyAllowance {
+    /// Creates an allowance that accepts events until its first count.
+    #[must_use]
+    pub fn new(site: SiteId, events_max: u64) -> Self {
+        Self {
+            site,
+            events_max,
+            remaining: AtomicI64::new(0),
+            counted_at_ms: AtomicI64::new(i64::MIN),
+            exhausted_until_ms: AtomicI64::new(i64::MIN),
+            is_count_requested: AtomicBool::new(false),
+        }
+    }
+
+    /// Records that the site has `events` in the month that ends at `month_end`, in a ring of `nodes` nodes.
+    pub fn record_count(&self, events: u64, month_end: UnixMillis, nodes: usize, now: UnixMillis) {
+        let left = self.events_max.saturating_sub(events);
+        let share = left / (2 * nodes.max(1) as u64);
+        self.remaining.store(share.cast_signed(), Relaxed);
+        self.counted_at_ms.store(now.0, Relaxed);
+        let until = if left == 0 { month_end.0 } else { i64::MIN };
+        self.exhausted_until_ms.store(until, Relaxed);
+    }
+}
+
+/// The allowances that wait for a count. Each is queued at most once.
+#[derive(Default)]
+pub struct CountRequests {
+    queue: Mutex<Vec<Arc<MonthlyAllowance>>>,
+    added: Notify,
+}
+
+impl CountRequests {
+    /// Takes one event from an allowance, and requests a count if one is due. Returns false if the month's events are
+    /// used up.
+    pub(crate) fn admit(&self, allowance: &Arc<MonthlyAllowance>, now: UnixMillis) -> bool {
+        let is_open = now.0 >= allowance.exhausted_until_ms.load(Relaxed);
+        let is_spent = is_open && allowance.remaining.fetch_sub(1, Relaxed) <= 1;
+        let age_ms = now.0.saturating_sub(allowance.counted_at_ms.load(Relaxed));
+        if (is_spent || age_ms > COUNT_AGE_MS_MAX)
+            && !allowance.is_count_requested.swap(true, Relaxed)
+        {
+            self.queue.lock().push(Arc::clone(allowance));
+            self.added.notify_one();
+        }
+        is_open
+    }
+
+    /// Waits until a count is requested.
+    pub async fn wait(&self) {
+        self.added.notified().await;
+    }
+
+    /// Removes and returns the queued allowances.
+    pub fn take(&self) -> Vec<Arc<MonthlyAllowance>> {
+        let queued = std::mem::take(&mut *self.queue.lock());
+        for allowance in &queued {
+            allowance.is_count_requested.store(false, Relaxed);
+        }
+        queued
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn few_counts_stop_a_site_at_its_limit_until_the_month_ends() {
+        let requests = CountRequests::default();
+        let allowance = Arc::new(MonthlyAllowance::new(SiteId(1), 100_000));
+        let (now, month_end) = (UnixMillis(0), UnixMillis(1_000));
+        let (mut events, mut counts) = (0, 0);
+        for _ in 0..110_000 {
+            events += u64::from(requests.admit(&allowance, now));
+            for allowance in requests.take() {
+                allowance.record_count(events, month_end, 3, now);
+                counts += 1;
+            }
+        }
+        assert_eq!(events, 100_000);
+        assert!(counts < 100, "{counts}");
+        assert!(requests.admit(&allowance, month_end));
+        assert_eq!(requests.take().len(), 1);
+    }
+
+    #[test]
+    fn an_old_count_is_repeated_once() {
+        let requests = CountRequests::default();
+        let allowance = Arc::new(MonthlyAllowance::new(SiteId(1), 100_000));
+        allowance.record_count(0, UnixMillis(i64::MAX), 1, UnixMillis(0));
+        for (age_ms, expected) in [(COUNT_AGE_MS_MAX, 0), (COUNT_AGE_MS_MAX + 1, 1)] {
+            assert!((0..3).all(|_| requests.admit(&allowance, UnixMillis(age_ms))));
+            assert_eq!(requests.take().len(), expected);
+        }
+    }
+}

@@ -1,0 +1,296 @@
+//! Each site's share of the resources that all callers of a node compete for.
+
+use std::{collections::HashMap, pin::pin, sync::Arc};
+
+use parking_lot::Mutex;
+use quick_cache::sync::Cache;
+use ringtail_gateway::{Rate, RateBucket};
+use ringtail_metadata::{ERASURES_MAX, KeyId, MetadataView};
+use ringtail_proto::{ErrorKind, Quota, SiteId, UnixMillis};
+use tokio::sync::Notify;
+
+use crate::{access::ApiCaller, error::ApiError};
+
+/// The number of sites whose rate of changes is tracked. An evicted site starts with a full burst.
+const CHANGING_SITES_MAX: usize = 10_000;
+
+/// A resource of which each site gets a share.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum SharedResource {
+    /// Subscriptions and exports.
+    Subscriptions,
+    /// Streams of current visitors.
+    RealtimeStreams,
+    /// Authenticated Postgres connections.
+    SqlConnections,
+    /// Chunks of imports that are being processed.
+    ImportChunks,
+    /// Unused sign-in links.
+    SignInLinks,
+    /// Unfinished erasures.
+    Erasures,
+}
+
+struct ResourceLimits {
+    name: &'static str,
+    total: usize,
+    /// The share of a key for all sites, or 0 for no limit.
+    per_key: u32,
+    per_site: fn(&Quota) -> u32,
+    rejection: ErrorKind,
+}
+
+impl SharedResource {
+    #[rustfmt::skip]
+    fn limits(self) -> ResourceLimits {
+        use ErrorKind::{Overloaded, RateLimited};
+        let limits = |name, total, per_key, per_site, rejection| ResourceLimits { name, total, per_key, per_site, rejection };
+        match self {
+            Self::Subscriptions => limits("subscriptions and exports", 32, 8, |it| it.subscriptions, Overloaded),
+            Self::RealtimeStreams => limits("open streams", 2_000, 0, |it| it.realtime_streams, Overloaded),
+            Self::SqlConnections => limits("connections", 512, 64, |it| it.sql_connections, Overloaded),
+            Self::ImportChunks => limits("import chunks", 8, 0, |it| it.import_chunks, Overloaded),
+            Self::SignInLinks => limits("unused sign-in links", 1_000, 0, |it| it.sign_in_links, RateLimited),
+            Self::Erasures => limits("unfinished erasures", ERASURES_MAX, 0, |it| it.erasures, RateLimited),
+        }
+    }
+}
+
+/// The holder of a share. All keys and links of a site share one, so that adding keys gains nothing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Tenant {
+    Site(SiteId),
+    Key(KeyId),
+}
+
+/// An amount of a resource: one tenant's part, and the total.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct ResourceUse {
+    pub(crate) own: usize,
+    pub(crate) total: usize,
+}
+
+/// The amounts in use, by tenant. The total is under `None`.
+#[derive(Default)]
+pub(crate) struct Holdings {
+    counts: Mutex<HashMap<(SharedResource, Option<Tenant>), usize>>,
+    released: Notify,
+}
+
+/// One unit of a shared resource. It is released on drop.
+pub struct SharePermit {
+    holdings: Arc<Holdings>,
+    resource: SharedResource,
+    tenant: Tenant,
+}
+
+/// Grants callers their share of this node's resources.
+pub struct Shares {
+    metadata_view: Arc<MetadataView>,
+    holdings: Arc<Holdings>,
+    changes: Cache<SiteId, Arc<RateBucket>>,
+}
+
+impl Shares {
+    pub(crate) fn new(metadata_view: Arc<MetadataView>) -> Self {
+        Self {
+            metadata_view,
+            holdings: Arc::default(),
+            changes: Cache::new(CHANGING_SITES_MAX),
+        }
+    }
+
+    /// Takes one unit of a resource. Fails if the caller's share or the resource is used up.
+    pub fn acquire(
+        &self,
+        resource: SharedResource,
+        caller: &ApiCaller,
+    ) -> Result<SharePermit, ApiError> {
+        self.acquire_beyond(resource, caller, ResourceUse::default())
+    }
+
+    /// Like [`Self::acquire`], for a resource of which `stored` is already in use without permits.
+    pub(crate) fn acquire_beyond(
+        &self,
+        resource: SharedResource,
+        caller: &ApiCaller,
+        stored: ResourceUse,
+    ) -> Result<SharePermit, ApiError> {
+        let (tenant, share) = self.share(resource, caller);
+        let permit = self.holdings.acquire(resource, tenant, share, stored);
+        permit.inspect_err(|_| count_rejection(resource.limits().name))
+    }
+
+    /// Waits until the caller can take one unit of a resource.
+    pub(crate) async fn wait_for(
+        &self,
+        resource: SharedResource,
+        caller: &ApiCaller,
+    ) -> SharePermit {
+        let (tenant, share) = self.share(resource, caller);
+        self.holdings.wait_for(resource, tenant, share).await
+    }
+
+    /// Counts an administrative change. Fails if the caller's site makes them too fast.
+    pub(crate) fn count_change(&self, caller: &ApiCaller, now: UnixMillis) -> Result<(), ApiError> {
+        let Some(site) = caller.site() else {
+            return Ok(());
+        };
+        let events = self.metadata_view.quota(Some(site)).changes_per_minute;
+        let rate = Rate {
+            period_ms: 60_000,
+            ..Rate::per_second(events)
+        };
+        let bucket = self
+            .changes
+            .get_or_insert_with(&site, || Ok::<_, ApiError>(Arc::default()))?;
+        bucket.take(rate, now, 1).map_err(|wait_ms| {
+            count_rejection("changes");
+            let message = format!(
+                "the site exceeds its quota of {events} changes per minute; retry in {wait_ms} ms"
+            );
+            ApiError::new(ErrorKind::RateLimited, message)
+        })
+    }
+
+    fn share(&self, resource: SharedResource, caller: &ApiCaller) -> (Tenant, u32) {
+        let limits = resource.limits();
+        let site = match caller {
+            ApiCaller::Link(link) => link.site,
+            ApiCaller::Key(key) => match key.site {
+                Some(site) => site,
+                None => return (Tenant::Key(key.id), limits.per_key),
+            },
+        };
+        let quota = self.metadata_view.quota(Some(site));
+        (Tenant::Site(site), (limits.per_site)(&quota))
+    }
+}
+
+fn count_rejection(resource: &'static str) {
+    metrics::counter!("ringtail_quota_rejections_total", "resource" => resource).increment(1);
+}
+
+impl Holdings {
+    fn acquire(
+        self: &Arc<Self>,
+        resource: SharedResource,
+        tenant: Tenant,
+        share: u32,
+        stored: ResourceUse,
+    ) -> Result<SharePermit, ApiError> {
+        let ResourceLimits {
+            name,
+            total: total_max,
+            rejection,
+            ..
+        } = resource.limits();
+        let mut counts = self.counts.lock();
+        let held = |tenant| counts.get(&(resource, tenant)).copied().unwrap_or_default();
+        let (own, total) = (stored.own + held(Some(tenant)), stored.total + held(None));
+        let is_site = matches!(tenant, Tenant::Site(_));
+        if share > 0 && own >= share as usize {
+            let holder = if is_site { "site" } else { "key" };
+            let message = format!("this {holder} already has {share} {name}, which is its quota");
+            return Err(ApiError::new(rejection, message));
+        }
+        // The last quarter is reserved for sites that hold nothing, so that a few sites cannot lock out all others.
+        let reserved = if is_site && own > 0 { total_max / 4 } else { 0 };
+        if total + reserved >= total_max {
+            let message = format!("there are already {total} {name} in total; retry later");
+            return Err(ApiError::new(rejection, message));
+        }
+        for holder in [Some(tenant), None] {
+            *counts.entry((resource, holder)).or_default() += 1;
+        }
+        let holdings = Arc::clone(self);
+        Ok(SharePermit {
+            holdings,
+            resource,
+            tenant,
+        })
+    }
+
+    async fn wait_for(
+        self: &Arc<Self>,
+        resource: SharedResource,
+        tenant: Tenant,
+        share: u32,
+    ) -> SharePermit {
+        loop {
+            let mut released = pin!(self.released.notified());
+            released.as_mut().enable();
+            match self.acquire(resource, tenant, share, ResourceUse::default()) {
+                Ok(permit) => return permit,
+                Err(_) => released.await,
+            }
+        }
+    }
+
+    /// Takes a unit for a key without a share, in tests that have no metadata.
+    #[cfg(test)]
+    pub(crate) fn acquire_for_test(
+        self: &Arc<Self>,
+        resource: SharedResource,
+    ) -> Result<SharePermit, ApiError> {
+        self.acquire(resource, Tenant::Key(KeyId(1)), 0, ResourceUse::default())
+    }
+}
+
+impl Drop for SharePermit {
+    fn drop(&mut self) {
+        let mut counts = self.holdings.counts.lock();
+        for key in [Some(self.tenant), None].map(|holder| (self.resource, holder)) {
+            match counts.get_mut(&key) {
+                Some(count @ 2..) => *count -= 1,
+                _ => drop(counts.remove(&key)),
+            }
+        }
+        self.holdings.released.notify_waiters();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt as _;
+
+    use super::*;
+
+    #[test]
+    fn an_import_waits_for_its_own_site_and_not_for_another() {
+        let holdings = Arc::new(Holdings::default());
+        let chunk = |site| {
+            Box::pin(holdings.wait_for(SharedResource::ImportChunks, Tenant::Site(SiteId(site)), 1))
+        };
+        let first = chunk(1).now_or_never().unwrap();
+        let mut second = chunk(1);
+        assert!(second.as_mut().now_or_never().is_none());
+        assert!(chunk(2).now_or_never().is_some());
+        assert!(second.as_mut().now_or_never().is_none());
+        drop(first);
+        assert!(second.now_or_never().is_some());
+    }
+
+    #[test]
+    fn greedy_sites_leave_room_for_others() {
+        let holdings = Arc::new(Holdings::default());
+        let take_all = |site| {
+            let tenant = Tenant::Site(SiteId(site));
+            let take = || {
+                holdings.acquire(
+                    SharedResource::Subscriptions,
+                    tenant,
+                    8,
+                    ResourceUse::default(),
+                )
+            };
+            Vec::from_iter(std::iter::from_fn(|| take().ok()))
+        };
+        let permits = Vec::from_iter((1..=12).map(take_all));
+        let counts = Vec::from_iter(permits.iter().map(Vec::len));
+        assert_eq!(counts, [8, 8, 8, 1, 1, 1, 1, 1, 1, 1, 1, 0]);
+        drop(permits);
+        assert!(holdings.counts.lock().is_empty());
+        assert_eq!(take_all(12).len(), 8);
+    }
+}
