@@ -21,6 +21,7 @@ mod limits;
 mod local_time;
 mod named_cast;
 mod postgres;
+mod read_ahead;
 mod runtime;
 mod scan;
 mod semantics;

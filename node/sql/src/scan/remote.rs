@@ -21,6 +21,7 @@ use crate::{
     engine::{EngineState, RowStream, cast_batch},
     error::{Result, SqlErrorKind, unavailable},
     flight::{FlightStream, encode},
+    read_ahead::read_ahead,
 };
 
 /// Requests the scan of one group from a node.
@@ -40,10 +41,15 @@ pub(super) async fn open(ring: &RingAccess, node: NodeId, scan: ScanSpec) -> Res
     let schema = scan.schema();
     let batches = batches.map(move |batch| match batch {
         Ok(batch) => cast_batch(&batch, &schema),
-        Err(FlightError::Tonic(status)) => Err(fail(status.message())),
+        Err(FlightError::Tonic(status)) => Err(fail(&format!(
+            "the scan was interrupted ({}); run the statement again",
+            status.message()
+        ))),
         Err(error) => Err(fail(&error.to_string())),
     });
-    Ok(stream::iter([Ok(batches.boxed())]).boxed())
+    // Until this function returns, the caller can switch to another replica.
+    let batches = read_ahead(batches.boxed()).await?;
+    Ok(stream::iter([Ok(batches)]).boxed())
 }
 
 /// Serves scans to other nodes from the local replicas. It never forwards a request.

@@ -148,6 +148,41 @@ async fn node_serves_sites_that_it_does_not_hold() {
     panic!("the fourth node holds every site");
 }
 
+#[tokio::test]
+async fn statement_survives_the_removal_of_a_worker_that_is_running_it() {
+    let (mut nodes, key) = ring_with_sites().await;
+    let client = connect(&nodes[0], &key).await;
+    // The rows are slow to compute, so the other nodes deliver theirs before the frozen one.
+    let hashes = (884..900).map(|count| format!("md5(repeat(id, {count}))"));
+    let sql = format!("SELECT {} FROM events", Vec::from_iter(hashes).join(", "));
+    let statement = rows(&client, &sql);
+    let removal = async {
+        let started_at = std::time::Instant::now();
+        while metric(&nodes[2], "ringtail_sql_scanned_rows_total").await == 0.0 {
+            assert!(started_at.elapsed() < crate::support::ring::TIMEOUT);
+            tokio::time::sleep(crate::support::ring::POLL_INTERVAL).await;
+        }
+        nodes[2].freeze();
+        let path = "/api/v1/ring/nodes/3/remove?force=true";
+        // The request fails if the frozen node leads the metadata and no other node has taken over yet.
+        while !nodes[0]
+            .send(Method::POST, path, Some(&key), "")
+            .await
+            .0
+            .is_success()
+        {
+            assert!(started_at.elapsed() < crate::support::ring::TIMEOUT);
+            tokio::time::sleep(crate::support::ring::POLL_INTERVAL).await;
+        }
+        drop(nodes.pop());
+    };
+    let (mut hashes, ()) = tokio::join!(statement, removal);
+    assert_eq!(hashes.len(), 320);
+    hashes.sort();
+    hashes.dedup();
+    assert_eq!(hashes.len(), 320);
+}
+
 async fn peer_scans(nodes: &[TestNode]) -> f64 {
     let mut scans = 0.0;
     for node in nodes {
