@@ -1,7 +1,8 @@
 //! Mirroring of the ring's metadata. This includes its sites, keys and audit log, but not its nodes.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
+use parking_lot::Mutex;
 use ringtail_cassandra::{Mirror, MirrorError};
 use ringtail_checkpoint::RawRow;
 use ringtail_metadata::{METADATA_GROUP, Metadata, row_for_new_ring};
@@ -17,28 +18,49 @@ const POLL_INTERVAL: Duration = Duration::from_secs(10);
 pub struct RingMirror {
     metadata: Metadata,
     mirror: Mirror,
+    rejection: Mutex<Option<String>>,
 }
 
 impl RingMirror {
     /// Creates a job that writes `metadata` to `mirror`.
     #[must_use]
     pub const fn new(metadata: Metadata, mirror: Mirror) -> Self {
-        Self { metadata, mirror }
+        Self {
+            metadata,
+            mirror,
+            rejection: Mutex::new(None),
+        }
+    }
+
+    /// Returns the reason why the servers rejected the last write, if they did. [`Mirror::state`] reports outages.
+    #[must_use]
+    pub fn rejection(&self) -> Option<String> {
+        self.rejection.lock().clone()
     }
 
     /// Polls until it is aborted, and writes while `is_leader` reports that this node leads the metadata group.
     #[boxed]
-    pub async fn run(self, is_leader: impl Fn() -> bool + Send + Sync + 'static) {
+    pub async fn run(self: Arc<Self>, is_leader: impl Fn() -> bool + Send + Sync + 'static) {
         let mut ticks = ticker(POLL_INTERVAL);
         let mut written = None;
         loop {
             ticks.tick().await;
             if !is_leader() {
                 written = None;
+                *self.rejection.lock() = None;
                 continue;
             }
             match self.write(written).await {
-                Ok(index) => written = Some(index),
+                Ok(index) => {
+                    written = Some(index);
+                    *self.rejection.lock() = None;
+                }
+                Err(MirroringError::Mirror(error)) if !error.is_outage() => {
+                    let reason = format!("cannot write the metadata: {error}");
+                    if self.rejection.lock().replace(reason).is_none() {
+                        tracing::warn!(%error, "checkpoint: the mirror rejects the metadata; will retry");
+                    }
+                }
                 Err(error) => {
                     tracing::debug!(%error, "checkpoint: failed to mirror the metadata; will retry");
                 }

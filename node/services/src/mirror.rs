@@ -34,6 +34,7 @@ struct ConfiguredMirror {
     mirror: Mirror,
     fills_replicas: bool,
     job: OnceLock<Arc<MirrorJob>>,
+    metadata_job: OnceLock<Arc<RingMirror>>,
     /// Set once the tables of older versions have been dropped.
     has_dropped_old_tables: AtomicBool,
 }
@@ -47,6 +48,7 @@ impl MirrorService {
             mirror,
             fills_replicas,
             job: OnceLock::new(),
+            metadata_job: OnceLock::new(),
             has_dropped_old_tables: AtomicBool::new(false),
         };
         Self {
@@ -88,6 +90,7 @@ impl MirrorService {
             Arc::new(job.with_metadata_view(metadata.view()))
         });
         let ring = RingMirror::new(metadata.clone(), configured.mirror.clone());
+        let ring = Arc::clone(configured.metadata_job.get_or_init(|| Arc::new(ring)));
         let raft = Arc::clone(raft);
         let leads = move || {
             let group = raft.group(METADATA_GROUP);
@@ -132,7 +135,8 @@ impl MirrorService {
         match configured.mirror.state() {
             MirrorState::Up => {
                 let groups = configured.job.get()?.progress();
-                groups.into_values().find_map(|group| group.rejection)
+                let rejection = groups.into_values().find_map(|group| group.rejection);
+                rejection.or_else(|| configured.metadata_job.get()?.rejection())
             }
             MirrorState::Connecting { last_error } | MirrorState::Paused { last_error } => {
                 last_error.map(|error| error.to_string())

@@ -74,16 +74,18 @@ impl MirrorReader {
             .collect())
     }
 
-    /// Returns a group's own state and the log index at which it was written.
+    /// Returns the newest complete state of a group and the log index at which it was written.
     ///
     /// # Errors
-    /// Fails if the servers do not respond or the state is incomplete.
+    /// Fails if the servers do not respond or every stored state is incomplete.
     #[boxed]
     pub async fn group(&self, group: GroupId) -> Result<Option<(LogIndex, Bytes)>, MirrorError> {
         let location = RowLocation::for_group(group);
         let link = self.mirror.link();
         let found = link.rows_of_kind(location.partition, location.generation, GROUP);
-        let Some(found) = found.await?.pop() else {
+        let found = found.await?.into_iter();
+        let Some(found) = found.max_by_key(|found| (found.value.is_some(), found.write_time))
+        else {
             return Ok(None);
         };
         let value = found.value.ok_or_else(|| MirrorError::Damaged {

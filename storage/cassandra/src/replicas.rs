@@ -1,4 +1,5 @@
-//! Checks that there are enough servers for a keyspace's replication. Writes need a majority of the replicas.
+//! Checks that there are enough servers for a keyspace's replication. Writes need a majority of the replicas, but
+//! ScyllaDB creates a table with tablets only if every replica has a server in its data centre.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +10,7 @@ use super::{CassandraOptions, MirrorError, Replication};
 /// A count for each data centre.
 type Counts = BTreeMap<String, usize>;
 
-/// Fails if a new keyspace with this replication could not be written to.
+/// Fails if the tables of a new keyspace with this replication could not be created.
 pub(super) fn check_new(session: &Session, replication: &Replication) -> Result<(), MirrorError> {
     let servers = servers(session);
     let desired = match replication {
@@ -22,7 +23,7 @@ pub(super) fn check_new(session: &Session, replication: &Replication) -> Result<
             .map(|(name, replicas)| (name.clone(), usize::from(*replicas)))
             .collect(),
     };
-    match shortage(&servers, &desired) {
+    match incomplete_datacenter(&servers, &desired) {
         Some(shortage) => Err(MirrorError::BadOptions {
             message: format!("{shortage}: choose fewer replicas with --replication"),
         }),
@@ -30,10 +31,12 @@ pub(super) fn check_new(session: &Session, replication: &Replication) -> Result<
     }
 }
 
-/// Fails, with advice for fixing it, if the existing keyspace has too few servers.
+/// Fails, with advice for fixing it, if the existing keyspace has too few servers for writes, or for creating its
+/// missing tables.
 pub(super) fn check_existing(
     session: &Session,
     options: &CassandraOptions,
+    has_tables: bool,
 ) -> Result<(), MirrorError> {
     let state = session.get_cluster_state();
     let keyspace = state.get_keyspace(&options.keyspace);
@@ -44,7 +47,11 @@ pub(super) fn check_existing(
         return Ok(());
     };
     let desired = desired.clone().into_iter().collect();
-    match shortage(&servers(session), &desired) {
+    let check = match has_tables {
+        true => shortage,
+        false => incomplete_datacenter,
+    };
+    match check(&servers(session), &desired) {
         Some(shortage) => Err(MirrorError::BadOptions {
             message: format!(
                 "keyspace {0} already exists, and {shortage}: change it with ALTER KEYSPACE {0} WITH \
@@ -63,6 +70,17 @@ fn servers(session: &Session) -> Counts {
         *servers.entry(datacenter).or_default() += 1;
     }
     servers
+}
+
+/// Describes a data centre that has fewer servers than replicas, if there is one. Unknown data centres are left for the
+/// servers to validate.
+fn incomplete_datacenter(servers: &Counts, desired: &Counts) -> Option<String> {
+    desired.iter().find_map(|(name, replicas)| {
+        let servers = servers.get(name).filter(|servers| *servers < replicas)?;
+        Some(format!(
+            "{replicas} replicas need more servers than the {servers} of {name}"
+        ))
+    })
 }
 
 /// Describes the shortage, or returns `None` if a majority of the replicas has servers. Unknown data centres are left
@@ -89,7 +107,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_majority_of_the_replicas_needs_servers() {
+    fn writes_need_servers_for_a_majority_and_new_tables_for_all_replicas() {
         let counts = |counts: &[(&str, usize)]| -> Counts {
             let counts = counts.iter();
             counts
@@ -98,16 +116,21 @@ mod tests {
         };
         let one = counts(&[("east", 1)]);
         let two = counts(&[("east", 3), ("west", 1)]);
-        for (servers, desired, is_short) in [
-            (&one, counts(&[("east", 1)]), false),
-            (&one, counts(&[("east", 2)]), true),
-            (&one, counts(&[("east", 3)]), true),
-            (&two, counts(&[("east", 3), ("west", 3)]), false),
-            (&two, counts(&[("west", 3)]), true),
-            (&one, counts(&[("atlantis", 3)]), false),
+        let pair = counts(&[("east", 2)]);
+        for (servers, desired, blocks_writes, blocks_tables) in [
+            (&one, counts(&[("east", 1)]), false, false),
+            (&one, counts(&[("east", 2)]), true, true),
+            (&one, counts(&[("east", 3)]), true, true),
+            (&pair, counts(&[("east", 2)]), false, false),
+            (&pair, counts(&[("east", 3)]), false, true),
+            (&two, counts(&[("east", 3), ("west", 1)]), false, false),
+            (&two, counts(&[("east", 3), ("west", 3)]), false, true),
+            (&two, counts(&[("west", 3)]), true, true),
+            (&one, counts(&[("atlantis", 3)]), false, false),
         ] {
-            let shortage = shortage(servers, &desired);
-            assert_eq!(shortage.is_some(), is_short, "{desired:?}: {shortage:?}");
+            let found =
+                [shortage, incomplete_datacenter].map(|check| check(servers, &desired).is_some());
+            assert_eq!(found, [blocks_writes, blocks_tables], "{desired:?}");
         }
     }
 }

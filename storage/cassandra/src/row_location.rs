@@ -100,6 +100,15 @@ impl RowLocation {
         Self::new(site, UtcDay::NONE, GROUP, None, 0)
     }
 
+    /// Returns the second location of a group's state, for values that cannot be written atomically. It sorts before
+    /// the first one, because older binaries read the last row of this kind.
+    pub(super) fn for_group_spare(group: GroupId) -> Self {
+        Self {
+            number: -1,
+            ..Self::for_group(group)
+        }
+    }
+
     fn new(
         site: SiteGeneration,
         day: UtcDay,

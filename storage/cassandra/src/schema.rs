@@ -62,7 +62,11 @@ pub async fn init(
     let create = create_keyspace(&options.keyspace, replication)?;
     let session = connect(options).await?;
     match has_keyspace(&session, options).await? {
-        true => check_existing(&session, options)?,
+        true => {
+            let existing = tables(&session, options).await?;
+            let has_tables = TABLES.iter().all(|(name, _)| existing.contains(*name));
+            check_existing(&session, options, has_tables)?;
+        }
         false => {
             check_new(&session, replication)?;
             execute_unprepared(&session, options, &create, &()).await?;

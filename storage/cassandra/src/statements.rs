@@ -19,6 +19,8 @@ pub(super) struct PreparedStatements {
     pub(super) generations: PreparedStatement,
     /// Selects a generation's rows of one kind.
     pub(super) kind: PreparedStatement,
+    /// Selects the chunks of a generation's rows of one kind, without their values.
+    pub(super) chunks: PreparedStatement,
     /// Deletes a generation's rows in a partition, including delayed writes with earlier timestamps.
     pub(super) remove: PreparedStatement,
 }
@@ -30,6 +32,7 @@ pub(super) struct StatementTexts {
     pub(super) written: String,
     pub(super) generations: String,
     pub(super) kind: String,
+    pub(super) chunks: String,
     pub(super) remove: String,
 }
 
@@ -53,21 +56,26 @@ impl StatementTexts {
             kind: format!(
                 "SELECT {columns} FROM {table} {partition} AND generation = ? AND kind = ?"
             ),
+            chunks: format!(
+                "SELECT number, chunk, chunks, WRITETIME(value) AS written FROM {table} {partition} \
+                 AND generation = ? AND kind = ?"
+            ),
             remove: format!("DELETE FROM {table} USING TIMESTAMP ? {partition} AND generation = ?"),
         }
     }
 
     #[cfg(test)]
-    pub(super) fn all(&self) -> [&str; 6] {
+    pub(super) fn all(&self) -> [&str; 7] {
         let Self {
             put,
             partition,
             written,
             generations,
             kind,
+            chunks,
             remove,
         } = self;
-        [put, partition, written, generations, kind, remove].map(String::as_str)
+        [put, partition, written, generations, kind, chunks, remove].map(String::as_str)
     }
 }
 
@@ -91,6 +99,7 @@ impl PreparedStatements {
             written: prepare(texts.written).await?,
             generations: prepare(texts.generations).await?,
             kind: prepare(texts.kind).await?,
+            chunks: prepare(texts.chunks).await?,
             remove: prepare(texts.remove).await?,
         })
     }

@@ -45,7 +45,7 @@ impl MirrorWriter {
         })
     }
 
-    /// Writes a group's own state as of a log index.
+    /// Writes a group's own state as of a log index. If the write is interrupted, readers get the previous state.
     ///
     /// # Errors
     /// Fails if the servers reject the write or do not respond.
@@ -56,12 +56,20 @@ impl MirrorWriter {
         at: LogIndex,
         value: Bytes,
     ) -> Result<(), MirrorError> {
-        let cells = split_into_cells(
-            RowLocation::for_group(group),
-            Some(value),
-            write_timestamp(at)?,
-        );
-        self.mirror.link().put_all(cells).await
+        let (link, at) = (self.mirror.link(), write_timestamp(at)?);
+        let mut location = RowLocation::for_group(group);
+        // A value that may need several batches must not overwrite the newest complete one.
+        if value.len() > BATCH_BYTES_MAX / 2 {
+            match link.newest_complete(location).await? {
+                Some((written, _)) if written >= at => return Ok(()),
+                Some((_, number)) if number == location.number => {
+                    location = RowLocation::for_group_spare(group);
+                }
+                _ => {}
+            }
+        }
+        link.put_all(split_into_cells(location, Some(value), at))
+            .await
     }
 
     /// Removes all rows of a site that were written up to a log index. They are unreadable on return, and deleted from
@@ -90,6 +98,31 @@ impl MirrorWriter {
 }
 
 impl MirrorLink {
+    /// Returns the write timestamp and the number of the newest complete row that has the same kind as `location`.
+    async fn newest_complete(
+        &self,
+        location: RowLocation,
+    ) -> Result<Option<(i64, i64)>, MirrorError> {
+        let RowLocation {
+            partition,
+            generation,
+            kind,
+            ..
+        } = location;
+        let values = (partition.site, partition.day.column(), generation, kind);
+        let cells: Vec<(i64, i32, i32, i64)> = self.rows(|at| &at.chunks, &values).await?;
+        let complete = cells
+            .chunk_by(|one, next| one.0 == next.0)
+            .filter_map(|row| {
+                let &(number, _, chunks, written) = row.first()?;
+                let present = row
+                    .iter()
+                    .filter(|(_, chunk, _, at)| *at == written && *chunk < chunks);
+                (present.count() == chunks as usize).then_some((written, number))
+            });
+        Ok(complete.max())
+    }
+
     /// Returns the days for which a site has rows, except `UtcDay::NONE`.
     pub(super) async fn days(&self, site: SiteGeneration) -> Result<Vec<UtcDay>, MirrorError> {
         let partition = PartitionKey::for_site(site.site, UtcDay::NONE);

@@ -38,6 +38,27 @@ pub(crate) fn before_init(fixture: &mut MirrorFixture) {
     assert_eq!(status.status.code(), Some(11));
 }
 
+pub(crate) fn rejected_metadata(fixture: &mut MirrorFixture) {
+    let environment = fixture.environment("rejected_metadata");
+    let node = start(&environment);
+    assert_success(&store_init(&node, &environment));
+    fixture.wait_for_mirror(&node, "up to date", |mirror| {
+        let groups = mirror["groups"].as_array().unwrap();
+        let is_current = |group: &serde_json::Value| group["through"] != 0 && group["lag"] == 0;
+        mirror["state"] == "up" && !groups.is_empty() && groups.iter().all(is_current)
+    });
+    fixture.execute_cql("ALTER TABLE rejected_metadata.checkpoints DROP chunks");
+    // This changes the metadata but no partition.
+    assert_success(&node.cli(&["token", "create"]));
+    fixture.wait_for_mirror(&node, "reports the metadata", |mirror| {
+        let error = mirror["error"].as_str().unwrap_or_default();
+        error.contains("cannot write the metadata")
+    });
+    assert_eq!(node.cli(&["status"]).status.code(), Some(11));
+    fixture.execute_cql("ALTER TABLE rejected_metadata.checkpoints ADD chunks int");
+    fixture.wait_for_mirror(&node, "recovered", |mirror| mirror["error"].is_null());
+}
+
 pub(crate) fn other_ring(fixture: &mut MirrorFixture) {
     let environment = fixture.environment("other_ring");
     let (theirs, ours) = (start(&environment), start(&environment));

@@ -28,7 +28,8 @@ enum StoreCommand {
 
 #[derive(Args)]
 struct Init {
-    /// Replication factor for each data centre: `3`, or `east=3,west=2`.
+    /// Replication factor for each data centre: `3`, or `east=3,west=2`. A data centre needs as many servers, and with
+    /// ScyllaDB's `rf_rack_valid_keyspaces` or `enforce_rack_list` as many racks.
     #[arg(long, value_name = "REPLICAS", value_parser = parse_replication)]
     replication: Replication,
     /// Configuration file (TOML) of the node, which specifies the servers and the keyspace.

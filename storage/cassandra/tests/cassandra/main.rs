@@ -29,6 +29,10 @@ const SINGLE_SERVER_TESTS: &[SharedTest<Server>] = &[
         "thousands_of_writes_leave_no_tombstones",
         rows::without_tombstones,
     ),
+    (
+        "a_torn_group_state_leaves_the_previous_one_readable",
+        rows::torn_group_state,
+    ),
     ("invalid_writes_are_rejected", rows::bad_writes),
     (
         "a_keyspace_of_the_released_version_is_upgraded",

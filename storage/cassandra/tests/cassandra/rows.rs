@@ -250,3 +250,51 @@ pub(crate) fn bad_writes(server: &mut Server) {
     }
     assert_eq!(read(), Some((LogIndex(9), large.slice(9..))));
 }
+
+pub(crate) fn torn_group_state(server: &mut Server) {
+    let (mirror, session, group) = (server.mirror(), server.session(), GroupId(0));
+    // This is more than one atomic batch can hold.
+    let state = |at: u64| Bytes::from(vec![at as u8; 9 << 20]);
+    let write = |at: u64, value: Bytes| {
+        let writer = mirror.writer();
+        server
+            .runtime
+            .block_on(writer.write_group(group, LogIndex(at), value))
+            .unwrap();
+    };
+    let read = || {
+        let found = server.runtime.block_on(mirror.reader().group(group));
+        let (at, value) = found.unwrap().unwrap();
+        (at.0, value[0], value.len())
+    };
+    // Writes a state and removes one of its chunks, as if that batch had never arrived.
+    let tear = |at: u64| {
+        write(at, state(at));
+        let rows =
+            "site = 0 AND day = '1970-01-01' AND generation = 0 AND kind = 'group' AND hour = 0";
+        let text =
+            format!("SELECT number, WRITETIME(value) FROM {KEYSPACE}.checkpoints WHERE {rows}");
+        let found = server.runtime.block_on(session.query_unpaged(text, ()));
+        let found = found.unwrap().into_rows_result().unwrap();
+        let mut found = found.rows::<(i64, i64)>().unwrap().map(Result::unwrap);
+        let (number, _) = found.find(|(_, written)| *written == at as i64).unwrap();
+        let text = format!(
+            "DELETE FROM {KEYSPACE}.checkpoints USING TIMESTAMP {at} WHERE {rows} AND number = {number} AND chunk = 33"
+        );
+        server.run(&session, &text);
+    };
+    // Released versions wrote every state to the location that small ones still use.
+    write(1, Bytes::from_static(&[1]));
+    tear(2);
+    assert_eq!(read(), (1, 1, 1));
+    for complete in [3, 6] {
+        write(complete, state(complete));
+        for torn in [complete + 1, complete + 2] {
+            tear(torn);
+            assert_eq!(read(), (complete, complete as u8, 9 << 20));
+        }
+    }
+    write(9, Bytes::from_static(&[9]));
+    write(7, state(7));
+    assert_eq!(read(), (9, 9, 1));
+}
