@@ -1,6 +1,7 @@
 //! The data directory: its format marker, its process lock and the node's identity.
 
 mod restore;
+mod survivor;
 
 use std::{
     collections::BTreeMap,
@@ -16,7 +17,8 @@ use rustix::fs::{FlockOperation, flock};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use uuid::Uuid;
 
-pub use restore::RestoreDirectory;
+pub use restore::{RestoreDirectory, is_complete};
+pub use survivor::{RecoveryFence, SurvivorDirectory};
 
 /// The node that bootstraps a ring. All other nodes join it.
 pub const BOOTSTRAP_NODE: NodeId = NodeId(1);
@@ -117,8 +119,31 @@ pub enum DataDirectoryError {
         /// The directory.
         path: PathBuf,
     },
-    /// A restore into the directory was interrupted.
-    #[error("a restore into {path} did not finish; run `ringtail restore` again to start over")]
+    /// A directory to recover from has no node data.
+    #[error("{path} contains no node data")]
+    NoNode {
+        /// The directory.
+        path: PathBuf,
+    },
+    /// A new ring was recovered from the directory.
+    #[error("ring {cluster} was recovered from {path}; join that ring with an empty directory")]
+    Recovered {
+        /// The directory.
+        path: PathBuf,
+        /// The new ring.
+        cluster: Uuid,
+    },
+    /// A recovery from the directory was interrupted.
+    #[error("a recovery from {path} did not finish; run `ringtail recover` again")]
+    UnfinishedRecovery {
+        /// The directory.
+        path: PathBuf,
+    },
+    /// A restore or recovery into the directory was interrupted.
+    #[error(
+        "a restore into {path} did not finish; run `ringtail restore` again to start over, or `ringtail recover` if \
+         that created it"
+    )]
     UnfinishedRestore {
         /// The directory.
         path: PathBuf,
@@ -148,7 +173,8 @@ impl LockedDirectory {
     ///
     /// # Errors
     ///
-    /// Fails if the directory is in use, has a newer format, is damaged, or contains foreign files.
+    /// Fails if the directory is in use, has a newer format, is damaged, contains foreign files, or was the source
+    /// of a recovery.
     pub fn open(path: &Path) -> Result<Self, DataDirectoryError> {
         fs::create_dir_all(path).map_err(io_error(path))?;
         let is_ours = path.join(FORMAT_FILE).exists();
@@ -162,6 +188,7 @@ impl LockedDirectory {
         }
         let lock = take_lock(path)?;
         check_format(path)?;
+        survivor::check_not_fenced(path)?;
         // Check the token now: it is first used after log replay, which can take a long time.
         if read_token(path)?.is_some() {
             restrict_permissions(&path.join(TOKEN_FILE));
@@ -270,6 +297,12 @@ impl DataDirectory {
     /// Fails if the file is damaged.
     pub fn peers(&self) -> Result<BTreeMap<NodeId, String>, DataDirectoryError> {
         Ok(read_json(&self.path.join(PEERS_FILE))?.unwrap_or_default())
+    }
+
+    /// Returns the path of the file that caches the IP addresses of the other nodes' host names.
+    #[must_use]
+    pub fn resolved_addresses(&self) -> PathBuf {
+        self.path.join("resolved")
     }
 
     /// Returns the directory of the shared Raft log.

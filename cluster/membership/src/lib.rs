@@ -36,7 +36,7 @@ pub use admission::AdmissionService;
 pub use bootstrap::bootstrap;
 pub use catch_up::wait_for_metadata;
 pub use cluster_health::{HealthInput, HealthSummary, VoterCounts};
-pub use credentials::{credentials, fingerprint};
+pub use credentials::{credentials, fingerprint, renew_certificate};
 pub use error::{MembershipError, MembershipErrorKind};
 pub use feature_level::check_feature_level;
 pub use handover::LeadershipHandover;

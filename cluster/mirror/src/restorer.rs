@@ -64,7 +64,8 @@ struct RestoredSite {
 }
 
 impl MirrorRestorer {
-    /// Restores the metadata for a new ring. Returns a view of the metadata and the log features that it requires.
+    /// Restores the metadata for a new ring. Returns a view of the metadata, the time of its last change and the
+    /// feature level that it requires.
     ///
     /// # Errors
     /// Fails if the mirror has no metadata, or if a read or write fails.
@@ -74,9 +75,9 @@ impl MirrorRestorer {
         cluster: ClusterId,
         at: UnixMillis,
         description: String,
-    ) -> Result<(Arc<MetadataView>, u32), MirrorRestoreError> {
+    ) -> Result<(Arc<MetadataView>, UnixMillis, u32), MirrorRestoreError> {
         let state = self.read_group_state(METADATA_GROUP).await?;
-        let position = state.position();
+        let (position, time) = (state.position(), state.leader_time());
         let ring = NewRing {
             cluster,
             membership: sole_membership(self.node, position)?,
@@ -88,7 +89,7 @@ impl MirrorRestorer {
             commit(&*store.group(METADATA_GROUP)?, state.rows)?;
             let features = begin_new_ring(&*store, ring)?;
             let metadata_view = MetadataMachine::open(store)?.view();
-            Ok::<_, MirrorRestoreError>((metadata_view, features))
+            Ok::<_, MirrorRestoreError>((metadata_view, time, features))
         });
         let restored = restored.await.map_err(|_| MirrorRestoreError::Stopping)??;
         self.log(METADATA_GROUP, position).await?;

@@ -7,6 +7,7 @@ pub(crate) mod mirror;
 pub(crate) mod replay_slice;
 pub(crate) mod site_generations;
 pub(crate) mod snapshot_view;
+pub(crate) mod stored_partition;
 pub(crate) mod verdicts;
 pub(crate) mod visits;
 

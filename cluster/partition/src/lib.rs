@@ -59,6 +59,7 @@ pub use history::{
     snapshot_view::{
         GroupSnapshotView, row_for_new_ring, rows_without_history, rules_of_generations,
     },
+    stored_partition::StoredPartition,
     visits::{PendingVisits, SiteHour, hours_changed_since},
 };
 pub use log_source::{DurableIndexSink, LogSource, SharedLog};

@@ -5,30 +5,40 @@ use std::{
     io::{self, Write as _},
     os::unix::fs::OpenOptionsExt as _,
     path::Path,
+    sync::Arc,
 };
 
+use parking_lot::Mutex;
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa,
     Issuer, KeyPair, KeyUsagePurpose,
 };
 use ringtail_proto::NodeId;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::{
+    pki_types::{CertificateDer, PrivateKeyDer},
+    sign::CertifiedKey,
+};
 use time::{Duration, OffsetDateTime};
 
-use crate::{PeerError, certificate_info::CertificateInfo, error::certificate_error};
+use crate::{
+    PeerError,
+    certificate_info::CertificateInfo,
+    error::certificate_error,
+    former_ring,
+    tls::{CurrentCertificate, provider},
+};
 
 /// The tolerated clock skew between nodes.
 const CLOCK_SKEW_MAX: Duration = Duration::hours(24);
-/// The validity of a node's certificate. A node that starts in the second half of this period renews it.
+/// The validity of a node's certificate. The node renews it after half of this period.
 const NODE_VALIDITY: Duration = Duration::days(365);
-const AUTHORITY_VALIDITY: Duration = Duration::days(3_650);
+pub(crate) const AUTHORITY_VALIDITY: Duration = Duration::days(3_650);
 /// A name in the certificate of every node of every ring, for clients that do not know which node they are calling.
 pub(crate) const ANY_NODE: &str = "node.ringtail";
 
 const AUTHORITY_FILE: &str = "authority.der";
 const AUTHORITY_KEY_FILE: &str = "authority.key";
-const NODE_FILE: &str = "node.der";
-const NODE_KEY_FILE: &str = "node.key";
+const NODE_FILE_STEM: &str = "node";
 
 /// The ring and node that a certificate names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -120,8 +130,17 @@ impl RingAuthority {
 
     /// Issues a certificate with a new key.
     fn issue(&self, node: PeerIdentity, validity: Duration) -> Result<NodeCertificate, PeerError> {
+        self.issue_named(vec![node.name(), ANY_NODE.to_owned()], validity)
+    }
+
+    /// Issues a certificate for these DNS names, with a new key.
+    pub(crate) fn issue_named(
+        &self,
+        names: Vec<String>,
+        validity: Duration,
+    ) -> Result<NodeCertificate, PeerError> {
         let key = KeyPair::generate().map_err(certificate_error)?;
-        let issued = node_params(node, validity)?
+        let issued = node_params(names, validity)?
             .signed_by(&key, &self.issuer()?)
             .map_err(certificate_error)?;
         Ok(NodeCertificate {
@@ -138,31 +157,83 @@ impl RingAuthority {
     }
 }
 
-#[derive(Clone)]
-struct NodeCertificate {
+/// A certificate and its private key.
+pub(crate) struct NodeCertificate {
     certificate: CertificateDer<'static>,
     key: Vec<u8>,
+}
+
+impl NodeCertificate {
+    /// Reads the files `STEM.der` and `STEM.key`. Returns `None` if either is missing.
+    pub(crate) fn read(directory: &Path, stem: &str) -> Result<Option<Self>, PeerError> {
+        let certificate = read(directory, &format!("{stem}.der"))?;
+        let key = read(directory, &format!("{stem}.key"))?;
+        Ok(certificate.zip(key).map(|(certificate, key)| Self {
+            certificate: certificate.into(),
+            key,
+        }))
+    }
+
+    /// Writes the files `STEM.key` and `STEM.der`.
+    pub(crate) fn save(&self, directory: &Path, stem: &str) -> Result<(), PeerError> {
+        write(directory, &format!("{stem}.key"), &self.key, 0o600)?;
+        write(directory, &format!("{stem}.der"), &self.certificate, 0o644)
+    }
+
+    /// Prepares the certificate for handshakes, optionally followed by that of its authority.
+    pub(crate) fn certified_key(
+        &self,
+        authority: Option<&RingAuthority>,
+    ) -> Result<Arc<CertifiedKey>, PeerError> {
+        let mut chain = vec![self.certificate.clone()];
+        chain.extend(authority.map(|authority| authority.certificate.clone()));
+        let key = PrivateKeyDer::try_from(self.key.clone()).map_err(certificate_error)?;
+        let certified = CertifiedKey::from_der(chain, key, &provider());
+        certified.map(Arc::new).map_err(certificate_error)
+    }
+
+    /// Returns the time until half of the validity has passed, or zero if it has.
+    fn time_until_renewal(&self) -> std::time::Duration {
+        let info = CertificateInfo::parse(&self.certificate);
+        let due = info.map(|CertificateInfo { from, until, .. }| from + (until - from) / 2);
+        let remaining = due.map_or(Duration::ZERO, |due| due - OffsetDateTime::now_utc());
+        remaining.max(Duration::ZERO).unsigned_abs()
+    }
 }
 
 /// A node's certificate and key, and the authority with which it verifies other nodes.
 pub struct NodeCredentials {
     identity: PeerIdentity,
     authority: RingAuthority,
-    own: NodeCertificate,
+    own: Mutex<NodeCertificate>,
+    /// The certificate of `own` in the form that handshakes use.
+    pub(crate) current: Arc<CurrentCertificate>,
+    /// The certificate for nodes of the ring from which this one was recovered.
+    pub(crate) former_ring: Option<Arc<CertifiedKey>>,
 }
 
 impl NodeCredentials {
+    fn new(
+        identity: PeerIdentity,
+        authority: RingAuthority,
+        own: NodeCertificate,
+    ) -> Result<Self, PeerError> {
+        Ok(Self {
+            identity,
+            current: CurrentCertificate::new(own.certified_key(Some(&authority))?),
+            authority,
+            own: Mutex::new(own),
+            former_ring: None,
+        })
+    }
+
     /// Issues credentials for a node of the authority's ring.
     ///
     /// # Errors
     /// Fails if the system's random number generator is unavailable.
     pub fn issue(identity: PeerIdentity, authority: RingAuthority) -> Result<Self, PeerError> {
         let own = authority.issue(identity, NODE_VALIDITY)?;
-        Ok(Self {
-            identity,
-            authority,
-            own,
-        })
+        Self::new(identity, authority, own)
     }
 
     /// Issues credentials that are valid for the given number of seconds, for testing renewal.
@@ -175,11 +246,7 @@ impl NodeCredentials {
         seconds: i64,
     ) -> Result<Self, PeerError> {
         let own = authority.issue(identity, Duration::seconds(seconds))?;
-        Ok(Self {
-            identity,
-            authority,
-            own,
-        })
+        Self::new(identity, authority, own)
     }
 
     /// Loads credentials from a directory, or returns `None` if it has none. A certificate in the second half of its
@@ -188,44 +255,54 @@ impl NodeCredentials {
     /// # Errors
     /// Fails if a file cannot be read or is invalid.
     pub fn load(directory: &Path, identity: PeerIdentity) -> Result<Option<Self>, PeerError> {
-        let read = |name: &str| {
-            let path = directory.join(name);
-            match fs::read(&path) {
-                Ok(bytes) => Ok(Some(bytes)),
-                Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-                Err(source) => Err(PeerError::File { path, source }),
-            }
-        };
-        let (Some(authority), Some(authority_key)) =
-            (read(AUTHORITY_FILE)?, read(AUTHORITY_KEY_FILE)?)
-        else {
+        let (Some(authority), Some(authority_key)) = (
+            read(directory, AUTHORITY_FILE)?,
+            read(directory, AUTHORITY_KEY_FILE)?,
+        ) else {
             return Ok(None);
         };
         let authority = RingAuthority::from_der(authority, &authority_key)?;
-        let own = match (read(NODE_FILE)?, read(NODE_KEY_FILE)?) {
-            (Some(certificate), Some(key)) => Some(NodeCertificate {
-                certificate: certificate.into(),
-                key,
-            }),
-            _ => None,
-        };
+        let own = NodeCertificate::read(directory, NODE_FILE_STEM)?;
         if let Some(own) = &own {
             check_owner(&own.certificate, identity)?;
         }
-        let own = match own.filter(|own| is_in_first_half(&own.certificate)) {
-            Some(own) => own,
+        let credentials = match own.filter(|own| !own.time_until_renewal().is_zero()) {
+            Some(own) => Self::new(identity, authority, own)?,
             None => {
-                let renewed = authority.issue(identity, NODE_VALIDITY)?;
-                write_node(directory, &renewed)?;
-                tracing::info!(name = identity.name(), "certificate renewed");
+                let renewed = Self::issue(identity, authority)?;
+                renewed.save_renewed(directory)?;
                 renewed
             }
         };
         Ok(Some(Self {
-            identity,
-            authority,
-            own,
+            former_ring: former_ring::load(directory)?,
+            ..credentials
         }))
+    }
+
+    /// Returns the time until half of the certificate's validity has passed, or zero if it has.
+    #[must_use]
+    pub fn time_until_renewal(&self) -> std::time::Duration {
+        self.own.lock().time_until_renewal()
+    }
+
+    /// Replaces the certificate and its key for all later connections, and saves them. Blocks on disk I/O.
+    ///
+    /// # Errors
+    /// Fails if the certificate cannot be created or written. In the latter case it is used anyway, and the next start
+    /// renews the one on disk.
+    pub fn renew(&self, directory: &Path) -> Result<(), PeerError> {
+        let renewed = self.authority.issue(self.identity, NODE_VALIDITY)?;
+        self.current
+            .replace(renewed.certified_key(Some(&self.authority))?);
+        *self.own.lock() = renewed;
+        self.save_renewed(directory)
+    }
+
+    fn save_renewed(&self, directory: &Path) -> Result<(), PeerError> {
+        self.own.lock().save(directory, NODE_FILE_STEM)?;
+        tracing::info!(name = self.identity.name(), "certificate renewed");
+        Ok(())
     }
 
     /// Saves the credentials to a directory. Keys are readable only by their owner.
@@ -233,10 +310,6 @@ impl NodeCredentials {
     /// # Errors
     /// Fails if a file cannot be written.
     pub fn save(&self, directory: &Path) -> Result<(), PeerError> {
-        fs::create_dir_all(directory).map_err(|source| PeerError::File {
-            path: directory.to_owned(),
-            source,
-        })?;
         write(directory, AUTHORITY_KEY_FILE, &self.authority.key(), 0o600)?;
         write(
             directory,
@@ -244,7 +317,7 @@ impl NodeCredentials {
             &self.authority.certificate,
             0o644,
         )?;
-        write_node(directory, &self.own)
+        self.own.lock().save(directory, NODE_FILE_STEM)
     }
 
     /// Returns this node's identity.
@@ -259,24 +332,11 @@ impl NodeCredentials {
         &self.authority
     }
 
-    /// Returns the certificate's expiry in seconds since the Unix epoch. Other nodes reject this node from then on,
-    /// unless a restart in the second half of the validity has renewed the certificate.
+    /// Returns the certificate's expiry in seconds since the Unix epoch.
     #[must_use]
     pub fn expires_unix_seconds(&self) -> i64 {
-        let info = CertificateInfo::parse(&self.own.certificate);
+        let info = CertificateInfo::parse(&self.own.lock().certificate);
         info.map_or(0, |info| info.until.unix_timestamp())
-    }
-
-    /// Returns this node's certificate followed by the authority's.
-    pub(crate) fn chain(&self) -> Vec<CertificateDer<'static>> {
-        vec![
-            self.own.certificate.clone(),
-            self.authority.certificate.clone(),
-        ]
-    }
-
-    pub(crate) fn private_key(&self) -> Result<PrivateKeyDer<'static>, PeerError> {
-        PrivateKeyDer::try_from(self.own.key.clone()).map_err(certificate_error)
     }
 }
 
@@ -297,8 +357,8 @@ fn authority_params(name: String) -> Result<CertificateParams, PeerError> {
     Ok(params)
 }
 
-fn node_params(node: PeerIdentity, validity: Duration) -> Result<CertificateParams, PeerError> {
-    let mut params = params(vec![node.name(), ANY_NODE.to_owned()], validity)?;
+fn node_params(names: Vec<String>, validity: Duration) -> Result<CertificateParams, PeerError> {
+    let mut params = params(names, validity)?;
     params.extended_key_usages = vec![
         ExtendedKeyUsagePurpose::ServerAuth,
         ExtendedKeyUsagePurpose::ClientAuth,
@@ -322,16 +382,14 @@ fn check_owner(own: &CertificateDer<'_>, identity: PeerIdentity) -> Result<(), P
     }
 }
 
-fn is_in_first_half(certificate: &CertificateDer<'_>) -> bool {
-    let info = CertificateInfo::parse(certificate);
-    info.is_some_and(|CertificateInfo { from, until, .. }| {
-        OffsetDateTime::now_utc() < from + (until - from) / 2
-    })
-}
-
-fn write_node(directory: &Path, own: &NodeCertificate) -> Result<(), PeerError> {
-    write(directory, NODE_KEY_FILE, &own.key, 0o600)?;
-    write(directory, NODE_FILE, &own.certificate, 0o644)
+/// Reads a file, or returns `None` if it does not exist.
+fn read(directory: &Path, name: &str) -> Result<Option<Vec<u8>>, PeerError> {
+    let path = directory.join(name);
+    match fs::read(&path) {
+        Ok(bytes) => Ok(Some(bytes)),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(source) => Err(PeerError::File { path, source }),
+    }
 }
 
 /// Writes a file atomically.
@@ -339,6 +397,7 @@ fn write(directory: &Path, name: &str, bytes: &[u8], mode: u32) -> Result<(), Pe
     let path = directory.join(name);
     let temporary = directory.join(format!("{name}.new"));
     let write = || {
+        fs::create_dir_all(directory)?;
         let mut file = OpenOptions::new()
             .write(true)
             .create(true)

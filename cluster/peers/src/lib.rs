@@ -14,11 +14,13 @@
 
 mod certificate_info;
 mod error;
+mod former_ring;
 mod handshakes;
 mod identity;
 mod listener;
 mod peer_stream;
 mod peers;
+mod resolver;
 mod tls;
 
 pub use error::PeerError;

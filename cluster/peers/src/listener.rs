@@ -4,18 +4,19 @@ use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 
 use futures::Stream;
 use ringtail_proto::NodeId;
+use rustls::{ServerConfig, server::Acceptor};
 use tokio::{
     net::{TcpListener, TcpStream},
     sync::{Semaphore, mpsc, watch},
     task::JoinHandle,
     time::timeout,
 };
-use tokio_rustls::TlsAcceptor;
+use tokio_rustls::{LazyConfigAcceptor, server::TlsStream};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Extensions, Request, Status};
 
 use crate::{
-    NodeCredentials, PeerError, PeerInfo, PeerStream,
+    NodeCredentials, PeerError, PeerIdentity, PeerInfo, PeerStream,
     error::certificate_error,
     handshakes::{HandshakePermit, Handshakes},
     peer_stream::ConnectionLifetime,
@@ -27,7 +28,7 @@ const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The maximum number of concurrent connections without a certificate. They serve only to join, and are closed after a
 /// time limit.
 const UNAUTHENTICATED_PEERS_MAX: usize = 16;
-const UNAUTHENTICATED_LIFETIME_MAX: Duration = Duration::from_secs(60);
+const UNAUTHENTICATED_LIFETIME_MAX: Duration = Duration::from_secs(20);
 /// The maximum number of accepted connections queued for the server.
 const CONNECTIONS_WAITING_MAX: usize = 64;
 /// The delay after `accept` fails, for example at the open-file limit.
@@ -55,7 +56,8 @@ impl PeerListener {
         let (alive, listening) = watch::channel(());
         let acceptor = PeerAcceptor {
             listening,
-            tls: TlsAcceptor::from(tls::server(credentials)?),
+            tls: tls::server(credentials)?,
+            former_ring_tls: tls::former_ring_server(credentials)?,
             cluster: credentials.identity().cluster,
             unauthenticated_permits: Arc::new(Semaphore::new(UNAUTHENTICATED_PEERS_MAX)),
         };
@@ -113,6 +115,10 @@ pub fn caller<T>(request: &Request<T>) -> Result<NodeId, Status> {
 
 fn caller_from_extensions(extensions: &Extensions) -> Result<NodeId, Status> {
     let info = extensions.get::<PeerInfo>();
+    if info.is_some_and(|info| info.is_former_member) {
+        let message = "the ring was recovered without this node";
+        return Err(Status::permission_denied(message));
+    }
     let identity = info.and_then(|info| info.identity);
     identity
         .map(|identity| identity.node)
@@ -121,7 +127,8 @@ fn caller_from_extensions(extensions: &Extensions) -> Result<NodeId, Status> {
 
 struct PeerAcceptor {
     listening: watch::Receiver<()>,
-    tls: TlsAcceptor,
+    tls: Arc<ServerConfig>,
+    former_ring_tls: Option<Arc<ServerConfig>>,
     cluster: u128,
     unauthenticated_permits: Arc<Semaphore>,
 }
@@ -168,6 +175,19 @@ async fn handle_connection(
 }
 
 impl PeerAcceptor {
+    /// Performs the handshake. Also returns whether the client addressed the ring from which this one was recovered.
+    async fn handshake(&self, socket: TcpStream) -> io::Result<(TlsStream<TcpStream>, bool)> {
+        let started = LazyConfigAcceptor::new(Acceptor::default(), socket).await?;
+        let addressed = started
+            .client_hello()
+            .server_name()
+            .and_then(PeerIdentity::parse);
+        let is_other_ring = addressed.is_some_and(|addressed| addressed.cluster != self.cluster);
+        let former = self.former_ring_tls.as_ref().filter(|_| is_other_ring);
+        let config = Arc::clone(former.unwrap_or(&self.tls));
+        Ok((started.into_stream(config).await?, former.is_some()))
+    }
+
     async fn authenticate(&self, socket: TcpStream) -> Result<PeerStream, String> {
         let addresses = (socket.peer_addr(), socket.local_addr());
         let (from, at) = match addresses {
@@ -177,9 +197,9 @@ impl PeerAcceptor {
         socket
             .set_nodelay(true)
             .map_err(|error| error.to_string())?;
-        let handshake = timeout(HANDSHAKE_TIMEOUT, self.tls.accept(socket)).await;
-        let stream = match handshake {
-            Ok(Ok(stream)) => stream,
+        let handshake = timeout(HANDSHAKE_TIMEOUT, self.handshake(socket)).await;
+        let (stream, is_former_member) = match handshake {
+            Ok(Ok(accepted)) => accepted,
             Ok(Err(error)) => return Err(format!("{from}: {error}")),
             Err(_elapsed) => return Err(format!("{from}: the handshake timed out")),
         };
@@ -210,7 +230,12 @@ impl PeerAcceptor {
                     .limit_to(UNAUTHENTICATED_LIFETIME_MAX, permit)
             }
         };
-        let info = PeerInfo { identity, from, at };
+        let info = PeerInfo {
+            identity,
+            is_former_member,
+            from,
+            at,
+        };
         Ok(PeerStream::new(stream, info, lifetime))
     }
 }

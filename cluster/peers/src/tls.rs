@@ -1,5 +1,6 @@
 //! The TLS configuration of both ends of a peer connection.
 
+mod current;
 mod pinned;
 
 use std::sync::Arc;
@@ -17,9 +18,10 @@ use crate::{
     NodeCredentials, PeerError, PeerIdentity, error::certificate_error, identity::ANY_NODE,
 };
 
+pub(crate) use current::CurrentCertificate;
 pub(crate) use pinned::pinned_client;
 
-fn provider() -> Arc<CryptoProvider> {
+pub(crate) fn provider() -> Arc<CryptoProvider> {
     Arc::new(ring::default_provider())
 }
 
@@ -37,8 +39,7 @@ pub(crate) fn client(credentials: &NodeCredentials) -> Result<Arc<ClientConfig>,
         .with_safe_default_protocol_versions()
         .map_err(certificate_error)?
         .with_root_certificates(roots(credentials)?)
-        .with_client_auth_cert(credentials.chain(), credentials.private_key()?)
-        .map_err(certificate_error)?;
+        .with_client_cert_resolver(credentials.current.clone());
     config.alpn_protocols = vec![b"h2".to_vec()];
     Ok(Arc::new(config))
 }
@@ -54,10 +55,26 @@ pub(crate) fn server(credentials: &NodeCredentials) -> Result<Arc<ServerConfig>,
         .with_safe_default_protocol_versions()
         .map_err(certificate_error)?
         .with_client_cert_verifier(verifier)
-        .with_single_cert(credentials.chain(), credentials.private_key()?)
-        .map_err(certificate_error)?;
+        .with_cert_resolver(credentials.current.clone());
     config.alpn_protocols = vec![b"h2".to_vec()];
     Ok(Arc::new(config))
+}
+
+/// Returns the server configuration for nodes of the ring from which this one was recovered, if there is one. They are
+/// not authenticated, because they can only be told that they have been removed.
+pub(crate) fn former_ring_server(
+    credentials: &NodeCredentials,
+) -> Result<Option<Arc<ServerConfig>>, PeerError> {
+    let Some(certificate) = credentials.former_ring.clone() else {
+        return Ok(None);
+    };
+    let mut config = ServerConfig::builder_with_provider(provider())
+        .with_safe_default_protocol_versions()
+        .map_err(certificate_error)?
+        .with_no_client_auth()
+        .with_cert_resolver(CurrentCertificate::new(certificate));
+    config.alpn_protocols = vec![b"h2".to_vec()];
+    Ok(Some(Arc::new(config)))
 }
 
 /// Returns the server name that a node's certificate must have.

@@ -320,3 +320,45 @@ async fn unauthenticated_connections_are_limited() {
         2
     );
 }
+
+#[tokio::test]
+async fn running_nodes_use_renewed_certificates_for_new_connections() {
+    let directory = tempfile::tempdir().unwrap();
+    let authority = RingAuthority::create(CLUSTER).unwrap();
+    let expired =
+        |node| NodeCredentials::issue_for(identity(node), copy_authority(&authority), -60);
+    let (first, second) = (expired(1).unwrap(), expired(2).unwrap());
+    let running = serve(&first);
+    let peers = peers_with(&second, 1, &running.address);
+    for credentials in [&first, &second] {
+        echoed_node_id(&peers, 1).await.unwrap_err();
+        assert!(credentials.time_until_renewal().is_zero());
+        credentials.renew(directory.path()).unwrap();
+        assert!(credentials.time_until_renewal().as_secs() > 180 * 86_400);
+    }
+    assert_eq!(echoed_node_id(&peers, 1).await.unwrap(), 2);
+}
+
+#[tokio::test]
+async fn members_of_a_former_ring_are_denied_at_any_of_its_addresses() {
+    let directory = tempfile::tempdir().unwrap();
+    let old = NodeCredentials::issue(identity(2), RingAuthority::create(CLUSTER).unwrap()).unwrap();
+    old.save_as_former_ring(&[NodeId(1), NodeId(2), NodeId(3)], directory.path())
+        .unwrap();
+    let in_new_ring = |node| PeerIdentity {
+        cluster: CLUSTER + 1,
+        ..identity(node)
+    };
+    let authority = RingAuthority::create(CLUSTER + 1).unwrap();
+    let member = NodeCredentials::issue(in_new_ring(2), copy_authority(&authority)).unwrap();
+    let founder = NodeCredentials::issue(in_new_ring(1), authority).unwrap();
+    founder.save(directory.path()).unwrap();
+    let founder = NodeCredentials::load(directory.path(), in_new_ring(1));
+    let running = serve(&founder.unwrap().unwrap());
+    for node in [1, 3] {
+        let denied = echoed_node_id(&peers_with(&old, node, &running.address), node).await;
+        assert_eq!(denied.unwrap_err().code(), Code::PermissionDenied);
+    }
+    let peers = peers_with(&member, 1, &running.address);
+    assert_eq!(echoed_node_id(&peers, 1).await.unwrap(), 2);
+}

@@ -9,6 +9,7 @@ mod directory;
 mod file;
 mod forwarder;
 mod index;
+mod merge;
 mod receive_time;
 
 use std::{path::PathBuf, sync::Arc, time::Duration};
@@ -36,6 +37,7 @@ pub(crate) use copies::{StoreCopyError, maintain_copies};
 pub(crate) use file::SpooledEntry;
 pub(crate) use forwarder::forward_spooled;
 pub(crate) use index::Usage;
+pub use merge::MergedSpools;
 
 /// How long a node is skipped after it failed to store a copy.
 const HOLDER_COOLDOWN: Duration = Duration::from_secs(2);

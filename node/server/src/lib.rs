@@ -14,6 +14,7 @@ mod frontend;
 mod jobs;
 mod notify;
 mod proxy_protocol;
+mod recover;
 mod reload;
 mod restore;
 mod serve;

@@ -19,6 +19,7 @@ use ringtail_gateway::Salts;
 use ringtail_log::{LocalDisk, LogOptions, SegmentLog};
 use ringtail_membership::data_directory::{BOOTSTRAP_NODE, NodeIdentity, RestoreDirectory};
 use ringtail_metadata::{ClusterId, FEATURE_LEVEL, METADATA_GROUP, Scope, Secret};
+use ringtail_proto::UnixMillis;
 use ringtail_runtime::{Clock as _, SystemClock, spawn_blocking};
 use serde_json::Value;
 use uuid::Uuid;
@@ -33,6 +34,8 @@ pub(crate) struct RestoreSummary {
     pub(crate) cluster: Uuid,
     /// The name of the backup or of the mirror's keyspace.
     pub(crate) name: String,
+    /// The time of the last administrative change that was restored.
+    pub(crate) metadata_time: UnixMillis,
     /// A summary of each restored group.
     pub(crate) groups: Vec<Value>,
 }
@@ -62,7 +65,7 @@ pub(crate) async fn restore(
     let location = StoreLocation::parse(&request.from)?;
     let backups = BackupStore::open(location).await?;
     let manifest = find_manifest(&backups, request.backup.as_deref()).await?;
-    let target = RestoreTarget::begin(config, request)?;
+    let target = RestoreTarget::begin(config, Uuid::new_v4(), request.salts.as_deref())?;
     let (directory, cluster) = (&target.directory, target.cluster);
     let archive = match config::archive::options(config, &directory.data)? {
         Some(options) => Some(Archive::open_unclaimed(options).await?),
@@ -89,23 +92,30 @@ pub(crate) async fn restore(
         archive.claim(&cluster.to_string()).await?;
     }
     directory.finish().map_err(exit_error)?;
+    let mut groups = manifest.groups.iter();
+    let metadata = groups.find(|group| group.group == METADATA_GROUP.0);
     Ok(RestoreSummary {
         cluster,
+        metadata_time: UnixMillis(metadata.map_or(manifest.began_ms, |group| group.stamp_ms)),
         groups: manifest.groups.iter().map(group_document).collect(),
         name: manifest.name,
     })
 }
 
 /// The data directory of the node that is being restored.
-struct RestoreTarget {
-    directory: RestoreDirectory,
-    cluster: Uuid,
+pub(crate) struct RestoreTarget {
+    pub(crate) directory: RestoreDirectory,
+    pub(crate) cluster: Uuid,
 }
 
 impl RestoreTarget {
-    fn begin(config: &Config, request: &RestoreRequest) -> Result<Self, ExitError> {
-        let salts = request.salts.as_deref().map(read_salts).transpose()?;
-        let cluster = Uuid::new_v4();
+    /// Prepares the configured data directory for the first node of `cluster`, with a copy of a salts file.
+    pub(crate) fn begin(
+        config: &Config,
+        cluster: Uuid,
+        salts: Option<&Path>,
+    ) -> Result<Self, ExitError> {
+        let salts = salts.map(read_salts).transpose()?;
         let identity = NodeIdentity {
             cluster,
             node: BOOTSTRAP_NODE,
@@ -118,20 +128,20 @@ impl RestoreTarget {
         Ok(Self { directory, cluster })
     }
 
-    fn store(&self) -> Result<Arc<dyn CheckpointStore>, ExitError> {
+    pub(crate) fn store(&self) -> Result<Arc<dyn CheckpointStore>, ExitError> {
         let path = self.directory.data.store();
         let store = EmbeddedStore::open(&path, EmbeddedOptions::default());
         Ok(Arc::new(store.map_err(ExitError::failure)?))
     }
 
-    fn log(&self) -> Result<Arc<SegmentLog>, ExitError> {
+    pub(crate) fn log(&self) -> Result<Arc<SegmentLog>, ExitError> {
         let (disk, path) = (Arc::new(LocalDisk), self.directory.data.log());
         let log = SegmentLog::open(disk, &path, LogOptions::default());
         Ok(log.map_err(ExitError::failure)?.0)
     }
 
     /// Writes a new admin token and returns the directory.
-    fn with_token(self) -> Result<RestoreDirectory, ExitError> {
+    pub(crate) fn with_token(self) -> Result<RestoreDirectory, ExitError> {
         self.directory
             .data
             .write_admin_token(&new_secret()?)
@@ -145,7 +155,8 @@ fn read_salts(path: &Path) -> Result<String, ExitError> {
     text.map_err(|error| input_error(format!("{}: {error}", path.display())))
 }
 
-async fn find_manifest(
+/// Returns the manifest of the named backup, or of the latest one.
+pub(crate) async fn find_manifest(
     backups: &BackupStore,
     backup: Option<&str>,
 ) -> Result<BackupManifest, ExitError> {
@@ -190,7 +201,7 @@ async fn restore_metadata(
 }
 
 /// Fails if the restored data requires a higher feature level than this binary supports.
-fn check_features(level: u32) -> Result<(), ExitError> {
+pub(crate) fn check_features(level: u32) -> Result<(), ExitError> {
     if level <= FEATURE_LEVEL {
         return Ok(());
     }
@@ -202,7 +213,10 @@ fn check_features(level: u32) -> Result<(), ExitError> {
 }
 
 /// Closes the log and syncs the store to disk.
-async fn close(store: Arc<dyn CheckpointStore>, log: Arc<SegmentLog>) -> Result<(), ExitError> {
+pub(crate) async fn close(
+    store: Arc<dyn CheckpointStore>,
+    log: Arc<SegmentLog>,
+) -> Result<(), ExitError> {
     let closed = spawn_blocking(move || {
         log.close();
         if let Some(failure) = log.failure() {
@@ -219,7 +233,7 @@ fn new_secret() -> Result<Secret, ExitError> {
     Ok(Secret::new(Scope::Admin, random))
 }
 
-fn to_exit_error(error: BackupError) -> ExitError {
+pub(crate) fn to_exit_error(error: BackupError) -> ExitError {
     match error {
         BackupError::Archive(error) => error.into(),
         BackupError::Damaged { .. } => ExitError::new(ExitKind::Input, error),

@@ -1,5 +1,6 @@
 //! The composition root, which creates the components of a node in dependency order.
 
+mod catch_up;
 mod core_services;
 mod gateway;
 mod groups;
@@ -125,6 +126,7 @@ impl RunningNode {
             health: Arc::clone(health),
             health_view: HealthView {
                 health: Arc::clone(health),
+                has_caught_up: Arc::default(),
                 gate: Arc::clone(&gate),
                 metadata_view: core.metadata.view(),
             },
@@ -152,6 +154,8 @@ impl RunningNode {
             jobs: JobRunner::default(),
         };
         node.jobs = jobs::start(&node, free_space, gate, config.disk_reserve_bytes);
+        let renewal = ringtail_membership::renew_certificate(core.credentials, data.tls());
+        node.jobs.spawn("certificate renewal", renewal);
         for follower in &groups.leader_watchers {
             node.jobs.adopt("leader tracking", follower.abort_handle());
         }

@@ -25,6 +25,8 @@ const SECRET: &str = "secret";
 #[derive(Debug)]
 pub(super) struct TestBucket {
     port: u16,
+    /// The number of the prefix that the ring archives to.
+    prefix: u32,
     rejection: Arc<Mutex<Option<S3ErrorCode>>>,
     _tasks: JoinSet<()>,
 }
@@ -70,6 +72,7 @@ impl TestBucket {
         });
         Ok(Self {
             port,
+            prefix: 1,
             rejection,
             _tasks: tasks,
         })
@@ -80,10 +83,21 @@ impl TestBucket {
         *self.rejection.lock() = rejection;
     }
 
+    /// Returns the location of the ring's archive.
+    pub(super) fn archive_url(&self) -> String {
+        let (prefix, port) = (self.prefix, self.port);
+        let endpoint = format!("endpoint=http://127.0.0.1:{port}");
+        format!("s3://{BUCKET}/ring{prefix}?{endpoint}&region=us-east-1&allow_http=true")
+    }
+
+    /// Switches to an empty archive location, for a new ring.
+    pub(super) fn use_new_prefix(&mut self) {
+        self.prefix += 1;
+    }
+
     /// Returns the environment that makes a node archive to this bucket.
     pub(super) fn environment(&self) -> [(String, String); 3] {
-        let endpoint = format!("endpoint=http://127.0.0.1:{}", self.port);
-        let archive = format!("s3://{BUCKET}/ring?{endpoint}&region=us-east-1&allow_http=true");
+        let archive = self.archive_url();
         [
             ("RINGTAIL_ARCHIVE", archive.as_str()),
             ("AWS_ACCESS_KEY_ID", KEY),

@@ -4,9 +4,12 @@ mod bucket;
 mod clock;
 mod disk;
 mod freeze;
+mod greedy_tenant;
 mod kill;
+mod lost_majority;
 mod membership;
 mod partition;
+mod several_nodes;
 
 use std::time::Duration;
 
@@ -96,11 +99,19 @@ pub enum FaultKind {
     RemovedKeepsRunning,
     /// A node's data directory is reverted to an older copy.
     OldCopy,
+    /// Two voters of a group are lost permanently, and a new ring is recovered from the other nodes.
+    LostMajority,
+    /// The ring grows to five nodes in three zones, and all nodes of the largest zone are killed.
+    LostZone,
+    /// The ring grows to five nodes with five replicas, and two nodes are lost permanently.
+    TwoOfFiveLost,
+    /// A site's admin key floods a node with streams, exports, administrative changes and events.
+    GreedyTenant,
 }
 
 impl FaultKind {
     /// All kinds of fault.
-    pub const ALL: [Self; 25] = [
+    pub const ALL: [Self; 29] = [
         Self::NoFault,
         Self::KillLeader,
         Self::KillLeaderLate,
@@ -126,6 +137,10 @@ impl FaultKind {
         Self::LostData,
         Self::RemovedKeepsRunning,
         Self::OldCopy,
+        Self::LostMajority,
+        Self::LostZone,
+        Self::TwoOfFiveLost,
+        Self::GreedyTenant,
     ];
 
     /// Returns the name used on the command line and in the report.
@@ -157,6 +172,10 @@ impl FaultKind {
             Self::LostData => "lost-data",
             Self::RemovedKeepsRunning => "removed-runs-on",
             Self::OldCopy => "old-copy",
+            Self::LostMajority => "lost-majority",
+            Self::LostZone => "lost-zone",
+            Self::TwoOfFiveLost => "two-of-five-lost",
+            Self::GreedyTenant => "greedy-tenant",
         }
     }
 
@@ -187,6 +206,14 @@ impl FaultKind {
             }
             _ => None,
         }
+    }
+
+    /// Returns whether every partition must acknowledge by quorum even before the fault is healed.
+    pub(super) fn must_stay_live(self) -> bool {
+        matches!(
+            self,
+            Self::LostZone | Self::TwoOfFiveLost | Self::GreedyTenant
+        )
     }
 
     /// Returns the minimum and maximum duration of the fault in milliseconds.
@@ -242,6 +269,10 @@ impl FaultKind {
             Self::RemovedKeepsRunning => {
                 Box::new(membership::RemovedKeepsRunning::new(victim, coin_flip))
             }
+            Self::LostZone => Box::new(several_nodes::LostZone::default()),
+            Self::TwoOfFiveLost => Box::new(several_nodes::TwoOfFiveLost::new(victim)),
+            Self::GreedyTenant => Box::new(greedy_tenant::GreedyTenant::new(victim)),
+            Self::LostMajority => Box::new(lost_majority::LostMajority::new(victim)),
             Self::OldCopy => Box::new(membership::OldCopy::new(victim, coin_flip)),
         }
     }

@@ -61,7 +61,12 @@ fn assert_injected(report: &Value, faults: &[&str]) {
 
 #[test]
 fn a_ring_loses_nothing_through_kills_cuts_and_restarts() {
-    let faults = ["kill-leader", "cut-one-way", "cut-all-kill-all"];
+    let faults = [
+        "kill-leader",
+        "cut-one-way",
+        "greedy-tenant",
+        "cut-all-kill-all",
+    ];
     assert_injected(&run_chaos(&[], &faults), &faults);
 }
 
@@ -91,4 +96,18 @@ fn completely_full_disks_stop_no_node() {
     } else {
         ringtail_testkit::skip("cannot mount a disk for each node, which needs root");
     }
+}
+
+#[test]
+#[ignore = "slow: grows a ring to five nodes twice"]
+fn five_nodes_survive_a_lost_zone_and_two_lost_nodes() {
+    let faults = ["lost-zone", "two-of-five-lost"];
+    assert_injected(&run_chaos(&[], &faults), &faults);
+}
+
+#[test]
+#[ignore = "slow: recovers a ring and lets it grow again"]
+fn ring_is_recovered_after_losing_its_majority() {
+    let faults = ["lost-majority", "bucket-refuses"];
+    assert_injected(&run_chaos(&["--loopback"], &faults), &faults);
 }

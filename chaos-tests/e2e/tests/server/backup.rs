@@ -91,6 +91,11 @@ async fn single_node_is_restored_unchanged() {
 
     let (data, restored) = restore(&store, &[]);
     assert_eq!(restored["groups"], backup_report["groups"]);
+    let warning = restored["warnings"][0].as_str().unwrap();
+    assert!(
+        warning.contains("keys that were revoked after 2"),
+        "{warning}"
+    );
     let other = TestNode::start_in(data, &[]);
     let new_token = other.token();
     assert_ne!(new_token, token);

@@ -325,3 +325,45 @@ async fn expiring_certificate_is_renewed_on_restart() {
     let mut ring = RingClient::new(fake_peer.channel(&fake_peer.credentials()));
     ring.read_index(peer::ReadIndexRequest {}).await.unwrap();
 }
+
+#[tokio::test]
+async fn expiring_certificate_is_renewed_without_a_restart() {
+    const EXPIRY: &str = "ringtail_replicate_certificate_expires_seconds ";
+    let mut node = TestNode::start();
+    let fake_peer = FakePeer::for_node(&node);
+    let first = PeerIdentity {
+        node: NodeId(1),
+        ..fake_peer.second_identity()
+    };
+    let mut due_seconds = 4;
+    let before = loop {
+        let data = node.kill();
+        // A certificate is valid from a day ago, so half of this one's validity ends after `due_seconds`.
+        let seconds = 86_400 + 2 * due_seconds;
+        let old = NodeCredentials::issue_for(first, fake_peer.authority(), seconds).unwrap();
+        old.save(&data.path().join("tls")).unwrap();
+        let before = fs::read(data.path().join("tls/node.der")).unwrap();
+        node = TestNode::start_in(data, &[]);
+        if metric_value(&node, EXPIRY).await as i64 == old.expires_unix_seconds() {
+            break before;
+        }
+        // The start was so slow that it may have renewed the certificate itself.
+        due_seconds *= 2;
+        assert!(due_seconds < 60, "the node does not use the certificate");
+    };
+    let (started_at, old_expiry) = (
+        Instant::now(),
+        jiff::Timestamp::now().as_second() + 2 * 86_400,
+    );
+    while (metric_value(&node, EXPIRY).await as i64) < old_expiry {
+        assert!(
+            started_at.elapsed().as_secs() < 60,
+            "the certificate is not renewed"
+        );
+        tokio::time::sleep(std::time::Duration::from_millis(100)).await;
+    }
+    assert_ne!(fs::read(node.path("tls/node.der")).unwrap(), before);
+    let fake_peer = FakePeer::for_node(&node);
+    let mut ring = RingClient::new(fake_peer.channel(&fake_peer.credentials()));
+    ring.read_index(peer::ReadIndexRequest {}).await.unwrap();
+}

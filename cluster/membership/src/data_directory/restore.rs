@@ -73,6 +73,12 @@ impl Drop for RestoreDirectory {
     }
 }
 
+/// Returns true if the directory is initialized and no restore into it is unfinished.
+#[must_use]
+pub fn is_complete(path: &Path) -> bool {
+    path.join(FORMAT_FILE).exists()
+}
+
 /// Fails unless the directory is empty or contains an interrupted restore.
 fn check_empty(path: &Path) -> Result<(), DataDirectoryError> {
     let marker = fs::read_to_string(path.join(UNFINISHED_FILE));

@@ -12,6 +12,7 @@ use ringtail_proto::GroupId;
 use ringtail_runtime::{Clock as _, SystemClock};
 use ringtail_services::archive::exclusions;
 use serde_json::{Value, json};
+use uuid::Uuid;
 
 use super::{RestoreRequest, RestoreSummary, RestoreTarget, check_features, close};
 use crate::{
@@ -47,7 +48,7 @@ pub(super) async fn restore(
     let mirror = Mirror::open_to_read(options)
         .await
         .map_err(mirror_exit_error)?;
-    let target = RestoreTarget::begin(&config, request)?;
+    let target = RestoreTarget::begin(&config, Uuid::new_v4(), request.salts.as_deref())?;
     let restorer = MirrorRestorer {
         mirror,
         node: BOOTSTRAP_NODE,
@@ -60,7 +61,7 @@ pub(super) async fn restore(
     );
     let description = format!("restore the mirror {}", config.mirror_keyspace);
     let restored_metadata = restorer.restore_metadata(id, now, description).await;
-    let (metadata_view, features) = restored_metadata.map_err(restore_exit_error)?;
+    let (metadata_view, metadata_time, features) = restored_metadata.map_err(restore_exit_error)?;
     check_features(features)?;
     let (mut documents, mut generations) = (Vec::new(), BTreeMap::new());
     for group in metadata_view.slots().partitions().into_keys() {
@@ -86,6 +87,7 @@ pub(super) async fn restore(
     target.with_token()?.finish().map_err(exit_error)?;
     Ok(RestoreSummary {
         cluster,
+        metadata_time,
         name: config.mirror_keyspace,
         groups: documents,
     })

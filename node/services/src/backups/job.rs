@@ -62,6 +62,7 @@ impl BackupJob {
     }
 
     async fn create(&self) -> Result<BackupManifest, ApiError> {
+        self.check_majorities().await?;
         let cluster = &self.backups.uploads.cluster;
         let store = BackupStore::open_for(self.location.clone(), cluster).await?;
         let lease = store.begin_writing(&self.tracker.name).await?;
@@ -69,6 +70,25 @@ impl BackupJob {
         let result = self.upload_all(&store, &lease).await;
         lease.release().await;
         result
+    }
+
+    /// Fails if a majority of a group's voters does not respond, because only a leader can upload a group.
+    async fn check_majorities(&self) -> Result<(), ApiError> {
+        let responsive = self.backups.poller.poll().await.responsive_nodes();
+        for (group, placement) in self.backups.metadata.view().placement().iter() {
+            let voters = placement.voters.iter();
+            let silent = voters.filter(|node| !responsive.contains(node));
+            let silent: Vec<String> = silent.map(ToString::to_string).collect();
+            if !silent.is_empty() && 2 * silent.len() >= placement.voters.len() {
+                let message = format!(
+                    "group {group} has no majority; start node {}, or after a permanent loss use `ringtail recover`, \
+                     which keeps all data of the surviving nodes",
+                    silent.join(" or ")
+                );
+                return Err(ApiError::new(ErrorKind::Unavailable, message));
+            }
+        }
+        Ok(())
     }
 
     /// Records the backup in the audit log. Failure is not fatal, because a ring that is being upgraded may not support

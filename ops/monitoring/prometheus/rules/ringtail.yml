@@ -304,7 +304,7 @@ groups:
         labels: {severity: ticket, stage: replicate}
         annotations:
           summary: "the clock of {{ $labels.instance }} differs from the other nodes by {{ $value | humanizeDuration }}"
-      # A node renews its one-year certificate when it starts with less than half of that time left.
+      # A node renews its one-year certificate after six months. Older versions do that only when they start.
       - alert: RingtailCertificateGrowsOld
         expr: ringtail_replicate_certificate_expires_seconds - time() < 60 * 24 * 3600
         for: 1h
