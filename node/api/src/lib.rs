@@ -9,5 +9,6 @@ mod http;
 pub use grpc::grpc_routes;
 pub use http::{
     DisconnectToken, HealthView, MetricsRenderer, TlsConnection, cancel_on_disconnect,
-    close_when_stopping, handle_head_and_compress, ready_routes, hide_metrics, metrics_route, replaying_routes, standby_routes,
+    close_when_stopping, handle_head_and_compress, hide_metrics, metrics_route, ready_routes,
+    replaying_routes, standby_routes,
 };

@@ -53,6 +53,7 @@ pub(crate) fn start(
         .start_jobs(&mut jobs, free_space, disk_reserve_bytes);
     node.forecast_service.start(&mut jobs, &node.services);
     start_ring_jobs(&mut jobs, node);
+    node.watch_catch_up(&mut jobs);
     jobs
 }
 

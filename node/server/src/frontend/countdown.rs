@@ -9,7 +9,7 @@ use std::{
 use tokio::time::{Instant, Sleep, sleep};
 
 /// A timeout that advances in ticks, each of which starts when the previous one is observed. A frozen or starved process
-/// loses only one tick, so it reads what its clients have sent before it gives up on them.
+/// loses only one tick, so it reads the data that has arrived before the timeout elapses.
 pub(super) struct Countdown {
     tick: Duration,
     remaining: Duration,

@@ -34,7 +34,7 @@ const PREFACE_BYTES: usize = 24;
 /// The length of the prefix of a gRPC message: a flag byte and the message's length.
 const PREFIX_BYTES: usize = 5;
 
-/// What the calls of one connection report to its monitor.
+/// The state that the calls of one connection share with its monitor.
 #[derive(Default)]
 struct CallActivity {
     /// True once a call has presented a valid key.

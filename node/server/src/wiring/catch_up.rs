@@ -35,7 +35,7 @@ impl RunningNode {
             while !has_caught_up(node, &metadata, &raft).await {
                 sleep(CHECK_INTERVAL).await;
             }
-            tracing::info!("all replicas have caught up");
+            tracing::debug!("all replicas have caught up");
             flag.store(true, Ordering::Relaxed);
         });
     }

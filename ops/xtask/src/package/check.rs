@@ -65,6 +65,15 @@ pub(crate) fn check_service(workspace: &Workspace) -> anyhow::Result<()> {
         verified.status.success() && warnings.is_empty(),
         "ringtail.service: {warnings}"
     );
+    // By default, systemd gives up after five quick failures, and the service's user cannot bind port 443.
+    let unit = fs::read_to_string(root.join(super::UNIT))?;
+    for setting in [
+        "StartLimitIntervalSec=0",
+        "AmbientCapabilities=CAP_NET_BIND_SERVICE",
+    ] {
+        let is_set = unit.lines().any(|line| line == setting);
+        ensure!(is_set, "ringtail.service lacks {setting}");
+    }
     Ok(())
 }
 

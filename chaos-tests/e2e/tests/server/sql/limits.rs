@@ -287,6 +287,24 @@ async fn statement_ends_on_disconnect_cancel_or_timeout() {
 }
 
 #[tokio::test]
+async fn cancel_request_at_another_node_reaches_the_statement() {
+    let node = start(&[("RINGTAIL_SQL_SECONDS_MAX", "30")]);
+    let other = node.start_joining();
+    let client = connect(&node, &node.token()).await;
+    let cancelling = async {
+        wait_for_running_statements(&node, 1.0).await;
+        let socket = TcpStream::connect(&other.postgres).await.unwrap();
+        client
+            .cancel_token()
+            .cancel_query_raw(socket, NoTls)
+            .await
+            .unwrap();
+    };
+    let expected = "57014 the statement was cancelled by the client";
+    tokio::join!(assert_sql_error(&client, ENDLESS_SUM, expected), cancelling);
+}
+
+#[tokio::test]
 async fn huge_joins_do_not_block_others_and_end_with_their_clients() {
     let node = start(&[
         ("RINGTAIL_SQL_SECONDS_MAX", "3600"),
