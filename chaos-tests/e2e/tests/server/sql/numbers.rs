@@ -27,7 +27,7 @@ const EQUIVALENT_QUERIES: [(&str, &[&str], &str); 10] = [
         "visit:source",
         &["visits", "pageviews", "bounce_rate", "visit_duration"],
         "coalesce(source, 'Direct / None'), count(*), sum(pageviews), round(100.0 * sum(is_bounce::int) / count(*))::int, \
-         round(avg(duration))::int FROM visits",
+         floor(avg(duration) + 0.5)::int FROM visits",
     ),
     (
         "visit:entry_page",
