@@ -47,7 +47,7 @@ pub(crate) struct TrafficSource {
 struct SourceLists {
     /// By host, or host and path. The host can end in `.*`.
     hosts: HashMap<&'static str, TrafficSource>,
-    /// The hosts whose subdomains are included whatever their kind.
+    /// The hosts that are listed as `*.host`.
     parents: HashMap<&'static str, TrafficSource>,
     /// By name or nickname in lower case.
     names: HashMap<String, TrafficSource>,

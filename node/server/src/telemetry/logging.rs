@@ -110,7 +110,7 @@ fn targets(filter: &str) -> Result<Targets, ParseError> {
         filter => filter.parse()?,
     };
     Ok(targets
-        // These spans exist only for sampled requests, and are exported whatever the log level.
+        // These spans exist only for sampled requests, and are exported at any log level.
         .with_target(ringtail_runtime::trace::TARGET, Level::INFO)
         .with_target("openraft", Level::ERROR)
         // The mirror logs its own connection errors.
