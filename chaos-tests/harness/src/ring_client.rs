@@ -143,8 +143,12 @@ impl RingAdminClient {
 
 /// Returns whether a ring status shows a converged ring.
 fn is_converged(ring: &Value, members: usize) -> bool {
-    // The largest odd replica count that the nodes allow, at most three.
-    let voters = members.min(3).div_ceil(2) * 2 - 1;
+    let replicas_max = ring
+        .get("replicas_max")
+        .and_then(Value::as_u64)
+        .unwrap_or(3);
+    // The largest odd replica count that the nodes allow.
+    let voters = members.min(replicas_max as usize).div_ceil(2) * 2 - 1;
     let is_healthy = |group: &Value| {
         let found = group.get("voters").and_then(Value::as_array);
         found.map(Vec::len) == Some(voters)

@@ -25,6 +25,8 @@ use ringtail_harness::{
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The disk space that nodes keep free.
 pub(super) const RESERVE_BYTES: u64 = 64 << 20;
+/// The zones over which the nodes are spread.
+pub(super) const ZONES: [&str; 3] = ["a", "b", "c"];
 
 /// Options for creating a ring.
 #[derive(Clone, Debug)]
@@ -48,6 +50,7 @@ pub struct TestRingOptions {
 pub(super) struct TestRingMember {
     /// The node's id in the ring.
     pub(super) id: u64,
+    pub(super) zone: &'static str,
     pub(super) options: TestNodeOptions,
     /// `None` while the node is down.
     pub(super) node: Option<WorkloadNode>,
@@ -119,6 +122,15 @@ impl TestRing {
         self.members.keys().copied().collect()
     }
 
+    /// Returns the slots of the members in a zone.
+    pub(super) fn slots_in(&self, zone: &str) -> Vec<u8> {
+        let members = self
+            .members
+            .iter()
+            .filter(|(_, member)| member.zone == zone);
+        members.map(|(slot, _)| *slot).collect()
+    }
+
     /// Returns an unoccupied slot.
     pub(super) fn free_slot(&self) -> u8 {
         let mut slots = 1..=u8::MAX;
@@ -143,7 +155,7 @@ impl TestRing {
         volume.context("a slot has a volume")
     }
 
-    /// Starts a node with an empty disk. The first node bootstraps the ring and the others join it.
+    /// Starts a node with an empty disk in the smallest zone. The first node bootstraps the ring and the others join it.
     pub(super) async fn join(&mut self, slot: u8) -> anyhow::Result<()> {
         if !self.volumes.contains_key(&slot) {
             self.network.add(slot).await?;
@@ -152,13 +164,21 @@ impl TestRing {
             self.volumes.insert(slot, volume);
         }
         // Keep the options without the join token: it is single-use, and restarts need none.
-        let options = self.node_options(slot)?;
+        let mut options = self.node_options(slot)?;
+        let zone = ZONES
+            .into_iter()
+            .min_by_key(|zone| self.slots_in(zone).len());
+        let zone = zone.unwrap_or_default();
+        options
+            .environment
+            .push(("RINGTAIL_ZONE".to_owned(), zone.to_owned()));
         let mut client = self.client.clone();
         let node = client.join(options.clone(), &self.up()).await?;
         self.client = client;
         let id = self.id_of(&node).await?;
         let member = TestRingMember {
             id,
+            zone,
             options,
             node: None,
             incarnation: 0,

@@ -217,6 +217,11 @@ async fn run_fault(
     let context = || format!("fault {}", kind.name());
     fault.inject(ring).await.with_context(context)?;
     fault.hold(ring, duration).await.with_context(context)?;
+    anyhow::ensure!(
+        !kind.must_stay_live() || wait_until_live(probes, options.live_after_max).await,
+        "some partition did not acknowledge by quorum during {}",
+        context()
+    );
     fault.heal(ring).await.with_context(context)?;
     let healed = Instant::now();
     let is_live = wait_until_live(probes, options.live_after_max).await;
