@@ -1,4 +1,4 @@
-//! The choice of a source for each group, and the assessment of what it may lack.
+//! The choice of a source for each group, and the assessment of its possible losses.
 
 use std::collections::{BTreeMap, BTreeSet};
 

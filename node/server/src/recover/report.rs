@@ -13,7 +13,7 @@ use super::plan::{PartitionSource, RecoveryPlan};
 /// The maximum number of domains that the text lists for a group. The JSON document lists all of them.
 const DOMAINS_SHOWN_MAX: usize = 10;
 
-/// What a recovery keeps and what it may lose.
+/// The sources and possible losses of a recovery.
 #[derive(Serialize)]
 pub(crate) struct RecoveryReport {
     old_cluster: Uuid,
