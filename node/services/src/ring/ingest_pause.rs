@@ -25,7 +25,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 impl NodeStatusService {
-    /// Rejects new events, waits briefly for the accepted ones, and returns what is still undelivered.
+    /// Rejects new events, waits briefly for the accepted ones, and returns the undelivered counts.
     pub(super) async fn pause_for_removal(&self) -> PauseIngestReply {
         tracing::info!("rejecting events because this node is about to be removed");
         let pause = self.router.gate().pause();

@@ -1,4 +1,4 @@
-//! A tenant that takes as much as it can of what a node shares between sites.
+//! A tenant that tries to exhaust the resources that a node shares between sites.
 
 use std::time::Duration;
 
