@@ -3,7 +3,10 @@
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
-use crate::support::{TestNode, ring::BROWSER};
+use crate::support::{
+    TestNode,
+    ring::{BROWSER, wait_for_latest_features},
+};
 
 /// Sends page views, each from a different visitor, and returns the response.
 async fn send_views(node: &TestNode, site: &str, views: &[(&str, &str)]) -> Value {
@@ -89,13 +92,11 @@ async fn site_is_found_by_its_aliases_and_spellings() {
         (StatusCode::CONFLICT, &json!("conflict")),
         "{response}"
     );
-    // A site may be named as the `www.` variant of another site. It then has its own events.
-    add_site(&node, "www.shop.test").await;
-    send_views(&node, "www.shop.test", &page).await;
-    assert_eq!(
-        table(&node, "shop.test", "event:hostname", "pageviews").await,
-        one_host
-    );
+    // The `www.` variant of a name already reaches its site, so it is taken too.
+    wait_for_latest_features(&node).await;
+    let added = node.cli(&["site", "add", "www.shop.test"]);
+    let error = String::from_utf8_lossy(&added.stderr);
+    assert!(error.contains("already belongs to site 1"), "{added:?}");
 }
 
 #[tokio::test]
