@@ -1,4 +1,4 @@
-//! Quotas, which keep one site from using up what all sites share, and the usage of sites.
+//! The quotas and the usage of sites. Quotas keep one site from exhausting a shared resource.
 
 mod shares;
 mod usage;

@@ -310,8 +310,8 @@ fn status(deps: &ServiceDeps, access: AccessControl) -> StatusService {
         mirror_service: deps.mirror.clone(),
         gateway: Arc::clone(&deps.gateway),
         ring: ClusterOverview {
-        router: deps.router.clone(),
-        metadata: deps.metadata.clone(),
+            router: deps.router.clone(),
+            metadata: deps.metadata.clone(),
             health: PeerHealth {
                 node: deps.identity.node,
                 peers: deps.peers.clone(),

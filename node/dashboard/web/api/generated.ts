@@ -20,6 +20,8 @@ export type AlertDocument = RecordOrigin & NotifierActivity & {
   on: AlertTrigger;
   silence_minutes: number;
   webhook: string | null;
+  webhook_format?: WebhookBodyFormat;
+  webhook_secret?: string;
 };
 
 export type AlertList = {
@@ -477,6 +479,14 @@ export type HealthFindingDocument = {
   groups: number;
   kind: "unsettled";
 } | {
+  files: number;
+  kind: "spooled";
+  nodes: number[];
+} | {
+  groups: number[];
+  kind: "zone_risk";
+  zone: string;
+} | {
   kind: "mirror_fails";
   nodes: number[];
   nodes_all: number;
@@ -539,6 +549,7 @@ export type KeyDocument = {
   id: TextId;
   last_used: ApiTime | null;
   name: string;
+  parent: TextId | null;
   revoked: boolean;
   scope: CallerScope;
   site: string | null;
@@ -649,6 +660,7 @@ export type NewAlert = {
   on: AlertTrigger;
   silence_minutes?: number;
   webhook?: string | null;
+  webhook_format?: WebhookBodyFormat | null;
 };
 
 export type NewAnnotation = {
@@ -787,6 +799,29 @@ export type PlausibleEventBody = {
   sd?: number | null;
   url: string;
   w?: number | null;
+};
+
+export type QuotaDocument = {
+  limits: QuotaLimits;
+  overrides: QuotaLimits;
+  site: string | null;
+};
+
+export type QuotaLimits = {
+  audit_records?: number | null;
+  changes_per_minute?: number | null;
+  erasures?: number | null;
+  events_per_month?: number | null;
+  events_per_second?: number | null;
+  import_chunks?: number | null;
+  keys?: number | null;
+  may_claim_domains?: boolean | null;
+  realtime_streams?: number | null;
+  retention_days?: number | null;
+  sign_in_links?: number | null;
+  sql_connections?: number | null;
+  subscriptions?: number | null;
+  suspended?: boolean | null;
 };
 
 export type RealtimeUpdate = {
@@ -984,6 +1019,15 @@ export type SitePatch = {
   visit_timeout_minutes?: number | null;
 };
 
+export type SiteUsage = {
+  events: number;
+  events_per_month: number;
+  month: string;
+  pageviews: number;
+  site: string;
+  suspended: boolean;
+};
+
 export type StateHashesDocument = {
   groups: GroupHashesDocument[];
 };
@@ -1005,6 +1049,7 @@ export type StatsMetadata = {
   as_of_unix_ms: number;
   comparison_date_range?: [string, string];
   date_range: [string, string];
+  expired_before?: string;
   generation: number;
   goals?: StatsGoal[];
   imports_included: boolean;
@@ -1105,4 +1150,16 @@ export type UnparsedLineDocument = {
   lack?: string;
   line: number;
   text: string;
+};
+
+export type UsagePage = {
+  next: number | null;
+  sites: SiteUsage[];
+};
+
+export type WebhookBodyFormat = "json" | "discord" | "teams" | "google_chat";
+
+export type WebhookTestResult = {
+  error: string | null;
+  is_sent: boolean;
 };

@@ -401,6 +401,10 @@ export const de: Texts = {
           return `${finding.groups} von ${finding.groups_all} Gruppen haben zu wenige Kopien: Nehmen Sie einen Server auf, oder machen Sie einen Abzug rückgängig.`;
         case "unsettled":
           return `${finding.groups} ${plural(finding.groups, "Gruppe zieht um oder wählt", "Gruppen ziehen um oder wählen")} einen Leiter: Halten Sie noch keinen Server an.`;
+        case "spooled":
+          return `Bestätigte Ereignisse auf Server ${finding.nodes.join(" und ")} sind noch nicht gezählt: Halten Sie noch keinen Server an.`;
+        case "zone_risk":
+          return `Fällt Zone ${finding.zone} aus, ${plural(finding.groups.length, "steht Gruppe", "stehen die Gruppen")} ${finding.groups.join(", ")} still: Nehmen Sie Server in anderen Zonen auf.`;
         case "mirror_fails":
           return `Der Spiegel wird${ofNodes(finding)} nicht beschrieben: ${finding.reason}`;
         case "archive_fails":

@@ -29,7 +29,7 @@ use tonic_health::pb::{HealthCheckRequest, health_client::HealthClient};
 use super::{budget::ReceiveBudget, *};
 
 const LIMIT: Duration = Duration::from_millis(1_000);
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 const GET: &str = "GET / HTTP/1.1\r\nhost: node\r\n\r\n";
 
 fn limits() -> ClientLimits {
@@ -93,7 +93,7 @@ fn post(length: usize) -> String {
 async fn read_until_closed(client: &mut TcpStream) -> String {
     let mut received = Vec::new();
     // A reset also closes the connection.
-    let closed = timeout(PATIENCE, client.read_to_end(&mut received)).await;
+    let closed = timeout(TIMEOUT, client.read_to_end(&mut received)).await;
     assert!(closed.is_ok(), "the connection is still open");
     String::from_utf8_lossy(&received).into_owned()
 }
@@ -159,7 +159,7 @@ async fn trickling_client_and_client_that_does_not_read_are_disconnected() {
                 sleep(LIMIT / 20).await;
             }
         };
-        timeout(PATIENCE, sending).await.expect(start);
+        timeout(TIMEOUT, sending).await.expect(start);
     };
     let body = post(80_000);
     tokio::join!(
@@ -240,13 +240,13 @@ async fn stalled_call(address: SocketAddr, path: &str, sent: Vec<u8>) -> http::R
     poll_fn(|context| channel.poll_ready(context))
         .await
         .unwrap();
-    let response = timeout(PATIENCE, channel.call(request.unwrap())).await;
+    let response = timeout(TIMEOUT, channel.call(request.unwrap())).await;
     response.unwrap().unwrap()
 }
 
 #[tokio::test]
 async fn grpc_stream_may_pause_only_between_messages() {
-    let idle = 2 * PATIENCE;
+    let idle = 2 * TIMEOUT;
     let (_server, address) = grpc_server(ClientLimits { idle, ..limits() }, 8);
     let ends_within = async |sent: &[u8], time: Duration| {
         let path = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo";
@@ -259,14 +259,14 @@ async fn grpc_stream_may_pause_only_between_messages() {
     let sent = [0, 0, 0, 0, 2, 0x3a, 0, 0, 0];
     let ended = tokio::join!(
         ends_within(&sent[..7], 3 * LIMIT),
-        ends_within(&sent, PATIENCE)
+        ends_within(&sent, TIMEOUT)
     );
     assert_eq!(ended, (false, true));
 }
 
 #[tokio::test]
 async fn stalled_grpc_call_is_ended() {
-    let idle = PATIENCE;
+    let idle = TIMEOUT;
     let (_server, address) = grpc_server(ClientLimits { idle, ..limits() }, 8);
     let check = async |sent: Vec<u8>, expected: Code| {
         let response = stalled_call(address, "/grpc.health.v1.Health/Check", sent).await;
@@ -300,7 +300,7 @@ async fn idle_grpc_connection_stays_open_only_with_a_key() {
         (watch("valid").await, watch("wrong").await);
     exchange(address, &[]).await;
     exchange(address, &["PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"]).await;
-    assert!(timeout(PATIENCE, keyless.message()).await.unwrap().is_err());
+    assert!(timeout(TIMEOUT, keyless.message()).await.unwrap().is_err());
     assert!(timeout(LIMIT, keyed.message()).await.is_err());
 }
 
