@@ -116,10 +116,9 @@ impl RemovalPlan {
             })
         });
         let finished = manifest.removal_progress.iter().filter(|(name, progress)| {
-            let is_truncated = name.1 == Removal::RETENTION
-                && progress.has_taken
-                && !is_covered_by_expiry(progress, removals);
-            !requested.contains(*name) && !is_truncated
+            // The fact that a site's history is truncated must outlast the removal.
+            let is_permanent = name.1 == Removal::RETENTION && progress.has_taken;
+            !requested.contains(*name) && !is_permanent
         });
         let finished = finished.map(|(_, progress)| CarriedRemoval {
             is_over: true,
@@ -164,14 +163,6 @@ impl Candidate {
         let object = object.clone();
         (!removals.is_empty()).then_some(Self { object, removals })
     }
-}
-
-/// Returns true if all rows that a truncation removed have expired since. A truncation without a time comes from a
-/// restore from the mirror, after which the archive also lacks the site's settings and totals.
-fn is_covered_by_expiry(truncation: &CarriedRemoval, removals: &[Removal]) -> bool {
-    let key = (SiteId(truncation.site), Removal::EXPIRY);
-    let expiry = removals.iter().find(|removal| removal.key() == key);
-    truncation.before_ms > 0 && expiry.is_some_and(|expiry| expiry.before.0 >= truncation.before_ms)
 }
 
 /// Returns the time range in which an object may still contain rows to remove.

@@ -45,7 +45,7 @@ pub enum RemovedRows {
 
 impl Removal {
     /// The id of the removal that enforces retention below feature level 7. If it has removed rows of a site, that is
-    /// recorded, and no generation can be built until an [`Self::EXPIRY`] covers those rows.
+    /// recorded, and no generation can be built until the days of those rows have expired.
     pub const RETENTION: u64 = 0;
     /// The id of the removal of expired rows. Their totals are in the log, so generations can be built without them.
     pub const EXPIRY: u64 = u64::MAX;

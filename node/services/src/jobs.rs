@@ -93,7 +93,7 @@ fn retention_job(services: &NodeServices) -> RetentionJob {
         router: deps.router.clone(),
         reprocess: reprocess(services),
         clock: Arc::clone(&deps.clock),
-        expired_sites: deps.archive.expired_sites.clone(),
+        archive_service: deps.archive.clone(),
     }
 }
 

@@ -7,6 +7,8 @@
 //! Nothing advances while any replica still has to build a generation, because all replicas must build it from the same
 //! events.
 
+mod truncation;
+
 use std::{
     collections::BTreeMap,
     hash::{DefaultHasher, Hash, Hasher},
@@ -26,7 +28,7 @@ use ringtail_router::Router;
 use ringtail_runtime::{Clock, spawn_background, ticker};
 use tokio::time::Instant;
 
-use crate::{error::ApiError, reprocess::ReprocessService};
+use crate::{archive::ArchiveService, error::ApiError, reprocess::ReprocessService};
 
 /// The interval between searches for sites that are due.
 const ROUND_INTERVAL: Duration = Duration::from_secs(2);
@@ -63,7 +65,7 @@ pub(crate) struct RetentionJob {
     pub(crate) router: Router,
     pub(crate) reprocess: ReprocessService,
     pub(crate) clock: Arc<dyn Clock>,
-    pub(crate) expired_sites: ExpiredSites,
+    pub(crate) archive_service: ArchiveService,
 }
 
 /// The metadata that a site's expiry depends on. A change ends the current check and starts a new one.
@@ -80,6 +82,8 @@ struct SiteCheck {
     /// A hash of the progress of the site's imports at the previous check.
     imports: Option<u64>,
     import_waits: u32,
+    /// The bounds at the last completed check.
+    bounds: ExpiryBounds,
 }
 
 impl SiteCheck {
@@ -133,6 +137,7 @@ impl RetentionJob {
                 due: Instant::now(),
                 imports: None,
                 import_waits: 0,
+                bounds: ExpiryBounds::NONE,
             });
             if check.due <= Instant::now() {
                 let delay = self.check(&site, &mut check).await.unwrap_or_else(|error| {
@@ -144,7 +149,7 @@ impl RetentionJob {
             }
             checks.insert(id, check);
         }
-        let mut expired_sites = self.expired_sites.0.lock();
+        let mut expired_sites = self.archive_service.expired_sites.0.lock();
         expired_sites.retain(|site, _| checks.contains_key(site));
         checks
     }
@@ -183,7 +188,15 @@ impl RetentionJob {
             deleted_before: bounds.deleted_before(),
             last_generation: policy.last_generation,
         };
-        self.expired_sites.0.lock().insert(site.id, expired);
+        self.archive_service
+            .expired_sites
+            .0
+            .lock()
+            .insert(site.id, expired);
+        if check.bounds != bounds {
+            self.end_truncation(site).await?;
+            check.bounds = bounds;
+        }
         Ok(CHECK_INTERVAL)
     }
 

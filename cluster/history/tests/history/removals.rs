@@ -144,18 +144,4 @@ async fn expired_rows_are_removed_incrementally_without_rereading_objects() {
         1,
         "the truncation stays recorded"
     );
-    for (before, is_truncated) in [(1_003, true), (1_004, false)] {
-        *ring.removals.0.lock() = vec![Removal {
-            name: Removal::EXPIRY,
-            ..retention_removal(site, before)
-        }];
-        node.archiver.run_once(false).await;
-        let manifest = node.partitions().archive_manifest(GROUP).unwrap();
-        let key = (SiteId(site), Removal::RETENTION);
-        assert_eq!(
-            manifest.removal_progress.contains_key(&key),
-            is_truncated,
-            "only an expiry that covers the truncation ends it"
-        );
-    }
 }

@@ -13,7 +13,7 @@ use super::{
     erasures::{assert_command_fails, cli, erasure, wait_for_state},
     events::{JANE, send, unrelated_view, view},
     files::{assert_clean, wait_until_stored},
-    reports::{wait_for_expected_metrics, wait_for_metrics},
+    reports::{query, wait_for_expected_metrics, wait_for_metrics},
     start,
 };
 use crate::support::{
@@ -21,6 +21,7 @@ use crate::support::{
     data_search::DataSearch,
     ring::{
         BROWSER, POLL_INTERVAL, SITE, ring_of_three_with, wait_for_count, wait_for_latest_features,
+        wait_for_ring,
     },
 };
 
@@ -115,6 +116,48 @@ async fn retention_deletes_visits_and_their_totals_survive_reprocessing() {
     one_visit["date_range"] = json!("30d");
     assert_eq!(node.metrics(one_visit).await, json!([1]));
     wait_for_rows(&node, &token, 2).await;
+}
+
+#[tokio::test]
+async fn archive_truncated_below_level_7_is_rebuilt_only_once_the_missing_days_have_expired() {
+    let environment = [LOCAL_ARCHIVE, &[("RINGTAIL_FEATURE_LEVEL_MAX", "6")]].concat();
+    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &environment);
+    let token = node.token();
+    let has_level_6 = |ring: &Value| ring["feature_gate"] == 6;
+    wait_for_ring(&node, &token, "level 6 is enabled", has_level_6).await;
+    add_site(&node, SITE).await;
+    import(&node, &[500, 100, 2]);
+    wait_for_count(&node, &token, 3).await;
+    let expected = wait_for_metrics(&node, &token).await;
+    cli(&node, &["site", "set", SITE, "--archive-days", "30"]);
+    wait_for_rows(&node, &token, 1).await;
+    cli(&node, &["site", "set", SITE, "--archive-days", "400"]);
+
+    let node = TestNode::start_with(node.terminate().await, &[], LOCAL_ARCHIVE);
+    let started_at = Instant::now();
+    loop {
+        let body = query(SITE, None).to_string();
+        let (_, report) = node
+            .send(Method::POST, "/api/v2/query", Some(&token), body)
+            .await;
+        if report["meta"]["expired_before"].is_string() {
+            break;
+        }
+        assert!(started_at.elapsed() < TIMEOUT, "{report}");
+        sleep(POLL_INTERVAL).await;
+    }
+    let reprocess = ["reprocess", "--site", SITE];
+    assert_command_fails(&node, &reprocess, "lacks the oldest events");
+    cli(&node, &["site", "set", SITE, "--archive-days", "30"]);
+    while !node.cli(&reprocess).status.success() {
+        assert!(
+            started_at.elapsed() < TIMEOUT,
+            "the archive stays truncated"
+        );
+        sleep(5 * POLL_INTERVAL).await;
+    }
+    cli(&node, &["reprocess", "switch", "--site", SITE]);
+    assert_eq!(wait_for_metrics(&node, &token).await, expected);
 }
 
 #[tokio::test]
