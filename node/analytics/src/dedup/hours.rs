@@ -133,7 +133,7 @@ impl Dedup {
         writes: &mut Vec<RowWrite>,
     ) -> Result<(), StateError> {
         self.remove_expired(leader_time, rows, writes)?;
-        let open_from = HourStart(utc_hour(leader_time).0 - HOUR_MS);
+        let open_from = HourStart(utc_hour(leader_time).0.saturating_sub(HOUR_MS));
         for (hour, ids) in &mut self.hours {
             let IdHour::Open { known, unsaved } = ids else {
                 continue;
@@ -246,7 +246,8 @@ fn is_expired(hour: HourStart, leader_time: UnixMillis) -> bool {
 }
 
 fn utc_hour(leader_time: UnixMillis) -> HourStart {
-    HourStart(leader_time.0.div_euclid(HOUR_MS) * HOUR_MS)
+    // A site without entries has the lowest possible time.
+    HourStart(leader_time.0.div_euclid(HOUR_MS).saturating_mul(HOUR_MS))
 }
 
 fn find_in_rows(

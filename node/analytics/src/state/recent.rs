@@ -349,7 +349,7 @@ fn restore(cell: StoredCell) -> Option<RecentCell> {
 }
 
 fn first_minute(leader_time: UnixMillis) -> i64 {
-    leader_time.0.div_euclid(MINUTE_MS) * MINUTE_MS - (RECENT_MINUTES - 1) * MINUTE_MS
+    (leader_time.0.div_euclid(MINUTE_MS) - (RECENT_MINUTES - 1)).saturating_mul(MINUTE_MS)
 }
 
 #[cfg(test)]

@@ -205,3 +205,10 @@ fn fixed_zone_overrides_later_settings_of_a_site_without_events() {
         assert_eq!(site.state().view().zone().name(), expected);
     }
 }
+
+#[test]
+fn site_without_entries_has_a_state_hash() {
+    let empty = ringtail_analytics::SiteState::new(ringtail_proto::SiteId(1));
+    let hash = empty.state_hash(&TestSite::new().rows).unwrap();
+    assert_ne!(hash, [0; 32]);
+}
