@@ -47,7 +47,7 @@ pub struct MailOptions {
     pub authorities: Option<Vec<u8>>,
     /// The sender, as `stats@example.org` or `Name <stats@example.org>`.
     pub from: String,
-    /// The URL of the dashboard, whose host name greets the server. Without one, the sender's domain is used.
+    /// The dashboard's URL, whose host name is sent in `EHLO`. Without one, the sender's domain is used.
     pub public_url: Option<String>,
 }
 

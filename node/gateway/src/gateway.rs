@@ -98,13 +98,13 @@ impl Gateway {
         self.enricher.sites.rules(domain)
     }
 
-    /// Returns the queue of sites whose events of the month have to be counted.
+    /// Returns the queue of sites whose monthly event count must be refreshed.
     #[must_use]
     pub fn count_requests(&self) -> &CountRequests {
         &self.enricher.count_requests
     }
 
-    /// Returns the reason for which the site's quota excludes an import, if it does.
+    /// Returns the reason why the site's quota rejects an import, if any.
     #[must_use]
     pub fn import_rejection(&self, site: &SiteRules) -> Option<DropReason> {
         crate::steps::site::check_quota(&self.enricher, site, self.enricher.clock.now()).err()

@@ -46,6 +46,8 @@ pub struct SiteRulesInput {
     pub events_per_second: Option<u32>,
     /// The site's limit of events per month, if it has one.
     pub allowance: Option<Arc<MonthlyAllowance>>,
+    /// The state of the rate limit.
+    pub rate: Arc<RateBucket>,
 }
 
 /// The settings of one site, prepared for enrichment.
@@ -69,7 +71,7 @@ pub struct SiteRules {
     pub(crate) is_suspended: bool,
     pub(crate) events_per_second: Option<u32>,
     pub(crate) allowance: Option<Arc<MonthlyAllowance>>,
-    pub(crate) rate: RateBucket,
+    pub(crate) rate: Arc<RateBucket>,
     pub(crate) stored_drops: RateBucket,
     hosts: Vec<String>,
     zone: TimeZone,
@@ -114,7 +116,7 @@ impl SiteRules {
             is_suspended: input.is_suspended,
             events_per_second: input.events_per_second,
             allowance: input.allowance,
-            rate: RateBucket::default(),
+            rate: input.rate,
             stored_drops: RateBucket::default(),
             hosts: input
                 .hosts

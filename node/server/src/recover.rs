@@ -156,7 +156,7 @@ async fn write_groups(
     Ok((missing_objects, archive))
 }
 
-/// Copies the spools, and saves the certificate with which the new node turns away returning members.
+/// Copies the spools, and saves the certificate with which the new node rejects returning members.
 fn copy_files(
     survivors: &Survivors,
     plan: &RecoveryPlan,

@@ -72,7 +72,7 @@ impl ErasureService {
         };
         self.access
             .shares
-            .acquire_beyond(SharedResource::Erasures, caller, stored)
+            .acquire_with_existing_use(SharedResource::Erasures, caller, stored)
     }
 
     /// Deletes a site and all of its data. Its domain becomes available immediately.

@@ -110,11 +110,9 @@ impl ImportService {
         chunk: LogChunk,
     ) -> Result<ImportChunkReceipt, ApiError> {
         let site = self.site(caller, domain, source)?;
-        let _permit = self
-            .access
-            .shares
-            .wait_for(SharedResource::ImportChunks, caller)
-            .await;
+        let shares = &self.access.shares;
+        let _queued = shares.acquire(SharedResource::QueuedImportChunks, caller)?;
+        let _permit = shares.wait_for(SharedResource::ImportChunks, caller).await;
         let position = match chunk.is_dry_run {
             true => chunk.after,
             false => self.cursor(site.id, source).await?.position,

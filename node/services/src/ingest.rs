@@ -7,8 +7,8 @@ use std::sync::{
 
 use quick_cache::sync::Cache;
 use ringtail_gateway::{
-    EventSink, KeyGrant, MonthlyAllowance, Salts, SinkError, SinkSubmission, SiteLookup, SiteRules,
-    SiteRulesInput,
+    EventSink, KeyGrant, MonthlyAllowance, RateBucket, Salts, SinkError, SinkSubmission,
+    SiteLookup, SiteRules, SiteRulesInput,
 };
 use ringtail_membership::SaltStore;
 use ringtail_metadata::{LEVEL_5, LEVEL_7, MetadataView, Scope, Site};
@@ -34,6 +34,7 @@ struct CachedRules {
     quota_revision: u64,
     quota: Quota,
     allowance: Option<Arc<MonthlyAllowance>>,
+    rate: Arc<RateBucket>,
     rules: Arc<SiteRules>,
 }
 
@@ -74,7 +75,11 @@ impl SiteLookup for MetadataSites {
             return cached.map(|it| it.rules);
         }
         let quota = self.metadata_view.quota(Some(site.id));
-        // The allowance outlives a change of the settings, which a site could otherwise use to reset it.
+        // The rate and the allowance outlive a change of the settings, which a site could otherwise use to reset them.
+        let kept = cached
+            .as_ref()
+            .filter(|it| it.quota.events_per_second == quota.events_per_second);
+        let rate = kept.map(|it| Arc::clone(&it.rate)).unwrap_or_default();
         let kept = cached.as_ref().and_then(|it| it.allowance.clone());
         let allowance = match quota.events_per_month {
             0 => None,
@@ -84,18 +89,18 @@ impl SiteLookup for MetadataSites {
         };
         let rules = match current.filter(|it| it.quota == quota) {
             Some(current) => Arc::clone(&current.rules),
-            None => Arc::new(SiteRules::new(rules_input(
-                &site,
-                feature_level,
-                &quota,
-                allowance.clone(),
-            ))),
+            None => Arc::new(SiteRules::new(SiteRulesInput {
+                allowance: allowance.clone(),
+                rate: Arc::clone(&rate),
+                ..rules_input(&site, feature_level, &quota)
+            })),
         };
         let entry = CachedRules {
             feature_level,
             quota_revision,
             quota,
             allowance,
+            rate,
             rules: Arc::clone(&rules),
             site,
         };
@@ -119,12 +124,7 @@ impl SiteLookup for MetadataSites {
     }
 }
 
-fn rules_input(
-    site: &Site,
-    feature_level: u32,
-    quota: &Quota,
-    allowance: Option<Arc<MonthlyAllowance>>,
-) -> SiteRulesInput {
+fn rules_input(site: &Site, feature_level: u32, quota: &Quota) -> SiteRulesInput {
     let settings = &site.settings;
     let hosts = site.domains().chain(&settings.allowed_origins);
     SiteRulesInput {
@@ -143,7 +143,7 @@ fn rules_input(
         config: Arc::clone(&site.config),
         is_suspended: quota.suspended,
         events_per_second: quota.events_per_second,
-        allowance,
+        ..SiteRulesInput::default()
     }
 }
 

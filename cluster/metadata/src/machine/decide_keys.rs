@@ -59,7 +59,7 @@ impl CommandRules<'_> {
         Ok(Decision { outcome, changes })
     }
 
-    /// Returns the key that makes room for a new one if the site has used its share. Fails if all its keys are valid.
+    /// Returns the key to evict if the site has reached its key quota. Fails if all its keys are valid.
     fn key_to_evict(&self, site: SiteId) -> Result<Option<KeyId>, MetadataError> {
         let (keys, max) = (self.view.keys_of(site), self.view.quota(Some(site)).keys);
         if max == 0 || !is_at_limit(keys.len(), max) {

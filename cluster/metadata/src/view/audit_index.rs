@@ -26,10 +26,17 @@ impl AuditIndex {
         self.remove(oldest)
     }
 
-    /// Removes and returns the oldest record if there are more than `records_max`.
+    /// Removes and returns a record if there are more than `records_max`. It is the oldest of the site with the most
+    /// records if that site has over a hundredth of the log, and otherwise the oldest of all.
     pub(crate) fn evict(&mut self, records_max: usize) -> Option<u64> {
         let oldest = self.first().filter(|_| self.all.len() > records_max)?;
-        self.remove(oldest)
+        let largest = self.by_site.values().max_by_key(|own| own.len());
+        let largest = largest.filter(|own| own.len() > records_max / 100);
+        self.remove(
+            largest
+                .and_then(|own| own.first().copied())
+                .unwrap_or(oldest),
+        )
     }
 
     pub(crate) fn first(&self) -> Option<u64> {
@@ -50,5 +57,28 @@ impl AuditIndex {
             self.by_site.remove(&site);
         }
         Some(number)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn busy_sites_do_not_evict_the_records_of_the_operator() {
+        let mut index = AuditIndex::default();
+        for number in 0..5_000 {
+            index.insert(number, (number >= 50).then_some(SiteId(number % 30)));
+            index.evict(1_000);
+        }
+        assert_eq!(index.all.len(), 1_000);
+        assert!((0..50).all(|number| index.all.contains_key(&number)));
+
+        // Once no site is large, age decides.
+        for number in 5_000..6_000 {
+            index.insert(number, None);
+            index.evict(1_000);
+        }
+        assert_eq!(index.first(), Some(5_000));
     }
 }

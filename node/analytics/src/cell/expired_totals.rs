@@ -20,7 +20,7 @@ use crate::{AppliedSettings, Dimension};
 
 /// The maximum number of days in one command, which bounds the rows that its checkpoint deletes.
 const COMMAND_DAYS_MAX: usize = 31;
-/// The size at which a command takes no further day.
+/// The size at which no more days are added to a command.
 const COMMAND_BYTES_MAX: usize = 1 << 20;
 /// The maximum size of one day's dimensions. A larger day keeps fewer values, so that it fits into a log entry.
 const DAY_BYTES_MAX: usize = 3 << 20;

@@ -28,7 +28,7 @@ pub struct RuleSet {
     /// The subjects whose events are excluded as if they had never been sent.
     pub exclusions: Vec<Exclusion>,
     /// Whether all events, however old, are counted as with [`EventFlags::LEVEL_5`]: individually, so that filters can
-    /// see them. It is stored in the trailer of the encoded set.
+    /// see them. It is encoded in the version byte.
     #[serde(skip)]
     pub is_of_level_5: bool,
 }
@@ -109,11 +109,11 @@ pub struct SettingsRules {
     pub goals: Option<Vec<GoalRule>>,
     /// The site's time zone.
     pub zone: Option<ZoneRule>,
-    /// Whether sales keep the source of the previous visit. It is stored in the trailer of the encoded set.
+    /// Whether sales keep the source of the previous visit. It is encoded in the version byte.
     #[serde(skip)]
     pub keeps_source: Option<bool>,
     /// Whether `zone` also overrides the commands after `revision_max`. A site's first event normally fixes its zone,
-    /// but that event may have expired. It is stored in the trailer of the encoded set.
+    /// but that event may have expired. It is encoded in the version byte.
     #[serde(skip)]
     pub is_zone_fixed: bool,
 }

@@ -140,7 +140,7 @@ impl SiteState {
         for total in &command.totals {
             let hour = HourStart(total.hour_ms);
             if hours.contains(&hour) {
-                let Some(rollup) = self.with_own_slots(&total.rollup, &command.property_keys)
+                let Some(rollup) = self.remap_property_slots(&total.rollup, &command.property_keys)
                 else {
                     return Ok(());
                 };
@@ -163,7 +163,7 @@ impl SiteState {
 
     /// Returns a rollup with its properties moved from the slots in `keys` to this generation's slots, or `None` if it
     /// cannot be decoded. The slots differ if the events that introduced the keys have expired.
-    fn with_own_slots(&mut self, rollup: &[u8], keys: &[Bytes]) -> Option<Bytes> {
+    fn remap_property_slots(&mut self, rollup: &[u8], keys: &[Bytes]) -> Option<Bytes> {
         let rollup = HourRollup::decode(rollup).ok()?;
         let tables = rollup.tables().iter().filter_map(|(dimension, table)| {
             let Dimension::Property(slot) = *dimension else {

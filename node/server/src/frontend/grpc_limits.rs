@@ -184,7 +184,7 @@ impl LimitedBody {
     fn partial(&mut self) -> &mut PartialRequest {
         let limit = self.limits.body;
         self.partial
-            .get_or_insert_with(|| PartialRequest::new(limit))
+            .get_or_insert_with(|| PartialRequest::multiplexed(limit))
     }
 
     fn record_data(&mut self, data: &[u8]) {

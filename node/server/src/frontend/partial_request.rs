@@ -77,6 +77,7 @@ impl ReceiveFailure {
 /// Tracks the size and the remaining time of one partially received request.
 pub(super) struct PartialRequest {
     bytes: usize,
+    free_bytes: usize,
     limit: Duration,
     countdown: Countdown,
     reservation: Option<BudgetReservation>,
@@ -86,9 +87,18 @@ impl PartialRequest {
     pub(super) fn new(limit: Duration) -> Self {
         Self {
             bytes: 0,
+            free_bytes: FREE_BYTES,
             limit,
             countdown: Countdown::new(limit, limit / 10),
             reservation: None,
+        }
+    }
+
+    /// Creates a request that is charged from its first byte, because its connection can carry many of them.
+    pub(super) fn multiplexed(limit: Duration) -> Self {
+        Self {
+            free_bytes: 0,
+            ..Self::new(limit)
         }
     }
 
@@ -119,7 +129,7 @@ impl PartialRequest {
         budget: &Arc<ReceiveBudget>,
         context: &mut Context<'_>,
     ) -> Poll<ReceiveFailure> {
-        if self.bytes > FREE_BYTES {
+        if self.bytes > self.free_bytes {
             let reservation = self.reservation.get_or_insert_with(|| budget.reserve());
             if !reservation.resize(self.bytes, context.waker()) {
                 return Poll::Ready(ReceiveFailure::Evicted);

@@ -120,7 +120,8 @@ fn warnings(plan: &RecoveryPlan, lost_nodes: &[NodeId]) -> Vec<String> {
     }
     if plan.may_lack_metadata() {
         warnings.push(format!(
-            "Administrative changes after {} may be lost: keys revoked since then work again, and erasures must be repeated.",
+            "Administrative changes after {} may be lost: keys revoked since then work again, and erasures must be repeated. \
+             A retention that was extended since then is short again, and deletes the older events.",
             time_text(plan.metadata.at)
         ));
     }

@@ -25,6 +25,8 @@ pub enum SharedResource {
     SqlConnections,
     /// Chunks of imports that are being processed.
     ImportChunks,
+    /// Chunks of imports that wait or are being processed. Each holds its lines in memory.
+    QueuedImportChunks,
     /// Unused sign-in links.
     SignInLinks,
     /// Unfinished erasures.
@@ -50,6 +52,7 @@ impl SharedResource {
             Self::RealtimeStreams => limits("open streams", 2_000, 0, |it| it.realtime_streams, Overloaded),
             Self::SqlConnections => limits("connections", 512, 64, |it| it.sql_connections, Overloaded),
             Self::ImportChunks => limits("import chunks", 8, 0, |it| it.import_chunks, Overloaded),
+            Self::QueuedImportChunks => limits("queued import chunks", 64, 0, |it| it.import_chunks.saturating_mul(4), Overloaded),
             Self::SignInLinks => limits("unused sign-in links", 1_000, 0, |it| it.sign_in_links, RateLimited),
             Self::Erasures => limits("unfinished erasures", ERASURES_MAX, 0, |it| it.erasures, RateLimited),
         }
@@ -106,11 +109,11 @@ impl Shares {
         resource: SharedResource,
         caller: &ApiCaller,
     ) -> Result<SharePermit, ApiError> {
-        self.acquire_beyond(resource, caller, ResourceUse::default())
+        self.acquire_with_existing_use(resource, caller, ResourceUse::default())
     }
 
     /// Like [`Self::acquire`], for a resource of which `stored` is already in use without permits.
-    pub(crate) fn acquire_beyond(
+    pub(crate) fn acquire_with_existing_use(
         &self,
         resource: SharedResource,
         caller: &ApiCaller,

@@ -72,7 +72,7 @@ impl QuotaService {
             let refreshed = allowances.for_each_concurrent(CONCURRENT_REPORTS, |allowance| async move {
                 // The site's next event requests another count.
                 if let Err(error) = service.refresh(&allowance).await {
-                    tracing::debug!(site = %allowance.site, %error, "cannot count the events of the month");
+                    tracing::debug!(site = %allowance.site, %error, "cannot count the site's monthly events");
                 }
             });
             refreshed.await;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use ringtail_api_model::{BuildDocument, ReplicaBuildDocument, TextId};
-use ringtail_metadata::{MetadataView, Site};
+use ringtail_metadata::{LEVEL_7, MetadataView, Site};
 use ringtail_proto::{
     ErrorKind, GroupId, NodeId, SiteId, UnixMillis,
     wire::peer::{GenerationLook, GroupLook},
@@ -18,6 +18,9 @@ pub(super) struct SiteReplicas {
     group: GroupId,
     /// Each node's status, or the reason why it is unavailable.
     statuses: BTreeMap<NodeId, Result<GroupLook, String>>,
+    /// True if a replica that is down might not be able to build a generation later. Below level 7, a retention removes
+    /// events without waiting for it.
+    needs_all: bool,
 }
 
 impl SiteReplicas {
@@ -40,6 +43,8 @@ impl SiteReplicas {
         Self {
             site,
             group,
+            needs_all: metadata_view.archive_days(site).is_some()
+                && !metadata_view.is_feature_level_enabled(LEVEL_7),
             statuses: hosts
                 .into_iter()
                 .flatten()
@@ -147,7 +152,7 @@ impl SiteReplicas {
         statuses.filter_map(|(node, status)| Some((*node, status.as_ref().ok()?)))
     }
 
-    /// Fails unless more than half of the replicas respond.
+    /// Fails unless more than half of the replicas respond, or all of them if that is needed.
     fn check_majority(&self) -> Result<(), ApiError> {
         if self.statuses.is_empty() {
             let message = format!("partition {} is not assigned to any node yet", self.group);
@@ -155,7 +160,9 @@ impl SiteReplicas {
         }
         let mut statuses = self.statuses.iter();
         match statuses.find_map(|(node, status)| Some((*node, status.as_ref().err()?))) {
-            Some((node, reason)) if 2 * self.responsive().count() <= self.statuses.len() => {
+            Some((node, reason))
+                if self.needs_all || 2 * self.responsive().count() <= self.statuses.len() =>
+            {
                 Err(self.unresponsive_error(node, reason))
             }
             _ => Ok(()),

@@ -34,7 +34,7 @@ use crate::{
 
 /// The number of messages to read ahead. A disconnect can only be detected by reading.
 const READ_AHEAD_MAX: usize = 8;
-/// How often a connection checks its key, so that an idle one with a revoked key gives up its place.
+/// The interval between key checks, which close idle connections whose key was revoked.
 const KEY_CHECK_INTERVAL: Duration = Duration::from_secs(30);
 /// The maximum number of portals and cursors per connection.
 const PORTALS_MAX: usize = 8;

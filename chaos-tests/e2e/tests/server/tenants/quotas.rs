@@ -134,6 +134,14 @@ async fn events_are_limited_per_second_and_per_month() {
     tenants.limit(json!({"events_per_second": 1})).await;
     for (site, expected) in [(GREEDY, 200), (GREEDY, 429), (QUIET, 200), (QUIET, 200)] {
         assert_eq!(send(&tenants, site, 100).await.0, expected, "{site}");
+        // A change of the settings must not refill the site's rate.
+        let change = json!({"paused": false});
+        assert_eq!(
+            tenants
+                .status(&tenants.greedy, "PATCH /api/v1/sites/greedy.test", change)
+                .await,
+            200
+        );
     }
 
     tenants
