@@ -57,10 +57,13 @@ mod tests {
             let last = of_earlier.map(|(index, _)| index).last();
             let known = rewritten.last_rewrite_before(HourStart(hour));
             prop_assert!(known >= last.unwrap_or(LogIndex(0)));
-            let steps = changes().filter(|(at, from)| {
-                changes().all(|(later, other)| later <= *at || other > *from)
-            });
-            if steps.count() <= STEPS_MAX {
+            // A merge loses precision for good, even if later rewrites shorten the log again.
+            let steps_after = |count: usize| {
+                let so_far = || changes().take(count);
+                let is_kept = |at, from| so_far().all(|(later, other)| later <= at || other > from);
+                so_far().filter(|(at, from)| is_kept(*at, *from)).count()
+            };
+            if (1..=changed.len()).all(|count| steps_after(count) <= STEPS_MAX) {
                 prop_assert_eq!(known, last.unwrap_or(LogIndex(0)));
             }
         }

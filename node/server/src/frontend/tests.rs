@@ -277,11 +277,10 @@ async fn stalled_grpc_call_is_ended() {
         check(vec![0, 0, 0], Code::DeadlineExceeded),
         // The message is complete, but the body does not end.
         check(vec![0; 5], Code::DeadlineExceeded),
-        check(
-            [[0, 0, 9, 0, 0].as_slice(), &[0; 200_000]].concat(),
-            Code::Unavailable
-        ),
     );
+    // This call runs last, because it would also evict the older ones.
+    let large = [[0, 0, 9, 0, 0].as_slice(), &[0; 200_000]].concat();
+    check(large, Code::Unavailable).await;
 }
 
 #[tokio::test]
