@@ -13,8 +13,8 @@ use crate::process::{TestNodeOptions, WorkloadNode};
 pub const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(180);
 /// The timeout of an admin request, long enough for a busy machine.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
-/// The interval between two polls.
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// The interval between two polls. A node answers each poll by polling all other nodes.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A client with the admin token. Clones share their connections.
 #[derive(Clone, Debug)]
@@ -95,16 +95,19 @@ impl RingAdminClient {
     ) -> anyhow::Result<Value> {
         let started = Instant::now();
         loop {
-            let mut last = None;
+            let mut errors = Vec::new();
             for node in up {
                 match self.request(node, method.clone(), path, body.clone()).await {
                     Ok(response) => return Ok(response),
-                    Err(error) => last = Some(error),
+                    Err(error) => errors.push(format!("{}: {error:#}", node.http)),
                 }
             }
-            if started.elapsed() > CONVERGENCE_TIMEOUT {
-                return Err(last.unwrap_or_else(|| anyhow::anyhow!("no node is up")));
-            }
+            ensure!(
+                started.elapsed() <= CONVERGENCE_TIMEOUT,
+                "none of {} nodes accepted the request: {}",
+                up.len(),
+                errors.join("; ")
+            );
             sleep(POLL_INTERVAL).await;
         }
     }

@@ -24,8 +24,9 @@ use ringtail_harness::{client::USER_AGENT, workload::NodeEndpoint};
 const PROBE_INTERVAL: Duration = Duration::from_millis(100);
 /// After this time the probe is retried on the next node, as a proxy would do.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
-/// The maximum number of probes in flight per partition. Further ones are skipped.
-const IN_FLIGHT_MAX: usize = 64;
+/// The maximum number of probes in flight per partition. Further ones are skipped. Slow probes are spooled or
+/// retried, which multiplies their cost, so a higher limit keeps an overloaded ring from ever catching up.
+const IN_FLIGHT_MAX: usize = 8;
 
 /// The outcome of a probe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 //! guarantee.
 
 use std::{
-    collections::{BTreeMap, BTreeSet, HashMap},
+    collections::{BTreeMap, HashMap},
     time::{Duration, Instant},
 };
 
@@ -11,7 +11,7 @@ use jiff::Timestamp;
 use rand::{Rng, SeedableRng, seq::SliceRandom};
 use rand_chacha::ChaCha8Rng;
 use reqwest::Method;
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use super::{
@@ -228,6 +228,7 @@ async fn run_fault(
     let recovery = healed.elapsed();
     ring.wait_until_converged().await.with_context(context)?;
     let summary = probes.summary(fault_started, Instant::now());
+    print_progress(kind, fault_started.elapsed());
     let row = report.rows.entry(kind).or_default();
     row.gaps.push(summary.gap);
     row.recoveries.push(recovery);
@@ -242,6 +243,11 @@ async fn run_fault(
         });
     }
     Ok(())
+}
+
+#[allow(clippy::print_stderr, reason = "the report appears only after a round")]
+fn print_progress(kind: FaultKind, duration: Duration) {
+    eprintln!("{} took {} s", kind.name(), duration.as_secs());
 }
 
 /// Waits until every partition acknowledges a new probe by quorum. Returns false on timeout.
@@ -273,36 +279,16 @@ async fn add_sites(
     Ok(keys)
 }
 
-/// Creates sites until every partition has one. A site's partition is identified when its settings arrive there.
+/// Creates sites until every partition has one.
 async fn probe_sites(ring: &TestRing, partitions: u32) -> anyhow::Result<BTreeMap<u64, String>> {
-    let first = ring.slots().first().copied().context("a ring has nodes")?;
-    let node = ring.node(first)?;
     let mut found = BTreeMap::new();
-    let mut known = known_sites(ring, first).await?;
     for number in 0..PROBE_SITES_MAX {
         let domain = format!("probe{number}.example");
-        ring.admin(Method::POST, "/api/v1/sites", json!({"domain": domain}))
-            .await?;
-        let started = Instant::now();
-        let group = loop {
-            let now = hashes(ring, node).await?;
-            let new = now.iter().find_map(|(group, (_, sites))| {
-                let mut sites = sites.keys();
-                sites.any(|site| !known.contains(site)).then_some(*group)
-            });
-            if let Some(group) = new {
-                known = now
-                    .into_values()
-                    .flat_map(|(_, sites)| sites.into_keys())
-                    .collect();
-                break group;
-            }
-            anyhow::ensure!(
-                started.elapsed() < CONVERGENCE_TIMEOUT,
-                "the settings of {domain} did not arrive"
-            );
-            sleep(POLL_INTERVAL / 4).await;
-        };
+        let body = json!({"domain": domain});
+        let site = ring.admin(Method::POST, "/api/v1/sites", body).await?;
+        let id = site.get("id").and_then(Value::as_str);
+        let id = id.with_context(|| format!("no id in {site}"))?;
+        let group = partition_of(ring, id).await?;
         found.entry(group).or_insert(domain);
         if found.len() == partitions as usize {
             return Ok(found);
@@ -314,10 +300,20 @@ async fn probe_sites(ring: &TestRing, partitions: u32) -> anyhow::Result<BTreeMa
     )
 }
 
-async fn known_sites(ring: &TestRing, slot: u8) -> anyhow::Result<BTreeSet<String>> {
-    let groups = hashes(ring, ring.node(slot)?).await?;
-    let sites = groups
-        .into_values()
-        .flat_map(|(_, sites)| sites.into_keys());
-    Ok(sites.collect())
+/// Returns the partition at which a site's settings arrive. In a large ring, no node has a replica of every partition.
+async fn partition_of(ring: &TestRing, site: &str) -> anyhow::Result<u64> {
+    let started = Instant::now();
+    loop {
+        for slot in ring.slots() {
+            let mut groups = hashes(ring, ring.node(slot)?).await?.into_iter();
+            if let Some((group, _)) = groups.find(|(_, (_, sites))| sites.contains_key(site)) {
+                return Ok(group);
+            }
+        }
+        anyhow::ensure!(
+            started.elapsed() < CONVERGENCE_TIMEOUT,
+            "the settings of site {site} did not arrive"
+        );
+        sleep(POLL_INTERVAL / 4).await;
+    }
 }

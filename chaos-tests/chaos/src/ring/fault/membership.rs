@@ -20,6 +20,8 @@ impl JoinAndDrain {
 #[async_trait]
 impl RingFault for JoinAndDrain {
     async fn inject(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
+        // The removal of a stopped node cannot check its spool, to which an earlier fault may have added files.
+        wait_until_spools_empty(ring).await?;
         let leaving = pick(&ring.slots(), self.number)?;
         ring.join(ring.free_slot()).await?;
         ring.wait_until_converged().await?;
