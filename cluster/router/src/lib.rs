@@ -46,7 +46,8 @@ pub use error::RouteError;
 pub use gate::{IngestGate, IngestPause};
 pub use leadership::{GroupLeadership, HintedLeadership, Leader, RaftLeadership};
 pub use link::{
-    Channels, LeaderLink, LinkError, NoPeers, PeerNodes, SpoolFileStates, SpoolLink, TonicLink,
+    Channels, LeaderLink, LinkError, NoPeers, NodeZones, PeerNodes, SpoolFileStates, SpoolLink,
+    TonicLink,
 };
 pub use options::RouterOptions;
 pub use replicated_log::{Proposed, RaftLog, ReplicatedLog};

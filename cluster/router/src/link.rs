@@ -14,7 +14,7 @@ use ringtail_proto::{GroupId, NodeId};
 use crate::{Proposed, RouteError};
 
 pub use ringtail_raft::Channels;
-pub use tonic_link::{PeerNodes, TonicLink};
+pub use tonic_link::{NodeZones, PeerNodes, TonicLink};
 
 /// Forwards entries to the node that leads their group.
 pub trait LeaderLink: Send + Sync + 'static {
@@ -34,6 +34,11 @@ pub trait LeaderLink: Send + Sync + 'static {
 pub trait SpoolLink: Send + Sync + 'static {
     /// Returns the nodes that can store a copy.
     fn peers(&self) -> Vec<NodeId>;
+
+    /// Returns true if a peer is known to be in another failure zone than this node.
+    fn is_in_other_zone(&self, _peer: NodeId) -> bool {
+        false
+    }
 
     /// Stores a copy of one of this node's spool files on `holder`. The copy is on disk when the future completes.
     fn store_copy(

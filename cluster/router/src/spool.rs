@@ -41,7 +41,7 @@ pub use merge::MergedSpools;
 
 /// How long a node is skipped after it failed to store a copy.
 const HOLDER_COOLDOWN: Duration = Duration::from_secs(2);
-/// The maximum number of nodes that are tried for one copy.
+/// The maximum number of nodes that are tried for one copy. If all are in other zones, one more is tried in this zone.
 const HOLDERS_TRIED_MAX: usize = 2;
 
 /// The location of the spool's files.
@@ -227,15 +227,19 @@ impl Spool {
         None
     }
 
-    /// Returns the nodes to try as holders of a copy, rotated by file number.
+    /// Returns the nodes to try as holders of a copy, rotated by file number. Nodes in other zones come first, so that
+    /// the loss of a zone does not destroy both the file and its copy.
     fn candidate_holders(&self, file: u64) -> Vec<NodeId> {
         let mut peers = self.link.peers();
         peers.sort_unstable();
         let rotation = file as usize % peers.len().max(1);
         peers.rotate_left(rotation);
+        let (other_zones, own_zone): (Vec<_>, Vec<_>) = peers
+            .into_iter()
+            .partition(|peer| self.link.is_in_other_zone(*peer));
         let now = self.clock.elapsed();
         let mut holders = self.holders.lock();
-        let is_available = |peer: &NodeId| {
+        let mut is_available = |peer: &NodeId| {
             let breaker = holders.entry(*peer).or_insert_with(|| {
                 Breaker::new(
                     1,
@@ -245,8 +249,11 @@ impl Spool {
             });
             breaker.admit(now).is_ok()
         };
-        let available = peers.into_iter().filter(is_available);
-        available.take(HOLDERS_TRIED_MAX).collect()
+        let preferred = other_zones.into_iter().filter(&mut is_available);
+        let mut candidates: Vec<NodeId> = preferred.take(HOLDERS_TRIED_MAX).collect();
+        let fallbacks = (HOLDERS_TRIED_MAX - candidates.len()).max(1);
+        candidates.extend(own_zone.into_iter().filter(is_available).take(fallbacks));
+        candidates
     }
 
     /// Removes files whose events are in their logs.

@@ -25,6 +25,9 @@ use crate::{
 /// A function that returns the other nodes of the ring.
 pub type PeerNodes = Arc<dyn Fn() -> Vec<NodeId> + Send + Sync>;
 
+/// A function that returns the failure zone of a node, or `None` if the node is unknown.
+pub type NodeZones = Arc<dyn Fn(NodeId) -> Option<String> + Send + Sync>;
+
 /// The timeout of requests about spool files.
 const RESPONSE_MS_MAX: u64 = 5_000;
 
@@ -35,6 +38,7 @@ pub struct TonicLink {
     clock: Arc<dyn Clock>,
     channels: Channels,
     nodes: PeerNodes,
+    zones: NodeZones,
     runtime: Handle,
     peers: Mutex<HashMap<NodeId, Arc<Peer>>>,
 }
@@ -55,9 +59,16 @@ impl TonicLink {
             clock,
             channels,
             nodes,
+            zones: Arc::new(|_| None),
             runtime: Handle::current(),
             peers: Mutex::default(),
         }
+    }
+
+    /// Sets the zones of the nodes, so that copies of spool files go to another zone.
+    #[must_use]
+    pub fn with_zones(self, zones: NodeZones) -> Self {
+        Self { zones, ..self }
     }
 
     fn peer(&self, node: NodeId) -> Arc<Peer> {
@@ -114,6 +125,11 @@ impl SpoolLink for TonicLink {
         let mut nodes = (self.nodes)();
         nodes.retain(|node| *node != self.node);
         nodes
+    }
+
+    fn is_in_other_zone(&self, peer: NodeId) -> bool {
+        let zones = (self.zones)(self.node).zip((self.zones)(peer));
+        zones.is_some_and(|(own, other)| own != other)
     }
 
     fn store_copy(

@@ -196,6 +196,46 @@ async fn holder_forwards_a_copy_whose_owner_never_returns() {
 }
 
 #[actix_rt::test]
+async fn copies_survive_the_loss_of_their_owners_zone() {
+    let options = RouterOptions {
+        spool_adopt_seconds_min: 0,
+        spool_copy_wait_ms_max: 10_000,
+        ..short_timeouts()
+    };
+    let mut ring = Ring::start_in_zones(options, &["a", "a", "b"]).await;
+    let site = ring.site_of(1);
+    ring.groups[0].set_leader(None);
+    for id in 0..8 {
+        let submission = ring.router(1).submit(site, events(id..id + 1), None);
+        assert_eq!(submission.unwrap().applied().await, Ok(Applied::Pending));
+    }
+    assert_eq!(ring.router(2).oldest_spooled(), None);
+    for node in [1, 2] {
+        drop(ring.crash(node, 1).await);
+    }
+    ring.groups[0].set_leader(Some(3));
+    until("the other zone forwarded the copies", || {
+        ring.accepted() == (0..8).collect()
+    })
+    .await;
+    ring.stop().await;
+}
+
+#[actix_rt::test]
+async fn copy_stays_in_its_zone_if_no_other_zone_is_reachable() {
+    let ring = Ring::start_in_zones(short_timeouts(), &["a", "a", "b"]).await;
+    ring.groups[0].set_leader(None);
+    ring.cut(1, 3, true);
+    let submission = ring.router(1).submit(ring.site_of(1), events(0..4), None);
+    assert_eq!(submission.unwrap().applied().await, Ok(Applied::Pending));
+    until("node 2 has the copy", || {
+        ring.router(2).oldest_spooled().is_some()
+    })
+    .await;
+    ring.stop().await;
+}
+
+#[actix_rt::test]
 async fn a_damaged_file_is_set_aside_and_its_copy_is_forwarded() {
     let mut ring = Ring::start(RouterOptions {
         spool_adopt_seconds_min: 1,

@@ -9,7 +9,7 @@ use ringtail_membership::{
 };
 use ringtail_partition::{ArbiterSpawner, LogSource, PartitionOptions, Partitions, SharedLog};
 use ringtail_router::{
-    Executor, PeerNodes, Router, RouterDeps, RouterOptions, SpoolLocation, TonicLink,
+    Executor, NodeZones, PeerNodes, Router, RouterDeps, RouterOptions, SpoolLocation, TonicLink,
 };
 use ringtail_services::{archive::ArchiveService, mirror::MirrorService};
 use tokio::task::JoinHandle;
@@ -111,7 +111,11 @@ async fn start_router(
         Arc::new(move || peers.nodes().into_iter().collect())
     };
     let (clock, channels) = (Arc::clone(&core.clock), core.channels());
-    let link = Arc::new(TonicLink::new(node, options, clock, channels, others));
+    let zones: NodeZones = {
+        let view = core.metadata.view();
+        Arc::new(move |node| view.node(node).map(|node| node.zone.clone()))
+    };
+    let link = Arc::new(TonicLink::new(node, options, clock, channels, others).with_zones(zones));
     let deps = RouterDeps {
         node,
         clock: Arc::clone(&core.clock),

@@ -99,6 +99,7 @@ pub(crate) struct Ring {
     pub(crate) nodes: BTreeMap<u64, Node>,
     /// The nodes that have no replicas after their next start.
     pub(crate) nodes_without_replicas: BTreeSet<u64>,
+    zones: BTreeMap<u64, String>,
 }
 
 pub(crate) fn short_timeouts() -> RouterOptions {
@@ -114,6 +115,11 @@ pub(crate) fn short_timeouts() -> RouterOptions {
 
 impl Ring {
     pub(crate) async fn start(options: RouterOptions) -> Self {
+        Self::start_in_zones(options, &[]).await
+    }
+
+    /// Starts a ring in which the nodes from 1 on are in these zones.
+    pub(crate) async fn start_in_zones(options: RouterOptions, zones: &[&str]) -> Self {
         let mut wires = BTreeMap::new();
         for from in 1..=NODES {
             for to in (1..=NODES).filter(|to| *to != from) {
@@ -128,6 +134,7 @@ impl Ring {
             wires,
             nodes: BTreeMap::new(),
             nodes_without_replicas: BTreeSet::new(),
+            zones: (1..).zip(zones.iter().map(ToString::to_string)).collect(),
         };
         for node in 1..=NODES {
             ring.start_node(node, FaultDisk::new()).await;
@@ -151,13 +158,9 @@ impl Ring {
             (!*wire.is_cut.borrow()).then(|| wire.channel.clone())
         });
         let peers: PeerNodes = Arc::new(|| (1..=NODES).map(NodeId).collect());
-        let link = Arc::new(TonicLink::new(
-            NodeId(node),
-            self.options,
-            clock.clone(),
-            channels,
-            peers,
-        ));
+        let link = TonicLink::new(NodeId(node), self.options, clock.clone(), channels, peers);
+        let zones = self.zones.clone();
+        let link = Arc::new(link.with_zones(Arc::new(move |node| zones.get(&node.0).cloned())));
         let has_no_replicas = self.nodes_without_replicas.contains(&node);
         let others: Vec<_> = (1..=NODES)
             .filter(|other| *other != node)
