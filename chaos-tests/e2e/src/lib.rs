@@ -122,6 +122,24 @@ impl TestNode {
 
     /// Like [`Self::start_joining_with`], with the given data directory.
     pub fn start_joining_in(&self, data: tempfile::TempDir, environment: &[(&str, &str)]) -> Self {
+        self.join(data, &[], environment)
+    }
+
+    /// Starts a node without data that joins this node's ring at the peer address of a lost node.
+    pub fn start_replacement(&self, address: &str, environment: &[(&str, &str)]) -> Self {
+        self.join(
+            tempfile::tempdir().unwrap(),
+            &["--peer", address],
+            environment,
+        )
+    }
+
+    fn join(
+        &self,
+        data: tempfile::TempDir,
+        arguments: &[&str],
+        environment: &[(&str, &str)],
+    ) -> Self {
         let created = self.cli(&["token", "create"]);
         let token = String::from_utf8(created.stdout).unwrap();
         assert!(
@@ -130,7 +148,7 @@ impl TestNode {
             String::from_utf8_lossy(&created.stderr)
         );
         let join = ["--join", &self.peer, "--token", token.trim()];
-        Self::start_with(data, &join, environment)
+        Self::start_with(data, &[arguments, &join].concat(), environment)
     }
 
     /// Starts a node with the given data directory and extra arguments.

@@ -80,19 +80,8 @@ fn replace(
         sent.sum::<u64>()
     };
     let before = sent(nodes);
-    let output = nodes[0].cli(&["token", "create"]);
-    let token = String::from_utf8(output.stdout).unwrap();
-    let arguments = [
-        "--peer",
-        &address,
-        "--join",
-        &nodes[0].peer,
-        "--token",
-        token.trim(),
-    ];
     let started_at = Instant::now();
-    let data = tempfile::tempdir().unwrap();
-    let replacement = TestNode::start_with(data, &arguments, &borrow_environment(environment));
+    let replacement = nodes[0].start_replacement(&address, &borrow_environment(environment));
     nodes.push(replacement);
     wait_until_converged(fixture, nodes);
     let took = started_at.elapsed();

@@ -32,19 +32,7 @@ async fn replacement_has_caught_up_only_as_a_voter_of_all_groups_and_stays_so() 
     let lost = nodes.pop().unwrap();
     let address = lost.peer.clone();
     drop(lost.kill());
-    let token = nodes[0]
-        .admin(Method::POST, "/api/v1/ring/tokens", json!({"name": "a"}))
-        .await;
-    let token = token["token"].as_str().unwrap();
-    let arguments = [
-        "--peer",
-        &address,
-        "--join",
-        &nodes[0].peer,
-        "--token",
-        token,
-    ];
-    let replacement = TestNode::start_in(tempfile::tempdir().unwrap(), &arguments);
+    let replacement = nodes[0].start_replacement(&address, &[]);
     wait_until_caught_up(&replacement).await;
     let ring = nodes[0].admin(Method::GET, "/api/v1/ring", json!({})).await;
     for group in ring["groups"].as_array().unwrap() {

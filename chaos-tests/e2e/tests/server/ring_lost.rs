@@ -31,16 +31,7 @@ async fn node_without_its_disk_rejoins_at_its_old_address_and_replaces_its_old_i
     let lost = nodes.pop().unwrap();
     let address = lost.peer.clone();
     drop(lost.kill());
-    let join_token = new_token(&nodes[0]);
-    let arguments = [
-        "--peer",
-        &address,
-        "--join",
-        &nodes[0].peer,
-        "--token",
-        &join_token,
-    ];
-    let replacement = TestNode::start_in(tempfile::tempdir().unwrap(), &arguments);
+    let replacement = nodes[0].start_replacement(&address, &[]);
     assert_eq!(replacement.peer, address);
     nodes.push(replacement);
     for node in &nodes {
