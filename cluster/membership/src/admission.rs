@@ -118,6 +118,8 @@ impl AdmissionService {
         let nodes = self.metadata.view().nodes();
         let nodes = nodes.iter().filter(|node| node.is_member());
         let cluster = self.credentials.identity().cluster;
+        let (former_certificate, former_key) =
+            self.credentials.export_former_ring().unwrap_or_default();
         Ok(peer::JoinReply {
             cluster: cluster.to_be_bytes().to_vec().into(),
             node: node.id.0,
@@ -134,6 +136,8 @@ impl AdmissionService {
                 })
                 .collect(),
             salts: self.salts.export().into(),
+            former_certificate: former_certificate.into(),
+            former_key: former_key.into(),
         })
     }
 

@@ -24,6 +24,9 @@ pub use survivor::{RecoveryFence, SurvivorDirectory};
 pub const BOOTSTRAP_NODE: NodeId = NodeId(1);
 /// The format that this binary reads and writes.
 const FORMAT: u32 = 1;
+/// The format of a directory from which a ring was recovered. Older binaries ignore the fence, but reject this format.
+/// The next change of [`FORMAT`] must skip this number.
+const FENCED_FORMAT: u32 = 2;
 const FORMAT_FILE: &str = "format";
 const IDENTITY_FILE: &str = "node.id";
 const LOCK_FILE: &str = "lock";
@@ -187,8 +190,8 @@ impl LockedDirectory {
             return Err(DataDirectoryError::Foreign { path });
         }
         let lock = take_lock(path)?;
-        check_format(path)?;
         survivor::check_not_fenced(path)?;
+        check_format(path, FORMAT)?;
         // Check the token now: it is first used after log replay, which can take a long time.
         if read_token(path)?.is_some() {
             restrict_permissions(&path.join(TOKEN_FILE));
@@ -527,12 +530,17 @@ fn take_lock(path: &Path) -> Result<File, DataDirectoryError> {
     }
 }
 
-fn check_format(path: &Path) -> Result<(), DataDirectoryError> {
+fn write_format(path: &Path, format: u32) -> Result<(), DataDirectoryError> {
+    let marker = format!("ringtail {format}\n");
+    write_durably(&path.join(FORMAT_FILE), marker.as_bytes(), 0o644)
+}
+
+fn check_format(path: &Path, format_max: u32) -> Result<(), DataDirectoryError> {
     let file = path.join(FORMAT_FILE);
     let text = match fs::read_to_string(&file) {
         Ok(text) => text,
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            return write_durably(&file, format!("ringtail {FORMAT}\n").as_bytes(), 0o644);
+            return write_format(path, FORMAT);
         }
         Err(source) => return Err(DataDirectoryError::Io { path: file, source }),
     };
@@ -540,7 +548,7 @@ fn check_format(path: &Path) -> Result<(), DataDirectoryError> {
         .strip_prefix("ringtail ")
         .and_then(|rest| rest.trim_end().parse::<u32>().ok())
         .ok_or_else(|| damaged(&file, "expected `ringtail NUMBER`"))?;
-    if found > FORMAT {
+    if found > format_max {
         let path = path.to_owned();
         return Err(DataDirectoryError::UnsupportedFormat { path, found });
     }
@@ -629,6 +637,28 @@ mod tests {
             let error = open(temporary.path()).err().unwrap();
             assert!(error.to_string().contains(expected), "{error}");
         }
+    }
+
+    #[test]
+    fn fenced_directory_has_a_format_that_only_a_recovery_accepts() {
+        let temporary = tempfile::tempdir().unwrap();
+        let path = temporary.path();
+        drop(open(path).unwrap());
+        let fence = RecoveryFence {
+            cluster: Uuid::new_v4(),
+            is_finished: true,
+        };
+        let survivor = SurvivorDirectory::open(path).unwrap();
+        survivor.write_fence(fence).unwrap();
+        drop(survivor);
+        // This is the only check that a binary without fences performs.
+        let error = check_format(path, 1).unwrap_err();
+        assert!(error.to_string().contains("has format 2"), "{error}");
+        let error = open(path).err().unwrap();
+        assert!(error.to_string().contains("was recovered from"), "{error}");
+        assert_eq!(SurvivorDirectory::open(path).unwrap().fence, Some(fence));
+        write_format(path, FENCED_FORMAT + 1).unwrap();
+        assert!(SurvivorDirectory::open(path).is_err());
     }
 
     #[test]

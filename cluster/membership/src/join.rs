@@ -132,6 +132,11 @@ pub async fn join<E: Display>(
     NodeCredentials::issue(identity, authority)
         .and_then(|credentials| credentials.save(&directory.tls()))
         .map_err(|error| fail(&error))?;
+    if !reply.former_certificate.is_empty() {
+        let (certificate, key) = (&reply.former_certificate, &reply.former_key);
+        NodeCredentials::import_former_ring(certificate, key, &directory.tls())
+            .map_err(|error| fail(&error))?;
+    }
     let peers = reply.nodes.into_iter().filter_map(|node| {
         let addresses = node.addresses?;
         Some((NodeId(node.id), addresses.peer))

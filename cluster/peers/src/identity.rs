@@ -24,7 +24,7 @@ use crate::{
     PeerError,
     certificate_info::CertificateInfo,
     error::certificate_error,
-    former_ring,
+    former_ring::{self, FormerRing},
     tls::{CurrentCertificate, provider},
 };
 
@@ -159,8 +159,8 @@ impl RingAuthority {
 
 /// A certificate and its private key.
 pub(crate) struct NodeCertificate {
-    certificate: CertificateDer<'static>,
-    key: Vec<u8>,
+    pub(crate) certificate: CertificateDer<'static>,
+    pub(crate) key: Vec<u8>,
 }
 
 impl NodeCertificate {
@@ -209,7 +209,7 @@ pub struct NodeCredentials {
     /// The certificate of `own` in the form that handshakes use.
     pub(crate) current: Arc<CurrentCertificate>,
     /// The certificate for nodes of the ring from which this one was recovered.
-    pub(crate) former_ring: Option<Arc<CertifiedKey>>,
+    pub(crate) former_ring: Option<FormerRing>,
 }
 
 impl NodeCredentials {

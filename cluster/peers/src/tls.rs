@@ -65,7 +65,11 @@ pub(crate) fn server(credentials: &NodeCredentials) -> Result<Arc<ServerConfig>,
 pub(crate) fn former_ring_server(
     credentials: &NodeCredentials,
 ) -> Result<Option<Arc<ServerConfig>>, PeerError> {
-    let Some(certificate) = credentials.former_ring.clone() else {
+    let Some(certificate) = credentials
+        .former_ring
+        .as_ref()
+        .map(|former| Arc::clone(&former.certified))
+    else {
         return Ok(None);
     };
     let mut config = ServerConfig::builder_with_provider(provider())

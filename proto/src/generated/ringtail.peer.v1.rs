@@ -853,6 +853,12 @@ pub struct JoinReply {
     /// with salts of its own.
     #[prost(bytes = "bytes", tag = "7")]
     pub salts: ::prost::bytes::Bytes,
+    /// The certificate and the key, in DER format, with which a recovered ring rejects the members of
+    /// its predecessor. Both are empty in any other ring.
+    #[prost(bytes = "bytes", tag = "8")]
+    pub former_certificate: ::prost::bytes::Bytes,
+    #[prost(bytes = "bytes", tag = "9")]
+    pub former_key: ::prost::bytes::Bytes,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct PeerNode {

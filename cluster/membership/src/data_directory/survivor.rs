@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::{
-    DataDirectory, DataDirectoryError, check_format, read_identity, read_json, take_lock,
-    write_json,
+    DataDirectory, DataDirectoryError, FENCED_FORMAT, FORMAT, check_format, read_identity,
+    read_json, take_lock, write_format, write_json,
 };
 
 const FENCE_FILE: &str = "recovered.json";
@@ -41,23 +41,24 @@ impl SurvivorDirectory {
             return Err(DataDirectoryError::NoNode { path });
         };
         let lock = take_lock(path)?;
-        check_format(path)?;
+        let fence = read_json(&path.join(FENCE_FILE))?;
+        check_format(path, fence.map_or(FORMAT, |_| FENCED_FORMAT))?;
         let data = DataDirectory {
             path: path.to_owned(),
             identity,
             _lock: lock,
         };
-        let fence = read_json(&path.join(FENCE_FILE))?;
         Ok(Self { data, fence })
     }
 
-    /// Prevents the node from starting. The directory can still be recovered again.
+    /// Prevents the node from starting, even with an older binary. The directory can still be recovered again.
     ///
     /// # Errors
     ///
     /// Fails if the marker cannot be written.
     pub fn write_fence(&self, fence: RecoveryFence) -> Result<(), DataDirectoryError> {
-        write_json(&self.data.path.join(FENCE_FILE), &fence)
+        write_json(&self.data.path.join(FENCE_FILE), &fence)?;
+        write_format(&self.data.path, FENCED_FORMAT)
     }
 }
 

@@ -119,8 +119,9 @@ fn print_result(
     let directory = directory.display();
     output.print(&document, |_| {
         format!(
-            "{directory} is node 1 of a new ring: start it with `ringtail serve --data-dir {directory}` at a \
-             survivor's peer address, then join the other machines with empty directories"
+            "{directory} is node 1 of a new ring: start it with `ringtail serve --data-dir {directory}`, then \
+             join the other machines with empty directories; returning nodes exit only if one of the new nodes uses \
+             an old peer address"
         )
     })
 }
