@@ -27,4 +27,4 @@ pub use recovery::{
     SurvivingReplica,
 };
 pub use restorer::BackupRestorer;
-pub use uploader::Uploader;
+pub use uploader::{SURVIVOR_SUFFIX, Uploader};

@@ -4,7 +4,7 @@
 //! includes every committed entry that any survivor has. Its tail may also include entries that were never
 //! acknowledged, which is harmless because their senders were told that the outcome is unknown.
 //!
-//! Nothing else runs during a recovery, so these functions block on disk I/O.
+//! These functions block on disk I/O. They never write to a survivor, so a backup also uses them on a running node.
 
 mod metadata;
 mod objects;
@@ -14,4 +14,5 @@ mod replica;
 pub use metadata::SurvivingMetadata;
 pub use objects::OldArchives;
 pub use partition::SurvivingPartition;
+pub(crate) use partition::site_of;
 pub use replica::{RecoveryTarget, SurvivingNode, SurvivingReplica};

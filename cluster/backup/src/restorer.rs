@@ -165,7 +165,7 @@ const fn position(stored: BackupPosition) -> LogPosition {
     }
 }
 
-async fn blocking<T: Send + 'static>(
+pub(crate) async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, BackupError> + Send + 'static,
 ) -> Result<T, BackupError> {
     spawn_blocking(work)

@@ -1,5 +1,7 @@
 //! Upload of groups to a backup.
 
+mod survivor;
+
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -16,6 +18,8 @@ use ringtail_runtime::{boxed, spawn_blocking};
 
 use crate::{BackupError, UploadProgress, log_record::to_record, part_format::Packer};
 
+/// The end of the name of a backup that contains only one node's replicas.
+pub const SURVIVOR_SUFFIX: &str = "-survivor";
 /// The maximum number of bytes of rows or log entries in one read.
 const READ_BYTES_MAX: u64 = 1 << 20;
 

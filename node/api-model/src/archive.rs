@@ -135,6 +135,9 @@ pub struct BackupDocument {
     pub state: BackupPhase,
     /// Why the backup failed.
     pub error: Option<String>,
+    /// What the backup may lack. While a group has no majority, it contains only the replicas of the node that makes it.
+    #[serde(default)]
+    pub warnings: Vec<String>,
     /// When the backup started.
     pub began: ApiTime,
     /// When the backup was completed.

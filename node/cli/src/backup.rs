@@ -157,15 +157,18 @@ fn render(latest: &LatestBackup) -> String {
         return "no backup has been started on this node since it last started".to_owned();
     };
     let groups = groups_table(&json!(backup));
+    let warnings = backup.warnings.iter();
+    let warnings: Vec<String> = warnings.map(|text| format!("\nwarning: {text}")).collect();
     format!(
-        "{groups}\n{} {} at {}: {} bytes in {} parts ({} new bytes in {} new parts)",
+        "{groups}\n{} {} at {}: {} bytes in {} parts ({} new bytes in {} new parts){}",
         backup.name,
         cell(&backup.state),
         backup.to,
         backup.bytes,
         backup.parts,
         backup.new_bytes,
-        backup.new_parts
+        backup.new_parts,
+        warnings.concat()
     )
 }
 

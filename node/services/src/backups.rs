@@ -2,10 +2,11 @@
 //!
 //! The node that receives the request coordinates the backup. It has each partition uploaded by its leader, a few at a
 //! time, then uploads the metadata, and finally writes the manifest. If that node fails, no backup exists, but the next
-//! one reuses the uploaded parts.
+//! one reuses the uploaded parts. While a group has no majority, the node uploads its own replicas instead.
 
 mod job;
 mod service;
+mod survivor;
 mod tracker;
 mod upload;
 
@@ -14,7 +15,9 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use ringtail_api_model::{LatestBackup, NewBackup};
 use ringtail_archive::StoreLocation;
+use ringtail_backup::SurvivingNode;
 use ringtail_metadata::{BACKUP_LOCATION_BYTES_MAX, Metadata, Scope};
+use ringtail_partition::SiteMachine;
 use ringtail_peers::Peers;
 use ringtail_proto::ErrorKind;
 use ringtail_runtime::Clock;
@@ -40,26 +43,38 @@ pub struct BackupService {
     pub(crate) clock: Arc<dyn Clock>,
     /// Uploads the groups that this node leads.
     pub(crate) uploads: GroupUploader,
+    /// The store and log of this node.
+    pub(crate) local: SurvivingNode,
+    pub(crate) machine: Arc<dyn SiteMachine>,
     /// The latest backup that this node has coordinated.
     pub(crate) last: Arc<Mutex<Option<Arc<BackupTracker>>>>,
 }
 
 impl BackupService {
     /// Starts a backup in the background.
-    pub fn begin(&self, caller: &ApiCaller, request: &NewBackup) -> Result<LatestBackup, ApiError> {
+    pub async fn begin(
+        &self,
+        caller: &ApiCaller,
+        request: &NewBackup,
+    ) -> Result<LatestBackup, ApiError> {
         caller.require(Scope::Admin, None)?;
         if request.to.len() > BACKUP_LOCATION_BYTES_MAX {
             let message = format!("the backup URL exceeds {BACKUP_LOCATION_BYTES_MAX} bytes");
             return Err(ApiError::invalid(message));
         }
         let location = StoreLocation::parse(&request.to).map_err(ApiError::invalid)?;
+        let lost_majority = self.find_lost_majority().await;
         let tracker = {
             let mut last = self.last.lock();
             if let Some(tracker) = last.as_ref().filter(|last| !last.is_finished()) {
                 let message = format!("backup {} is already running", tracker.name);
                 return Err(ApiError::new(ErrorKind::Conflict, message));
             }
-            let tracker = Arc::new(BackupTracker::new(self.clock.now(), location.to_string()));
+            let tracker = BackupTracker::new(self.clock.now(), location.to_string());
+            let tracker = Arc::new(match lost_majority {
+                Some(_) => tracker.of_survivor(),
+                None => tracker,
+            });
             *last = Some(Arc::clone(&tracker));
             tracker
         };
@@ -69,6 +84,7 @@ impl BackupService {
             location,
             actor: caller.actor(),
             tracker: Arc::clone(&tracker),
+            lost_majority,
         };
         tokio::spawn(job.run());
         Ok(LatestBackup {

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use ringtail_backup::SurvivingNode;
 use ringtail_checkpoint::CheckpointStore;
 use ringtail_gateway::Gateway;
 use ringtail_membership::{
@@ -9,7 +10,7 @@ use ringtail_membership::{
     ReplicaManager, data_directory::NodeIdentity, fingerprint,
 };
 use ringtail_metadata::{Actor, Metadata};
-use ringtail_partition::{LogSource, Partitions};
+use ringtail_partition::{LogSource, Partitions, SiteMachine};
 use ringtail_peers::{NodeCredentials, Peers};
 use ringtail_raft::RaftNode;
 use ringtail_router::Router;
@@ -95,6 +96,8 @@ pub struct ServiceDeps {
     pub metadata: Metadata,
     /// Reads entries of the Raft log.
     pub log: Arc<dyn LogSource>,
+    /// Loads the state of a site from its rows.
+    pub machine: Arc<dyn SiteMachine>,
     /// The partition replicas on this node.
     pub partitions: Arc<Partitions>,
     /// Opens and closes replicas as the placement changes.
@@ -253,6 +256,12 @@ fn backups(deps: &ServiceDeps, access: &AccessControl, ring: &RingAdminService) 
             archive_service: deps.archive.clone(),
             cluster: deps.identity.cluster.to_string().into(),
         },
+        local: SurvivingNode {
+            id: deps.identity.node,
+            store: Arc::clone(&deps.store),
+            log: Arc::clone(deps.raft.log()),
+        },
+        machine: Arc::clone(&deps.machine),
         last: Arc::default(),
     }
 }

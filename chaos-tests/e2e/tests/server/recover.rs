@@ -134,15 +134,12 @@ async fn one_survivor_of_three_keeps_everything_and_the_old_members_are_fenced()
     }
     wait_until_replicated(&nodes[0], &token).await;
     let survivor = nodes.pop().unwrap();
+    let second_address = nodes[1].peer.clone();
     let lost: Vec<TempDir> = nodes.into_iter().map(TestNode::kill).collect();
     // These events reach only the survivor's spool.
     for page in 2..5 {
         beacon(&survivor, BROWSER, page).await;
     }
-    let backups = tempdir().unwrap();
-    let to = format!("file://{}", backups.path().display());
-    let backup = survivor.cli_as(&token, &["backup", "--to", &to]);
-    assert_exit(&backup, 1, "ringtail recover");
     let target = tempdir().unwrap();
     let early = recover(&[&survivor.data], &target, &["--yes"]);
     assert_exit(&early, 5, "stop all surviving nodes");
@@ -173,6 +170,9 @@ async fn one_survivor_of_three_keeps_everything_and_the_old_members_are_fenced()
     }
     let refusal = failed_start_in(&survivor, &[]);
     assert!(refusal.contains("was recovered from"), "{refusal}");
+    // Released binaries accept only format 1.
+    let format = fs::read_to_string(survivor.path().join("format")).unwrap();
+    assert_eq!(format, "ringtail 2\n");
 
     let node = TestNode::start_with(target, &["--peer", &address], ARCHIVING);
     wait_for_count(&node, &token, 33).await;
@@ -194,12 +194,64 @@ async fn one_survivor_of_three_keeps_everything_and_the_old_members_are_fenced()
 
     let returned = serve(lost[1].path(), &[]).output().unwrap();
     assert_exit(&returned, 9, "node 2 has left the ring");
-    let joined = node.start_joining();
+    let joined = node.start_replacement(&second_address, &[]);
     wait_for_count(&joined, &token, 39).await;
     let ring = node.admin(Method::GET, "/api/v1/ring", Value::Null).await;
     let ids = ring["nodes"].as_array().unwrap().iter();
     let ids: Vec<&Value> = ids.map(|node| &node["id"]).collect();
     assert_eq!(ids, [1, 4], "old node ids are not reused");
+    // A node that has joined the new ring also rejects the old members.
+    drop(node.kill());
+    let returned = serve(lost[0].path(), &[]).output().unwrap();
+    assert_exit(&returned, 9, "node 1 has left the ring");
+}
+
+/// Backs up a node that has no majority, and starts the restored ring.
+fn restore_survivor(survivor: &TestNode, token: &str) -> TestNode {
+    let (backups, target) = (tempdir().unwrap(), tempdir().unwrap());
+    let url = format!("file://{}", backups.path().display());
+    let backup = block_in_place(|| survivor.cli_as(token, &["backup", "--to", &url]));
+    assert_exit(&backup, 0, "may lack the newest acknowledged events");
+    let mut restore = Command::new(binary());
+    restore.args(["restore", "--from", &url, "--data-dir"]);
+    let restored = block_in_place(|| restore.arg(target.path()).output().unwrap());
+    assert_exit(&restored, 0, "-survivor was made without a majority");
+    TestNode::start_with(target, &[], ARCHIVING)
+}
+
+/// Checks that the backup of a survivor restores its events, which were checkpointed and archived if `is_archived`.
+async fn check_backup_of_survivor(is_archived: bool) {
+    let (mut nodes, token) = ring_of_three_with(if is_archived { ARCHIVING } else { &[] }).await;
+    for number in 0..20 {
+        if is_archived && number == 10 {
+            wait_until_archived(&nodes[2], &token, 10).await;
+        }
+        send(&nodes[0], &token, number).await;
+    }
+    wait_until_replicated(&nodes[0], &token).await;
+    let survivor = nodes.pop().unwrap();
+    let _lost: Vec<TempDir> = nodes.into_iter().map(TestNode::kill).collect();
+    let node = restore_survivor(&survivor, &token);
+    wait_for_count(&node, &token, 20).await;
+    // The first five of these events are duplicates.
+    for number in 15..25 {
+        send(&node, &token, number).await;
+    }
+    wait_for_count(&node, &token, 25).await;
+    let site = json!({"domain": "later.test"});
+    let site = node.admin(Method::POST, "/api/v1/sites", site).await;
+    let id: u64 = site["id"].as_str().unwrap().parse().unwrap();
+    assert!(id > 1_000_000, "lost entries may have assigned {id}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn backup_of_a_survivor_restores_its_rows_and_its_log() {
+    check_backup_of_survivor(true).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn backup_of_a_survivor_restores_before_its_first_checkpoint() {
+    check_backup_of_survivor(false).await;
 }
 
 /// Returns two nodes that each host a partition which the other lacks, and that together lack one.
@@ -249,7 +301,12 @@ async fn two_survivors_of_five_are_combined_and_a_backup_supplies_the_lost_group
         wait_until("both events are counted", is_counted).await;
     }
     let pair = partial_survivors(&wait_until_replicated(&nodes[0], &token).await);
-    let directories: Vec<TempDir> = nodes.into_iter().map(TestNode::kill).collect();
+    let last = nodes.remove(pair[0] as usize - 1);
+    let mut directories: Vec<TempDir> = nodes.into_iter().map(TestNode::kill).collect();
+    // This node lacks some partitions, so it cannot make a backup by itself.
+    let backup = last.cli_as(&token, &["backup", "--to", &backups]);
+    assert_exit(&backup, 1, "ringtail recover");
+    directories.insert(pair[0] as usize - 1, last.kill());
     let survivors = pair.map(|node| &directories[node as usize - 1]);
 
     let (without_backup, report) = recovered(&survivors, &[]);

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ringtail_checkpoint::{CheckpointStore, MemoryStore};
+use ringtail_checkpoint::{CheckpointStore, GroupSnapshot, MemoryStore};
 use ringtail_metadata::{
     ClusterId, METADATA_GROUP, MetadataMachine, MetadataView, NewRing, begin_new_ring,
     reserve_node_ids, row_for_new_ring,
@@ -21,7 +21,7 @@ pub struct SurvivingMetadata {
     pub view: Arc<MetadataView>,
     /// The time of that entry.
     pub at: UnixMillis,
-    store: Arc<dyn CheckpointStore>,
+    pub(crate) store: Arc<dyn CheckpointStore>,
 }
 
 impl SurvivingMetadata {
@@ -30,15 +30,14 @@ impl SurvivingMetadata {
     /// # Errors
     /// Fails if rows or entries cannot be read or were written by a newer binary.
     pub async fn find(nodes: &[SurvivingNode]) -> Result<Option<Self>, BackupError> {
-        let replica = SurvivingReplica::most_advanced(nodes, METADATA_GROUP, |node| {
-            let machine = MetadataMachine::open(Arc::clone(&node.store))?;
+        let replica = SurvivingReplica::most_advanced(nodes, METADATA_GROUP, |rows| {
+            let machine = MetadataMachine::open(copy_to_memory(&**rows)?)?;
             Ok(machine.current_durable_index().position)
         });
         let Some(replica) = replica? else {
             return Ok(None);
         };
-        let store: Arc<dyn CheckpointStore> = Arc::new(MemoryStore::new());
-        copy_rows(&*replica.rows, &*store, METADATA_GROUP, |row| Ok(Some(row)))?;
+        let store = copy_to_memory(&*replica.rows)?;
         let machine = MetadataMachine::open(Arc::clone(&store))?;
         let apply = async |entries| Ok(machine.apply(entries).await.map(drop)?);
         replica.for_each_batch(apply).await?;
@@ -76,4 +75,10 @@ impl SurvivingMetadata {
         let log = RestoredLog::begin(&target.log, METADATA_GROUP, target.node, last).await?;
         Ok(log.finish().await?)
     }
+}
+
+fn copy_to_memory(rows: &dyn GroupSnapshot) -> Result<Arc<dyn CheckpointStore>, BackupError> {
+    let store = Arc::new(MemoryStore::new());
+    copy_rows(rows, &*store, METADATA_GROUP, |row| Ok(Some(row)))?;
+    Ok(store)
 }

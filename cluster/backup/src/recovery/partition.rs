@@ -2,9 +2,9 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use ringtail_checkpoint::{GroupBatch, GroupKey};
+use ringtail_checkpoint::{GroupBatch, GroupKey, RawRow};
 use ringtail_partition::{SiteMachine, StoredPartition, row_for_new_ring, rows_without_history};
-use ringtail_proto::{GroupId, LogIndex, SiteRow, UnixMillis};
+use ringtail_proto::{GroupId, LogIndex, NodeId, SiteGeneration, SiteRow, UnixMillis};
 use ringtail_raft::{CommittedEntry, EntryBody, LogPosition, RestoredLog, sole_membership};
 
 use super::replica::{RecoveryTarget, SurvivingNode, SurvivingReplica, copy_rows};
@@ -29,9 +29,8 @@ impl SurvivingPartition {
         nodes: &[SurvivingNode],
         group: GroupId,
     ) -> Result<Option<Self>, BackupError> {
-        let replica = SurvivingReplica::most_advanced(nodes, group, |node| {
-            let rows = node.store.group(group)?.snapshot();
-            Ok(StoredPartition::load(group, rows)?.durable_index())
+        let replica = SurvivingReplica::most_advanced(nodes, group, |rows| {
+            Ok(StoredPartition::load(group, Arc::clone(rows))?.durable_index())
         });
         let Some(replica) = replica? else {
             return Ok(None);
@@ -62,25 +61,48 @@ impl SurvivingPartition {
         let membership = sole_membership(target.node, base)?;
         let mut sites = Vec::new();
         copy_rows(&*self.replica.rows, &*target.store, group, |row| {
-            if let GroupKey::Site(site, SiteRow::Site) = GroupKey::decode(&row.0)? {
-                sites.push(site);
-            }
+            sites.extend(site_of(&row)?);
             Ok(row_for_new_ring(group, row, &membership)?)
         })?;
+        let mut batch = GroupBatch::new();
+        for (key, value) in self.initial_rows(target.node)? {
+            batch.put(&GroupKey::decode(&key)?, value);
+        }
         if self.state.durable_index().is_none() {
-            let (time, no_sites) = (UnixMillis(0), BTreeSet::new());
-            let mut batch = GroupBatch::new();
-            for (key, value) in rows_without_history(base, time, &membership, &no_sites, Vec::new())
-            {
-                batch.put(&GroupKey::decode(&key)?, value);
-            }
             target.store.group(group)?.commit(batch)?;
         }
         let mut log = RestoredLog::begin(&target.log, group, target.node, base).await?;
         let append = async |entries| Ok(log.add(entries).await?);
         self.replica.for_each_batch(append).await?;
-        // A site skips entries up to the index of its rows, so new events must not reuse these indexes.
-        let (last, applied) = (log.last(), self.state.highest_applied(&sites, machine)?);
+        log.add(self.padding(&sites, machine)?).await?;
+        Ok(log.finish().await?)
+    }
+
+    /// Returns the rows that the replica lacks before its first checkpoint, for a ring that consists of `node`.
+    pub(crate) fn initial_rows(&self, node: NodeId) -> Result<Vec<RawRow>, BackupError> {
+        if self.state.durable_index().is_some() {
+            return Ok(Vec::new());
+        }
+        let (base, time, no_sites) = (self.replica.base, UnixMillis(0), BTreeSet::new());
+        let membership = sole_membership(node, base)?;
+        Ok(rows_without_history(
+            base,
+            time,
+            &membership,
+            &no_sites,
+            Vec::new(),
+        ))
+    }
+
+    /// Returns blank entries that extend the log to the last entry that the rows of these sites include. A site skips
+    /// entries up to that index, so new events must not reuse these indexes.
+    pub(crate) fn padding(
+        &self,
+        sites: &[SiteGeneration],
+        machine: &dyn SiteMachine,
+    ) -> Result<Vec<CommittedEntry>, BackupError> {
+        let last = self.replica.last;
+        let applied = self.state.highest_applied(sites, machine)?;
         let blanks = (last.index.0 + 1..=applied.0).map(|index| CommittedEntry {
             position: LogPosition {
                 index: LogIndex(index),
@@ -88,7 +110,14 @@ impl SurvivingPartition {
             },
             body: EntryBody::Blank,
         });
-        log.add(blanks.collect()).await?;
-        Ok(log.finish().await?)
+        Ok(blanks.collect())
     }
+}
+
+/// Returns the site whose main row this is, if any.
+pub(crate) fn site_of((key, _): &RawRow) -> Result<Option<SiteGeneration>, BackupError> {
+    Ok(match GroupKey::decode(key)? {
+        GroupKey::Site(site, SiteRow::Site) => Some(site),
+        _ => None,
+    })
 }

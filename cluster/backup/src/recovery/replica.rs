@@ -12,7 +12,8 @@ use crate::BackupError;
 /// The maximum number of bytes of rows or log entries in one read.
 const READ_BYTES_MAX: u64 = 1 << 20;
 
-/// The store and log of a stopped node.
+/// The store and log of a surviving node.
+#[derive(Clone)]
 pub struct SurvivingNode {
     /// The node's id in the old ring.
     pub id: NodeId,
@@ -39,29 +40,30 @@ pub struct SurvivingReplica {
     /// The last entry of the replica.
     pub last: LogPosition,
     /// The position up to which the rows include every entry.
-    pub(super) base: LogPosition,
-    pub(super) rows: Arc<dyn GroupSnapshot>,
+    pub(crate) base: LogPosition,
+    pub(crate) rows: Arc<dyn GroupSnapshot>,
     group: GroupId,
     log: Arc<SegmentLog>,
 }
 
 impl SurvivingReplica {
     /// Returns the most advanced replica of a group, or `None` if no node has one. `durable_index` reads the position
-    /// of a node's rows.
+    /// of a snapshot of a node's rows.
     pub(super) fn most_advanced(
         nodes: &[SurvivingNode],
         group: GroupId,
-        durable_index: impl Fn(&SurvivingNode) -> Result<Option<LogPosition>, BackupError>,
+        durable_index: impl Fn(&Arc<dyn GroupSnapshot>) -> Result<Option<LogPosition>, BackupError>,
     ) -> Result<Option<Self>, BackupError> {
         let mut replicas = Vec::new();
         for node in nodes {
-            let range = usable_range(&node.log.group(group), durable_index(node)?)?;
+            let rows = node.store.group(group)?.snapshot();
+            let range = usable_range(&node.log.group(group), durable_index(&rows)?)?;
             if let Some((base, last)) = range {
                 replicas.push(Self {
                     node: node.id,
                     last,
                     base,
-                    rows: node.store.group(group)?.snapshot(),
+                    rows,
                     group,
                     log: Arc::clone(&node.log),
                 });
@@ -76,20 +78,40 @@ impl SurvivingReplica {
         &self,
         mut visit: impl AsyncFnMut(Vec<CommittedEntry>) -> Result<(), BackupError>,
     ) -> Result<(), BackupError> {
-        let (mut after, last) = (self.base.index, self.last.index);
-        while after < last {
-            let from = LogIndex(after.0 + 1);
-            let entries = read_entries(&self.log, self.group, from, last, READ_BYTES_MAX).await?;
+        let mut after = self.base.index;
+        loop {
+            let entries = self.entries_after(after).await?;
             let Some(entry) = entries.last() else {
-                return Err(BackupError::Damaged {
-                    path: format!("the log of node {}", self.node),
-                    reason: format!("group {} lacks entry {from}", self.group),
-                });
+                return Ok(());
             };
             after = entry.position.index;
             visit(entries).await?;
         }
-        Ok(())
+    }
+
+    /// Returns the next batch of entries, which is empty after the last entry. Fails if entries are missing or have
+    /// been replaced, which can happen if the node is running.
+    pub(crate) async fn entries_after(
+        &self,
+        after: LogIndex,
+    ) -> Result<Vec<CommittedEntry>, BackupError> {
+        let (from, last) = (LogIndex(after.0 + 1), self.last);
+        if from > last.index {
+            return Ok(Vec::new());
+        }
+        let entries = read_entries(&self.log, self.group, from, last.index, READ_BYTES_MAX).await?;
+        let is_replaced =
+            |entry: &CommittedEntry| entry.position.index == last.index && entry.position != last;
+        let missing = match entries.first() {
+            Some(first) if first.position.index != from => from,
+            None => from,
+            Some(_) if entries.last().is_some_and(is_replaced) => last.index,
+            Some(_) => return Ok(entries),
+        };
+        Err(BackupError::Damaged {
+            path: format!("the log of node {}", self.node),
+            reason: format!("group {} lacks entry {missing}", self.group),
+        })
     }
 }
 

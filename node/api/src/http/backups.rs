@@ -11,7 +11,7 @@ pub(super) async fn begin(
     caller: web::ReqData<ApiCaller>,
     body: web::Json<NewBackup>,
 ) -> Result<HttpResponse, HttpError> {
-    Ok(HttpResponse::Accepted().json(backups.begin(&caller, &body)?))
+    Ok(HttpResponse::Accepted().json(backups.begin(&caller, &body).await?))
 }
 
 pub(super) async fn show(

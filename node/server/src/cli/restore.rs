@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use ringtail_backup::SURVIVOR_SUFFIX;
 use ringtail_cli::{Output, groups_table, print_note, time_text};
 use serde_json::json;
 
@@ -63,22 +64,28 @@ impl RestoreArguments {
             }
         });
         let restored = runtime.block_on(restoring)?;
-        let warning = format!(
+        let mut warnings = vec![format!(
             "keys that were revoked after {} work again, as do shared links that were withdrawn since then; check \
              `ringtail key list` before you serve clients",
             time_text(restored.metadata_time)
-        );
+        )];
+        if restored.name.ends_with(SURVIVOR_SUFFIX) {
+            warnings.push(format!(
+                "backup {} was made without a majority, so it may lack the newest acknowledged events",
+                restored.name
+            ));
+        }
         let result = json!({
             "backup": restored.name,
             "cluster": restored.cluster,
             "data_directory": config.data_directory,
             "groups": restored.groups,
-            "warnings": [warning],
+            "warnings": warnings,
         });
         let output = Output { is_json: self.json };
         output.print(&result, groups_table)?;
         if !self.json {
-            print_note(&warning);
+            print_note(&warnings.join("\n"));
             let directory = config.data_directory.display();
             print_note(&format!(
                 "{directory} is node 1 of a new ring: start it with `ringtail serve --data-dir {directory}`"

@@ -16,6 +16,7 @@ use tonic::{Code, Status};
 
 use super::{
     BackupService, BackupTracker,
+    survivor::LostMajority,
     upload::{GroupUploadRequest, UploadUpdate, UploadUpdates},
 };
 use crate::{admin::AUDIT_REASON, error::ApiError};
@@ -41,6 +42,8 @@ pub(super) struct BackupJob {
     pub(super) location: StoreLocation,
     pub(super) actor: Actor,
     pub(super) tracker: Arc<BackupTracker>,
+    /// If this is set, the backup contains only this node's replicas.
+    pub(super) lost_majority: Option<LostMajority>,
 }
 
 impl BackupJob {
@@ -49,8 +52,11 @@ impl BackupJob {
         match self.create().await {
             Ok(manifest) => {
                 tracing::info!(name, "backup: finished");
-                metrics::gauge!("ringtail_backup_finished_unix_seconds")
-                    .set(manifest.finished_ms as f64 / 1_000.0);
+                // A backup that may be outdated must not silence the alert about missing backups.
+                if self.lost_majority.is_none() {
+                    metrics::gauge!("ringtail_backup_finished_unix_seconds")
+                        .set(manifest.finished_ms as f64 / 1_000.0);
+                }
                 self.tracker.finish(Ok(&manifest));
             }
             Err(error) => {
@@ -62,33 +68,12 @@ impl BackupJob {
     }
 
     async fn create(&self) -> Result<BackupManifest, ApiError> {
-        self.check_majorities().await?;
         let cluster = &self.backups.uploads.cluster;
         let store = BackupStore::open_for(self.location.clone(), cluster).await?;
         let lease = store.begin_writing(&self.tracker.name).await?;
-        self.record_in_audit_log().await;
-        let result = self.upload_all(&store, &lease).await;
+        let result = self.write(&store, &lease).await;
         lease.release().await;
         result
-    }
-
-    /// Fails if a majority of a group's voters does not respond, because only a leader can upload a group.
-    async fn check_majorities(&self) -> Result<(), ApiError> {
-        let responsive = self.backups.poller.poll().await.responsive_nodes();
-        for (group, placement) in self.backups.metadata.view().placement().iter() {
-            let voters = placement.voters.iter();
-            let silent = voters.filter(|node| !responsive.contains(node));
-            let silent: Vec<String> = silent.map(ToString::to_string).collect();
-            if !silent.is_empty() && 2 * silent.len() >= placement.voters.len() {
-                let message = format!(
-                    "group {group} has no majority; start node {}, or after a permanent loss use `ringtail recover`, \
-                     which keeps all data of the surviving nodes",
-                    silent.join(" or ")
-                );
-                return Err(ApiError::new(ErrorKind::Unavailable, message));
-            }
-        }
-        Ok(())
     }
 
     /// Records the backup in the audit log. Failure is not fatal, because a ring that is being upgraded may not support
@@ -105,11 +90,30 @@ impl BackupJob {
         }
     }
 
-    async fn upload_all(
+    async fn write(
         &self,
         store: &BackupStore,
         lease: &BackupLease,
     ) -> Result<BackupManifest, ApiError> {
+        let groups = match &self.lost_majority {
+            Some(lost) => self.upload_local_replicas(store, lost).await?,
+            None => {
+                self.record_in_audit_log().await;
+                self.upload_from_leaders(store).await?
+            }
+        };
+        let manifest = BackupManifest {
+            name: self.tracker.name.clone(),
+            cluster: self.backups.uploads.cluster.to_string(),
+            began_ms: self.tracker.began.0,
+            finished_ms: self.backups.clock.now().0,
+            groups,
+        };
+        store.finish(&manifest, lease).await?;
+        Ok(manifest)
+    }
+
+    async fn upload_from_leaders(&self, store: &BackupStore) -> Result<Vec<GroupBackup>, ApiError> {
         let metadata_view = self.backups.metadata.view();
         let cluster = metadata_view
             .cluster()
@@ -139,16 +143,7 @@ impl BackupJob {
             }
         };
         let partitions = stored.into_values().map(|(_, backup)| backup);
-        let groups = std::iter::once(metadata).chain(partitions).collect();
-        let manifest = BackupManifest {
-            name: self.tracker.name.clone(),
-            cluster: self.backups.uploads.cluster.to_string(),
-            began_ms: self.tracker.began.0,
-            finished_ms: self.backups.clock.now().0,
-            groups,
-        };
-        store.finish(&manifest, lease).await?;
-        Ok(manifest)
+        Ok(std::iter::once(metadata).chain(partitions).collect())
     }
 
     /// Returns the generation sets of a group's sites from the local metadata.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use parking_lot::Mutex;
 use ringtail_api_model::{BackupDocument, BackupPhase, GroupBackupDocument};
 use ringtail_archive::{BackupManifest, GroupBackup};
-use ringtail_backup::UploadTotals;
+use ringtail_backup::{SURVIVOR_SUFFIX, UploadTotals};
 use ringtail_proto::{GroupId, UnixMillis};
 
 use crate::{error::ApiError, wire::api_time};
@@ -25,6 +25,7 @@ struct TrackerState {
     /// The total number of groups, once it is known.
     group_count: usize,
     groups: BTreeMap<GroupId, GroupProgress>,
+    warnings: Vec<String>,
     outcome: Option<Result<UnixMillis, ApiError>>,
 }
 
@@ -50,6 +51,17 @@ impl BackupTracker {
             to,
             state: Mutex::default(),
         }
+    }
+
+    /// Marks the name as that of a backup of one node's replicas, so that listings and restores show this.
+    pub(super) fn of_survivor(self) -> Self {
+        let name = format!("{}{SURVIVOR_SUFFIX}", self.name);
+        Self { name, ..self }
+    }
+
+    pub(super) fn warn(&self, warning: String) {
+        tracing::warn!(name = self.name, "backup: {warning}");
+        self.state.lock().warnings.push(warning);
     }
 
     pub(super) fn is_finished(&self) -> bool {
@@ -104,6 +116,7 @@ impl BackupTracker {
             to: self.to.clone(),
             state: name,
             error,
+            warnings: state.warnings.clone(),
             began: api_time(self.began),
             finished: finished.copied().map(api_time),
             groups_wanted: state.group_count,
