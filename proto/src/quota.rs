@@ -27,6 +27,8 @@ pub struct Quota {
     pub realtime_streams: u32,
     /// Postgres connections per node.
     pub sql_connections: u32,
+    /// Running SQL statements per node.
+    pub sql_statements: u32,
     /// Chunks of imports that a node processes at the same time.
     pub import_chunks: u32,
     /// Unused sign-in links per node.
@@ -57,6 +59,7 @@ impl Default for Quota {
             subscriptions: 8,
             realtime_streams: 500,
             sql_connections: 64,
+            sql_statements: 8,
             import_chunks: 4,
             sign_in_links: 100,
             changes_per_minute: 600,

@@ -106,7 +106,7 @@ pub use site::{
         RedactedRules, SiteGenerationSet,
     },
     settings::{SettingsPush, settings_of},
-    site_retention::{ARCHIVE_DAYS_MAX, SiteRetention},
+    site_retention::SiteRetention,
     zone,
 };
 pub use versioned::FORMAT_VERSION;

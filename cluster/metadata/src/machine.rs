@@ -36,7 +36,6 @@ use crate::{
         rows::{Head, RowFamily},
     },
     records::record::RecordRow,
-    records::{cluster_record::ClusterRecord as _, quota::QuotaRecord},
     ring::{
         cluster::Cluster,
         group_placement::{GroupPlacement, METADATA_GROUP},
@@ -330,15 +329,11 @@ impl MetadataMachine {
             }
             Change::ClusterRecord(row) => {
                 batch.put(&rows::cluster_record_row(row.id), encode(&row));
-                let is_quota = *row.kind == *QuotaRecord::KIND;
-                self.shared.view.cluster_records().put(row);
-                if is_quota {
-                    self.shared.view.advance_quota_revision();
-                }
+                self.shared.view.put_cluster_record(row);
             }
             Change::RemoveClusterRecord(id) => {
                 batch.remove(&rows::cluster_record_row(id));
-                self.shared.view.cluster_records().remove(id);
+                self.shared.view.remove_cluster_record(id);
             }
             Change::LastClusterRecord(id) => {
                 batch.put(&rows::LAST_CLUSTER_RECORD, encode(&id));
@@ -493,7 +488,7 @@ fn load_cluster_records(
         RowFamily::ClusterRecords,
         0,
         |_, row| {
-            records.put(row);
+            view.put_cluster_record(row);
             ControlFlow::Continue(())
         },
     )

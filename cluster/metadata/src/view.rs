@@ -10,7 +10,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{
         Arc,
-        atomic::{AtomicI64, AtomicU64, AtomicUsize, Ordering},
+        atomic::{AtomicI64, AtomicUsize, Ordering},
     },
 };
 
@@ -29,7 +29,7 @@ use crate::{
     error::MetadataError,
     feature_level::LEVEL_7,
     ids::{ErasureId, JoinTokenId, KeyId},
-    records::{record::SiteRecords, stored_config::StoredConfig},
+    records::{cluster_record::ClusterRow, record::SiteRecords, stored_config::StoredConfig},
     ring::{
         cluster::Cluster,
         group_placement::{GroupPlacement, METADATA_GROUP},
@@ -44,7 +44,10 @@ use crate::{
         settings::{SettingsPush, settings_of},
         site_retention::SiteRetention,
     },
-    view::{audit_index::AuditIndex, cluster_records::ClusterRecords, sharded::Sharded},
+    view::{
+        audit_index::AuditIndex, cluster_records::ClusterRecords, quotas::ParsedQuotas,
+        sharded::Sharded,
+    },
 };
 
 /// A key and its last use, which is tracked in memory and persisted once a minute.
@@ -62,7 +65,6 @@ const NEVER: i64 = i64::MIN;
 pub struct MetadataView {
     /// Replaced as a whole when a snapshot is installed.
     tables: ArcSwap<Tables>,
-    quota_revision: AtomicU64,
 }
 
 struct Tables {
@@ -83,6 +85,7 @@ struct Tables {
     retentions: Sharded<SiteId, SiteRetention>,
     records: Sharded<SiteId, Arc<SiteRecords>>,
     cluster_records: Arc<ClusterRecords>,
+    quotas: ParsedQuotas,
     /// Sorted by id.
     erasures: ArcSwap<Vec<Arc<Erasure>>>,
     /// Stored separately, because counting the entries of a map locks every shard.
@@ -121,6 +124,7 @@ impl Tables {
             retentions: Sharded::new(),
             records: Sharded::new(),
             cluster_records: Arc::default(),
+            quotas: ParsedQuotas::new(),
             erasures: ArcSwap::default(),
             site_count: AtomicUsize::new(0),
             key_count: AtomicUsize::new(0),
@@ -132,7 +136,6 @@ impl MetadataView {
     pub(crate) fn new() -> Self {
         Self {
             tables: ArcSwap::from_pointee(Tables::new()),
-            quota_revision: AtomicU64::new(0),
         }
     }
 
@@ -150,7 +153,6 @@ impl MetadataView {
             }
         }
         self.tables.store(next);
-        self.advance_quota_revision();
     }
 
     /// Returns the site for a domain or alias as typed by a user: in any case or script and with surrounding
@@ -541,6 +543,17 @@ impl MetadataView {
     #[must_use]
     pub fn cluster_records(&self) -> Arc<ClusterRecords> {
         Arc::clone(&self.tables().cluster_records)
+    }
+
+    pub(crate) fn put_cluster_record(&self, row: ClusterRow) {
+        let row = self.tables().cluster_records.put(row);
+        self.refresh_quotas(&row);
+    }
+
+    pub(crate) fn remove_cluster_record(&self, id: u64) {
+        if let Some(row) = self.tables().cluster_records.remove(id) {
+            self.refresh_quotas(&row);
+        }
     }
 
     /// Returns all erasures, ordered by id and including finished ones.

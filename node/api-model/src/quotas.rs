@@ -34,6 +34,9 @@ pub struct QuotaLimits {
     /// Postgres connections to each node; 64 of the node's 512 by default.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sql_connections: Option<u32>,
+    /// Running SQL statements on each node; 8 of the node's 32 by default. Fifteen times as many can wait.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sql_statements: Option<u32>,
     /// Import chunks in progress on each node; 4 of the node's 8 by default. Three times as many can wait.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub import_chunks: Option<u32>,

@@ -150,6 +150,16 @@ impl ringtail_sql::SqlCaller for AuthenticatedReader {
         Ok(Box::new(permit.map_err(sql_error)?))
     }
 
+    fn admit_statement(&self) -> BoxFuture<'_, Result<Box<dyn Send + Sync>, SqlError>> {
+        Box::pin(async {
+            let (shares, caller) = (&self.reports.access.shares, &self.caller);
+            let queued = shares.acquire(SharedResource::QueuedSqlStatements, caller);
+            let queued = queued.map_err(sql_error)?;
+            let running = shares.wait_for(SharedResource::SqlStatements, caller).await;
+            Ok(Box::new((running, queued)) as Box<dyn Send + Sync>)
+        })
+    }
+
     fn site(&self) -> Option<SiteId> {
         self.caller.site()
     }

@@ -258,11 +258,7 @@ impl AdminService {
                 None
             }
         };
-        let count = filter.limit.unwrap_or(KEYS_LISTED_DEFAULT);
-        if !(1..=KEYS_LISTED_MAX).contains(&count) {
-            let message = format!("limit is {count}, but must be between 1 and {KEYS_LISTED_MAX}");
-            return Err(ApiError::invalid(message));
-        }
+        let count = page_size(filter.limit, KEYS_LISTED_DEFAULT, KEYS_LISTED_MAX)?;
         let after = match &filter.after {
             Some(after) => key_id(after)?,
             None => KeyId(0),
@@ -380,4 +376,18 @@ impl From<MetadataError> for ApiError {
             kind => Self::new(kind, error),
         }
     }
+}
+
+/// Returns the size of a page, given the `limit` parameter of a listing. Fails unless it is between 1 and `max`.
+pub(crate) fn page_size(
+    limit: Option<usize>,
+    default: usize,
+    max: usize,
+) -> Result<usize, ApiError> {
+    let count = limit.unwrap_or(default);
+    if !(1..=max).contains(&count) {
+        let message = format!("limit is {count}, but must be between 1 and {max}");
+        return Err(ApiError::invalid(message));
+    }
+    Ok(count)
 }

@@ -21,17 +21,15 @@ const CACHED_SITES_MAX: usize = 50_000;
 /// Provides the gateway with site rules and keys from the metadata.
 pub struct MetadataSites {
     metadata_view: Arc<MetadataView>,
-    cache: Cache<SiteId, CachedRules>,
+    cache: Cache<SiteId, Arc<CachedRules>>,
     /// The last result of [`Self::feature_level`], which never decreases.
     feature_level: AtomicU32,
 }
 
 /// A site's rules and the inputs they were built from.
-#[derive(Clone)]
 struct CachedRules {
     site: Arc<Site>,
     feature_level: u32,
-    quota_revision: u64,
     quota: Quota,
     allowance: Option<Arc<MonthlyAllowance>>,
     rate: Arc<RateBucket>,
@@ -66,15 +64,15 @@ impl SiteLookup for MetadataSites {
     fn rules(&self, domain: &str) -> Option<Arc<SiteRules>> {
         let site = self.metadata_view.site_for_events(domain)?;
         let feature_level = self.feature_level();
-        let quota_revision = self.metadata_view.quota_revision();
-        let cached = self.cache.get(&site.id);
-        let current = cached
-            .as_ref()
-            .filter(|it| Arc::ptr_eq(&it.site, &site) && it.feature_level == feature_level);
-        if current.is_some_and(|it| it.quota_revision == quota_revision) {
-            return cached.map(|it| it.rules);
-        }
         let quota = self.metadata_view.quota(Some(site.id));
+        let cached = self.cache.get(&site.id);
+        if let Some(cached) = &cached
+            && Arc::ptr_eq(&cached.site, &site)
+            && cached.feature_level == feature_level
+            && cached.quota == quota
+        {
+            return Some(Arc::clone(&cached.rules));
+        }
         // The rate and the allowance outlive a change of the settings, which a site could otherwise use to reset them.
         let kept = cached
             .as_ref()
@@ -87,24 +85,20 @@ impl SiteLookup for MetadataSites {
                 .filter(|it| it.events_max == max)
                 .or_else(|| Some(Arc::new(MonthlyAllowance::new(site.id, max)))),
         };
-        let rules = match current.filter(|it| it.quota == quota) {
-            Some(current) => Arc::clone(&current.rules),
-            None => Arc::new(SiteRules::new(SiteRulesInput {
-                allowance: allowance.clone(),
-                rate: Arc::clone(&rate),
-                ..rules_input(&site, feature_level, &quota)
-            })),
-        };
+        let rules = Arc::new(SiteRules::new(SiteRulesInput {
+            allowance: allowance.clone(),
+            rate: Arc::clone(&rate),
+            ..rules_input(&site, feature_level, &quota)
+        }));
         let entry = CachedRules {
             feature_level,
-            quota_revision,
             quota,
             allowance,
             rate,
             rules: Arc::clone(&rules),
             site,
         };
-        self.cache.insert(entry.site.id, entry);
+        self.cache.insert(entry.site.id, Arc::new(entry));
         Some(rules)
     }
 

@@ -41,8 +41,8 @@ use crate::{
     tables,
 };
 
-/// The header with the key whose memory quota a task uses.
-const KEY_HEADER: &str = "ringtail-key";
+/// The header with the tenant whose memory pool a task uses. Released versions expect this name.
+const TENANT_HEADER: &str = "ringtail-key";
 /// The header with the statement's remaining time in milliseconds.
 const TIME_HEADER: &str = "ringtail-time-ms";
 
@@ -92,7 +92,7 @@ impl Workers {
             .worker
             .to_local_worker_context(url_of(shared.ring.node)?);
         let mut headers = HeaderMap::new();
-        headers.insert(KEY_HEADER, statement.caller.tenant().into());
+        headers.insert(TENANT_HEADER, statement.caller.tenant().into());
         // Add a millisecond so that the coordinating node reports the timeout first.
         let remaining_ms = statement.deadline.remaining().as_millis() as u64 + 1;
         headers.insert(TIME_HEADER, remaining_ms.into());
@@ -151,8 +151,9 @@ pub(crate) fn worker(shared: Weak<EngineState>) -> Worker {
 
 fn task_state(shared: &EngineState, task: WorkerQueryContext) -> EngineResult<SessionState> {
     let number = |name: &str| task.headers.get(name)?.to_str().ok()?.parse::<u64>().ok();
-    let (key, remaining_ms) = (number(KEY_HEADER), number(TIME_HEADER));
-    let key = key.ok_or_else(|| SqlErrorKind::Protocol.error("the task has no key header"))?;
+    let (tenant, remaining_ms) = (number(TENANT_HEADER), number(TIME_HEADER));
+    let tenant =
+        tenant.ok_or_else(|| SqlErrorKind::Protocol.error("the task has no tenant header"))?;
     let remaining = remaining_ms.map_or(Duration::MAX, Duration::from_millis);
     let deadline = Deadline::after(remaining.min(shared.options.duration_max));
     metrics::counter!("ringtail_sql_worker_tasks_total").increment(1);
@@ -162,7 +163,7 @@ fn task_state(shared: &EngineState, task: WorkerQueryContext) -> EngineResult<Se
         .builder
         .with_scalar_functions(functions)
         .with_aggregate_functions(shared.states()?.aggregates.clone())
-        .with_runtime_env(shared.quotas.for_key(key).environment()?)
+        .with_runtime_env(shared.pools.for_tenant(tenant).environment()?)
         .build();
     connect(shared, &mut state);
     Ok(state)

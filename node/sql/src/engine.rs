@@ -43,7 +43,7 @@ use crate::{
     distributed::{self, Workers},
     error::{Result, SqlError, SqlErrorKind},
     flight::FlightSql,
-    limits::{QuotaPermit, Quotas, expansion, growth, interrupt, window},
+    limits::{MemoryPools, StatementPermit, expansion, growth, interrupt, window},
     postgres::{self, cancel::CancelRegistry},
     read_ahead::read_ahead,
     runtime::{Deadline, OnSqlThreads, SqlThreads},
@@ -59,7 +59,7 @@ use crate::{
 pub struct SqlEngineOptions {
     /// The number of threads that run statements.
     pub threads: usize,
-    /// The memory limit for all statements together. The statements of one key can use half of it.
+    /// The memory limit for all statements together. The statements of one tenant can use half of it.
     pub memory_bytes_max: usize,
     /// The time limit from a statement's arrival until its last row is read.
     pub duration_max: Duration,
@@ -84,7 +84,7 @@ pub(crate) struct EngineState {
     pub(crate) scanner: Arc<Scanner>,
     pub(crate) options: SqlEngineOptions,
     pub(crate) runtime: Handle,
-    pub(crate) quotas: Quotas,
+    pub(crate) pools: MemoryPools,
     /// A single worker serves local and remote plans, because their tasks read from each other.
     pub(crate) worker: Worker,
     /// Created for the first statement, so that a node without SQL traffic does not pay for it.
@@ -130,7 +130,7 @@ impl SqlEngine {
             ring,
             options,
             runtime,
-            quotas: Quotas::new(options.memory_bytes_max),
+            pools: MemoryPools::new(options.memory_bytes_max),
             states: OnceLock::new(),
             cancels: Arc::default(),
         });
@@ -265,9 +265,9 @@ impl EngineState {
         states.as_ref().map_err(SqlError::clone)
     }
 
-    async fn admit(&self, statement: &StatementRequest) -> Result<QuotaPermit> {
+    async fn admit(&self, statement: &StatementRequest) -> Result<StatementPermit> {
         statement.caller.check()?;
-        self.quotas.admit_statement(statement.caller.tenant()).await
+        StatementPermit::acquire(&*statement.caller, &self.pools).await
     }
 
     fn state(&self, statement: &StatementRequest, is_distributed: bool) -> Result<SessionState> {
@@ -287,7 +287,7 @@ impl EngineState {
         statement: &StatementRequest,
         plan: &LogicalPlan,
         batch_rows: usize,
-        permit: &QuotaPermit,
+        permit: &StatementPermit,
     ) -> Result<Option<RowStream>> {
         let Some(workers) = Workers::for_plan(&self.ring, plan) else {
             return Ok(None);
@@ -369,13 +369,13 @@ async fn execute(
     mut state: SessionState,
     optimised: &LogicalPlan,
     batch_rows: usize,
-    permit: &QuotaPermit,
+    permit: &StatementPermit,
 ) -> Result<SendableRecordBatchStream> {
     let options = state.config_mut().options_mut();
     options.set("datafusion.execution.batch_size", &batch_rows.to_string())?;
     let planner = state.query_planner();
     let physical = planner.create_physical_plan(optimised, &state).await?;
-    let context = TaskContext::from(&state).with_runtime(permit.quota.environment()?);
+    let context = TaskContext::from(&state).with_runtime(permit.pool.environment()?);
     Ok(execute_stream(
         window::with_reservations(physical)?,
         Arc::new(context),
@@ -386,7 +386,7 @@ async fn execute(
 fn limit_rows(
     batches: BoxStream<'static, Result<RecordBatch>>,
     rows_max: usize,
-    permit: QuotaPermit,
+    permit: StatementPermit,
 ) -> BoxStream<'static, Result<RecordBatch>> {
     let mut rows = 0;
     let limited = batches.map(move |batch| {

@@ -35,7 +35,7 @@ pub trait SqlHost: Send + Sync {
 
 /// A client that has authenticated with a key with read access.
 pub trait SqlCaller: Send + Sync {
-    /// Returns the id under which statements are limited, which is the same on all nodes. All keys of a site share one.
+    /// Returns the id under which memory is limited, which is the same on all nodes. All keys of a site share one.
     fn tenant(&self) -> u64;
 
     /// Counts a Postgres connection against the caller's quota until the result is dropped.
@@ -44,6 +44,10 @@ pub trait SqlCaller: Send + Sync {
     ///
     /// Fails if the caller or the node has too many connections.
     fn admit_connection(&self) -> Result<Box<dyn Send + Sync>, SqlError>;
+
+    /// Waits until the caller's quota allows another running statement, which counts until the result is dropped.
+    /// Fails if too many statements are already waiting.
+    fn admit_statement(&self) -> BoxFuture<'_, Result<Box<dyn Send + Sync>, SqlError>>;
 
     /// Returns the site that the key is restricted to, or `None` if it can read all sites.
     fn site(&self) -> Option<SiteId>;

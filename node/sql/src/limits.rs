@@ -1,5 +1,5 @@
-//! Concurrency and memory limits for statements, per key and per node. All keys of a site count as one. The submodules bound the resources that the
-//! memory pool does not track.
+//! The memory limits of statements, per tenant and per node. A tenant is a site with all its keys, or a key for all
+//! sites. The submodules bound the resources that the memory pool does not track.
 
 pub(crate) mod expansion;
 pub(crate) mod growth;
@@ -24,81 +24,51 @@ use datafusion::{
     },
 };
 use parking_lot::Mutex;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use crate::error::{Result, SqlErrorKind, unavailable};
+use crate::{SqlCaller, error::Result};
 
-/// The maximum number of concurrently running statements on a node. Others wait.
-const RUNNING_MAX: usize = 32;
-const RUNNING_PER_KEY_MAX: usize = 8;
-/// The maximum number of running and waiting statements per key.
-const PENDING_PER_KEY_MAX: usize = 128;
-
-/// The quotas of the node and of all active keys.
-pub(crate) struct Quotas {
-    running: Arc<Semaphore>,
-    memory: Arc<MemoryBudget>,
-    keys: Mutex<HashMap<u64, Weak<KeyQuota>>>,
+/// The memory pools of the node and of all active tenants.
+pub(crate) struct MemoryPools {
+    node: Arc<MemoryBudget>,
+    tenants: Mutex<HashMap<u64, Weak<TenantPool>>>,
 }
 
-/// The quota of one key on this node.
-pub(crate) struct KeyQuota {
-    pending: Arc<Semaphore>,
-    running: Arc<Semaphore>,
+/// The memory pool of one tenant on this node.
+pub(crate) struct TenantPool {
     memory: Arc<MemoryBudget>,
 }
 
-/// A permit for a statement. It is released on drop.
-pub(crate) struct QuotaPermit {
-    pub(crate) quota: Arc<KeyQuota>,
+/// A permit for a running statement. It is released on drop.
+pub(crate) struct StatementPermit {
+    pub(crate) pool: Arc<TenantPool>,
     gauge: metrics::Gauge,
-    _permits: Vec<OwnedSemaphorePermit>,
+    _share: Box<dyn Send + Sync>,
 }
 
-impl Quotas {
-    pub(crate) fn new(memory_bytes_max: usize) -> Self {
+impl MemoryPools {
+    pub(crate) fn new(bytes_max: usize) -> Self {
         Self {
-            running: Arc::new(Semaphore::new(RUNNING_MAX)),
-            memory: MemoryBudget::new(memory_bytes_max, None),
-            keys: Mutex::default(),
+            node: MemoryBudget::new(bytes_max, None),
+            tenants: Mutex::default(),
         }
     }
 
-    pub(crate) fn for_key(&self, key: u64) -> Arc<KeyQuota> {
-        let mut keys = self.keys.lock();
-        if let Some(quota) = keys.get(&key).and_then(Weak::upgrade) {
-            return quota;
+    pub(crate) fn for_tenant(&self, tenant: u64) -> Arc<TenantPool> {
+        let mut tenants = self.tenants.lock();
+        if let Some(pool) = tenants.get(&tenant).and_then(Weak::upgrade) {
+            return pool;
         }
-        keys.retain(|_, quota| quota.strong_count() > 0);
-        let quota = Arc::new(KeyQuota {
-            pending: Arc::new(Semaphore::new(PENDING_PER_KEY_MAX)),
-            running: Arc::new(Semaphore::new(RUNNING_PER_KEY_MAX)),
-            memory: MemoryBudget::new(self.memory.bytes_max / 2, Some(Arc::clone(&self.memory))),
+        tenants.retain(|_, pool| pool.strong_count() > 0);
+        let pool = Arc::new(TenantPool {
+            memory: MemoryBudget::new(self.node.bytes_max / 2, Some(Arc::clone(&self.node))),
         });
-        keys.insert(key, Arc::downgrade(&quota));
-        quota
-    }
-
-    /// Waits until a statement of this key may run.
-    pub(crate) async fn admit_statement(&self, key: u64) -> Result<QuotaPermit> {
-        let quota = self.for_key(key);
-        let pending = Arc::clone(&quota.pending).try_acquire_owned().map_err(|_| {
-            SqlErrorKind::Overloaded.error(format!(
-                "this key or its site already has {PENDING_PER_KEY_MAX} running or queued statements on this node"
-            ))
-        })?;
-        let mut permits = vec![pending];
-        for slots in [&quota.running, &self.running] {
-            let permit = Arc::clone(slots).acquire_owned().await;
-            permits.push(permit.map_err(unavailable)?);
-        }
-        let gauge = metrics::gauge!("ringtail_sql_statements_running");
-        Ok(QuotaPermit::new(quota, permits, gauge))
+        tenants.insert(tenant, Arc::downgrade(&pool));
+        pool
     }
 }
 
-impl KeyQuota {
-    /// Returns the runtime environment for the key's statements, with its memory limit and with spilling to disk
+impl TenantPool {
+    /// Returns the runtime environment for the tenant's statements, with its memory limit and with spilling to disk
     /// disabled.
     pub(crate) fn environment(self: &Arc<Self>) -> EngineResult<Arc<RuntimeEnv>> {
         let no_disk = DiskManagerBuilder::default().with_mode(DiskManagerMode::Disabled);
@@ -109,22 +79,21 @@ impl KeyQuota {
     }
 }
 
-impl QuotaPermit {
-    fn new(
-        quota: Arc<KeyQuota>,
-        permits: Vec<OwnedSemaphorePermit>,
-        gauge: metrics::Gauge,
-    ) -> Self {
+impl StatementPermit {
+    /// Waits until a statement of the caller may run.
+    pub(crate) async fn acquire(caller: &dyn SqlCaller, pools: &MemoryPools) -> Result<Self> {
+        let share = caller.admit_statement().await?;
+        let gauge = metrics::gauge!("ringtail_sql_statements_running");
         gauge.increment(1);
-        Self {
-            quota,
+        Ok(Self {
+            pool: pools.for_tenant(caller.tenant()),
             gauge,
-            _permits: permits,
-        }
+            _share: share,
+        })
     }
 }
 
-impl Drop for QuotaPermit {
+impl Drop for StatementPermit {
     fn drop(&mut self) {
         self.gauge.decrement(1);
     }
@@ -163,9 +132,9 @@ impl MemoryBudget {
     }
 }
 
-impl MemoryPool for KeyQuota {
+impl MemoryPool for TenantPool {
     fn name(&self) -> &str {
-        "key"
+        "tenant"
     }
 
     fn grow(&self, _: &MemoryReservation, bytes: usize) {
@@ -193,14 +162,17 @@ impl MemoryPool for KeyQuota {
     }
 }
 
-impl fmt::Display for KeyQuota {
+impl fmt::Display for TenantPool {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (used, limit) = (self.reserved(), self.memory.bytes_max);
-        write!(formatter, "{used} of the key's {limit} bytes are in use")
+        write!(
+            formatter,
+            "{used} of the {limit} bytes of this key or its site are in use"
+        )
     }
 }
 
-impl fmt::Debug for KeyQuota {
+impl fmt::Debug for TenantPool {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, formatter)
     }
@@ -209,15 +181,14 @@ impl fmt::Debug for KeyQuota {
 #[cfg(test)]
 mod tests {
     use datafusion::execution::memory_pool::MemoryConsumer;
-    use futures::FutureExt as _;
 
     use super::*;
 
     #[test]
-    fn key_is_limited_to_half_of_the_node_memory() {
-        let quotas = Quotas::new(100);
-        let [first, same, second, third] = [1, 1, 2, 3].map(|key| {
-            let pool: Arc<dyn MemoryPool> = quotas.for_key(key);
+    fn tenant_is_limited_to_half_of_the_node_memory() {
+        let pools = MemoryPools::new(100);
+        let [first, same, second, third] = [1, 1, 2, 3].map(|tenant| {
+            let pool: Arc<dyn MemoryPool> = pools.for_tenant(tenant);
             MemoryConsumer::new("test").register(&pool)
         });
         first.try_grow(50).unwrap();
@@ -226,21 +197,5 @@ mod tests {
         third.try_grow(1).unwrap_err();
         drop(first);
         third.try_grow(50).unwrap();
-    }
-
-    #[test]
-    fn key_at_its_limit_waits_without_blocking_others() {
-        let quotas = Quotas::new(0);
-        let run = |key| {
-            quotas
-                .admit_statement(key)
-                .now_or_never()
-                .map(Result::unwrap)
-        };
-        let mut permits: Vec<QuotaPermit> = std::iter::from_fn(|| run(1)).collect();
-        assert_eq!(permits.len(), RUNNING_PER_KEY_MAX);
-        assert!(run(2).is_some());
-        permits.pop();
-        assert!(run(1).is_some());
     }
 }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use ringtail_proto::NodeId;
+use ringtail_proto::{NodeId, Quota};
 
 use crate::{
     domain::Domain,
@@ -17,7 +17,6 @@ use crate::{
         GoalCondition, OptionsChange,
         erasure::{ERASED_VISITORS_MAX, ErasureSubject},
         generation_set::{REPROCESS_LABEL_BYTES_MAX, RULES_BYTES_MAX},
-        site_retention::ARCHIVE_DAYS_MAX,
         zone,
     },
 };
@@ -109,9 +108,9 @@ pub(crate) fn validate(command: &MetadataCommand) -> Result<(), MetadataError> {
             next.map_or(Ok(()), |(_, rules)| check_rules_size(rules))
         }
         MetadataCommand::SetArchiveDays { archive_days, .. } => match *archive_days {
-            0..=ARCHIVE_DAYS_MAX => Ok(()),
+            0..=Quota::RETENTION_DAYS_MAX => Ok(()),
             days => {
-                let reason = format!("{days} exceeds the maximum of {ARCHIVE_DAYS_MAX}");
+                let reason = format!("{days} exceeds the maximum of {}", Quota::RETENTION_DAYS_MAX);
                 Err(MetadataError::invalid("archive days", reason))
             }
         },

@@ -3,9 +3,6 @@
 use ringtail_proto::SiteId;
 use serde::{Deserialize, Serialize};
 
-/// The maximum retention in days, which is a hundred years.
-pub const ARCHIVE_DAYS_MAX: u32 = 36_525;
-
 /// The archive retention of a site. A site without one is kept forever.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[allow(missing_docs)]

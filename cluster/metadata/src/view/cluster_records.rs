@@ -182,7 +182,7 @@ impl ClusterRecords {
         self.0.write().last_id = id;
     }
 
-    pub(crate) fn put(&self, mut row: ClusterRow) {
+    pub(super) fn put(&self, mut row: ClusterRow) -> Arc<ClusterRow> {
         let mut indexes = self.0.write();
         indexes.remove(row.id);
         // All rows of a kind share one allocation for its name.
@@ -194,24 +194,26 @@ impl ClusterRecords {
         index
             .by_owner
             .extend(owners(&row).map(|owner| (owner, row.id)));
-        indexes.rows.insert(row.id, Arc::new(row));
+        let row = Arc::new(row);
+        indexes.rows.insert(row.id, Arc::clone(&row));
+        row
     }
 
-    pub(crate) fn remove(&self, id: u64) {
-        self.0.write().remove(id);
+    pub(super) fn remove(&self, id: u64) -> Option<Arc<ClusterRow>> {
+        self.0.write().remove(id)
     }
 }
 
 impl Indexes {
-    fn remove(&mut self, id: u64) {
-        if let Some(row) = self.rows.remove(&id)
-            && let Some(index) = self.kinds.get_mut(&row.kind)
-        {
+    fn remove(&mut self, id: u64) -> Option<Arc<ClusterRow>> {
+        let row = self.rows.remove(&id)?;
+        if let Some(index) = self.kinds.get_mut(&row.kind) {
             index.by_name.remove(&row.key.name);
             for owner in owners(&row) {
                 index.by_owner.remove(&(owner, id));
             }
         }
+        Some(row)
     }
 }
 

@@ -1,26 +1,60 @@
 //! The effective quota and retention of a site.
 
-use std::sync::atomic::Ordering;
+use std::{collections::BTreeSet, sync::Arc};
 
+use arc_swap::ArcSwap;
+use parking_lot::Mutex;
 use ringtail_proto::{Quota, SiteId};
 use serde_json::{Map, Value};
 
-use super::MetadataView;
+use super::{MetadataView, sharded::Sharded};
 use crate::{
-    records::{quota::QuotaRecord, record::Stored, stored_config::StoredConfig},
+    records::{
+        cluster_record::{ClusterRecord as _, ClusterRow},
+        quota::QuotaRecord,
+        record::Stored,
+        stored_config::StoredConfig,
+    },
     site::site_retention::SiteRetention,
 };
+
+/// The effective quotas, which are parsed when their records change.
+pub(super) struct ParsedQuotas {
+    defaults: ArcSwap<Quota>,
+    /// The quotas of the sites that have a record of their own.
+    sites: Sharded<SiteId, (SiteId, Quota)>,
+    /// The sites in `sites` whose quota limits the retention.
+    with_retention: Mutex<BTreeSet<SiteId>>,
+}
+
+impl ParsedQuotas {
+    pub(super) fn new() -> Self {
+        Self {
+            defaults: ArcSwap::default(),
+            sites: Sharded::new(),
+            with_retention: Mutex::default(),
+        }
+    }
+
+    fn put_site(&self, site: SiteId, quota: Option<Quota>) {
+        match quota {
+            Some(quota) => self.sites.insert(site, (site, quota)),
+            None => self.sites.remove(&site),
+        };
+        match quota.is_some_and(|quota| quota.retention_days > 0) {
+            true => self.with_retention.lock().insert(site),
+            false => self.with_retention.lock().remove(&site),
+        };
+    }
+}
 
 impl MetadataView {
     /// Returns the quota of a site, or the ring's defaults if `site` is `None`.
     #[must_use]
     pub fn quota(&self, site: Option<SiteId>) -> Quota {
-        let mut limits = self.quota_overrides(None);
-        if site.is_some() {
-            limits.extend(self.quota_overrides(site));
-        }
-        // The records were validated before they entered the log.
-        StoredConfig(limits).parse().unwrap_or_default()
+        let quotas = &self.tables().quotas;
+        let own = site.and_then(|site| quotas.sites.get(&site));
+        own.map_or_else(|| **quotas.defaults.load(), |(_, quota)| quota)
     }
 
     /// Returns the limits that were set explicitly for a site, or for all sites.
@@ -35,14 +69,26 @@ impl MetadataView {
         self.tables().cluster_records.by_name(&name).ok()?
     }
 
-    /// Returns a number that changes whenever a quota may have changed. It is cheap to read, unlike a quota.
-    #[must_use]
-    pub fn quota_revision(&self) -> u64 {
-        self.quota_revision.load(Ordering::Acquire)
-    }
-
-    pub(crate) fn advance_quota_revision(&self) {
-        self.quota_revision.fetch_add(1, Ordering::Release);
+    /// Parses the quotas that depend on a cluster record that was just stored or removed.
+    pub(super) fn refresh_quotas(&self, row: &ClusterRow) {
+        if *row.kind != *QuotaRecord::KIND {
+            return;
+        }
+        let (quotas, defaults) = (&self.tables().quotas, self.quota_overrides(None));
+        let parse = |overrides: Map<String, Value>| -> Quota {
+            let limits = defaults.clone().into_iter().chain(overrides).collect();
+            // The records were validated before they entered the log.
+            StoredConfig(limits).parse().unwrap_or_default()
+        };
+        let mut sites = Vec::from_iter(row.key.site);
+        if sites.is_empty() {
+            quotas.defaults.store(Arc::new(parse(Map::new())));
+            quotas.sites.for_each(|(site, _)| sites.push(*site));
+        }
+        for site in sites {
+            let stored = self.quota_record(Some(site));
+            quotas.put_site(site, stored.map(|it| parse(it.record.limits.0)));
+        }
     }
 
     /// Returns a site's retention in days, or `None` if it is unlimited. It is the shorter of the site's own setting
@@ -55,18 +101,17 @@ impl MetadataView {
         own.into_iter().chain((quota > 0).then_some(quota)).min()
     }
 
-    /// Returns the sites with a limited retention, ordered by site.
+    /// Returns the sites with a limited retention, ordered by site. Other sites are only visited if the ring's defaults
+    /// limit the retention.
     #[must_use]
     pub fn retentions(&self) -> Vec<SiteRetention> {
-        let mut sites: Vec<SiteId> = match self.quota(None).retention_days {
-            0 => {
-                let own = self.tables().retentions.values();
-                let quotas = self.cluster_records().list::<QuotaRecord>("", usize::MAX);
-                let quotas = quotas.into_iter().flatten().filter_map(|it| it.record.site);
-                own.iter().map(|it| it.site).chain(quotas).collect()
-            }
-            _ => self.sites().iter().map(|site| site.id).collect(),
-        };
+        let (tables, mut sites) = (self.tables(), Vec::new());
+        if self.quota(None).retention_days > 0 {
+            tables.sites.for_each(|site| sites.push(site.id));
+        } else {
+            tables.retentions.for_each(|it| sites.push(it.site));
+            sites.extend(tables.quotas.with_retention.lock().iter());
+        }
         sites.sort_unstable();
         sites.dedup();
         let retentions = sites.into_iter().filter_map(|site| {
@@ -74,5 +119,54 @@ impl MetadataView {
             Some(SiteRetention { site, archive_days })
         });
         retentions.collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ringtail_proto::UnixMillis;
+    use serde_json::json;
+
+    use super::*;
+
+    fn put(view: &MetadataView, id: u64, site: Option<SiteId>, limits: Value) {
+        let limits = serde_json::from_value(limits).unwrap();
+        let stored = Stored {
+            id,
+            made_by: String::new(),
+            made_at: UnixMillis(0),
+            record: QuotaRecord { site, limits },
+        };
+        view.put_cluster_record(ClusterRow {
+            id,
+            kind: QuotaRecord::KIND.into(),
+            version: 1,
+            key: stored.record.key(),
+            value: stored.encode().into(),
+        });
+    }
+
+    #[test]
+    fn quotas_and_retentions_follow_the_records() {
+        let (view, site) = (MetadataView::new(), SiteId(7));
+        let limits = |site| (view.quota(site).keys, view.quota(site).erasures);
+        put(
+            &view,
+            1,
+            Some(site),
+            json!({"keys": 3, "retention_days": 30}),
+        );
+        put(&view, 2, None, json!({"keys": 5, "erasures": 6}));
+        assert_eq!(
+            [Some(site), Some(SiteId(8)), None].map(limits),
+            [(3, 6), (5, 6), (5, 6)]
+        );
+        let archive_days = 30;
+        assert_eq!(view.retentions(), [SiteRetention { site, archive_days }]);
+        put(&view, 1, Some(site), json!({"keys": 4}));
+        assert_eq!(limits(Some(site)), (4, 6));
+        assert!(view.tables().quotas.with_retention.lock().is_empty());
+        view.remove_cluster_record(1);
+        assert_eq!(limits(Some(site)), (5, 6));
     }
 }

@@ -23,6 +23,10 @@ pub enum SharedResource {
     RealtimeStreams,
     /// Authenticated Postgres connections.
     SqlConnections,
+    /// Running SQL statements.
+    SqlStatements,
+    /// SQL statements that wait or are running.
+    QueuedSqlStatements,
     /// Chunks of imports that are being processed.
     ImportChunks,
     /// Chunks of imports that wait or are being processed. Each holds its lines in memory.
@@ -51,6 +55,8 @@ impl SharedResource {
             Self::Subscriptions => limits("subscriptions and exports", 32, 8, |it| it.subscriptions, Overloaded),
             Self::RealtimeStreams => limits("open streams", 2_000, 0, |it| it.realtime_streams, Overloaded),
             Self::SqlConnections => limits("connections", 512, 64, |it| it.sql_connections, Overloaded),
+            Self::SqlStatements => limits("running statements", 32, 8, |it| it.sql_statements, Overloaded),
+            Self::QueuedSqlStatements => limits("running or queued statements", 4_096, 128, |it| it.sql_statements.saturating_mul(16), Overloaded),
             Self::ImportChunks => limits("import chunks", 8, 0, |it| it.import_chunks, Overloaded),
             Self::QueuedImportChunks => limits("queued import chunks", 64, 0, |it| it.import_chunks.saturating_mul(4), Overloaded),
             Self::SignInLinks => limits("unused sign-in links", 1_000, 0, |it| it.sign_in_links, RateLimited),
@@ -125,11 +131,7 @@ impl Shares {
     }
 
     /// Waits until the caller can take one unit of a resource.
-    pub(crate) async fn wait_for(
-        &self,
-        resource: SharedResource,
-        caller: &ApiCaller,
-    ) -> SharePermit {
+    pub async fn wait_for(&self, resource: SharedResource, caller: &ApiCaller) -> SharePermit {
         let (tenant, share) = self.share(resource, caller);
         self.holdings.wait_for(resource, tenant, share).await
     }

@@ -12,7 +12,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::QuotaService;
-use crate::{access::ApiCaller, error::ApiError};
+use crate::{access::ApiCaller, admin::page_size, error::ApiError};
 
 const SITES_DEFAULT: usize = 100;
 const SITES_MAX: usize = 1_000;
@@ -39,12 +39,7 @@ impl QuotaService {
     ) -> Result<UsagePage, ApiError> {
         caller.require(Scope::Admin, caller.site())?;
         let month = parameters.month.as_deref().map(parse_month).transpose()?;
-        let count = parameters.limit.unwrap_or(SITES_DEFAULT);
-        if !(1..=SITES_MAX).contains(&count) {
-            return Err(ApiError::invalid(format!(
-                "limit is {count}, but must be between 1 and {SITES_MAX}"
-            )));
-        }
+        let count = page_size(parameters.limit, SITES_DEFAULT, SITES_MAX)?;
         let mut sites = match &parameters.site {
             Some(domain) => vec![self.access.site(caller, Scope::Admin, domain)?],
             None => self.access.sites(caller),

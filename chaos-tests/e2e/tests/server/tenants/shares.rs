@@ -57,6 +57,43 @@ async fn all_keys_of_a_site_share_its_streams_and_connections() {
 }
 
 #[tokio::test]
+async fn statements_beyond_the_quota_wait_and_those_beyond_the_queue_fail() {
+    let tenants = Tenants::start().await;
+    tenants.limit(json!({"sql_statements": 1})).await;
+    let running = tenants.connect_sql(&tenants.greedy).await.unwrap();
+    // The statement runs for as long as its endless result is not read.
+    let endless = running.simple_query_raw("SELECT * FROM generate_series(1, 1000000000000)");
+    let mut endless = Box::pin(endless.await.unwrap());
+    endless.next().await.unwrap().unwrap();
+    let other_key = secret(&tenants.add_key(&tenants.greedy, None).await);
+    let select = async |key: &str| {
+        tenants
+            .connect_sql(key)
+            .await?
+            .simple_query("SELECT 1")
+            .await
+    };
+    let mut waiting = stream::FuturesUnordered::from_iter((0..16).map(|_| select(&other_key)));
+    let error = timeout(TIMEOUT, waiting.next())
+        .await
+        .unwrap()
+        .unwrap()
+        .unwrap_err();
+    assert!(
+        format!("{error:?}").contains("this site already has 16 running or queued statements"),
+        "{error:?}"
+    );
+    select(&tenants.quiet).await.unwrap();
+    running
+        .cancel_token()
+        .cancel_query(tokio_postgres::NoTls)
+        .await
+        .unwrap();
+    let (_, results) = tokio::join!(endless.count(), waiting.collect::<Vec<_>>());
+    assert_eq!(results.into_iter().flatten().count(), 15);
+}
+
+#[tokio::test]
 async fn erasures_and_sign_in_links_are_limited_per_site() {
     let tenants = Tenants::start().await;
     tenants
