@@ -22,7 +22,7 @@ const STALLED_READERS: usize = 8;
 const STALL: Duration = Duration::from_millis(50);
 const PREPARED: usize = 10_000;
 const PREPARED_KEPT: usize = 1_000;
-/// The source address for wrong passwords. The node blocks it for a while without affecting the other clients.
+/// The source address for wrong passwords.
 const GUESSER: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
 
 #[derive(Clone, Copy)]

@@ -22,9 +22,11 @@ mod peer_stream;
 mod peers;
 mod resolver;
 mod tls;
+mod unauthenticated;
 
 pub use error::PeerError;
 pub use identity::{NodeCredentials, PeerIdentity, RingAuthority};
 pub use listener::{PeerListener, caller};
 pub use peer_stream::{PeerInfo, PeerStream};
 pub use peers::{PeerState, Peers, admission_channel, connect_raw};
+pub use unauthenticated::{UnauthenticatedConnections, UnauthenticatedPermit};

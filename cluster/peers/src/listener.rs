@@ -7,7 +7,7 @@ use ringtail_proto::NodeId;
 use rustls::{ServerConfig, server::Acceptor};
 use tokio::{
     net::{TcpListener, TcpStream},
-    sync::{Semaphore, mpsc, watch},
+    sync::{mpsc, watch},
     task::JoinHandle,
     time::timeout,
 };
@@ -16,7 +16,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Extensions, Request, Status};
 
 use crate::{
-    NodeCredentials, PeerError, PeerIdentity, PeerInfo, PeerStream,
+    NodeCredentials, PeerError, PeerIdentity, PeerInfo, PeerStream, UnauthenticatedConnections,
     error::certificate_error,
     handshakes::{HandshakePermit, Handshakes},
     peer_stream::ConnectionLifetime,
@@ -26,7 +26,7 @@ use crate::{
 /// The timeout of a TLS handshake.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The maximum number of concurrent connections without a certificate. They serve only to join, and are closed after a
-/// time limit.
+/// time limit or to make room for newer ones.
 const UNAUTHENTICATED_PEERS_MAX: usize = 16;
 const UNAUTHENTICATED_LIFETIME_MAX: Duration = Duration::from_secs(20);
 /// The maximum number of accepted connections queued for the server.
@@ -59,7 +59,7 @@ impl PeerListener {
             tls: tls::server(credentials)?,
             former_ring_tls: tls::former_ring_server(credentials)?,
             cluster: credentials.identity().cluster,
-            unauthenticated_permits: Arc::new(Semaphore::new(UNAUTHENTICATED_PEERS_MAX)),
+            unauthenticated: UnauthenticatedConnections::new(UNAUTHENTICATED_PEERS_MAX),
         };
         // Initialize the counters, because a series that starts with its first failure shows no increase.
         metrics::counter!("ringtail_replicate_connections_refused_total").increment(0);
@@ -130,7 +130,7 @@ struct PeerAcceptor {
     tls: Arc<ServerConfig>,
     former_ring_tls: Option<Arc<ServerConfig>>,
     cluster: u128,
-    unauthenticated_permits: Arc<Semaphore>,
+    unauthenticated: Arc<UnauthenticatedConnections>,
 }
 
 async fn accept(
@@ -222,10 +222,7 @@ impl PeerAcceptor {
         let lifetime = match identity {
             Some(_) => ConnectionLifetime::until_listener_stops(self.listening.clone()),
             None => {
-                let permit = Arc::clone(&self.unauthenticated_permits).try_acquire_owned();
-                let permit = permit.map_err(|_| {
-                    format!("{from}: {UNAUTHENTICATED_PEERS_MAX} connections without a certificate are open")
-                })?;
+                let permit = self.unauthenticated.add(from.ip());
                 ConnectionLifetime::until_listener_stops(self.listening.clone())
                     .limit_to(UNAUTHENTICATED_LIFETIME_MAX, permit)
             }

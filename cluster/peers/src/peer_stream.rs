@@ -11,13 +11,13 @@ use std::{
 use tokio::{
     io::{AsyncRead, AsyncWrite, ReadBuf},
     net::TcpStream,
-    sync::{OwnedSemaphorePermit, watch},
+    sync::watch,
     time::sleep,
 };
 use tokio_rustls::server::TlsStream;
 use tonic::transport::server::Connected;
 
-use crate::PeerIdentity;
+use crate::{PeerIdentity, UnauthenticatedPermit};
 
 /// The identity and addresses of a connection's client.
 #[derive(Clone, Copy, Debug)]
@@ -63,12 +63,12 @@ impl ConnectionLifetime {
         Err(io::Error::new(io::ErrorKind::ConnectionAborted, reason))
     }
 
-    /// Additionally limits the lifetime to `longest`, and holds the permit until it ends.
-    pub(crate) fn limit_to(self, longest: Duration, permit: OwnedSemaphorePermit) -> Self {
+    /// Additionally limits the lifetime to `longest`, and ends it if the permit is evicted.
+    pub(crate) fn limit_to(self, longest: Duration, mut permit: UnauthenticatedPermit) -> Self {
         Self(Box::pin(async move {
-            let _permit = permit;
             tokio::select! {
                 end = self.0 => end,
+                () = permit.evicted() => "too many connections have no certificate",
                 () = sleep(longest) => "a connection without a certificate was open for too long",
             }
         }))

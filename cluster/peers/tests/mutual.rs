@@ -44,7 +44,7 @@ impl Health for CallerEcho {
         Ok(Response::new(HealthCheckResponse { status }))
     }
 
-    type WatchStream = tokio_stream::Empty<Result<HealthCheckResponse, Status>>;
+    type WatchStream = tokio_stream::Pending<Result<HealthCheckResponse, Status>>;
 
     async fn watch(
         &self,
@@ -52,7 +52,7 @@ impl Health for CallerEcho {
     ) -> Result<Response<Self::WatchStream>, Status> {
         // This method is open to every connected client.
         assert!(request.extensions().get::<PeerInfo>().is_some());
-        Ok(Response::new(tokio_stream::empty()))
+        Ok(Response::new(tokio_stream::pending()))
     }
 }
 
@@ -297,22 +297,23 @@ async fn idle_connections_do_not_lock_nodes_out() {
 }
 
 #[tokio::test]
-async fn unauthenticated_connections_are_limited() {
+async fn new_unauthenticated_connections_replace_old_ones() {
     let authority = RingAuthority::create(CLUSTER).unwrap();
     let fingerprint = authority.fingerprint();
     let second = NodeCredentials::issue(identity(2), copy_authority(&authority)).unwrap();
     let running = serve(&NodeCredentials::issue(identity(1), authority).unwrap());
     let mut connected = Vec::new();
     for _ in 0..40 {
-        let Ok(channel) = admission_channel(&running.address, fingerprint).await else {
-            continue;
-        };
-        let mut client = HealthClient::new(channel);
-        if client.watch(HealthCheckRequest::default()).await.is_ok() {
-            connected.push(client);
-        }
+        let channel = admission_channel(&running.address, fingerprint).await;
+        let mut client = HealthClient::new(channel.unwrap());
+        let states = client.watch(HealthCheckRequest::default()).await;
+        connected.push((client, states.unwrap().into_inner()));
     }
-    assert_eq!(connected.len(), 16);
+    for (_, states) in &mut connected[..24] {
+        // The limit is below the lifetime of a connection without a certificate.
+        let closed = tokio::time::timeout(std::time::Duration::from_secs(15), states.message());
+        closed.await.unwrap().unwrap_err();
+    }
     assert_eq!(
         echoed_node_id(&peers_with(&second, 1, &running.address), 1)
             .await

@@ -4,11 +4,13 @@ mod acceptor;
 mod budget;
 mod connection;
 mod countdown;
+mod grpc_backlog;
 mod grpc_limits;
 mod grpc_server;
 mod http_limits;
 mod http_server;
 mod partial_request;
+mod slots;
 #[cfg(test)]
 mod tests;
 
@@ -76,7 +78,14 @@ impl Frontend {
             proxies: node.proxy_protocol(config),
             tls: tls(listeners.certificate.as_ref(), protocol),
         };
-        let limits = ClientLimits::default();
+        let access = node.services.admin.access.clone();
+        // A shared link is public, so it does not count as a key.
+        let limits = ClientLimits {
+            is_key: Arc::new(move |secret| {
+                access.authenticate(secret).is_ok_and(|it| it.has_key())
+            }),
+            ..ClientLimits::default()
+        };
         let options = HttpOptions {
             limits: limits.clone(),
             threads: config.threads,
@@ -203,10 +212,8 @@ fn limited_routes(node: &RunningNode, limits: ClientLimits) -> io::Result<Limite
         .add_service(reflection_v1)
         .add_service(reflection_v1alpha)
         .add_service(node.collector());
-    let access = node.services.admin.access.clone();
     Ok(LimitedRoutes {
         routes: routes.prepare(),
         limits,
-        is_key: Arc::new(move |secret| access.authenticate(secret).is_ok()),
     })
 }

@@ -17,12 +17,13 @@ mod wire;
 
 use std::{sync::Arc, time::Duration};
 
+use ringtail_peers::UnauthenticatedConnections;
 use ringtail_runtime::pause_for_urgent;
 use tokio::{net::TcpListener, time::sleep};
 use tokio_rustls::TlsAcceptor;
 
 use crate::engine::EngineState;
-use handshakes::PendingHandshakes;
+use handshakes::{HANDSHAKES_MAX, HandshakeSlot};
 use startup::PostgresAcceptor;
 
 /// The delay after `accept` fails for lack of system resources.
@@ -34,14 +35,14 @@ pub(crate) async fn serve(
     tls: Option<TlsAcceptor>,
 ) {
     let acceptor = Arc::new(PostgresAcceptor::new(shared, tls));
-    let handshakes = Arc::new(PendingHandshakes::default());
-    for number in 0..u64::MAX {
+    let handshakes = UnauthenticatedConnections::new(HANDSHAKES_MAX);
+    loop {
         pause_for_urgent();
         let Ok((socket, from)) = listener.accept().await else {
             sleep(ACCEPT_PAUSE).await;
             continue;
         };
-        let slot = handshakes.add(number);
+        let slot = HandshakeSlot::new(handshakes.add(from.ip()));
         let acceptor = Arc::clone(&acceptor);
         tokio::spawn(async move {
             if let Err(error) = acceptor.serve_connection(socket, from.ip(), slot).await {

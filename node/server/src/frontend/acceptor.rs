@@ -1,6 +1,6 @@
 //! Setup of client connections: the PROXY header and the TLS handshake.
 
-use std::{io, time::Duration};
+use std::{future::poll_fn, io, time::Duration};
 
 use futures::{Stream, StreamExt as _, future::ready};
 use tokio::{
@@ -19,8 +19,6 @@ use crate::proxy_protocol::ProxyProtocol;
 const HANDSHAKE: u8 = 0x16;
 /// The time limit for a TLS handshake.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
-/// The maximum number of gRPC connections in setup. Further connections wait.
-const PENDING_CONNECTIONS_MAX: usize = 8_192;
 /// The response to a plain HTTP request on a TLS port.
 const TLS_REQUIRED_RESPONSE: &[u8] = b"HTTP/1.1 400 Bad Request\r\ncontent-type: application/json\r\ncontent-length: 72\r\n\
     connection: close\r\n\r\n{\"error\":\"this address speaks TLS: use https\",\"kind\":\"invalid_request\"}\n";
@@ -34,12 +32,22 @@ pub(super) struct ClientAcceptor {
 }
 
 impl ClientAcceptor {
-    /// Reads the PROXY header and performs the TLS handshake, where they are enabled.
+    /// Reads the PROXY header and performs the TLS handshake, where they are enabled. Fails if the connection loses its
+    /// slot in the meantime.
     pub(super) async fn accept<M: ConnectionMonitor>(
         &self,
-        mut stream: TcpStream,
+        stream: TcpStream,
         monitor: M,
     ) -> io::Result<ClientConnection<M>> {
+        let (stream, info) = tokio::select! {
+            biased;
+            set_up = self.set_up(stream) => set_up?,
+            () = poll_fn(|context| monitor.poll_evicted(context)) => return Err(io::ErrorKind::ConnectionAborted.into()),
+        };
+        Ok(ClientConnection::new(stream, info, monitor))
+    }
+
+    async fn set_up(&self, mut stream: TcpStream) -> io::Result<(ClientStream, TcpConnectInfo)> {
         let info = TcpConnectInfo {
             local_addr: stream.local_addr().ok(),
             remote_addr: Some(self.proxies.source(&mut stream).await?),
@@ -49,7 +57,7 @@ impl ClientAcceptor {
             Some(tls) => timeout(HANDSHAKE_TIMEOUT, negotiate_tls(stream, tls)).await??,
             None => Either::Left(stream),
         };
-        Ok(ClientConnection::new(stream, info, monitor))
+        Ok((stream, info))
     }
 
     /// Sets up the connections of a gRPC server, skipping those whose setup fails.
@@ -73,9 +81,8 @@ impl ClientAcceptor {
                 }
             }
         });
-        opened
-            .buffer_unordered(PENDING_CONNECTIONS_MAX)
-            .filter_map(ready)
+        // The connection slots limit the number of setups.
+        opened.buffer_unordered(usize::MAX).filter_map(ready)
     }
 }
 
@@ -103,7 +110,9 @@ mod tests {
     use tokio::net::TcpListener;
 
     use super::*;
-    use crate::frontend::{http_limits::HttpMonitor, partial_request::ClientLimits};
+    use crate::frontend::{
+        http_limits::HttpMonitor, partial_request::ClientLimits, slots::ConnectionSlots,
+    };
 
     #[tokio::test]
     async fn grpc_client_address_comes_from_the_proxy_header() {
@@ -114,8 +123,9 @@ mod tests {
             tls: None,
         };
         let streams = tokio_stream::wrappers::TcpListenerStream::new(listener);
-        let streams =
-            streams.map(|stream| Ok((stream?, HttpMonitor::new(ClientLimits::default()))));
+        let slots = ConnectionSlots::new(8);
+        let monitor = || HttpMonitor::new(ClientLimits::default(), slots.acquire().unwrap());
+        let streams = streams.map(|stream| Ok((stream?, monitor())));
         let mut connections = std::pin::pin!(acceptor.connections(streams));
         // A connection that breaks off does not affect the others.
         drop(TcpStream::connect(address).await.unwrap());

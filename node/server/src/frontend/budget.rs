@@ -1,7 +1,7 @@
 //! The memory budget for partially received requests, shared by the HTTP and gRPC servers.
 //!
-//! When the budget is exceeded, the oldest requests are evicted. Rejecting the newest ones instead would let stalled
-//! uploads block all others.
+//! When the budget is exceeded, the oldest requests are evicted, starting with those without a key. Rejecting the newest
+//! ones instead would let stalled uploads block all others.
 
 use std::{collections::BTreeMap, sync::Arc, task::Waker};
 
@@ -9,6 +9,9 @@ use parking_lot::Mutex;
 
 /// The number of bytes that all partially received requests may hold together.
 const BYTES_MAX: usize = 128 << 20;
+
+/// Whether the owner of a reservation has a key, and the number of the reservation.
+type ReservationId = (bool, u64);
 
 /// Limits the total size of partially received requests.
 pub(super) struct ReceiveBudget {
@@ -18,8 +21,8 @@ pub(super) struct ReceiveBudget {
 
 #[derive(Default)]
 struct BudgetState {
-    /// The size of each reservation and the task that owns it, oldest first.
-    reservations: BTreeMap<u64, (usize, Waker)>,
+    /// The size of each reservation and the task that owns it, in the order of eviction.
+    reservations: BTreeMap<ReservationId, (usize, Waker)>,
     bytes: usize,
     next_id: u64,
 }
@@ -27,7 +30,7 @@ struct BudgetState {
 /// The part of the budget that one request holds. It is released on drop.
 pub(super) struct BudgetReservation {
     budget: Arc<ReceiveBudget>,
-    id: u64,
+    id: ReservationId,
 }
 
 impl Default for ReceiveBudget {
@@ -45,9 +48,9 @@ impl ReceiveBudget {
     }
 
     /// Creates an empty reservation.
-    pub(super) fn reserve(self: &Arc<Self>) -> BudgetReservation {
+    pub(super) fn reserve(self: &Arc<Self>, has_key: bool) -> BudgetReservation {
         let mut state = self.state.lock();
-        let id = state.next_id;
+        let id = (has_key, state.next_id);
         state.next_id += 1;
         state.reservations.insert(id, (0, Waker::noop().clone()));
         BudgetReservation {
@@ -94,7 +97,7 @@ mod tests {
     #[test]
     fn oldest_reservation_is_evicted_and_dropped_ones_are_released() {
         let budget = Arc::new(ReceiveBudget::new(100));
-        let [first, second, third] = [(); 3].map(|()| budget.reserve());
+        let [first, second, third] = [(); 3].map(|()| budget.reserve(false));
         let waker = Waker::noop();
         assert!(first.resize(10, waker) && second.resize(90, waker));
         assert!(third.resize(5, waker));
@@ -104,5 +107,14 @@ mod tests {
         assert!(third.resize(100, waker));
         assert!(!third.resize(101, waker));
         assert_eq!(budget.state.lock().bytes, 0);
+    }
+
+    #[test]
+    fn reservation_without_a_key_does_not_evict_one_with_a_key() {
+        let budget = Arc::new(ReceiveBudget::new(100));
+        let [with_key, keyless] = [true, false].map(|has_key| budget.reserve(has_key));
+        assert!(with_key.resize(60, Waker::noop()));
+        assert!(!keyless.resize(60, Waker::noop()));
+        assert!(with_key.resize(100, Waker::noop()));
     }
 }

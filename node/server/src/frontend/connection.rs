@@ -25,7 +25,10 @@ pub(super) trait ConnectionMonitor: Unpin {
 
     fn record_read(&mut self, bytes: usize);
 
-    fn record_write(&mut self);
+    fn record_write(&mut self, bytes: usize);
+
+    /// Resolves when the connection has lost its slot.
+    fn poll_evicted(&self, context: &Context<'_>) -> Poll<()>;
 
     /// Resolves when the connection must be closed, with a last response for the client if there is one.
     fn poll_expired(&mut self, context: &mut Context<'_>) -> Poll<Option<String>>;
@@ -71,8 +74,17 @@ impl<M: ConnectionMonitor> ClientConnection<M> {
         &self.monitor
     }
 
+    /// Fails if the connection has lost its slot. A later eviction wakes the task.
+    fn check_slot(&self, context: &Context<'_>) -> io::Result<()> {
+        match self.monitor.poll_evicted(context) {
+            Poll::Ready(()) => Err(io::ErrorKind::ConnectionAborted.into()),
+            Poll::Pending => Ok(()),
+        }
+    }
+
     /// Fails a blocked operation once the connection has exceeded its limits.
     fn poll_blocked<T>(&mut self, context: &mut Context<'_>) -> Poll<io::Result<T>> {
+        self.check_slot(context)?;
         ready!(self.monitor.poll_expired(context));
         Poll::Ready(Err(io::ErrorKind::TimedOut.into()))
     }
@@ -82,10 +94,11 @@ impl<M: ConnectionMonitor> ClientConnection<M> {
         written: Poll<io::Result<usize>>,
         context: &mut Context<'_>,
     ) -> Poll<io::Result<usize>> {
-        if written.is_pending() {
-            return self.poll_blocked(context);
+        match written {
+            Poll::Pending => return self.poll_blocked(context),
+            Poll::Ready(Ok(bytes)) => self.monitor.record_write(bytes),
+            Poll::Ready(Err(_)) => {}
         }
-        self.monitor.record_write();
         written
     }
 }
@@ -96,6 +109,7 @@ impl<M: ConnectionMonitor> AsyncRead for ClientConnection<M> {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
+        self.check_slot(context)?;
         let (before, capacity) = (buffer.filled().len(), buffer.remaining());
         let Poll::Ready(read) = Pin::new(&mut self.stream).poll_read(context, buffer) else {
             return match M::IS_CHECKED_ON_READ {
@@ -138,6 +152,7 @@ impl<M: ConnectionMonitor> AsyncWrite for ClientConnection<M> {
         let Poll::Ready(flushed) = Pin::new(&mut self.stream).poll_flush(context) else {
             return self.poll_blocked(context);
         };
+        self.check_slot(context)?;
         let Poll::Ready(response) = self.monitor.poll_expired(context) else {
             return Poll::Ready(flushed);
         };

@@ -10,11 +10,9 @@ use std::{
     task::{Context, Poll, ready},
 };
 
-use base64::{Engine as _, engine::general_purpose::STANDARD_NO_PAD};
 use bytes::Bytes;
 use futures::{FutureExt as _, future::BoxFuture};
 use http_body::Frame;
-use tokio::sync::OwnedSemaphorePermit;
 use tonic::{
     Status,
     body::Body,
@@ -24,44 +22,70 @@ use tonic::{
 };
 
 use super::{
+    budget::BudgetReservation,
     connection::{ClientConnection, ConnectionMonitor},
     countdown::Countdown,
+    grpc_backlog::{Backlog, OpenCall},
     partial_request::{ClientLimits, PartialRequest, ReceiveFailure},
+    slots::ConnectionSlot,
 };
 
 /// The length of the preface with which a client opens an HTTP/2 connection.
 const PREFACE_BYTES: usize = 24;
 /// The length of the prefix of a gRPC message: a flag byte and the message's length.
 const PREFIX_BYTES: usize = 5;
+/// A backlog of up to this size is not charged to the budget, so that a connection is not evicted before its first call.
+const FREE_BACKLOG_BYTES: usize = 32 << 10;
 
 /// The state that the calls of one connection share with its monitor.
-#[derive(Default)]
 struct CallActivity {
-    /// True once a call has presented a valid key.
-    has_key: AtomicBool,
+    slot: Arc<ConnectionSlot>,
+    /// It is tracked only until the connection presents a key.
+    backlog: Arc<Backlog>,
     /// True if a call has received data since the monitor last checked.
     has_received: AtomicBool,
 }
 
-/// Closes a connection that stays silent, or that is idle and has never presented a key.
+/// Closes a connection that stays silent. Until it presents a key, also closes it if it is idle or if its backlog is
+/// evicted from the budget.
 pub(super) struct GrpcMonitor {
     limits: ClientLimits,
     activity: Arc<CallActivity>,
     /// The preface, until it is complete.
     preface: Option<PartialRequest>,
     idle: Countdown,
-    _slot: OwnedSemaphorePermit,
+    reservation: Option<BudgetReservation>,
+    /// True if the limits were checked after the last read.
+    has_paused: bool,
 }
 
 impl GrpcMonitor {
-    pub(super) fn new(limits: ClientLimits, slot: OwnedSemaphorePermit) -> Self {
+    pub(super) fn new(limits: ClientLimits, slot: Arc<ConnectionSlot>) -> Self {
         Self {
-            activity: Arc::default(),
+            activity: Arc::new(CallActivity {
+                slot,
+                backlog: Arc::default(),
+                has_received: AtomicBool::new(false),
+            }),
             preface: Some(PartialRequest::new(limits.head)),
             idle: limits.idle_countdown(),
+            reservation: None,
+            has_paused: false,
             limits,
-            _slot: slot,
         }
+    }
+
+    /// Charges the backlog to the budget. Returns `false` if it has been evicted.
+    fn charge_backlog(&mut self, context: &Context<'_>) -> bool {
+        let bytes = self.activity.backlog.bytes();
+        if bytes <= FREE_BACKLOG_BYTES {
+            self.reservation = None;
+            return true;
+        }
+        let reservation = self
+            .reservation
+            .get_or_insert_with(|| self.limits.budget.reserve(false));
+        reservation.resize(bytes, context.waker())
     }
 }
 
@@ -73,17 +97,33 @@ impl ConnectionMonitor for GrpcMonitor {
             preface.add(bytes);
             preface.bytes() >= PREFACE_BYTES
         });
+        if !self.activity.slot.has_key() {
+            let follows_pause = std::mem::take(&mut self.has_paused);
+            self.activity.backlog.record_read(bytes, follows_pause);
+        }
     }
 
-    fn record_write(&mut self) {}
+    fn record_write(&mut self, bytes: usize) {
+        self.activity.backlog.record_write(bytes);
+    }
+
+    fn poll_evicted(&self, context: &Context<'_>) -> Poll<()> {
+        self.activity.slot.poll_evicted(context)
+    }
 
     fn poll_expired(&mut self, context: &mut Context<'_>) -> Poll<Option<String>> {
         if let Some(preface) = &mut self.preface {
-            ready!(preface.poll_failure(&self.limits.budget, context)).record();
+            ready!(preface.poll_failure(&self.limits.budget, false, context)).record();
             return Poll::Ready(None);
         }
-        if self.activity.has_key.load(Relaxed) {
+        if self.activity.slot.has_key() {
+            self.reservation = None;
             return Poll::Pending;
+        }
+        self.has_paused = true;
+        if !self.charge_backlog(context) {
+            ReceiveFailure::Evicted.record();
+            return Poll::Ready(None);
         }
         if self.activity.has_received.swap(false, Relaxed) {
             self.idle.restart(self.limits.idle);
@@ -110,15 +150,11 @@ impl Connected for ClientConnection<GrpcMonitor> {
     }
 }
 
-/// Returns `true` if a secret is a valid key.
-pub(super) type KeyCheck = Arc<dyn Fn(&str) -> bool + Send + Sync>;
-
 /// The gRPC services, with limits on the request body of each call.
 #[derive(Clone)]
 pub(super) struct LimitedRoutes {
     pub(super) routes: Routes,
     pub(super) limits: ClientLimits,
-    pub(super) is_key: KeyCheck,
 }
 
 impl Service<http::Request<Body>> for LimitedRoutes {
@@ -135,11 +171,11 @@ impl Service<http::Request<Body>> for LimitedRoutes {
             return self.routes.call(request).boxed();
         };
         request.extensions_mut().insert(tcp);
-        if !activity.has_key.load(Relaxed)
-            && secret(request.headers()).is_some_and(|secret| (self.is_key)(secret.trim()))
-        {
-            activity.has_key.store(true, Relaxed);
+        if let Some(authorization) = request.headers().get(http::header::AUTHORIZATION) {
+            self.limits
+                .check_key(&activity.slot, authorization.as_bytes());
         }
+        let call = (!activity.slot.has_key()).then(|| OpenCall::new(Arc::clone(&activity.backlog)));
         let has_responded = Arc::new(AtomicBool::new(false));
         let request = request.map(|body| {
             Body::new(LimitedBody {
@@ -153,20 +189,15 @@ impl Service<http::Request<Body>> for LimitedRoutes {
         });
         let response = self.routes.call(request);
         response
-            .inspect(move |_| has_responded.store(true, Relaxed))
+            .map(move |response| {
+                has_responded.store(true, Relaxed);
+                match call {
+                    Some(call) => Ok(response?.map(|body| call.track(body))),
+                    None => response,
+                }
+            })
             .boxed()
     }
-}
-
-/// Returns the bearer token, or the password that some Flight SQL clients send instead.
-fn secret(headers: &http::HeaderMap) -> Option<String> {
-    let header = headers.get(http::header::AUTHORIZATION)?.to_str().ok()?;
-    let (scheme, value) = header.split_once(' ')?;
-    if !scheme.eq_ignore_ascii_case("basic") {
-        return Some(value.to_owned());
-    }
-    let pair = STANDARD_NO_PAD.decode(value.trim_end_matches('=')).ok()?;
-    Some(str::from_utf8(&pair).ok()?.split_once(':')?.1.to_owned())
 }
 
 /// The request body of a call. Until the response begins, the limits apply to the whole body, because the server holds
@@ -190,6 +221,7 @@ impl LimitedBody {
     fn record_data(&mut self, data: &[u8]) {
         self.activity.has_received.store(true, Relaxed);
         let mut bytes = data.len();
+        self.activity.backlog.record_consumed(bytes);
         if self.framing.advance(data) && self.has_responded.load(Relaxed) {
             self.partial = None;
             bytes = self.framing.received;
@@ -204,8 +236,11 @@ impl LimitedBody {
             self.partial = None;
             return Poll::Pending;
         }
-        let budget = Arc::clone(&self.limits.budget);
-        let failure = ready!(self.partial().poll_failure(&budget, context));
+        let (budget, has_key) = (
+            Arc::clone(&self.limits.budget),
+            self.activity.slot.has_key(),
+        );
+        let failure = ready!(self.partial().poll_failure(&budget, has_key, context));
         failure.record();
         (self.body, self.partial) = (Body::empty(), None);
         Poll::Ready(match failure {
@@ -291,21 +326,6 @@ mod tests {
             assert_eq!(framing.received, split - start.unwrap());
             assert!(framing.advance(&body[split..]));
             assert_eq!(framing.received, 0);
-        }
-    }
-
-    #[test]
-    fn secret_is_a_bearer_token_or_a_password() {
-        for (header, expected) in [
-            ("Bearer key", Some("key")),
-            ("basic YTprZXk=", Some("key")),
-            ("Basic YTprZXk", Some("key")),
-            ("Basic !", None),
-            ("key", None),
-        ] {
-            let header = (http::header::AUTHORIZATION, header.parse().unwrap());
-            let headers = http::HeaderMap::from_iter([header]);
-            assert_eq!(secret(&headers).as_deref(), expected);
         }
     }
 }

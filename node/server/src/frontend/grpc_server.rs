@@ -1,18 +1,15 @@
 //! The gRPC server for clients.
 
-use std::{io, net::TcpListener, sync::Arc, time::Duration};
+use std::{io, net::TcpListener, time::Duration};
 
 use futures::{StreamExt as _, future::ready};
-use tokio::{
-    sync::{Semaphore, oneshot},
-    task::JoinHandle,
-    time::timeout,
-};
+use tokio::{sync::oneshot, task::JoinHandle, time::timeout};
 use tonic::transport::{Server, server::TcpIncoming};
 
 use super::{
     acceptor::ClientAcceptor,
     grpc_limits::{GrpcMonitor, LimitedRoutes},
+    slots::ConnectionSlots,
 };
 
 /// The HTTP/2 flow control window of a stream, enough for a few hundred event batches.
@@ -28,7 +25,7 @@ pub(super) struct GrpcServer {
 }
 
 impl GrpcServer {
-    /// Starts serving. Connections beyond `connections_max` are closed immediately.
+    /// Starts serving. A new connection is closed immediately if `connections_max` others have presented a key.
     pub(super) fn start(
         listener: TcpListener,
         acceptor: ClientAcceptor,
@@ -37,12 +34,9 @@ impl GrpcServer {
     ) -> io::Result<Self> {
         listener.set_nonblocking(true)?;
         let streams = TcpIncoming::from(tokio::net::TcpListener::from_std(listener)?);
-        let (slots, limits) = (
-            Arc::new(Semaphore::new(connections_max)),
-            routes.limits.clone(),
-        );
+        let (slots, limits) = (ConnectionSlots::new(connections_max), routes.limits.clone());
         let admitted = streams.filter_map(move |stream| {
-            let slot = Arc::clone(&slots).try_acquire_owned().ok();
+            let slot = slots.acquire();
             let monitor = slot.map(|slot| GrpcMonitor::new(limits.clone(), slot));
             ready(monitor.map(|monitor| stream.map(|stream| (stream, monitor))))
         });

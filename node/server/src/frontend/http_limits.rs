@@ -15,6 +15,7 @@ use actix_web::{
     Error, HttpMessage as _,
     body::{BodySize, BoxBody, MessageBody},
     dev::{Service, ServiceRequest, ServiceResponse},
+    http::header::AUTHORIZATION,
 };
 use bytes::Bytes;
 use futures::Stream;
@@ -26,6 +27,7 @@ use super::{
     connection::ConnectionMonitor,
     countdown::Countdown,
     partial_request::{ClientLimits, PartialRequest, ReceiveFailure},
+    slots::ConnectionSlot,
 };
 
 /// The state of one HTTP connection, shared by the connection and its requests.
@@ -34,6 +36,7 @@ pub(super) struct HttpMonitor(Arc<Mutex<HttpState>>);
 
 struct HttpState {
     limits: ClientLimits,
+    slot: Arc<ConnectionSlot>,
     phase: Phase,
     /// The request that is arriving, if any.
     partial: Option<PartialRequest>,
@@ -53,13 +56,14 @@ enum Phase {
 }
 
 impl HttpMonitor {
-    pub(super) fn new(limits: ClientLimits) -> Self {
+    pub(super) fn new(limits: ClientLimits, slot: Arc<ConnectionSlot>) -> Self {
         Self(Arc::new(Mutex::new(HttpState {
             phase: Phase::Head,
             partial: Some(PartialRequest::new(limits.head)),
             idle: limits.idle_countdown(),
             has_unread_body: false,
             limits,
+            slot,
         })))
     }
 }
@@ -80,9 +84,13 @@ impl ConnectionMonitor for HttpMonitor {
         }
     }
 
-    fn record_write(&mut self) {
+    fn record_write(&mut self, _: usize) {
         let state = &mut *self.0.lock();
         state.idle.restart(state.limits.idle);
+    }
+
+    fn poll_evicted(&self, context: &Context<'_>) -> Poll<()> {
+        self.0.lock().slot.poll_evicted(context)
     }
 
     fn poll_expired(&mut self, context: &mut Context<'_>) -> Poll<Option<String>> {
@@ -92,7 +100,8 @@ impl ConnectionMonitor for HttpMonitor {
             (_, None) => return state.idle.poll_elapsed(context).map(|()| None),
             (_, Some(partial)) => partial,
         };
-        let failure = ready!(partial.poll_failure(&state.limits.budget, context));
+        let failure =
+            ready!(partial.poll_failure(&state.limits.budget, state.slot.has_key(), context));
         // Without an open request, the client would take an error for the response to its next one.
         let has_request =
             state.phase == Phase::Body || (partial.bytes() > 0 && !state.has_unread_body);
@@ -156,6 +165,11 @@ impl ActiveRequest {
             request.set_payload(tracked.into());
         }
         let mut state = monitor.0.lock();
+        if let Some(authorization) = request.headers().get(AUTHORIZATION) {
+            state
+                .limits
+                .check_key(&state.slot, authorization.as_bytes());
+        }
         state.phase = Phase::Handling;
         state.has_unread_body = has_body;
         if !has_body {

@@ -20,11 +20,15 @@ use super::{
     connection::ClientConnection,
     http_limits::{HttpMonitor, track_request},
     partial_request::ClientLimits,
+    slots::ConnectionSlots,
 };
 use crate::exit::{ExitError, ExitKind};
 
 /// How long a client gets to acknowledge that its connection is closing.
 const DISCONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+/// The divisor that gives the part of the connection limit that has no slots. actix stops accepting at its limit, so it
+/// needs room for new connections while those that they evict are closing.
+const SPARE_SHARE: usize = 16;
 
 /// Registers routes and their application data. It is called once for each worker thread.
 pub(crate) type HttpRoutes = Arc<dyn Fn(&mut ServiceConfig) + Send + Sync>;
@@ -65,16 +69,20 @@ impl HttpServer {
                 .configure(|config| routes(config))
         };
         // actix's `HttpServer` has no hook that runs before a connection's first request.
+        let threads = options.threads.max(1);
+        let per_thread = (options.connections_max / threads).max(2);
+        let total = per_thread * threads;
+        let slots = ConnectionSlots::new(total - total.div_ceil(SPARE_SHARE));
         let server = Server::build()
             .workers(options.threads)
-            .max_concurrent_connections(options.connections_max / options.threads.max(1))
+            .max_concurrent_connections(per_thread)
             .shutdown_timeout(options.drain_seconds_max)
             .disable_signals();
         let (stopping, acceptor) = (server.graceful_shutdown_signal(), options.acceptor);
         let limits = options.limits;
         let server = server.listen("http", listener, move || {
             let (stopping, acceptor) = (stopping.clone(), acceptor.clone());
-            let limits = limits.clone();
+            let (limits, slots) = (limits.clone(), Arc::clone(&slots));
             let http = HttpService::build()
                 .keep_alive(limits.idle)
                 // Zero disables this timer, which `HttpMonitor` replaces.
@@ -93,8 +101,13 @@ impl HttpServer {
                 })
                 .finish(map_config(app(), |()| AppConfig::default()));
             fn_service(move |stream: TcpStream| {
-                let (acceptor, monitor) = (acceptor.clone(), HttpMonitor::new(limits.clone()));
+                let acceptor = acceptor.clone();
+                let monitor = slots
+                    .acquire()
+                    .map(|slot| HttpMonitor::new(limits.clone(), slot));
                 async move {
+                    let monitor =
+                        monitor.ok_or(io::Error::from(io::ErrorKind::ConnectionRefused))?;
                     let connection = acceptor.accept(stream, monitor).await?;
                     let source = connection.source();
                     Ok::<_, DispatchError>((connection, Protocol::Http1, source))

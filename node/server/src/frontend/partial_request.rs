@@ -6,9 +6,12 @@ use std::{
     time::Duration,
 };
 
+use base64::{Engine as _, engine::general_purpose::STANDARD_NO_PAD};
+
 use super::{
     budget::{BudgetReservation, ReceiveBudget},
     countdown::Countdown,
+    slots::ConnectionSlot,
 };
 
 /// A request of up to this size is not charged to the budget, so beacons neither lock it nor are evicted. The buffers of
@@ -21,6 +24,8 @@ const BYTES_PER_SECOND_MIN: f64 = 8_192.0;
 #[derive(Clone)]
 pub(super) struct ClientLimits {
     pub(super) budget: Arc<ReceiveBudget>,
+    /// Returns `true` if a secret is a valid key.
+    pub(super) is_key: Arc<dyn Fn(&str) -> bool + Send + Sync>,
     /// The time limit for a request head, and for the first bytes of a connection.
     pub(super) head: Duration,
     /// How far a body may fall behind the minimum rate. It exceeds the gateway's own limit for beacons, so that a
@@ -34,6 +39,7 @@ impl Default for ClientLimits {
     fn default() -> Self {
         Self {
             budget: Arc::default(),
+            is_key: Arc::new(|_| false),
             head: Duration::from_secs(10),
             body: Duration::from_secs(20),
             idle: Duration::from_secs(75),
@@ -46,6 +52,23 @@ impl ClientLimits {
     pub(super) fn idle_countdown(&self) -> Countdown {
         Countdown::new(self.idle, self.idle / 5)
     }
+
+    /// Records in `slot` whether a request's `authorization` header has a valid key.
+    pub(super) fn check_key(&self, slot: &ConnectionSlot, authorization: &[u8]) {
+        if !slot.has_key() && secret(authorization).is_some_and(|it| (self.is_key)(it.trim())) {
+            slot.record_key();
+        }
+    }
+}
+
+/// Returns the bearer token, or the password that some Flight SQL clients send instead.
+fn secret(authorization: &[u8]) -> Option<String> {
+    let (scheme, value) = str::from_utf8(authorization).ok()?.split_once(' ')?;
+    if !scheme.eq_ignore_ascii_case("basic") {
+        return Some(value.to_owned());
+    }
+    let pair = STANDARD_NO_PAD.decode(value.trim_end_matches('=')).ok()?;
+    Some(str::from_utf8(&pair).ok()?.split_once(':')?.1.to_owned())
 }
 
 /// The reason why the node stopped receiving a request.
@@ -127,15 +150,36 @@ impl PartialRequest {
     pub(super) fn poll_failure(
         &mut self,
         budget: &Arc<ReceiveBudget>,
+        has_key: bool,
         context: &mut Context<'_>,
     ) -> Poll<ReceiveFailure> {
         if self.bytes > self.free_bytes {
-            let reservation = self.reservation.get_or_insert_with(|| budget.reserve());
+            let reservation = self
+                .reservation
+                .get_or_insert_with(|| budget.reserve(has_key));
             if !reservation.resize(self.bytes, context.waker()) {
                 return Poll::Ready(ReceiveFailure::Evicted);
             }
         }
         let elapsed = self.countdown.poll_elapsed(context);
         elapsed.map(|()| ReceiveFailure::TimedOut)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn secret_is_a_bearer_token_or_a_password() {
+        for (header, expected) in [
+            ("Bearer key", Some("key")),
+            ("basic YTprZXk=", Some("key")),
+            ("Basic YTprZXk", Some("key")),
+            ("Basic !", None),
+            ("key", None),
+        ] {
+            assert_eq!(secret(header.as_bytes()).as_deref(), expected);
+        }
     }
 }

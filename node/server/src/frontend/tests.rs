@@ -18,13 +18,17 @@ use tokio::{
     time::{sleep, timeout},
 };
 use tonic::{
-    Code, Request, Status,
+    Code, Request, Status, Streaming,
     body::Body,
     codegen::{Service as _, http},
     service::Routes,
     transport::{Channel, Endpoint},
 };
-use tonic_health::pb::{HealthCheckRequest, health_client::HealthClient};
+use tonic_health::pb::{HealthCheckRequest, HealthCheckResponse, health_client::HealthClient};
+use tonic_reflection::pb::v1::{
+    ServerReflectionRequest, server_reflection_client::ServerReflectionClient,
+    server_reflection_request::MessageRequest,
+};
 
 use super::{budget::ReceiveBudget, *};
 
@@ -35,6 +39,7 @@ const GET: &str = "GET / HTTP/1.1\r\nhost: node\r\n\r\n";
 fn limits() -> ClientLimits {
     ClientLimits {
         budget: Arc::new(ReceiveBudget::new(100_000)),
+        is_key: Arc::new(|secret| secret == "valid"),
         head: LIMIT,
         body: LIMIT,
         idle: 2 * LIMIT,
@@ -205,7 +210,6 @@ fn grpc_server(limits: ClientLimits, connections_max: usize) -> (GrpcServer, Soc
     let routes = LimitedRoutes {
         routes: Routes::new(tonic_health::server::health_reporter().1).add_service(reflection),
         limits,
-        is_key: Arc::new(|secret| secret == "valid"),
     };
     let server = GrpcServer::start(listener, acceptor, connections_max, routes).unwrap();
     (server, address)
@@ -235,7 +239,9 @@ impl http_body::Body for StalledBody {
 }
 
 async fn stalled_call(address: SocketAddr, path: &str, sent: Vec<u8>) -> http::Response<Body> {
-    let request = http::Request::post(path).body(Body::new(StalledBody(Some(sent.into()))));
+    let request = http::Request::post(path)
+        .header("authorization", "Bearer valid")
+        .body(Body::new(StalledBody(Some(sent.into()))));
     let mut channel = channel(address).await;
     poll_fn(|context| channel.poll_ready(context))
         .await
@@ -286,28 +292,144 @@ async fn stalled_grpc_call_is_ended() {
 #[tokio::test]
 async fn idle_grpc_connection_stays_open_only_with_a_key() {
     let (_server, address) = grpc_server(limits(), 8);
-    let watch = async |key: &str| {
-        let mut request = Request::new(HealthCheckRequest::default());
-        let value = format!("Bearer {key}").parse().unwrap();
-        request.metadata_mut().insert("authorization", value);
-        let mut client = HealthClient::new(channel(address).await);
-        let mut states = client.watch(request).await.unwrap().into_inner();
-        states.message().await.unwrap();
-        (client, states)
-    };
     let ((_first, mut keyed), (_second, mut keyless)) =
-        (watch("valid").await, watch("wrong").await);
+        (watch(address, "valid").await, watch(address, "wrong").await);
     exchange(address, &[]).await;
     exchange(address, &["PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"]).await;
     assert!(timeout(TIMEOUT, keyless.message()).await.unwrap().is_err());
     assert!(timeout(LIMIT, keyed.message()).await.is_err());
 }
 
+/// Returns limits under which no connection times out during a test.
+fn patient_limits() -> ClientLimits {
+    let long = 4 * TIMEOUT;
+    ClientLimits {
+        head: long,
+        body: long,
+        idle: long,
+        ..limits()
+    }
+}
+
+/// Opens a connection with a call that stays open, and returns the call's stream after its first message.
+async fn watch(address: SocketAddr, key: &str) -> (Channel, Streaming<HealthCheckResponse>) {
+    let mut request = Request::new(HealthCheckRequest::default());
+    let value = format!("Bearer {key}").parse().unwrap();
+    request.metadata_mut().insert("authorization", value);
+    let channel = channel(address).await;
+    let mut client = HealthClient::new(channel.clone());
+    let mut states = client.watch(request).await.unwrap().into_inner();
+    states.message().await.unwrap();
+    (channel, states)
+}
+
 #[tokio::test]
-async fn grpc_connections_are_limited() {
-    let (_server, address) = grpc_server(ClientLimits::default(), 1);
-    let mut client = HealthClient::new(channel(address).await);
-    client.check(HealthCheckRequest::default()).await.unwrap();
+async fn grpc_connections_without_a_key_yield_their_slots() {
+    let (_server, address) = grpc_server(patient_limits(), 3);
+    let mut keyed = vec![watch(address, "valid").await];
+    let mut keyless = Vec::new();
+    for _ in 0..5 {
+        keyless.push(watch(address, "wrong").await);
+    }
+    keyed.extend([watch(address, "valid").await, watch(address, "valid").await]);
+    for (_, states) in &mut keyless {
+        timeout(TIMEOUT, states.message())
+            .await
+            .unwrap()
+            .unwrap_err();
+    }
     // An accepted connection would receive the server's settings.
     assert_eq!(exchange(address, &[]).await, "");
+    for (_, states) in &mut keyed {
+        assert!(timeout(LIMIT / 4, states.message()).await.is_err());
+    }
+}
+
+#[tokio::test]
+async fn http_connections_without_a_key_yield_their_slots() {
+    let (server, address) = http_server(patient_limits());
+    let open = async |key: &str| {
+        let mut client = TcpStream::connect(address).await.unwrap();
+        let request =
+            format!("GET / HTTP/1.1\r\nhost: node\r\nauthorization: Bearer {key}\r\n\r\n");
+        client.write_all(request.as_bytes()).await.unwrap();
+        timeout(TIMEOUT, client.read_u8()).await.unwrap().unwrap();
+        client
+    };
+    let mut keyed = open("valid").await;
+    let mut keyless = Vec::new();
+    for _ in 0..100 {
+        keyless.push(open("wrong").await);
+    }
+    open("valid").await;
+    read_until_closed(&mut keyless[0]).await;
+    keyed.write_all(post(0).as_bytes()).await.unwrap();
+    assert!(read_until_closed(&mut keyed).await.ends_with("\r\n0"));
+    server.abort().await;
+}
+
+/// Sends `batches` times 100 requests on one reflection stream. Returns `true` if the call fails. If `is_reading`, each
+/// batch waits for the responses to the previous one. Otherwise no response is read until all requests are queued.
+async fn reflection_fails(
+    address: SocketAddr,
+    key: &str,
+    batches: usize,
+    is_reading: bool,
+) -> bool {
+    let endpoint = Endpoint::from_shared(format!("http://{address}")).unwrap();
+    let channel = endpoint
+        .initial_stream_window_size(1_000)
+        .connect()
+        .await
+        .unwrap();
+    let (sender, requests) = futures::channel::mpsc::unbounded();
+    let mut request = Request::new(requests);
+    let value = format!("Bearer {key}").parse().unwrap();
+    request.metadata_mut().insert("authorization", value);
+    let mut client = ServerReflectionClient::new(channel);
+    let mut responses = client
+        .server_reflection_info(request)
+        .await
+        .unwrap()
+        .into_inner();
+    let message = ServerReflectionRequest {
+        host: "x".repeat(200),
+        message_request: Some(MessageRequest::ListServices(String::new())),
+    };
+    let mut pending = 0;
+    for batch in 1..=batches {
+        pending += (0..100)
+            .filter(|_| sender.unbounded_send(message.clone()).is_ok())
+            .count();
+        if batch == batches && !is_reading {
+            sleep(2 * LIMIT).await;
+        }
+        while pending > 0 && (is_reading || batch == batches) {
+            pending -= 1;
+            if timeout(TIMEOUT, responses.message())
+                .await
+                .unwrap()
+                .is_err()
+            {
+                return true;
+            }
+        }
+    }
+    false
+}
+
+#[tokio::test]
+async fn unread_grpc_data_without_a_key_is_charged_to_the_budget() {
+    let budget = Arc::new(ReceiveBudget::new(300_000));
+    let (_server, address) = grpc_server(
+        ClientLimits {
+            budget,
+            ..patient_limits()
+        },
+        8,
+    );
+    // Each call sends about twice the budget.
+    assert!(reflection_fails(address, "wrong", 30, false).await);
+    assert!(!reflection_fails(address, "wrong", 30, true).await);
+    assert!(!reflection_fails(address, "valid", 30, false).await);
 }

@@ -165,6 +165,10 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
         "Events parsed, by interface.",
     ),
     (
+        "ringtail_collect_evicted_connections_total",
+        "HTTP and gRPC connections without a key that were closed because a new connection needed their slot.",
+    ),
+    (
         "ringtail_collect_left_out_total",
         "Events accepted without a field that could not be parsed, by field.",
     ),
@@ -191,6 +195,10 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     (
         "ringtail_erasure_failures_total",
         "Erasure steps that failed and are retried.",
+    ),
+    (
+        "ringtail_erasure_full_replays_total",
+        "Erasures for which this node had to replay a site's whole history.",
     ),
     (
         "ringtail_erasure_oldest_unix_seconds",

@@ -1,6 +1,6 @@
 //! Connection startup: negotiates TLS, checks the database name and authenticates the key given as the password.
 
-use std::{net::IpAddr, sync::Arc, time::Duration};
+use std::{net::IpAddr, sync::Arc};
 
 use futures::TryStreamExt as _;
 use pgwire::{
@@ -11,8 +11,7 @@ use pgwire::{
     },
     tokio::server::negotiate_tls,
 };
-use quick_cache::sync::Cache;
-use tokio::{net::TcpStream, time::Instant};
+use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
 
 use super::{
@@ -28,10 +27,6 @@ use crate::{
     error::{Result, SqlErrorKind},
 };
 
-/// After this many wrong passwords from one address, further attempts are rejected until the pause ends.
-const FAILURES_MAX: u32 = 10;
-const FAILURES_PAUSE: Duration = Duration::from_secs(30);
-const FAILING_ADDRESSES_MAX: usize = 10_000;
 /// Protocol version 3.0 in its wire encoding.
 const PROTOCOL: i32 = 3 << 16;
 
@@ -39,8 +34,6 @@ const PROTOCOL: i32 = 3 << 16;
 pub(super) struct PostgresAcceptor {
     shared: Arc<EngineState>,
     tls: Option<TlsAcceptor>,
-    /// The number of wrong passwords per address and the time of the first one.
-    failures: Cache<IpAddr, (u32, Instant)>,
 }
 
 /// Counts an authenticated connection against its caller's quota until it is dropped.
@@ -64,11 +57,7 @@ impl Drop for ConnectionPermit {
 
 impl PostgresAcceptor {
     pub(super) fn new(shared: Arc<EngineState>, tls: Option<TlsAcceptor>) -> Self {
-        Self {
-            shared,
-            tls,
-            failures: Cache::new(FAILING_ADDRESSES_MAX),
-        }
+        Self { shared, tls }
     }
 
     /// Serves a connection until it closes.
@@ -86,7 +75,7 @@ impl PostgresAcceptor {
         let (is_secure, socket) = (socket.is_secure() || is_local, socket.into_parts());
         let write_timeout = self.shared.options.duration_max;
         let (mut reader, mut writer) = wire::open(socket.io, socket.read_buf, write_timeout);
-        let handshake = self.handshake(&mut reader, &mut writer, from, is_secure);
+        let handshake = self.handshake(&mut reader, &mut writer, is_secure);
         let authenticated = slot.run(handshake).await;
         drop(slot);
         let (session, _permit) = match authenticated.flatten() {
@@ -111,7 +100,6 @@ impl PostgresAcceptor {
         &self,
         reader: &mut MessageReader,
         writer: &mut MessageWriter,
-        from: IpAddr,
         is_secure: bool,
     ) -> Result<Option<(PostgresSession, ConnectionPermit)>> {
         let startup = match reader.try_next().await? {
@@ -149,7 +137,7 @@ impl PostgresAcceptor {
         let Some(Frontend::PasswordMessageFamily(password)) = reader.try_next().await? else {
             return Ok(None);
         };
-        let caller = self.authenticate(&password.into_password()?.password, from)?;
+        let caller = self.authenticate(&password.into_password()?.password)?;
         let permit = ConnectionPermit::new(&*caller)?;
         Ok(Some((
             PostgresSession::new(caller, &startup.parameters),
@@ -157,21 +145,13 @@ impl PostgresAcceptor {
         )))
     }
 
-    fn authenticate(&self, password: &str, from: IpAddr) -> Result<Arc<dyn SqlCaller>> {
-        let recent = self.failures.get(&from);
-        let recent = recent.filter(|(_, first)| first.elapsed() < FAILURES_PAUSE);
-        let (failures, first) = recent.unwrap_or((0, Instant::now()));
-        if failures >= FAILURES_MAX {
-            return Err(SqlErrorKind::Overloaded.error(format!(
-                "{FAILURES_MAX} wrong passwords were sent from this address; try again in {FAILURES_PAUSE:?}"
-            )));
-        }
+    /// Checks the password. Wrong ones do not block their address, because clients behind a proxy share it.
+    fn authenticate(&self, password: &str) -> Result<Arc<dyn SqlCaller>> {
         self.shared
             .ring
             .host
             .caller(password.trim())
             .map_err(|error| {
-                self.failures.insert(from, (failures + 1, first));
                 SqlErrorKind::Unauthenticated.error(format!(
                     "the password must be a key with read access: {error}"
                 ))

@@ -444,27 +444,21 @@ async fn cursors_connections_and_messages_are_bounded() {
 }
 
 #[tokio::test]
-async fn login_is_blocked_after_ten_wrong_passwords() {
+async fn wrong_passwords_do_not_lock_out_a_key_from_the_same_address() {
     let node = start(&[]);
-    let client = connect(&node, &node.token()).await;
     for guess in 0..30 {
         let error = error_text(
             &try_to_connect(&node, &format!("guess-{guess}"))
                 .await
                 .unwrap_err(),
         );
-        let expected = if guess < 10 {
-            "28P01"
-        } else {
-            "53300 10 wrong passwords"
-        };
-        assert!(error.starts_with(expected), "{guess}: {error}");
+        assert!(error.starts_with("28P01"), "{guess}: {error}");
     }
-    try_to_connect(&node, &node.token()).await.unwrap_err();
+    let client = connect(&node, &node.token()).await;
     assert_eq!(rows(&client, "SELECT 1").await, ["1"]);
     assert_eq!(
         metric(&node, "ringtail_sql_errors_total{kind=\"unauthenticated\"}").await,
-        10.0
+        30.0
     );
 }
 
