@@ -78,7 +78,7 @@ pub(crate) fn vote(stored: log::Vote) -> Vote {
 pub(crate) fn stored_entry(entry: Entry) -> Result<log::GroupLogEntry, RaftError> {
     let (tag, payload) = match entry.payload {
         EntryPayload::Blank => (TAG_BLANK, Bytes::new()),
-        EntryPayload::Normal(Command(bytes)) => (TAG_COMMAND, bytes),
+        EntryPayload::Normal(Command { bytes, .. }) => (TAG_COMMAND, bytes),
         EntryPayload::Membership(membership) => (TAG_MEMBERSHIP, encode(&membership)?),
     };
     Ok(log::GroupLogEntry {
@@ -91,7 +91,7 @@ pub(crate) fn stored_entry(entry: Entry) -> Result<log::GroupLogEntry, RaftError
 pub(crate) fn entry(stored: log::GroupLogEntry) -> Result<Entry, RaftError> {
     let payload = match stored.tag {
         TAG_BLANK => EntryPayload::Blank,
-        TAG_COMMAND => EntryPayload::Normal(Command(stored.payload)),
+        TAG_COMMAND => EntryPayload::Normal(Command::from(stored.payload)),
         TAG_MEMBERSHIP => EntryPayload::Membership(decode::<Membership>(&stored.payload)?),
         tag => {
             return Err(RaftError::Format {
@@ -110,7 +110,7 @@ pub(crate) fn entry(stored: log::GroupLogEntry) -> Result<Entry, RaftError> {
 pub(crate) fn body(entry: Entry) -> Result<(EntryBody, Option<StoredMembership>), RaftError> {
     Ok(match entry.payload {
         EntryPayload::Blank => (EntryBody::Blank, None),
-        EntryPayload::Normal(Command(bytes)) => (EntryBody::Command(bytes), None),
+        EntryPayload::Normal(Command { bytes, .. }) => (EntryBody::Command(bytes), None),
         EntryPayload::Membership(membership) => {
             let stored = StoredMembership::new(Some(entry.log_id), membership);
             (

@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 use ringtail_log::{GroupLog, SegmentLog};
 use ringtail_proto::{GroupId, LogIndex, NodeId};
 use ringtail_runtime::boxed;
+use ringtail_runtime::trace::TraceParent;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::timeout;
 
@@ -131,18 +132,32 @@ impl Group {
     /// outcome.
     #[boxed]
     pub async fn propose(&self, command: Bytes) -> Result<Proposal, RaftError> {
+        self.propose_traced(command, TraceParent::default()).await
+    }
+
+    /// Like [`Self::propose`], but the followers report their `apply` spans below `trace`.
+    #[boxed]
+    pub async fn propose_traced(
+        &self,
+        bytes: Bytes,
+        trace: TraceParent,
+    ) -> Result<Proposal, RaftError> {
         if self.inner.log.is_full() {
             return Err(RaftError::StorageFull);
         }
-        self.propose_even_if_full(command).await
+        self.submit(Command { bytes, trace }).await
     }
 
     /// Like [`Self::propose`], but accepts the command even if the disk is full. This is intended for small commands
     /// that allow the log to be purged. They wait until there is free space.
     #[boxed]
     pub async fn propose_even_if_full(&self, command: Bytes) -> Result<Proposal, RaftError> {
+        self.submit(command.into()).await
+    }
+
+    async fn submit(&self, command: Command) -> Result<Proposal, RaftError> {
         let inner = &self.inner;
-        let (bytes, bytes_max) = (command.len(), inner.options.command_bytes_max);
+        let (bytes, bytes_max) = (command.bytes.len(), inner.options.command_bytes_max);
         if bytes > bytes_max {
             return Err(RaftError::CommandTooLarge { bytes, bytes_max });
         }
@@ -158,7 +173,7 @@ impl Group {
         let (proposal, responder) = Proposal::new(inner.group, acquired_permits);
         inner
             .raft
-            .client_write_ff(Command(command), Some(responder))
+            .client_write_ff(command, Some(responder))
             .await
             .map_err(|error| self.stopped_error(error))?;
         Ok(proposal)

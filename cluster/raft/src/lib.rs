@@ -18,6 +18,7 @@
 mod applied_state;
 mod candidacy;
 mod convert;
+mod entry_traces;
 mod error;
 mod failure;
 mod group;

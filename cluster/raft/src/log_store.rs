@@ -3,6 +3,7 @@
 use std::fmt::Debug;
 use std::io;
 use std::ops::{Bound, RangeBounds};
+use std::sync::Arc;
 
 use futures::Stream;
 use futures::stream;
@@ -14,6 +15,7 @@ use ringtail_runtime::spawn_blocking;
 use tokio::sync::oneshot;
 
 use crate::convert;
+use crate::entry_traces::EntryTraces;
 use crate::error::RaftError;
 use crate::types::{Entry, LogId, TypeConfig, Vote};
 
@@ -24,11 +26,13 @@ const READ_BYTES_MAX: u64 = 1 << 20;
 #[derive(Clone, Debug)]
 pub(crate) struct LogStore {
     log: GroupLog,
+    traces: Arc<EntryTraces>,
 }
 
 impl LogStore {
     pub(crate) fn new(log: GroupLog) -> Self {
-        Self { log }
+        let traces = Arc::default();
+        Self { log, traces }
     }
 
     async fn read(&self, from: u64, to: u64, bytes_max: u64) -> io::Result<Vec<Entry>> {
@@ -44,6 +48,7 @@ impl LogStore {
         stored
             .into_iter()
             .map(|entry| convert::entry(entry).map_err(io::Error::other))
+            .map(|entry| Ok(self.traces.restore(entry?)))
             .collect()
     }
 }
@@ -159,6 +164,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     {
         let stored = entries
             .into_iter()
+            .inspect(|entry| self.traces.record(entry))
             .map(convert::stored_entry)
             .collect::<Result<Vec<_>, RaftError>>()
             .map_err(io::Error::other)?;

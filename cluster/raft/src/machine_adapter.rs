@@ -12,11 +12,12 @@ use openraft::storage::{ApplyResponder, EntryResponder, RaftStateMachine};
 use openraft::{OptionalSend, RaftSnapshotBuilder};
 use parking_lot::Mutex;
 use ringtail_log::GroupLog;
-use ringtail_runtime::spawn_blocking;
+use ringtail_runtime::{spawn_blocking, stage_span};
 use tokio::time::sleep;
 
 use crate::applied_state::AppliedState;
 use crate::convert;
+use crate::entry_traces::trace_of;
 use crate::error::RaftError;
 use crate::machine::{CommittedEntry, Machine, MachineError};
 use crate::snapshot::{
@@ -206,9 +207,13 @@ impl RaftStateMachine<TypeConfig> for MachineAdapter {
         Strm: Stream<Item = io::Result<EntryResponder<TypeConfig>>> + Unpin + OptionalSend,
     {
         let mut batch = Batch::default();
-        let mut batch_bytes = 0;
+        let (mut batch_bytes, mut spans) = (0, Vec::new());
         while let Some((entry, responder)) = entries.try_next().await? {
             let position = convert::position(&entry.log_id);
+            // The node that proposed a command has its responder, and reports that span itself.
+            if let (Some(trace), None) = (trace_of(&entry), &responder) {
+                spans.push(stage_span!(trace, "apply", group = self.log.group().0));
+            }
             let (body, membership) = convert::body(entry).map_err(io::Error::other)?;
             if let Some(membership) = membership {
                 self.state.lock().record_membership(membership);
@@ -220,6 +225,7 @@ impl RaftStateMachine<TypeConfig> for MachineAdapter {
                 batch_bytes = 0;
                 let full = std::mem::take(&mut batch);
                 self.apply_batch(full).await.map_err(io::Error::other)?;
+                spans.clear();
             }
         }
         self.apply_batch(batch).await.map_err(io::Error::other)

@@ -91,7 +91,7 @@ impl RestoredLog {
 
 fn restored_entry(entry: CommittedEntry) -> Entry {
     let payload = match entry.body {
-        EntryBody::Command(command) => openraft::EntryPayload::Normal(Command(command)),
+        EntryBody::Command(command) => openraft::EntryPayload::Normal(Command::from(command)),
         EntryBody::Blank | EntryBody::Membership(_) => openraft::EntryPayload::Blank,
     };
     Entry {

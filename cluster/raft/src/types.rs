@@ -4,6 +4,7 @@ use std::fmt;
 
 use bytes::Bytes;
 use openraft::type_config::alias;
+use ringtail_runtime::trace::TraceParent;
 use serde::{Deserialize, Serialize};
 
 use crate::machine_adapter::MachineAdapter;
@@ -12,12 +13,23 @@ use crate::runtime::Runtime;
 use crate::snapshot::SnapshotData;
 
 /// A proposed command, which is opaque to this crate.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Command(pub(crate) Bytes);
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Command {
+    pub(crate) bytes: Bytes,
+    #[serde(skip)]
+    pub(crate) trace: TraceParent,
+}
+
+impl From<Bytes> for Command {
+    fn from(bytes: Bytes) -> Self {
+        let trace = TraceParent::default();
+        Self { bytes, trace }
+    }
+}
 
 impl fmt::Display for Command {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "command of {} bytes", self.0.len())
+        write!(formatter, "command of {} bytes", self.bytes.len())
     }
 }
 

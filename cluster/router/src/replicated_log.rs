@@ -6,6 +6,7 @@ use bytes::Bytes;
 use futures::{FutureExt as _, future::BoxFuture};
 use ringtail_proto::{ErrorKind, GroupId, UnixMillis};
 use ringtail_raft::{Group, RaftError};
+use ringtail_runtime::trace::TraceParent;
 
 use crate::RouteError;
 
@@ -46,9 +47,9 @@ impl RaftLog {
 
 impl ReplicatedLog for RaftLog {
     fn propose(&self, entry: Bytes) -> BoxFuture<'static, Result<Box<dyn Proposed>, RouteError>> {
-        let group = self.group.clone();
+        let (group, trace) = (self.group.clone(), TraceParent::current());
         async move {
-            match group.propose(entry).await {
+            match group.propose_traced(entry, trace).await {
                 Ok(proposal) => {
                     let proposed = RaftProposed {
                         group: group.id(),

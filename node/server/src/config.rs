@@ -151,7 +151,7 @@ documented_settings! {
         pub log_format: LogFormat,
         /// The OpenTelemetry collector that receives traces by OTLP over gRPC, such as `http://127.0.0.1:4317`; empty
         /// for no traces. The connection is not encrypted. A sampled request that sends events joins the trace in its
-        /// `traceparent` header. Followers report no `apply` spans.
+        /// `traceparent` header.
         pub otlp_endpoint: String,
         /// One in this many requests is traced, chosen at random by the node that receives it.
         pub trace_one_in: u64,

@@ -26,6 +26,9 @@ pub struct LogEntry {
     pub kind: u32,
     #[prost(bytes = "bytes", tag = "3")]
     pub body: ::prost::bytes::Bytes,
+    /// The trace of a sampled command, as a W3C `traceparent`; otherwise empty. It is not stored.
+    #[prost(string, tag = "4")]
+    pub traceparent: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct AppendFrames {

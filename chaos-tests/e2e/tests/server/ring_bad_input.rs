@@ -228,6 +228,7 @@ async fn oversized_messages_are_rejected() {
     };
     rejected(events.keep_spooled(kept).await.unwrap_err());
     let entry = peer::LogEntry {
+        traceparent: String::new(),
         body: oversized,
         ..peer::LogEntry::default()
     };

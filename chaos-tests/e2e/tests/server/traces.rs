@@ -98,6 +98,8 @@ async fn events_and_queries_are_followed_across_nodes() {
         )
         .await;
     }
+    // The path crosses the forwarding node, the leader and the third node, which is a follower.
+    wait_for_path(&mut spans, "collect route forward route replicate apply", 3).await;
 
     let client_trace = "0123456789abcdef0123456789abcdef";
     let beacon =

@@ -97,7 +97,7 @@ async fn batch_sizes(sizes: Vec<usize>) -> Vec<usize> {
     let entries = (1..).zip(sizes).map(|(index, size)| {
         let entry = Entry {
             log_id: log_id(index),
-            payload: EntryPayload::Normal(Command(Bytes::from(vec![0; size]))),
+            payload: EntryPayload::Normal(Command::from(Bytes::from(vec![0; size]))),
         };
         Ok((entry, None))
     });

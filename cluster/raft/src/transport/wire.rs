@@ -4,8 +4,10 @@ use openraft::raft::{AppendEntriesRequest, StreamAppendError, StreamAppendResult
 use ringtail_log as log;
 use ringtail_proto::wire::peer;
 use ringtail_proto::{LogIndex, NodeId};
+use ringtail_runtime::trace::TraceParent;
 
 use crate::convert;
+use crate::entry_traces::{set_trace, trace_of};
 use crate::error::RaftError;
 use crate::types::{LeaderId, LogId, TypeConfig, Vote};
 
@@ -60,6 +62,9 @@ pub(super) fn from_append(
     request: AppendEntriesRequest<TypeConfig>,
 ) -> Result<peer::Append, RaftError> {
     let entries = request.entries.into_iter().map(|entry| {
+        let traceparent = trace_of(&entry)
+            .map(TraceParent::to_header)
+            .unwrap_or_default();
         let stored = convert::stored_entry(entry)?;
         Ok(peer::LogEntry {
             id: Some(peer::LogId {
@@ -69,6 +74,7 @@ pub(super) fn from_append(
             }),
             kind: u32::from(stored.tag),
             body: stored.payload,
+            traceparent,
         })
     });
     Ok(peer::Append {
@@ -100,11 +106,13 @@ pub(super) fn to_append(
         next = next.saturating_add(1);
         let tag =
             u8::try_from(entry.kind).map_err(|_| malformed("an entry has an invalid kind"))?;
-        entries.push(convert::entry(log::GroupLogEntry {
+        let mut converted = convert::entry(log::GroupLogEntry {
             position: stored_position(id),
             tag,
             payload: entry.body,
-        })?);
+        })?;
+        set_trace(&mut converted, TraceParent::from_peer(&entry.traceparent));
+        entries.push(converted);
     }
     Ok(AppendEntriesRequest {
         vote: to_vote(append.vote)?,
@@ -186,6 +194,7 @@ mod tests {
 
     fn entry(index: u64, kind: u32, body: &'static [u8]) -> peer::LogEntry {
         peer::LogEntry {
+            traceparent: String::new(),
             id: Some(id(index)),
             kind,
             body: Bytes::from_static(body),
