@@ -232,7 +232,7 @@ pub enum NotifierState {
     Firing,
     /// It is muted.
     Muted,
-    /// Its site is paused.
+    /// Its site is paused or suspended.
     Paused,
 }
 

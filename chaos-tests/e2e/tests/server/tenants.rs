@@ -22,7 +22,10 @@ struct Tenants {
 
 impl Tenants {
     async fn start() -> Self {
-        let environment = [("RINGTAIL_PARTITIONS", "1")];
+        let environment = [
+            ("RINGTAIL_PARTITIONS", "1"),
+            ("RINGTAIL_WEBHOOK_NETWORKS", r#"["127.0.0.1/32"]"#),
+        ];
         let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &environment);
         wait_for_latest_features(&node).await;
         let admin_key = async |site: &str| {

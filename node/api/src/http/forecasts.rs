@@ -188,9 +188,10 @@ fn document<T: Notification>(
     record: Stored<T>,
 ) -> Result<Value, ApiError> {
     let outbox = admin.metadata_view.records(site.id).outbox(record.id)?;
+    let is_suspended = admin.metadata_view.quota(Some(site.id)).suspended;
     let state = match record.record.muted().is_muted_at(admin.clock.now()) {
         true => NotifierState::Muted,
-        false if site.is_paused => NotifierState::Paused,
+        false if site.is_paused || is_suspended => NotifierState::Paused,
         false if outbox.is_firing => NotifierState::Firing,
         false => NotifierState::Ok,
     };

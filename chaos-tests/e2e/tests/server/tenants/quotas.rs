@@ -102,6 +102,25 @@ async fn overrides_take_precedence_over_defaults_and_only_the_operator_sets_them
 }
 
 #[tokio::test]
+async fn alerts_of_a_suspended_site_are_paused() {
+    let tenants = Tenants::start().await;
+    let path = format!("/api/v1/sites/{GREEDY}/alerts");
+    let alert = json!({"name": "spike", "on": "spike", "webhook": tenants.node.http});
+    tenants
+        .node
+        .admin(reqwest::Method::POST, &path, alert)
+        .await;
+    for (is_suspended, state) in [(true, "paused"), (false, "ok")] {
+        tenants.limit(json!({"suspended": is_suspended})).await;
+        let listed = tenants
+            .node
+            .admin(reqwest::Method::GET, &path, json!({}))
+            .await;
+        assert_eq!(listed["alerts"][0]["state"], state, "{listed}");
+    }
+}
+
+#[tokio::test]
 async fn a_suspended_site_loses_its_events_and_access_until_it_is_reinstated() {
     let tenants = Tenants::start().await;
     for (is_suspended, status) in [(false, 200), (true, 403), (false, 200)] {
