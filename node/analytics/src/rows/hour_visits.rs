@@ -129,7 +129,8 @@ pub struct FoundVisit {
     pub id: u64,
     /// The traffic source and campaign.
     pub acquisition: Option<Arc<Acquisition>>,
-    /// The sums of the amounts of the visit's events. A currency can appear more than once.
+    /// The sums of the amounts of the visit's events. A currency can appear more than once. It is empty unless
+    /// [`VisitFinder::with_revenue`] has enabled it.
     pub revenue: Vec<Money>,
 }
 
@@ -137,6 +138,7 @@ pub struct FoundVisit {
 pub struct VisitFinder<'a, L> {
     view: &'a SiteView,
     load: L,
+    sums_revenue: bool,
     hours: HashMap<HourStart, Arc<HourVisits>>,
 }
 
@@ -144,7 +146,21 @@ impl<'a, L: FnMut(HourStart) -> Result<Arc<HourVisits>, StateError>> VisitFinder
     /// Creates a finder. `load` returns the result of [`SiteView::hour_visits`], possibly from a cache.
     pub fn new(view: &'a SiteView, load: L) -> Self {
         let hours = HashMap::new();
-        Self { view, load, hours }
+        Self {
+            view,
+            load,
+            sums_revenue: false,
+            hours,
+        }
+    }
+
+    /// Sets whether the revenue of each visit is summed, which can load further hours.
+    #[must_use]
+    pub fn with_revenue(self, sums_revenue: bool) -> Self {
+        Self {
+            sums_revenue,
+            ..self
+        }
     }
 
     /// Returns the visit of an event, or `None` for a late event that has not been merged yet.
@@ -177,7 +193,10 @@ impl<'a, L: FnMut(HourStart) -> Result<Arc<HourVisits>, StateError>> VisitFinder
                 return Ok(Some(FoundVisit {
                     id: xxh3_64_with_seed(key.as_flattened(), self.view.site().0),
                     acquisition: own.acquisitions.get(&segment.acquisition).cloned(),
-                    revenue: self.revenue(start_hour, start)?,
+                    revenue: match self.sums_revenue {
+                        true => self.revenue(start_hour, start)?,
+                        false => Vec::new(),
+                    },
                 }));
             }
             start_hour = zone.previous_hour(start_hour);

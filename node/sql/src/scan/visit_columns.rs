@@ -11,7 +11,10 @@ use ringtail_proto::{Acquisition, HourStart, SiteId, Text, UnixMillis, VisitorId
 use super::{GroupScan, convert::site_runs};
 use crate::{
     error::{Result, unavailable},
-    tables::{columns::VisitColumn, revenue::Amounts},
+    tables::{
+        columns::{ColumnSource, VisitColumn},
+        revenue::Amounts,
+    },
 };
 
 /// The number of visit segments that the scan of a group keeps between batches, at about 130 bytes each.
@@ -48,6 +51,9 @@ impl GroupScan {
         times: &[i64],
     ) -> Result<Vec<Option<FoundVisit>>> {
         let mut found = Vec::with_capacity(sites.len());
+        let mut sources = self.columns.iter().map(|column| column.source);
+        let has_revenue =
+            sources.any(|it| matches!(it, ColumnSource::Visit(VisitColumn::Revenue(_))));
         let mut keys = visitors.iter().zip(times);
         for (site, rows) in site_runs(sites) {
             let serving = self.ring().metadata.serving(site);
@@ -57,7 +63,8 @@ impl GroupScan {
                 let read = || snapshot.view.hour_visits(hour, &snapshot.reader);
                 let cache = &self.hour_visits.0;
                 cache.get_or_insert_with(&(site, hour), || read().map(Arc::new))
-            });
+            })
+            .with_revenue(has_revenue);
             for (visitor, time) in keys.by_ref().take(rows) {
                 let visit = finder.find(VisitorId(*visitor), UnixMillis(*time));
                 found.push(visit.map_err(unavailable)?);
