@@ -57,8 +57,8 @@ const EQUIVALENT_QUERIES: [(&str, &[&str], &str); 10] = [
     (
         "time:day",
         &["bounce_rate", "visit_duration"],
-        "day, round(100 * sum(bounces) / sum(visits))::int, round(sum(total_visit_duration) / sum(visits))::int \
-         FROM metrics",
+        "day, round(100 * sum(bounces) / sum(visits))::int, \
+         floor(sum(total_visit_duration) / sum(visits) + 0.5)::int FROM metrics",
     ),
 ];
 

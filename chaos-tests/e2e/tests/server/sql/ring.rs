@@ -1,11 +1,12 @@
 //! Tests that every node of a ring returns the same results, using the other nodes as workers.
 
+use futures::TryStreamExt as _;
 use reqwest::Method;
 use serde_json::json;
-use tokio_postgres::Client;
+use tokio_postgres::{Client, SimpleQueryMessage};
 
 use super::{
-    FAST_CHECKPOINTS, command, connect, metric,
+    FAST_CHECKPOINTS, command, connect, error_text, metric,
     numbers::{ALL_TABLES, assert_matches_reports},
     report_rows, rows, send_visits,
 };
@@ -181,6 +182,30 @@ async fn statement_survives_the_removal_of_a_worker_that_is_running_it() {
     hashes.sort();
     hashes.dedup();
     assert_eq!(hashes.len(), 320);
+}
+
+#[tokio::test]
+async fn statement_that_loses_a_worker_after_its_first_rows_fails_as_retryable() {
+    let (mut nodes, key) = ring_with_sites().await;
+    let client = connect(&nodes[0], &key).await;
+    // Each site yields 40^4 wide rows, which is too much for a worker to finish.
+    let sql = "SELECT repeat(a.id || b.id || c.id || d.id, 5) FROM events a, events b, events c, events d \
+               WHERE a.site = b.site AND a.site = c.site AND a.site = d.site";
+    let mut result = Box::pin(client.simple_query_raw(sql).await.unwrap());
+    // The first row is sent only after the node has read ahead as far as it can.
+    while !matches!(
+        result.try_next().await.unwrap().unwrap(),
+        SimpleQueryMessage::Row(_)
+    ) {}
+    assert!(metric(&nodes[2], "ringtail_sql_worker_tasks_total").await > 0.0);
+    nodes.remove(2).kill();
+    let rest = result.try_for_each(async |_| Ok(()));
+    let rest = tokio::time::timeout(crate::support::ring::TIMEOUT, rest).await;
+    let error = error_text(&rest.unwrap().unwrap_err());
+    assert!(error.starts_with("57P03"), "{error}");
+    // A rerun would have sent the first rows twice.
+    assert_eq!(metric(&nodes[0], "ringtail_sql_reruns_total").await, 0.0);
+    assert_eq!(rows(&client, "SELECT count(*) FROM events").await, ["320"]);
 }
 
 async fn peer_scans(nodes: &[TestNode]) -> f64 {
