@@ -33,10 +33,11 @@ mod purge;
 mod removal_plan;
 mod removals;
 mod repair;
+mod site_history;
 mod visits;
 
 pub use archiver::{ArchiveRound, Archiver};
-pub use builder::{BuildProgress, GenerationBuilder};
+pub use builder::{BuildProgress, GenerationBuilder, GenerationDeriver};
 pub use desired_generations::{DesiredGeneration, DesiredGenerations, DesiredSiteState};
 pub use error::HistoryError;
 pub use event_stream::{EventPosition, EventStream, StreamItem, StreamSlice, StreamSource};
@@ -45,3 +46,4 @@ pub use generation_reconciler::GenerationReconciler;
 pub use objects::{ObjectPeers, ObjectsService, PeerObjects};
 pub use options::HistoryOptions;
 pub use removals::{Removal, RemovalSource, RemovedRows};
+pub use site_history::{SiteHistory, SiteReplay};

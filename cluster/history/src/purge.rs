@@ -2,13 +2,14 @@
 
 use std::{
     collections::BTreeMap,
+    sync::Arc,
     time::{Duration, Instant},
 };
 
 use bytes::Bytes;
 use ringtail_archive::{
-    ArchiveError, ArchiveSelection, BuiltObject, RewriteOutcome, RowView, contains_row,
-    may_contain, rewrite,
+    ArchiveError, ArchiveSelection, BuiltObject, EventIdentity, RewriteOutcome, RowView, TableKind,
+    contains_row, may_contain, rewrite,
 };
 use ringtail_proto::{
     GroupId, LogIndex, SiteId,
@@ -17,7 +18,7 @@ use ringtail_proto::{
 use ringtail_runtime::spawn_blocking;
 
 use crate::{
-    Archiver, HistoryError, Removal,
+    Archiver, HistoryError, Removal, RemovedRows,
     archiver::ArchiveRound,
     group_state::{GroupArchiverState, has_interval_elapsed},
     proposal::ProposedChange,
@@ -182,6 +183,32 @@ impl Archiver {
         failed
     }
 
+    /// Returns true if all removals erase people and the identifiers show that the object has none of their events. The
+    /// object then need not be read as a whole. That read also reports any error.
+    async fn lacks_subjects(
+        &self,
+        object: &ArchiveObject,
+        removals: &[(Removal, ArchiveSelection)],
+    ) -> bool {
+        let table = TableKind::Events;
+        for (removal, selection) in removals {
+            let is_erasure = matches!(removal.rows, RemovedRows::Matching(_));
+            if !is_erasure || TableKind::from_stored(object.table) != Some(table) {
+                return false;
+            }
+            let mut is_found = false;
+            let mut visit = |event: EventIdentity<'_>| {
+                is_found |= removal.matches(&event.row);
+            };
+            let archive = Arc::clone(&self.archive);
+            let scanned = archive.scan_identities(object, selection, &mut visit).await;
+            if scanned.is_err() || is_found {
+                return false;
+            }
+        }
+        true
+    }
+
     /// Removes all matching rows from an object and returns their number.
     async fn purge_object(
         &self,
@@ -201,7 +228,7 @@ impl Archiver {
         let likely = removals.into_iter().zip(selections).zip(may_hold);
         let likely = likely.filter_map(|(likely, may_hold)| may_hold.then_some(likely));
         let likely: Vec<(Removal, ArchiveSelection)> = likely.collect();
-        if likely.is_empty() {
+        if likely.is_empty() || self.lacks_subjects(&object, &likely).await {
             group_state.cleared.insert(object.path, cleared);
             return Ok(0);
         }

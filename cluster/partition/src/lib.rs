@@ -52,6 +52,7 @@ pub use history::{
     ArchiveBatchLimits, ArchiveState, UnarchivedBatch,
     archive_objects::{ArchiveManifest, ArchivedEntries},
     generation_build::GenerationBuild,
+    generation_copy::DerivedRows,
     log_range::{LogRange, LoggedEntry},
     mirror::MirrorRoundInput,
     replay_slice::ReplaySlice,

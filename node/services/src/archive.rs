@@ -2,6 +2,7 @@
 
 mod desired_generations;
 mod erased_rows;
+mod erasure_deriver;
 mod removals;
 mod store;
 

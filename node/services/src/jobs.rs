@@ -41,7 +41,7 @@ impl NodeServices {
         advance_timezone_changes(jobs, self);
         export_ring_metrics(jobs, self.status.ring.clone());
         deps.archive
-            .start(jobs, &deps.partitions, deps.metadata.view(), &deps.peers);
+            .start(jobs, &deps.partitions, &deps.metadata, &deps.peers);
         deps.mirror
             .start(jobs, &deps.partitions, &deps.metadata, &deps.raft);
     }

@@ -29,6 +29,7 @@ mod error;
 mod event;
 mod footer;
 mod health;
+mod identities;
 mod intern;
 mod loaded_events;
 mod local_files;
@@ -61,6 +62,7 @@ pub use backups::{
 pub use builder::{ArchiveBuilder, EntryHead};
 pub use error::ArchiveError;
 pub use footer::may_contain;
+pub use identities::{EventIdentity, IdentityVisitor, visit_identities};
 pub use location::{StoreCredentials, StoreLocation};
 pub use merge::merge;
 pub use merge_plan::{MergeOptions, MergePlan, PlannedMerge};

@@ -34,10 +34,11 @@ struct RowPosition {
 }
 
 impl LoadedEvents {
+    /// Reads the rows of several selections, which must be disjoint.
     pub(crate) fn read(
         path: &str,
         reader: &ObjectReader,
-        selection: &ArchiveSelection,
+        selections: &[ArchiveSelection],
         permit: Option<OwnedSemaphorePermit>,
     ) -> Result<Self, ArchiveError> {
         let mut loaded = Self {
@@ -45,18 +46,20 @@ impl LoadedEvents {
             _permit: permit,
             ..Self::default()
         };
-        for batch in reader.select(selection)? {
-            let rows = EventRows::from_batch(&batch?)
-                .ok_or_else(|| ArchiveError::damaged(path, "columns are missing"))?;
-            let number = loaded.rows.len() as u32;
-            loaded.order.extend((0..rows.len()).map(|row| RowPosition {
-                index: rows.indexes.value(row),
-                slice: rows.slices.value(row),
-                offset: rows.offsets.value(row),
-                rows: number,
-                row: row as u32,
-            }));
-            loaded.rows.push(rows);
+        for selection in selections {
+            for batch in reader.select(selection)? {
+                let rows = EventRows::from_batch(&batch?)
+                    .ok_or_else(|| ArchiveError::damaged(path, "columns are missing"))?;
+                let number = loaded.rows.len() as u32;
+                loaded.order.extend((0..rows.len()).map(|row| RowPosition {
+                    index: rows.indexes.value(row),
+                    slice: rows.slices.value(row),
+                    offset: rows.offsets.value(row),
+                    rows: number,
+                    row: row as u32,
+                }));
+                loaded.rows.push(rows);
+            }
         }
         loaded.order.sort_unstable_by(|one, other| other.cmp(one));
         Ok(loaded)

@@ -1,10 +1,10 @@
 //! Replay of archived entries in log order.
 
-use std::{cmp::Ordering, collections::VecDeque, sync::Arc};
+use std::{cmp::Ordering, collections::VecDeque, ops::RangeInclusive, sync::Arc};
 
 use bytes::Bytes;
 use ringtail_proto::{
-    LogIndex,
+    LogIndex, UnixMillis,
     stored::{ArchiveObject, EventBatch, SiteCommand, SiteEvents},
 };
 use ringtail_runtime::boxed;
@@ -88,6 +88,8 @@ pub enum ReplayStep {
 pub struct Replay {
     archive: Arc<Archive>,
     selection: ArchiveSelection,
+    /// The disjoint parts of the selection whose events are replayed.
+    event_selections: Vec<ArchiveSelection>,
     /// Limits the number of events objects in memory. Each read takes one permit.
     permits: Option<Arc<Semaphore>>,
     /// The objects still to be read, in log order.
@@ -130,6 +132,7 @@ impl Replay {
             archive,
             event_objects: in_log_order(TableKind::Events, objects, &selection)?,
             change_objects: VecDeque::new(),
+            event_selections: vec![selection.clone()],
             selection,
             permits: None,
             event_read: BackgroundRead::default(),
@@ -138,6 +141,21 @@ impl Replay {
             loaded: None,
             changes: VecDeque::new(),
         })
+    }
+
+    /// Replays only the events in these disjoint time ranges. Commands and import marks are not affected.
+    #[must_use]
+    pub fn with_event_times(mut self, times: &[RangeInclusive<UnixMillis>]) -> Self {
+        let selections = times.iter().map(|times| ArchiveSelection {
+            times: times.clone(),
+            ..self.selection.clone()
+        });
+        self.event_selections = selections.collect();
+        self.event_objects.retain(|object| {
+            let mut selections = self.event_selections.iter();
+            selections.any(|selection| selection.may_match(object))
+        });
+        self
     }
 
     /// Makes the replay hold one of these permits while event rows are in memory. It is released after the last row of
@@ -229,7 +247,8 @@ impl Replay {
         let last = LogIndex(object.last_index);
         let path = path_of(object)?.to_owned();
         let (archive, object) = (Arc::clone(&self.archive), object.clone());
-        let (selection, permits) = (self.selection.clone(), self.permits.clone());
+        let (mut selections, permits) = (self.event_selections.clone(), self.permits.clone());
+        selections.retain(|selection| selection.may_match(&object));
         let read = async move {
             // The semaphore is never closed.
             let permit = match permits {
@@ -237,7 +256,7 @@ impl Replay {
                 None => None,
             };
             read_object(&archive, TableKind::Events, &object, move |path, reader| {
-                LoadedEvents::read(path, reader, &selection, permit)
+                LoadedEvents::read(path, reader, &selections, permit)
             })
             .await
         };

@@ -1,5 +1,6 @@
 //! Tests that erasing people and deleting sites removes their data from the files of real nodes.
 
+mod cost;
 mod erasures;
 mod events;
 mod files;

@@ -5,12 +5,16 @@ use std::{collections::BTreeSet, ops::ControlFlow, sync::Arc};
 
 use bytes::Bytes;
 use ringtail_checkpoint::{GroupBatch, GroupStore};
-use ringtail_proto::{HourStart, LogIndex, RowReader as _, SiteGeneration, SiteRow};
+use ringtail_proto::{HourStart, LogIndex, RowReader as _, SiteGeneration, SiteId, SiteRow};
 use ringtail_runtime::{BlockingTask, boxed, spawn_background, spawn_blocking};
 
 use crate::{
+    checkpoint::ended_generations::remove_rows,
     error::{PartitionError, SiteError},
-    history::replay_slice::{ReplaySlice, apply_entry},
+    history::{
+        generation_copy::{DerivedRows, RowCopy},
+        replay_slice::{ReplaySlice, apply_entry},
+    },
     machine::{SiteMachineError, SiteMachineState},
     partition::Partition,
     partitions::Partitions,
@@ -50,6 +54,37 @@ impl Partitions {
         let partition = self.replica(group)?.partition.clone();
         GenerationBuild::begin(partition, site).await
     }
+
+    /// Reads a site's slices from some of the log entries in `after + 1..=to`. Returns them with the last index read.
+    ///
+    /// # Errors
+    /// Fails if the partition is not on this node, or if the next entry is not in the log.
+    #[boxed]
+    pub async fn logged_slices(
+        &self,
+        site: SiteId,
+        after: LogIndex,
+        to: LogIndex,
+    ) -> Result<(Vec<Box<dyn ReplaySlice>>, LogIndex), PartitionError> {
+        let group = self.slots().group_of(site);
+        let partition = &self.replica(group)?.partition;
+        let after = partition.skip_purged_without_data(after);
+        if after >= to {
+            return Ok((Vec::new(), to));
+        }
+        let last = to.min(LogIndex(after.0 + LOG_ENTRIES_MAX));
+        let entries = partition.read_log(LogIndex(after.0 + 1), last).await?;
+        if entries
+            .first()
+            .is_none_or(|entry| entry.position.index.0 != after.0 + 1)
+        {
+            let message = format!("the entry after {after} is missing");
+            return Err(PartitionError::Log { group, message });
+        }
+        let last = LogIndex(after.0 + entries.len() as u64);
+        let slices = slices_of(group, site, entries)?.into_iter();
+        Ok((slices.map(|slice| Box::new(slice) as _).collect(), last))
+    }
 }
 
 impl GenerationBuild {
@@ -70,7 +105,46 @@ impl GenerationBuild {
             is_blocking_apply: false,
         };
         build.load().await?;
+        if build.applied() == LogIndex(0) {
+            build.remove_partial_copy().await?;
+        }
         Ok(build)
+    }
+
+    /// Removes the rows that an interrupted [`Self::start_from`] has left.
+    async fn remove_partial_copy(&self) -> Result<(), PartitionError> {
+        let mut next = Some(SiteRow::Site);
+        while let Some(first) = next {
+            let _building = self.partition.building.lock().await;
+            if self.partition.active_generations().contains(self.site) {
+                break;
+            }
+            let (site, rows) = (self.site, self.rows.clone());
+            let removed = self.blocking(move || Ok(remove_rows(&*rows, site, first)?));
+            (_, next) = removed.await?;
+        }
+        Ok(())
+    }
+
+    /// Writes the generation's first rows, so that it needs only the entries after them. Nothing must have been applied
+    /// before.
+    ///
+    /// # Errors
+    /// Fails if rows cannot be read or written. The build must then be dropped.
+    #[boxed]
+    pub async fn start_from(&mut self, derived: DerivedRows) -> Result<(), PartitionError> {
+        let mut copy = RowCopy::new(derived, self.site);
+        while !copy.is_finished() {
+            let _building = self.partition.building.lock().await;
+            self.check_live()?;
+            let rows = self.rows.clone();
+            let written = self.blocking(move || {
+                rows.commit(copy.next_batch().map_err(SiteMachineError::from)?)?;
+                Ok(copy)
+            });
+            copy = written.await?;
+        }
+        self.load().await
     }
 
     /// Returns the generation that is being built.

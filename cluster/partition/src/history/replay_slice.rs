@@ -17,6 +17,11 @@ pub trait ReplaySlice: Send + 'static {
 
     /// Returns the change, or `None` if the slice is empty.
     fn change(&self) -> Option<SiteChange<'_>>;
+
+    /// Returns the recorded verdict code of each event, or nothing if the source has none.
+    fn codes(&self) -> &[u8] {
+        &[]
+    }
 }
 
 impl ReplaySlice for Slice {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
+use ringtail_checkpoint::SiteReader;
 use ringtail_proto::{Generation, GroupId, LogIndex, SiteGeneration, SiteId};
 
 use crate::{
@@ -52,6 +53,15 @@ impl Partitions {
         let group = self.slots().group_of(site);
         let partition = &self.replica(group)?.partition;
         Ok(partition.progress.lock().has_removed_ended(site))
+    }
+
+    /// Returns a snapshot of a generation's rows as of its last checkpoint.
+    ///
+    /// # Errors
+    /// Fails if the partition is not on this node.
+    pub fn stored_rows(&self, site: SiteGeneration) -> Result<SiteReader, PartitionError> {
+        let partition = &self.replica_for_site(site.site)?.partition;
+        Ok(SiteReader::new(partition.rows().snapshot(), site))
     }
 
     /// Returns the generations of a site.

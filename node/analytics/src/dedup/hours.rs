@@ -245,7 +245,7 @@ fn is_expired(hour: HourStart, leader_time: UnixMillis) -> bool {
     hour.0.saturating_add(RETENTION_HOURS * HOUR_MS) <= leader_time.0
 }
 
-fn utc_hour(leader_time: UnixMillis) -> HourStart {
+pub(super) fn utc_hour(leader_time: UnixMillis) -> HourStart {
     // A site without entries has the lowest possible time.
     HourStart(leader_time.0.div_euclid(HOUR_MS).saturating_mul(HOUR_MS))
 }

@@ -110,15 +110,15 @@ impl ImportedLines {
     }
 }
 
-const fn hour_of(time_ms: i64) -> HourStart {
+pub(super) const fn hour_of(time_ms: i64) -> HourStart {
     HourStart(time_ms.div_euclid(HOUR_MS) * HOUR_MS)
 }
 
-const fn row(period: ImportPeriod, hour: HourStart) -> SiteRow {
+pub(super) const fn row(period: ImportPeriod, hour: HourStart) -> SiteRow {
     SiteRow::Lines(period.start(), hour)
 }
 
-fn read(
+pub(super) fn read(
     period: ImportPeriod,
     hour: HourStart,
     rows: &dyn RowReader,
@@ -131,7 +131,7 @@ fn read(
 }
 
 /// Encodes the version byte and then the sorted hashes in little-endian order.
-fn encode(lines: IdSet<u64>) -> Bytes {
+pub(super) fn encode(lines: IdSet<u64>) -> Bytes {
     let mut lines: Vec<u64> = lines.into_iter().collect();
     lines.sort_unstable();
     let mut row = BytesMut::with_capacity(1 + lines.len() * size_of::<u64>());

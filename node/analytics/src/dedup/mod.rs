@@ -5,11 +5,13 @@
 //! can expire. An hour is retained until none of its events could be accepted again. Lines of imported logs are tracked
 //! separately, by the hour of the log line, and are retained for weeks.
 
+mod erased_ids;
 mod hours;
 mod id_filter;
 mod id_rows;
 mod imported_lines;
 
+pub(crate) use erased_ids::ErasedIds;
 pub(crate) use hours::{Dedup, DedupView, StoredDedup};
 pub(crate) use id_filter::IdFilter;
 pub(crate) use imported_lines::ImportedLines;

@@ -32,6 +32,12 @@ impl Minute {
         self.visitors.insert(visitor_hash);
     }
 
+    /// Returns whether two minutes would be stored alike.
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
+        (self.events, self.pageviews) == (other.events, other.pageviews)
+            && self.visitors.to_stored() == other.visitors.to_stored()
+    }
+
     pub(crate) fn merge(&mut self, other: &Self) {
         self.events += other.events;
         self.pageviews += other.pageviews;
@@ -55,6 +61,19 @@ pub(crate) struct StoredMinute {
 }
 
 impl Minutes {
+    pub(crate) fn get(&self, number: u8) -> Option<&Minute> {
+        let mut minutes = self.iter();
+        minutes.find_map(|(known, minute)| (known == number).then_some(minute))
+    }
+
+    /// Replaces a minute, or removes it if `minute` is `None`.
+    pub(crate) fn set(&mut self, number: u8, minute: Option<Minute>) {
+        match minute {
+            Some(minute) => *self.get_or_insert(number) = minute,
+            None => self.rows.retain(|(known, _)| *known != number),
+        }
+    }
+
     pub(crate) fn get_or_insert(&mut self, number: u8) -> &mut Minute {
         let position = match self.rows.last() {
             Some((last, _)) if *last == number => self.rows.len() - 1,

@@ -65,6 +65,10 @@ impl GenerationState {
         &self.state
     }
 
+    pub(crate) const fn state_mut(&mut self) -> &mut SiteState {
+        &mut self.state
+    }
+
     /// Applies the site's events of one entry and returns one verdict per original event, in order.
     ///
     /// # Errors

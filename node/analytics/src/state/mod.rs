@@ -2,6 +2,7 @@
 
 mod batch_tables;
 mod checkpoint;
+mod derivation;
 pub(crate) mod error;
 mod expiry;
 pub(crate) mod hot_runs;
@@ -23,6 +24,9 @@ mod value_overflow;
 mod view;
 
 pub(crate) use batch_tables::BatchTables;
+pub use derivation::{
+    Derivation, DeriveError, ErasedEventSearch, HistoryItem, HistoryReader, SlotCheck,
+};
 pub use error::StateError;
 pub use expiry::ExpiryBounds;
 pub(crate) use imports::is_invalid_mark;

@@ -1,6 +1,10 @@
 //! Per-minute data of the last half hour for the realtime view.
 
-use std::{borrow::Cow, collections::BTreeMap, sync::Arc};
+use std::{
+    borrow::Cow,
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use hashbrown::HashMap;
 use ringtail_proto::UnixMillis;
@@ -179,6 +183,17 @@ impl RecentMinutes {
     /// Removes the minutes before a time. Without new events, a site would keep its last minutes forever.
     pub(crate) fn remove_before(&mut self, time_ms: i64) {
         self.minutes = self.minutes.split_off(&time_ms);
+    }
+
+    /// Replaces the minutes with the given start times by those of `other`, or removes them if it has none.
+    pub(crate) fn replace(&mut self, starts: &BTreeSet<i64>, other: &Self) {
+        for start in starts {
+            if self.minutes.remove(start).is_some()
+                && let Some(minute) = other.minutes.get(start)
+            {
+                self.minutes.insert(*start, Arc::clone(minute));
+            }
+        }
     }
 
     /// Translates every value id in place.

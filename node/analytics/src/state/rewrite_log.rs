@@ -45,6 +45,12 @@ mod tests {
     use super::*;
 
     proptest! {
+        #![proptest_config(ProptestConfig {
+            rng_seed: proptest::test_runner::RngSeed::Fixed(31),
+            failure_persistence: None,
+            ..ProptestConfig::default()
+        })]
+
         #[test]
         fn no_rewrite_of_an_earlier_hour_is_missed(
             changed in prop::collection::vec(0..30_i64, 1..40),

@@ -3,6 +3,7 @@
 mod arrival_order;
 mod caps;
 mod dedup;
+mod derivation;
 mod expiry;
 mod golden;
 mod imports;

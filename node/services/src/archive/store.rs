@@ -14,14 +14,17 @@ use ringtail_history::{
     GenerationReconciler, HistoryOptions, ObjectsService, PeerObjects,
 };
 use ringtail_membership::data_directory::{DataDirectory, read_archive, write_archive};
-use ringtail_metadata::MetadataView;
+use ringtail_metadata::Metadata;
 use ringtail_partition::Partitions;
 use ringtail_peers::Peers;
 use ringtail_proto::{ErrorKind, SiteGeneration};
 use ringtail_runtime::JobRunner;
 use tokio::sync::watch;
 
-use super::{desired_generations::MetadataGenerations, removals::MetadataRemovals};
+use super::{
+    desired_generations::MetadataGenerations, erasure_deriver::ErasureDeriver,
+    removals::MetadataRemovals,
+};
 use crate::retention::ExpiredSites;
 
 /// The interval between attempts to open an unreachable archive.
@@ -176,13 +179,10 @@ impl ArchiveService {
         &self,
         jobs: &mut JobRunner,
         partitions: &Arc<Partitions>,
-        metadata_view: Arc<MetadataView>,
+        metadata: &Metadata,
         peers: &Peers,
     ) {
-        let removals = MetadataRemovals {
-            metadata_view: Arc::clone(&metadata_view),
-            expired_sites: self.expired_sites.clone(),
-        };
+        let metadata_view = metadata.view();
         let desired: Arc<dyn DesiredGenerations> = Arc::new(MetadataGenerations { metadata_view });
         let options = self.history.clone();
         let reconciler = GenerationReconciler::new(
@@ -191,14 +191,20 @@ impl ArchiveService {
             options.clone(),
         );
         jobs.spawn("generation reconciler", Arc::new(reconciler).run());
-        self.start_archiving(jobs, partitions, (desired, removals), peers, options);
+        self.start_archiving(
+            jobs,
+            partitions,
+            (desired, metadata.clone()),
+            peers,
+            options,
+        );
     }
 
     fn start_archiving(
         &self,
         jobs: &mut JobRunner,
         partitions: &Arc<Partitions>,
-        (desired, removals): (Arc<dyn DesiredGenerations>, MetadataRemovals),
+        (desired, metadata): (Arc<dyn DesiredGenerations>, Metadata),
         peers: &Peers,
         options: HistoryOptions,
     ) {
@@ -207,6 +213,10 @@ impl ArchiveService {
         };
         let (archive_service, partitions, peers) =
             (self.clone(), Arc::clone(partitions), peers.clone());
+        let removals = MetadataRemovals {
+            metadata_view: metadata.view(),
+            expired_sites: self.expired_sites.clone(),
+        };
         jobs.spawn("archive", async move {
             let archive = archive_service.wait_until_open(&location).await;
             let peers = Arc::new(PeerObjects { peers });
@@ -221,8 +231,14 @@ impl ArchiveService {
                 archiver = archiver.with_space_guard(disk_limit);
             }
             let archiver = Arc::clone(archive_service.archiver.get_or_init(|| Arc::new(archiver)));
+            let deriver = ErasureDeriver {
+                metadata,
+                partitions: Arc::clone(&partitions),
+                archive: Arc::clone(&archive),
+            };
             let builder =
-                GenerationBuilder::new(partitions, Arc::clone(&archive), desired, options);
+                GenerationBuilder::new(partitions, Arc::clone(&archive), desired, options)
+                    .with_deriver(Arc::new(deriver));
             let builder = Arc::clone(archive_service.builder.get_or_init(|| Arc::new(builder)));
             let watching = archive_service.watch_failures(archive.failure());
             tokio::join!(

@@ -36,7 +36,7 @@ pub(crate) use coordinator::redacted_rules;
 
 /// The interval between coordination rounds.
 const COORDINATION_INTERVAL: Duration = Duration::from_secs(1);
-/// The maximum number of concurrent identity searches. Each holds part of a site's history in memory.
+/// The maximum number of concurrent identity searches.
 pub(crate) const SEARCHES_MAX: usize = 2;
 /// The minimum interval between purge rounds. Each round checkpoints all dirty sites.
 const PURGE_INTERVAL: Duration = Duration::from_secs(2);

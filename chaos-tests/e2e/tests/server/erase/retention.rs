@@ -26,7 +26,7 @@ use crate::support::{
 };
 
 /// Imports one visit to `/order/AGE` for each age in days.
-fn import(node: &TestNode, ages: &[i64]) {
+pub(super) fn import(node: &TestNode, ages: &[i64]) {
     let lines = ages.iter().map(|age| {
         let time = Timestamp::now() - SignedDuration::from_hours(24 * age);
         let day = time.strftime("%d/%b/%Y");
@@ -70,7 +70,7 @@ async fn wait_for_rows(node: &TestNode, token: &str, count: i64) {
 }
 
 /// Returns the state hashes of a node's site generations.
-async fn hashes(node: &TestNode, token: &str) -> Vec<Value> {
+pub(super) async fn hashes(node: &TestNode, token: &str) -> Vec<Value> {
     let path = "/api/v1/ring/hashes";
     let (_, response) = node.send(Method::GET, path, Some(token), "").await;
     let groups = response["groups"].as_array().into_iter().flatten();

@@ -90,7 +90,7 @@ pub fn with_unique_ids(mut hits: Vec<Hit>) -> Vec<Hit> {
     hits
 }
 
-fn any_settings() -> impl Strategy<Value = SiteSettings> {
+pub fn any_settings() -> impl Strategy<Value = SiteSettings> {
     let minutes = prop_oneof![Just(30_u32), Just(240), Just(1)];
     (minutes, any::<bool>()).prop_map(|(minutes, keeps_source)| SiteSettings {
         keeps_source,

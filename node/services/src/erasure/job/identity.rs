@@ -1,24 +1,18 @@
 //! Resolution of the visitors that belong to an erased user. This runs once, before any data is deleted.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::BTreeSet, sync::Arc};
 
 use ringtail_analytics::{ExclusionSubject, RuleSet};
-use ringtail_history::{EventPosition, EventStream, StreamItem, StreamSlice, StreamSource};
+use ringtail_archive::EventIdentity;
+use ringtail_history::{HistoryError, SiteHistory};
 use ringtail_metadata::{ERASED_VISITORS_MAX, Erasure, ErasureSubject};
 use ringtail_proto::{SiteId, UnixMillis};
-use tokio::{sync::Semaphore, time::Instant};
 
 use super::{ErasureError, ErasureJob};
 
 /// How far after the request the time of an already logged event can lie. A client's time can be a minute ahead of the
 /// leader timestamp, and leader clocks differ by less than a second.
 pub(super) const AHEAD_MS_MAX: i64 = 61_000;
-/// How long to wait for the event stream before checking whether the search is complete.
-const STREAM_POLL_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The visitors and the time range that an erasure covers.
 pub(super) struct ResolvedIdentity {
@@ -35,7 +29,7 @@ impl ResolvedIdentity {
 }
 
 impl ErasureJob {
-    /// Searches the site's whole history for the user's visitors. The search includes every event acknowledged before
+    /// Searches the identifiers of the site's events for the user's visitors. The search includes every event acknowledged before
     /// the erasure was requested.
     pub(super) async fn resolve_identity(
         &self,
@@ -57,25 +51,25 @@ impl ErasureJob {
         };
         identity.visitors = self.previously_linked_visitors(erasure.site, *user)?;
         let _permit = self.searches.acquire().await;
-        let source = StreamSource {
+        let history = SiteHistory {
             partitions: Arc::clone(&self.partitions),
-            archive: self.archive_service.archive(),
-            permits: Arc::new(Semaphore::new(1)),
+            archive: self
+                .archive_service
+                .archive()
+                .ok_or(HistoryError::ArchiveUnavailable)?,
+            site: erasure.site,
+            through: end,
         };
-        let first = EventPosition::default();
-        let mut stream = EventStream::new(source, group, Some(erasure.site), first);
-        loop {
-            let through = match stream.next(Instant::now() + STREAM_POLL_TIMEOUT).await? {
-                StreamItem::Slice(slice) => {
-                    collect_visitors(*user, &slice, &mut identity.visitors);
-                    slice.entry.index
-                }
-                StreamItem::Progress(position) => position.index,
-            };
-            if through >= end || identity.exceeds_limit() {
-                return Ok(identity);
+        let mut inspect = |EventIdentity { row, .. }: EventIdentity<'_>| {
+            let is_user = |id: &str| ExclusionSubject::user_hash(id.as_bytes()) == *user;
+            if !identity.exceeds_limit() && row.user_id.is_some_and(is_user) {
+                let ids = row.visitor.into_iter().chain(row.visitor_previous);
+                let hashes = ids.map(|id| ExclusionSubject::visitor_hash(id.0));
+                identity.visitors.extend(hashes);
             }
-        }
+        };
+        history.scan_identities(&mut inspect).await?;
+        Ok(identity)
     }
 }
 
@@ -98,26 +92,5 @@ impl ErasureJob {
             _ => None,
         });
         Ok(visitors.into_iter().flatten().collect())
-    }
-}
-
-/// Adds the visitors of the user's events to `visitors`, including their IDs from the previous day.
-fn collect_visitors(user: [u8; 16], slice: &StreamSlice, visitors: &mut BTreeSet<u64>) {
-    let Some(events) = slice.events() else { return };
-    let mut is_user: BTreeMap<u32, bool> = BTreeMap::new();
-    for event in &events.events {
-        let Some(position) = event.user_id_plus_one.checked_sub(1) else {
-            continue;
-        };
-        let is_user = is_user.entry(position).or_insert_with(|| {
-            let text = slice.batch.texts.get(position as usize);
-            text.is_some_and(|text| ExclusionSubject::user_hash(text) == user)
-        });
-        if *is_user {
-            let previous = event.visitor_previous;
-            let previous = (previous != 0).then_some(previous);
-            let both = std::iter::once(event.visitor).chain(previous);
-            visitors.extend(both.map(ExclusionSubject::visitor_hash));
-        }
     }
 }

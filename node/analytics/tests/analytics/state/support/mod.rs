@@ -12,7 +12,9 @@ use ringtail_analytics::{
 use ringtail_proto::{
     Acquisition, ClientInfo, CurrencyCode, DropReason, Event, EventFlags, EventId, Geo, HourStart,
     LogIndex, Revenue, SiteId, SiteRow, Text, UnixMillis, Verdict, VisitorId,
-    stored::{BatchWriter, ImportMark, SiteCommand, SiteSettings, site_command},
+    stored::{
+        BatchWriter, ImportMark, SiteCommand, SiteSettings, partition_entry::Body, site_command,
+    },
 };
 
 pub const MINUTE: i64 = 60_000;
@@ -203,6 +205,18 @@ pub struct TestSite {
     pub written_bytes: usize,
     pub index: u64,
     pub leader_time: i64,
+    /// The applied entries.
+    pub log: Vec<LoggedEntry>,
+}
+
+/// An entry of the site's log.
+#[derive(Clone)]
+pub struct LoggedEntry {
+    pub index: LogIndex,
+    pub leader_time: UnixMillis,
+    pub body: Body,
+    /// The verdict code of each event.
+    pub codes: Vec<u8>,
 }
 
 pub const SITE: SiteId = SiteId(7);
@@ -235,6 +249,7 @@ impl TestSite {
             written_bytes: 0,
             index: 0,
             leader_time: MONDAY,
+            log: Vec::new(),
         }
     }
 
@@ -249,19 +264,36 @@ impl TestSite {
     }
 
     pub fn command(&mut self, change: site_command::Change) {
-        self.index += 1;
         let command = SiteCommand {
             site: SITE.0,
             change: Some(change),
         };
-        self.generation
-            .apply_command(
-                LogIndex(self.index),
-                UnixMillis(self.leader_time),
-                &command,
-                &self.rows,
-            )
-            .unwrap();
+        self.apply_body(self.leader_time, Body::Site(command));
+    }
+
+    /// Applies the next entry, which has events or a command of the site.
+    pub fn apply_body(&mut self, leader_time: i64, body: Body) -> Vec<Verdict> {
+        self.index += 1;
+        self.leader_time = self.leader_time.max(leader_time);
+        let (index, leader_time) = (LogIndex(self.index), UnixMillis(self.leader_time));
+        let (generation, rows) = (&mut self.generation, &self.rows);
+        let verdicts = match &body {
+            Body::Events(batch) => {
+                generation.apply_events(index, leader_time, batch, &batch.sites[0], rows)
+            }
+            Body::Site(command) => generation
+                .apply_command(index, leader_time, command, rows)
+                .map(|()| Vec::new()),
+            other => panic!("{other:?} has no site data"),
+        };
+        let verdicts = verdicts.unwrap();
+        self.log.push(LoggedEntry {
+            index,
+            leader_time,
+            body,
+            codes: verdicts.iter().map(|verdict| verdict.code()).collect(),
+        });
+        verdicts
     }
 
     /// Applies one entry with the given leader timestamp.
@@ -288,18 +320,7 @@ impl TestSite {
         let events: Vec<Event> = hits.iter().map(Hit::event).collect();
         let mut writer = BatchWriter::new();
         writer.add(SITE, &events, mark);
-        let batch = writer.finish();
-        self.index += 1;
-        self.leader_time = self.leader_time.max(leader_time);
-        self.generation
-            .apply_events(
-                LogIndex(self.index),
-                UnixMillis(self.leader_time),
-                &batch,
-                &batch.sites[0],
-                &self.rows,
-            )
-            .unwrap()
+        self.apply_body(leader_time, Body::Events(writer.finish()))
     }
 
     pub fn checkpoint(&mut self) {

@@ -1,0 +1,66 @@
+//! The removal of erased events from the rows that detect duplicates.
+
+use std::{collections::BTreeMap, ops::ControlFlow};
+
+use ringtail_proto::{HourStart, ImportPeriod, LogIndex, RowReader, RowWrite, SiteRow, UnixMillis};
+
+use super::{
+    hours::utc_hour,
+    id_rows::{self, IdRows},
+    imported_lines,
+};
+use crate::state::{error::StateError, id_hash::IdSet};
+
+/// The ids of erased events, grouped as the store groups them.
+#[derive(Default)]
+pub(crate) struct ErasedIds {
+    events: BTreeMap<HourStart, IdSet<u64>>,
+    lines: BTreeMap<(ImportPeriod, HourStart), IdSet<u64>>,
+}
+
+impl ErasedIds {
+    /// Adds an event that was accepted at `leader_time`.
+    pub(crate) fn add_event(&mut self, id: u64, leader_time: UnixMillis) {
+        self.events
+            .entry(utc_hour(leader_time))
+            .or_default()
+            .insert(id);
+    }
+
+    /// Adds a line of a log that was imported at `leader_time`.
+    pub(crate) fn add_line(&mut self, id: u64, time_ms: i64, leader_time: UnixMillis) {
+        let key = (
+            ImportPeriod::containing(leader_time),
+            imported_lines::hour_of(time_ms),
+        );
+        self.lines.entry(key).or_default().insert(id);
+    }
+
+    /// Returns the writes that remove the ids from the rows. The filters stay, because their matches are looked up.
+    pub(crate) fn removals(&self, rows: &dyn RowReader) -> Result<Vec<RowWrite>, StateError> {
+        let mut writes = Vec::new();
+        for (hour, erased) in &self.events {
+            let mut stored = Vec::new();
+            let [first, last] = [0, u64::MAX].map(|index| SiteRow::Ids(*hour, LogIndex(index)));
+            rows.range(first, last, &mut |row, value| {
+                stored.push((row, value));
+                ControlFlow::Continue(())
+            })?;
+            for (row, value) in stored {
+                let ids = IdRows::read(&value).map_err(|source| StateError::Row { row, source })?;
+                let kept: Vec<_> = ids.iter().filter(|(id, _)| !erased.contains(id)).collect();
+                let value = (!kept.is_empty()).then(|| id_rows::encode(kept));
+                writes.push(RowWrite { row, value });
+            }
+        }
+        for (&(period, hour), erased) in &self.lines {
+            let stored = imported_lines::read(period, hour, rows)?.into_iter();
+            let kept: IdSet<u64> = stored.filter(|id| !erased.contains(id)).collect();
+            writes.push(RowWrite {
+                row: imported_lines::row(period, hour),
+                value: (!kept.is_empty()).then(|| imported_lines::encode(kept)),
+            });
+        }
+        Ok(writes)
+    }
+}
