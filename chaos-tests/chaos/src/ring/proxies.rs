@@ -21,6 +21,8 @@ use super::{PEER_PORT, PROXY_PORT};
 
 /// The interval at which blocked traffic checks whether its link is restored.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// The kernel's TCP table is not a snapshot, so one read can miss a socket while others are opened or closed.
+const LOOKUPS_MAX: usize = 5;
 const CHUNK_BYTES: usize = 64 << 10;
 
 /// The proxies of all nodes. They stop on drop.
@@ -85,8 +87,9 @@ async fn forward(
     from: SocketAddr,
     node: SocketAddrV4,
 ) -> anyhow::Result<()> {
-    let caller_slot =
-        tokio::task::spawn_blocking(move || slot_of_connection(from, *node.ip())).await?;
+    let proxy = SocketAddrV4::new(*node.ip(), PROXY_PORT);
+    let look_up = move || (0..LOOKUPS_MAX).find_map(|_| slot_of_connection(from, proxy));
+    let caller_slot = tokio::task::spawn_blocking(look_up).await?;
     let caller_slot = caller_slot.context("no node opened this connection")?;
     let server = TcpStream::connect(node).await?;
     let (caller_reads, caller_writes) = caller.into_split();
@@ -122,13 +125,13 @@ async fn copy(
 
 /// Finds the node that opened a connection. The kernel's TCP table maps the port to a socket, the socket belongs to a
 /// process, and the process's command line has the node's address.
-fn slot_of_connection(from: SocketAddr, neighbour: Ipv4Addr) -> Option<u8> {
+fn slot_of_connection(from: SocketAddr, proxy: SocketAddrV4) -> Option<u8> {
     let table = fs::read_to_string("/proc/net/tcp").ok()?;
-    let socket = format!("socket:[{}]", inode_of(&table, from)?);
+    let socket = format!("socket:[{}]", inode_of(&table, from, proxy)?);
     let processes = fs::read_dir("/proc").ok()?.flatten();
     processes.into_iter().find_map(|process| {
         let command_line = fs::read_to_string(process.path().join("cmdline")).ok()?;
-        let slot = slot_in(&command_line, neighbour)?;
+        let slot = slot_in(&command_line, *proxy.ip())?;
         let mut files = fs::read_dir(process.path().join("fd")).ok()?.flatten();
         let is_this_socket = |file: fs::DirEntry| {
             fs::read_link(file.path()).is_ok_and(|target| target.to_str() == Some(&socket))
@@ -149,17 +152,21 @@ fn slot_in(command_line: &str, neighbour: Ipv4Addr) -> Option<u8> {
 }
 
 /// Returns the inode of a socket. A line of `/proc/net/tcp` has: number, local address, remote address, state, three
-/// more fields, user, timeout, inode.
-fn inode_of(table: &str, local: SocketAddr) -> Option<u64> {
+/// more fields, user, timeout, inode. Several sockets can share a local address, and closed ones have inode 0.
+fn inode_of(table: &str, local: SocketAddr, remote: SocketAddrV4) -> Option<u64> {
     let SocketAddr::V4(local) = local else {
         return None;
     };
-    let address = u32::from_le_bytes(local.ip().octets());
-    let local_address = format!("{address:08X}:{:04X}", local.port());
-    let line = table
-        .lines()
-        .find(|line| line.split_whitespace().nth(1) == Some(&local_address))?;
-    line.split_whitespace().nth(9)?.parse().ok()
+    let addresses = [local, remote].map(|address| {
+        let ip = u32::from_le_bytes(address.ip().octets());
+        format!("{ip:08X}:{:04X}", address.port())
+    });
+    table.lines().find_map(|line| {
+        let mut fields = line.split_whitespace().skip(1);
+        let is_match = fields.by_ref().take(2).eq(&addresses);
+        let inode: u64 = fields.nth(6)?.parse().ok()?;
+        (is_match && inode != 0).then_some(inode)
+    })
 }
 
 #[cfg(test)]
@@ -175,13 +182,19 @@ mod tests {
     }
 
     #[test]
-    fn the_socket_of_a_port_is_found_in_the_kernels_table() {
-        let table = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n   \
-            0: 0100007F:1F90 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 4242 1 0 100 0 0 10 0\n";
-        assert_eq!(
-            inode_of(table, "127.0.0.1:8080".parse().unwrap()),
-            Some(4242)
-        );
-        assert_eq!(inode_of(table, "127.0.0.1:8081".parse().unwrap()), None);
+    fn open_socket_of_a_connection_is_found_in_the_kernels_table() {
+        let table = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n\
+            0: 0100007F:1F90 0300007F:0050 01 00000000:00000000 00:00000000 00000000 0 0 4141 1\n\
+            1: 0100007F:1F90 0200007F:0050 06 00000000:00000000 00:00000000 00000000 0 0 0 1\n\
+            2: 0100007F:1F90 0200007F:0050 01 00000000:00000000 00:00000000 00000000 0 0 4242 1\n";
+        let inode = |local: &str| {
+            inode_of(
+                table,
+                local.parse().unwrap(),
+                "127.0.0.2:80".parse().unwrap(),
+            )
+        };
+        assert_eq!(inode("127.0.0.1:8080"), Some(4242));
+        assert_eq!(inode("127.0.0.1:8081"), None);
     }
 }
