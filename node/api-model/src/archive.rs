@@ -135,7 +135,7 @@ pub struct BackupDocument {
     pub state: BackupPhase,
     /// Why the backup failed.
     pub error: Option<String>,
-    /// What the backup may lack. While a group has no majority, it contains only the replicas of the node that makes it.
+    /// Warnings about missing data. While a group has no majority, a backup contains only the local replicas.
     #[serde(default)]
     pub warnings: Vec<String>,
     /// When the backup started.
