@@ -184,7 +184,7 @@ impl Archiver {
     }
 
     /// Returns true if all removals erase people and the identifiers show that the object has none of their events. The
-    /// object then need not be read as a whole. That read also reports any error.
+    /// object then need not be read as a whole. Returns false if the scan fails.
     async fn lacks_subjects(
         &self,
         object: &ArchiveObject,

@@ -58,7 +58,8 @@ impl SiteHistory {
         Ok(Some(Part::Logged(slices)))
     }
 
-    /// Calls `visit` for every event, in no particular order. Only the columns with identifiers are read.
+    /// Calls `visit` for every event. Only the columns with identifiers are read. Objects are visited in log order, and
+    /// their rows in order of time.
     ///
     /// # Errors
     /// Fails if an object or a log entry cannot be read.
@@ -75,6 +76,7 @@ impl SiteHistory {
                         TableKind::from_stored(object.table) == Some(TableKind::Events)
                             && selection.may_match(object)
                     });
+                    objects.sort_by_key(|object| object.first_index);
                     for object in &objects {
                         let archive = Arc::clone(&self.archive);
                         archive.scan_identities(object, &selection, visit).await?;

@@ -2,9 +2,11 @@
 
 use std::sync::Arc;
 
-use arrow_array::{RecordBatch, types::Int64Type};
+use arrow_array::{RecordBatch, cast::AsArray as _, types::Int64Type};
 use futures::TryStreamExt as _;
-use ringtail_proto::{EventFlags, LogIndex, SiteId, UnixMillis, VisitorId, stored::ArchiveObject};
+use ringtail_proto::{
+    EventFlags, EventId, LogIndex, SiteId, UnixMillis, VisitorId, stored::ArchiveObject,
+};
 use ringtail_runtime::boxed;
 
 use crate::{
@@ -13,7 +15,7 @@ use crate::{
     event::columns::{DictionaryColumn, primitive, u32s, u64s, value_at},
 };
 
-const COLUMNS: [&str; 7] = [
+const COLUMNS: [&str; 8] = [
     "site",
     "time_ms",
     "log_index",
@@ -21,6 +23,7 @@ const COLUMNS: [&str; 7] = [
     "visitor_previous",
     "user_id",
     "flags",
+    "event_id",
 ];
 
 /// The fields that decide whether an event belongs to a person, and how it is counted.
@@ -28,6 +31,8 @@ const COLUMNS: [&str; 7] = [
 pub struct EventIdentity<'a> {
     /// The event's site, time, position and identifiers.
     pub row: RowView<'a>,
+    /// The event's id.
+    pub id: EventId,
     /// The event's flags.
     pub flags: EventFlags,
 }
@@ -81,6 +86,10 @@ pub fn visit_identities(
     let times = primitive::<Int64Type>(rows, "time_ms").ok_or_else(missing)?;
     let flags = u32s(rows, "flags").ok_or_else(missing)?;
     let users = DictionaryColumn::from_batch(rows, "user_id").ok_or_else(missing)?;
+    let ids = rows.column_by_name("event_id");
+    let ids = ids
+        .and_then(|ids| ids.as_fixed_size_binary_opt())
+        .ok_or_else(missing)?;
     for row in 0..rows.num_rows() {
         if selection.matches(sites.value(row), times.value(row), indexes.value(row)) {
             visit(EventIdentity {
@@ -94,6 +103,9 @@ pub fn visit_identities(
                     user_id: users.get(row),
                     generation: None,
                 },
+                id: EventId(u128::from_be_bytes(
+                    ids.value(row).try_into().map_err(|_| missing())?,
+                )),
                 flags: EventFlags(flags.value(row)),
             });
         }

@@ -36,7 +36,8 @@ impl ErasedIds {
         self.lines.entry(key).or_default().insert(id);
     }
 
-    /// Returns the writes that remove the ids from the rows. The filters stay, because their matches are looked up.
+    /// Returns the writes that remove the ids from the rows. The filters are unchanged, because each match is
+    /// confirmed in the rows.
     pub(crate) fn removals(&self, rows: &dyn RowReader) -> Result<Vec<RowWrite>, StateError> {
         let mut writes = Vec::new();
         for (hour, erased) in &self.events {

@@ -32,7 +32,7 @@ impl Minute {
         self.visitors.insert(visitor_hash);
     }
 
-    /// Returns whether two minutes would be stored alike.
+    /// Returns whether two minutes have the same encoding.
     pub(crate) fn is_same(&self, other: &Self) -> bool {
         (self.events, self.pageviews) == (other.events, other.pageviews)
             && self.visitors.to_stored() == other.visitors.to_stored()

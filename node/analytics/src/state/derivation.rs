@@ -31,8 +31,9 @@ use ringtail_proto::{
 use self::{excerpt::Excerpt, row_changes::RowChanges};
 use super::{
     error::StateError,
+    expiry::ExpiryBounds,
     hour_cache::{HourCache, read_hour},
-    kept_sources::ChangedVisits,
+    kept_sources::{ChangedVisits, SOURCE_KEPT_MS_MAX},
     site_state::SiteState,
 };
 use crate::{
@@ -181,11 +182,9 @@ impl Derivation {
         state.forget_erased_ids(&self.excerpt, &mut changes)?;
         state.dropped = Arc::new(self.excerpt.remaining_drops(&state.dropped));
 
-        let mut changed = ChangedVisits::default();
-        for run in self.affected.iter().filter(|_| state.ever_kept_source) {
-            changed.record(&run.ids, run.first_ms(), run.last_ms());
+        if state.ever_kept_source {
+            state.load_dependent_sales(&self.affected, &changes)?;
         }
-        state.load_affected_sales(changed, &mut HourCache::new(&changes))?;
         // The dictionary and the hot rows would otherwise keep values of the erased events.
         state.rebuild_at_bytes = 0;
         state.runs.set_unwritten();
@@ -255,6 +254,39 @@ impl SiteState {
         let mut recent = source.recent.clone();
         recent.remap(&mut transfer);
         self.recent.replace(&excerpt.minutes, &recent);
+    }
+
+    /// Loads the sales that can have inherited their source from an affected run or from a deleted visit, so that the
+    /// checkpoint looks it up again. A deleted visit can be the person's, but its events are no longer found.
+    fn load_dependent_sales(
+        &mut self,
+        affected: &[EventRun],
+        rows: &dyn RowReader,
+    ) -> Result<(), StateError> {
+        let (mut changed, mut store) = (ChangedVisits::default(), HourCache::new(rows));
+        for run in affected {
+            changed.record(&run.ids, run.first_ms(), run.last_ms());
+        }
+        let expiry = self.expiry.applied;
+        if expiry.expired_before != ExpiryBounds::NONE.expired_before {
+            let from = expiry.deleted_before();
+            for hour in self
+                .settings
+                .zone
+                .hours(from, UnixMillis(from.0 + SOURCE_KEPT_MS_MAX))
+            {
+                let hour = store.get(hour)?;
+                for sale in hour
+                    .hour
+                    .rows
+                    .iter()
+                    .filter(|row| row.segment.keeps_source())
+                {
+                    changed.record(&sale.ids, from.0, from.0);
+                }
+            }
+        }
+        self.load_affected_sales(changed, &mut store)
     }
 
     /// Advances the first hour if it had only erased events.

@@ -1,7 +1,8 @@
 //! The derivation of an erasure's generation from the serving one, which avoids replaying the site's whole history.
 
-use std::{ops::RangeInclusive, sync::Arc};
+use std::{collections::BTreeMap, ops::RangeInclusive, sync::Arc};
 
+use parking_lot::Mutex;
 use ringtail_analytics::{DeriveError, ErasedEventSearch, HistoryItem, HistoryReader, RuleSet};
 use ringtail_archive::{Archive, ArchiveSelection, EventIdentity};
 use ringtail_checkpoint::SiteReader;
@@ -11,11 +12,17 @@ use ringtail_partition::{DerivedRows, Partitions, ReplaySlice, SiteChange};
 use ringtail_proto::{SiteGeneration, UnixMillis};
 use ringtail_runtime::spawn_background;
 
+/// The number of failed attempts after which the history is replayed. Unlike a derivation, a replay resumes where it
+/// failed.
+const FAILURES_MAX: u32 = 5;
+
 /// Derives the generations of erasures on this node.
 pub(super) struct ErasureDeriver {
     pub(super) metadata: Metadata,
     pub(super) partitions: Arc<Partitions>,
     pub(super) archive: Arc<Archive>,
+    /// The number of failed attempts for each generation.
+    pub(super) failures: Mutex<BTreeMap<SiteGeneration, u32>>,
 }
 
 /// The reason why an attempt has no result.
@@ -36,13 +43,17 @@ impl GenerationDeriver for ErasureDeriver {
         if known.is_none_or(|known| known.last < site.generation.0) {
             self.refresh_metadata().await?;
         }
+        let failures = 1 + self.failures.lock().remove(&site).unwrap_or(0);
         let Some(generations) = self.unpurged_erasure(site)? else {
             return Ok(None);
         };
         let rows = match self.attempt(site, &generations).await {
             Ok(rows) => rows,
-            Err(AttemptError::Retry(error)) => return Err(error),
-            Err(AttemptError::Replay(reason)) => {
+            Err(AttemptError::Retry(error)) if failures < FAILURES_MAX => {
+                self.failures.lock().insert(site, failures);
+                return Err(error);
+            }
+            Err(reason) => {
                 metrics::counter!("ringtail_erasure_full_replays_total").increment(1);
                 tracing::info!(%site, %reason, "erase: replaying the site's whole history");
                 return Ok(None);
@@ -107,9 +118,10 @@ impl ErasureDeriver {
             site: site.site,
             through: search.index(),
         };
-        let mut inspect = |EventIdentity { row, flags }: EventIdentity<'_>| {
+        let mut inspect = |EventIdentity { row, id, flags }: EventIdentity<'_>| {
             if let Some(visitor) = row.visitor {
                 search.inspect(
+                    id,
                     (visitor, row.visitor_previous),
                     row.user_id,
                     row.time,
@@ -134,7 +146,7 @@ impl ErasureDeriver {
     }
 }
 
-/// Passes the history to `reader` until it has seen enough.
+/// Passes the history to `reader` until it returns `Break`.
 async fn replay<R: HistoryReader>(
     history: &SiteHistory,
     times: Vec<RangeInclusive<UnixMillis>>,
@@ -185,5 +197,7 @@ async fn in_background<T: Send + 'static>(
     step: impl FnOnce() -> Result<T, DeriveError> + Send + 'static,
 ) -> Result<T, DeriveError> {
     let outcome = spawn_background(step).await;
-    outcome.unwrap_or(Err(DeriveError::Unsupported("a step was aborted")))
+    outcome.unwrap_or(Err(DeriveError::Unsupported(
+        "a derivation step panicked or was cancelled",
+    )))
 }

@@ -235,6 +235,7 @@ impl ArchiveService {
                 metadata,
                 partitions: Arc::clone(&partitions),
                 archive: Arc::clone(&archive),
+                failures: parking_lot::Mutex::default(),
             };
             let builder =
                 GenerationBuilder::new(partitions, Arc::clone(&archive), desired, options)

@@ -13,14 +13,15 @@ use ringtail_proto::{
 
 use super::{DeriveError, HistoryItem};
 use crate::{
-    CompiledRules, GenerationState, SiteState,
+    CompiledRules, GenerationState, SiteState, Values,
     dedup::ErasedIds,
     rows::minute::Minutes,
-    state::{effective_time, id_hash::IdSet, is_invalid_mark},
-    visit::{event_run::EventRun, segment::VisitSegment},
+    state::{effective_time, hot_runs::HotRuns, id_hash::IdSet, is_invalid_mark},
+    visit::{event_run::EventRun, hit_sum::HitKind, segment::FirstEvent},
 };
 
 pub(super) const MINUTE_MS: i64 = 60_000;
+pub(super) const RETRIED: &str = "an erased event has a duplicate that is not erased";
 /// The rows of a state that is never checkpointed.
 pub(super) static NO_ROWS: BTreeMap<SiteRow, Bytes> = BTreeMap::new();
 /// The maximum number of events in an excerpt. It keeps their ids in memory.
@@ -44,6 +45,8 @@ pub(super) struct Excerpt {
     ids: IdSet<u64>,
     /// The number of selected events.
     pub(super) events: u64,
+    /// The visitor and time of each erased event that the old rules count.
+    erased: Vec<(u64, i64)>,
     pub(super) erased_ids: ErasedIds,
     /// The highest property slot that an erased event uses.
     pub(super) last_erased_slot: Option<u8>,
@@ -65,6 +68,7 @@ impl Excerpt {
             minutes,
             ids: IdSet::default(),
             events: 0,
+            erased: Vec::new(),
             erased_ids: ErasedIds::default(),
             last_erased_slot: None,
         };
@@ -140,10 +144,7 @@ impl Excerpt {
         for ((old, new), event) in old?.into_iter().zip(new?).zip(&events.events) {
             match (is_counted(old), is_counted(new)) {
                 (true, false) => self.record_erased(event, leader_time, batch, events),
-                (false, true) => {
-                    let reason = "an erased event has a duplicate that is not erased";
-                    return Err(DeriveError::Unsupported(reason));
-                }
+                (false, true) => return Err(DeriveError::Unsupported(RETRIED)),
                 _ => {}
             }
         }
@@ -166,6 +167,8 @@ impl Excerpt {
         events: &SiteEvents,
     ) {
         let id = id_of(event);
+        self.erased
+            .push((event.visitor, effective_time(event, leader_time)));
         match events.import {
             Some(_) => self.erased_ids.add_line(id, event.time_ms, leader_time),
             None => self.erased_ids.add_event(id, leader_time),
@@ -201,14 +204,28 @@ impl Excerpt {
         {
             return Err(DeriveError::Unsupported("the time zone may change"));
         }
-        let runs = &self.old.state().runs;
+        let mut found = HotRuns::default();
+        affected.iter().for_each(|run| found.adopt(run.clone()));
+        let deleted_before = base.expiry.applied.deleted_before().0;
+        let is_missing = |(visitor, time_ms): &(u64, i64)| {
+            *time_ms >= deleted_before && !found.covers(&[*visitor], *time_ms, *time_ms)
+        };
+        if self.erased.iter().any(is_missing) {
+            return Err(DeriveError::Unsupported(
+                "an erased event is in no stored visit",
+            ));
+        }
+        let SiteState { runs, interner, .. } = self.old.state();
         let is_reproduced = |stored: &EventRun| {
             let mut replayed = runs.for_visitor(&stored.ids);
-            replayed.any(|run| has_same_events(run, stored))
+            let expected = outline(stored, base.interner.values());
+            replayed.any(|run| run.ids == stored.ids && outline(run, interner.values()) == expected)
         };
         match affected.iter().all(is_reproduced) {
             true => Ok(()),
-            false => Err(DeriveError::Unsupported("a visit differs from its events")),
+            false => Err(DeriveError::Unsupported(
+                "a stored visit does not match its replayed events",
+            )),
         }
     }
 
@@ -245,7 +262,9 @@ impl Excerpt {
                 .get(number)
                 .is_some_and(|stored| stored.is_same(before))
             {
-                return Err(DeriveError::Unsupported("a minute differs from its events"));
+                return Err(DeriveError::Unsupported(
+                    "a stored minute does not match its replayed events",
+                ));
             }
             minutes.set(number, after.cloned());
         }
@@ -272,15 +291,31 @@ fn id_of(event: &StoredEvent) -> u64 {
     EventId(u128::from(event.id_high) << 64 | u128::from(event.id_low)).hash()
 }
 
-/// Compares two runs without their values, which the caps of a whole hour can have changed.
-fn has_same_events(one: &EventRun, other: &EventRun) -> bool {
-    let outline = |segment: &VisitSegment| {
-        let list = &segment.list;
-        (segment.first, segment.last_ms, list.len(), list.until_ms())
-    };
-    let [ones, others] =
-        [one, other].map(|run| run.segments.iter().map(|segment| outline(segment)));
-    one.ids == other.ids && ones.eq(others)
+/// A segment without its values, which the caps of a whole hour can have changed.
+#[derive(PartialEq)]
+struct SegmentOutline {
+    first: FirstEvent,
+    last_ms: i64,
+    listed_events: usize,
+    /// The sorted dimensions in which the goals and properties of the events are counted.
+    details: Vec<HitKind>,
+}
+
+fn outline(run: &EventRun, values: &Values) -> Vec<SegmentOutline> {
+    let outlines = run.segments.iter().map(|segment| {
+        let events = segment.list.events().iter();
+        let details = events.filter_map(|event| values.details(event.details));
+        let details = details.flat_map(|details| &details.values);
+        let mut details: Vec<HitKind> = details.map(|detail| detail.kind).collect();
+        details.sort_unstable();
+        SegmentOutline {
+            first: segment.first,
+            last_ms: segment.last_ms,
+            listed_events: segment.list.len(),
+            details,
+        }
+    });
+    outlines.collect()
 }
 
 /// Returns the command without the totals of expired days, which are large and do not affect later events.

@@ -2,29 +2,33 @@
 
 use std::{collections::BTreeSet, ops::RangeInclusive, sync::Arc};
 
-use ringtail_proto::{EventFlags, LogIndex, RowReader, SiteId, UnixMillis, VisitorId};
+use ringtail_proto::{EventFlags, EventId, LogIndex, RowReader, SiteId, UnixMillis, VisitorId};
 
 use super::{
     Derivation, DeriveError,
-    excerpt::{Excerpt, MINUTE_MS, minute_of},
+    excerpt::{Excerpt, MINUTE_MS, RETRIED, minute_of},
 };
 use crate::{
     CompiledRules, ExclusionFilter, RuleSet, SiteState,
-    state::{hot_runs::HotRuns, hour_cache::HourCache},
+    state::{hot_runs::HotRuns, hour_cache::HourCache, id_hash::IdSet},
     visit::event_run::EventRun,
 };
 
 /// The maximum number of erased events. A derivation keeps them in memory.
 const ERASED_EVENTS_MAX: usize = 1_000_000;
 
-/// The first step of a derivation. It must inspect all events up to [`Self::index`], in any order.
+/// The first step of a derivation. It must inspect all events up to [`Self::index`], and each retry after its original.
 pub struct ErasedEventSearch {
     base: SiteState,
     base_rules: Arc<CompiledRules>,
     rules: Arc<CompiledRules>,
+    base_excluded: ExclusionFilter,
     excluded: ExclusionFilter,
     /// The time and visitor of each erased event.
     erased: BTreeSet<(i64, u64)>,
+    erased_ids: IdSet<u64>,
+    /// Whether an event that is not erased has the id of an erased one. A replay would count it.
+    has_retries: bool,
     /// Whether only the new rules count old events as those of level 5.
     upgrades_events: bool,
     has_old_events: bool,
@@ -51,8 +55,11 @@ impl ErasedEventSearch {
         }
         Ok(Self {
             base,
+            base_excluded: ExclusionFilter::new(&base_rules.exclusions)?,
             excluded: ExclusionFilter::new(&rules.exclusions)?,
             erased: BTreeSet::new(),
+            erased_ids: IdSet::default(),
+            has_retries: false,
             upgrades_events: rules.is_of_level_5 != base_rules.is_of_level_5,
             has_old_events: false,
             base_rules: Arc::new(CompiledRules::new(base_rules)?),
@@ -69,16 +76,22 @@ impl ErasedEventSearch {
     /// Inspects one event. `previous` is the visitor id of the previous day.
     pub fn inspect(
         &mut self,
+        id: EventId,
         (visitor, previous): (VisitorId, Option<VisitorId>),
         user_id: Option<&str>,
         time: UnixMillis,
         flags: EventFlags,
     ) {
         self.has_old_events |= !flags.is_level_5();
-        if self.erased.len() <= ERASED_EVENTS_MAX
-            && self.excluded.contains(visitor, previous, user_id, time)
+        if !self.excluded.contains(visitor, previous, user_id, time) {
+            self.has_retries |= self.erased_ids.contains(&id.hash());
+        } else if self.erased_count() <= ERASED_EVENTS_MAX
+            && !self
+                .base_excluded
+                .contains(visitor, previous, user_id, time)
         {
             self.erased.insert((time.0, visitor.0));
+            self.erased_ids.insert(id.hash());
         }
     }
 
@@ -88,8 +101,11 @@ impl ErasedEventSearch {
     ///
     /// Fails if the generation cannot be derived, or if a row cannot be read.
     pub fn finish(mut self, rows: &dyn RowReader) -> Result<Derivation, DeriveError> {
-        if self.erased.len() > ERASED_EVENTS_MAX {
+        if self.erased_count() > ERASED_EVENTS_MAX {
             return Err(DeriveError::Unsupported("too many events are erased"));
+        }
+        if self.has_retries {
+            return Err(DeriveError::Unsupported(RETRIED));
         }
         if self.upgrades_events && self.has_old_events {
             return Err(DeriveError::Unsupported("some events predate level 5"));
@@ -111,6 +127,10 @@ impl ErasedEventSearch {
             rules: self.rules,
             affected,
         })
+    }
+
+    fn erased_count(&self) -> usize {
+        self.erased.len().max(self.erased_ids.len())
     }
 
     fn affected_runs(&mut self, rows: &dyn RowReader) -> Result<Vec<EventRun>, DeriveError> {

@@ -20,7 +20,7 @@ pub struct SlotCheck {
 }
 
 impl SlotCheck {
-    /// Returns `None` if no slot can change. Any slot can if the events that introduced the keys may have expired.
+    /// Returns `None` if no slot can change. After an expiry, any slot can change.
     pub(super) fn new(
         base: &SiteState,
         rules: &Arc<CompiledRules>,

@@ -5,11 +5,11 @@ use std::ops::RangeInclusive;
 use proptest::{prelude::*, test_runner::RngSeed};
 use ringtail_analytics::{
     DeriveError, Dimension, ErasedEventSearch, Exclusion, ExclusionSubject, HistoryItem,
-    HistoryReader, PageRewrite, RuleSet,
+    HistoryReader, PageRewrite, RuleSet, roll_up,
 };
 use ringtail_proto::{
-    DropReason, EventFlags, SiteRow, UnixMillis, Verdict, VisitorId,
-    stored::{ImportMark, partition_entry::Body, site_command::Change},
+    DropReason, EventFlags, EventId, SiteRow, UnixMillis, Verdict, VisitorId,
+    stored::{ImportMark, SiteCommand, partition_entry::Body, site_command::Change},
 };
 
 use super::{
@@ -67,10 +67,23 @@ fn read_log(
     Ok(())
 }
 
+/// Writes all day and month rollups that are due.
+fn finish_roll_ups(site: &mut TestSite) {
+    let view = site.state().view();
+    let key = view.settings().sketch_key;
+    for write in roll_up(&site.rows, view.zone(), view.hot_from(), key, usize::MAX).unwrap() {
+        match write.value {
+            Some(value) => site.rows.insert(write.row, value),
+            None => site.rows.remove(&write.row),
+        };
+    }
+}
+
 /// Checkpoints `base`, which has no rules, and derives a generation from it. Also returns the number of events that
 /// were counted again.
 fn derive(base: &mut TestSite, rules: &RuleSet) -> Result<(TestSite, u64), DeriveError> {
     base.checkpoint();
+    finish_roll_ups(base);
     let mut search = ErasedEventSearch::new(SITE, &RuleSet::default(), rules, &base.rows)?;
     for entry in &base.log {
         let Body::Events(batch) = &entry.body else {
@@ -84,6 +97,7 @@ fn derive(base: &mut TestSite, rules: &RuleSet) -> Result<(TestSite, u64), Deriv
                 (event.visitor_previous != 0).then_some(VisitorId(event.visitor_previous));
             let ids = (VisitorId(event.visitor), previous);
             search.inspect(
+                EventId(u128::from(event.id_high) << 64 | u128::from(event.id_low)),
                 ids,
                 user,
                 UnixMillis(event.time_ms),
@@ -125,9 +139,19 @@ fn assert_equals_replay(derived: &TestSite, rules: &RuleSet) {
     }
     assert_eq!(derived.hash(), replayed.hash());
     let [ours, theirs] = [derived, &replayed].map(|site| {
-        let view = site.state().view();
-        let mut rows = site.rows.clone();
-        rows.retain(|row, _| matches!(row, SiteRow::HourRollup(_) | SiteRow::Lines(..)));
+        let (view, mut site) = (site.state().view(), site.clone());
+        finish_roll_ups(&mut site);
+        let mut rows = site.rows;
+        // The other rows depend on the times of checkpoints, or the hash covers them.
+        rows.retain(|row, _| {
+            matches!(
+                row,
+                SiteRow::HourRollup(_)
+                    | SiteRow::DayRollup(..)
+                    | SiteRow::MonthRollup(..)
+                    | SiteRow::Lines(..)
+            )
+        });
         (view.first_hour(), view.dropped().collect::<Vec<_>>(), rows)
     });
     assert_eq!(ours, theirs);
@@ -181,6 +205,7 @@ proptest! {
         let mut site = TestSite::with_settings(settings);
         site.apply(&[view(9, MONDAY + 10 * MINUTE, "/")]);
         arrive_at(&mut site, &hits, &plan);
+        site.apply(&hits[..hits.len() / 4]);
         let subject = match is_user {
             true => ExclusionSubject::user("jane", [VisitorId(visitor)]),
             false => ExclusionSubject::visitor(VisitorId(visitor)),
@@ -287,9 +312,12 @@ fn imports_drops_and_duplicates_are_removed() {
 }
 
 #[test]
-fn expired_totals_are_kept() {
-    let hits = [(1, 0), (JANE, 1), (JANE, 8), (2, 8), (3, 10)];
-    let mut site = site_with(&hits.map(|(visitor, day)| view(visitor, MONDAY + day * DAY, "/")));
+fn expired_totals_are_kept_and_deleted_visits_leave_no_source() {
+    let on = |visitor, day: i64| view(visitor, MONDAY + day * DAY, "/");
+    let sale = custom(5, MONDAY + 6 * DAY, "bought").with_revenue(1_000_000, "EUR");
+    let deleted = [on(1, 0), on(JANE, 1), on(5, 2).via("Mastodon")];
+    let kept = [sale, on(JANE, 8), on(2, 8), on(3, 10)];
+    let mut site = site_with(&[&deleted[..], &kept].concat());
     loop {
         site.checkpoint();
         let (view, before) = (site.state().view(), UnixMillis(MONDAY + 5 * DAY));
@@ -297,6 +325,10 @@ fn expired_totals_are_kept() {
             Some(expiry) => site.command(Change::Expiry(expiry)),
             None => break,
         }
+    }
+    // The archive has deleted these entries. An empty entry keeps the indexes of the others.
+    for entry in &mut site.log[1..=deleted.len()] {
+        entry.body = Body::Site(SiteCommand::default());
     }
     check(&mut site);
 }
@@ -333,10 +365,34 @@ fn property_keys_must_keep_their_slots() {
 }
 
 #[test]
+fn property_that_got_its_slot_later_requires_a_replay() {
+    let full = (0..16).fold(view(1, MONDAY, "/"), |hit, key| {
+        hit.with_property(&key.to_string(), "x")
+    });
+    let johns = view(2, MONDAY + HOUR, "/")
+        .with_property("late", "x")
+        .with_user_id("john");
+    let mut site = site_with(&[
+        full,
+        johns,
+        view(2, MONDAY + HOUR + 1, "/").with_user_id("jane"),
+    ]);
+    let mut declaring = keeping_sources(30);
+    declaring.property_keys.push("late".into());
+    site.settings(declaring);
+    let rules = without(ExclusionSubject::user("jane", [VisitorId(2)]), i64::MAX);
+    assert_eq!(
+        reason_for_replay(&mut site, &rules),
+        "a stored visit does not match its replayed events"
+    );
+}
+
+#[test]
 fn history_is_replayed_if_the_result_could_differ() {
     let (janes, others) = (view(JANE, MONDAY, "/"), view(1, MONDAY + DAY, "/"));
     let retry = Hit {
         visitor: 2,
+        time: MONDAY + 10 * MINUTE,
         ..janes.clone()
     };
     for (hits, expected) in [
@@ -368,13 +424,13 @@ fn history_is_replayed_if_the_result_could_differ() {
     site.log.remove(2);
     assert_eq!(
         reason_for_replay(&mut site, &without_jane()),
-        "a visit differs from its events"
+        "a stored visit does not match its replayed events"
     );
 
     let mut site = site_with(&[janes, view(1, MONDAY + 1, "/")]);
     site.log.pop();
     assert_eq!(
         reason_for_replay(&mut site, &without_jane()),
-        "a minute differs from its events"
+        "a stored minute does not match its replayed events"
     );
 }

@@ -29,8 +29,8 @@ impl ResolvedIdentity {
 }
 
 impl ErasureJob {
-    /// Searches the identifiers of the site's events for the user's visitors. The search includes every event acknowledged before
-    /// the erasure was requested.
+    /// Searches the identifiers of the site's events for the user's visitors. The search includes every event
+    /// acknowledged before the erasure was requested.
     pub(super) async fn resolve_identity(
         &self,
         erasure: &Erasure,
