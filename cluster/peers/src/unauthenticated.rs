@@ -24,7 +24,7 @@ struct State {
     next_number: u64,
 }
 
-/// The place of one unauthenticated connection. It is released on drop.
+/// The slot of one unauthenticated connection. It is released on drop.
 pub struct UnauthenticatedPermit {
     connections: Arc<UnauthenticatedConnections>,
     number: u64,

@@ -310,10 +310,13 @@ async fn new_unauthenticated_connections_replace_old_ones() {
         connected.push((client, states.unwrap().into_inner()));
     }
     for (_, states) in &mut connected[..24] {
-        // The limit is below the lifetime of a connection without a certificate.
+        // This timeout is shorter than the connection's lifetime, so only eviction can close it.
         let closed = tokio::time::timeout(std::time::Duration::from_secs(15), states.message());
         closed.await.unwrap().unwrap_err();
     }
+    let (_, newest) = connected.last_mut().unwrap();
+    let closed = tokio::time::timeout(std::time::Duration::from_millis(100), newest.message());
+    assert!(closed.await.is_err());
     assert_eq!(
         echoed_node_id(&peers_with(&second, 1, &running.address), 1)
             .await

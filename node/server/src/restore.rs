@@ -1,5 +1,6 @@
 //! Creation of the first node of a new ring from a backup or the mirror.
 
+mod latest;
 #[cfg(feature = "mirror")]
 mod mirror;
 
@@ -9,9 +10,7 @@ use std::{
     sync::Arc,
 };
 
-use ringtail_archive::{
-    Archive, ArchiveError, BackupManifest, BackupStore, GroupBackup, StoreLocation,
-};
+use ringtail_archive::{Archive, BackupManifest, BackupStore, GroupBackup, StoreLocation};
 use ringtail_backup::{BackupError, BackupRestorer};
 use ringtail_checkpoint::{CheckpointStore, EmbeddedOptions, EmbeddedStore};
 use ringtail_cli::group_document;
@@ -24,10 +23,13 @@ use ringtail_runtime::{Clock as _, SystemClock, spawn_blocking};
 use serde_json::Value;
 use uuid::Uuid;
 
+use self::latest::most_complete;
 use crate::{
     config::{self, Config},
     exit::{ExitError, ExitKind, exit_error},
 };
+
+pub(crate) use latest::{last_entry, latest_backups};
 
 /// The result of a restore.
 pub(crate) struct RestoreSummary {
@@ -64,7 +66,10 @@ pub(crate) async fn restore(
     }
     let location = StoreLocation::parse(&request.from)?;
     let backups = BackupStore::open(location).await?;
-    let manifest = find_manifest(&backups, request.backup.as_deref()).await?;
+    let manifest = match &request.backup {
+        Some(name) => backups.manifest(name).await?,
+        None => most_complete(latest_backups(&backups).await?)?,
+    };
     let target = RestoreTarget::begin(config, Uuid::new_v4(), request.salts.as_deref())?;
     let (directory, cluster) = (&target.directory, target.cluster);
     let archive = match config::archive::options(config, &directory.data)? {
@@ -153,20 +158,6 @@ impl RestoreTarget {
 fn read_salts(path: &Path) -> Result<String, ExitError> {
     let text = fs::read_to_string(path);
     text.map_err(|error| input_error(format!("{}: {error}", path.display())))
-}
-
-/// Returns the manifest of the named backup, or of the latest one.
-pub(crate) async fn find_manifest(
-    backups: &BackupStore,
-    backup: Option<&str>,
-) -> Result<BackupManifest, ExitError> {
-    let names = backups.names().await?;
-    let name = backup.or(names.last().map(String::as_str));
-    let none = || ArchiveError::NoBackups {
-        at: backups.location().to_string(),
-    };
-    let name = name.ok_or_else(none)?;
-    Ok(backups.manifest(name).await?)
 }
 
 async fn restore_groups(

@@ -72,7 +72,7 @@ impl BackupService {
             }
             let tracker = BackupTracker::new(self.clock.now(), location.to_string());
             let tracker = Arc::new(match lost_majority {
-                Some(_) => tracker.of_survivor(),
+                Some(_) => tracker.with_survivor_suffix(),
                 None => tracker,
             });
             *last = Some(Arc::clone(&tracker));

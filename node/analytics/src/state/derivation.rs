@@ -5,7 +5,7 @@
 //!
 //! 1. An [`ErasedEventSearch`] inspects the identifiers of all events and finds the event runs with an erased event.
 //! 2. The [`Derivation`] replays the events of those runs, and of the minutes with an erased event, under both sets of
-//!    rules. The old rules must reproduce what the rows hold, and the result under the new rules replaces it.
+//!    rules. The old rules must reproduce the stored rows, and the result under the new rules replaces it.
 //! 3. A [`SlotCheck`] confirms that the property keys keep their slots, if the erased events can have affected them.
 //!
 //! Replicas that replay the history must reach the same state. Every step therefore fails if it cannot show that the
@@ -241,7 +241,7 @@ impl SiteState {
         Ok(())
     }
 
-    /// Adds what remains of the affected runs, and replaces the recent minutes that had an erased event.
+    /// Adds the remaining parts of the affected runs, and replaces the recent minutes that had an erased event.
     fn adopt_kept(&mut self, kept: Vec<EventRun>, excerpt: &Excerpt) {
         let source = excerpt.without_erased();
         let mut transfer = ValueTransfer::new(source.interner.values(), &mut self.interner);

@@ -132,6 +132,7 @@ export type BackupDocument = {
   parts: number;
   state: BackupPhase;
   to: string;
+  warnings?: string[];
 };
 
 export type BackupPhase = "running" | "finished" | "failed";
@@ -820,6 +821,7 @@ export type QuotaLimits = {
   retention_days?: number | null;
   sign_in_links?: number | null;
   sql_connections?: number | null;
+  sql_statements?: number | null;
   subscriptions?: number | null;
   suspended?: boolean | null;
 };

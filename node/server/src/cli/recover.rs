@@ -120,8 +120,8 @@ fn print_result(
     output.print(&document, |_| {
         format!(
             "{directory} is node 1 of a new ring: start it with `ringtail serve --data-dir {directory}`, then \
-             join the other machines with empty directories; returning nodes exit only if one of the new nodes uses \
-             an old peer address"
+             join the other machines with empty directories. Give one new node an old peer address, so that \
+             old members exit when they reconnect"
         )
     })
 }

@@ -40,7 +40,7 @@ const FREE_BACKLOG_BYTES: usize = 32 << 10;
 /// The state that the calls of one connection share with its monitor.
 struct CallActivity {
     slot: Arc<ConnectionSlot>,
-    /// It is tracked only until the connection presents a key.
+    /// The buffered data, which is tracked until the connection presents a key.
     backlog: Arc<Backlog>,
     /// True if a call has received data since the monitor last checked.
     has_received: AtomicBool,
@@ -171,10 +171,9 @@ impl Service<http::Request<Body>> for LimitedRoutes {
             return self.routes.call(request).boxed();
         };
         request.extensions_mut().insert(tcp);
-        if let Some(authorization) = request.headers().get(http::header::AUTHORIZATION) {
-            self.limits
-                .check_key(&activity.slot, authorization.as_bytes());
-        }
+        let authorization = request.headers().get(http::header::AUTHORIZATION);
+        let has_key =
+            authorization.is_some_and(|it| self.limits.check_key(&activity.slot, it.as_bytes()));
         let call = (!activity.slot.has_key()).then(|| OpenCall::new(Arc::clone(&activity.backlog)));
         let has_responded = Arc::new(AtomicBool::new(false));
         let request = request.map(|body| {
@@ -182,6 +181,7 @@ impl Service<http::Request<Body>> for LimitedRoutes {
                 body,
                 limits: self.limits.clone(),
                 activity,
+                has_key,
                 has_responded: Arc::clone(&has_responded),
                 framing: MessageFraming::default(),
                 partial: None,
@@ -206,6 +206,7 @@ struct LimitedBody {
     body: Body,
     limits: ClientLimits,
     activity: Arc<CallActivity>,
+    has_key: bool,
     has_responded: Arc<AtomicBool>,
     framing: MessageFraming,
     partial: Option<PartialRequest>,
@@ -220,6 +221,7 @@ impl LimitedBody {
 
     fn record_data(&mut self, data: &[u8]) {
         self.activity.has_received.store(true, Relaxed);
+        self.activity.slot.record_use();
         let mut bytes = data.len();
         self.activity.backlog.record_consumed(bytes);
         if self.framing.advance(data) && self.has_responded.load(Relaxed) {
@@ -236,10 +238,7 @@ impl LimitedBody {
             self.partial = None;
             return Poll::Pending;
         }
-        let (budget, has_key) = (
-            Arc::clone(&self.limits.budget),
-            self.activity.slot.has_key(),
-        );
+        let (budget, has_key) = (Arc::clone(&self.limits.budget), self.has_key);
         let failure = ready!(self.partial().poll_failure(&budget, has_key, context));
         failure.record();
         (self.body, self.partial) = (Body::empty(), None);

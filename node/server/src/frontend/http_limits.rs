@@ -43,6 +43,15 @@ struct HttpState {
     idle: Countdown,
     /// True if the last request had a body that was not read to its end. Further bytes may belong to that body.
     has_unread_body: bool,
+    /// True if the current request has a valid key.
+    has_key: bool,
+}
+
+impl HttpState {
+    fn set_phase(&mut self, phase: Phase) {
+        self.phase = phase;
+        self.slot.set_handling(phase == Phase::Handling);
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -62,6 +71,7 @@ impl HttpMonitor {
             partial: Some(PartialRequest::new(limits.head)),
             idle: limits.idle_countdown(),
             has_unread_body: false,
+            has_key: false,
             limits,
             slot,
         })))
@@ -100,8 +110,7 @@ impl ConnectionMonitor for HttpMonitor {
             (_, None) => return state.idle.poll_elapsed(context).map(|()| None),
             (_, Some(partial)) => partial,
         };
-        let failure =
-            ready!(partial.poll_failure(&state.limits.budget, state.slot.has_key(), context));
+        let failure = ready!(partial.poll_failure(&state.limits.budget, state.has_key, context));
         // Without an open request, the client would take an error for the response to its next one.
         let has_request =
             state.phase == Phase::Body || (partial.bytes() > 0 && !state.has_unread_body);
@@ -165,12 +174,10 @@ impl ActiveRequest {
             request.set_payload(tracked.into());
         }
         let mut state = monitor.0.lock();
-        if let Some(authorization) = request.headers().get(AUTHORIZATION) {
-            state
-                .limits
-                .check_key(&state.slot, authorization.as_bytes());
-        }
-        state.phase = Phase::Handling;
+        let authorization = request.headers().get(AUTHORIZATION);
+        state.has_key =
+            authorization.is_some_and(|it| state.limits.check_key(&state.slot, it.as_bytes()));
+        state.set_phase(Phase::Handling);
         state.has_unread_body = has_body;
         if !has_body {
             state.partial = None;
@@ -183,7 +190,9 @@ impl ActiveRequest {
 impl Drop for ActiveRequest {
     fn drop(&mut self) {
         let state = &mut *self.0.0.lock();
-        state.phase = Phase::Head;
+        state.set_phase(Phase::Head);
+        state.slot.record_use();
+        state.has_key = false;
         state.partial = None;
         state.idle.restart(state.limits.idle);
     }
@@ -208,10 +217,10 @@ impl Stream for TrackedPayload {
                     .partial
                     .get_or_insert_with(|| PartialRequest::new(limit));
                 partial.set_limit(limit);
-                state.phase = Phase::Body;
+                state.set_phase(Phase::Body);
             }
             (Poll::Ready(None), Phase::Body | Phase::Handling) => {
-                state.phase = Phase::Handling;
+                state.set_phase(Phase::Handling);
                 state.partial = None;
                 state.has_unread_body = false;
             }

@@ -26,8 +26,7 @@ use crate::exit::{ExitError, ExitKind};
 
 /// How long a client gets to acknowledge that its connection is closing.
 const DISCONNECT_TIMEOUT: Duration = Duration::from_secs(1);
-/// The divisor that gives the part of the connection limit that has no slots. actix stops accepting at its limit, so it
-/// needs room for new connections while those that they evict are closing.
+/// One in this many connections is kept spare, so that actix can accept while evicted connections close.
 const SPARE_SHARE: usize = 16;
 
 /// Registers routes and their application data. It is called once for each worker thread.

@@ -53,11 +53,14 @@ impl ClientLimits {
         Countdown::new(self.idle, self.idle / 5)
     }
 
-    /// Records in `slot` whether a request's `authorization` header has a valid key.
-    pub(super) fn check_key(&self, slot: &ConnectionSlot, authorization: &[u8]) {
-        if !slot.has_key() && secret(authorization).is_some_and(|it| (self.is_key)(it.trim())) {
+    /// Returns `true` if a request's `authorization` header has a valid key, and records that in `slot`. Each request is
+    /// checked, because a proxy shares its connections between clients.
+    pub(super) fn check_key(&self, slot: &ConnectionSlot, authorization: &[u8]) -> bool {
+        let has_key = secret(authorization).is_some_and(|it| (self.is_key)(it.trim()));
+        if has_key && !slot.has_key() {
             slot.record_key();
         }
+        has_key
     }
 }
 

@@ -1,19 +1,23 @@
 //! The connection slots of a server.
 //!
-//! When all slots are taken, a new connection evicts the oldest one that has not presented a key. Rejecting the new one
-//! instead would let clients without a key lock out all others.
+//! When all slots are taken, a new connection evicts an old one that has not presented a key. Rejecting the new one
+//! instead would let clients without a key lock out all others. Beacons have no key either, so connections that are
+//! handling a request or have recently finished one are spared.
 
 use std::{
     collections::BTreeMap,
     sync::{
         Arc,
-        atomic::{AtomicBool, Ordering::Relaxed},
+        atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
     },
     task::{Context, Poll},
 };
 
 use futures::task::AtomicWaker;
 use parking_lot::Mutex;
+
+/// The maximum number of connections that one eviction spares.
+const SPARED_MAX: usize = 64;
 
 /// Limits the number of connections to a server.
 pub(super) struct ConnectionSlots {
@@ -23,24 +27,48 @@ pub(super) struct ConnectionSlots {
 
 #[derive(Default)]
 struct SlotsState {
-    /// The connections that have not presented a key, oldest first.
-    keyless: BTreeMap<u64, Arc<Eviction>>,
+    /// The connections that have not presented a key, in the order in which they are considered for eviction.
+    keyless: BTreeMap<u64, Arc<SlotStatus>>,
     with_key: usize,
-    next_id: u64,
+    next_position: u64,
+}
+
+impl SlotsState {
+    fn push(&mut self, status: Arc<SlotStatus>) {
+        status.position.store(self.next_position, Relaxed);
+        self.keyless.insert(self.next_position, status);
+        self.next_position += 1;
+    }
+
+    /// Removes the connection to evict. Spared connections move to the end of the order.
+    fn pop_victim(&mut self) -> Option<Arc<SlotStatus>> {
+        for _ in 0..SPARED_MAX {
+            let (_, status) = self.keyless.pop_first()?;
+            if !status.was_used.swap(false, Relaxed) && !status.is_handling.load(Relaxed) {
+                return Some(status);
+            }
+            self.push(status);
+        }
+        self.keyless.pop_first().map(|(_, status)| status)
+    }
 }
 
 #[derive(Default)]
-struct Eviction {
-    has_happened: AtomicBool,
+struct SlotStatus {
+    /// The key in [`SlotsState::keyless`]. It changes only under that lock.
+    position: AtomicU64,
+    is_handling: AtomicBool,
+    /// True if a request was handled since the connection was last spared.
+    was_used: AtomicBool,
+    is_evicted: AtomicBool,
     waker: AtomicWaker,
 }
 
 /// The slot of one connection. It is released on drop.
 pub(super) struct ConnectionSlot {
     slots: Arc<ConnectionSlots>,
-    id: u64,
     has_key: AtomicBool,
-    eviction: Arc<Eviction>,
+    status: Arc<SlotStatus>,
 }
 
 impl ConnectionSlots {
@@ -53,19 +81,17 @@ impl ConnectionSlots {
     pub(super) fn acquire(self: &Arc<Self>) -> Option<Arc<ConnectionSlot>> {
         let mut state = self.state.lock();
         if state.keyless.len() + state.with_key >= self.count_max {
-            let (_, oldest) = state.keyless.pop_first()?;
-            oldest.has_happened.store(true, Relaxed);
-            oldest.waker.wake();
+            let victim = state.pop_victim()?;
+            victim.is_evicted.store(true, Relaxed);
+            victim.waker.wake();
             metrics::counter!("ringtail_collect_evicted_connections_total").increment(1);
         }
-        let (id, eviction) = (state.next_id, Arc::default());
-        state.next_id += 1;
-        state.keyless.insert(id, Arc::clone(&eviction));
+        let status = Arc::default();
+        state.push(Arc::clone(&status));
         Some(Arc::new(ConnectionSlot {
             slots: Arc::clone(self),
-            id,
             has_key: AtomicBool::new(false),
-            eviction,
+            status,
         }))
     }
 }
@@ -76,10 +102,24 @@ impl ConnectionSlot {
         self.has_key.load(Relaxed)
     }
 
+    /// Records whether the server is working on a request, as opposed to waiting for the client.
+    pub(super) fn set_handling(&self, is_handling: bool) {
+        self.status.is_handling.store(is_handling, Relaxed);
+    }
+
+    /// Records that a request has been handled.
+    pub(super) fn record_use(&self) {
+        self.status.was_used.store(true, Relaxed);
+    }
+
     /// Exempts the connection from eviction, unless it has already been evicted.
     pub(super) fn record_key(&self) {
         let mut state = self.slots.state.lock();
-        if state.keyless.remove(&self.id).is_some() {
+        if state
+            .keyless
+            .remove(&self.status.position.load(Relaxed))
+            .is_some()
+        {
             state.with_key += 1;
             self.has_key.store(true, Relaxed);
         }
@@ -87,8 +127,8 @@ impl ConnectionSlot {
 
     /// Resolves when the connection must be closed to make room for another one.
     pub(super) fn poll_evicted(&self, context: &Context<'_>) -> Poll<()> {
-        self.eviction.waker.register(context.waker());
-        match self.eviction.has_happened.load(Relaxed) {
+        self.status.waker.register(context.waker());
+        match self.status.is_evicted.load(Relaxed) {
             true => Poll::Ready(()),
             false => Poll::Pending,
         }
@@ -98,7 +138,7 @@ impl ConnectionSlot {
 impl Drop for ConnectionSlot {
     fn drop(&mut self) {
         let mut state = self.slots.state.lock();
-        state.keyless.remove(&self.id);
+        state.keyless.remove(&self.status.position.load(Relaxed));
         state.with_key -= usize::from(self.has_key());
     }
 }
@@ -124,6 +164,23 @@ mod tests {
         drop(second);
         assert!(slots.acquire().is_none());
         drop(first);
+        assert!(slots.acquire().is_some());
+    }
+
+    #[test]
+    fn active_connections_are_evicted_last() {
+        let (slots, context) = (ConnectionSlots::new(3), Context::from_waker(Waker::noop()));
+        let [handling, used, silent] = [(); 3].map(|()| slots.acquire().unwrap());
+        let evicted =
+            || [&handling, &used, &silent].map(|slot| slot.poll_evicted(&context).is_ready());
+        handling.set_handling(true);
+        used.record_use();
+        let mut newer = vec![slots.acquire().unwrap()];
+        assert_eq!(evicted(), [false, false, true]);
+        newer.push(slots.acquire().unwrap());
+        assert_eq!(evicted(), [false, true, true]);
+        // Even busy connections cannot lock out a new one.
+        newer.iter().for_each(|slot| slot.set_handling(true));
         assert!(slots.acquire().is_some());
     }
 }

@@ -15,7 +15,7 @@ use http_body::Frame;
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::TcpStream,
-    time::{sleep, timeout},
+    time::{Instant, sleep, timeout},
 };
 use tonic::{
     Code, Request, Status, Streaming,
@@ -301,7 +301,7 @@ async fn idle_grpc_connection_stays_open_only_with_a_key() {
 }
 
 /// Returns limits under which no connection times out during a test.
-fn patient_limits() -> ClientLimits {
+fn long_timeouts() -> ClientLimits {
     let long = 4 * TIMEOUT;
     ClientLimits {
         head: long,
@@ -325,7 +325,7 @@ async fn watch(address: SocketAddr, key: &str) -> (Channel, Streaming<HealthChec
 
 #[tokio::test]
 async fn grpc_connections_without_a_key_yield_their_slots() {
-    let (_server, address) = grpc_server(patient_limits(), 3);
+    let (_server, address) = grpc_server(long_timeouts(), 3);
     let mut keyed = vec![watch(address, "valid").await];
     let mut keyless = Vec::new();
     for _ in 0..5 {
@@ -347,7 +347,7 @@ async fn grpc_connections_without_a_key_yield_their_slots() {
 
 #[tokio::test]
 async fn http_connections_without_a_key_yield_their_slots() {
-    let (server, address) = http_server(patient_limits());
+    let (server, address) = http_server(long_timeouts());
     let open = async |key: &str| {
         let mut client = TcpStream::connect(address).await.unwrap();
         let request =
@@ -365,6 +365,23 @@ async fn http_connections_without_a_key_yield_their_slots() {
     read_until_closed(&mut keyless[0]).await;
     keyed.write_all(post(0).as_bytes()).await.unwrap();
     assert!(read_until_closed(&mut keyed).await.ends_with("\r\n0"));
+    server.abort().await;
+}
+
+#[tokio::test]
+async fn request_without_a_key_is_answered_during_a_flood_of_connections() {
+    let (server, address) = http_server(long_timeouts());
+    let mut client = TcpStream::connect(address).await.unwrap();
+    let request = "GET /stream HTTP/1.1\r\nhost: node\r\nconnection: close\r\n\r\n";
+    client.write_all(request.as_bytes()).await.unwrap();
+    // The head of the response shows that the handler has started.
+    timeout(TIMEOUT, client.read_u8()).await.unwrap().unwrap();
+    let mut silent = Vec::new();
+    for _ in 0..200 {
+        silent.push(TcpStream::connect(address).await.unwrap());
+    }
+    read_until_closed(&mut silent[0]).await;
+    assert!(read_until_closed(&mut client).await.contains("late"));
     server.abort().await;
 }
 
@@ -402,7 +419,11 @@ async fn reflection_fails(
             .filter(|_| sender.unbounded_send(message.clone()).is_ok())
             .count();
         if batch == batches && !is_reading {
-            sleep(2 * LIMIT).await;
+            // A call with a key must stay open. Any other call ends once the server has read enough.
+            let deadline = Instant::now() + if key == "valid" { 2 * LIMIT } else { TIMEOUT };
+            while !sender.is_closed() && Instant::now() < deadline {
+                sleep(LIMIT / 10).await;
+            }
         }
         while pending > 0 && (is_reading || batch == batches) {
             pending -= 1;
@@ -424,7 +445,7 @@ async fn unread_grpc_data_without_a_key_is_charged_to_the_budget() {
     let (_server, address) = grpc_server(
         ClientLimits {
             budget,
-            ..patient_limits()
+            ..long_timeouts()
         },
         8,
     );

@@ -13,7 +13,7 @@ use uuid::Uuid;
 use super::{RecoveryRequest, Survivors};
 use crate::{
     exit::{ExitError, ExitKind},
-    restore::{check_features, find_manifest, to_exit_error},
+    restore::{check_features, last_entry, latest_backups, to_exit_error},
 };
 
 /// Everything that the survivors hold. Making a plan changes none of their data.
@@ -62,7 +62,7 @@ impl RecoveryPlan {
         check_features(metadata.view.feature_gate())?;
         let archives = survivors.open_archives(&request.old_archives).await?;
         let backup = match &request.backups {
-            Some(url) => Some(latest_backup(url, survivors.cluster).await?),
+            Some(url) => Some(backups_of_ring(url, survivors.cluster).await?),
             None => None,
         };
         let (mut partitions, mut missing_objects) = (BTreeMap::new(), 0);
@@ -120,34 +120,38 @@ impl RecoveryPlan {
     }
 }
 
-async fn latest_backup(
+async fn backups_of_ring(
     url: &str,
     cluster: Uuid,
-) -> Result<(BackupStore, BackupManifest), ExitError> {
+) -> Result<(BackupStore, Vec<BackupManifest>), ExitError> {
     let store = BackupStore::open(StoreLocation::parse(url)?).await?;
-    let manifest = find_manifest(&store, None).await?;
-    if manifest.cluster != cluster.to_string() {
+    let manifests = latest_backups(&store).await?;
+    let mut foreign = manifests.iter();
+    if let Some(manifest) = foreign.find(|manifest| manifest.cluster != cluster.to_string()) {
         let (name, other) = (&manifest.name, &manifest.cluster);
         let message = format!("backup {name} belongs to ring {other}, not to ring {cluster}");
         return Err(ExitError::new(ExitKind::Input, message));
     }
-    Ok((store, manifest))
+    Ok((store, manifests))
 }
 
 fn newest_source(
     group: GroupId,
     surviving: Option<SurvivingPartition>,
-    backup: Option<&(BackupStore, BackupManifest)>,
+    backup: Option<&(BackupStore, Vec<BackupManifest>)>,
 ) -> PartitionSource {
     let last = surviving.as_ref().map(|partition| partition.replica.last);
     let last = last.map(|last| (last.term, last.node.0, last.index.0));
-    let backed_up = backup.and_then(|(store, manifest)| {
-        let found = manifest
-            .groups
-            .iter()
-            .find(|found| found.group == group.0)?;
-        let through = (found.through.term, found.through.node, found.through.index);
-        (Some(through) > last).then(|| BackedUpPartition {
+    let backed_up = backup.and_then(|(store, manifests)| {
+        let candidates = manifests.iter().filter_map(|manifest| {
+            let found = manifest
+                .groups
+                .iter()
+                .find(|found| found.group == group.0)?;
+            Some((manifest, found))
+        });
+        let (manifest, found) = candidates.max_by_key(|(_, found)| last_entry(found))?;
+        (Some(last_entry(found)) > last).then(|| BackedUpPartition {
             store: store.clone(),
             name: manifest.name.clone(),
             group: found.clone(),

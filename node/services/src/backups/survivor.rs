@@ -16,7 +16,7 @@ use crate::error::ApiError;
 pub(super) struct LostMajority {
     group: GroupId,
     /// The voters that do not respond, as text.
-    silent: String,
+    unresponsive: String,
 }
 
 impl BackupService {
@@ -26,12 +26,13 @@ impl BackupService {
         let placements = self.metadata.view().placement();
         placements.iter().find_map(|(group, placement)| {
             let voters = placement.voters.iter();
-            let silent = voters.filter(|node| !responsive.contains(node));
-            let silent: Vec<String> = silent.map(ToString::to_string).collect();
-            let is_lost = !silent.is_empty() && 2 * silent.len() >= placement.voters.len();
+            let unresponsive = voters.filter(|node| !responsive.contains(node));
+            let unresponsive: Vec<String> = unresponsive.map(ToString::to_string).collect();
+            let is_lost =
+                !unresponsive.is_empty() && 2 * unresponsive.len() >= placement.voters.len();
             is_lost.then(|| LostMajority {
                 group: *group,
-                silent: silent.join(" or "),
+                unresponsive: unresponsive.join(" or "),
             })
         })
     }
@@ -40,9 +41,12 @@ impl BackupService {
 impl LostMajority {
     /// Returns the error for a group of which this node has no replica.
     fn missing_replica(&self, missing: GroupId) -> ApiError {
-        let Self { group, silent } = self;
+        let Self {
+            group,
+            unresponsive,
+        } = self;
         let message = format!(
-            "group {group} has no majority, and this node has no replica of group {missing}; start node {silent}, or \
+            "group {group} has no majority, and this node has no replica of group {missing}; start node {unresponsive}, or \
              after a permanent loss use `ringtail recover`, which keeps all data of the surviving nodes"
         );
         ApiError::new(ErrorKind::Unavailable, message)

@@ -54,7 +54,7 @@ impl BackupTracker {
     }
 
     /// Marks the name as that of a backup of one node's replicas, so that listings and restores show this.
-    pub(super) fn of_survivor(self) -> Self {
+    pub(super) fn with_survivor_suffix(self) -> Self {
         let name = format!("{}{SURVIVOR_SUFFIX}", self.name);
         Self { name, ..self }
     }

@@ -12,7 +12,7 @@ pub(super) const HANDSHAKES_MAX: usize = 256;
 /// The time limit from connecting until the password arrives.
 const HANDSHAKE_WAIT_MAX: Duration = Duration::from_secs(10);
 
-/// The place and the deadline of one unauthenticated connection. The place is released on drop.
+/// The slot and the deadline of one unauthenticated connection. The slot is released on drop.
 pub(super) struct HandshakeSlot {
     permit: UnauthenticatedPermit,
     deadline: Instant,
@@ -24,7 +24,7 @@ impl HandshakeSlot {
         Self { permit, deadline }
     }
 
-    /// Runs one step of the handshake. Fails if the time limit passes or the connection loses its place.
+    /// Runs one step of the handshake. Fails if the time limit passes or the connection loses its slot.
     pub(super) async fn run<T>(&mut self, step: impl Future<Output = T>) -> Result<T> {
         tokio::select! {
             biased;
