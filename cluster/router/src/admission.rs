@@ -9,7 +9,7 @@ use ringtail_proto::GroupId;
 
 use crate::RouteError;
 
-/// Counts the submissions of one group that wait, in the batcher's mailbox or in its queue.
+/// Counts the submissions of one group that wait, in the batcher's inbox or in its queue.
 pub(crate) struct AdmissionLimit {
     group: GroupId,
     submissions_max: usize,
@@ -41,7 +41,7 @@ impl AdmissionLimit {
         Ok(permit)
     }
 
-    pub(crate) fn busy(&self) -> RouteError {
+    fn busy(&self) -> RouteError {
         RouteError::GroupBusy {
             group: self.group,
             submissions_max: self.submissions_max,

@@ -5,31 +5,33 @@ mod messages;
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use actix::{Actor, ActorContext as _, AsyncContext as _, Context, Handler, SpawnHandle};
+use actix::{Actor, ActorContext as _, Context, Handler, SpawnHandle};
 use ringtail_proto::{GroupId, UnixMillis};
 use ringtail_runtime::Clock;
 use tokio::sync::oneshot;
 
-use self::messages::Wake;
 use crate::{
-    GroupLeadership, LeaderLink, ReplicatedLog, RouteError, RouterOptions,
+    GroupLeadership, LeaderLink, ReplicatedLog, RouterOptions,
     batcher_state::{Outage, Pipeline},
     entry::InFlightEntry,
-    queue::SubmissionQueue,
+    inbox::Inbox,
+    queue::{QueuedSubmission, SubmissionQueue},
     spool::Spool,
     stage_metrics::ReplicateMetrics,
 };
 
-pub(crate) use messages::{Drain, SetLocal, Started, Stop, Submit};
+pub(crate) use messages::{Collect, Drain, SetLocal, Started, Stop};
 
-/// One group's batcher. Submissions accumulate only while the pipeline is full, so entries grow with the load and a
-/// single event is never delayed.
+/// One group's batcher. Submissions accumulate while the pipeline is full or a round is in progress, so entries grow
+/// with the load and an idle node delays no event.
 ///
 /// Entries are sent in order. A retried entry may be overtaken by later ones. That is safe because state is a function
 /// of the set of events, a newer settings revision wins over an older one, and imports are sent one at a time.
 pub(crate) struct Batcher {
     deps: BatcherDeps,
     log: Option<Arc<dyn ReplicatedLog>>,
+    /// The buffer that is swapped with that of the inbox. It is empty between messages.
+    collected: Vec<QueuedSubmission>,
     queue: SubmissionQueue,
     /// Entries that wait for a retry, by sequence number.
     retries: BTreeMap<u64, InFlightEntry>,
@@ -43,8 +45,6 @@ pub(crate) struct Batcher {
     random: u64,
     /// The last leader timestamp assigned; see [`Batcher::next_leader_time`].
     leader_time: UnixMillis,
-    /// True once new submissions are rejected.
-    is_draining: bool,
     /// Notified when all submissions have been processed.
     drain_waiters: Vec<oneshot::Sender<()>>,
 }
@@ -53,6 +53,7 @@ pub(crate) struct Batcher {
 #[derive(Clone)]
 pub(crate) struct BatcherDeps {
     pub(crate) group: GroupId,
+    pub(crate) inbox: Arc<Inbox>,
     pub(crate) leadership: Arc<dyn GroupLeadership>,
     pub(crate) link: Arc<dyn LeaderLink>,
     pub(crate) clock: Arc<dyn Clock>,
@@ -65,9 +66,13 @@ impl Actor for Batcher {
     type Context = Context<Self>;
 
     fn started(&mut self, context: &mut Self::Context) {
-        // The admission limit bounds the submissions; the mailbox only has to be at least as large.
-        context.set_mailbox_capacity(self.deps.options.group_submissions_max);
         self.follow_leader(context);
+    }
+}
+
+impl Drop for Batcher {
+    fn drop(&mut self) {
+        self.deps.inbox.close();
     }
 }
 
@@ -77,32 +82,11 @@ impl Handler<Started> for Batcher {
     fn handle(&mut self, _: Started, _: &mut Self::Context) {}
 }
 
-impl Handler<Submit> for Batcher {
+impl Handler<Collect> for Batcher {
     type Result = ();
 
-    fn handle(&mut self, Submit(item): Submit, context: &mut Self::Context) {
-        if self.is_draining {
-            item.reject(&RouteError::Stopping);
-            return;
-        }
-        self.queue.push(item);
-        let pipeline = &mut self.pipeline;
-        let options = &self.deps.options;
-        let has_capacity =
-            pipeline.has_capacity(options) || pipeline.has_capacity_for_encoded(options);
-        let is_ready = !pipeline.is_proposing && has_capacity;
-        if !pipeline.is_woken && is_ready {
-            pipeline.is_woken = true;
-            context.notify(Wake);
-        }
-    }
-}
-
-impl Handler<Wake> for Batcher {
-    type Result = ();
-
-    fn handle(&mut self, _: Wake, context: &mut Self::Context) {
-        self.pipeline.is_woken = false;
+    fn handle(&mut self, _: Collect, context: &mut Self::Context) {
+        self.collect();
         self.propose_next(context);
     }
 }
@@ -120,7 +104,8 @@ impl Handler<Drain> for Batcher {
     type Result = ();
 
     fn handle(&mut self, Drain(done): Drain, context: &mut Self::Context) {
-        self.is_draining = true;
+        self.collect();
+        self.deps.inbox.close();
         self.drain_waiters.push(done);
         self.propose_next(context);
         self.finish_draining();
@@ -141,6 +126,7 @@ impl Batcher {
             random: u64::from(deps.group.0) << 32 | 0x9e37_79b9,
             deps,
             log,
+            collected: Vec::new(),
             queue: SubmissionQueue::default(),
             retries: BTreeMap::new(),
             pipeline: Pipeline::default(),
@@ -148,8 +134,15 @@ impl Batcher {
             pause: None,
             last_sequence: 0,
             leader_time: UnixMillis(0),
-            is_draining: false,
             drain_waiters: Vec::new(),
+        }
+    }
+
+    /// Moves the submissions from the inbox to the queue.
+    fn collect(&mut self) {
+        self.deps.inbox.take_into(&mut self.collected);
+        for item in self.collected.drain(..) {
+            self.queue.push(item);
         }
     }
 

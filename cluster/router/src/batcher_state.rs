@@ -11,8 +11,6 @@ use crate::{RouterOptions, entry::EntryKind};
 pub(crate) struct Pipeline {
     /// True while an entry is being proposed. The next entry waits, so that entries keep their order.
     pub(crate) is_proposing: bool,
-    /// True while a `Wake` message is in the mailbox.
-    pub(crate) is_woken: bool,
     /// Entries of this node's submissions that are neither committed nor spooled, including those that wait for a
     /// retry.
     pub(crate) uncommitted: usize,

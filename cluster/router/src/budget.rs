@@ -19,6 +19,7 @@ pub(crate) struct Budget {
     site_events_max: usize,
     bytes_max: usize,
     bytes: AtomicUsize,
+    submissions: AtomicUsize,
     /// The number of in-flight events of each site that has any.
     sites: Box<[Mutex<HashMap<SiteId, usize>>]>,
 }
@@ -37,6 +38,7 @@ impl Budget {
             site_events_max: options.site_events_in_flight_max,
             bytes_max: options.bytes_in_flight_max,
             bytes: AtomicUsize::new(0),
+            submissions: AtomicUsize::new(0),
             sites: (0..SHARDS).map(|_| Mutex::default()).collect(),
         })
     }
@@ -49,7 +51,8 @@ impl Budget {
     ) -> Result<BudgetPermit, RouteError> {
         self.reserve_events(site, events)?;
         let before = self.bytes.fetch_add(bytes, Ordering::Relaxed);
-        // From here on, dropping the permit releases both the events and the bytes.
+        self.submissions.fetch_add(1, Ordering::Relaxed);
+        // From here on, dropping the permit releases the events, the bytes and the submission count.
         let budget_permit = BudgetPermit {
             budget: Arc::clone(self),
             site,
@@ -74,6 +77,10 @@ impl Budget {
 
     pub(crate) fn bytes_in_flight(&self) -> usize {
         self.bytes.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn submissions_in_flight(&self) -> usize {
+        self.submissions.load(Ordering::Relaxed)
     }
 
     pub(crate) fn events_in_flight(&self) -> usize {
@@ -117,6 +124,7 @@ impl Drop for BudgetPermit {
     fn drop(&mut self) {
         self.budget.release_events(self.site, self.events);
         self.budget.bytes.fetch_sub(self.bytes, Ordering::Relaxed);
+        self.budget.submissions.fetch_sub(1, Ordering::Relaxed);
     }
 }
 

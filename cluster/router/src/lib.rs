@@ -2,9 +2,9 @@
 //! retries and the spool.
 //!
 //! Pipeline stages: *route*, and the leader's side of *replicate*. Gateways submit the events of one site. Each group
-//! has a batcher actor that collects submissions into entries while earlier entries are in flight, and delivers each
-//! entry to the group's current leader, even across leader changes. Each submission gets two responses: committed (on
-//! disk at a quorum, or else in the spool) and applied (a verdict for each event).
+//! has a batcher actor that collects submissions into entries while earlier entries are in flight or a busy node gathers
+//! a round. It delivers each entry to the group's current leader, even across leader changes. Each submission gets two
+//! responses: committed (on disk at a quorum, or else in the spool) and applied (a verdict for each event).
 //!
 //! - **One hop.** A node either proposes or rejects a forwarded entry. It never forwards the entry again.
 //! - **Idempotent retries.** An entry is retried unchanged. The state machine deduplicates events by id, imports by
@@ -25,6 +25,7 @@ mod durability;
 mod entry;
 mod error;
 mod gate;
+mod inbox;
 mod leadership;
 mod link;
 mod options;

@@ -20,6 +20,10 @@ pub struct RouterOptions {
     pub entries_unapplied_max: usize,
     /// The maximum number of submissions per group that wait for an entry.
     pub group_submissions_max: usize,
+    /// The minimum number of submissions in flight that starts a round, in which small submissions are gathered.
+    pub round_submissions_min: usize,
+    /// The time after which a round ends even if submissions keep arriving, in milliseconds.
+    pub round_ms_max: u64,
     /// The maximum number of events per site between submission and verdict.
     pub site_events_in_flight_max: usize,
     /// The maximum number of bytes of all sites between submission and verdict.
@@ -62,6 +66,8 @@ impl Default for RouterOptions {
             written_entries_in_flight_max: 16,
             entries_unapplied_max: 32,
             group_submissions_max: 16_384,
+            round_submissions_min: 16,
+            round_ms_max: 5,
             site_events_in_flight_max: 65_536,
             bytes_in_flight_max: 256 << 20,
             quorum_wait_ms_max: 1_500,

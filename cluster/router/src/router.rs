@@ -2,6 +2,7 @@
 
 mod encoded;
 mod group_queue;
+mod rounds;
 mod start;
 
 use std::{sync::Arc, time::Duration};
@@ -15,9 +16,9 @@ use ringtail_proto::{
 };
 use ringtail_ring::SlotTable;
 use ringtail_runtime::{Clock, boxed};
-use tokio::sync::oneshot;
+use tokio::sync::{Notify, oneshot};
 
-use self::group_queue::GroupQueue;
+use self::{group_queue::GroupQueue, rounds::Rounds};
 use crate::{
     CommandSubmission, GroupLeadership, IngestGate, LeaderLink, ReplicatedLog, RouteError,
     RouterOptions, SpoolLink, SpoolLocation, Submission,
@@ -80,6 +81,9 @@ struct RouterInner {
     slots: SlotTable,
     /// Sorted by group.
     group_queues: Vec<GroupQueue>,
+    rounds: Rounds,
+    /// Ends the task that runs the rounds.
+    shut_down: Notify,
     budget: Arc<Budget>,
     gate: Arc<IngestGate>,
     spool: Arc<Spool>,
@@ -186,6 +190,7 @@ impl Router {
     pub async fn shutdown(&self, deadline: Duration) -> bool {
         self.inner.gate.stop();
         self.inner.spool.stop();
+        self.inner.shut_down.notify_one();
         let draining = self.inner.group_queues.iter().map(|group_queue| {
             let (sender, done) = oneshot::channel();
             group_queue.batcher.do_send(Drain(sender));
@@ -253,7 +258,8 @@ impl Router {
             reply_sender.reply_empty();
             return Ok(submission);
         }
-        group_queue.enqueue(QueuedSubmission::Events {
+        let is_live = import.is_none();
+        group_queue.inbox.push(QueuedSubmission::Events {
             site,
             events,
             import,
@@ -261,8 +267,27 @@ impl Router {
             reply_sender,
             admission_permit,
         })?;
+        let in_flight = self.inner.budget.submissions_in_flight();
+        if !(is_live && self.inner.rounds.join(count, in_flight)) {
+            group_queue.flush();
+        }
         self.inner.metrics.submitted(count, self.bytes_in_flight());
         Ok(submission)
+    }
+
+    /// Notifies the batchers at the end of each round. Runs until the router shuts down.
+    async fn run_rounds(self) {
+        let rounds = async {
+            loop {
+                self.inner.rounds.wait_for_end().await;
+                self.inner.group_queues.iter().for_each(GroupQueue::flush);
+            }
+        };
+        tokio::select! {
+            biased;
+            () = self.inner.shut_down.notified() => {}
+            () = rounds => {}
+        }
     }
 
     fn try_command(

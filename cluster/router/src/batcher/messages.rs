@@ -5,14 +5,14 @@ use std::sync::Arc;
 use actix::Message;
 use tokio::sync::oneshot;
 
-use crate::{ReplicatedLog, queue::QueuedSubmission};
+use crate::ReplicatedLog;
 
-/// A submission.
+/// Reports that the inbox has submissions.
 #[derive(Message)]
 #[rtype(result = "()")]
-pub(crate) struct Submit(pub(crate) QueuedSubmission);
+pub(crate) struct Collect;
 
-/// Completes once the actor is running with its configured mailbox capacity.
+/// Completes once the actor is running.
 #[derive(Message)]
 #[rtype(result = "()")]
 pub(crate) struct Started;
@@ -26,11 +26,6 @@ pub(crate) struct SetLocal(pub(crate) Option<Arc<dyn ReplicatedLog>>);
 #[derive(Message)]
 #[rtype(result = "()")]
 pub(crate) struct Drain(pub(crate) oneshot::Sender<()>);
-
-/// Makes the batcher check its queue. It follows the submissions already in the mailbox, so that they share an entry.
-#[derive(Message)]
-#[rtype(result = "()")]
-pub(super) struct Wake;
 
 /// Stops the batcher immediately. Remaining submissions get an error when they are dropped.
 #[derive(Message)]

@@ -1,31 +1,39 @@
-//! One group's batcher and its admission limit.
+//! One group's batcher, its inbox and its admission limit.
 
 use std::sync::Arc;
 
-use actix::{Addr, dev::SendError};
+use actix::Addr;
 use ringtail_proto::GroupId;
 
 use crate::{
     GroupLeadership, RouteError,
     admission::AdmissionLimit,
-    batcher::{Batcher, Submit},
+    batcher::{Batcher, Collect},
+    inbox::Inbox,
     queue::QueuedSubmission,
 };
 
-/// One group's batcher and its admission limit.
+/// One group's batcher, its inbox and its admission limit.
 pub(crate) struct GroupQueue {
     pub(crate) group: GroupId,
     pub(crate) leadership: Arc<dyn GroupLeadership>,
     pub(crate) batcher: Addr<Batcher>,
+    pub(crate) inbox: Arc<Inbox>,
     pub(crate) admission: AdmissionLimit,
 }
 
 impl GroupQueue {
+    /// Passes a submission to the batcher now, after those that wait for a round.
     pub(crate) fn enqueue(&self, item: QueuedSubmission) -> Result<(), RouteError> {
-        match self.batcher.try_send(Submit(item)) {
-            Ok(()) => Ok(()),
-            Err(SendError::Full(_)) => Err(self.admission.busy()),
-            Err(SendError::Closed(_)) => Err(RouteError::Stopping),
+        self.inbox.push(item)?;
+        self.flush();
+        Ok(())
+    }
+
+    /// Makes the batcher collect its inbox, unless that is empty.
+    pub(crate) fn flush(&self) {
+        if self.inbox.claim_notification() {
+            self.batcher.do_send(Collect);
         }
     }
 }

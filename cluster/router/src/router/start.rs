@@ -7,13 +7,15 @@ use actix_rt::{Arbiter, ArbiterHandle};
 use parking_lot::Mutex;
 use ringtail_ring::SlotTable;
 use ringtail_runtime::boxed;
+use tokio::sync::Notify;
 
-use super::{Executor, GroupQueue, GroupRoute, Router, RouterDeps, RouterInner};
+use super::{Executor, GroupQueue, GroupRoute, Rounds, Router, RouterDeps, RouterInner};
 use crate::{
     RouteError, RouterOptions,
     admission::AdmissionLimit,
     batcher::{Batcher, BatcherDeps, Started},
     budget::Budget,
+    inbox::Inbox,
     spool::{Spool, forward_spooled, maintain_copies},
     stage_metrics::{ReplicateMetrics, RouteMetrics},
 };
@@ -59,8 +61,10 @@ impl Router {
             },
         ) in routes.into_iter().enumerate()
         {
+            let inbox = Arc::new(Inbox::default());
             let deps = BatcherDeps {
                 group,
+                inbox: Arc::clone(&inbox),
                 leadership: Arc::clone(&leadership),
                 link: Arc::clone(&leaders),
                 clock: Arc::clone(&clock),
@@ -82,6 +86,7 @@ impl Router {
                 group,
                 leadership,
                 batcher,
+                inbox,
                 admission,
             });
         }
@@ -91,6 +96,8 @@ impl Router {
                 options,
                 slots,
                 group_queues,
+                rounds: Rounds::new(&options),
+                shut_down: Notify::new(),
                 budget: Budget::new(&options),
                 gate: Arc::default(),
                 spool: Arc::clone(&spool),
@@ -102,14 +109,18 @@ impl Router {
             forward_spooled(Arc::clone(&spool), router.clone()),
             maintain_copies(spool),
         );
+        let rounds = router.clone().run_rounds();
         match handles.first() {
             Some(arbiter) => {
                 // If the arbiter has stopped, the router stops too, before it has accepted anything.
-                let _ = arbiter.spawn(forwarding) && arbiter.spawn(copy_maintenance);
+                let _ = arbiter.spawn(forwarding)
+                    && arbiter.spawn(copy_maintenance)
+                    && arbiter.spawn(rounds);
             }
             None => {
                 actix_rt::spawn(forwarding);
                 actix_rt::spawn(copy_maintenance);
+                actix_rt::spawn(rounds);
             }
         }
         Ok(router)

@@ -1,6 +1,9 @@
 //! Step-by-step tests of submissions, over a log that the test controls.
 
-use std::{sync::atomic::Ordering, time::Duration};
+use std::{
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
 
 use bytes::Bytes;
 use ringtail_proto::{
@@ -24,6 +27,7 @@ fn one_entry_at_a_time() -> RouterOptions {
     RouterOptions {
         entries_in_flight_max: 1,
         entries_unapplied_max: 1,
+        round_submissions_min: usize::MAX,
         ..RouterOptions::default()
     }
 }
@@ -158,6 +162,52 @@ async fn leader_time_never_decreases_when_the_clock_does() {
         [1_000, 1_000, 2_000, 2_000, 3_000, 3_000, 4_000]
     );
     assert!(router.shutdown(DEADLINE).await);
+}
+
+#[actix_rt::test]
+async fn round_ends_by_itself_before_a_command_and_at_shutdown() {
+    let options = RouterOptions {
+        round_submissions_min: 1,
+        ..RouterOptions::default()
+    };
+    let (log, slots) = (HeldLog::new(), SlotTable::even(1).unwrap());
+    let deps = single_node_deps(Arc::new(SystemClock::new()), Executor::CurrentThread);
+    let routes = vec![local_route(GROUP, log.clone())];
+    let router = Router::start(options, slots, routes, deps).await.unwrap();
+    tokio::time::pause();
+    // Paused time does not advance while a task is ready to run.
+    let run_tasks = async || {
+        for _ in 0..100 {
+            tokio::task::yield_now().await;
+        }
+    };
+    let submit = async |id| {
+        let submission = router.submit(SITE, events(id..id + 1), None).unwrap();
+        run_tasks().await;
+        submission
+    };
+
+    let _first_round = [submit(0).await, submit(1).await];
+    assert_eq!(log.count(), 0);
+    assert_eq!(ids_of(&log.proposed(1).await), [0, 1]);
+    log.finish(0);
+
+    let _waiting = submit(2).await;
+    let _command = router.command(SITE, SiteCommand::default()).unwrap();
+    run_tasks().await;
+    assert_eq!(ids_of(&log.entry(1)), [2]);
+    log.finish(1);
+    assert!(matches!(log.proposed(3).await.body, Some(Body::Site(_))));
+    log.finish(2);
+
+    let last = submit(3).await;
+    let finish = async {
+        run_tasks().await;
+        assert_eq!(ids_of(&log.entry(3)), [3]);
+        log.finish(3);
+    };
+    assert!(tokio::join!(router.shutdown(DEADLINE), finish).0);
+    assert_eq!(last.applied().await, Ok(verdicts_of(3..4)));
 }
 
 #[actix_rt::test]
@@ -470,7 +520,7 @@ async fn invalid_options_and_slots_are_rejected_at_startup() {
     let start = |options, groups| {
         let routes = vec![local_route(GROUP, HeldLog::new())];
         let slots = SlotTable::even(groups).unwrap();
-        let clock = std::sync::Arc::new(SystemClock::new());
+        let clock = Arc::new(SystemClock::new());
         let deps = single_node_deps(clock, Executor::CurrentThread);
         Router::start(options, slots, routes, deps)
     };

@@ -125,7 +125,8 @@ async fn start_router(
             disk: Arc::new(LocalDisk),
             directory: data.spool(),
         },
-        executor: Executor::OwnArbiters(config.threads),
+        // Batchers need about a tenth of the CPU time. Fewer threads send the entries of a round closer together.
+        executor: Executor::OwnArbiters(config.threads.div_ceil(4)),
     };
     core.fault.before_spool(&data.spool());
     let slots = core.metadata.view().slots();
