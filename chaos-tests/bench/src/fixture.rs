@@ -21,6 +21,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// The maximum time to wait for a condition.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(300);
 
+/// The setting with which a node takes visitors' addresses from the load generator.
+pub(super) const TRUST_LOOPBACK: (&str, &str) = ("RINGTAIL_TRUSTED_PROXIES", r#"["127.0.0.1/32"]"#);
+
 /// A node, its folder and an admin client.
 pub(super) struct NodeFixture {
     pub(super) node: WorkloadNode,

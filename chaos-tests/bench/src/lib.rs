@@ -3,15 +3,14 @@
 mod ack_latency;
 mod apply;
 mod archive;
+mod beacons;
 mod cold_site;
 mod dashboard_query;
-mod echo;
 mod figure;
 mod fixture;
 mod grpc_stream;
 mod history;
 mod hot_hour;
-mod http_beacon;
 mod idle;
 mod import;
 mod load;
@@ -32,7 +31,6 @@ mod volume;
 
 use std::{future::Future, pin::Pin};
 
-pub use echo::serve as serve_echo;
 pub use figure::{Figure, FigureGoal};
 use nats::{kill as nats_kill, power as nats_power, stream as nats_stream};
 use ring::{
@@ -63,9 +61,9 @@ macro_rules! measurement {
 }
 
 /// All benchmarks, in the order in which they run.
-pub const BENCHMARKS: [Benchmark; 29] = [
+pub const BENCHMARKS: [Benchmark; 30] = [
     measurement!(idle, true),
-    measurement!(http_beacon, true),
+    measurement!(beacons, true),
     measurement!(grpc_stream, true),
     measurement!(apply, true),
     measurement!(log, true),
@@ -85,6 +83,11 @@ pub const BENCHMARKS: [Benchmark; 29] = [
     measurement!(ring_roll, true),
     measurement!(ring_move, true),
     measurement!(ring_replace, true),
+    Benchmark {
+        name: "beacons_steady",
+        is_default: false,
+        measure: || Box::pin(beacons::measure_steady()),
+    },
     measurement!(mirror, false),
     measurement!(ring_power, false),
     measurement!(nats_stream, false),

@@ -11,4 +11,4 @@ pub(super) mod stream;
 
 mod beacons;
 mod fixed_rate;
-mod fixture;
+pub(super) mod fixture;

@@ -43,6 +43,10 @@ pub const SITES: u64 = 40;
 /// The time after which a wait fails the test.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
+/// The machine waits for [`APPLY_LOCK`] before it applies an event of this visitor.
+pub const BLOCKED_VISITOR: u64 = 1 << 40;
+pub static APPLY_LOCK: Mutex<()> = Mutex::new(());
+
 /// The only hour that the machine uses.
 const HOUR: HourStart = HourStart(0);
 
@@ -107,6 +111,13 @@ impl SiteMachineState for Count {
         let SiteChange::Events { events, .. } = change else {
             return Ok(Vec::new());
         };
+        if events
+            .events
+            .iter()
+            .any(|event| event.visitor == BLOCKED_VISITOR)
+        {
+            drop(APPLY_LOCK.lock());
+        }
         self.events += events.events.len() as u64;
         assert!(events.events.iter().all(|event| event.visitor > 0));
         Ok(vec![Verdict::Accepted; events.events.len()])

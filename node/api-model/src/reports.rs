@@ -199,8 +199,8 @@ pub struct StatsMetadata {
     pub as_of_unix_ms: i64,
     /// The generation of the site's history that was read.
     pub generation: u32,
-    /// Whether the replica was in contact with its partition within the last second. If not, the numbers are those
-    /// at `as_of`.
+    /// Whether the replica was in contact with its partition within the last second and had applied the committed
+    /// entries. If not, the numbers are those at `as_of`.
     pub is_fresh: bool,
     /// A consistency token to send as `session` in later queries.
     pub session: String,
@@ -359,7 +359,7 @@ pub struct RealtimeParameters {
 pub struct RealtimeUpdate {
     /// The time that the number reflects.
     pub as_of: ApiTime,
-    /// Whether the replica is in contact with its partition.
+    /// Whether the replica is in contact with its partition and has applied the committed entries.
     pub is_fresh: bool,
     /// The visitors of the last five minutes.
     pub visitors: u64,

@@ -14,6 +14,9 @@ pub(crate) fn bench(workspace: &Workspace, figures: &[String]) -> anyhow::Result
     if figures.iter().any(|figure| figure == "mirror") {
         prerequisites::for_cassandra()?;
     }
+    if figures.is_empty() || figures.iter().any(|figure| figure.starts_with("beacons")) {
+        prerequisites::for_nginx()?;
+    }
     // Two commands: the features that the benchmarks need must not reach the binary that is measured.
     for package in ["ringtail", "ringtail-bench"] {
         let build = ["build", "--release", "--package", package];

@@ -120,6 +120,11 @@ pub(crate) fn for_browser_tests() -> anyhow::Result<()> {
     ensure_installed(CHROMIUM, "chromium-headless-shell")
 }
 
+/// Provides nginx, the baseline of the beacon benchmarks.
+pub(crate) fn for_nginx() -> anyhow::Result<()> {
+    ensure_installed("/usr/sbin/nginx", "nginx-light")
+}
+
 /// Provides HAProxy.
 pub(crate) fn for_haproxy() -> anyhow::Result<()> {
     ensure_installed("/usr/sbin/haproxy", "haproxy")

@@ -10,24 +10,17 @@ use std::{fs, process::ExitCode};
 
 use anyhow::bail;
 use clap::Parser;
-use ringtail_bench::{BENCHMARKS, Benchmark, Figure, serve_echo};
+use ringtail_bench::{BENCHMARKS, Benchmark, Figure};
 use serde_json::{Value, json};
 
 #[derive(Parser)]
 struct Arguments {
     /// Benchmarks to run. The default is all except the slow ones.
     figures: Vec<String>,
-    /// Run as the echo server for the beacon benchmark instead.
-    #[arg(long, hide = true)]
-    echo: bool,
 }
 
 fn main() -> anyhow::Result<ExitCode> {
     let arguments = Arguments::parse();
-    if arguments.echo {
-        serve_echo()?;
-        return Ok(ExitCode::SUCCESS);
-    }
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()?;

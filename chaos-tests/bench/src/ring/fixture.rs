@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::time::sleep;
 
-use crate::probe;
+use crate::{fixture::TRUST_LOOPBACK, probe};
 use ringtail_harness::{
     client::TestClient,
     process::{TestNodeOptions, WorkloadNode},
@@ -41,9 +41,9 @@ struct BenchMember {
 }
 
 /// A ring of nodes and an admin client.
-pub(super) struct RingFixture {
-    pub(super) folder: TempDir,
-    pub(super) partitions: u64,
+pub(crate) struct RingFixture {
+    pub(crate) folder: TempDir,
+    pub(crate) partitions: u64,
     client: RingAdminClient,
     queries: TestClient,
     members: Vec<BenchMember>,
@@ -52,12 +52,12 @@ pub(super) struct RingFixture {
 impl RingFixture {
     /// Starts the nodes with fresh data on the current directory's file system, like a real server, and waits until
     /// each group has its replicas.
-    pub(super) async fn start(nodes: usize, partitions: u64) -> anyhow::Result<Self> {
+    pub(crate) async fn start(nodes: usize, partitions: u64) -> anyhow::Result<Self> {
         Self::start_in(vec![None; nodes], partitions).await
     }
 
     /// Like `start`, with an optional data directory for each node.
-    pub(super) async fn start_in(
+    pub(crate) async fn start_in(
         data: Vec<Option<PathBuf>>,
         partitions: u64,
     ) -> anyhow::Result<Self> {
@@ -76,7 +76,7 @@ impl RingFixture {
     }
 
     /// Adds a node with the given data directory.
-    pub(super) async fn join(&mut self, data: Option<PathBuf>) -> anyhow::Result<()> {
+    pub(crate) async fn join(&mut self, data: Option<PathBuf>) -> anyhow::Result<()> {
         let member = self.members.len();
         let usual = || self.folder.path().join(format!("node{}", member + 1));
         let options = self.options(data.unwrap_or_else(usual))?;
@@ -99,6 +99,7 @@ impl RingFixture {
         }
         let unlimited = u32::MAX.to_string();
         options.environment.extend([
+            (TRUST_LOOPBACK.0.to_owned(), TRUST_LOOPBACK.1.to_owned()),
             (
                 "RINGTAIL_SITE_EVENTS_PER_SECOND_MAX".to_owned(),
                 unlimited.clone(),
@@ -120,7 +121,7 @@ impl RingFixture {
     }
 
     /// Returns the running node of a member.
-    pub(super) fn node(&self, member: usize) -> anyhow::Result<&WorkloadNode> {
+    pub(crate) fn node(&self, member: usize) -> anyhow::Result<&WorkloadNode> {
         let node = self.member(member)?.node.as_ref();
         node.with_context(|| format!("node {} is down", member + 1))
     }
@@ -132,17 +133,17 @@ impl RingFixture {
     }
 
     /// Returns the admin token.
-    pub(super) fn token(&self) -> &str {
+    pub(crate) fn token(&self) -> &str {
         self.client.token()
     }
 
     /// Returns the HTTP client for benchmarks to use.
-    pub(super) const fn http(&self) -> &reqwest::Client {
+    pub(crate) const fn http(&self) -> &reqwest::Client {
         self.client.http()
     }
 
     /// Returns the indexes of the running members.
-    pub(super) fn up(&self) -> Vec<usize> {
+    pub(crate) fn up(&self) -> Vec<usize> {
         let members = self.members.iter().enumerate();
         members
             .filter(|(_, member)| member.node.is_some())
@@ -151,12 +152,12 @@ impl RingFixture {
     }
 
     /// Returns the HTTP addresses of all nodes, running or not.
-    pub(super) fn http_addresses(&self) -> Vec<String> {
+    pub(crate) fn http_addresses(&self) -> Vec<String> {
         self.addresses("--http")
     }
 
     /// Returns the gRPC addresses of all nodes, running or not.
-    pub(super) fn grpc_addresses(&self) -> Vec<String> {
+    pub(crate) fn grpc_addresses(&self) -> Vec<String> {
         self.addresses("--grpc")
     }
 
@@ -170,7 +171,7 @@ impl RingFixture {
     }
 
     /// Sends an admin request to one node.
-    pub(super) async fn admin_request(
+    pub(crate) async fn admin_request(
         &self,
         member: usize,
         method: Method,
@@ -182,12 +183,12 @@ impl RingFixture {
     }
 
     /// Returns the ring status as seen by one node.
-    pub(super) async fn ring_status(&self, member: usize) -> anyhow::Result<Value> {
+    pub(crate) async fn ring_status(&self, member: usize) -> anyhow::Result<Value> {
         self.client.ring_status(self.node(member)?).await
     }
 
     /// Adds sites through the admin API and returns the group of each.
-    pub(super) async fn add_sites(
+    pub(crate) async fn add_sites(
         &self,
         domains: &[String],
     ) -> anyhow::Result<BTreeMap<String, u64>> {
@@ -229,7 +230,7 @@ impl RingFixture {
     }
 
     /// Waits until every running node reports a converged ring, with voters and a leader for each group.
-    pub(super) async fn wait_until_converged(&self) -> anyhow::Result<()> {
+    pub(crate) async fn wait_until_converged(&self) -> anyhow::Result<()> {
         let member_count = self.members.len();
         self.client
             .wait_until_converged(&self.nodes(), member_count)
@@ -238,7 +239,7 @@ impl RingFixture {
 
     /// Returns the member that leads the most groups, according to the first running node, and the number of groups it
     /// leads.
-    pub(super) async fn busiest_leader(&self) -> anyhow::Result<(usize, u64)> {
+    pub(crate) async fn busiest_leader(&self) -> anyhow::Result<(usize, u64)> {
         let queried = *self.up().first().context("a node is up")?;
         let ring = self.ring_status(queried).await?;
         let nodes = ring.get("nodes").and_then(Value::as_array);
@@ -253,14 +254,14 @@ impl RingFixture {
     }
 
     /// Returns the CPU time of each running node, in member order.
-    pub(super) fn processor_times(&self) -> anyhow::Result<Vec<Duration>> {
+    pub(crate) fn processor_times(&self) -> anyhow::Result<Vec<Duration>> {
         let up = self.up().into_iter();
         up.map(|member| probe::processor_time(self.node(member)?.pid()?))
             .collect()
     }
 
     /// Waits until all nodes are idle, which means that everything is applied everywhere.
-    pub(super) async fn wait_until_idle(&self) -> anyhow::Result<()> {
+    pub(crate) async fn wait_until_idle(&self) -> anyhow::Result<()> {
         let started = Instant::now();
         loop {
             let before: Duration = self.processor_times()?.iter().sum();
@@ -277,7 +278,7 @@ impl RingFixture {
     }
 
     /// Waits until a node counts `events` events of a site.
-    pub(super) async fn wait_for_count(
+    pub(crate) async fn wait_for_count(
         &self,
         member: usize,
         domain: &str,
@@ -315,7 +316,7 @@ impl RingFixture {
     }
 
     /// Kills a node with SIGKILL and returns the instant just before.
-    pub(super) async fn kill(&mut self, member: usize) -> anyhow::Result<Instant> {
+    pub(crate) async fn kill(&mut self, member: usize) -> anyhow::Result<Instant> {
         let node = self.take(member)?;
         let moment = Instant::now();
         node.kill().await?;
@@ -323,17 +324,17 @@ impl RingFixture {
     }
 
     /// Sends SIGTERM to a node and waits for it to exit.
-    pub(super) async fn terminate(&mut self, member: usize) -> anyhow::Result<()> {
+    pub(crate) async fn terminate(&mut self, member: usize) -> anyhow::Result<()> {
         self.take(member)?.terminate().await.map(drop)
     }
 
     /// Restarts a stopped node on its data.
-    pub(super) async fn restart(&mut self, member: usize) -> anyhow::Result<()> {
+    pub(crate) async fn restart(&mut self, member: usize) -> anyhow::Result<()> {
         self.restart_all(&[member]).await
     }
 
     /// Restarts stopped nodes concurrently, because one alone may not reach a quorum.
-    pub(super) async fn restart_all(&mut self, members: &[usize]) -> anyhow::Result<()> {
+    pub(crate) async fn restart_all(&mut self, members: &[usize]) -> anyhow::Result<()> {
         let options = members
             .iter()
             .map(|member| Ok(self.member(*member)?.options.clone()));
@@ -348,7 +349,7 @@ impl RingFixture {
     }
 
     /// Stops the nodes and removes their data.
-    pub(super) async fn shut_down(mut self) -> anyhow::Result<()> {
+    pub(crate) async fn shut_down(mut self) -> anyhow::Result<()> {
         for member in self.up() {
             // Graceful shutdown is measured elsewhere.
             self.kill(member).await?;

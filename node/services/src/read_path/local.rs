@@ -9,13 +9,15 @@ use ringtail_query::ReadPosition;
 use ringtail_raft::{Group, RaftError, RaftNode};
 use tokio::time::timeout;
 
-use super::{Freshness, LocalView, MergePolicy, SiteViewAt};
+use super::{Freshness, LocalView, MergePolicy, SMALL_READ_TIMEOUT, SiteViewAt};
 use crate::error::ApiError;
 
 /// The time without leader contact after which a replica may be stale.
 const CONTACT_AGE_MAX: Duration = Duration::from_secs(1);
 /// How long to wait for a replica to apply committed entries. After that, another replica is likely faster.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_millis(500);
+/// The same for a read that has already waited for a fresh replica.
+const LAST_RESORT_TIMEOUT: Duration = Duration::from_millis(50);
 
 /// The maximum number of entries by which a consistency token may be ahead of the replica for the read to wait.
 const AHEAD_ENTRIES_MAX: u64 = 10_000;
@@ -57,7 +59,7 @@ impl LocalReplicas {
     /// Returns a view of a site's serving generation.
     pub async fn view(&self, site: SiteId, freshness: Freshness) -> Result<LocalView, ApiError> {
         let (group, is_fresh) = self.checked_replica(self.group_of(site), freshness)?;
-        self.catch_up(&group, LogIndex(0)).await?;
+        let is_fresh = is_fresh & catch_up_for_read(&group, LogIndex(0), freshness).await?;
         let at = self.partitions.view(self.serving(site)).await?;
         Ok(LocalView { at, is_fresh })
     }
@@ -77,7 +79,7 @@ impl LocalReplicas {
     ) -> Result<LocalView, ApiError> {
         let site = generation.site;
         let (group, is_fresh) = self.checked_replica(self.group_of(site), freshness)?;
-        self.catch_up(&group, read_position.index).await?;
+        let is_fresh = is_fresh & catch_up_for_read(&group, read_position.index, freshness).await?;
         let mut at: SiteViewAt = self.partitions.view(generation).await?;
         if !ReadPosition::new(at.index, &at.view).includes(read_position) {
             if merge_policy == MergePolicy::Never {
@@ -100,7 +102,7 @@ impl LocalReplicas {
     /// index.
     pub async fn applied(&self, group: GroupId) -> Result<LogIndex, ApiError> {
         let (group, _) = self.checked_replica(group, Freshness::Fresh)?;
-        self.catch_up(&group, LogIndex(0)).await?;
+        catch_up(&group, LogIndex(0)).await?;
         let applied = *group.watch_applied().borrow();
         Ok(applied.map(|position| position.index).unwrap_or_default())
     }
@@ -138,7 +140,7 @@ impl LocalReplicas {
         read_position: ReadPosition,
     ) -> Result<(), ApiError> {
         let group = self.group(site)?;
-        self.catch_up(&group, read_position.index).await?;
+        catch_up(&group, read_position.index).await?;
         self.partitions.checkpoint_site(site).await?;
         Ok(())
     }
@@ -157,28 +159,60 @@ impl LocalReplicas {
     pub(crate) fn leader(&self, group: GroupId) -> Option<NodeId> {
         self.raft.group(group)?.leader()
     }
+}
 
-    /// Waits until the replica has applied `index` and all entries that it knows to be committed.
-    async fn catch_up(&self, group: &Group, index: LogIndex) -> Result<(), ApiError> {
-        let committed = group.committed().map(|position| position.index);
-        let known = committed.unwrap_or_default().0;
-        if index.0.saturating_sub(known) > AHEAD_ENTRIES_MAX {
-            return Err(replica_unavailable(
-                group,
-                "is too far behind the consistency token",
-            ));
-        }
-        let target = committed.max(Some(index)).filter(|index| index.0 > 0);
-        let mut applied = group.watch_applied();
-        let reached = applied.wait_for(|applied| applied.map(|position| position.index) >= target);
-        match timeout(CATCH_UP_TIMEOUT, reached).await {
-            Ok(Ok(_)) => Ok(()),
-            Ok(Err(_)) => Err(replica_unavailable(group, "is closed")),
-            Err(_elapsed) => Err(replica_unavailable(
-                group,
-                "has not applied its committed entries yet",
-            )),
-        }
+/// Waits until the replica has applied `index` and all entries that it knows to be committed.
+async fn catch_up(group: &Group, index: LogIndex) -> Result<(), ApiError> {
+    let committed = committed_index(group);
+    if index.0.saturating_sub(committed.0) > AHEAD_ENTRIES_MAX {
+        return Err(replica_unavailable(
+            group,
+            "is too far behind the consistency token",
+        ));
+    }
+    wait_until_applied(group, committed.max(index), CATCH_UP_TIMEOUT).await
+}
+
+/// Like [`catch_up`], but if any replica may serve the read, an overloaded one only has to apply `index`. Returns false
+/// in that case, because its view is stale.
+async fn catch_up_for_read(
+    group: &Group,
+    index: LogIndex,
+    freshness: Freshness,
+) -> Result<bool, ApiError> {
+    let committed = committed_index(group);
+    if freshness == Freshness::Fresh || index > committed {
+        return catch_up(group, index).await.map(|()| true);
+    }
+    // A replica that has applied nothing would report an empty site.
+    let required = index.max(committed.min(LogIndex(1)));
+    wait_until_applied(group, required, SMALL_READ_TIMEOUT).await?;
+    let caught_up = wait_until_applied(group, committed, LAST_RESORT_TIMEOUT).await;
+    Ok(caught_up.is_ok())
+}
+
+fn committed_index(group: &Group) -> LogIndex {
+    group
+        .committed()
+        .map(|position| position.index)
+        .unwrap_or_default()
+}
+
+async fn wait_until_applied(
+    group: &Group,
+    index: LogIndex,
+    limit: Duration,
+) -> Result<(), ApiError> {
+    let target = Some(index).filter(|index| index.0 > 0);
+    let mut applied = group.watch_applied();
+    let reached = applied.wait_for(|applied| applied.map(|position| position.index) >= target);
+    match timeout(limit, reached).await {
+        Ok(Ok(_)) => Ok(()),
+        Ok(Err(_)) => Err(replica_unavailable(group, "is closed")),
+        Err(_elapsed) => Err(replica_unavailable(
+            group,
+            "has not applied its committed entries yet",
+        )),
     }
 }
 
@@ -192,4 +226,46 @@ fn replica_unavailable(group: &Group, reason: &str) -> ApiError {
 
 fn unavailable(error: RaftError) -> ApiError {
     ApiError::new(ErrorKind::Unavailable, error)
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use std::pin::pin;
+
+    use ringtail_cluster_testkit::{APPLY_LOCK, BLOCKED_VISITOR, PartitionNode};
+    use tokio::time::sleep;
+
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn overloaded_replica_serves_a_stale_read_as_a_last_resort() {
+        let directory = tempfile::tempdir().unwrap();
+        let node = PartitionNode::start(directory.path()).await;
+        let group = node.partitions.slots().group_of(SiteId(1));
+        let group = node.partitions.group(group).unwrap();
+        node.submit(1, 1).await;
+        let read = async |index, freshness| catch_up_for_read(&group, index, freshness).await.ok();
+        // A read barrier ensures that the group reports the entry as committed.
+        group.read_index().await.unwrap();
+        let applied = committed_index(&group);
+
+        let blocked = APPLY_LOCK.lock();
+        let reads = async {
+            while committed_index(&group) == applied {
+                sleep(Duration::from_millis(5)).await;
+            }
+            assert_eq!(read(applied, Freshness::Fresh).await, None);
+            assert_eq!(read(applied, Freshness::Any).await, Some(false));
+            let unknown = LogIndex(applied.0 + 2);
+            assert_eq!(read(unknown, Freshness::Any).await, None);
+            let mut pending = pin!(read(LogIndex(applied.0 + 1), Freshness::Any));
+            assert!(timeout(CATCH_UP_TIMEOUT, &mut pending).await.is_err());
+            drop(blocked);
+            assert_eq!(pending.await, Some(true));
+        };
+        tokio::join!(node.submit(1, BLOCKED_VISITOR), reads);
+        assert_eq!(read(applied, Freshness::Fresh).await, Some(true));
+        node.stop().await;
+    }
 }

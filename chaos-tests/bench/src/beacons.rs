@@ -1,0 +1,203 @@
+//! The CPU time and latency of single beacons, with the traffic of a hosted service and compared with nginx.
+
+mod generator;
+mod nginx;
+mod reports;
+mod traffic;
+
+use std::time::Duration;
+
+use hdrhistogram::Histogram;
+
+use self::generator::{BeaconGenerator, BeaconLoad, CONNECTIONS, LoadMode};
+use self::reports::ReportLoad;
+use crate::{Figure, FigureGoal, fixture::NodeFixture, probe, ring::fixture::RingFixture};
+
+const WARM_UP: Duration = Duration::from_secs(3);
+const DURATION: Duration = Duration::from_secs(10);
+const SITES: usize = 1_000;
+/// The default number of partitions.
+const PARTITIONS: u64 = 16;
+/// The load of `beacons_steady` has this many windows, of which the first and the last are compared.
+const WINDOWS: usize = 6;
+const WINDOW: Duration = Duration::from_secs(5 * 60);
+
+/// Measures one node with one site and with many, and a ring of three.
+pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
+    let nginx = nginx::measure().await?;
+    let node = LoadedNode::start(1).await?;
+    let one_site = CpuSample::after_warm_up(&node.generator, || node.processor_time()).await?;
+    node.finish().await?;
+
+    let node = LoadedNode::start(SITES).await?;
+    let idle = node.generator.run(LoadMode::Single, WARM_UP).await?;
+    let many_sites = CpuSample::after_warm_up(&node.generator, || node.processor_time()).await?;
+    let half = LoadMode::Open(many_sites.load.per_second() / 2.0);
+    let half = node.generator.run(half, DURATION).await?;
+    let busy = LoadMode::Open(many_sites.load.per_second() * 0.8);
+    let busy = node
+        .measure_reports("report_at_80_percent_load", busy, DURATION)
+        .await?;
+    node.finish().await?;
+
+    Ok(vec![
+        one_site.figure("beacons_one_site", &nginx, 2.0),
+        many_sites.figure("beacons_1000_sites", &nginx, 2.5),
+        measure_ring()
+            .await?
+            .figure("beacons_ring_of_three", &nginx, 6.0),
+        latency_figure("beacons_at_half_load", &half.latency).goal(FigureGoal::AtMost(25.0)),
+        latency_figure("beacons_one_at_a_time", &idle.latency),
+        busy.goal(FigureGoal::AtMost(50.0)),
+    ])
+}
+
+/// Measures a node with 100,000 sites for half an hour, through checkpoints, archiving and compaction. The node starts
+/// without events.
+pub(super) async fn measure_steady() -> anyhow::Result<Vec<Figure>> {
+    let nginx = nginx::measure().await?;
+    let node = LoadedNode::start(100_000).await?;
+    let (mut windows, mut resident_mib) = (Vec::new(), Vec::new());
+    node.generator.run(LoadMode::Closed, WARM_UP).await?;
+    for _ in 0..WINDOWS {
+        windows.push(CpuSample::take(&node.generator, WINDOW, || node.processor_time()).await?);
+        resident_mib.push(probe::resident_bytes(node.fixture.pid()?)? >> 20);
+    }
+    let overload = node
+        .measure_reports("report_at_overload", LoadMode::Closed, WINDOW / 5)
+        .await?;
+    node.finish().await?;
+    let [first, .., last] = windows.as_slice() else {
+        anyhow::bail!("the load needs at least two windows");
+    };
+    let rates: Vec<u64> = windows
+        .iter()
+        .map(|it| it.load.per_second() as u64)
+        .collect();
+    let ratio = last.load.per_second() / first.load.per_second();
+    Ok(vec![
+        last.figure("beacons_100000_sites", &nginx, 4.0),
+        Figure::new(
+            "beacons_steady",
+            ratio,
+            "times the rate of the first five minutes",
+        )
+        .goal(FigureGoal::AtLeast(0.9))
+        .detail("beacons_per_second", rates)
+        .detail("resident_mib", resident_mib),
+        overload,
+    ])
+}
+
+async fn measure_ring() -> anyhow::Result<CpuSample> {
+    let ring = RingFixture::start(3, PARTITIONS).await?;
+    ring.add_sites(&domains(SITES)).await?;
+    let generator = BeaconGenerator::new(&ring.http_addresses(), SITES);
+    let processor_time = || Ok(ring.processor_times()?.into_iter().sum());
+    let sample = CpuSample::after_warm_up(&generator, processor_time).await?;
+    let events = generator.first_site_events();
+    ring.wait_for_count(0, &traffic::domain(0), events).await?;
+    ring.shut_down().await?;
+    Ok(sample)
+}
+
+fn domains(sites: usize) -> Vec<String> {
+    (0..sites).map(traffic::domain).collect()
+}
+
+fn latency_figure(name: &'static str, latency: &Histogram<u64>) -> Figure {
+    Figure::new(name, probe::milliseconds(latency, 0.99), "ms at p99")
+        .detail("p50_ms", probe::milliseconds(latency, 0.5))
+        .detail("requests", latency.len())
+}
+
+/// A single node with sites, and the generator of its load.
+struct LoadedNode {
+    fixture: NodeFixture,
+    generator: BeaconGenerator,
+    sites: usize,
+}
+
+impl LoadedNode {
+    async fn start(sites: usize) -> anyhow::Result<Self> {
+        let fixture = NodeFixture::start_with(&[crate::fixture::TRUST_LOOPBACK]).await?;
+        fixture.add_sites(&domains(sites)).await?;
+        let generator = BeaconGenerator::new(std::slice::from_ref(&fixture.node.http), sites);
+        Ok(Self {
+            fixture,
+            generator,
+            sites,
+        })
+    }
+
+    fn processor_time(&self) -> anyhow::Result<Duration> {
+        probe::processor_time(self.fixture.pid()?)
+    }
+
+    /// Sends beacons and requests reports at the same time, and returns the figure for the reports.
+    async fn measure_reports(
+        &self,
+        name: &'static str,
+        mode: LoadMode,
+        duration: Duration,
+    ) -> anyhow::Result<Figure> {
+        let reports = ReportLoad::run(&self.fixture, self.sites, duration);
+        let (beacons, reports) = tokio::try_join!(self.generator.run(mode, duration), reports)?;
+        Ok(reports
+            .figure(name)
+            .detail("beacons_per_second", beacons.per_second().round()))
+    }
+
+    /// Checks that the first site counts exactly its acknowledged events, and stops the node.
+    async fn finish(self) -> anyhow::Result<()> {
+        let events = self.generator.first_site_events();
+        self.fixture
+            .wait_for_events(&traffic::domain(0), events)
+            .await?;
+        self.fixture.shut_down().await
+    }
+}
+
+/// A load at the peak rate and the CPU time that the servers spent on it.
+struct CpuSample {
+    load: BeaconLoad,
+    processor: Duration,
+}
+
+impl CpuSample {
+    async fn take(
+        generator: &BeaconGenerator,
+        duration: Duration,
+        processor_time: impl Fn() -> anyhow::Result<Duration>,
+    ) -> anyhow::Result<Self> {
+        let before = processor_time()?;
+        let load = generator.run(LoadMode::Closed, duration).await?;
+        let processor = processor_time()? - before;
+        Ok(Self { load, processor })
+    }
+
+    async fn after_warm_up(
+        generator: &BeaconGenerator,
+        processor_time: impl Fn() -> anyhow::Result<Duration>,
+    ) -> anyhow::Result<Self> {
+        generator.run(LoadMode::Closed, WARM_UP).await?;
+        Self::take(generator, DURATION, processor_time).await
+    }
+
+    fn micros(&self) -> f64 {
+        self.processor.as_secs_f64() * 1e6 / self.load.latency.len() as f64
+    }
+
+    fn figure(&self, name: &'static str, nginx: &Self, ratio_max: f64) -> Figure {
+        Figure::new(
+            name,
+            self.micros() / nginx.micros(),
+            "times the CPU of nginx",
+        )
+        .goal(FigureGoal::AtMost(ratio_max))
+        .detail("cpu_us_per_beacon", self.micros())
+        .detail("nginx_cpu_us_per_request", nginx.micros())
+        .detail("beacons_per_second", self.load.per_second().round())
+        .detail("connections", CONNECTIONS)
+    }
+}
