@@ -246,13 +246,12 @@ mod tests {
         let group = node.partitions.group(group).unwrap();
         node.submit(1, 1).await;
         let read = async |index, freshness| catch_up_for_read(&group, index, freshness).await.ok();
-        // A read barrier ensures that the group reports the entry as committed.
-        group.read_index().await.unwrap();
-        let applied = committed_index(&group);
+        let site = SiteGeneration::first(SiteId(1));
+        let applied = node.partitions.view::<u64>(site).await.unwrap().index;
 
         let blocked = APPLY_LOCK.lock();
         let reads = async {
-            while committed_index(&group) == applied {
+            while committed_index(&group) <= applied {
                 sleep(Duration::from_millis(5)).await;
             }
             assert_eq!(read(applied, Freshness::Fresh).await, None);
