@@ -9,7 +9,9 @@ use crate::{HourStart, UnixMillis};
 /// The data used to recognize visitors and lines of imported logs is kept for the period in which it was created and
 /// for the next one. That is at least five weeks, enough to cover a monthly log, and at most ten, after which visitors
 /// can no longer be linked to addresses.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize,
+)]
 pub struct ImportPeriod(pub i64);
 
 impl ImportPeriod {

@@ -14,6 +14,7 @@ mod quota;
 mod row;
 mod site_config;
 pub mod stored;
+pub mod subject_hash;
 mod text;
 mod verdict;
 mod visit;

@@ -10,6 +10,7 @@ pub use batch_writer::BatchWriter;
 
 pub use v1::*;
 
+use crate::EventId;
 use partition_entry::Body;
 
 mod v1 {
@@ -43,6 +44,14 @@ pub enum EntryError {
     /// The bytes are not a valid entry.
     #[error("entry cannot be decoded: {0}")]
     Malformed(#[from] prost::DecodeError),
+}
+
+impl StoredEvent {
+    /// Returns the event's id.
+    #[must_use]
+    pub const fn id(&self) -> EventId {
+        EventId((self.id_high as u128) << 64 | self.id_low as u128)
+    }
 }
 
 impl PartitionEntry {

@@ -181,6 +181,11 @@ impl Archiver {
         round
     }
 
+    /// Waits for the group's current round, and starts no other until the result is dropped.
+    pub async fn pause(&self, group: GroupId) -> impl Send + use<> {
+        self.group_state(group).lock_owned().await
+    }
+
     pub(crate) fn group_state(
         &self,
         group: GroupId,

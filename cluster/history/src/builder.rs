@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, ops::RangeInclusive, sync::Arc, time::Duration}
 
 use parking_lot::Mutex;
 use ringtail_archive::{Archive, ArchiveSelection, Replay, ReplayItem};
-use ringtail_partition::{DerivedRows, GenerationBuild, Partitions, PendingBuild};
+use ringtail_partition::{GenerationBuild, Partitions, PendingBuild};
 use ringtail_proto::{GroupId, LogIndex, SiteGeneration, SiteId, stored::site_command::Change};
 use ringtail_runtime::{boxed, ticker};
 
@@ -17,19 +17,11 @@ const BATCH_EVENTS: usize = 4_096;
 /// The approximate memory that an applied event needs.
 const EVENT_BYTES: usize = 100;
 
-/// Computes the rows of a generation without replaying the site's whole history.
-#[async_trait::async_trait]
-pub trait GenerationDeriver: Send + Sync + 'static {
-    /// Returns the rows that a replay up to some entry would produce, or `None` if the history must be replayed.
-    async fn derive(&self, site: SiteGeneration) -> Result<Option<DerivedRows>, HistoryError>;
-}
-
 /// The background job that builds the generations that this node's replicas lack.
 pub struct GenerationBuilder {
     partitions: Arc<Partitions>,
     archive: Arc<Archive>,
     desired_state: Arc<dyn DesiredGenerations>,
-    deriver: Option<Arc<dyn GenerationDeriver>>,
     options: HistoryOptions,
     /// The progress of builds that have started and are not complete.
     progress: Mutex<BTreeMap<SiteGeneration, BuildProgress>>,
@@ -68,17 +60,9 @@ impl GenerationBuilder {
             partitions,
             archive,
             desired_state,
-            deriver: None,
             options,
             progress: Mutex::default(),
         }
-    }
-
-    /// Lets `deriver` provide the first rows of each generation.
-    #[must_use]
-    pub fn with_deriver(mut self, deriver: Arc<dyn GenerationDeriver>) -> Self {
-        self.deriver = Some(deriver);
-        self
     }
 
     /// Runs rounds until it is aborted.
@@ -136,12 +120,6 @@ impl GenerationBuilder {
     ) -> Result<bool, HistoryError> {
         self.check_history_complete(group, pending_build.site.site)?;
         let mut build = self.partitions.build(pending_build.site).await?;
-        if let Some(deriver) = &self.deriver
-            && build.applied() == LogIndex(0)
-            && let Some(rows) = deriver.derive(pending_build.site).await?
-        {
-            build.start_from(rows).await?;
-        }
         loop {
             let state = self.partitions.archive_state(group)?;
             let archived = state.archived.unwrap_or_default();

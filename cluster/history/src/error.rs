@@ -59,12 +59,6 @@ pub enum HistoryError {
     /// The requested events are only in the archive, which is unavailable.
     #[error("the archive is not available")]
     ArchiveUnavailable,
-    /// The metadata that a build depends on is unavailable or out of date.
-    #[error("the generation cannot be derived yet: {message}")]
-    Metadata {
-        /// The reason.
-        message: String,
-    },
     /// The node is stopping.
     #[error("the node is stopping")]
     Stopping,

@@ -37,7 +37,7 @@ mod site_history;
 mod visits;
 
 pub use archiver::{ArchiveRound, Archiver};
-pub use builder::{BuildProgress, GenerationBuilder, GenerationDeriver};
+pub use builder::{BuildProgress, GenerationBuilder};
 pub use desired_generations::{DesiredGeneration, DesiredGenerations, DesiredSiteState};
 pub use error::HistoryError;
 pub use event_stream::{EventPosition, EventStream, StreamItem, StreamSlice, StreamSource};

@@ -2,14 +2,13 @@
 
 use std::{
     collections::BTreeMap,
-    sync::Arc,
     time::{Duration, Instant},
 };
 
 use bytes::Bytes;
 use ringtail_archive::{
-    ArchiveError, ArchiveSelection, BuiltObject, EventIdentity, RewriteOutcome, RowView, TableKind,
-    contains_row, may_contain, rewrite,
+    ArchiveError, ArchiveSelection, BuiltObject, RewriteOutcome, RowView, contains_row,
+    may_contain, rewrite,
 };
 use ringtail_proto::{
     GroupId, LogIndex, SiteId,
@@ -183,30 +182,30 @@ impl Archiver {
         failed
     }
 
-    /// Returns true if all removals erase people and the identifiers show that the object has none of their events. The
-    /// object then need not be read as a whole. Returns false if the scan fails.
-    async fn lacks_subjects(
+    /// Returns the removals that the object's index and statistics do not rule out.
+    async fn likely_removals(
         &self,
         object: &ArchiveObject,
-        removals: &[(Removal, ArchiveSelection)],
-    ) -> bool {
-        let table = TableKind::Events;
+        removals: Vec<(Removal, ArchiveSelection)>,
+    ) -> Result<Vec<(Removal, ArchiveSelection)>, ArchiveError> {
+        let (mut indexed, mut selections) = (Vec::new(), Vec::new());
         for (removal, selection) in removals {
-            let is_erasure = matches!(removal.rows, RemovedRows::Matching(_));
-            if !is_erasure || TableKind::from_stored(object.table) != Some(table) {
-                return false;
+            if let RemovedRows::Matching { keys, .. } = &removal.rows
+                && !self.archive.may_have_any(object, keys).await?
+            {
+                continue;
             }
-            let mut is_found = false;
-            let mut visit = |event: EventIdentity<'_>| {
-                is_found |= removal.matches(&event.row);
-            };
-            let archive = Arc::clone(&self.archive);
-            let scanned = archive.scan_identities(object, selection, &mut visit).await;
-            if scanned.is_err() || is_found {
-                return false;
-            }
+            indexed.push(removal);
+            selections.push(selection);
         }
-        true
+        if indexed.is_empty() {
+            return Ok(Vec::new());
+        }
+        let may_hold = may_contain(&self.archive, object, &selections).await?;
+        let likely = indexed.into_iter().zip(selections).zip(may_hold);
+        Ok(likely
+            .filter_map(|(likely, may_hold)| may_hold.then_some(likely))
+            .collect())
     }
 
     /// Removes all matching rows from an object and returns their number.
@@ -222,18 +221,14 @@ impl Archiver {
         let cleared = removals.iter();
         let cleared = cleared.map(|(removal, _)| (removal.key(), removal.before));
         let cleared = cleared.collect();
-        let (removals, selections): (Vec<Removal>, Vec<ArchiveSelection>) =
-            removals.into_iter().unzip();
-        let may_hold = may_contain(&self.archive, &object, &selections).await?;
-        let likely = removals.into_iter().zip(selections).zip(may_hold);
-        let likely = likely.filter_map(|(likely, may_hold)| may_hold.then_some(likely));
-        let likely: Vec<(Removal, ArchiveSelection)> = likely.collect();
-        if likely.is_empty() || self.lacks_subjects(&object, &likely).await {
+        let likely = self.likely_removals(&object, removals).await?;
+        if likely.is_empty() {
             group_state.cleared.insert(object.path, cleared);
             return Ok(0);
         }
         *bytes_read += object.bytes;
         let bytes = self.read_or_mark_unreadable(&object, group_state).await?;
+        metrics::counter!("ringtail_archive_removal_read_bytes_total").increment(object.bytes);
         let started_at = Instant::now();
         let path = object.path.clone();
         let rewritten = spawn_blocking(move || remove_rows(&object, bytes, likely));

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ringtail_archive::{RowView, TableKind};
+use ringtail_archive::{IndexKey, RowView, TableKind};
 use ringtail_proto::{SiteId, UnixMillis};
 
 /// The source of the removals for each site. It may be stale, in which case the missing removals are applied later.
@@ -38,9 +38,14 @@ pub enum RemovedRows {
     EventsAndVisits,
     /// All rows of the site.
     All,
-    /// Rows of any table that match the predicate. If all of an hour's newest visit rows are removed, its older rows
-    /// become current again, so the predicate must match those too.
-    Matching(Arc<dyn Fn(&RowView<'_>) -> bool + Send + Sync>),
+    /// The events and visits that match a predicate.
+    Matching {
+        /// The keys by which objects are skipped. Every matching row must have one of them.
+        keys: Arc<[IndexKey]>,
+        /// If all of an hour's newest visit rows are removed, its older rows become current again, so the predicate
+        /// must match those too.
+        predicate: Arc<dyn Fn(&RowView<'_>) -> bool + Send + Sync>,
+    },
 }
 
 impl Removal {
@@ -58,18 +63,15 @@ impl Removal {
     pub(crate) fn matches(&self, row: &RowView<'_>) -> bool {
         row.site == self.site
             && row.time < self.before
+            && self.applies_to(Some(row.table))
             && match &self.rows {
-                RemovedRows::EventsAndVisits => row.table != TableKind::Changes,
-                RemovedRows::All => true,
-                RemovedRows::Matching(predicate) => predicate(row),
+                RemovedRows::EventsAndVisits | RemovedRows::All => true,
+                RemovedRows::Matching { predicate, .. } => predicate(row),
             }
     }
 
     /// Returns false if the removal never matches rows of the table.
     pub(crate) fn applies_to(&self, table: Option<TableKind>) -> bool {
-        !matches!(
-            (&self.rows, table),
-            (RemovedRows::EventsAndVisits, Some(TableKind::Changes))
-        )
+        matches!(self.rows, RemovedRows::All) || table != Some(TableKind::Changes)
     }
 }

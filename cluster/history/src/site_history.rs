@@ -3,12 +3,12 @@
 use std::{ops::RangeInclusive, sync::Arc};
 
 use ringtail_archive::{
-    Archive, ArchiveSelection, EntryHead, IdentityVisitor, Replay, ReplayItem, TableKind,
-    event_rows, visit_identities,
+    Archive, ArchiveSelection, EntryHead, IndexKey, Replay, ReplayItem, RowView, TableKind,
+    event_rows, for_each_event, for_each_row,
 };
 use ringtail_partition::{ApplyAt, Partitions, ReplaySlice, SiteChange};
 use ringtail_proto::{LogIndex, SiteId, UnixMillis, Verdict, stored::ArchiveObject};
-use ringtail_runtime::boxed;
+use ringtail_runtime::{boxed, spawn_background};
 
 use crate::HistoryError;
 
@@ -58,34 +58,42 @@ impl SiteHistory {
         Ok(Some(Part::Logged(slices)))
     }
 
-    /// Calls `visit` for every event. Only the columns with identifiers are read. Objects are visited in log order, and
-    /// their rows in order of time.
+    /// Calls `visit` for at least every event with one of the keys, and returns the final `search`.
     ///
     /// # Errors
     /// Fails if an object or a log entry cannot be read.
-    #[boxed]
-    pub async fn scan_identities(
+    pub async fn search<S: Send + 'static>(
         &self,
-        visit: &mut IdentityVisitor<'_>,
-    ) -> Result<(), HistoryError> {
+        keys: &[IndexKey],
+        mut search: S,
+        visit: fn(&mut S, RowView<'_>),
+    ) -> Result<S, HistoryError> {
         let mut position = LogIndex(0);
         while let Some(part) = self.next_part(&mut position).await? {
-            match part {
-                Part::Archived(mut objects, selection) => {
-                    objects.retain(|object| {
-                        TableKind::from_stored(object.table) == Some(TableKind::Events)
-                            && selection.may_match(object)
-                    });
-                    objects.sort_by_key(|object| object.first_index);
-                    for object in &objects {
-                        let archive = Arc::clone(&self.archive);
-                        archive.scan_identities(object, &selection, visit).await?;
-                    }
+            let (objects, selection) = match part {
+                Part::Archived(objects, selection) => (objects, selection),
+                Part::Logged(slices) => {
+                    visit_logged(&slices, &mut |row| visit(&mut search, row))?;
+                    continue;
                 }
-                Part::Logged(slices) => visit_logged(&slices, visit)?,
+            };
+            for object in objects {
+                let is_candidate = TableKind::from_stored(object.table) == Some(TableKind::Events)
+                    && selection.may_match(&object);
+                if !is_candidate || !self.archive.may_have_any(&object, keys).await? {
+                    continue;
+                }
+                let (bytes, selection) = (self.archive.get(&object).await?, selection.clone());
+                let visited = spawn_background(move || {
+                    for_each_row(&object, bytes, &selection, &mut |row| {
+                        visit(&mut search, row)
+                    })
+                    .map(|()| search)
+                });
+                search = visited.await.map_err(|_| HistoryError::Stopping)??;
             }
         }
-        Ok(())
+        Ok(search)
     }
 
     /// Starts a replay of all commands and import marks, and of at least the events in `times`, which must be disjoint.
@@ -103,13 +111,13 @@ impl SiteHistory {
 /// Visits logged events as the rows that the archive will have for them.
 fn visit_logged(
     slices: &[Box<dyn ReplaySlice>],
-    visit: &mut IdentityVisitor<'_>,
+    visit: &mut dyn FnMut(RowView<'_>),
 ) -> Result<(), HistoryError> {
     let slices = slices.iter().filter_map(|slice| match slice.change()? {
         SiteChange::Events { batch, events } => Some((slice.at(), batch, events)),
         SiteChange::Command(_) => None,
     });
-    // Neither the verdicts nor the entry's version are part of an identity.
+    // Neither the verdicts nor the entry's version are part of a `RowView`.
     let longest = slices
         .clone()
         .map(|(_, _, events)| events.events.len())
@@ -123,12 +131,7 @@ fn visit_logged(
         };
         (entry, batch, events, codes.as_slice())
     }))?;
-    Ok(visit_identities(
-        "the log",
-        &rows,
-        &ArchiveSelection::default(),
-        visit,
-    )?)
+    Ok(for_each_event(&rows, visit)?)
 }
 
 /// A replay of parts of a site's history, in log order.

@@ -99,7 +99,8 @@ pub use ringtail_raft::Channels;
 pub use site::{
     GoalCondition, OptionsChange, Site, SiteGoal, SiteOptions,
     erasure::{
-        ERASED_VISITORS_MAX, ERASURES_MAX, Erasure, ErasureLocation, ErasureStage, ErasureSubject,
+        ERASED_HOURS_MAX, ERASED_VISITORS_MAX, ERASURES_MAX, Erasure, ErasureLocation,
+        ErasureStage, ErasureSubject, InPlaceChange,
     },
     generation_set::{
         GenerationRecord, NextGeneration, REPROCESS_LABEL_BYTES_MAX, RULES_BYTES_MAX,

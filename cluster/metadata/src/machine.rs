@@ -350,7 +350,10 @@ impl MetadataMachine {
                 self.shared.view.remove_site(site);
             }
             Change::Erasure(erasure) => {
-                batch.put(&rows::erasure_row(erasure.id), encode(&*erasure));
+                batch.put(
+                    &rows::erasure_row(erasure.id),
+                    rows::erasure_to_row(&erasure),
+                );
                 self.shared.view.put_erasure(erasure);
             }
             Change::RemoveErasure(erasure) => {
@@ -445,9 +448,8 @@ pub(crate) fn load(snapshot: &dyn GroupSnapshot, view: &MetadataView) -> Result<
         view.put_generation_set(Arc::new(generation_set))
     })?;
     let family = RowFamily::Erasures;
-    rows::read_family::<Erasure>(snapshot, "erasure row", family, 0, |_, erasure| {
+    rows::read_extended_family::<Erasure>(snapshot, "erasure row", family, 0, |_, erasure| {
         view.put_erasure(Arc::new(erasure));
-        ControlFlow::Continue(())
     })?;
     rows::read_records(snapshot, |site, records| view.put_records(site, records))?;
     load_cluster_records(snapshot, view)?;

@@ -2,7 +2,6 @@
 
 pub(crate) mod archive_objects;
 pub(crate) mod generation_build;
-pub(crate) mod generation_copy;
 pub(crate) mod log_range;
 pub(crate) mod mirror;
 pub(crate) mod replay_slice;

@@ -52,7 +52,6 @@ pub use history::{
     ArchiveBatchLimits, ArchiveState, UnarchivedBatch,
     archive_objects::{ArchiveManifest, ArchivedEntries},
     generation_build::GenerationBuild,
-    generation_copy::DerivedRows,
     log_range::{LogRange, LoggedEntry},
     mirror::MirrorRoundInput,
     replay_slice::ReplaySlice,

@@ -127,6 +127,8 @@ pub struct DirtyState {
     pub pending_late: usize,
     /// Whether a checkpoint is due immediately, because the list of late events is full or an import has finished.
     pub is_checkpoint_requested: bool,
+    /// Whether the state depends on rows that only the next checkpoint writes. No view may be taken until then.
+    pub has_unwritten_rows: bool,
 }
 
 /// An error of a site's state machine.

@@ -28,7 +28,7 @@ impl SiteMachine for Aggregator {
         rows: &dyn RowReader,
     ) -> Result<Box<dyn SiteMachineState>, SiteMachineError> {
         let rules = shared_rules(rules).map_err(rules_error)?;
-        let state = GenerationState::load(site.site, rules, rows).map_err(state_error)?;
+        let state = GenerationState::load(site, rules, rows).map_err(state_error)?;
         Ok(Box::new(AggregatedSite(state)))
     }
 
@@ -97,6 +97,7 @@ impl SiteMachineState for AggregatedSite {
             dirty_since: state.dirty_since(),
             pending_late: state.pending_late(),
             is_checkpoint_requested: state.needs_checkpoint(),
+            has_unwritten_rows: self.0.has_unwritten_rows(),
         }
     }
 
@@ -109,7 +110,7 @@ impl SiteMachineState for AggregatedSite {
     }
 
     fn state_hash(&self, rows: &dyn RowReader) -> Result<[u8; 32], SiteMachineError> {
-        self.0.state().state_hash(rows).map_err(state_error)
+        self.0.state_hash(rows).map_err(state_error)
     }
 }
 

@@ -23,7 +23,7 @@ use ringtail_analytics::{
     PageRewrite, Pattern, RuleSet,
 };
 use ringtail_proto::{
-    LogIndex, SiteId, UnixMillis, VisitorId,
+    LogIndex, SiteGeneration, SiteId, UnixMillis, VisitorId,
     stored::{PartitionEntry, partition_entry::Body},
 };
 
@@ -68,7 +68,9 @@ fn us_per_event(
 ) -> f64 {
     let pass = || {
         let mut states: Vec<GenerationState> = (0..sites)
-            .map(|site| GenerationState::new(SiteId(site as u64), rules.clone()))
+            .map(|site| {
+                GenerationState::new(SiteGeneration::first(SiteId(site as u64)), rules.clone())
+            })
             .collect();
         let mut applied = 0;
         let applying = Instant::now();

@@ -47,10 +47,10 @@ pub use scan::{
 };
 pub use settings::AppliedSettings;
 pub use state::{
-    DICTIONARY_BYTES_MAX, Derivation, DeriveError, ErasedEventSearch, ExpiryBounds, HistoryItem,
-    HistoryReader, IMPORT_SOURCES_MAX, ImportProgress, LATE_EVENTS_HARD_MAX, LATE_EVENTS_MAX,
-    RECENT_MINUTES, RangeVersion, RecentCell, RecentTable, SiteHeader, SiteState, SiteView,
-    SlotCheck, StateError, VisitSpan,
+    DICTIONARY_BYTES_MAX, ErasedEventSearch, ErasurePlan, ErasurePlanner, ExpiryBounds,
+    HistoryItem, IMPORT_SOURCES_MAX, ImportProgress, LATE_EVENTS_HARD_MAX, LATE_EVENTS_MAX,
+    PlanError, RECENT_MINUTES, RangeVersion, RecentCell, RecentTable, SiteErasures, SiteHeader,
+    SiteState, SiteView, StateError, VisitSpan,
 };
 pub use values::Values;
 pub use visit::sums::SEGMENT_HITS_MAX;

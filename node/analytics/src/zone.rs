@@ -2,6 +2,8 @@
 
 use ringtail_proto::{HourStart, UnixMillis, stored};
 
+/// The number of milliseconds in a minute.
+pub(crate) const MINUTE_MS: i64 = 60_000;
 /// The number of milliseconds in an hour.
 pub const HOUR_MS: i64 = 3_600_000;
 /// The number of milliseconds in a day.

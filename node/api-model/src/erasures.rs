@@ -35,7 +35,7 @@ pub enum ErasureKind {
 pub enum ErasurePhase {
     /// The linked visitors are being resolved.
     Looking,
-    /// The rebuild has not started yet.
+    /// The subject is being removed in place, or waits for a rebuild.
     Waiting,
     /// The site is being rebuilt without the subject.
     Building,

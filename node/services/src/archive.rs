@@ -2,7 +2,6 @@
 
 mod desired_generations;
 mod erased_rows;
-mod erasure_deriver;
 mod removals;
 mod store;
 
@@ -26,6 +25,7 @@ use crate::{
 };
 
 pub use erased_rows::exclusions;
+pub(crate) use erased_rows::index_keys;
 pub use store::ArchiveService;
 
 /// The maximum number of objects verified concurrently. Each is held in memory.

@@ -4,7 +4,6 @@ mod job;
 
 use std::sync::Arc;
 
-use ringtail_analytics::ExclusionSubject;
 use ringtail_api_model::{
     ErasureDocument, ErasureKind, ErasureList, ErasurePhase, NewErasure, NodePurgeDocument, TextId,
 };
@@ -14,7 +13,7 @@ use ringtail_metadata::{
     CommandOutcome, Domain, Erasure, ErasureId, ErasureLocation, ErasureStage, ErasureSubject,
     Metadata, MetadataCommand, MetadataError, Scope, Site,
 };
-use ringtail_proto::{ErrorKind, SiteId};
+use ringtail_proto::{ErrorKind, SiteId, subject_hash};
 
 use crate::{
     access::{AccessControl, ApiCaller},
@@ -246,12 +245,10 @@ fn subject_of(request: &NewErasure, site: &Site) -> Result<ErasureSubject, ApiEr
             // A client's ID may itself look like a number, so erase all interpretations. The wrong ones match no
             // visitor.
             let visitors = std::iter::once(named.0).chain(visitor_numbers(visitor));
-            let hashes = visitors.map(ExclusionSubject::visitor_hash);
+            let hashes = visitors.map(subject_hash::visitor);
             Ok(ErasureSubject::Visitor(hashes.collect()))
         }
-        (None, Some(user)) => Ok(ErasureSubject::User(ExclusionSubject::user_hash(
-            user.as_bytes(),
-        ))),
+        (None, Some(user)) => Ok(ErasureSubject::User(subject_hash::user(user.as_bytes()))),
         _ => Err(ApiError::invalid(
             "an erasure needs exactly one of `visitor` and `user`",
         )),

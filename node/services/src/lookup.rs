@@ -10,7 +10,7 @@ use ringtail_metadata::Scope;
 use ringtail_partition::LogSource;
 use ringtail_proto::{
     ErrorKind, EventId, LogIndex, SiteId, UnixMillis, VisitorId,
-    stored::{EventBatch, PartitionEntry, StoredEvent, partition_entry::Body},
+    stored::{EventBatch, PartitionEntry, partition_entry::Body},
     wire::peer,
 };
 use ringtail_raft::EntryBody as RaftBody;
@@ -189,7 +189,7 @@ fn fields_in(
     let slices = batch.sites.iter().filter(|slice| slice.site == site.0);
     let event = slices
         .flat_map(|slice| &slice.events)
-        .find(|event| id_of(event) == id)?;
+        .find(|event| event.id() == id)?;
     let text = |position: u32| {
         let bytes = batch.texts.get(position as usize);
         bytes.map_or_else(String::new, |bytes| {
@@ -208,8 +208,4 @@ fn fields_in(
         received: api_time(received),
     };
     Some((document, VisitorId(event.visitor)))
-}
-
-fn id_of(event: &StoredEvent) -> EventId {
-    EventId(u128::from(event.id_high) << 64 | u128::from(event.id_low))
 }

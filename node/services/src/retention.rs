@@ -203,7 +203,9 @@ impl RetentionJob {
     /// Returns true if all replicas have all of the site's generations, and those have the same time zone. They all
     /// receive the totals of the serving generation.
     async fn are_generations_ready(&self, site: &Site) -> Result<bool, ApiError> {
-        let Some(set) = self.metadata.view().generation_set(site.id) else {
+        let set = self.metadata.view().generation_set(site.id);
+        // The initial generation needs no build.
+        let Some(set) = set.filter(|set| set.last > 0) else {
             return Ok(true);
         };
         if !self.reprocess.is_built_everywhere(site, &set).await {
@@ -232,6 +234,8 @@ impl RetentionJob {
         getrandom::fill(&mut secret).map_err(ApiError::internal)?;
         let mut previous = None;
         loop {
+            // Totals that were computed before a step of an erasure would count the person forever.
+            let _rewriting = self.archive_service.rewriting_hours.lock().await;
             let ViewAt { view, reader, .. } = self.serving_view(site).await?;
             let bounds = view.expiry();
             // This replica has not applied the last command yet.

@@ -195,7 +195,7 @@ pub struct ImportMark {
 pub struct SiteCommand {
     #[prost(uint64, tag = "1")]
     pub site: u64,
-    #[prost(oneof = "site_command::Change", tags = "2, 3, 4")]
+    #[prost(oneof = "site_command::Change", tags = "2, 3, 4, 5")]
     pub change: ::core::option::Option<site_command::Change>,
 }
 /// Nested message and enum types in `SiteCommand`.
@@ -210,6 +210,30 @@ pub mod site_command {
         /// Sent only once all nodes have feature level 7.
         #[prost(message, tag = "4")]
         Expiry(super::Expiry),
+        /// Sent only once all nodes have feature level 7.
+        #[prost(message, tag = "5")]
+        Erasure(super::SiteErasure),
+    }
+}
+/// Erases people from one generation in place. Other generations ignore it.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct SiteErasure {
+    #[prost(uint32, tag = "1")]
+    pub generation: u32,
+    #[prost(oneof = "site_erasure::Stage", tags = "2, 3")]
+    pub stage: ::core::option::Option<site_erasure::Stage>,
+}
+/// Nested message and enum types in `SiteErasure`.
+pub mod site_erasure {
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub enum Stage {
+        /// An encoded rule set that has only exclusions. Their events are dropped from now on.
+        #[prost(bytes, tag = "2")]
+        Begin(::prost::bytes::Bytes),
+        /// An encoded step that removes some of the visits counted before. It identifies the people, so
+        /// the archive stores it empty.
+        #[prost(bytes, tag = "3")]
+        Step(::prost::bytes::Bytes),
     }
 }
 /// Enforces a site's retention. A first command closes the days that have expired, so that their

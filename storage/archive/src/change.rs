@@ -9,7 +9,7 @@ use arrow_array::{
 };
 use bytes::Bytes;
 use prost::Message;
-use ringtail_proto::stored::{SiteCommand, SiteEvents, site_command::Change};
+use ringtail_proto::stored::{SiteCommand, SiteEvents, site_command::Change, site_erasure::Stage};
 
 use crate::{
     builder::EntryHead,
@@ -25,13 +25,14 @@ use crate::{
 const SETTINGS: &str = "settings";
 const IMPORT_FINISHED: &str = "import_finished";
 const EXPIRY: &str = "expiry";
+const ERASURE: &str = "erasure";
 const OTHER: &str = "other";
 const SLICE: &str = "slice";
 
 /// A row of the table.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum ChangeRow {
-    /// A command exactly as it was in the log.
+    /// A command as it was in the log, except that the step of an erasure is empty.
     Command(SiteCommand),
     /// A slice without its events. The row records its import mark, or just its existence.
     Slice(u32, SiteEvents),
@@ -53,8 +54,16 @@ impl ChangeWriter {
             Some(Change::Settings(_)) => SETTINGS,
             Some(Change::ImportFinished(_)) => IMPORT_FINISHED,
             Some(Change::Expiry(_)) => EXPIRY,
+            Some(Change::Erasure(_)) => ERASURE,
             None => OTHER,
         };
+        let mut command = command.clone();
+        // A step identifies the erased people, and a replay does not need it.
+        if let Some(Change::Erasure(erasure)) = &mut command.change
+            && let Some(Stage::Step(step)) = &mut erasure.stage
+        {
+            step.clear();
+        }
         self.push(entry, command.site, None, kind, command.encode_to_vec());
     }
 

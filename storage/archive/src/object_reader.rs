@@ -101,6 +101,27 @@ impl ObjectReader {
 
     /// Returns the selected rows in order.
     pub(crate) fn select(&self, selection: &ArchiveSelection) -> Result<BatchIter, ArchiveError> {
+        self.select_with(selection, ProjectionMask::all())
+    }
+
+    /// Returns the named columns of the selected rows in order. Names that the table lacks are ignored.
+    pub(crate) fn select_columns(
+        &self,
+        selection: &ArchiveSelection,
+        names: &[&str],
+    ) -> Result<BatchIter, ArchiveError> {
+        let schema = self.metadata().file_metadata().schema_descr();
+        self.select_with(
+            selection,
+            ProjectionMask::columns(schema, names.iter().copied()),
+        )
+    }
+
+    fn select_with(
+        &self,
+        selection: &ArchiveSelection,
+        columns: ProjectionMask,
+    ) -> Result<BatchIter, ArchiveError> {
         let pruning = Pruner {
             metadata: self.metadata(),
             table: self.table,
@@ -119,6 +140,7 @@ impl ObjectReader {
             .with_batch_size(BATCH_ROWS_MAX)
             .with_row_groups(groups)
             .with_row_selection(pages)
+            .with_projection(columns)
             .with_row_filter(RowFilter::new(vec![Box::new(predicate)]))
             .build()
             .map_err(|error| ArchiveError::damaged(&self.path, error))?;

@@ -17,6 +17,7 @@ use ringtail_proto::{GroupId, LogIndex, stored::ArchiveObject};
 use crate::{
     error::ArchiveError,
     object_path::ObjectPath,
+    subject_index::{IndexWriter, LOCATION_KEY},
     table::{FORMAT, SortKey, TableKind},
 };
 
@@ -80,6 +81,7 @@ pub(crate) struct ObjectWriter {
     group: GroupId,
     received: Date,
     parquet: ArrowWriter<Vec<u8>>,
+    index: IndexWriter,
     span: Option<Span>,
     rows: u64,
 }
@@ -110,6 +112,7 @@ impl ObjectWriter {
             group,
             received,
             parquet,
+            index: IndexWriter::default(),
             span: None,
             rows: 0,
         })
@@ -117,7 +120,11 @@ impl ObjectWriter {
 
     /// Adds rows that come after all rows so far.
     pub(crate) fn write(&mut self, batch: &RecordBatch) -> Result<(), ArchiveError> {
-        let keys = self.table.keys(batch).ok_or_else(|| ArchiveError::Encode {
+        let keys = self
+            .index
+            .add(self.table, batch)
+            .and_then(|()| self.table.keys(batch));
+        let keys = keys.ok_or_else(|| ArchiveError::Encode {
             message: format!("rows do not match the schema of table {}", self.table),
         })?;
         for key in keys {
@@ -147,10 +154,18 @@ impl ObjectWriter {
     }
 
     /// Finishes the object. Returns `None` if it has no rows.
-    pub(crate) fn finish(self) -> Result<Option<BuiltObject>, ArchiveError> {
+    pub(crate) fn finish(mut self) -> Result<Option<BuiltObject>, ArchiveError> {
         let Some(span) = self.span else {
             return Ok(None);
         };
+        self.parquet.flush().map_err(ArchiveError::encode)?;
+        if let Some((index, location)) = self.index.finish(self.parquet.bytes_written()) {
+            self.parquet
+                .write_all(&index)
+                .map_err(ArchiveError::encode)?;
+            self.parquet
+                .append_key_value_metadata(KeyValue::new(LOCATION_KEY.to_owned(), location));
+        }
         let bytes = self.parquet.into_inner().map_err(ArchiveError::encode)?;
         let hash = blake3::hash(&bytes);
         let mut short_hash = [0; 8];

@@ -31,7 +31,7 @@ pub enum ReplayItem {
     Command {
         /// The header of the command's entry.
         entry: EntryHead,
-        /// The command exactly as it was in the log.
+        /// The command as it was in the log, except that the step of an erasure is empty.
         command: SiteCommand,
     },
 }

@@ -108,16 +108,47 @@ pub fn contains_row(
     selection: &ArchiveSelection,
     predicate: &dyn Fn(&RowView<'_>) -> bool,
 ) -> Result<bool, ArchiveError> {
+    let mut is_found = false;
+    for_each_row(object, bytes, selection, &mut |row| {
+        is_found = is_found || predicate(&row);
+    })?;
+    Ok(is_found)
+}
+
+/// Calls `visit` for each selected row. Only the columns of a [`RowView`] are decoded. Do not call it on a thread that
+/// serves requests.
+///
+/// # Errors
+/// Fails if the object is damaged or has a newer format.
+pub fn for_each_row(
+    object: &ArchiveObject,
+    bytes: Bytes,
+    selection: &ArchiveSelection,
+    visit: &mut dyn FnMut(RowView<'_>),
+) -> Result<(), ArchiveError> {
     let (path, reader) = open(object, bytes)?;
-    for batch in reader.select(selection)? {
+    let columns = [&path.table.key_columns()[..], &FilterColumns::OPTIONAL].concat();
+    for batch in reader.select_columns(selection, &columns)? {
         let batch = batch?;
         let columns = FilterColumns::read(object, path.table, &batch)?;
-        let mut rows = 0..batch.num_rows();
-        if rows.any(|row| predicate(&columns.view(path.table, row))) {
-            return Ok(true);
-        }
+        (0..batch.num_rows()).for_each(|row| visit(columns.view(path.table, row)));
     }
-    Ok(false)
+    Ok(())
+}
+
+/// Calls `visit` for each row of a batch from [`crate::event_rows`].
+///
+/// # Errors
+/// Fails if a column is missing.
+pub fn for_each_event(
+    rows: &RecordBatch,
+    visit: &mut dyn FnMut(RowView<'_>),
+) -> Result<(), ArchiveError> {
+    let table = TableKind::Events;
+    let columns = FilterColumns::from_batch(table, rows);
+    let columns = columns.ok_or_else(|| ArchiveError::encode("columns of events are missing"))?;
+    (0..rows.num_rows()).for_each(|row| visit(columns.view(table, row)));
+    Ok(())
 }
 
 fn open(object: &ArchiveObject, bytes: Bytes) -> Result<(ObjectPath, ObjectReader), ArchiveError> {
@@ -139,6 +170,9 @@ struct FilterColumns {
 }
 
 impl FilterColumns {
+    /// The columns that only some tables have.
+    const OPTIONAL: [&str; 4] = ["visitor", "visitor_previous", "user_id", "generation"];
+
     fn read(
         object: &ArchiveObject,
         table: TableKind,

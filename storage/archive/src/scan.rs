@@ -104,7 +104,7 @@ impl Archive {
         groups.collect()
     }
 
-    async fn footer(
+    pub(crate) async fn footer(
         &self,
         table: TableKind,
         object: &ArchiveObject,

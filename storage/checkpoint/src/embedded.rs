@@ -148,8 +148,8 @@ impl CheckpointStore for EmbeddedStore {
         self.shared.persist(&engine)
     }
 
-    fn purge_removed(&self) -> Result<bool, StoreError> {
-        self.shared.purge_removed()
+    fn purge_removed(&self, groups: &[GroupId]) -> Result<bool, StoreError> {
+        self.shared.purge_removed(groups)
     }
 
     fn written_bytes(&self) -> u64 {

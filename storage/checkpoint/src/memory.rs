@@ -106,7 +106,7 @@ impl CheckpointStore for MemoryStore {
     }
 
     /// The store holds only the visible and the last persisted rows, so persisting drops all removed values.
-    fn purge_removed(&self) -> Result<bool, StoreError> {
+    fn purge_removed(&self, _: &[GroupId]) -> Result<bool, StoreError> {
         self.persist().map(|()| true)
     }
 

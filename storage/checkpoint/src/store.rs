@@ -38,13 +38,13 @@ pub trait CheckpointStore: Send + Sync {
     /// A failure poisons the store: its state on disk is unknown until it is reopened.
     fn persist(&self) -> Result<(), StoreError>;
 
-    /// Rewrites files so that none holds a value that was removed or replaced before the call. Returns false if a
-    /// snapshot still references such values; call it again later. This takes as long as reading and writing the whole
-    /// store.
+    /// Rewrites files so that none holds a value of these groups that was removed or replaced before the call. Returns
+    /// false if a snapshot still references such values; call it again later. This takes as long as reading and writing
+    /// the groups' rows.
     ///
     /// # Errors
     /// Returns [`StoreError::Full`] with the required space, or another error if the disk cannot be written.
-    fn purge_removed(&self) -> Result<bool, StoreError>;
+    fn purge_removed(&self, groups: &[GroupId]) -> Result<bool, StoreError>;
 
     /// Returns the total size of the values written since the store was opened, for computing write amplification.
     fn written_bytes(&self) -> u64;

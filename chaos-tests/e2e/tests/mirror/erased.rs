@@ -45,7 +45,7 @@ pub(crate) fn leaves_no_data(fixture: &mut MirrorFixture) {
 
     // Nothing is archived yet, so the log holds the site's whole history.
     let report = run_until_done(&node, &["erase", "--site", SITE, "--visitor", "jane"]);
-    assert_eq!(generations(fixture, &session), [1].into());
+    assert_eq!(generations(fixture, &session), [0].into());
     let left = report["left_to_you"].as_array().unwrap().iter();
     let mut left = left.filter_map(Value::as_str);
     assert!(

@@ -37,12 +37,12 @@ fn json_output(output: &Output) -> Value {
     serde_json::from_slice(&output.stdout).unwrap()
 }
 
-fn url(directory: &Path) -> String {
+pub(crate) fn url(directory: &Path) -> String {
     format!("file://{}", directory.display())
 }
 
 /// Restores into a new directory and panics on failure.
-fn restore(from: &str, extra_arguments: &[&str]) -> (TempDir, Value) {
+pub(crate) fn restore(from: &str, extra_arguments: &[&str]) -> (TempDir, Value) {
     let data = tempfile::tempdir().unwrap();
     let path = data.path().to_str().unwrap();
     let arguments = ["restore", "--from", from, "--data-dir", path, "--json"];

@@ -2,9 +2,9 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use ringtail_archive::{Archive, ArchiveOptions, StoreLocation};
+use ringtail_archive::{Archive, ArchiveOptions, IndexKey, StoreLocation};
 use ringtail_history::{Removal, RemovedRows};
-use ringtail_proto::{LogIndex, SiteId, UnixMillis, VisitorId};
+use ringtail_proto::{LogIndex, SiteId, UnixMillis, VisitorId, subject_hash};
 
 use crate::support::{GROUP, Ring, RingNode, eager, faults::FaultStore, wait_until};
 
@@ -15,7 +15,13 @@ fn visitor_removal(site: u64, visitor: u64) -> Removal {
         site: SiteId(site),
         name: NAME,
         before: UnixMillis(i64::MAX),
-        rows: RemovedRows::Matching(Arc::new(move |row| row.visitor == Some(VisitorId(visitor)))),
+        rows: RemovedRows::Matching {
+            keys: Arc::new([IndexKey::visitor(
+                SiteId(site),
+                subject_hash::visitor(visitor),
+            )]),
+            predicate: Arc::new(move |row| row.visitor == Some(VisitorId(visitor))),
+        },
         is_urgent: true,
     }
 }

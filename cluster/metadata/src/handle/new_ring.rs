@@ -19,7 +19,7 @@ use crate::{
         Site,
         erasure::{Erasure, ErasureStage},
     },
-    versioned::{decode, encode},
+    versioned::encode,
 };
 
 /// The log position and time of a consistent snapshot of the metadata.
@@ -89,16 +89,19 @@ pub fn row_for_new_ring((key, value): RawRow) -> Result<Option<RawRow>, Metadata
         return Ok(Some((key, site_to_row(&site))));
     }
     if name.starts_with(RowFamily::Erasures.prefix()) {
-        let erasure = reset_clearing(decode("erasure row", &value)?);
-        return Ok(Some((key, encode(&erasure))));
+        let erasure = reset_clearing(rows::erasure_from_row(&value)?);
+        return Ok(Some((key, rows::erasure_to_row(&erasure))));
     }
     Ok(Some((key, value)))
 }
 
 /// Resets an erasure's clearing progress. The new nodes have cleared nothing, and their rows may predate the clearing
-/// on the old nodes.
+/// on the old nodes. They may even predate an in-place erasure, so the site's leader has to confirm that.
 fn reset_clearing(erasure: Erasure) -> Erasure {
     let stage = match erasure.stage {
+        ErasureStage::Clearing | ErasureStage::Done(_) if erasure.in_place.is_some() => {
+            ErasureStage::Resolved
+        }
         ErasureStage::Done(_) => ErasureStage::Clearing,
         stage => stage,
     };
@@ -167,12 +170,12 @@ mod tests {
     use crate::{
         domain::Domain,
         ids::ErasureId,
-        site::erasure::{ErasureLocation, ErasureSubject},
+        site::erasure::{ErasureLocation, ErasureSubject, InPlaceChange},
     };
 
     #[test]
     fn restored_erasures_must_be_cleared_again_by_the_new_nodes() {
-        let erasure = |stage| Erasure {
+        let erasure = |stage, in_place| Erasure {
             id: ErasureId(3),
             site: SiteId(7),
             domain: Domain::parse("shop.example").expect("a domain"),
@@ -183,18 +186,35 @@ mod tests {
             generation: 1,
             stage,
             cleared: [(NodeId(1), [(ErasureLocation::Log, UnixMillis(8))].into())].into(),
+            in_place,
         };
-        for (stage, expect) in [
-            (ErasureStage::Done(UnixMillis(9)), ErasureStage::Clearing),
-            (ErasureStage::Clearing, ErasureStage::Clearing),
-            (ErasureStage::Building, ErasureStage::Building),
+        let change = Some(InPlaceChange {
+            generation: 0,
+            index: ringtail_proto::LogIndex(4),
+            hours: [].into(),
+        });
+        for (stage, in_place, expect) in [
+            (
+                ErasureStage::Done(UnixMillis(9)),
+                None,
+                ErasureStage::Clearing,
+            ),
+            (ErasureStage::Clearing, None, ErasureStage::Clearing),
+            (ErasureStage::Building, None, ErasureStage::Building),
+            (
+                ErasureStage::Done(UnixMillis(9)),
+                change.clone(),
+                ErasureStage::Resolved,
+            ),
+            (ErasureStage::Clearing, change, ErasureStage::Resolved),
         ] {
             let key = rows::erasure_row(ErasureId(3)).encode();
-            let row = row_for_new_ring((key.clone(), encode(&erasure(stage))));
+            let row =
+                row_for_new_ring((key.clone(), rows::erasure_to_row(&erasure(stage, in_place))));
             let (kept, value) = row
                 .expect("the row is valid")
                 .expect("the row is not node-specific");
-            let found: Erasure = decode("erasure row", &value).expect("just encoded");
+            let found = rows::erasure_from_row(&value).expect("just encoded");
             assert_eq!(
                 (kept, found.stage, found.cleared),
                 (key, expect, BTreeMap::new())

@@ -19,7 +19,6 @@ use crate::{
         erasure::{Erasure, ErasureStage},
         generation_set::SiteGenerationSet,
     },
-    versioned::encode,
     view::MetadataView,
 };
 
@@ -86,7 +85,10 @@ pub fn restrict_to_restored_generations(
                 stage,
                 ..Erasure::clone(&erasure)
             };
-            batch.put(&rows::erasure_row(erasure.id), encode(&erasure));
+            batch.put(
+                &rows::erasure_row(erasure.id),
+                rows::erasure_to_row(&erasure),
+            );
         }
     }
     group.commit(batch).map_err(MetadataError::storage)?;
@@ -128,6 +130,14 @@ fn restored_stage(
         .successor
         .as_ref()
         .unwrap_or(&generation_set.serving);
+    // Only the site's state shows whether it has this change. Its leader checks that.
+    if erasure
+        .in_place
+        .as_ref()
+        .is_some_and(|change| change.generation == latest.generation)
+    {
+        return None;
+    }
     let stage = match excludes_subject(&latest.rules, erasure) {
         // The successor is complete and will become the serving generation.
         true if generation_set.successor.is_some() => return None,
@@ -215,6 +225,7 @@ mod tests {
             generation: 1,
             stage,
             cleared: BTreeMap::new(),
+            in_place: None,
         }
     }
 
@@ -239,7 +250,10 @@ mod tests {
             );
         }
         if let Some(stage) = erasing {
-            batch.put(&rows::erasure_row(ErasureId(9)), encode(&erasure(9, stage)));
+            batch.put(
+                &rows::erasure_row(ErasureId(9)),
+                rows::erasure_to_row(&erasure(9, stage)),
+            );
         }
         group.commit(batch).expect("the memory store does not fail");
         let restored = restored.iter().map(|(generation, rules)| {

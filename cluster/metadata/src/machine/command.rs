@@ -23,7 +23,7 @@ use crate::{
     },
     site::{
         GoalCondition, OptionsChange,
-        erasure::{ErasureLocation, ErasureSubject},
+        erasure::{ErasureLocation, ErasureSubject, InPlaceChange},
         generation_set::RedactedRules,
     },
     versioned::{decode, encode},
@@ -322,6 +322,16 @@ pub enum MetadataCommand {
         /// True if the site's partition already counts in this zone, so that no new settings are sent to it.
         is_counted: bool,
     },
+    /// Records that the erasures' subjects were removed from a site's serving generation.
+    RecordErasedInPlace {
+        site: SiteId,
+        erasures: Vec<ErasureId>,
+        /// The serving generation's rules, with the exclusions added.
+        rules: Vec<u8>,
+        change: InPlaceChange,
+    },
+    /// Confirms that a restored site does not count an erasure's subject.
+    ConfirmErasedInPlace { erasure: ErasureId },
 }
 
 impl MetadataCommand {
@@ -344,6 +354,8 @@ impl MetadataCommand {
                 | Self::BeginErasure { .. }
                 | Self::ActivateErasure { .. }
                 | Self::RecordCleared { .. }
+                | Self::RecordErasedInPlace { .. }
+                | Self::ConfirmErasedInPlace { .. }
         )
     }
 
@@ -369,7 +381,10 @@ impl MetadataCommand {
             | Self::ActivateErasure { .. }
             | Self::RecordCleared { .. } => 3,
             Self::SetKeepsSource { .. } | Self::WriteRecords { .. } => LEVEL_5,
-            Self::WriteClusterRecord { .. } | Self::SetTimezone { .. } => LEVEL_7,
+            Self::WriteClusterRecord { .. }
+            | Self::SetTimezone { .. }
+            | Self::RecordErasedInPlace { .. }
+            | Self::ConfirmErasedInPlace { .. } => LEVEL_7,
             _ => 0,
         }
     }
@@ -403,6 +418,7 @@ impl MetadataCommand {
             | Self::RejectErasure { .. }
             | Self::ActivateErasure { .. }
             | Self::RecordCleared { .. }
+            | Self::ConfirmErasedInPlace { .. }
             | Self::ConfirmGroupConverged { .. } => true,
             Self::AddSite { .. }
             | Self::RenameSite { .. }
@@ -418,6 +434,7 @@ impl MetadataCommand {
             | Self::RevokeJoinToken { .. }
             | Self::Reprocess { .. }
             | Self::BeginErasure { .. }
+            | Self::RecordErasedInPlace { .. }
             | Self::MoveGroup { .. } => false,
         }
     }
@@ -611,6 +628,12 @@ impl fmt::Display for MetadataCommand {
             }
             Self::BeginErasure { site, .. } => {
                 write!(formatter, "rebuild site {site} without the erased subjects")
+            }
+            Self::RecordErasedInPlace { site, .. } => {
+                write!(formatter, "remove the erased subjects from site {site}")
+            }
+            Self::ConfirmErasedInPlace { erasure } => {
+                write!(formatter, "confirm erasure {erasure}")
             }
             Self::ActivateErasure { site, generation } => write!(
                 formatter,

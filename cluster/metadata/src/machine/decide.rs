@@ -211,6 +211,13 @@ pub(crate) fn decide(
             erasures,
             redacted_rules,
         } => rules.begin_erasure(site, &erasures, redacted_rules),
+        MetadataCommand::RecordErasedInPlace {
+            site,
+            erasures,
+            rules: redacted_rules,
+            change,
+        } => rules.record_erased_in_place(site, &erasures, redacted_rules, &change),
+        MetadataCommand::ConfirmErasedInPlace { erasure } => rules.confirm_erased_in_place(erasure),
         MetadataCommand::ActivateErasure { site, generation } => {
             rules.activate_erasure(site, generation)
         }

@@ -12,7 +12,9 @@ use crate::{
         decision::{Change, CommandRules, Decision},
     },
     site::{
-        erasure::{ERASURES_MAX, Erasure, ErasureLocation, ErasureStage, ErasureSubject},
+        erasure::{
+            ERASURES_MAX, Erasure, ErasureLocation, ErasureStage, ErasureSubject, InPlaceChange,
+        },
         generation_set::RedactedRules,
     },
     view::cluster_records::Owner,
@@ -53,9 +55,14 @@ impl CommandRules<'_> {
         })));
         let erasures = self.view.erasures();
         let superseded = erasures.iter().filter(|other| other.site == id);
-        for other in superseded.filter(|other| other.is_visible()) {
+        for other in superseded.filter(|other| other.is_visible() || other.in_place.is_some()) {
+            let stage = match other.is_visible() {
+                true => ErasureStage::Clearing,
+                false => other.stage.clone(),
+            };
             changes.push(Change::Erasure(Arc::new(Erasure {
-                stage: ErasureStage::Clearing,
+                stage,
+                in_place: None,
                 ..Erasure::clone(other)
             })));
         }
@@ -96,6 +103,7 @@ impl CommandRules<'_> {
         match erasure.stage {
             ErasureStage::Requested | ErasureStage::Resolved => Decision::erasure(Erasure {
                 stage: ErasureStage::Rejected(reason),
+                in_place: None,
                 ..erasure
             }),
             ErasureStage::Building => {
@@ -139,18 +147,61 @@ impl CommandRules<'_> {
         let generation = generation_set.begin_successor(redacted_rules, self.at)?;
         let mut changes = vec![Change::GenerationSet(Arc::new(generation_set))];
         for id in erasures {
-            let erasure = self.erasure(*id)?;
-            if erasure.site != site || erasure.stage != ErasureStage::Resolved {
-                return Err(MetadataError::ErasureOutdated { erasure: *id });
-            }
+            let erasure = self.resolved_erasure(site, *id)?;
             changes.push(Change::Erasure(Arc::new(Erasure {
                 generation,
                 stage: ErasureStage::Building,
+                in_place: None,
                 ..erasure
             })));
         }
         let outcome = CommandOutcome::Generation(generation);
         Ok(Decision { outcome, changes })
+    }
+
+    /// Records that the subjects of the given erasures were removed from the serving generation, and that these rules
+    /// exclude them. The other generations still count them, so they are discarded.
+    pub(crate) fn record_erased_in_place(
+        &self,
+        site: SiteId,
+        erasures: &[ErasureId],
+        rules: Vec<u8>,
+        change: &InPlaceChange,
+    ) -> Result<Decision, MetadataError> {
+        let mut generation_set = self.generation_set(site)?;
+        let is_current = generation_set.serving.generation == change.generation
+            && generation_set.next.is_none()
+            && !self.view.is_erasing(site);
+        if !is_current {
+            return Err(MetadataError::GenerationsChanged { site });
+        }
+        generation_set.serving.rules = rules;
+        generation_set.former = None;
+        generation_set.successor = None;
+        let generation = generation_set.last + 1;
+        let mut changes = vec![Change::GenerationSet(Arc::new(generation_set))];
+        for id in erasures {
+            changes.push(Change::Erasure(Arc::new(Erasure {
+                generation,
+                stage: ErasureStage::Clearing,
+                in_place: Some(change.clone()),
+                ..self.resolved_erasure(site, *id)?
+            })));
+        }
+        let outcome = CommandOutcome::Site(site);
+        Ok(Decision { outcome, changes })
+    }
+
+    /// Resumes the clearing of an erasure whose change in place has survived a restore.
+    pub(crate) fn confirm_erased_in_place(&self, id: ErasureId) -> Result<Decision, MetadataError> {
+        let erasure = self.erasure(id)?;
+        if erasure.stage != ErasureStage::Resolved || erasure.in_place.is_none() {
+            return Decision::unchanged(CommandOutcome::Erasure(id));
+        }
+        Decision::erasure(Erasure {
+            stage: ErasureStage::Clearing,
+            ..erasure
+        })
     }
 
     /// Switches queries to the successor and discards the earlier generations.
@@ -194,7 +245,7 @@ impl CommandRules<'_> {
         let nodes = self.view.nodes();
         let members = nodes.iter().map(|node| &**node);
         if erasure.is_cleared_by(members.filter(|node| node.is_member())) {
-            erasure.stage = ErasureStage::Done(self.at);
+            erasure.finish(self.at);
         }
         Decision::erasure(erasure)
     }
@@ -213,10 +264,9 @@ impl CommandRules<'_> {
             erasure.stage == ErasureStage::Clearing && erasure.is_cleared_by(others())
         });
         let finished = finished.iter().map(|erasure| {
-            Change::Erasure(Arc::new(Erasure {
-                stage: ErasureStage::Done(self.at),
-                ..Erasure::clone(erasure)
-            }))
+            let mut erasure = Erasure::clone(erasure);
+            erasure.finish(self.at);
+            Change::Erasure(Arc::new(erasure))
         });
         finished.collect()
     }
@@ -239,6 +289,14 @@ impl CommandRules<'_> {
         let erasure = self.view.erasure(id);
         let erasure = erasure.ok_or(MetadataError::UnknownErasure { erasure: id })?;
         Ok(Erasure::clone(&erasure))
+    }
+
+    fn resolved_erasure(&self, site: SiteId, id: ErasureId) -> Result<Erasure, MetadataError> {
+        let erasure = self.erasure(id)?;
+        match erasure.site == site && erasure.stage == ErasureStage::Resolved {
+            true => Ok(erasure),
+            false => Err(MetadataError::ErasureOutdated { erasure: id }),
+        }
     }
 
     fn open_erasure(&self, site: SiteId, subject: &ErasureSubject) -> Option<Arc<Erasure>> {
@@ -281,6 +339,7 @@ impl CommandRules<'_> {
             generation: 0,
             stage: ErasureStage::Requested,
             cleared: BTreeMap::new(),
+            in_place: None,
         };
         Ok((erasure, changes))
     }

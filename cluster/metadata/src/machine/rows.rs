@@ -32,6 +32,7 @@ use ringtail_raft::LogPosition;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 use crate::{
+    Erasure,
     access::{audit::AuditRecord, key::Key},
     error::MetadataError,
     ids::{ErasureId, JoinTokenId, KeyId},
@@ -389,6 +390,16 @@ pub(crate) fn key_to_row(key: &Key) -> Bytes {
 /// Encodes an audit row. Version 1 ends before [`AuditRecord::site`].
 pub(crate) fn audit_to_row(record: &AuditRecord) -> Bytes {
     encode_extended::<_, 1>(record, record.site.is_some())
+}
+
+/// Encodes an erasure's row. Version 1 ends before [`Erasure::in_place`].
+pub(crate) fn erasure_to_row(erasure: &Erasure) -> Bytes {
+    encode_extended::<_, 1>(erasure, erasure.in_place.is_some())
+}
+
+/// Decodes the output of [`erasure_to_row`].
+pub(crate) fn erasure_from_row(row: &[u8]) -> Result<Erasure, MetadataError> {
+    decode_extended::<_, 1>("erasure row", row)
 }
 
 /// Encodes a value whose last `FIELDS` fields were added in version 2. If they are all empty, each encodes as one zero

@@ -15,7 +15,7 @@ use crate::{
     ring::{cluster::Limits, node::NodeAddresses},
     site::{
         GoalCondition, OptionsChange,
-        erasure::{ERASED_VISITORS_MAX, ErasureSubject},
+        erasure::{ERASED_HOURS_MAX, ERASED_VISITORS_MAX, ErasureSubject},
         generation_set::{REPROCESS_LABEL_BYTES_MAX, RULES_BYTES_MAX},
         zone,
     },
@@ -107,6 +107,10 @@ pub(crate) fn validate(command: &MetadataCommand) -> Result<(), MetadataError> {
             let next = redacted_rules.next.as_ref();
             next.map_or(Ok(()), |(_, rules)| check_rules_size(rules))
         }
+        MetadataCommand::RecordErasedInPlace { rules, change, .. } => {
+            check_rules_size(rules)?;
+            check_list_length("hours", change.hours.len(), ERASED_HOURS_MAX)
+        }
         MetadataCommand::SetArchiveDays { archive_days, .. } => match *archive_days {
             0..=Quota::RETENTION_DAYS_MAX => Ok(()),
             days => {
@@ -135,6 +139,7 @@ pub(crate) fn validate(command: &MetadataCommand) -> Result<(), MetadataError> {
         | MetadataCommand::Erase { .. }
         | MetadataCommand::DeleteSite { .. }
         | MetadataCommand::ActivateErasure { .. }
+        | MetadataCommand::ConfirmErasedInPlace { .. }
         | MetadataCommand::RecordCleared { .. }
         | MetadataCommand::RevokeKey { .. } => Ok(()),
     }

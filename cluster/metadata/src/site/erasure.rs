@@ -1,8 +1,8 @@
 //! Erasures of a person or a whole site, and their progress.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use ringtail_proto::{NodeId, SiteId, UnixMillis};
+use ringtail_proto::{HourStart, LogIndex, NodeId, SiteId, UnixMillis};
 use serde::{Deserialize, Serialize};
 
 use crate::{domain::Domain, ids::ErasureId, ring::node::Node};
@@ -12,6 +12,8 @@ use crate::{domain::Domain, ids::ErasureId, ring::node::Node};
 pub const ERASURES_MAX: usize = 1_000;
 /// The maximum number of visitors that one erasure covers.
 pub const ERASED_VISITORS_MAX: usize = 10_000;
+/// The maximum number of hours that an erasure changes in place.
+pub const ERASED_HOURS_MAX: usize = 5_000;
 
 /// The person or site to erase. People are identified only by hashes, so that the erasure itself does not retain their
 /// identity.
@@ -30,7 +32,7 @@ pub enum ErasureSubject {
 pub enum ErasureStage {
     /// The site's archive is being searched for visitors that are the same person.
     Requested,
-    /// The visitors are known, and a generation that excludes them has to be started.
+    /// The visitors are known. They are erased in place, or a generation that excludes them has to be started.
     Resolved,
     /// The replicas are building the generation that excludes the subject.
     Building,
@@ -84,6 +86,18 @@ impl ErasureLocation {
     }
 }
 
+/// The change with which an erasure removed its subject from a generation, instead of building a new one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct InPlaceChange {
+    /// The generation that was changed.
+    pub generation: u32,
+    /// The entry of the partition's log that completed the change.
+    pub index: LogIndex,
+    /// The hours whose visits changed. They show when the subject was active, so they are cleared when the erasure is
+    /// done.
+    pub hours: BTreeSet<HourStart>,
+}
+
 /// An erasure and its progress.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[allow(missing_docs)]
@@ -99,14 +113,24 @@ pub struct Erasure {
     pub visitors: Vec<u64>,
     /// The subject's events up to this time are erased, whenever they arrive. Later events are counted.
     pub until: UnixMillis,
-    /// The first generation that excludes the subject. 0 until that generation is started, and for a deleted site.
+    /// The first generation that never counted the subject. 0 until that is decided, and for a deleted site.
     pub generation: u32,
     pub stage: ErasureStage,
     /// The time at which each node cleared each location.
     pub cleared: BTreeMap<NodeId, BTreeMap<ErasureLocation, UnixMillis>>,
+    /// Set if the subject was erased in place.
+    pub in_place: Option<InPlaceChange>,
 }
 
 impl Erasure {
+    /// Marks the erasure as done.
+    pub(crate) fn finish(&mut self, at: UnixMillis) {
+        self.stage = ErasureStage::Done(at);
+        if let Some(change) = &mut self.in_place {
+            change.hours.clear();
+        }
+    }
+
     /// Returns true until the erasure is done or rejected.
     #[must_use]
     pub const fn is_open(&self) -> bool {

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use ringtail_metadata::{
-    CommandOutcome, Erasure, ErasureId, ErasureLocation, ErasureStage, ErasureSubject, JoinAttempt,
-    JoinTokenId, Limits, MetadataCommand, MetadataError, NodeAddresses, NodeState, RedactedRules,
-    Scope,
+    CommandOutcome, Erasure, ErasureId, ErasureLocation, ErasureStage, ErasureSubject,
+    InPlaceChange, JoinAttempt, JoinTokenId, LEVEL_7, Limits, MetadataCommand, MetadataError,
+    NodeAddresses, NodeState, RedactedRules, Scope,
 };
-use ringtail_proto::{ErrorKind, NodeId, SiteId, UnixMillis};
+use ringtail_proto::{ErrorKind, HourStart, LogIndex, NodeId, SiteId, UnixMillis};
 
 use crate::support::{Replica, add_site, hash};
 
@@ -17,6 +17,10 @@ const UNTIL: UnixMillis = UnixMillis(90_000);
 
 /// Returns a single-node ring with one site and a feature level that supports erasures.
 fn replica() -> Replica {
+    replica_at_level(3)
+}
+
+fn replica_at_level(level: u32) -> Replica {
     let mut replica = Replica::initialised(Limits::default());
     let addresses = NodeAddresses {
         http: "10.0.0.1:8080".into(),
@@ -32,9 +36,8 @@ fn replica() -> Replica {
         node,
         addresses,
         zone: String::new(),
-        feature_level: 3,
+        feature_level: level,
     };
-    let level = 3;
     for command in [
         register,
         describe,
@@ -412,4 +415,60 @@ fn deleting_a_site_removes_its_domains_keys_and_generations() {
     assert_eq!(again, Ok(CommandOutcome::Site(SiteId(2))));
     let rejected = replica.run(erase(USER)).unwrap_err();
     assert_eq!(rejected.kind(), ErrorKind::NotFound);
+}
+
+#[test]
+fn erasure_in_place_keeps_the_generation_and_forgets_its_hours_when_done() {
+    let in_place = |generation| MetadataCommand::RecordErasedInPlace {
+        site: SITE,
+        erasures: vec![ErasureId(1)],
+        rules: b"without".to_vec(),
+        change: InPlaceChange {
+            generation,
+            index: LogIndex(9),
+            hours: [HourStart(3_600_000)].into(),
+        },
+    };
+    let hours = |replica: &Replica| erasure(replica, 1).in_place.as_ref().unwrap().hours.len();
+    let mut replica = replica_at_level(LEVEL_7);
+    replica.run(erase(USER)).unwrap();
+    let erasure_id = ErasureId(1);
+    assert_eq!(
+        replica.run(in_place(0)),
+        Err(MetadataError::ErasureOutdated {
+            erasure: erasure_id
+        })
+    );
+    replica.run(resolve(1, &[70])).unwrap();
+    replica
+        .run(MetadataCommand::ConfirmErasedInPlace {
+            erasure: erasure_id,
+        })
+        .unwrap();
+    assert_eq!(
+        stage(&replica, 1),
+        ErasureStage::Resolved,
+        "there is no change to confirm"
+    );
+    assert_eq!(
+        replica.run(in_place(1)),
+        Err(MetadataError::GenerationsChanged { site: SITE })
+    );
+
+    replica.run(in_place(0)).unwrap();
+    replica.crash(usize::MAX);
+    assert_eq!(
+        (stage(&replica, 1), hours(&replica)),
+        (ErasureStage::Clearing, 1)
+    );
+    assert_eq!(desired_generations(&replica), [0]);
+    assert_eq!(
+        replica.view().generation_set(SITE).unwrap().serving.rules,
+        b"without"
+    );
+    for location in ErasureLocation::ALL {
+        replica.run(cleared(1, location)).unwrap();
+    }
+    assert!(matches!(stage(&replica, 1), ErasureStage::Done(_)));
+    assert_eq!(hours(&replica), 0);
 }

@@ -41,7 +41,7 @@ impl Partition {
 }
 
 /// Removes one batch of rows, starting at `first`. Returns the number of removed rows and the row at which to resume.
-pub(crate) fn remove_rows(
+fn remove_rows(
     rows: &dyn GroupStore,
     site: SiteGeneration,
     first: SiteRow,

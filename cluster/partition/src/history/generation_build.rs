@@ -9,12 +9,8 @@ use ringtail_proto::{HourStart, LogIndex, RowReader as _, SiteGeneration, SiteId
 use ringtail_runtime::{BlockingTask, boxed, spawn_background, spawn_blocking};
 
 use crate::{
-    checkpoint::ended_generations::remove_rows,
     error::{PartitionError, SiteError},
-    history::{
-        generation_copy::{DerivedRows, RowCopy},
-        replay_slice::{ReplaySlice, apply_entry},
-    },
+    history::replay_slice::{ReplaySlice, apply_entry},
     machine::{SiteMachineError, SiteMachineState},
     partition::Partition,
     partitions::Partitions,
@@ -105,46 +101,7 @@ impl GenerationBuild {
             is_blocking_apply: false,
         };
         build.load().await?;
-        if build.applied() == LogIndex(0) {
-            build.remove_partial_copy().await?;
-        }
         Ok(build)
-    }
-
-    /// Removes the rows that an interrupted [`Self::start_from`] has left.
-    async fn remove_partial_copy(&self) -> Result<(), PartitionError> {
-        let mut next = Some(SiteRow::Site);
-        while let Some(first) = next {
-            let _building = self.partition.building.lock().await;
-            if self.partition.active_generations().contains(self.site) {
-                break;
-            }
-            let (site, rows) = (self.site, self.rows.clone());
-            let removed = self.blocking(move || Ok(remove_rows(&*rows, site, first)?));
-            (_, next) = removed.await?;
-        }
-        Ok(())
-    }
-
-    /// Writes the generation's first rows, so that it needs only the entries after them. Nothing must have been applied
-    /// before.
-    ///
-    /// # Errors
-    /// Fails if rows cannot be read or written. The build must then be dropped.
-    #[boxed]
-    pub async fn start_from(&mut self, derived: DerivedRows) -> Result<(), PartitionError> {
-        let mut copy = RowCopy::new(derived, self.site);
-        while !copy.is_finished() {
-            let _building = self.partition.building.lock().await;
-            self.check_live()?;
-            let rows = self.rows.clone();
-            let written = self.blocking(move || {
-                rows.commit(copy.next_batch().map_err(SiteMachineError::from)?)?;
-                Ok(copy)
-            });
-            copy = written.await?;
-        }
-        self.load().await
     }
 
     /// Returns the generation that is being built.

@@ -168,6 +168,16 @@ impl Partitions {
             .map_err(|_| PartitionError::Stopping(group))??)
     }
 
+    /// Returns true if there is a mirror, and it is not known to have all changes up to `index`.
+    ///
+    /// # Errors
+    /// Fails if the partition is not on this node.
+    pub fn awaits_mirror(&self, group: GroupId, index: LogIndex) -> Result<bool, PartitionError> {
+        let partition = &self.replica(group)?.partition;
+        let mirrored = partition.progress.lock().history.mirrored;
+        Ok(partition.options.is_mirror_enabled && mirrored < Some(index))
+    }
+
     /// Proposes that the mirror has all changes up to `through` and waits until that is applied locally. Replicas can
     /// then remove the corresponding change records.
     ///

@@ -64,6 +64,16 @@ impl Partitions {
         Ok(SiteReader::new(partition.rows().snapshot(), site))
     }
 
+    /// Returns the encoded rules with which a generation began.
+    ///
+    /// # Errors
+    /// Fails if the partition is not on this node, or if the generation is not active.
+    pub fn initial_rules(&self, site: SiteGeneration) -> Result<Bytes, PartitionError> {
+        let partition = &self.replica_for_site(site.site)?.partition;
+        partition.check_active(site)?;
+        Ok(partition.rules(site))
+    }
+
     /// Returns the generations of a site.
     ///
     /// # Errors

@@ -195,6 +195,15 @@ impl SiteActor {
         Ok(written)
     }
 
+    /// Writes a checkpoint if the state depends on rows that are not in the store yet.
+    fn write_unwritten_rows(&mut self) -> Result<(), SiteError> {
+        let state = self.state.as_ref();
+        if state.is_some_and(|state| state.dirty_state().has_unwritten_rows) {
+            self.checkpoint()?;
+        }
+        Ok(())
+    }
+
     /// Writes rows together with their change records.
     fn commit(
         &mut self,
@@ -266,6 +275,10 @@ impl Handler<Apply> for SiteActor {
             move || slices.clone(),
             |actor, codes| {
                 actor.publish_status();
+                // Readers of the store expect these rows once the entry is applied. After a failure, maintenance retries.
+                if let Err(error) = actor.write_unwritten_rows() {
+                    tracing::warn!(site = %actor.site, %error, "checkpoint: failed to write changed rows");
+                }
                 Ok(codes)
             },
         )
@@ -278,6 +291,7 @@ impl Handler<View> for SiteActor {
     fn handle(&mut self, _: View, _: &mut Self::Context) -> Self::Result {
         self.status.touch(self.partition.now_ms());
         self.with_state(|actor| {
+            actor.write_unwritten_rows()?;
             // Read this before the state, so that the site has applied every entry up to this index.
             let (applied, leader_time) = actor.partition.applied();
             let view =

@@ -167,6 +167,7 @@ impl SiteMachineState for Adder {
             dirty_since: self.dirty_since,
             pending_late: self.late,
             is_checkpoint_requested: self.wants_checkpoint,
+            has_unwritten_rows: false,
         }
     }
 

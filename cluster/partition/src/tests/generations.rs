@@ -1,11 +1,10 @@
 //! Tests of building, activating and removing generations of a site.
 
-use std::{collections::BTreeMap, sync::atomic::Ordering};
+use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
-use ringtail_checkpoint::{GroupBatch, GroupKey, SiteReader};
 use ringtail_proto::{
-    DropReason, Generation, HourStart, LogIndex, RowReader as _, SiteGeneration, SiteId, SiteRow,
+    DropReason, Generation, LogIndex, SiteGeneration, SiteId,
     Verdict::{Accepted, Dropped, Duplicate},
     stored::{GenerationBegin, generation_command::Change},
 };
@@ -16,7 +15,7 @@ use super::{
     snapshots::{joiner, transfer},
     world::{Process, TestEvent, World, add, run},
 };
-use crate::{DerivedRows, error::PartitionError, history::generation_build::GenerationBuild};
+use crate::{error::PartitionError, history::generation_build::GenerationBuild};
 
 const SITE: u64 = 1;
 const SECOND: SiteGeneration = SiteGeneration {
@@ -80,55 +79,6 @@ fn built_generation_receives_live_entries() {
         let process = world.start().await;
         assert_eq!(active_numbers(&process), [0, 1]);
         assert_eq!(process.hash_of(SECOND).await, process.hash(SITE).await);
-    });
-}
-
-#[test]
-fn build_starts_from_copied_rows_and_discards_an_interrupted_copy() {
-    run(async {
-        let world = World::new();
-        let process = world.start().await;
-        let first = SiteGeneration::first(SiteId(SITE));
-        process
-            .apply(world.log.append_events(&[add(SITE, 1)]))
-            .await;
-        process.partition.checkpoint_site(first).await.unwrap();
-        process
-            .apply(world.log.append_events(&[add(SITE, 2)]))
-            .await;
-        process
-            .apply(world.log.append_generation(SITE, begin(1)))
-            .await;
-        let store = process.partition.rows();
-        let rows_of = |site| SiteReader::new(store.snapshot(), site);
-        let [stray, removed, added] = [7, 1, 8].map(|hour| SiteRow::HourRollup(HourStart(hour)));
-        let mut batch = GroupBatch::new();
-        batch.put(&GroupKey::Site(SECOND, stray), Bytes::from("stray"));
-        store.commit(batch).unwrap();
-        let large = Bytes::from(vec![7; 5 << 20]);
-        let changes = BTreeMap::from([
-            (SiteRow::Site, rows_of(first).get(SiteRow::Site).unwrap()),
-            (removed, None),
-            (added, Some(large.clone())),
-        ]);
-        assert!(rows_of(first).get(removed).unwrap().is_some());
-
-        let mut build = begin_build(&process).await.unwrap();
-        let base = rows_of(first);
-        build
-            .start_from(DerivedRows { base, changes })
-            .await
-            .unwrap();
-        assert_eq!(build.applied(), LogIndex(1));
-        let found = [stray, removed, added].map(|row| rows_of(SECOND).get(row).unwrap());
-        assert_eq!(found, [None, None, Some(large)]);
-        build.finish(LogIndex(1)).await.unwrap();
-        assert_eq!(process.hash_of(SECOND).await, process.hash(SITE).await);
-        let ids = SiteRow::Ids(HourStart(0), LogIndex(1));
-        assert_eq!(
-            rows_of(SECOND).get(ids).unwrap(),
-            rows_of(first).get(ids).unwrap()
-        );
     });
 }
 

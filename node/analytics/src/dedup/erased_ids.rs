@@ -1,8 +1,12 @@
 //! The removal of erased events from the rows that detect duplicates.
 
-use std::{collections::BTreeMap, ops::ControlFlow};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::ControlFlow,
+};
 
 use ringtail_proto::{HourStart, ImportPeriod, LogIndex, RowReader, RowWrite, SiteRow, UnixMillis};
+use serde::{Deserialize, Serialize};
 
 use super::{
     hours::utc_hour,
@@ -12,10 +16,10 @@ use super::{
 use crate::state::{error::StateError, id_hash::IdSet};
 
 /// The ids of erased events, grouped as the store groups them.
-#[derive(Default)]
+#[derive(Default, Serialize, Deserialize)]
 pub(crate) struct ErasedIds {
-    events: BTreeMap<HourStart, IdSet<u64>>,
-    lines: BTreeMap<(ImportPeriod, HourStart), IdSet<u64>>,
+    events: BTreeMap<HourStart, BTreeSet<u64>>,
+    lines: BTreeMap<(ImportPeriod, HourStart), BTreeSet<u64>>,
 }
 
 impl ErasedIds {

@@ -1,8 +1,13 @@
 //! Per-minute totals of a site.
 
+use ringtail_proto::HourStart;
 use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh3::xxh3_64;
 
-use crate::cell::{Precision, Uniques};
+use crate::{
+    cell::{Precision, Uniques},
+    zone::MINUTE_MS,
+};
 
 /// The totals of a site for one minute.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,10 +37,29 @@ impl Minute {
         self.visitors.insert(visitor_hash);
     }
 
-    /// Returns whether two minutes have the same encoding.
-    pub(crate) fn is_same(&self, other: &Self) -> bool {
-        (self.events, self.pageviews) == (other.events, other.pageviews)
-            && self.visitors.to_stored() == other.visitors.to_stored()
+    /// Returns a hash of the minute's encoding.
+    pub(crate) fn fingerprint(&self) -> u64 {
+        let counts = [self.events, self.pageviews].map(u64::to_le_bytes);
+        xxh3_64(&[counts.as_flattened(), &self.visitors.to_stored()].concat())
+    }
+
+    /// Converts to the stored form of the minute with this number.
+    pub(crate) fn to_stored(&self, number: u8) -> StoredMinute {
+        StoredMinute {
+            number,
+            events: self.events,
+            pageviews: self.pageviews,
+            visitors: self.visitors.to_stored(),
+        }
+    }
+
+    /// Restores a stored minute. Returns `None` if its visitor set is corrupt.
+    pub(crate) fn from_stored(stored: StoredMinute) -> Option<Self> {
+        Some(Self {
+            events: stored.events,
+            pageviews: stored.pageviews,
+            visitors: Uniques::from_stored(&stored.visitors, Precision::Value)?,
+        })
     }
 
     pub(crate) fn merge(&mut self, other: &Self) {
@@ -104,12 +128,7 @@ impl Minutes {
 
     pub(crate) fn to_stored(&self) -> Vec<StoredMinute> {
         self.iter()
-            .map(|(number, minute)| StoredMinute {
-                number,
-                events: minute.events,
-                pageviews: minute.pageviews,
-                visitors: minute.visitors.to_stored(),
-            })
+            .map(|(number, minute)| minute.to_stored(number))
             .collect()
     }
 
@@ -117,13 +136,14 @@ impl Minutes {
     pub(crate) fn from_stored(rows: Vec<StoredMinute>) -> Option<Self> {
         let mut minutes = Self::default();
         for row in rows {
-            let visitors = Uniques::from_stored(&row.visitors, Precision::Value)?;
-            *minutes.get_or_insert(row.number) = Minute {
-                events: row.events,
-                pageviews: row.pageviews,
-                visitors,
-            };
+            let number = row.number;
+            *minutes.get_or_insert(number) = Minute::from_stored(row)?;
         }
         Some(minutes)
     }
+}
+
+/// Returns the number of the minute of `hour` in which a time is counted.
+pub(crate) fn minute_number(hour: HourStart, time_ms: i64) -> u8 {
+    (time_ms - hour.0).div_euclid(MINUTE_MS).clamp(0, 59) as u8
 }

@@ -32,6 +32,20 @@ pub struct CompiledRules {
     flags: u32,
 }
 
+impl Default for CompiledRules {
+    fn default() -> Self {
+        Self {
+            from_ms: i64::MIN,
+            bots: None,
+            channels: None,
+            pages: None,
+            subjects: ExcludedSubjects::default(),
+            rewrite_settings: SettingsRules::default(),
+            flags: 0,
+        }
+    }
+}
+
 impl CompiledRules {
     /// Compiles a rule set that was accepted by [`RuleSet::check`] or [`RuleSet::encode`], possibly in an older binary.
     ///

@@ -1,62 +1,82 @@
 //! A site's state under the rules of its generation.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
+use bytes::Bytes;
 use ringtail_proto::{
-    LogIndex, RowReader, RowWrite, SiteId, UnixMillis, Verdict,
-    stored::{EventBatch, SiteCommand, SiteEvents, site_command::Change},
+    Generation, LogIndex, RowReader, RowWrite, SiteGeneration, SiteRow, UnixMillis, Verdict,
+    stored::{
+        EventBatch, SiteCommand, SiteErasure, SiteEvents, site_command::Change, site_erasure::Stage,
+    },
 };
 
 use super::CompiledRules;
-use crate::{SiteState, StateError};
+use crate::{SiteState, StateError, remove_rollups_covering, state::RowChanges};
 
 /// A site's state together with the rules of its generation. Every change to the state passes through the rules.
 ///
-/// Without rules, it behaves like the plain state.
+/// Without rules and erasures, it behaves like the plain state.
 #[derive(Clone, Debug)]
 pub struct GenerationState {
+    generation: Generation,
+    /// The rules with which the generation began.
+    initial_rules: Option<Arc<CompiledRules>>,
+    /// Those rules with the exclusions of the state's erasures.
     rules: Option<Arc<CompiledRules>>,
     state: SiteState,
+    /// The rows that erasures have changed since the last checkpoint. A row without a value is removed.
+    unwritten: BTreeMap<SiteRow, Option<Bytes>>,
 }
 
 impl GenerationState {
     /// Creates the state of a new site.
     #[must_use]
-    pub fn new(site: SiteId, rules: Option<Arc<CompiledRules>>) -> Self {
+    pub fn new(site: SiteGeneration, rules: Option<Arc<CompiledRules>>) -> Self {
         let state = match &rules {
-            None => SiteState::new(site),
-            Some(rules) => SiteState::with_settings(site, rules.initial_settings()),
+            None => SiteState::new(site.site),
+            Some(rules) => SiteState::with_settings(site.site, rules.initial_settings()),
         };
-        Self::from_state(rules, state)
+        Self::from_state(site.generation, rules, state)
     }
 
-    fn from_state(rules: Option<Arc<CompiledRules>>, mut state: SiteState) -> Self {
+    fn from_state(
+        generation: Generation,
+        rules: Option<Arc<CompiledRules>>,
+        mut state: SiteState,
+    ) -> Self {
         state.flags = rules.as_ref().map_or(0, |rules| rules.flags());
-        Self { rules, state }
+        Self {
+            generation,
+            rules: with_erasures(rules.as_ref(), &state),
+            initial_rules: rules,
+            state,
+            unwritten: BTreeMap::new(),
+        }
     }
 
-    /// Loads the state from a generation's rows. Without rows, the site is new. `rules` must be the rules under which
-    /// the rows were written.
+    /// Loads the state from a generation's rows. Without rows, the site is new. `rules` must be the rules with which the
+    /// generation began.
     ///
     /// # Errors
     ///
     /// Fails if a row cannot be read or decoded.
     pub fn load(
-        site: SiteId,
+        site: SiteGeneration,
         rules: Option<Arc<CompiledRules>>,
         rows: &dyn RowReader,
     ) -> Result<Self, StateError> {
-        let state = SiteState::load(site, rows)?;
+        let state = SiteState::load(site.site, rows)?;
         match state.index() == LogIndex(0) {
             true => Ok(Self::new(site, rules)),
-            false => Ok(Self::from_state(rules, state)),
+            false => Ok(Self::from_state(site.generation, rules, state)),
         }
     }
 
-    /// Returns the generation's rules.
+    /// Returns true if an erasure has changed rows. A view of the state then matches the store only after the next
+    /// checkpoint.
     #[must_use]
-    pub const fn rules(&self) -> Option<&Arc<CompiledRules>> {
-        self.rules.as_ref()
+    pub fn has_unwritten_rows(&self) -> bool {
+        !self.unwritten.is_empty()
     }
 
     /// Returns the site's state for reading.
@@ -82,21 +102,19 @@ impl GenerationState {
         events: &SiteEvents,
         rows: &dyn RowReader,
     ) -> Result<Vec<Verdict>, StateError> {
-        let Some(rules) = &self.rules else {
-            return self
-                .state
-                .apply_events(index, leader_time, batch, events, rows);
-        };
-        // Events without their own time get the leader timestamp that the state will use for them.
-        let leader_time = leader_time.max(self.state.leader_time());
-        let rewritten = rules.rewrite_events(leader_time, batch, events);
-        let verdicts = self
-            .state
-            .apply_rewritten(index, leader_time, &rewritten, rows)?;
-        Ok(rewritten.verdicts(verdicts))
+        self.with_rows(rows, |Self { rules, state, .. }, rows| {
+            let Some(rules) = rules else {
+                return state.apply_events(index, leader_time, batch, events, rows);
+            };
+            // Events without their own time get the leader timestamp that the state will use for them.
+            let leader_time = leader_time.max(state.leader_time());
+            let rewritten = rules.rewrite_events(leader_time, batch, events);
+            let verdicts = state.apply_rewritten(index, leader_time, &rewritten, rows)?;
+            Ok(rewritten.verdicts(verdicts))
+        })
     }
 
-    /// Applies a change of the site's settings, the end of an import or an expiry.
+    /// Applies a change of the site's settings, the end of an import, an expiry or a part of an erasure.
     ///
     /// # Errors
     ///
@@ -108,15 +126,54 @@ impl GenerationState {
         command: &SiteCommand,
         rows: &dyn RowReader,
     ) -> Result<(), StateError> {
-        let (Some(rules), Some(Change::Settings(settings))) = (&self.rules, &command.change) else {
-            return self.state.apply_command(index, leader_time, command, rows);
+        let rewritten = match (&self.rules, &command.change) {
+            (Some(rules), Some(Change::Settings(settings))) => Some(SiteCommand {
+                site: command.site,
+                change: Some(Change::Settings(rules.rewrite_settings(settings))),
+            }),
+            _ => None,
         };
-        let rewritten = SiteCommand {
-            site: command.site,
-            change: Some(Change::Settings(rules.rewrite_settings(settings))),
-        };
-        self.state
-            .apply_command(index, leader_time, &rewritten, rows)
+        let command = rewritten.as_ref().unwrap_or(command);
+        self.with_rows(rows, |generation, rows| {
+            generation
+                .state
+                .apply_command(index, leader_time, command, rows)?;
+            match &command.change {
+                Some(Change::Erasure(erasure)) => generation.apply_erasure(erasure, rows),
+                _ => Ok(()),
+            }
+        })
+    }
+
+    fn apply_erasure(
+        &mut self,
+        erasure: &SiteErasure,
+        rows: &mut RowChanges<'_>,
+    ) -> Result<(), StateError> {
+        if erasure.generation != self.generation.0 {
+            return Ok(());
+        }
+        match &erasure.stage {
+            Some(Stage::Begin(rules)) => {
+                self.state.begin_erasure(rules);
+                self.rules = with_erasures(self.initial_rules.as_ref(), &self.state);
+                Ok(())
+            }
+            Some(Stage::Step(step)) => self.state.apply_erasure_step(step, rows),
+            None => Ok(()),
+        }
+    }
+
+    /// Calls `change` with the stored rows and the unwritten changes to them.
+    fn with_rows<T>(
+        &mut self,
+        rows: &dyn RowReader,
+        change: impl FnOnce(&mut Self, &mut RowChanges<'_>) -> T,
+    ) -> T {
+        let mut rows = RowChanges::new(rows, std::mem::take(&mut self.unwritten));
+        let result = change(self, &mut rows);
+        self.unwritten = rows.into_map();
+        result
     }
 
     /// Skips an entry that could not be applied.
@@ -130,6 +187,46 @@ impl GenerationState {
     ///
     /// Fails if a required row cannot be read. The state must then be discarded.
     pub fn checkpoint(&mut self, rows: &dyn RowReader) -> Result<Vec<RowWrite>, StateError> {
-        self.state.checkpoint(rows)
+        if self.unwritten.is_empty() {
+            return self.state.checkpoint(rows);
+        }
+        let mut removals = Vec::new();
+        for row in self.unwritten.keys() {
+            // Days and months may have been rolled up from the stored hours since the erasure.
+            if let SiteRow::HourRollup(hour) = row {
+                removals.extend(remove_rollups_covering(rows, self.state.zone(), *hour)?);
+            }
+        }
+        let mut changes = RowChanges::new(rows, std::mem::take(&mut self.unwritten));
+        changes.extend(removals);
+        changes.extend(self.state.checkpoint(&changes)?);
+        let changes = changes.into_map().into_iter();
+        Ok(changes
+            .map(|(row, value)| RowWrite { row, value })
+            .collect())
     }
+
+    /// See [`SiteState::state_hash`].
+    ///
+    /// # Errors
+    ///
+    /// Fails if a row cannot be read.
+    pub fn state_hash(&self, rows: &dyn RowReader) -> Result<[u8; 32], StateError> {
+        self.state
+            .state_hash(&RowChanges::new(rows, self.unwritten.clone()))
+    }
+}
+
+/// Returns the rules with the exclusions of the state's erasures added.
+fn with_erasures(
+    rules: Option<&Arc<CompiledRules>>,
+    state: &SiteState,
+) -> Option<Arc<CompiledRules>> {
+    let mut rules = rules.cloned();
+    for exclusion in state.erasures().exclusions() {
+        Arc::make_mut(rules.get_or_insert_default())
+            .subjects
+            .add(exclusion);
+    }
+    rules
 }

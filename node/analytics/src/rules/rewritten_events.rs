@@ -61,6 +61,22 @@ impl<'a> RewrittenEvents<'a> {
         }
     }
 
+    /// Keeps only the events that `is_kept` accepts. It is called with each event's position in the slice.
+    pub(crate) fn filter(
+        batch: &'a EventBatch,
+        events: &'a SiteEvents,
+        is_kept: impl Fn(usize, &StoredEvent) -> bool,
+    ) -> Self {
+        let (mut kept, mut excluded) = (Vec::new(), Vec::new());
+        for (position, event) in events.events.iter().enumerate() {
+            match is_kept(position, event) {
+                true => kept.push(event.clone()),
+                false => excluded.push(position),
+            }
+        }
+        Self::changed(batch, events, kept, excluded)
+    }
+
     pub(super) fn with_tables(
         self,
         extra_texts: Vec<Bytes>,

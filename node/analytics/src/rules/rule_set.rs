@@ -2,9 +2,8 @@
 
 #[cfg(doc)]
 use ringtail_proto::EventFlags;
-use ringtail_proto::{UnixMillis, VisitorId};
+use ringtail_proto::{UnixMillis, VisitorId, subject_hash};
 use serde::{Deserialize, Serialize};
-use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::{CompiledRules, Pattern, RuleSetError, pattern::RegexBudget};
 use crate::GoalTrigger;
@@ -177,13 +176,10 @@ pub enum ExclusionSubject {
 }
 
 impl ExclusionSubject {
-    const USER_CONTEXT: &'static str = "ringtail 2026-11 user id of a subject that is left out";
-    const VISITOR_SEED: u64 = 0x5AB1_EC70_0FF0_0001;
-
     /// Creates the subject for a visitor.
     #[must_use]
     pub fn visitor(visitor: VisitorId) -> Self {
-        Self::Visitor(Self::visitor_hash(visitor.0))
+        Self::Visitor(subject_hash::visitor(visitor.0))
     }
 
     /// Creates the subject for a user and for the visitors whose events without a user id belong to the same person.
@@ -191,29 +187,14 @@ impl ExclusionSubject {
     pub fn user(user_id: &str, visitors: impl IntoIterator<Item = VisitorId>) -> Self {
         let mut visitors: Vec<u64> = visitors
             .into_iter()
-            .map(|visitor| Self::visitor_hash(visitor.0))
+            .map(|visitor| subject_hash::visitor(visitor.0))
             .collect();
         visitors.sort_unstable();
         visitors.dedup();
         Self::User {
-            id: Self::user_hash(user_id.as_bytes()),
+            id: subject_hash::user(user_id.as_bytes()),
             visitors,
         }
-    }
-
-    /// Returns the hash by which rules identify a visitor.
-    #[must_use]
-    pub fn visitor_hash(visitor: u64) -> u64 {
-        xxh3_64_with_seed(&visitor.to_le_bytes(), Self::VISITOR_SEED)
-    }
-
-    /// Returns the hash by which rules identify a user id.
-    #[must_use]
-    pub fn user_hash(user_id: &[u8]) -> [u8; 16] {
-        let hash = blake3::derive_key(Self::USER_CONTEXT, user_id);
-        let mut id = [0; 16];
-        id.copy_from_slice(hash.split_at(16).0);
-        id
     }
 }
 

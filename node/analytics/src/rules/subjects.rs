@@ -4,6 +4,7 @@ use hashbrown::HashMap;
 use ringtail_proto::{
     UnixMillis, VisitorId,
     stored::{EventBatch, StoredEvent},
+    subject_hash,
 };
 
 use super::{
@@ -52,7 +53,7 @@ impl ExclusionFilter {
             Some(_) if subjects.users.is_empty() => None,
             Some(user) => subjects
                 .users
-                .get(&ExclusionSubject::user_hash(user.as_bytes()))
+                .get(&subject_hash::user(user.as_bytes()))
                 .copied(),
         };
         by_visitor.max(by_user).is_some_and(|until| time.0 <= until)
@@ -66,21 +67,21 @@ impl ExcludedSubjects {
     pub(super) fn compile(rules: &[Exclusion]) -> Result<Self, RuleSetError> {
         check_list_len("without", rules.len(), RuleSet::EXCLUSIONS_MAX)?;
         let mut subjects = Self::default();
-        for rule in rules {
-            let until = rule.until.map_or(i64::MAX, |until| until.0);
-            match &rule.subject {
-                ExclusionSubject::Visitor(visitor) => {
-                    extend(&mut subjects.visitors, *visitor, until)
-                }
-                ExclusionSubject::User { id, visitors } => {
-                    extend(&mut subjects.users, *id, until);
-                    for visitor in visitors {
-                        extend(&mut subjects.anonymous, *visitor, until);
-                    }
+        rules.iter().for_each(|rule| subjects.add(rule));
+        Ok(subjects)
+    }
+
+    pub(super) fn add(&mut self, rule: &Exclusion) {
+        let until = rule.until.map_or(i64::MAX, |until| until.0);
+        match &rule.subject {
+            ExclusionSubject::Visitor(visitor) => extend(&mut self.visitors, *visitor, until),
+            ExclusionSubject::User { id, visitors } => {
+                extend(&mut self.users, *id, until);
+                for visitor in visitors {
+                    extend(&mut self.anonymous, *visitor, until);
                 }
             }
         }
-        Ok(subjects)
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -112,9 +113,7 @@ impl ExcludedSubjects {
             Some(_) if self.users.is_empty() => None,
             Some(position) => users.get_or_insert_with(position, || {
                 let user_id = batch.texts.get(position as usize)?;
-                self.users
-                    .get(&ExclusionSubject::user_hash(user_id))
-                    .copied()
+                self.users.get(&subject_hash::user(user_id)).copied()
             }),
         };
         by_visitor.max(by_user)
@@ -138,10 +137,6 @@ fn visitor_excluded_until(
     let previous = (previous != 0).then_some(previous);
     std::iter::once(visitor)
         .chain(previous)
-        .filter_map(|visitor| {
-            exclusions
-                .get(&ExclusionSubject::visitor_hash(visitor))
-                .copied()
-        })
+        .filter_map(|visitor| exclusions.get(&subject_hash::visitor(visitor)).copied())
         .max()
 }

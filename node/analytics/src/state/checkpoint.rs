@@ -253,6 +253,7 @@ impl SiteState {
             hot_slots: self.hot_slots.clone(),
             v1_runs: None,
             expiry: self.expiry.stored,
+            erasures: (*self.erasures).clone(),
             trailer: SiteRowTrailer {
                 keeps_source: self.ever_kept_source.then_some(self.settings.keeps_source),
                 runs,

@@ -110,6 +110,7 @@ impl SiteState {
         state.timeout_ms_max = body.timeout_ms_max;
         state.first_hour = body.first_hour;
         state.expiry = ExpiryState::from_stored(body.expiry);
+        state.erasures = Arc::new(body.erasures);
         state.imports = Arc::new(body.imports);
         state.dropped = Arc::new(body.dropped);
         state.dedup = Dedup::load(&body.dedup, rows)?;
@@ -134,7 +135,7 @@ impl SiteState {
     }
 }
 
-fn load_recent(
+pub(super) fn load_recent(
     stored: super::recent::StoredRecent,
     values: &crate::rows::stored_values::StoredValues,
     interner: &mut Interner,

@@ -2,7 +2,7 @@
 
 mod batch_tables;
 mod checkpoint;
-mod derivation;
+mod erasure;
 pub(crate) mod error;
 mod expiry;
 pub(crate) mod hot_runs;
@@ -16,6 +16,7 @@ mod load;
 mod recent;
 mod resolve;
 mod rewrite_log;
+mod row_changes;
 mod site_row;
 mod site_state;
 mod state_hash;
@@ -24,8 +25,8 @@ mod value_overflow;
 mod view;
 
 pub(crate) use batch_tables::BatchTables;
-pub use derivation::{
-    Derivation, DeriveError, ErasedEventSearch, HistoryItem, HistoryReader, SlotCheck,
+pub use erasure::{
+    ErasedEventSearch, ErasurePlan, ErasurePlanner, HistoryItem, PlanError, SiteErasures,
 };
 pub use error::StateError;
 pub use expiry::ExpiryBounds;
@@ -34,5 +35,6 @@ pub use imports::{IMPORT_SOURCES_MAX, ImportProgress};
 pub use load::SiteHeader;
 pub use recent::{RECENT_MINUTES, RecentCell, RecentTable};
 pub(crate) use resolve::effective_time;
+pub(crate) use row_changes::RowChanges;
 pub use site_state::{DICTIONARY_BYTES_MAX, LATE_EVENTS_HARD_MAX, LATE_EVENTS_MAX, SiteState};
 pub use view::{RangeVersion, SiteView, VisitSpan};

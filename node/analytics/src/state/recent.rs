@@ -20,6 +20,7 @@ use crate::{
         hit_sum::HitKind,
         segment::Remap,
     },
+    zone::MINUTE_MS,
 };
 
 /// The number of recent minutes, including the current one.
@@ -29,7 +30,6 @@ const RECENT_VALUES_MAX: usize = 200;
 /// A minute lists up to this many events before switching to cells. Below that, cells take more memory because few
 /// events share one.
 const LISTED_MAX: usize = 512;
-const MINUTE_MS: i64 = 60_000;
 
 /// A breakdown of the realtime view.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -183,6 +183,13 @@ impl RecentMinutes {
     /// Removes the minutes before a time. Without new events, a site would keep its last minutes forever.
     pub(crate) fn remove_before(&mut self, time_ms: i64) {
         self.minutes = self.minutes.split_off(&time_ms);
+    }
+
+    /// Returns the minutes with the given start times.
+    pub(crate) fn select(&self, starts: &BTreeSet<i64>) -> Self {
+        let mut minutes = self.minutes.clone();
+        minutes.retain(|start, _| starts.contains(start));
+        Self { minutes }
     }
 
     /// Replaces the minutes with the given start times by those of `other`, or removes them if it has none.

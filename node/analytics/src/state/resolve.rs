@@ -1,7 +1,7 @@
 //! Conversion of a batch's event into an applied event: validation, choice of its time, and interning of its values.
 
 use ringtail_proto::{
-    CurrencyCode, DropReason, EventFlags, EventId, UnixMillis,
+    CurrencyCode, DropReason, EventFlags, UnixMillis,
     stored::{Acquisition, StoredEvent},
 };
 
@@ -195,7 +195,7 @@ pub(crate) fn resolve(
         && (meets_goal || revenue.is_some())
         && kind != EventKind::Engagement
         && has_no_source(acquisition);
-    let id = EventId(u128::from(event.id_high) << 64 | u128::from(event.id_low));
+    let id = event.id();
     let lasted_ms = match kind {
         EventKind::Engagement if flags.is_level_5() => i64::from(event.engaged_ms),
         _ => 0,

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use ringtail_proto::{HourStart, LogIndex, Text, UnixMillis};
 use serde::{Deserialize, Serialize};
 
-use super::{expiry::ExpiryBounds, imports::Imports, recent::StoredRecent};
+use super::{erasure::SiteErasures, expiry::ExpiryBounds, imports::Imports, recent::StoredRecent};
 use crate::{
     AppliedSettings, Zone,
     dedup::StoredDedup,
@@ -21,10 +21,12 @@ use crate::{
     },
 };
 
-/// A row has the lowest version that can hold it. In version 3 a [`SiteRowTrailer`] follows the body, and in version 4
-/// the [`ExpiryBounds`] follow that.
-const SITE_VERSIONS: RangeInclusive<u8> = 2..=4;
+/// A row has the lowest version that can hold it. In version 3 a [`SiteRowTrailer`] follows the body. Version 4 adds
+/// the [`ExpiryBounds`], and version 5 the [`SiteErasures`].
+const SITE_VERSIONS: RangeInclusive<u8> = 2..=ERASURES_VERSION;
 const TRAILER_VERSION: u8 = 3;
+const EXPIRY_VERSION: u8 = 4;
+const ERASURES_VERSION: u8 = 5;
 const HOT_VERSIONS: RangeInclusive<u8> = 1..=2;
 /// Hot state is written often and read only after a restart.
 const COMPRESSION_LEVEL: i32 = 1;
@@ -51,6 +53,8 @@ pub(super) struct SiteRowBody {
     pub(super) trailer: SiteRowTrailer,
     #[serde(skip)]
     pub(super) expiry: ExpiryBounds,
+    #[serde(skip)]
+    pub(super) erasures: SiteErasures,
 }
 
 /// The fields that older binaries do not support.
@@ -71,8 +75,12 @@ impl SiteRowBody {
             self.v1_runs = v1_runs;
         }
         match &self.trailer {
+            trailer if self.erasures != SiteErasures::default() => encode(
+                ERASURES_VERSION,
+                &(&self, trailer, self.expiry, &self.erasures),
+            ),
             trailer if self.expiry != ExpiryBounds::NONE => {
-                encode(*SITE_VERSIONS.end(), &(&self, trailer, self.expiry))
+                encode(EXPIRY_VERSION, &(&self, trailer, self.expiry))
             }
             SiteRowTrailer {
                 keeps_source: None,
@@ -85,7 +93,10 @@ impl SiteRowBody {
     pub(super) fn decode(bytes: &[u8]) -> Result<Self, RowError> {
         let plain = unpack(strip_version(bytes, SITE_VERSIONS)?)?;
         let (mut body, rest) = postcard::take_from_bytes::<Self>(&plain).map_err(damaged)?;
-        if bytes.first() == Some(SITE_VERSIONS.end()) {
+        if bytes.first() == Some(&ERASURES_VERSION) {
+            (body.trailer, body.expiry, body.erasures) =
+                postcard::from_bytes(rest).map_err(damaged)?;
+        } else if bytes.first() == Some(&EXPIRY_VERSION) {
             (body.trailer, body.expiry) = postcard::from_bytes(rest).map_err(damaged)?;
         } else if !rest.is_empty() {
             body.trailer = postcard::from_bytes(rest).map_err(damaged)?;

@@ -7,13 +7,13 @@ use std::{
 
 use bytes::Bytes;
 use ringtail_proto::{
-    DropReason, EventFlags, EventId, HourStart, LogIndex, RowReader, SiteId, Text, UnixMillis,
-    Verdict,
+    DropReason, EventFlags, HourStart, LogIndex, RowReader, SiteId, Text, UnixMillis, Verdict,
     stored::{self, EventBatch, SiteCommand, SiteEvents},
 };
 
 use super::{
     batch_tables::BatchTables,
+    erasure::SiteErasures,
     error::StateError,
     expiry::ExpiryState,
     hot_runs::{AddOutcome, HotRuns},
@@ -25,11 +25,13 @@ use super::{
     rewrite_log::RewriteLog,
 };
 use crate::{
-    AppliedSettings, RewrittenEvents,
+    AppliedSettings, RewrittenEvents, Zone,
     cell::Uniques,
     dedup::{Dedup, ImportedLines},
     interner::Interner,
+    rows::minute::minute_number,
     visit::applied_event::{AppliedEvent, EventKind},
+    zone::MINUTE_MS,
 };
 
 /// With this many pending late events, a checkpoint is due immediately.
@@ -40,7 +42,6 @@ pub const LATE_EVENTS_HARD_MAX: usize = 200_000;
 pub const DICTIONARY_BYTES_MAX: usize = 64 << 20;
 /// A smaller dictionary is not worth rebuilding.
 pub(super) const REBUILD_BYTES_MIN: usize = 64 << 10;
-const MINUTE_MS: i64 = 60_000;
 
 /// The complete analytics state of one site.
 ///
@@ -76,6 +77,7 @@ pub struct SiteState {
     /// The earliest hour with an accepted event.
     pub(super) first_hour: Option<HourStart>,
     pub(super) expiry: ExpiryState,
+    pub(super) erasures: Arc<SiteErasures>,
     pub(super) dirty_since: Option<LogIndex>,
     pub(super) is_checkpoint_requested: bool,
     /// The hot rows in the store, oldest first.
@@ -114,6 +116,7 @@ impl SiteState {
             recent: RecentMinutes::default(),
             first_hour: None,
             expiry: ExpiryState::default(),
+            erasures: Arc::default(),
             dirty_since: None,
             is_checkpoint_requested: false,
             hot_slots: Vec::new(),
@@ -143,6 +146,10 @@ impl SiteState {
     #[must_use]
     pub const fn index(&self) -> LogIndex {
         self.index
+    }
+
+    pub(crate) fn zone(&self) -> &Zone {
+        &self.settings.zone
     }
 
     /// Returns the highest leader timestamp applied.
@@ -274,7 +281,8 @@ impl SiteState {
                 Ok(())
             }
             Some(stored::site_command::Change::Expiry(expiry)) => self.expire(expiry, rows),
-            None => Ok(()),
+            // An erasure changes the rules, so the `GenerationState` applies it.
+            Some(stored::site_command::Change::Erasure(_)) | None => Ok(()),
         }
     }
 
@@ -348,7 +356,7 @@ impl SiteState {
             Ok(time_ms) => time_ms,
             Err(reason) => return Ok(self.drop_event(reason)),
         };
-        let id = EventId(u128::from(event.id_high) << 64 | u128::from(event.id_low)).hash();
+        let id = event.id().hash();
         if !is_import && self.dedup.find(id, self.leader_time, rows)?.is_some() {
             return Ok(Verdict::Duplicate);
         }
@@ -475,10 +483,9 @@ impl SiteState {
         let hash = self.visitor_hash(event.visitor);
         let sums = self.hours.entry(hour).or_default();
         if event.kind != EventKind::Engagement {
-            let number = (event.time_ms - hour.0).div_euclid(MINUTE_MS).clamp(0, 59);
             let is_pageview = event.kind == EventKind::Pageview;
             Arc::make_mut(&mut sums.minutes)
-                .get_or_insert(number as u8)
+                .get_or_insert(minute_number(hour, event.time_ms))
                 .add(hash, is_pageview);
         }
         if is_late {

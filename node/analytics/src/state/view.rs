@@ -10,6 +10,7 @@ use ringtail_proto::{
 };
 
 use super::{
+    erasure::SiteErasures,
     error::StateError,
     expiry::ExpiryBounds,
     hot_runs::RunChunk,
@@ -31,9 +32,8 @@ use crate::{
         segment::VisitSegment,
     },
     zone::HOUR_MS,
+    zone::MINUTE_MS,
 };
-
-const MINUTE_MS: i64 = 60_000;
 
 /// A snapshot of the state at one log index. It is cheap to take because it shares the state's chunks until they
 /// change.
@@ -52,6 +52,7 @@ pub struct SiteView {
     hot_from: Option<HourStart>,
     first_hour: Option<HourStart>,
     expiry: ExpiryBounds,
+    erasures: Arc<SiteErasures>,
     rewrite_log: RewriteLog,
     /// Whether a checkpoint can still change the in-memory data.
     is_dirty: bool,
@@ -103,6 +104,7 @@ impl SiteState {
             hot_from: self.hot_from,
             first_hour: self.first_hour,
             expiry: self.expiry.stored,
+            erasures: self.erasures.clone(),
             rewrite_log: self.rewrite_log.clone(),
             is_dirty: self.dirty_since.is_some(),
             pending_late: self.late.len(),
@@ -120,6 +122,12 @@ impl SiteView {
     #[must_use]
     pub const fn site(&self) -> SiteId {
         self.site
+    }
+
+    /// Returns the erasures that changed this generation in place.
+    #[must_use]
+    pub fn erasures(&self) -> &SiteErasures {
+        &self.erasures
     }
 
     /// Returns the index of the last entry that the view includes.

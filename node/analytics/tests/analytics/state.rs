@@ -3,7 +3,7 @@
 mod arrival_order;
 mod caps;
 mod dedup;
-mod derivation;
+mod erasure;
 mod expiry;
 mod golden;
 mod imports;

@@ -27,8 +27,8 @@ impl CheckpointStore for TruncatesSnapshots {
         self.0.persist()
     }
 
-    fn purge_removed(&self) -> Result<bool, StoreError> {
-        self.0.purge_removed()
+    fn purge_removed(&self, groups: &[GroupId]) -> Result<bool, StoreError> {
+        self.0.purge_removed(groups)
     }
 
     fn written_bytes(&self) -> u64 {

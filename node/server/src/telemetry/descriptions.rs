@@ -64,6 +64,10 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
         "1 while the archive is reachable, otherwise 0.",
     ),
     (
+        "ringtail_archive_removal_read_bytes_total",
+        "Bytes of archive files that retention and erasure have read in full.",
+    ),
+    (
         "ringtail_archive_removed_rows_total",
         "Events removed from the archive by retention and erasure.",
     ),
@@ -198,7 +202,7 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     ),
     (
         "ringtail_erasure_full_replays_total",
-        "Erasures for which this node had to replay a site's whole history.",
+        "Erasures that this node could not carry out in place, so that the site is rebuilt.",
     ),
     (
         "ringtail_erasure_oldest_unix_seconds",

@@ -21,10 +21,7 @@ use ringtail_proto::{ErrorKind, SiteGeneration};
 use ringtail_runtime::JobRunner;
 use tokio::sync::watch;
 
-use super::{
-    desired_generations::MetadataGenerations, erasure_deriver::ErasureDeriver,
-    removals::MetadataRemovals,
-};
+use super::{desired_generations::MetadataGenerations, removals::MetadataRemovals};
 use crate::retention::ExpiredSites;
 
 /// The interval between attempts to open an unreachable archive.
@@ -50,6 +47,8 @@ pub struct ArchiveService {
     archiver: Arc<OnceLock<Arc<NodeArchiver>>>,
     builder: Arc<OnceLock<Arc<NodeBuilder>>>,
     pub(crate) expired_sites: ExpiredSites,
+    /// Held while an expiry or an erasure replaces stored hours of a site.
+    pub(crate) rewriting_hours: Arc<tokio::sync::Mutex<()>>,
 }
 
 type NodeArchiver = Archiver;
@@ -74,6 +73,7 @@ impl ArchiveService {
             archiver: Arc::default(),
             builder: Arc::default(),
             expired_sites: ExpiredSites::default(),
+            rewriting_hours: Arc::default(),
         };
         let Some(options) = &archive_service.options else {
             return Ok(archive_service);
@@ -231,15 +231,8 @@ impl ArchiveService {
                 archiver = archiver.with_space_guard(disk_limit);
             }
             let archiver = Arc::clone(archive_service.archiver.get_or_init(|| Arc::new(archiver)));
-            let deriver = ErasureDeriver {
-                metadata,
-                partitions: Arc::clone(&partitions),
-                archive: Arc::clone(&archive),
-                failures: parking_lot::Mutex::default(),
-            };
             let builder =
-                GenerationBuilder::new(partitions, Arc::clone(&archive), desired, options)
-                    .with_deriver(Arc::new(deriver));
+                GenerationBuilder::new(partitions, Arc::clone(&archive), desired, options);
             let builder = Arc::clone(archive_service.builder.get_or_init(|| Arc::new(builder)));
             let watching = archive_service.watch_failures(archive.failure());
             tokio::join!(

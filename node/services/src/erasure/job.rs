@@ -6,6 +6,7 @@
 
 mod coordinator;
 mod identity;
+mod in_place;
 mod purge;
 
 use std::{
@@ -14,7 +15,6 @@ use std::{
     time::Duration,
 };
 
-use futures::{StreamExt as _, stream::FuturesUnordered};
 use parking_lot::Mutex;
 use ringtail_analytics::RuleSetError;
 use ringtail_archive::ArchiveError;
@@ -24,11 +24,11 @@ use ringtail_log::{LogError, SegmentId};
 use ringtail_membership::{NodeHealthMonitor, ReplicaManager};
 use ringtail_metadata::{Actor, Erasure, ErasureId, Metadata, MetadataCommand, MetadataError};
 use ringtail_partition::{PartitionError, Partitions};
-use ringtail_proto::{LogIndex, NodeId};
+use ringtail_proto::{LogIndex, NodeId, SiteId};
 use ringtail_raft::RaftNode;
-use ringtail_router::Router;
+use ringtail_router::{RouteError, Router};
 use ringtail_runtime::{Clock, ticker};
-use tokio::{sync::Semaphore, time::Instant};
+use tokio::{sync::Semaphore, task::JoinSet, time::Instant};
 
 use crate::{archive::ArchiveService, mirror::MirrorService, reprocess::ReprocessService};
 
@@ -36,7 +36,7 @@ pub(crate) use coordinator::redacted_rules;
 
 /// The interval between coordination rounds.
 const COORDINATION_INTERVAL: Duration = Duration::from_secs(1);
-/// The maximum number of concurrent identity searches.
+/// The maximum number of concurrent searches of site histories.
 pub(crate) const SEARCHES_MAX: usize = 2;
 /// The minimum interval between purge rounds. Each round checkpoints all dirty sites.
 const PURGE_INTERVAL: Duration = Duration::from_secs(2);
@@ -72,6 +72,8 @@ pub(crate) struct Residue {
     closed_early: Mutex<BTreeSet<ErasureId>>,
     /// When this process first saw each erasure whose subject is not resolved yet.
     first_seen: Mutex<BTreeMap<ErasureId, Instant>>,
+    /// The number of consecutive failed attempts to erase people from a site in place.
+    failures: Mutex<BTreeMap<SiteId, u32>>,
     throttle: Mutex<Option<PurgeThrottle>>,
 }
 
@@ -138,6 +140,12 @@ pub(crate) enum ErasureError {
     Log(#[from] LogError),
     #[error(transparent)]
     Store(#[from] StoreError),
+    #[error(transparent)]
+    Route(#[from] RouteError),
+    #[error("the site's visits or its leader changed while the erasure was prepared")]
+    ConcurrentChange,
+    #[error("this replica skipped a step of erasure {0}; reprocess the site to finish it")]
+    StepSkipped(ErasureId),
     #[error("cannot delete snapshots: {0}")]
     Snapshots(#[from] std::io::Error),
     #[error("the node is shutting down")]
@@ -150,21 +158,25 @@ impl ErasureJob {
         tokio::join!(self.run_coordinator(), self.run_purger());
     }
 
-    async fn run_coordinator(&self) {
+    async fn run_coordinator(self: &Arc<Self>) {
         let mut ticks = ticker(COORDINATION_INTERVAL);
-        let (mut searches, mut in_progress) = (FuturesUnordered::new(), BTreeSet::new());
+        let (mut tasks, mut in_progress) = (JoinSet::new(), BTreeSet::new());
         loop {
             tokio::select! {
                 _ = ticks.tick() => {
-                    for unresolved in self.coordinate().await {
-                        if in_progress.insert(unresolved.id) {
-                            searches.push(self.find_subject(unresolved));
+                    for task in self.coordinate().await {
+                        if in_progress.insert(task) {
+                            let job = Arc::clone(self);
+                            tasks.spawn(async move { job.run_task(task).await });
                         }
                     }
                 }
-                Some(erasure) = searches.next() => {
-                    in_progress.remove(&erasure);
-                }
+                Some(joined) = tasks.join_next() => match joined.map_err(tokio::task::JoinError::try_into_panic) {
+                    Ok(task) => _ = in_progress.remove(&task),
+                    Err(Ok(panic)) => std::panic::resume_unwind(panic),
+                    // The runtime is shutting down.
+                    Err(Err(_)) => return,
+                },
             }
         }
     }

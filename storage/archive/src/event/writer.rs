@@ -132,8 +132,7 @@ impl EventWriter {
 
     fn push_event(&mut self, event: &StoredEvent, batch: &EventBatch) {
         let text = |position: u32| batch.texts.get(position as usize);
-        let id = u128::from(event.id_high) << 64 | u128::from(event.id_low);
-        self.ids.push(id.to_be_bytes());
+        self.ids.push(event.id().0.to_be_bytes());
         self.client_times
             .push((event.time_ms != 0).then_some(event.time_ms));
         self.visitors.push(event.visitor);

@@ -12,3 +12,4 @@ mod network_faults;
 mod replay;
 mod schema;
 mod stores;
+mod subject_index;

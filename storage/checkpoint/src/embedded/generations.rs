@@ -135,7 +135,8 @@ pub(super) fn delete_keyspace(database: &Database, name: &str) -> fjall::Result<
     database.delete_keyspace(keyspace)
 }
 
-fn parse_name(name: &str) -> Option<(GroupId, u64)> {
+/// Returns the group and generation of a keyspace, or `None` if it belongs to no group.
+pub(super) fn parse_name(name: &str) -> Option<(GroupId, u64)> {
     let rest = name.strip_prefix("group-")?;
     let (group, generation) = rest.split_once('-').unwrap_or((rest, "0"));
     Some((GroupId(group.parse().ok()?), generation.parse().ok()?))

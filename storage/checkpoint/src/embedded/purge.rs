@@ -2,15 +2,19 @@
 //!
 //! The engine keeps removed and replaced values in two places: in tables until they are compacted, and in the journal
 //! until it is full and every keyspace is flushed. This module forces both: it fills the journal with zeros, flushes
-//! every keyspace, and then fully compacts one keyspace after the other.
+//! every keyspace, and then fully compacts the keyspaces of the given groups. The engine cannot compact a range of keys.
 
 use std::{thread, time::Duration};
 
 use fjall::{Keyspace, KeyspaceCreateOptions, PersistMode};
+use ringtail_proto::GroupId;
 
 use super::{
-    SharedStoreState, compaction_space::without_waiting, directory::journals, engine::Engine,
-    generations::delete_keyspace,
+    SharedStoreState,
+    compaction_space::without_waiting,
+    directory::journals,
+    engine::Engine,
+    generations::{delete_keyspace, parse_name},
 };
 use crate::StoreError;
 
@@ -26,26 +30,32 @@ const FILLER_VALUES_PER_FLUSH: u32 = 8;
 const FILLER_BYTES: u64 = 2 * FILLER_VALUES as u64 * FILLER_VALUE_BYTES as u64;
 
 impl SharedStoreState {
-    /// Returns true if no file still holds a value that was removed or replaced before the call. Fails before writing
-    /// anything unless there is space for a second copy of the largest keyspace.
-    pub(super) fn purge_removed(&self) -> Result<bool, StoreError> {
+    /// Returns true if no file still holds a value of these groups that was removed or replaced before the call. Fails before writing
+    /// anything unless there is space for a second copy of the largest of them.
+    pub(super) fn purge_removed(&self, groups: &[GroupId]) -> Result<bool, StoreError> {
         let engine = self.engine()?;
         self.check_free_space(&engine)?;
-        let sizes = engine
-            .all_keyspaces()
-            .into_iter()
-            .map(|keyspace| keyspace.disk_space());
+        let mut compacted = engine.all_keyspaces();
+        compacted.retain(|keyspace| {
+            parse_name(keyspace.name()).is_some_and(|(group, _)| groups.contains(&group))
+        });
+        let sizes = compacted.iter().map(Keyspace::disk_space);
         self.require_above_reserve(FILLER_BYTES + sizes.max().unwrap_or_default())?;
         let store = self.generations.path();
         let before = journals(store)?;
         let written = engine.database.seqno();
-        let purged = self.rewrite(&engine, written);
+        let purged = self.rewrite(&engine, &compacted, written);
         let deleted = delete_keyspace(&engine.database, FILLER);
         deleted.map_err(|error| self.fail(error))?;
         Ok(purged? && before.is_disjoint(&journals(store)?))
     }
 
-    fn rewrite(&self, engine: &Engine, written: u64) -> Result<bool, StoreError> {
+    fn rewrite(
+        &self,
+        engine: &Engine,
+        compacted: &[Keyspace],
+        written: u64,
+    ) -> Result<bool, StoreError> {
         let keyspaces = engine.all_keyspaces();
         let options = || KeyspaceCreateOptions::default().max_memtable_size(8 << 20);
         let filler = engine.database.keyspace(FILLER, options);
@@ -68,11 +78,11 @@ impl SharedStoreState {
         if snapshots.get_seqno_safe_to_gc() < written {
             return Ok(false);
         }
-        for keyspace in &keyspaces {
+        for keyspace in compacted {
             self.require_above_reserve(keyspace.disk_space())?;
-            let compacted = without_waiting(|| keyspace.major_compact());
+            let outcome = without_waiting(|| keyspace.major_compact());
             // A failed compaction leaves the old tables unchanged.
-            compacted.map_err(|error| self.fail_if_full(error))?;
+            outcome.map_err(|error| self.fail_if_full(error))?;
             // The compacted tables are deleted at the engine's next garbage collection.
             self.trigger_gc(engine, &filler)?;
         }

@@ -182,13 +182,18 @@ fn purge_deletes_removed_values_from_all_files() {
     batch.remove(&GroupKey::named("removed"));
     rows.commit(batch).unwrap();
     assert!(
-        !store.purge_removed().unwrap(),
+        !store.purge_removed(&[GroupId(1)]).unwrap(),
         "a snapshot still references the rows"
     );
     let old = reader.get(&GroupKey::named("removed")).unwrap();
     assert_eq!(old.unwrap(), "the secret of another row");
     drop(reader);
-    assert!(store.purge_removed().unwrap());
+    assert!(store.purge_removed(&[GroupId(2)]).unwrap());
+    assert!(
+        any_file_contains(directory.path(), b"the secret"),
+        "only the given groups are compacted"
+    );
+    assert!(store.purge_removed(&[GroupId(1)]).unwrap());
     assert!(!any_file_contains(directory.path(), b"the secret"));
     drop((rows, store));
     let store = open(directory.path()).unwrap();

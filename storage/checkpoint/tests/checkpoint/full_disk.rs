@@ -194,7 +194,7 @@ fn purge_without_enough_space_fails_and_leaves_the_store_usable() {
     rows.fill(&*group);
     store.persist().unwrap();
     disk.fill(200 << 20);
-    let rejected = store.purge_removed();
+    let rejected = store.purge_removed(&[GroupId(1)]);
     assert!(
         matches!(rejected, Err(StoreError::Full { .. })),
         "{rejected:?}"
@@ -206,7 +206,7 @@ fn purge_without_enough_space_fails_and_leaves_the_store_usable() {
         .unwrap();
     disk.clear();
     wait_while(|| is_full(&store.persist()));
-    wait_while(|| match store.purge_removed() {
+    wait_while(|| match store.purge_removed(&[GroupId(1)]) {
         Err(StoreError::Full { .. }) => true,
         other => !other.unwrap(),
     });

@@ -1,16 +1,17 @@
-//! Tests that an erasure counts only the person's visits again.
+//! Tests that an erasure reads and rewrites only the data around the person's visits.
 
 use jiff::{SignedDuration, Timestamp};
 use reqwest::Method;
 
 use super::{
-    add_site,
+    LOCAL_ARCHIVE, add_site,
     erasures::{cli, wait_for_state},
     events::{JANE, PageView, send, view},
     files::{assert_clean, wait_until_stored},
-    retention::{hashes, import},
+    retention::{hashes, import, wait_for_rows},
     start,
 };
+use crate::backup::{restore, url};
 use crate::support::{
     TestNode,
     data_search::DataSearch,
@@ -26,10 +27,11 @@ async fn counter(node: &TestNode, name: &str) -> u64 {
 }
 
 #[tokio::test]
-async fn erasure_counts_only_the_visits_of_the_person_and_equals_a_reprocessing() {
+async fn erasure_touches_only_the_days_of_the_person_and_equals_a_reprocessing() {
     let (node, token) = start().await;
     add_site(&node, SITE).await;
     import(&node, &Vec::from_iter(5..405));
+    wait_for_rows(&node, &token, 400).await;
     let ago = |hours, view| PageView {
         time: Some((Timestamp::now() - SignedDuration::from_hours(hours)).to_string()),
         ..view
@@ -49,6 +51,7 @@ async fn erasure_counts_only_the_visits_of_the_person_and_equals_a_reprocessing(
     send(&node, &token, &view(5, "/only-jane-read-more", "phone", "")).await;
     wait_for_count(&node, &token, 405).await;
 
+    let archived_visits = counter(&node, "ringtail_archive_visit_rows_total").await;
     let started = cli(
         &node,
         &["erase", "--site", SITE, "--user", JANE, "--detach"],
@@ -61,6 +64,11 @@ async fn erasure_counts_only_the_visits_of_the_person_and_equals_a_reprocessing(
         0
     );
     assert_eq!(counter(&node, "ringtail_reprocess_events_total").await, 4);
+    // Only the hours of Jane's visits are archived again.
+    wait_for_rows(&node, &token, 402).await;
+    let archived_visits =
+        counter(&node, "ringtail_archive_visit_rows_total").await - archived_visits;
+    assert!(archived_visits <= 4, "{archived_visits}");
 
     cli(&node, &["reprocess", "--site", SITE]);
     assert_eq!(
@@ -73,7 +81,66 @@ async fn erasure_counts_only_the_visits_of_the_person_and_equals_a_reprocessing(
         .flat_map(|sites| sites.as_object().unwrap().values());
     let generations: Vec<_> = generations.collect();
     assert!(
-        matches!(generations[..], [derived, replayed] if derived == replayed),
+        matches!(generations[..], [erased, replayed] if erased == replayed),
         "{groups:?}"
     );
+}
+
+#[tokio::test]
+async fn site_that_is_being_reprocessed_is_rebuilt_without_the_person() {
+    let (node, token) = start().await;
+    add_site(&node, SITE).await;
+    import(&node, &[5, 6]);
+    send(
+        &node,
+        &token,
+        &view(1, "/only-jane-read-this", "phone", JANE),
+    )
+    .await;
+    let jane = DataSearch::new(&["/only-jane-read-this"], &[]);
+    wait_until_stored(&jane, &[&node], &token).await;
+    cli(&node, &["reprocess", "--site", SITE]);
+
+    let started = cli(
+        &node,
+        &["erase", "--site", SITE, "--user", JANE, "--detach"],
+    );
+    wait_for_state(&node, &token, started["id"].as_str().unwrap(), &["done"]).await;
+    assert_eq!(
+        counter(&node, "ringtail_erasure_full_replays_total").await,
+        1
+    );
+    assert_clean(&jane, &node);
+    wait_for_rows(&node, &token, 2).await;
+}
+
+#[tokio::test]
+async fn restored_ring_confirms_an_erasure_without_repeating_it() {
+    let (node, token) = start().await;
+    add_site(&node, SITE).await;
+    import(&node, &[5, 6]);
+    send(
+        &node,
+        &token,
+        &view(1, "/only-jane-read-this", "phone", JANE),
+    )
+    .await;
+    let started = cli(
+        &node,
+        &["erase", "--site", SITE, "--user", JANE, "--detach"],
+    );
+    let id = started["id"].as_str().unwrap();
+    wait_for_state(&node, &token, id, &["done"]).await;
+    let folder = tempfile::tempdir().unwrap();
+    let store = url(folder.path());
+    cli(&node, &["backup", "--to", &store]);
+
+    let restored = TestNode::start_with(restore(&store, &[]).0, &[], LOCAL_ARCHIVE);
+    let token = restored.token();
+    wait_for_state(&restored, &token, id, &["done"]).await;
+    assert_eq!(
+        counter(&restored, "ringtail_erasure_full_replays_total").await,
+        0
+    );
+    wait_for_rows(&restored, &token, 2).await;
 }

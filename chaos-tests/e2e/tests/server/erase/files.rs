@@ -75,7 +75,7 @@ fn search_finds_all_values_in_a_compacted_store() {
     }
     let rows = store.group(GroupId(1)).unwrap();
     rows.commit(batch).unwrap();
-    assert!(store.purge_removed().unwrap());
+    assert!(store.purge_removed(&[GroupId(1)]).unwrap());
     let pages: Vec<&str> = pages.iter().map(String::as_str).collect();
     let search = DataSearch::new(&pages, &visitors);
     let found = search.find(directory.path()).into_iter();

@@ -46,7 +46,7 @@ pub(super) fn import(node: &TestNode, ages: &[i64]) {
 }
 
 /// Waits until the SQL tables have `count` events and as many visits.
-async fn wait_for_rows(node: &TestNode, token: &str, count: i64) {
+pub(super) async fn wait_for_rows(node: &TestNode, token: &str, count: i64) {
     let address = format!(
         "postgresql://any:{}@{}/ringtail",
         token.trim(),

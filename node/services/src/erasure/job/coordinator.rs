@@ -1,7 +1,8 @@
-//! Coordination of erasures by the leader of the site's group. The leader resolves the subject, starts a generation
-//! that excludes it, and switches to that generation once all responsive replicas have built it.
+//! Coordination of erasures by the leader of the site's group. The leader resolves the subject and erases it in
+//! place. If that is not possible, it starts a generation that excludes the subject, and switches to that generation
+//! once all responsive replicas have built it.
 
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, time::Duration};
 
 use ringtail_analytics::{RuleSet, RuleSetError};
 use ringtail_metadata::{
@@ -19,9 +20,18 @@ const INGESTION_GRACE_PERIOD: Duration = Duration::from_millis(AHEAD_MS_MAX as u
 /// The time without a response after which an erasure no longer waits for a node's spool.
 const DOWN_AFTER_MS: i64 = 15_000;
 
+/// Slow work, which runs concurrently with that of other erasures.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum ErasureTask {
+    /// Finds the visitors of an erasure's subject.
+    Resolve(ErasureId),
+    /// Stops counting the resolved subjects of a site.
+    Erase(SiteId),
+}
+
 impl ErasureJob {
-    /// Advances the erasures of sites whose groups this node leads. Returns those whose subject must still be resolved.
-    pub(super) async fn coordinate(&self) -> Vec<Arc<Erasure>> {
+    /// Advances the erasures of sites whose groups this node leads, and returns the tasks that they need.
+    pub(super) async fn coordinate(&self) -> BTreeSet<ErasureTask> {
         let mut erasures = self.metadata.view().erasures();
         let slots = self.partitions.slots();
         erasures.retain(|erasure| {
@@ -31,33 +41,34 @@ impl ErasureJob {
             let mut open = erasures.iter();
             open.any(|erasure| erasure.id == *id)
         });
-        let (mut unresolved, mut known, mut building) =
-            (Vec::new(), BTreeSet::new(), BTreeSet::new());
+        let (mut tasks, mut building) = (BTreeSet::new(), BTreeSet::new());
         for erasure in &erasures {
             match erasure.stage {
-                ErasureStage::Requested => unresolved.push(Arc::clone(erasure)),
-                ErasureStage::Resolved => {
-                    known.insert(erasure.site);
-                }
-                ErasureStage::Building => {
-                    building.insert((erasure.site, erasure.generation));
-                }
-                _ => {}
-            }
+                ErasureStage::Requested => tasks.insert(ErasureTask::Resolve(erasure.id)),
+                ErasureStage::Resolved => tasks.insert(ErasureTask::Erase(erasure.site)),
+                _ => building.insert((erasure.site, erasure.generation)),
+            };
         }
-        for site in known {
-            log_failure(self.start_generation(site, &erasures).await);
-        }
+        self.residue
+            .failures
+            .lock()
+            .retain(|site, _| tasks.contains(&ErasureTask::Erase(*site)));
         for (site, generation) in building {
             log_failure(self.switch_generation(site, generation).await);
         }
-        unresolved
+        tasks
     }
 
-    /// Resolves the subject of an erasure. This can be slow and runs concurrently with other erasures.
-    pub(super) async fn find_subject(&self, erasure: Arc<Erasure>) -> ErasureId {
-        log_failure(self.resolve(&erasure).await);
-        erasure.id
+    /// Runs a task and returns it.
+    pub(super) async fn run_task(&self, task: ErasureTask) -> ErasureTask {
+        log_failure(match task {
+            ErasureTask::Resolve(id) => match self.metadata.view().erasure(id) {
+                Some(erasure) => self.resolve(&erasure).await,
+                None => Ok(()),
+            },
+            ErasureTask::Erase(site) => self.erase(site).await,
+        });
+        task
     }
 
     async fn resolve(&self, erasure: &Erasure) -> Result<(), ErasureError> {
@@ -83,40 +94,62 @@ impl ErasureJob {
         .await
     }
 
-    /// Starts generations that exclude all subjects resolved so far. Subjects resolved later wait for the next ones.
-    async fn start_generation(
-        &self,
-        site: SiteId,
-        erasures: &[Arc<Erasure>],
-    ) -> Result<(), ErasureError> {
+    /// Erases the subjects resolved so far. Subjects resolved later wait for the next round.
+    async fn erase(&self, site: SiteId) -> Result<(), ErasureError> {
         let metadata_view = self.metadata.view();
-        let Some(known) = metadata_view.site(site) else {
+        let Some(site_record) = metadata_view
+            .site(site)
+            .filter(|_| !metadata_view.is_erasing(site))
+        else {
             return Ok(());
         };
-        if metadata_view.is_erasing(site) {
+        let erasures = metadata_view.erasures();
+        let resolved = erasures
+            .iter()
+            .filter(|erasure| erasure.site == site && erasure.stage == ErasureStage::Resolved);
+        let resolved: Vec<&Erasure> = resolved.map(|erasure| &**erasure).collect();
+        let Some(first) = resolved.first() else {
+            return Ok(());
+        };
+        if self.confirm_restored(&resolved).await? {
             return Ok(());
         }
         let generation_set = metadata_view.generation_set(site);
-        let checked = self.reprocess.check_history_available(&known).await;
-        let site_record = known;
-        let known = erasures
-            .iter()
-            .filter(|erasure| erasure.site == site && erasure.stage == ErasureStage::Resolved);
-        let mut known: Vec<&Erasure> = known.map(|erasure| &**erasure).collect();
-        if let Err(error) = checked {
+        if let Err(error) = self.reprocess.check_history_available(&site_record).await {
             // The archive may have dropped events since the request. Other errors, such as an unresponsive node, are
             // temporary.
-            return match (error.kind, known.first()) {
-                (ErrorKind::Conflict, Some(erasure)) => self.reject(erasure.id, &error).await,
+            return match error.kind {
+                ErrorKind::Conflict => self.reject(first.id, &error).await,
                 _ => Ok(()),
             };
         }
+        let generation_set = generation_set.as_deref();
+        match self
+            .erase_in_place(&site_record, generation_set, &resolved)
+            .await?
+        {
+            true => Ok(()),
+            false => {
+                self.start_generation(&site_record, generation_set, resolved)
+                    .await
+            }
+        }
+    }
+
+    /// Starts generations that exclude the subjects of the given erasures.
+    async fn start_generation(
+        &self,
+        site_record: &Site,
+        generation_set: Option<&SiteGenerationSet>,
+        mut known: Vec<&Erasure>,
+    ) -> Result<(), ErasureError> {
+        let (site, metadata_view) = (site_record.id, self.metadata.view());
         let is_of_level_5 = metadata_view.is_feature_level_enabled(LEVEL_5);
-        let redacted = match redacted_rules(generation_set.as_deref(), &known, is_of_level_5) {
+        let redacted = match redacted_rules(generation_set, &known, is_of_level_5) {
             // The rules may still have capacity for one of the subjects.
             Err(_) if known.len() > 1 => {
                 known.truncate(1);
-                redacted_rules(generation_set.as_deref(), &known, is_of_level_5)
+                redacted_rules(generation_set, &known, is_of_level_5)
             }
             redacted => redacted,
         };
@@ -133,7 +166,7 @@ impl ErasureJob {
         };
         let next = redacted.next.as_mut().map(|(_, rules)| rules);
         let rules: Vec<_> = next.into_iter().chain([&mut redacted.rules]).collect();
-        if let Err(error) = self.reprocess.fix_timezone(&site_record, rules).await {
+        if let Err(error) = self.reprocess.fix_timezone(site_record, rules).await {
             return match (error.kind, known.first()) {
                 (ErrorKind::Conflict | ErrorKind::InvalidRequest, Some(erasure)) => {
                     self.reject(erasure.id, &error).await
@@ -144,6 +177,7 @@ impl ErasureJob {
         let erasures: Vec<ErasureId> = known.iter().map(|erasure| erasure.id).collect();
         let numbers: Vec<u64> = erasures.iter().map(|erasure| erasure.0).collect();
         tracing::info!(%site, erasures = ?numbers, "erase: building a generation without the subjects");
+        metrics::counter!("ringtail_erasure_full_replays_total").increment(1);
         self.execute(MetadataCommand::BeginErasure {
             site,
             erasures,

@@ -3,10 +3,10 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use ringtail_analytics::{ExclusionSubject, RuleSet};
-use ringtail_archive::EventIdentity;
+use ringtail_archive::IndexKey;
 use ringtail_history::{HistoryError, SiteHistory};
 use ringtail_metadata::{ERASED_VISITORS_MAX, Erasure, ErasureSubject};
-use ringtail_proto::{SiteId, UnixMillis};
+use ringtail_proto::{LogIndex, SiteId, UnixMillis, subject_hash};
 
 use super::{ErasureError, ErasureJob};
 
@@ -51,29 +51,35 @@ impl ErasureJob {
         };
         identity.visitors = self.previously_linked_visitors(erasure.site, *user)?;
         let _permit = self.searches.acquire().await;
-        let history = SiteHistory {
-            partitions: Arc::clone(&self.partitions),
-            archive: self
-                .archive_service
-                .archive()
-                .ok_or(HistoryError::ArchiveUnavailable)?,
-            site: erasure.site,
-            through: end,
-        };
-        let mut inspect = |EventIdentity { row, .. }: EventIdentity<'_>| {
-            let is_user = |id: &str| ExclusionSubject::user_hash(id.as_bytes()) == *user;
+        let history = self.history(erasure.site, end)?;
+        let keys = [IndexKey::user(erasure.site, *user)];
+        let searched = history.search(&keys, (identity, *user), |(identity, user), row| {
+            let is_user = |id: &str| subject_hash::user(id.as_bytes()) == *user;
             if !identity.exceeds_limit() && row.user_id.is_some_and(is_user) {
                 let ids = row.visitor.into_iter().chain(row.visitor_previous);
-                let hashes = ids.map(|id| ExclusionSubject::visitor_hash(id.0));
-                identity.visitors.extend(hashes);
+                identity
+                    .visitors
+                    .extend(ids.map(|id| subject_hash::visitor(id.0)));
             }
-        };
-        history.scan_identities(&mut inspect).await?;
-        Ok(identity)
+        });
+        Ok(searched.await?.0)
     }
-}
 
-impl ErasureJob {
+    /// Returns a site's history up to an entry that this node has applied.
+    pub(super) fn history(
+        &self,
+        site: SiteId,
+        through: LogIndex,
+    ) -> Result<SiteHistory, HistoryError> {
+        let archive = self.archive_service.archive();
+        Ok(SiteHistory {
+            partitions: Arc::clone(&self.partitions),
+            archive: archive.ok_or(HistoryError::ArchiveUnavailable)?,
+            site,
+            through,
+        })
+    }
+
     /// Returns the visitors that an earlier erasure linked to the user. The linking events are gone, but a visitor who
     /// returns without logging in is still that user.
     fn previously_linked_visitors(

@@ -6,13 +6,15 @@ use std::{
     sync::Arc,
 };
 
+use ringtail_analytics::SiteView;
 use ringtail_archive::{Archive, OrphanPlan};
 use ringtail_checkpoint::StoreError;
-use ringtail_metadata::{Erasure, ErasureLocation, ErasureStage, MetadataCommand};
-use ringtail_proto::{Generation, GroupId, NodeId, SiteId};
+use ringtail_metadata::{Erasure, ErasureLocation, ErasureStage, METADATA_GROUP, MetadataCommand};
+use ringtail_proto::{Generation, GroupId, NodeId, SiteGeneration, SiteId};
 use ringtail_runtime::spawn_blocking;
 
 use super::{ErasureError, ErasureJob, log_failure};
+use crate::archive::exclusions;
 
 /// The locations that must be purged before the log and the store files, because purging them leaves data in those
 /// files.
@@ -104,7 +106,7 @@ impl ErasureJob {
                 oldest.is_none_or(|oldest| oldest > erasure.until)
             }
             ErasureLocation::State => {
-                let is_purged = self.is_state_purged(group, erasure)?;
+                let is_purged = self.is_state_purged(group, erasure).await?;
                 if is_purged {
                     // Partially received snapshots are older than the local state and may contain the subject.
                     self.raft.delete_partial_snapshots(group).await?;
@@ -117,9 +119,11 @@ impl ErasureJob {
                 let before = erasure.cleared.get(&self.node);
                 let before = before.and_then(|locations| locations.get(&ErasureLocation::Archive));
                 let decided = before.copied();
-                self.mirror_service
-                    .has_only_generations(site, &desired, decided)
-                    .await
+                self.is_change_mirrored(group, erasure)?
+                    && self
+                        .mirror_service
+                        .has_only_generations(site, &desired, decided)
+                        .await
             }
             ErasureLocation::Log | ErasureLocation::Store => false,
         };
@@ -174,7 +178,11 @@ impl ErasureJob {
         }
     }
 
-    fn is_state_purged(&self, group: GroupId, erasure: &Erasure) -> Result<bool, ErasureError> {
+    async fn is_state_purged(
+        &self,
+        group: GroupId,
+        erasure: &Erasure,
+    ) -> Result<bool, ErasureError> {
         if !self.is_hosted(group) {
             if self.replica_manager.is_orphaned(group) {
                 return Ok(false);
@@ -189,7 +197,31 @@ impl ErasureJob {
         let site = erasure.site;
         let live = self.partitions.generations(site)?.live;
         let has_others = !live.is_subset(&self.desired_generations(site));
+        if let Some(change) = &erasure.in_place {
+            if self.partitions.archive_state(group)?.checkpointed < Some(change.index) {
+                return Ok(false);
+            }
+            let generation = Generation(change.generation);
+            if live.contains(&generation) {
+                let found = self
+                    .partitions
+                    .view::<SiteView>(SiteGeneration { site, generation });
+                if !found.await?.view.erasures().covers(&exclusions(erasure)) {
+                    return Err(ErasureError::StepSkipped(erasure.id));
+                }
+            }
+        }
         Ok(!has_others && self.partitions.has_removed_ended(site)?)
+    }
+
+    /// Returns false if the mirror still lacks hours that an erasure changed in place. Only the group's hosts know that.
+    fn is_change_mirrored(&self, group: GroupId, erasure: &Erasure) -> Result<bool, ErasureError> {
+        match &erasure.in_place {
+            Some(change) if !change.hours.is_empty() && self.is_hosted(group) => {
+                Ok(!self.partitions.awaits_mirror(group, change.index)?)
+            }
+            _ => Ok(true),
+        }
     }
 
     async fn is_archive_purged(
@@ -209,8 +241,7 @@ impl ErasureJob {
         if !self.is_hosted(group) {
             return self.delete_orphaned_objects(group, erasure, &archive).await;
         }
-        // The old rows are removed by now, so every generation that counted the subject has ended at or before the
-        // checkpointed index.
+        // The old rows are removed by now, so no generation counts the subject after the checkpointed index.
         let checkpointed = self.partitions.archive_state(group)?.checkpointed;
         let through = *self
             .residue
@@ -284,14 +315,17 @@ impl ErasureJob {
         Ok(())
     }
 
-    /// Rewrites the store's files once for all erasures that are due.
+    /// Rewrites the store's files of the affected groups, once for all erasures that are due.
     async fn purge_store(&self) -> Result<(), ErasureError> {
         let due = self.due(ErasureLocation::Store, &FIRST_LOCATIONS);
         if due.is_empty() {
             return Ok(());
         }
         let store = Arc::clone(&self.store);
-        let purged = spawn_blocking(move || store.purge_removed()).await;
+        let slots = self.partitions.slots();
+        let groups = due.iter().map(|erasure| slots.group_of(erasure.site));
+        let groups: Vec<GroupId> = groups.chain([METADATA_GROUP]).collect();
+        let purged = spawn_blocking(move || store.purge_removed(&groups)).await;
         let purged = purged.map_err(|_| ErasureError::Stopping)?;
         self.node_health.set_erasure_required_bytes(match &purged {
             Err(StoreError::Full { reserve_bytes, .. }) => *reserve_bytes,

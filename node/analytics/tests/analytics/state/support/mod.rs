@@ -11,7 +11,7 @@ use ringtail_analytics::{
 };
 use ringtail_proto::{
     Acquisition, ClientInfo, CurrencyCode, DropReason, Event, EventFlags, EventId, Geo, HourStart,
-    LogIndex, Revenue, SiteId, SiteRow, Text, UnixMillis, Verdict, VisitorId,
+    LogIndex, Revenue, SiteGeneration, SiteId, SiteRow, Text, UnixMillis, Verdict, VisitorId,
     stored::{
         BatchWriter, ImportMark, SiteCommand, SiteSettings, partition_entry::Body, site_command,
     },
@@ -243,7 +243,7 @@ impl TestSite {
 
     fn with_rules(rules: Option<Arc<CompiledRules>>) -> Self {
         Self {
-            generation: GenerationState::new(SITE, rules.clone()),
+            generation: GenerationState::new(SiteGeneration::first(SITE), rules.clone()),
             rules,
             rows: BTreeMap::new(),
             written_bytes: 0,
@@ -335,11 +335,13 @@ impl TestSite {
 
     /// Discards the in-memory state and reloads the last checkpoint from the store.
     pub fn restart(&mut self) {
-        self.generation = GenerationState::load(SITE, self.rules.clone(), &self.rows).unwrap();
+        self.generation =
+            GenerationState::load(SiteGeneration::first(SITE), self.rules.clone(), &self.rows)
+                .unwrap();
     }
 
     pub fn hash(&self) -> String {
-        let hash = self.state().state_hash(&self.rows).unwrap();
+        let hash = self.generation.state_hash(&self.rows).unwrap();
         hash.iter().map(|byte| format!("{byte:02x}")).collect()
     }
 

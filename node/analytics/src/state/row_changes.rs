@@ -6,31 +6,28 @@ use bytes::Bytes;
 use ringtail_proto::{RowReadError, RowReader, RowWrite, SiteRow};
 
 /// A reader that shows stored rows with changes applied.
-pub(super) struct RowChanges<'a> {
+pub(crate) struct RowChanges<'a> {
     rows: &'a dyn RowReader,
     changes: BTreeMap<SiteRow, Option<Bytes>>,
 }
 
 impl<'a> RowChanges<'a> {
-    pub(super) fn new(rows: &'a dyn RowReader) -> Self {
-        Self {
-            rows,
-            changes: BTreeMap::new(),
-        }
+    pub(crate) fn new(rows: &'a dyn RowReader, changes: BTreeMap<SiteRow, Option<Bytes>>) -> Self {
+        Self { rows, changes }
     }
 
     /// Replaces a row, or removes it if `value` is `None`.
-    pub(super) fn set(&mut self, row: SiteRow, value: Option<Bytes>) {
+    pub(crate) fn set(&mut self, row: SiteRow, value: Option<Bytes>) {
         self.changes.insert(row, value);
     }
 
-    pub(super) fn extend(&mut self, writes: Vec<RowWrite>) {
+    pub(crate) fn extend(&mut self, writes: Vec<RowWrite>) {
         for write in writes {
             self.set(write.row, write.value);
         }
     }
 
-    pub(super) fn into_map(self) -> BTreeMap<SiteRow, Option<Bytes>> {
+    pub(crate) fn into_map(self) -> BTreeMap<SiteRow, Option<Bytes>> {
         self.changes
     }
 }
@@ -82,7 +79,7 @@ mod tests {
     fn range_merges_changes_in_order_and_stops_on_request() {
         let row = |number, text: &'static str| (SiteRow::Hot(number), Bytes::from(text));
         let stored = BTreeMap::from([row(1, "a"), row(3, "b"), row(5, "c")]);
-        let mut changes = RowChanges::new(&stored);
+        let mut changes = RowChanges::new(&stored, BTreeMap::new());
         for (row, value) in [
             row(0, "v"),
             row(2, "w"),

@@ -1,0 +1,220 @@
+//! The planning of an erasure's steps.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::RangeInclusive,
+};
+
+use bytes::Bytes;
+use ringtail_proto::{
+    HourStart, LogIndex, RowReadError, RowReader, SiteRow, UnixMillis,
+    stored::{EventBatch, SiteCommand, SiteEvents},
+};
+
+use super::{
+    excerpt::Excerpt,
+    step::{Completion, ErasureStep, RunOutline},
+};
+use crate::{
+    RuleSetError, SiteState, StateError,
+    rows::stored_hour::StoredRuns,
+    state::{hot_runs::HotRuns, hour_cache::HourCache, kept_sources::ChangedVisits},
+    visit::event_run::EventRun,
+};
+
+/// The size of the stored hours at which a step is full. The partition applies nothing else while it rewrites them.
+const STEP_ROW_BYTES: usize = 1 << 20;
+/// The number of runs at which a step is full.
+const STEP_RUNS: usize = 100;
+/// The maximum size of an encoded step.
+const STEP_BYTES_MAX: usize = 2 << 20;
+
+/// The reason why people cannot be erased in place. A new generation must then be built without them.
+#[derive(Debug, thiserror::Error)]
+pub enum PlanError {
+    /// The rules cannot be compiled.
+    #[error(transparent)]
+    Rules(#[from] RuleSetError),
+    /// The rows cannot be read.
+    #[error(transparent)]
+    State(#[from] StateError),
+    /// The result could be wrong, or would need too much memory.
+    #[error("{0}")]
+    Unsupported(&'static str),
+}
+
+impl From<RowReadError> for PlanError {
+    fn from(error: RowReadError) -> Self {
+        Self::State(error.into())
+    }
+}
+
+/// A site's part of one log entry.
+#[derive(Clone, Copy, Debug)]
+pub enum HistoryItem<'a> {
+    /// Events of the site.
+    Events {
+        /// The batch with the tables that the events refer to.
+        batch: &'a EventBatch,
+        /// The events.
+        events: &'a SiteEvents,
+        /// The recorded verdict code of each event. Empty if they are unknown.
+        codes: &'a [u8],
+    },
+    /// A command of the site.
+    Command(&'a SiteCommand),
+}
+
+/// The changes that erase people from a generation.
+#[derive(Clone, Debug)]
+pub struct ErasurePlan {
+    /// The encoded steps, of which there is at least one. The first has the latest hours, because those are the most
+    /// likely to have changed, and an erasure can be planned again as long as no step was applied.
+    pub steps: Vec<Bytes>,
+    /// The hours whose visits change.
+    pub hours: BTreeSet<HourStart>,
+}
+
+/// Works out the replacements of the runs that contain erased events. It must read all commands and import marks up to
+/// the index of the rows, and the events in [`Self::times`].
+pub struct ErasurePlanner {
+    pub(super) base: SiteState,
+    /// The runs that contain an erased event.
+    pub(super) affected: HotRuns,
+    pub(super) times: Vec<RangeInclusive<UnixMillis>>,
+    pub(super) excerpt: Excerpt,
+}
+
+impl ErasurePlanner {
+    /// Returns the ranges of event times that the planner needs. They are sorted and disjoint.
+    #[must_use]
+    pub fn times(&self) -> &[RangeInclusive<UnixMillis>] {
+        &self.times
+    }
+
+    /// Reads the next item of the site's history, in log order.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the item shows that the people cannot be erased in place.
+    pub fn read(
+        &mut self,
+        index: LogIndex,
+        leader_time: UnixMillis,
+        item: HistoryItem<'_>,
+    ) -> Result<(), PlanError> {
+        self.excerpt.apply(index, leader_time, item)
+    }
+
+    /// Returns the number of events that were counted again.
+    #[must_use]
+    pub const fn replayed_events(&self) -> u64 {
+        self.excerpt.events
+    }
+
+    /// Returns the plan.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the replayed events do not reproduce the rows, or if a row cannot be read.
+    pub fn finish(mut self, rows: &dyn RowReader) -> Result<ErasurePlan, PlanError> {
+        self.excerpt.finish(&self.base, &self.affected)?;
+        let groups = group_runs(&self.affected, rows)?.into_iter();
+        let mut steps: Vec<ErasureStep> = (0..)
+            .zip(groups)
+            .map(|(number, runs)| self.step(number, &runs))
+            .collect();
+        for step in &steps {
+            if self.base.runs_removed_by(step, rows)?.is_none() {
+                return Err(PlanError::Unsupported(
+                    "a stored minute does not match its replayed events",
+                ));
+            }
+        }
+        let sales = self.dependent_sales(rows)?;
+        let changed = steps.iter().flat_map(|step| &step.removed).chain(&sales);
+        let hours = changed.flat_map(RunOutline::hours).collect();
+        if let Some(last) = steps.last_mut() {
+            last.completion = Some(Completion {
+                sales,
+                drops: self.excerpt.erased_drops(),
+                ids: self.excerpt.erased_ids,
+            });
+        }
+        let steps: Vec<Bytes> = steps.iter().map(ErasureStep::encode).collect();
+        match steps.iter().all(|step| step.len() <= STEP_BYTES_MAX) {
+            true => Ok(ErasurePlan { steps, hours }),
+            false => Err(PlanError::Unsupported("a step is too large for the log")),
+        }
+    }
+
+    fn step(&self, number: u32, runs: &[&EventRun]) -> ErasureStep {
+        let removed: Vec<RunOutline> = runs.iter().map(|run| RunOutline::of(run)).collect();
+        let hours = removed.iter().flat_map(RunOutline::hours).collect();
+        let (minute_starts, minutes) = self.excerpt.minute_changes(&hours);
+        let replayed = self.excerpt.without_erased();
+        let values = replayed.interner.values();
+        let kept = self.excerpt.kept_runs(runs.iter().copied()).into_iter();
+        ErasureStep {
+            began_at: self.base.erasures.began_at,
+            number,
+            expiry: self.base.expiry.applied,
+            removed,
+            kept: StoredRuns::from_runs(kept.map(|run| (run.visitor(), run)), values),
+            minutes,
+            recent: replayed.recent.select(&minute_starts).to_stored(values),
+            minute_starts,
+            completion: None,
+        }
+    }
+
+    /// Returns the remaining sales that can have inherited their source from an affected run.
+    fn dependent_sales(&mut self, rows: &dyn RowReader) -> Result<Vec<RunOutline>, StateError> {
+        if !self.base.ever_kept_source {
+            return Ok(Vec::new());
+        }
+        let mut changed = ChangedVisits::default();
+        for run in self.affected.iter() {
+            changed.record(&run.ids, run.first_ms(), run.last_ms());
+        }
+        let in_memory = self.base.runs.clone();
+        self.base
+            .load_affected_sales(changed, &mut HourCache::new(rows))?;
+        let others = self.base.runs.iter().filter(|run| {
+            let covers = |runs: &HotRuns| runs.covers(&run.ids, run.first_ms(), run.last_ms());
+            let has_affected_visitor = self.affected.for_visitor(&run.ids).next().is_some();
+            !covers(&self.affected) && (has_affected_visitor || !covers(&in_memory))
+        });
+        let sales = others
+            .chain(self.excerpt.kept_runs(self.affected.iter()))
+            .filter(|run| run.segments.iter().any(|segment| segment.keeps_source()));
+        Ok(sales.map(RunOutline::of).collect())
+    }
+}
+
+/// Divides runs into the groups of one step each, latest first. Runs that share an hour are in the same group.
+fn group_runs<'a>(
+    runs: &'a HotRuns,
+    rows: &dyn RowReader,
+) -> Result<Vec<Vec<&'a EventRun>>, RowReadError> {
+    let mut runs: Vec<&EventRun> = runs.iter().collect();
+    runs.sort_by_key(|run| std::cmp::Reverse(run.last_ms()));
+    let (mut groups, mut group) = (Vec::new(), Vec::new());
+    let mut row_bytes: BTreeMap<HourStart, usize> = BTreeMap::new();
+    for run in runs {
+        let is_full =
+            group.len() >= STEP_RUNS || row_bytes.values().sum::<usize>() >= STEP_ROW_BYTES;
+        let last_hour = run.segments.last().map(|segment| segment.hour);
+        if is_full && last_hour < row_bytes.keys().next().copied() {
+            groups.push(std::mem::take(&mut group));
+            row_bytes.clear();
+        }
+        for segment in &run.segments {
+            let row = rows.get(SiteRow::Rows(segment.hour))?;
+            row_bytes.insert(segment.hour, row.map_or(0, |row| row.len()));
+        }
+        group.push(run);
+    }
+    groups.push(group);
+    Ok(groups)
+}
