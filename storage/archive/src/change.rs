@@ -151,7 +151,7 @@ pub(crate) fn read(batch: &RecordBatch) -> Option<Vec<(EntryHead, ChangeRow)>> {
             let value = values.value(row);
             let change = match (kinds.get(row)?, value_at(slices, row)) {
                 (SLICE, Some(slice)) => ChangeRow::Slice(slice, SiteEvents::decode(value).ok()?),
-                (SETTINGS | IMPORT_FINISHED | EXPIRY | OTHER, None) => {
+                (SETTINGS | IMPORT_FINISHED | EXPIRY | ERASURE | OTHER, None) => {
                     ChangeRow::Command(SiteCommand::decode(value).ok()?)
                 }
                 _ => return None,

@@ -124,6 +124,7 @@ fn changes(log: &[TestEntry]) -> Value {
                     Some(Change::Settings(_)) => "settings",
                     Some(Change::ImportFinished(_)) => "import_finished",
                     Some(Change::Expiry(_)) => "expiry",
+                    Some(Change::Erasure(_)) => "erasure",
                     None => "other",
                 };
                 *kinds.entry(kind).or_default() += 1;

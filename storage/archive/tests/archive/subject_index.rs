@@ -5,7 +5,7 @@ use std::sync::Arc;
 use object_store::{ObjectStoreExt as _, memory::InMemory, path::Path};
 use ringtail_archive::{
     Archive, ArchiveBuilder, ArchiveOptions, ArchiveSelection, BuiltObject, EntryHead, IndexKey,
-    StoreLocation, TableKind, VisitRow, for_each_row,
+    Replay, ReplayItem, StoreLocation, TableKind, VisitRow, for_each_row,
 };
 use ringtail_proto::{
     Generation, GroupId, HourStart, LogIndex, SiteId, UnixMillis,
@@ -150,20 +150,23 @@ async fn index_of_visits_has_their_days_and_generations() {
     assert_eq!(rows, [(TableKind::Visits, Some(Generation(2)))]);
 }
 
-#[test]
-fn step_of_an_erasure_is_archived_empty() {
-    let [with_data, empty] = ["the ids of Jane", ""].map(|step| {
-        let stage = Some(Stage::Step(step.into()));
-        let command = SiteCommand {
-            site: SITE.0,
-            change: Some(Change::Erasure(SiteErasure {
-                generation: 0,
-                stage,
-            })),
-        };
-        let mut builder = ArchiveBuilder::new(GroupId(1));
-        builder.command(ENTRY, &command).unwrap();
-        builder.finish().unwrap()
+#[tokio::test]
+async fn step_of_an_erasure_is_archived_empty() {
+    let [with_data, empty] = ["the ids of Jane", ""].map(|step| SiteCommand {
+        site: SITE.0,
+        change: Some(Change::Erasure(SiteErasure {
+            generation: 0,
+            stage: Some(Stage::Step(step.into())),
+        })),
     });
-    assert_eq!(with_data, empty);
+    let mut builder = ArchiveBuilder::new(GroupId(1));
+    builder.command(ENTRY, &with_data).unwrap();
+    let built = builder.finish().unwrap().swap_remove(0);
+    let archive = Arc::new(archive_with(&built, built.bytes.to_vec()).await);
+    let mut replay = Replay::new(archive, &[built.object], ArchiveSelection::default()).unwrap();
+    let expected = ReplayItem::Command {
+        entry: ENTRY,
+        command: empty,
+    };
+    assert_eq!(replay.next().await.unwrap(), Some(expected));
 }

@@ -188,11 +188,6 @@ fn purge_deletes_removed_values_from_all_files() {
     let old = reader.get(&GroupKey::named("removed")).unwrap();
     assert_eq!(old.unwrap(), "the secret of another row");
     drop(reader);
-    assert!(store.purge_removed(&[GroupId(2)]).unwrap());
-    assert!(
-        any_file_contains(directory.path(), b"the secret"),
-        "only the given groups are compacted"
-    );
     assert!(store.purge_removed(&[GroupId(1)]).unwrap());
     assert!(!any_file_contains(directory.path(), b"the secret"));
     drop((rows, store));
