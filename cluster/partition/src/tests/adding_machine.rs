@@ -27,6 +27,7 @@ pub(super) const PANIC: u32 = 1;
 pub(super) const REJECT: u32 = 2;
 pub(super) const REQUEST_CHECKPOINT: u32 = 3;
 pub(super) const LATE: u32 = 4;
+pub(super) const CHANGE_ROWS: u32 = 5;
 
 const DAY: SiteRow = SiteRow::DayRollup(HourStart(0), 0);
 
@@ -55,6 +56,7 @@ pub(super) struct Adder {
     dirty_since: Option<LogIndex>,
     late: usize,
     wants_checkpoint: bool,
+    has_unwritten_rows: bool,
     kills_actor: Arc<AtomicBool>,
     panics_at_checkpoint: Arc<AtomicBool>,
 }
@@ -167,7 +169,7 @@ impl SiteMachineState for Adder {
             dirty_since: self.dirty_since,
             pending_late: self.late,
             is_checkpoint_requested: self.wants_checkpoint,
-            has_unwritten_rows: false,
+            has_unwritten_rows: self.has_unwritten_rows,
         }
     }
 
@@ -190,6 +192,7 @@ impl SiteMachineState for Adder {
         self.dirty_since = None;
         self.late = 0;
         self.wants_checkpoint = false;
+        self.has_unwritten_rows = false;
         let hour = HourStart(self.index.0 as i64);
         let list: BytesMut = ids.iter().flat_map(|id| id.to_be_bytes()).collect();
         Ok([
@@ -251,6 +254,10 @@ impl Adder {
             REJECT => Err(SiteMachineError::Poisoned {
                 message: "injected poisoned entry".to_owned(),
             }),
+            CHANGE_ROWS => {
+                self.has_unwritten_rows = true;
+                Ok(Verdict::Accepted)
+            }
             REQUEST_CHECKPOINT => {
                 self.wants_checkpoint = true;
                 Ok(Verdict::Accepted)

@@ -6,7 +6,10 @@ use futures::future::join_all;
 use ringtail_proto::{LogIndex, UnixMillis};
 use ringtail_raft::Machine as _;
 
-use super::world::{World, add, run};
+use super::{
+    adding_machine::CHANGE_ROWS,
+    world::{TestEvent, World, add, run},
+};
 
 #[test]
 fn idle_clean_site_is_passivated_and_reloaded() {
@@ -160,5 +163,37 @@ fn eviction_checkpoints_only_the_evicted_sites() {
         assert_eq!(checkpoints.load(Ordering::Relaxed), 1);
         assert_eq!(process.partition.sites.len(), 8);
         assert_eq!(process.run_maintenance().await.checkpoints, 7);
+    });
+}
+
+#[test]
+fn changed_rows_are_written_when_their_entry_is_applied_or_before_the_next_view() {
+    run(async {
+        let world = World::new();
+        let process = world.start().await;
+        let checkpoints = || {
+            process
+                .partition
+                .counters
+                .checkpoints
+                .load(Ordering::Relaxed)
+        };
+        let change = |id| {
+            world
+                .log
+                .append_events(&[TestEvent(1, id, id, CHANGE_ROWS)])
+        };
+        process.apply(world.log.append_events(&[add(1, 1)])).await;
+        assert_eq!(checkpoints(), 0);
+        process.apply(change(2)).await;
+        assert_eq!(checkpoints(), 1);
+
+        process
+            .machine
+            .panics_at_checkpoint
+            .store(true, Ordering::Relaxed);
+        process.apply(change(3)).await;
+        assert_eq!(checkpoints(), 1);
+        assert_eq!((process.sum(1).await.sum, checkpoints()), (6, 2));
     });
 }
