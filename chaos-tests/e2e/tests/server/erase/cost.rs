@@ -86,17 +86,19 @@ async fn erasure_touches_only_the_days_of_the_person_and_equals_a_reprocessing()
     );
 }
 
-#[tokio::test]
-async fn site_that_is_being_reprocessed_is_rebuilt_without_the_person() {
+/// Starts a node whose site has two imported visits and one by Jane.
+async fn start_with_janes_visit() -> (TestNode, String) {
     let (node, token) = start().await;
     add_site(&node, SITE).await;
     import(&node, &[5, 6]);
-    send(
-        &node,
-        &token,
-        &view(1, "/only-jane-read-this", "phone", JANE),
-    )
-    .await;
+    let janes = view(1, "/only-jane-read-this", "phone", JANE);
+    send(&node, &token, &janes).await;
+    (node, token)
+}
+
+#[tokio::test]
+async fn site_that_is_being_reprocessed_is_rebuilt_without_the_person() {
+    let (node, token) = start_with_janes_visit().await;
     let jane = DataSearch::new(&["/only-jane-read-this"], &[]);
     wait_until_stored(&jane, &[&node], &token).await;
     cli(&node, &["reprocess", "--site", SITE]);
@@ -116,15 +118,7 @@ async fn site_that_is_being_reprocessed_is_rebuilt_without_the_person() {
 
 #[tokio::test]
 async fn restored_ring_confirms_an_erasure_without_repeating_it() {
-    let (node, token) = start().await;
-    add_site(&node, SITE).await;
-    import(&node, &[5, 6]);
-    send(
-        &node,
-        &token,
-        &view(1, "/only-jane-read-this", "phone", JANE),
-    )
-    .await;
+    let (node, token) = start_with_janes_visit().await;
     let started = cli(
         &node,
         &["erase", "--site", SITE, "--user", JANE, "--detach"],
