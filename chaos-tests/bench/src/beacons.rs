@@ -1,16 +1,21 @@
 //! The CPU time and latency of single beacons, with the traffic of a hosted service and compared with nginx.
 
-mod generator;
+pub(super) mod generator;
+pub(super) mod steady;
+pub(super) mod traffic;
+
+mod connection;
+mod dashboards;
 mod nginx;
+mod past_days;
 mod reports;
-mod traffic;
 
 use std::time::Duration;
 
 use hdrhistogram::Histogram;
 
 use self::generator::{BeaconGenerator, BeaconLoad, CONNECTIONS, LoadMode};
-use self::reports::ReportLoad;
+use self::{reports::ReportLoad, traffic::domains};
 use crate::{Figure, FigureGoal, fixture::NodeFixture, probe, ring::fixture::RingFixture};
 
 const WARM_UP: Duration = Duration::from_secs(3);
@@ -18,9 +23,6 @@ const DURATION: Duration = Duration::from_secs(10);
 const SITES: usize = 1_000;
 /// The default number of partitions.
 const PARTITIONS: u64 = 16;
-/// The load of `beacons_steady` has this many windows, of which the first and the last are compared.
-const WINDOWS: usize = 6;
-const WINDOW: Duration = Duration::from_secs(5 * 60);
 
 /// Measures one node with one site and with many, and a ring of three.
 pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
@@ -52,57 +54,14 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
     ])
 }
 
-/// Measures a node with 100,000 sites for half an hour, through checkpoints, archiving and compaction. The node starts
-/// without events.
-pub(super) async fn measure_steady() -> anyhow::Result<Vec<Figure>> {
-    let nginx = nginx::measure().await?;
-    let node = LoadedNode::start(100_000).await?;
-    let (mut windows, mut resident_mib) = (Vec::new(), Vec::new());
-    node.generator.run(LoadMode::Closed, WARM_UP).await?;
-    for _ in 0..WINDOWS {
-        windows.push(CpuSample::take(&node.generator, WINDOW, || node.processor_time()).await?);
-        resident_mib.push(probe::resident_bytes(node.fixture.pid()?)? >> 20);
-    }
-    let overload = node
-        .measure_reports("report_at_overload", LoadMode::Closed, WINDOW / 5)
-        .await?;
-    node.finish().await?;
-    let [first, .., last] = windows.as_slice() else {
-        anyhow::bail!("the load needs at least two windows");
-    };
-    let rates: Vec<u64> = windows
-        .iter()
-        .map(|it| it.load.per_second() as u64)
-        .collect();
-    let ratio = last.load.per_second() / first.load.per_second();
-    Ok(vec![
-        last.figure("beacons_100000_sites", &nginx, 4.0),
-        Figure::new(
-            "beacons_steady",
-            ratio,
-            "times the rate of the first five minutes",
-        )
-        .goal(FigureGoal::AtLeast(0.9))
-        .detail("beacons_per_second", rates)
-        .detail("resident_mib", resident_mib),
-        overload,
-    ])
-}
-
 async fn measure_ring() -> anyhow::Result<CpuSample> {
     let ring = RingFixture::start(3, PARTITIONS).await?;
     ring.add_sites(&domains(SITES)).await?;
     let generator = BeaconGenerator::new(&ring.http_addresses(), SITES);
-    let processor_time = || Ok(ring.processor_times()?.into_iter().sum());
-    let sample = CpuSample::after_warm_up(&generator, processor_time).await?;
-    let events = generator.first_site_events();
-    ring.wait_for_count(0, &traffic::domain(0), events).await?;
+    let sample = CpuSample::after_warm_up(&generator, || ring.processor_time()).await?;
+    ring.wait_for_counts(&generator.expected_counts()).await?;
     ring.shut_down().await?;
     Ok(sample)
-}
-
-fn domains(sites: usize) -> Vec<String> {
-    (0..sites).map(traffic::domain).collect()
 }
 
 fn latency_figure(name: &'static str, latency: &Histogram<u64>) -> Figure {
@@ -131,7 +90,7 @@ impl LoadedNode {
     }
 
     fn processor_time(&self) -> anyhow::Result<Duration> {
-        probe::processor_time(self.fixture.pid()?)
+        self.fixture.processor_time()
     }
 
     /// Sends beacons and requests reports at the same time, and returns the figure for the reports.
@@ -145,27 +104,26 @@ impl LoadedNode {
         let (beacons, reports) = tokio::try_join!(self.generator.run(mode, duration), reports)?;
         Ok(reports
             .figure(name)
-            .detail("beacons_per_second", beacons.per_second().round()))
+            .detail("beacons_per_second", beacons.per_second().round())
+            .detail("beacons_refused", beacons.refused))
     }
 
-    /// Checks that the first site counts exactly its acknowledged events, and stops the node.
+    /// Checks that the sites count exactly their acknowledged events, and stops the node.
     async fn finish(self) -> anyhow::Result<()> {
-        let events = self.generator.first_site_events();
-        self.fixture
-            .wait_for_events(&traffic::domain(0), events)
-            .await?;
+        let expected = self.generator.expected_counts();
+        self.fixture.wait_for_counts(&expected).await?;
         self.fixture.shut_down().await
     }
 }
 
 /// A load at the peak rate and the CPU time that the servers spent on it.
-struct CpuSample {
-    load: BeaconLoad,
+pub(super) struct CpuSample {
+    pub(super) load: BeaconLoad,
     processor: Duration,
 }
 
 impl CpuSample {
-    async fn take(
+    pub(super) async fn take(
         generator: &BeaconGenerator,
         duration: Duration,
         processor_time: impl Fn() -> anyhow::Result<Duration>,
@@ -184,7 +142,7 @@ impl CpuSample {
         Self::take(generator, DURATION, processor_time).await
     }
 
-    fn micros(&self) -> f64 {
+    pub(super) fn micros(&self) -> f64 {
         self.processor.as_secs_f64() * 1e6 / self.load.latency.len() as f64
     }
 

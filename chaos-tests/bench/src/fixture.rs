@@ -1,6 +1,10 @@
 //! A fresh node for benchmarks, with rate limits disabled.
 
-use std::time::{Duration, Instant};
+use std::{
+    collections::BTreeMap,
+    net::TcpListener,
+    time::{Duration, Instant},
+};
 
 use anyhow::{Context, bail, ensure};
 use futures::{StreamExt, TryStreamExt, stream};
@@ -9,6 +13,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::time::sleep;
 
+use crate::probe;
 use ringtail_harness::{
     client::TestClient,
     process::{TestNodeOptions, WorkloadNode},
@@ -18,6 +23,8 @@ use ringtail_harness::{
 const CONCURRENT_ADDS_MAX: usize = 128;
 /// The interval between two polls.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
+/// The interval between two requests for the metrics.
+const SCRAPE_INTERVAL: Duration = Duration::from_millis(250);
 /// The maximum time to wait for a condition.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(300);
 
@@ -43,18 +50,7 @@ impl NodeFixture {
     pub(super) async fn start_with(environment: &[(&str, &str)]) -> anyhow::Result<Self> {
         let folder = tempfile::tempdir_in(".")?;
         let mut options = TestNodeOptions::new(folder.path().join("data"))?;
-        for name in [
-            "SITE_EVENTS_PER_SECOND_MAX",
-            "ADDRESS_EVENTS_PER_SECOND_MAX",
-        ] {
-            options
-                .environment
-                .push((format!("RINGTAIL_{name}"), u32::MAX.to_string()));
-        }
-        for (name, value) in environment {
-            let variable = ((*name).to_owned(), (*value).to_owned());
-            options.environment.push(variable);
-        }
+        options.environment = without_rate_limits(environment);
         let node = WorkloadNode::start(options).await?;
         Ok(Self {
             token: node.admin_token()?,
@@ -142,6 +138,51 @@ impl NodeFixture {
         }
     }
 
+    /// Waits until each site counts its expected events.
+    pub(super) async fn wait_for_counts(
+        &self,
+        expected: &BTreeMap<String, u64>,
+    ) -> anyhow::Result<()> {
+        for (domain, events) in expected {
+            self.wait_for_events(domain, *events).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the sum of all series of a Prometheus metric, which is 0 if the node has not recorded it yet.
+    pub(super) async fn metric(&self, name: &str) -> anyhow::Result<u64> {
+        let (status, text) = self.client.get(&self.node.http, "/metrics").await?;
+        ensure!(status == 200, "/metrics: {status} {text}");
+        let mut sum = 0.0;
+        for (series, value) in text.lines().filter_map(|line| line.rsplit_once(' ')) {
+            if series.split('{').next() == Some(name) {
+                sum += value.parse::<f64>()?;
+            }
+        }
+        Ok(sum as u64)
+    }
+
+    /// Waits until a Prometheus metric has the expected value.
+    pub(super) async fn wait_for_metric(&self, name: &str, expected: u64) -> anyhow::Result<()> {
+        let started = Instant::now();
+        loop {
+            let value = self.metric(name).await?;
+            if value == expected {
+                return Ok(());
+            }
+            ensure!(
+                started.elapsed() < WAIT_TIMEOUT,
+                "{name} is {value} instead of {expected}"
+            );
+            sleep(SCRAPE_INTERVAL).await;
+        }
+    }
+
+    /// Returns the CPU time that the node has used.
+    pub(super) fn processor_time(&self) -> anyhow::Result<Duration> {
+        probe::processor_time(self.pid()?)
+    }
+
     /// Returns the node's process id.
     pub(super) fn pid(&self) -> anyhow::Result<u32> {
         self.node.pid()
@@ -159,6 +200,17 @@ impl NodeFixture {
         Ok(self)
     }
 
+    /// Like `restart_gracefully`, and replaces the extra environment variables.
+    pub(super) async fn restart_with(
+        mut self,
+        environment: &[(&str, &str)],
+    ) -> anyhow::Result<Self> {
+        let mut options = self.node.terminate().await?;
+        options.environment = without_rate_limits(environment);
+        self.node = WorkloadNode::start(options).await?;
+        Ok(self)
+    }
+
     /// Stops the node and removes its data.
     pub(super) async fn shut_down(self) -> anyhow::Result<()> {
         self.node.terminate().await?;
@@ -166,4 +218,28 @@ impl NodeFixture {
             .close()
             .context("cannot remove the benchmark's folder")
     }
+}
+
+/// Returns distinct loopback addresses on which no process listens.
+pub(super) fn free_addresses(count: usize) -> anyhow::Result<Vec<String>> {
+    // Bind all ports before releasing any, so that none is returned twice.
+    let bound = (0..count).map(|_| TcpListener::bind("127.0.0.1:0"));
+    let bound: Vec<TcpListener> = bound.collect::<Result<_, _>>()?;
+    let addresses = bound
+        .iter()
+        .map(|bound| Ok(bound.local_addr()?.to_string()));
+    addresses.collect()
+}
+
+/// Returns `environment` together with the variables that disable rate limits.
+fn without_rate_limits(environment: &[(&str, &str)]) -> Vec<(String, String)> {
+    let unlimited = u32::MAX.to_string();
+    let limits = [
+        ("RINGTAIL_SITE_EVENTS_PER_SECOND_MAX", unlimited.as_str()),
+        ("RINGTAIL_ADDRESS_EVENTS_PER_SECOND_MAX", unlimited.as_str()),
+    ];
+    let variables = limits.iter().chain(environment);
+    variables
+        .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))
+        .collect()
 }

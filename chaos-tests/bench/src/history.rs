@@ -64,42 +64,50 @@ async fn fill(fixture: &NodeFixture, domains: &[String]) -> anyhow::Result<()> {
 /// Archives all events and measures the archive's size and CPU cost.
 async fn measure_archiving(fixture: &NodeFixture) -> anyhow::Result<Vec<Figure>> {
     let events = (SITES * BATCHES * BATCH) as u64;
-    let (started, mut archiving) = (Instant::now(), Duration::ZERO);
-    let before = probe::processor_time(fixture.pid()?)?;
+    let (started, before) = (Instant::now(), fixture.processor_time()?);
+    let (bytes, sealing) = archive_all(fixture, events).await?;
+    let processor = fixture.processor_time()? - before;
+    Ok(vec![
+        Figure::new(
+            "archive_bytes",
+            bytes as f64 / events as f64,
+            "bytes/event in the archive",
+        )
+        .detail("events", events),
+        Figure::new(
+            "archive_cpu",
+            processor.as_secs_f64() * 1e6 / events as f64,
+            "server CPU µs/event to checkpoint and archive",
+        )
+        .detail("sealing_s", sealing.as_secs_f64())
+        .detail("waiting_s", started.elapsed().as_secs_f64()),
+    ])
+}
+
+/// Seals the archive until it holds `events` events. Returns their size in bytes and the time that sealing took.
+pub(super) async fn archive_all(
+    fixture: &NodeFixture,
+    events: u64,
+) -> anyhow::Result<(u64, Duration)> {
+    let (started, mut sealing) = (Instant::now(), Duration::ZERO);
     loop {
         let request_started = Instant::now();
         fixture
             .admin_request(Method::POST, "/api/v1/archive/seal", json!({}))
             .await?;
-        archiving += request_started.elapsed();
+        sealing += request_started.elapsed();
         let archive = fixture
             .admin_request(Method::GET, "/api/v1/archive", Value::Null)
             .await?;
         let (rows, bytes) = archived_rows_and_bytes(&archive);
-        if rows < events {
-            ensure!(
-                started.elapsed() < WAIT_TIMEOUT,
-                "only {rows} of {events} events are archived"
-            );
-            sleep(POLL_INTERVAL).await;
-            continue;
+        if rows == events {
+            return Ok((bytes, sealing));
         }
-        let processor = probe::processor_time(fixture.pid()?)? - before;
-        return Ok(vec![
-            Figure::new(
-                "archive_bytes",
-                bytes as f64 / events as f64,
-                "bytes/event in the archive",
-            )
-            .detail("events", events),
-            Figure::new(
-                "archive_cpu",
-                processor.as_secs_f64() * 1e6 / events as f64,
-                "server CPU µs/event to checkpoint and archive",
-            )
-            .detail("sealing_s", archiving.as_secs_f64())
-            .detail("waiting_s", started.elapsed().as_secs_f64()),
-        ]);
+        ensure!(
+            rows < events && started.elapsed() < WAIT_TIMEOUT,
+            "the archive holds {rows} of {events} events"
+        );
+        sleep(POLL_INTERVAL).await;
     }
 }
 

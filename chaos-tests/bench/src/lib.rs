@@ -16,9 +16,11 @@ mod import;
 mod load;
 mod log;
 mod many_sites;
+mod million_sites;
 mod mirror;
 mod nats;
 mod neighbour;
+mod peers;
 mod probe;
 mod ring;
 mod scan;
@@ -31,11 +33,13 @@ mod volume;
 
 use std::{future::Future, pin::Pin};
 
+use beacons::steady as beacons_steady;
 pub use figure::{Figure, FigureGoal};
 use nats::{kill as nats_kill, power as nats_power, stream as nats_stream};
 use ring::{
     ack as ring_ack, idle as ring_idle, kill as ring_kill, moving as ring_move,
-    power as ring_power, replace as ring_replace, roll as ring_roll, stream as ring_stream,
+    power as ring_power, replace as ring_replace, roll as ring_roll, scale as ring_scale,
+    stream as ring_stream,
 };
 
 type BenchmarkFuture = Pin<Box<dyn Future<Output = anyhow::Result<Vec<Figure>>>>>;
@@ -61,7 +65,7 @@ macro_rules! measurement {
 }
 
 /// All benchmarks, in the order in which they run.
-pub const BENCHMARKS: [Benchmark; 30] = [
+pub const BENCHMARKS: [Benchmark; 33] = [
     measurement!(idle, true),
     measurement!(beacons, true),
     measurement!(grpc_stream, true),
@@ -83,11 +87,10 @@ pub const BENCHMARKS: [Benchmark; 30] = [
     measurement!(ring_roll, true),
     measurement!(ring_move, true),
     measurement!(ring_replace, true),
-    Benchmark {
-        name: "beacons_steady",
-        is_default: false,
-        measure: || Box::pin(beacons::measure_steady()),
-    },
+    measurement!(ring_scale, true),
+    measurement!(beacons_steady, false),
+    measurement!(million_sites, false),
+    measurement!(peers, false),
     measurement!(mirror, false),
     measurement!(ring_power, false),
     measurement!(nats_stream, false),

@@ -30,6 +30,7 @@ const PAGES: u32 = 200;
 const VISITORS: u32 = 2_000;
 
 /// Chooses sites with a Zipf distribution: the n-th gets 1/n of the traffic of the first.
+#[derive(Clone)]
 pub(super) struct Zipf {
     cumulated: Vec<f64>,
     random: ChaCha8Rng,

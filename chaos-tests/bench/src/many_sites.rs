@@ -4,6 +4,7 @@ use std::time::Instant;
 
 use super::{
     Figure,
+    beacons::traffic::domains,
     fixture::NodeFixture,
     load::{BatchGenerator, send_closed},
     probe,
@@ -16,17 +17,12 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let fixture = NodeFixture::start().await?;
     let empty_memory = probe::resident_bytes(fixture.pid()?)?;
     let empty_disk = probe::folder_bytes(fixture.folder.path())?;
-    let domains: Vec<String> = (0..SITES).map(|site| format!("s{site}.example")).collect();
+    let domains = domains(SITES);
     let started = Instant::now();
     fixture.add_sites(&domains).await?;
     let added = started.elapsed().as_secs_f64();
     let added_memory = probe::resident_bytes(fixture.pid()?)?;
-    let mut batches = BatchGenerator::new(1);
-    let prepared = domains
-        .iter()
-        .map(|domain| batches.next(domain, 1))
-        .collect();
-    send_closed(&fixture.node.grpc, &fixture.token, prepared).await?;
+    send_one_event_each(&fixture, &domains).await?;
     if let Some(last) = domains.last() {
         fixture.wait_for_events(last, 1).await?;
     }
@@ -69,4 +65,15 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
         Figure::new("many_sites_restart", restart, "s, after SIGKILL")
             .detail("after_a_drain_s", drained_restart),
     ])
+}
+
+/// Sends one event to each site and waits for the acknowledgements.
+pub(super) async fn send_one_event_each(
+    fixture: &NodeFixture,
+    domains: &[String],
+) -> anyhow::Result<()> {
+    let mut batches = BatchGenerator::new(1);
+    let prepared = domains.iter().map(|domain| batches.next(domain, 1));
+    send_closed(&fixture.node.grpc, &fixture.token, prepared.collect()).await?;
+    Ok(())
 }

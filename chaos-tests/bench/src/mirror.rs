@@ -362,16 +362,12 @@ impl LoadSize {
 
 /// Returns the rows, bytes and sites that the node has written to Cassandra.
 async fn written_totals(fixture: &NodeFixture) -> anyhow::Result<[u64; 3]> {
-    let (_, text) = fixture.client.get(&fixture.node.http, "/metrics").await?;
-    let value = |name: &str| {
-        let line = text.lines().find(|line| line.starts_with(name));
-        let value = line.and_then(|line| line.rsplit(' ').next()?.parse().ok());
-        value.unwrap_or(0)
-    };
     Ok([
-        value("ringtail_mirror_written_rows_total"),
-        value("ringtail_mirror_written_bytes_total"),
-        value("ringtail_mirror_sites_total"),
+        fixture.metric("ringtail_mirror_written_rows_total").await?,
+        fixture
+            .metric("ringtail_mirror_written_bytes_total")
+            .await?,
+        fixture.metric("ringtail_mirror_sites_total").await?,
     ])
 }
 

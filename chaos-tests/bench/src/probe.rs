@@ -7,8 +7,16 @@ use std::{
     time::{Duration, Instant},
 };
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use hdrhistogram::Histogram;
+use tokio::time::sleep;
+
+/// Servers count as idle below this fraction of one core.
+const IDLE_CORES_MAX: f64 = 0.12;
+/// The window over which idleness is measured.
+const IDLE_WINDOW: Duration = Duration::from_millis(500);
+/// The maximum time for servers to become idle.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// Returns the CPU time that a process has used, over all its threads.
 ///
@@ -32,16 +40,50 @@ pub(super) fn processor_time(pid: u32) -> anyhow::Result<Duration> {
     Ok(Duration::from_secs_f64(ticks as f64 / per_second as f64))
 }
 
+/// Waits until the CPU time of some servers has almost stopped growing.
+///
+/// # Errors
+/// Fails if the servers stay busy.
+pub(super) async fn wait_until_idle(
+    processor_time: impl Fn() -> anyhow::Result<Duration>,
+) -> anyhow::Result<()> {
+    let started = Instant::now();
+    loop {
+        let before = processor_time()?;
+        sleep(IDLE_WINDOW).await;
+        let used = processor_time()? - before;
+        if used < IDLE_WINDOW.mul_f64(IDLE_CORES_MAX) {
+            return Ok(());
+        }
+        ensure!(
+            started.elapsed() < IDLE_TIMEOUT,
+            "the servers did not become idle"
+        );
+    }
+}
+
 /// Returns the resident memory of a process in bytes.
 ///
 /// # Errors
 /// Fails if the process has exited.
 pub(super) fn resident_bytes(pid: u32) -> anyhow::Result<u64> {
+    status_bytes(pid, "VmRSS:")
+}
+
+/// Returns the most resident memory that a process has had, in bytes.
+///
+/// # Errors
+/// Fails if the process has exited.
+pub(super) fn peak_resident_bytes(pid: u32) -> anyhow::Result<u64> {
+    status_bytes(pid, "VmHWM:")
+}
+
+fn status_bytes(pid: u32, label: &str) -> anyhow::Result<u64> {
     let status = fs::read_to_string(format!("/proc/{pid}/status"))?;
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
+    let line = status.lines().find_map(|line| line.strip_prefix(label));
     let kibibytes = line
         .and_then(|line| line.split_whitespace().next())
-        .context("no VmRSS")?;
+        .with_context(|| format!("/proc/PID/status has no line {label:?}"))?;
     Ok(kibibytes.parse::<u64>()? * 1024)
 }
 

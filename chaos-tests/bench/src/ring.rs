@@ -7,6 +7,7 @@ pub(super) mod moving;
 pub(super) mod power;
 pub(super) mod replace;
 pub(super) mod roll;
+pub(super) mod scale;
 pub(super) mod stream;
 
 mod beacons;

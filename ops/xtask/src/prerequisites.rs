@@ -10,6 +10,7 @@ use anyhow::{Context, bail};
 
 use crate::{
     build::install_npm_packages,
+    package::recreate_dir,
     run::{read, run},
     steps::Skipped,
     workspace::Workspace,
@@ -37,6 +38,11 @@ pub(crate) fn for_differential_test() -> anyhow::Result<()> {
     if !servers.any(|server| server.exists()) {
         install("the PostgreSQL server", "postgresql")?;
     }
+    for_shifted_clocks()
+}
+
+/// Provides the library that shifts the clock of a node.
+pub(crate) fn for_shifted_clocks() -> anyhow::Result<()> {
     ensure_installed("/usr/bin/faketime", "faketime")
 }
 
@@ -251,6 +257,31 @@ pub(crate) fn nats_server(tools: &Path) -> anyhow::Result<PathBuf> {
     eprintln!("go is missing; measuring Debian's nats-server, which cannot sync each message");
     ensure_installed("/usr/sbin/nats-server", "nats-server")?;
     Ok(PathBuf::from("/usr/sbin/nats-server"))
+}
+
+/// The Maven plugin that downloads the jars of a project.
+const COPY_DEPENDENCIES: &str =
+    "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies";
+
+/// Downloads Kafka for the `peers` benchmark and returns the folder with its jars.
+pub(crate) fn kafka_jars(workspace: &Workspace) -> anyhow::Result<PathBuf> {
+    // The benchmark's producer is a source file and needs a compiler.
+    require_programs(&[("javac", "openjdk-17-jdk-headless"), ("mvn", "maven")])?;
+    let project = fs::read(workspace.root.join("chaos-tests/bench/src/peers/pom.xml"))?;
+    let folder = workspace.tools().join("kafka");
+    let completion_marker = folder.join("installed.xml");
+    if fs::read(&completion_marker).ok().as_ref() != Some(&project) {
+        recreate_dir(&folder)?;
+        fs::write(folder.join("pom.xml"), &project)?;
+        run(Command::new("mvn")
+            .args(["--quiet", "--batch-mode", COPY_DEPENDENCIES])
+            .args(["-DincludeScope=runtime", "-DoutputDirectory=jars"])
+            .current_dir(&folder)
+            // The standard output is reserved for the results.
+            .stdout(std::io::stderr()))?;
+        fs::write(&completion_marker, &project)?;
+    }
+    Ok(folder.join("jars"))
 }
 
 /// Installs a Debian package if its program is missing.

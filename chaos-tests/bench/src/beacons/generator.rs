@@ -1,28 +1,34 @@
 //! A load generator that writes requests directly to its sockets, so that it leaves most of the CPU to the server.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use anyhow::{Context as _, ensure};
+use anyhow::ensure;
 use futures::future::try_join_all;
 use hdrhistogram::Histogram;
 use parking_lot::Mutex;
-use tokio::{
-    io::{AsyncReadExt as _, AsyncWriteExt as _},
-    net::TcpStream,
-    time::{Instant, sleep_until},
-};
+use tokio::time::{Instant, sleep_until};
 
-use super::traffic::Traffic;
+use super::{
+    connection::{BeaconConnection, BeaconOutcome},
+    traffic::{self, Traffic},
+};
 use crate::probe;
 
 /// The number of connections, over all nodes.
-pub(super) const CONNECTIONS: u32 = 256;
+pub(crate) const CONNECTIONS: u32 = 256;
+/// The maximum number of sites whose counts are checked.
+const CHECKED_SITES_MAX: usize = 1_000;
+/// The time after the end of an overload within which refused beacons must be accepted.
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// When requests are sent.
 #[derive(Clone, Copy)]
-pub(super) enum LoadMode {
+pub(crate) enum LoadMode {
     /// Each connection sends its next request when the previous one is answered.
     Closed,
+    /// Like `Closed`, but the node may refuse beacons. A refused beacon is sent again at once, so that the load does not
+    /// drop and each event counts exactly once even if the refusal left its outcome unknown.
+    Overload,
     /// Requests are due at this rate per second. A latency counts from the due time, so it includes stalls.
     Open(f64),
     /// One connection sends one request after another.
@@ -30,49 +36,69 @@ pub(super) enum LoadMode {
 }
 
 /// The outcome of a load.
-pub(super) struct BeaconLoad {
-    pub(super) latency: Histogram<u64>,
-    pub(super) took: Duration,
+pub(crate) struct BeaconLoad {
+    pub(crate) latency: Histogram<u64>,
+    pub(crate) took: Duration,
+    /// The number of requests that the node refused.
+    pub(crate) refused: u64,
 }
 
 impl BeaconLoad {
-    pub(super) fn per_second(&self) -> f64 {
+    pub(crate) fn per_second(&self) -> f64 {
         self.latency.len() as f64 / self.took.as_secs_f64()
     }
 }
 
-/// Sends beacons to the nodes, and remembers how many of them the first site must count.
+/// Sends beacons to the nodes, and remembers how many of them each site must count.
 #[derive(Clone)]
-pub(super) struct BeaconGenerator {
+pub(crate) struct BeaconGenerator {
     nodes: Arc<[String]>,
     state: Arc<Mutex<GeneratorState>>,
 }
 
 struct GeneratorState {
     traffic: Traffic,
-    first_site_events: u64,
+    /// The number of acknowledged events, by the rank of the site.
+    acknowledged: Vec<u64>,
+    refused: u64,
     latency: Histogram<u64>,
 }
 
 impl BeaconGenerator {
-    pub(super) fn new(nodes: &[String], sites: usize) -> Self {
+    pub(crate) fn new(nodes: &[String], sites: usize) -> Self {
+        Self::continuing(nodes, Traffic::new(sites), vec![0; sites])
+    }
+
+    /// Creates a generator for sites that already have the `acknowledged` numbers of events.
+    pub(super) fn continuing(nodes: &[String], traffic: Traffic, acknowledged: Vec<u64>) -> Self {
         Self {
             nodes: nodes.into(),
             state: Arc::new(Mutex::new(GeneratorState {
-                traffic: Traffic::new(sites),
-                first_site_events: 0,
+                traffic,
+                acknowledged,
+                refused: 0,
                 latency: probe::microseconds(),
             })),
         }
     }
 
-    /// Returns the number of acknowledged events of the first site.
-    pub(super) fn first_site_events(&self) -> u64 {
-        self.state.lock().first_site_events
+    /// Returns a source of the page views that this generator sends next.
+    pub(crate) fn upcoming_traffic(&self) -> Traffic {
+        self.state.lock().traffic.clone()
     }
 
-    /// Sends beacons for `duration`, from a single thread. Fails if one is not accepted.
-    pub(super) async fn run(
+    /// Returns the number of acknowledged events by domain. Of many sites, it returns an even sample with the busiest.
+    pub(crate) fn expected_counts(&self) -> BTreeMap<String, u64> {
+        let state = self.state.lock();
+        let step = state.acknowledged.len().div_ceil(CHECKED_SITES_MAX);
+        let sample = state.acknowledged.iter().enumerate().step_by(step);
+        sample
+            .map(|(site, events)| (traffic::domain(site), *events))
+            .collect()
+    }
+
+    /// Sends beacons for `duration`, from a single thread. Fails if one is not accepted in the end.
+    pub(crate) async fn run(
         &self,
         mode: LoadMode,
         duration: Duration,
@@ -98,9 +124,9 @@ impl BeaconGenerator {
             CONNECTIONS
         };
         let nodes = self.nodes.iter().cycle().take(count as usize);
-        let streams = try_join_all(nodes.map(TcpStream::connect)).await?;
+        let connections = try_join_all(nodes.map(|node| BeaconConnection::open(node))).await?;
         let start = Instant::now();
-        let connections = (0..).zip(streams).map(|(number, stream)| {
+        let connections = (0..).zip(connections).map(|(number, connection)| {
             let due_times =
                 (number..)
                     .step_by(count as usize)
@@ -108,27 +134,32 @@ impl BeaconGenerator {
                         LoadMode::Open(rate) => {
                             Some(start + Duration::from_secs_f64(request as f64 / rate))
                         }
-                        LoadMode::Closed | LoadMode::Single => None,
+                        LoadMode::Closed | LoadMode::Overload | LoadMode::Single => None,
                     });
-            tokio::spawn(self.clone().send(stream, due_times, start + duration))
+            tokio::spawn(
+                self.clone()
+                    .send(connection, mode, due_times, start + duration),
+            )
         });
         for sent in try_join_all(connections).await? {
             sent?;
         }
+        let mut state = self.state.lock();
         Ok(BeaconLoad {
-            latency: std::mem::replace(&mut self.state.lock().latency, probe::microseconds()),
+            latency: std::mem::replace(&mut state.latency, probe::microseconds()),
+            refused: std::mem::take(&mut state.refused),
             took: start.elapsed(),
         })
     }
 
     async fn send(
         self,
-        mut stream: TcpStream,
+        mut connection: BeaconConnection,
+        mode: LoadMode,
         due_times: impl Iterator<Item = Option<Instant>>,
         end: Instant,
     ) -> anyhow::Result<()> {
-        stream.set_nodelay(true)?;
-        let mut buffer = Vec::new();
+        let mut request = Vec::new();
         for due in due_times {
             let start = due.unwrap_or_else(Instant::now);
             if start >= end {
@@ -137,69 +168,22 @@ impl BeaconGenerator {
             if let Some(due) = due {
                 sleep_until(due).await;
             }
-            let site = self.state.lock().traffic.next(&mut buffer)?;
-            stream.write_all(&buffer).await?;
-            buffer.clear();
-            while !is_accepted(&buffer)? {
+            let view = self.state.lock().traffic.next_view();
+            view.write_request(&mut request)?;
+            while connection.send(&request).await? == BeaconOutcome::Refused {
                 ensure!(
-                    stream.read_buf(&mut buffer).await? > 0,
-                    "the server closed a connection"
+                    matches!(mode, LoadMode::Overload) && Instant::now() < end + RECOVERY_TIMEOUT,
+                    "a beacon was refused: {}",
+                    connection.last_response()
                 );
+                self.state.lock().refused += 1;
             }
             let mut state = self.state.lock();
-            state.first_site_events += u64::from(site == 0);
+            if let Some(events) = state.acknowledged.get_mut(view.site) {
+                *events += 1;
+            }
             probe::record(&mut state.latency, start.elapsed());
         }
         Ok(())
-    }
-}
-
-/// Returns true if `response` is complete. Fails unless it reports that the event was accepted and not dropped.
-fn is_accepted(response: &[u8]) -> anyhow::Result<bool> {
-    let response = str::from_utf8(response)?.to_ascii_lowercase();
-    let Some((head, body)) = response.split_once("\r\n\r\n") else {
-        return Ok(false);
-    };
-    ensure!(
-        head.starts_with("http/1.1 202") && !head.contains("dropped"),
-        "a beacon was not accepted: {response}"
-    );
-    let length = head
-        .lines()
-        .find_map(|line| line.strip_prefix("content-length: "));
-    Ok(body.len() >= length.context("the response has no length")?.parse()?)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_a_complete_202_without_drops_is_accepted() {
-        for (response, expected) in [
-            (
-                "HTTP/1.1 202 Accepted\r\nContent-Length: 2\r\n\r\nok",
-                Some(true),
-            ),
-            (
-                "HTTP/1.1 202 Accepted\r\nContent-Length: 2\r\n\r\no",
-                Some(false),
-            ),
-            ("HTTP/1.1 202 Accepted\r\n", Some(false)),
-            (
-                "HTTP/1.1 202 Accepted\r\nx-ringtail-dropped: bot\r\ncontent-length: 0\r\n\r\n",
-                None,
-            ),
-            (
-                "HTTP/1.1 503 Service Unavailable\r\ncontent-length: 0\r\n\r\n",
-                None,
-            ),
-        ] {
-            assert_eq!(
-                is_accepted(response.as_bytes()).ok(),
-                expected,
-                "{response}"
-            );
-        }
     }
 }

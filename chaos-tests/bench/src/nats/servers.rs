@@ -3,7 +3,6 @@
 use std::{
     fmt::Write as _,
     fs::{self, File},
-    net::TcpListener,
     path::{Path, PathBuf},
     process::Stdio,
     time::{Duration, Instant},
@@ -20,7 +19,7 @@ use tokio::{
     time::sleep,
 };
 
-use crate::probe;
+use crate::{fixture::free_addresses, probe};
 
 /// The name of the stream and of its only subject.
 pub(super) const STREAM: &str = "events";
@@ -30,10 +29,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Longer than any response takes.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
-/// The servers count as idle below this fraction of one core.
-const IDLE_CORES_MAX: f64 = 0.12;
-/// The window over which idleness is measured.
-const IDLE_WINDOW: Duration = Duration::from_millis(500);
 
 /// When a server syncs its files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -99,7 +94,7 @@ impl NatsCluster {
         stores: Vec<PathBuf>,
         sync: NatsSyncMode,
     ) -> anyhow::Result<Self> {
-        let (addresses, routes) = (free_addresses()?, free_addresses()?);
+        let (addresses, routes) = (free_addresses(SERVERS)?, free_addresses(SERVERS)?);
         let each = addresses.iter().zip(&routes).zip(stores);
         for (number, ((address, route), store)) in each.enumerate() {
             let path = folder.path().join(format!("n{number}.conf"));
@@ -228,19 +223,7 @@ impl NatsCluster {
 
     /// Waits until all servers are idle.
     pub(super) async fn wait_until_idle(&self) -> anyhow::Result<()> {
-        let started = Instant::now();
-        loop {
-            let before = self.processor_time()?;
-            sleep(IDLE_WINDOW).await;
-            let used = self.processor_time()? - before;
-            if used.as_secs_f64() < IDLE_CORES_MAX * IDLE_WINDOW.as_secs_f64() {
-                return Ok(());
-            }
-            ensure!(
-                started.elapsed() < WAIT_TIMEOUT,
-                "the servers did not become idle"
-            );
-        }
+        probe::wait_until_idle(|| self.processor_time()).await
     }
 
     /// Stops the servers and removes their data.
@@ -298,14 +281,4 @@ fn configuration(
         "cluster {{\n  name: bench\n  listen: {route:?}\n  routes: {routes:?}\n}}"
     )?;
     Ok(text)
-}
-
-fn free_addresses() -> anyhow::Result<Vec<String>> {
-    // Bind all ports before releasing any, so that none is returned twice.
-    let bound = (0..SERVERS).map(|_| TcpListener::bind("127.0.0.1:0"));
-    let bound: Vec<TcpListener> = bound.collect::<Result<_, _>>()?;
-    let addresses = bound
-        .iter()
-        .map(|bound| Ok(bound.local_addr()?.to_string()));
-    addresses.collect()
 }

@@ -2,7 +2,6 @@
 
 use std::{
     collections::BTreeMap,
-    net::TcpListener,
     path::PathBuf,
     time::{Duration, Instant},
 };
@@ -15,7 +14,10 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::time::sleep;
 
-use crate::{fixture::TRUST_LOOPBACK, probe};
+use crate::{
+    fixture::{TRUST_LOOPBACK, free_addresses},
+    probe,
+};
 use ringtail_harness::{
     client::TestClient,
     process::{TestNodeOptions, WorkloadNode},
@@ -28,10 +30,6 @@ const CONCURRENT_ADDS_MAX: usize = 128;
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The maximum time to wait for a condition.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(180);
-/// The ring counts as idle below this fraction of one core.
-const IDLE_CORES_MAX: f64 = 0.12;
-/// The window over which idleness is measured.
-const IDLE_WINDOW: Duration = Duration::from_millis(500);
 
 /// A ring member with fixed addresses and a data directory, whether running or not.
 struct BenchMember {
@@ -93,8 +91,8 @@ impl RingFixture {
     fn options(&self, data: PathBuf) -> anyhow::Result<TestNodeOptions> {
         let mut options = TestNodeOptions::new(data)?;
         // Addresses are fixed so that clients find a node again after a restart.
-        for flag in ["--http", "--grpc", "--peer"] {
-            let address = free_address()?;
+        let flags = ["--http", "--grpc", "--peer"];
+        for (flag, address) in flags.into_iter().zip(free_addresses(flags.len())?) {
             options.arguments.extend([flag.to_owned(), address]);
         }
         let unlimited = u32::MAX.to_string();
@@ -260,21 +258,14 @@ impl RingFixture {
             .collect()
     }
 
+    /// Returns the total CPU time of the running nodes.
+    pub(crate) fn processor_time(&self) -> anyhow::Result<Duration> {
+        Ok(self.processor_times()?.into_iter().sum())
+    }
+
     /// Waits until all nodes are idle, which means that everything is applied everywhere.
     pub(crate) async fn wait_until_idle(&self) -> anyhow::Result<()> {
-        let started = Instant::now();
-        loop {
-            let before: Duration = self.processor_times()?.iter().sum();
-            sleep(IDLE_WINDOW).await;
-            let used = self.processor_times()?.iter().sum::<Duration>() - before;
-            if used.as_secs_f64() < IDLE_CORES_MAX * IDLE_WINDOW.as_secs_f64() {
-                return Ok(());
-            }
-            ensure!(
-                started.elapsed() < WAIT_TIMEOUT,
-                "the ring did not become idle"
-            );
-        }
+        probe::wait_until_idle(|| self.processor_time()).await
     }
 
     /// Waits until a node counts `events` events of a site.
@@ -305,6 +296,17 @@ impl RingFixture {
             );
             sleep(POLL_INTERVAL).await;
         }
+    }
+
+    /// Waits until each site counts its expected events. The nodes take turns to answer.
+    pub(crate) async fn wait_for_counts(
+        &self,
+        expected: &BTreeMap<String, u64>,
+    ) -> anyhow::Result<()> {
+        for ((domain, events), member) in expected.iter().zip(self.up().into_iter().cycle()) {
+            self.wait_for_count(member, domain, *events).await?;
+        }
+        Ok(())
     }
 
     fn take(&mut self, member: usize) -> anyhow::Result<WorkloadNode> {
@@ -364,8 +366,4 @@ fn text(document: &Value, pointer: &str) -> anyhow::Result<String> {
     let text = document.pointer(pointer).and_then(Value::as_str);
     text.map(str::to_owned)
         .with_context(|| format!("no {pointer} in {document}"))
-}
-
-fn free_address() -> anyhow::Result<String> {
-    Ok(TcpListener::bind("127.0.0.1:0")?.local_addr()?.to_string())
 }

@@ -31,9 +31,8 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     ])
 }
 
-/// Returns each node's CPU use in percent of a core and its memory in megabytes.
-async fn idle(nodes: usize) -> anyhow::Result<(Vec<f64>, Vec<f64>)> {
-    let ring = RingFixture::start(nodes, PARTITIONS).await?;
+/// Returns the CPU use of each node of a ring without traffic, in percent of a core.
+pub(super) async fn percent_of_core(ring: &RingFixture) -> anyhow::Result<Vec<f64>> {
     sleep(WARM_UP).await;
     let (before, started) = (ring.processor_times()?, Instant::now());
     sleep(DURATION).await;
@@ -41,7 +40,13 @@ async fn idle(nodes: usize) -> anyhow::Result<(Vec<f64>, Vec<f64>)> {
     let after = ring.processor_times()?;
     let used = after.iter().zip(&before);
     let percent = used.map(|(after, before)| 100.0 * (*after - *before).as_secs_f64() / took);
-    let percent = percent.collect();
+    Ok(percent.collect())
+}
+
+/// Returns each node's CPU use in percent of a core and its memory in megabytes.
+async fn idle(nodes: usize) -> anyhow::Result<(Vec<f64>, Vec<f64>)> {
+    let ring = RingFixture::start(nodes, PARTITIONS).await?;
+    let percent = percent_of_core(&ring).await?;
     let mut bytes = Vec::new();
     for member in ring.up() {
         bytes.push(probe::resident_bytes(ring.node(member)?.pid()?)? as f64 / 1e6);

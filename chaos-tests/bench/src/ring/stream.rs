@@ -21,18 +21,19 @@ const STREAMS: u64 = 6;
 const EVENTS: usize = 400_000;
 
 /// The measurements of one load.
-pub(super) struct RingThroughput {
-    pub(super) events_per_second: f64,
+pub(crate) struct RingThroughput {
+    pub(crate) events_per_second: f64,
     /// Server CPU time per event in microseconds, by member.
     micros: Vec<f64>,
     latency_p99_ms: f64,
-    events: u64,
+    pub(crate) events: u64,
     /// The number of batches that were spooled because their partition had no leader at the time.
     spooled: u64,
 }
 
 impl RingThroughput {
-    fn micros(&self) -> f64 {
+    /// Returns the CPU time of all nodes per event in microseconds.
+    pub(crate) fn micros(&self) -> f64 {
         self.micros.iter().sum()
     }
 }
@@ -100,15 +101,13 @@ pub(super) fn domains(sites: usize) -> Vec<String> {
         .collect()
 }
 
-/// Sends about `events` events as fast as they are acknowledged, and waits until they are applied everywhere.
-pub(super) async fn load(
-    ring: &RingFixture,
+/// Returns the batches of each stream, with about `events` events in total. Equal seeds give equal events.
+pub(crate) fn prepare(
     domains: &[String],
     batch: usize,
     events: usize,
     seed: u64,
-    expected: &mut BTreeMap<String, u64>,
-) -> anyhow::Result<RingThroughput> {
+) -> Vec<Vec<CollectRequest>> {
     let batches = events / batch / STREAMS as usize;
     let mut streams: Vec<Vec<CollectRequest>> = Vec::new();
     for stream in 0..STREAMS {
@@ -119,13 +118,29 @@ pub(super) async fn load(
         for _ in 0..batches {
             if let Some(domain) = domains.get(zipf.next()) {
                 prepared.push(generator.next(domain, batch));
-                *expected.entry(domain.clone()).or_default() += batch as u64;
             }
         }
         streams.push(prepared);
     }
+    streams
+}
+
+/// Sends about `events` events as fast as they are acknowledged, and waits until they are applied everywhere.
+pub(crate) async fn load(
+    ring: &RingFixture,
+    domains: &[String],
+    batch: usize,
+    events: usize,
+    seed: u64,
+    expected: &mut BTreeMap<String, u64>,
+) -> anyhow::Result<RingThroughput> {
+    let streams = prepare(domains, batch, events, seed);
+    let mut sent = 0;
+    for request in streams.iter().flatten() {
+        *expected.entry(request.site.clone()).or_default() += batch as u64;
+        sent += batch as u64;
+    }
     ring.wait_until_idle().await?;
-    let sent: u64 = STREAMS * (batches * batch) as u64;
     let grpc = ring.grpc_addresses();
     let (before, started) = (ring.processor_times()?, Instant::now());
     let sending = streams
