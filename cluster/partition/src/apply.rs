@@ -20,6 +20,7 @@ use crate::{
     apply::{advance::AppliedBatch, verdict_counts::count_verdicts},
     error::{PartitionError, SiteError},
     partition::Partition,
+    rows::checkpointed_index::CheckpointedIndex,
     site::{
         entry::{DecodedEntry, Slice},
         site_actor::Apply,
@@ -190,6 +191,7 @@ struct ApplyPlan {
     /// One reply per entry, with one code per event or a single code for a command.
     replies: Vec<BytesMut>,
     batch: AppliedBatch,
+    checkpointed: CheckpointedIndex,
 }
 
 /// One generation's share of a batch of entries.
@@ -221,6 +223,7 @@ impl ApplyPlan {
             sites: Vec::new(),
             replies: Vec::with_capacity(entries.len()),
             batch: AppliedBatch::default(),
+            checkpointed: partition.progress.lock().checkpointed,
         };
         let active_generations = partition.active_generations();
         let mut positions: HashMap<SiteGeneration, usize> = HashMap::new();
@@ -269,7 +272,11 @@ impl ApplyPlan {
             // If no generation takes the slice, the site has been deleted.
             let mut code = Verdict::Dropped(DropReason::Erased).code();
             active_generations.for_each(site, index, |site, is_primary| {
-                code = 0;
+                code = Verdict::Accepted.code();
+                // No client waits for the verdicts of an entry that is being replayed.
+                if self.checkpointed.includes(site, entry.at) {
+                    return;
+                }
                 let position = *positions.entry(site).or_insert_with(|| {
                     self.sites.push(SiteWork::new(site));
                     self.sites.len() - 1

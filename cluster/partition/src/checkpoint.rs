@@ -2,5 +2,6 @@
 
 pub(crate) mod durable_index;
 pub(crate) mod ended_generations;
+mod evictions;
 pub(crate) mod maintenance;
 pub(crate) mod maintenance_plan;

@@ -64,7 +64,7 @@ pub use history::{
 };
 pub use log_source::{DurableIndexSink, LogSource, SharedLog};
 pub use machine::{
-    ApplyAt, DirtyState, SiteChange, SiteMachine, SiteMachineError, SiteMachineState,
+    ApplyAt, DirtyState, SiteChange, SiteMachine, SiteMachineError, SiteMachineState, SiteMemory,
 };
 pub use options::PartitionOptions;
 pub use partitions::Partitions;
@@ -78,5 +78,5 @@ pub use site::{
 };
 pub use site_hashes::SiteHashes;
 pub use spawner::{ArbiterSpawner, LocalSpawner, Spawner, StartActor};
-pub use state::context::PartitionDeps;
+pub use state::{context::PartitionDeps, memory_budget::MemoryBudget};
 pub use status::PartitionStatus;

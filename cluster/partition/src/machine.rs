@@ -83,6 +83,30 @@ pub trait SiteMachineState: Send + Sync + 'static {
     /// Fails if existing rows that must be merged cannot be read or decoded.
     fn checkpoint(&mut self, rows: &dyn RowReader) -> Result<Vec<RowWrite>, SiteMachineError>;
 
+    /// Like [`Self::checkpoint`], but may leave the site cold, that is, able to apply events without its hot state.
+    ///
+    /// # Errors
+    /// Fails like [`Self::checkpoint`].
+    fn checkpoint_and_unload(
+        &mut self,
+        rows: &dyn RowReader,
+    ) -> Result<Vec<RowWrite>, SiteMachineError> {
+        self.checkpoint(rows)
+    }
+
+    /// Loads the hot state if the site is cold. This is called before [`Self::view`], and a clean state stays clean.
+    ///
+    /// # Errors
+    /// Fails if the rows cannot be read or decoded.
+    fn load_hot_state(&mut self, _rows: &dyn RowReader) -> Result<(), SiteMachineError> {
+        Ok(())
+    }
+
+    /// Returns an estimate of the state's memory. This is called after every change, so it must be cheap.
+    fn memory(&self) -> SiteMemory {
+        SiteMemory::default()
+    }
+
     /// Returns an immutable view for queries, which is cheap to create (copy-on-write). Data that is not in the view is
     /// in the rows as of the same moment. The creator of the state machine knows the view's concrete type.
     fn view(&self) -> Box<dyn Any + Send + Sync>;
@@ -129,6 +153,17 @@ pub struct DirtyState {
     pub is_checkpoint_requested: bool,
     /// Whether the state depends on rows that only the next checkpoint writes. No view may be taken until then.
     pub has_unwritten_rows: bool,
+}
+
+/// The estimated memory of a site's state.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct SiteMemory {
+    /// The bytes that the state takes now.
+    pub bytes: u64,
+    /// The bytes that the hot state takes while it is loaded.
+    pub hot_state_bytes: u64,
+    /// Whether the hot state is unloaded.
+    pub is_cold: bool,
 }
 
 /// An error of a site's state machine.

@@ -4,8 +4,10 @@
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PartitionOptions {
     /// The maximum number of sites with an actor on this node. Beyond it, the least recently used sites are
-    /// checkpointed and passivated. Default 20,000.
+    /// checkpointed and passivated. Default 131,072.
     pub sites_active_max: usize,
+    /// The memory for the sites on this node. Near it, hot states are unloaded and sites are evicted. Default 4 GiB.
+    pub memory_bytes_max: u64,
     /// The idle time after which a clean site is passivated. Default 5 minutes.
     pub site_idle_ms_max: u64,
     /// The maximum time that a site stays dirty. Default 10 minutes.
@@ -54,7 +56,8 @@ pub struct PartitionOptions {
 impl Default for PartitionOptions {
     fn default() -> Self {
         Self {
-            sites_active_max: 20_000,
+            sites_active_max: 1 << 17,
+            memory_bytes_max: 4 << 30,
             site_idle_ms_max: 5 * 60_000,
             dirty_age_ms_max: 10 * 60_000,
             late_age_ms_max: 5 * 60_000,

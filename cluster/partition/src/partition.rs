@@ -19,9 +19,9 @@ use crate::{
     machine::SiteMachine,
     options::PartitionOptions,
     rows::{
-        complete_generations::complete_generations, durable_index_row::DurableIndexRow,
-        group_history::GroupHistory, recorded_since::clear_recorded_since,
-        retention_bound::RetentionBound,
+        checkpointed_index::CheckpointedIndex, complete_generations::complete_generations,
+        durable_index_row::DurableIndexRow, group_history::GroupHistory,
+        recorded_since::clear_recorded_since, retention_bound::RetentionBound,
     },
     site::sites::ActiveSites,
     state::{
@@ -87,6 +87,7 @@ impl Partition {
             machine,
             deps,
             options,
+            memory: Arc::clone(&node.memory),
             counters: Counters::default(),
             rows: RwLock::new(rows),
             revisions: AtomicU64::new(0),
@@ -261,6 +262,9 @@ fn read_progress(
         .map(|durable_index| durable_index.position.index);
     progress.last_data_index =
         LastDataIndex::load(snapshot.get(&LastDataIndex::KEY)?, durable_index)?;
+    if let Some(row) = snapshot.get(&CheckpointedIndex::KEY)? {
+        progress.checkpointed = CheckpointedIndex::decode(&row)?;
+    }
     // Without an archive, the stored retention bound no longer applies.
     if is_archive_enabled || progress.history.manifest.archived().is_some() {
         let bound = snapshot.get(&RetentionBound::KEY)?;

@@ -21,6 +21,7 @@ use ringtail_runtime::{BlockingTask, boxed, spawn_blocking};
 use tokio::task::JoinHandle;
 
 use crate::{
+    MemoryBudget,
     checkpoint::maintenance::MaintenanceReport,
     error::PartitionError,
     machine::SiteMachine,
@@ -71,6 +72,12 @@ impl Partitions {
         let concurrency = available_parallelism().map_or(1, NonZeroUsize::get);
         open_all(opening, concurrency).await?;
         Ok(partitions)
+    }
+
+    /// Returns the memory budget of the node's sites.
+    #[must_use]
+    pub fn memory(&self) -> &MemoryBudget {
+        &self.node.memory
     }
 
     /// Returns the partitions that are open on this node.

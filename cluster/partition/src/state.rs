@@ -7,6 +7,7 @@ pub(crate) mod index_runs;
 pub(crate) mod last_data_index;
 pub(crate) mod log_holds;
 pub(crate) mod memberships;
+pub(crate) mod memory_budget;
 pub(crate) mod node_state;
 pub(crate) mod positions;
 pub(crate) mod progress;

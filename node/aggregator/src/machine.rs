@@ -7,7 +7,7 @@ use ringtail_analytics::{
     roll_up,
 };
 use ringtail_partition::{
-    ApplyAt, DirtyState, SiteChange, SiteMachine, SiteMachineError, SiteMachineState,
+    ApplyAt, DirtyState, SiteChange, SiteMachine, SiteMachineError, SiteMachineState, SiteMemory,
 };
 use ringtail_proto::{LogIndex, RowReader, RowWrite, SiteGeneration, SiteId, Verdict, VisitPart};
 
@@ -103,6 +103,26 @@ impl SiteMachineState for AggregatedSite {
 
     fn checkpoint(&mut self, rows: &dyn RowReader) -> Result<Vec<RowWrite>, SiteMachineError> {
         self.0.checkpoint(rows).map_err(state_error)
+    }
+
+    fn checkpoint_and_unload(
+        &mut self,
+        rows: &dyn RowReader,
+    ) -> Result<Vec<RowWrite>, SiteMachineError> {
+        self.0.checkpoint_and_unload(rows).map_err(state_error)
+    }
+
+    fn load_hot_state(&mut self, rows: &dyn RowReader) -> Result<(), SiteMachineError> {
+        self.0.load_hot_state(rows).map_err(state_error)
+    }
+
+    fn memory(&self) -> SiteMemory {
+        let state = self.0.state();
+        SiteMemory {
+            bytes: state.memory_bytes() as u64,
+            hot_state_bytes: state.hot_state_bytes() as u64,
+            is_cold: state.is_cold(),
+        }
     }
 
     fn view(&self) -> Box<dyn Any + Send + Sync> {

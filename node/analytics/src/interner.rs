@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use hashbrown::HashTable;
-use ringtail_proto::{Acquisition, ClientInfo, Geo, Text, stored};
+use ringtail_proto::{Acquisition, ClientInfo, Geo, Text};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::{
@@ -165,13 +165,11 @@ impl Interner {
             screen,
             language,
         ];
-        let fields = fields.map(Text::to_bytes);
-        self.client_fields(fields.each_ref())
+        self.client_fields(fields.map(text_bytes))
     }
 
     pub(crate) fn geo(&mut self, geo: &Geo) -> ValueId {
-        let fields = [&geo.country, &geo.region, &geo.city].map(Text::to_bytes);
-        self.geo_fields(fields.each_ref())
+        self.geo_fields([&geo.country, &geo.region, &geo.city].map(text_bytes))
     }
 
     pub(crate) fn acquisition(&mut self, acquisition: &Acquisition) -> ValueId {
@@ -185,8 +183,7 @@ impl Interner {
             &acquisition.utm_content,
             &acquisition.utm_term,
         ];
-        let fields = fields.map(Text::to_bytes);
-        self.acquisition_fields(fields.each_ref())
+        self.acquisition_fields(fields.map(text_bytes))
     }
 
     /// Interns details whose strings are already in this dictionary. Empty details become `NO_VALUE`.
@@ -217,52 +214,27 @@ impl Interner {
         id
     }
 
-    /// Interns a client of a batch.
-    pub(crate) fn stored_client(&mut self, row: &stored::Client) -> ValueId {
-        self.client_fields([
-            &row.browser,
-            &row.browser_version,
-            &row.os,
-            &row.os_version,
-            &row.device,
-            &row.screen,
-            &row.language,
-        ])
-    }
-
-    /// Interns a geographic location of a batch.
-    pub(crate) fn stored_geo(&mut self, row: &stored::Place) -> ValueId {
-        self.geo_fields([&row.country, &row.region, &row.city])
-    }
-
-    /// Interns an acquisition of a batch.
-    pub(crate) fn stored_acquisition(&mut self, row: &stored::Acquisition) -> ValueId {
-        self.acquisition_fields([
-            &row.referrer,
-            &row.source,
-            &row.channel,
-            &row.utm_source,
-            &row.utm_medium,
-            &row.utm_campaign,
-            &row.utm_content,
-            &row.utm_term,
-        ])
-    }
-
-    fn client_fields(&mut self, fields: [&Bytes; ClientInfo::FIELDS]) -> ValueId {
+    /// Interns a client, given as its fields in the order of [`ClientInfo`].
+    pub(crate) fn client_fields(&mut self, fields: [&[u8]; ClientInfo::FIELDS]) -> ValueId {
         let (index, rows) = (&mut self.clients, &mut self.values.clients);
         intern(index, rows, &mut self.key, &mut self.bytes, fields)
     }
 
-    fn geo_fields(&mut self, fields: [&Bytes; Geo::FIELDS]) -> ValueId {
+    /// Interns a location, given as its fields in the order of [`Geo`].
+    pub(crate) fn geo_fields(&mut self, fields: [&[u8]; Geo::FIELDS]) -> ValueId {
         let (index, rows) = (&mut self.geos, &mut self.values.geos);
         intern(index, rows, &mut self.key, &mut self.bytes, fields)
     }
 
-    fn acquisition_fields(&mut self, fields: [&Bytes; Acquisition::FIELDS]) -> ValueId {
+    /// Interns an acquisition, given as its fields in the order of [`Acquisition`].
+    pub(crate) fn acquisition_fields(&mut self, fields: [&[u8]; Acquisition::FIELDS]) -> ValueId {
         let (index, rows) = (&mut self.acquisitions, &mut self.values.acquisitions);
         intern(index, rows, &mut self.key, &mut self.bytes, fields)
     }
+}
+
+fn text_bytes(text: &Text) -> &[u8] {
+    text.as_str().as_bytes()
 }
 
 /// Interns an attribute group. The key holds all fields, each prefixed with its length. The fields of a new value are
@@ -273,7 +245,7 @@ fn intern<T: AttributeGroup, const N: usize>(
     rows: &mut ChunkedVec<T>,
     key: &mut Vec<u8>,
     bytes: &mut usize,
-    fields: [&Bytes; N],
+    fields: [&[u8]; N],
 ) -> ValueId {
     key.clear();
     for field in fields {
@@ -287,7 +259,7 @@ fn intern<T: AttributeGroup, const N: usize>(
     let key = Bytes::copy_from_slice(key);
     *bytes += size_of::<T>() + key.len() + 48;
     let mut offset = 0;
-    let mut lens = fields.into_iter().map(Bytes::len);
+    let mut lens = fields.into_iter().map(<[u8]>::len);
     let row = T::from_fields(|| {
         let start = offset + size_of::<u32>();
         offset = start + lens.next().unwrap_or(0);

@@ -54,10 +54,6 @@ impl<T: Clone> ChunkedVec<T> {
         (self.len - 1) as ValueId
     }
 
-    pub(crate) const fn len(&self) -> usize {
-        self.len
-    }
-
     pub(crate) fn iter(&self) -> impl Iterator<Item = &T> {
         self.chunks.iter().flat_map(|chunk| chunk.iter())
     }

@@ -22,6 +22,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     exit::{ExitError, ExitKind},
+    memory::{self, MemoryLimit},
     telemetry::{LogFormat, check_levels},
 };
 
@@ -79,6 +80,8 @@ documented_settings! {
         pub partitions: u32,
         /// The number of threads each for HTTP, site actors and SQL, 1 to 256.
         pub threads: usize,
+        /// The memory in bytes that the node aims to stay within, at least 268435456. Near it, sites leave memory.
+        pub memory_bytes_max: u64,
         /// The events per second that this node accepts for one site, with bursts of twice as many; 0 for no limit.
         pub site_events_per_second_max: u32,
         /// The events per second that this node accepts from one IP address without a write key, with bursts of twice
@@ -177,6 +180,7 @@ impl Default for Config {
             proxy_protocol: false,
             partitions: 16,
             threads: std::thread::available_parallelism().map_or(1, usize::from),
+            memory_bytes_max: MemoryLimit::default_bytes(),
             site_events_per_second_max: 20_000,
             address_events_per_second_max: 1_000,
             disk_reserve_bytes: 256 << 20,
@@ -226,6 +230,10 @@ impl Config {
     }
 
     /// Validates all values. This runs before anything is written to disk.
+    pub(crate) const fn memory_limit(&self) -> MemoryLimit {
+        MemoryLimit(self.memory_bytes_max)
+    }
+
     fn validate(&self) -> Result<(), ExitError> {
         let checked = self
             .validate_ranges()
@@ -238,6 +246,12 @@ impl Config {
         let ranges = [
             ("partitions", u64::from(self.partitions), 1, 256),
             ("threads", self.threads as u64, 1, 256),
+            (
+                "memory_bytes_max",
+                self.memory_bytes_max,
+                memory::LIMIT_MIN,
+                1 << 44,
+            ),
             (
                 "checkpoint_dirty_seconds_max",
                 self.checkpoint_dirty_seconds_max,

@@ -14,7 +14,7 @@ use ringtail_metadata::{
 use ringtail_router::IngestGate;
 use ringtail_runtime::JobRunner;
 
-use crate::{disk_watch, wiring::RunningNode};
+use crate::{config::Config, disk_watch, wiring::RunningNode};
 
 const KEY_USES_INTERVAL: Duration = Duration::from_secs(60);
 const METADATA_DURABLE_INDEX_INTERVAL: Duration = Duration::from_secs(60);
@@ -33,8 +33,9 @@ pub(crate) fn start(
     node: &RunningNode,
     free_space: Arc<dyn FreeSpace>,
     gate: Arc<IngestGate>,
-    disk_reserve_bytes: u64,
+    config: &Config,
 ) -> JobRunner {
+    let disk_reserve_bytes = config.disk_reserve_bytes;
     let mut jobs = JobRunner::default();
     let store = Arc::clone(&node.store);
     disk_watch::watch(
@@ -44,6 +45,9 @@ pub(crate) fn start(
         store,
         disk_reserve_bytes,
     );
+    config
+        .memory_limit()
+        .enforce(&mut jobs, Arc::clone(&node.partitions));
     flush_key_uses(&mut jobs, node);
     advance_metadata_durable_index(&mut jobs, node);
     rotate_salts(&mut jobs, node);

@@ -12,6 +12,7 @@ pub mod faults;
 mod file_limit;
 mod frontend;
 mod jobs;
+mod memory;
 mod notify;
 mod proxy_protocol;
 mod recover;

@@ -80,7 +80,7 @@ impl RunningNode {
     ) -> Result<Self, ExitError> {
         let node_info = node_info(config, addresses);
         let archive_service = config::archive::open(config, data).await?;
-        let core = CoreServices::open(data, archive_service.is_enabled()).await?;
+        let core = CoreServices::open(config, data, archive_service.is_enabled()).await?;
         let partitions = config.partitions;
         core.bootstrap_or_join(data, partitions, peer, &node_info)
             .await?;
@@ -154,7 +154,7 @@ impl RunningNode {
             peer_server,
             jobs: JobRunner::default(),
         };
-        node.jobs = jobs::start(&node, free_space, gate, config.disk_reserve_bytes);
+        node.jobs = jobs::start(&node, free_space, gate, config);
         let renewal = ringtail_membership::renew_certificate(core.credentials, data.tls());
         node.jobs.spawn("certificate renewal", renewal);
         for follower in &groups.leader_watchers {

@@ -8,9 +8,15 @@ use ringtail_runtime::spawn_blocking;
 use crate::{
     error::PartitionError,
     partition::Partition,
-    rows::{durable_index_row::DurableIndexRow, retention_bound::RetentionBound},
+    rows::{
+        checkpointed_index::CheckpointedIndex, durable_index_row::DurableIndexRow,
+        retention_bound::RetentionBound,
+    },
     state::last_data_index::LastDataIndex,
 };
+
+/// The minimum number of entries by which the checkpointed index advances.
+const CHECKPOINTED_STEP_MIN: u64 = 256;
 
 impl Partition {
     /// Returns the highest durable index that the committed rows allow, which is just below the first entry that exists
@@ -40,13 +46,19 @@ impl Partition {
         self.forget_recent_verdicts();
         // Compute this before reading the history, so that the durable index covers no entry that is missing from the
         // batch.
-        let durable_index = self.next_durable_index();
+        let highest = self.highest_durable_index();
+        let durable_index = highest.clone().and_then(|it| self.next_durable_index(it));
+        let checkpointed =
+            highest.and_then(|it| self.next_checkpointed(&it, durable_index.as_ref()));
         let (mut batch, history_index) = {
             let mut batch = GroupBatch::new();
             let history = &self.progress.lock().history;
             history.write(&mut batch);
             (batch, history.index())
         };
+        if let Some(checkpointed) = checkpointed {
+            batch.put(&CheckpointedIndex::KEY, checkpointed.encode());
+        }
         if batch.is_empty() && durable_index.is_none() {
             return Ok(None);
         }
@@ -67,6 +79,9 @@ impl Partition {
         self.rows().commit(batch)?;
         self.persist().await?;
         self.progress.lock().history.mark_written(history_index);
+        if let Some(checkpointed) = checkpointed {
+            self.progress.lock().checkpointed = checkpointed;
+        }
         let Some(durable_index) = durable_index else {
             return Ok(None);
         };
@@ -80,11 +95,10 @@ impl Partition {
 
     /// Returns the durable index that can be written now, if it is higher than the one on disk. The log is purged up
     /// to this index, so the index stays below the first entry that the archive still needs.
-    fn next_durable_index(&self) -> Option<DurableIndexRow> {
+    fn next_durable_index(&self, highest: DurableIndexRow) -> Option<DurableIndexRow> {
         if self.log_holds.is_held() {
             return None;
         }
-        let highest = self.highest_durable_index()?;
         let progress = self.progress.lock();
         let is_retained = progress.retention_bound.is_some();
         let unarchived = progress.unarchived.first().filter(|_| is_retained);
@@ -109,6 +123,22 @@ impl Partition {
             _ => highest,
         };
         (Some(durable_index.position.index) > written).then_some(durable_index)
+    }
+
+    /// Returns a new checkpointed index if it would save a restart enough entries to be worth a sync.
+    fn next_checkpointed(
+        &self,
+        highest: &DurableIndexRow,
+        next: Option<&DurableIndexRow>,
+    ) -> Option<CheckpointedIndex> {
+        let progress = self.progress.lock();
+        let durable = next.or(progress.durable_index.as_ref());
+        let durable = durable.map_or(LogIndex(0), |row| row.position.index);
+        let known = durable.max(progress.checkpointed.index);
+        (highest.position.index.0 >= known.0 + CHECKPOINTED_STEP_MIN).then_some(CheckpointedIndex {
+            index: highest.position.index,
+            leader_time: highest.leader_time,
+        })
     }
 
     pub(crate) async fn persist(&self) -> Result<(), PartitionError> {

@@ -2,6 +2,10 @@
 
 use std::sync::{Arc, atomic::Ordering};
 
+use futures::{
+    StreamExt as _,
+    stream::{self, BoxStream},
+};
 use parking_lot::Mutex;
 use ringtail_proto::SiteGeneration;
 use ringtail_raft::LogPosition;
@@ -19,6 +23,9 @@ use crate::{
 
 /// The maximum number of rollup steps per site in one round. A long history takes several rounds.
 const SITE_ROLL_UPS_MAX: usize = 32;
+/// The number of checkpoints that are requested at a time. They share one wake-up of the actors' thread, and delay the
+/// entries and queries behind them.
+const CONCURRENT_CHECKPOINTS: usize = 8;
 
 /// The background maintenance of one partition, which runs in rounds.
 pub(crate) struct Maintenance {
@@ -112,12 +119,13 @@ impl Maintenance {
 
     async fn checkpoint(&self, plan: &MaintenancePlan, report: &mut MaintenanceReport) {
         let partition = &self.partition;
-        for (site, _) in &plan.checkpoints {
-            match partition.checkpoint_site(*site).await {
+        let mut checkpoints = partition.checkpoint_sites(plan);
+        while let Some((site, result)) = checkpoints.next().await {
+            match result {
                 Ok(written) => {
                     report.checkpoints += 1;
                     if written.has_pages {
-                        partition.roll_ups.lock().push(*site);
+                        partition.roll_ups.lock().push(site);
                     }
                 }
                 Err(error) => {
@@ -284,8 +292,20 @@ impl Partition {
             node_log_bytes: self.deps.node_log_bytes.load(Ordering::Relaxed),
             is_shutdown,
             sites_max: self.node.sites_active_max(),
+            memory_excess: self.memory.excess_fraction(),
         };
         MaintenancePlan::compute(&self.sites.statuses(), input, &self.options)
+    }
+
+    /// Runs the checkpoints of a plan and yields their results in order.
+    fn checkpoint_sites<'a>(
+        self: &'a Arc<Self>,
+        plan: &'a MaintenancePlan,
+    ) -> BoxStream<'a, (SiteGeneration, Result<CheckpointSummary, PartitionError>)> {
+        stream::iter(&plan.checkpoints)
+            .map(move |(site, _)| async move { (*site, self.checkpoint_site(*site).await) })
+            .buffered(CONCURRENT_CHECKPOINTS)
+            .boxed()
     }
 
     /// Writes a dirty site in one atomic batch. The batch is visible immediately and durable after the next persist.
@@ -323,11 +343,14 @@ impl Partition {
         passivated
     }
 
-    /// Checkpoints and passivates the least recently used sites if `incoming` more would exceed the limit. If that
-    /// fails, for example on a full disk, memory use grows instead, because applying never waits for the disk.
+    /// Checkpoints and passivates the least recently used sites if `incoming` more would exceed the limit, or if the
+    /// node's sites exceed their memory. If that fails, for example on a full disk, memory use grows instead, because
+    /// applying never waits for the disk.
     pub(crate) async fn evict_sites(self: &Arc<Self>, incoming: usize) {
         let sites_max = self.node.sites_active_max();
-        if self.sites.len() + incoming <= sites_max || self.sites.len() <= sites_max / 2 {
+        let has_room =
+            self.sites.len() + incoming <= sites_max || self.sites.len() <= sites_max / 2;
+        if has_room && !self.memory.is_exceeded() {
             return;
         }
         let input = MaintenanceInput {
@@ -335,11 +358,13 @@ impl Partition {
             node_log_bytes: self.deps.node_log_bytes.load(Ordering::Relaxed),
             is_shutdown: false,
             sites_max: sites_max.saturating_sub(incoming).max(sites_max / 2),
+            memory_excess: self.memory.excess_fraction(),
         };
         let plan = MaintenancePlan::for_eviction(&self.sites.statuses(), input, &self.options);
-        tracing::info!(group = %self.group, %plan, "checkpoint: evicting sites");
-        for (site, _) in &plan.checkpoints {
-            if let Err(error) = self.checkpoint_site(*site).await {
+        tracing::debug!(group = %self.group, %plan, "checkpoint: evicting sites");
+        let mut checkpoints = self.checkpoint_sites(&plan);
+        while let Some((site, result)) = checkpoints.next().await {
+            if let Err(error) = result {
                 tracing::error!(%site, %error, "checkpoint: failed to write a site for eviction");
             }
         }

@@ -2,9 +2,13 @@
 
 use std::fmt;
 
+use hashbrown::HashSet;
 use ringtail_proto::SiteGeneration;
 
-use crate::{options::PartitionOptions, site::site_status::SiteStatusSnapshot};
+use crate::{
+    checkpoint::evictions::Evictions, options::PartitionOptions,
+    site::site_status::SiteStatusSnapshot,
+};
 
 /// The checkpoints and passivations of one maintenance round.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -40,6 +44,8 @@ pub(crate) struct MaintenanceInput {
     pub(crate) is_shutdown: bool,
     /// The maximum number of active sites in the partition.
     pub(crate) sites_max: usize,
+    /// The fraction of their memory that the sites should free.
+    pub(crate) memory_excess: f64,
 }
 
 impl MaintenancePlan {
@@ -60,15 +66,8 @@ impl MaintenancePlan {
         if !input.is_shutdown {
             due.truncate(options.round_checkpoints_max);
         }
-        let mut plan = Self {
-            checkpoints: due
-                .into_iter()
-                .map(|(reason, _, site)| (site, reason))
-                .collect(),
-            passivations: passivations(statuses, input, options),
-        };
-        plan.checkpoint_before_passivation(statuses);
-        plan
+        let due = due.into_iter().map(|(reason, _, site)| (site, reason));
+        Self::with_evictions(due.collect(), statuses, input, options)
     }
 
     /// Computes a plan that only evicts sites, so the caller does not wait for unrelated checkpoints.
@@ -77,25 +76,26 @@ impl MaintenancePlan {
         input: MaintenanceInput,
         options: &PartitionOptions,
     ) -> Self {
-        let mut plan = Self {
-            checkpoints: Vec::new(),
-            passivations: passivations(statuses, input, options),
-        };
-        plan.checkpoint_before_passivation(statuses);
-        plan
+        Self::with_evictions(Vec::new(), statuses, input, options)
     }
 
-    /// Adds a checkpoint for each dirty site that is to be passivated, regardless of its age.
-    fn checkpoint_before_passivation(&mut self, statuses: &[(SiteGeneration, SiteStatusSnapshot)]) {
-        let planned: hashbrown::HashSet<SiteGeneration> =
-            self.checkpoints.iter().map(|(site, _)| *site).collect();
-        for (site, _) in &self.passivations {
-            let status = statuses.binary_search_by_key(site, |(site, _)| *site);
-            let status = status.ok().and_then(|position| statuses.get(position));
-            let is_dirty = status.is_some_and(|(_, status)| status.dirty_since.is_some());
-            if is_dirty && !planned.contains(site) {
-                self.checkpoints.push((*site, CheckpointReason::Eviction));
-            }
+    /// Adds the evictions to the checkpoints that are due.
+    fn with_evictions(
+        mut checkpoints: Vec<(SiteGeneration, CheckpointReason)>,
+        statuses: &[(SiteGeneration, SiteStatusSnapshot)],
+        input: MaintenanceInput,
+        options: &PartitionOptions,
+    ) -> Self {
+        let evictions = Evictions::select(statuses, input, options);
+        let mut planned: HashSet<_> = checkpoints.iter().map(|(site, _)| *site).collect();
+        let dirty = evictions
+            .checkpoints
+            .into_iter()
+            .filter(|site| planned.insert(*site));
+        checkpoints.extend(dirty.map(|site| (site, CheckpointReason::Eviction)));
+        Self {
+            checkpoints,
+            passivations: evictions.passivations,
         }
     }
 }
@@ -130,38 +130,8 @@ fn checkpoint_reason(
 }
 
 /// Returns true if the last checkpoint failed and the retry is not due yet. A shutdown ignores the backoff.
-const fn is_backing_off(status: &SiteStatusSnapshot, input: MaintenanceInput) -> bool {
+pub(super) const fn is_backing_off(status: &SiteStatusSnapshot, input: MaintenanceInput) -> bool {
     input.now_ms < status.retry_at_ms && !input.is_shutdown
-}
-
-/// Selects the sites to passivate: clean sites that have been idle for long and, if there are too many sites, the least
-/// recently used ones, except for dirty sites that are backing off.
-fn passivations(
-    statuses: &[(SiteGeneration, SiteStatusSnapshot)],
-    input: MaintenanceInput,
-    options: &PartitionOptions,
-) -> Vec<(SiteGeneration, u64)> {
-    let mut by_use: Vec<(u64, SiteGeneration, bool)> = statuses
-        .iter()
-        .filter(|(_, status)| status.dirty_since.is_none() || !is_backing_off(status, input))
-        .map(|(site, status)| {
-            let unused_ms = input.now_ms.saturating_sub(status.used_at_ms);
-            let is_idle = status.dirty_since.is_none() && unused_ms >= options.site_idle_ms_max;
-            (status.used_at_ms, *site, is_idle)
-        })
-        .collect();
-    by_use.sort_unstable();
-    // Evict an extra eighth of the limit, so that not every new site triggers an eviction.
-    let excess = match statuses.len() > input.sites_max {
-        true => statuses.len() - input.sites_max + input.sites_max / 8,
-        false => 0,
-    };
-    by_use
-        .into_iter()
-        .enumerate()
-        .filter(|(position, (_, _, is_idle))| *is_idle || *position < excess)
-        .map(|(_, (used_at_ms, site, _))| (site, used_at_ms))
-        .collect()
 }
 
 impl fmt::Display for MaintenancePlan {
@@ -203,6 +173,8 @@ mod tests {
         used_at_ms: 0,
         failures: 0,
         retry_at_ms: 0,
+        memory_bytes: 1_000,
+        releasable_bytes: 0,
     };
 
     const DIRTY: SiteStatusSnapshot = SiteStatusSnapshot {
@@ -226,6 +198,7 @@ mod tests {
         node_log_bytes: 0,
         is_shutdown: false,
         sites_max: 100,
+        memory_excess: 0.0,
     };
 
     const fn site(number: u64) -> SiteGeneration {
@@ -348,6 +321,53 @@ mod tests {
             shutdown,
             "checkpoint 1 sites, 1 for shutdown; passivate 0 sites",
         );
+    }
+
+    #[test]
+    fn memory_is_freed_by_unloading_hot_states_and_then_by_passivating() {
+        let excess = |memory_excess| MaintenanceInput {
+            memory_excess,
+            ..INPUT
+        };
+        let loaded = SiteStatusSnapshot {
+            memory_bytes: 1_000_000,
+            releasable_bytes: 500_000,
+            ..DIRTY
+        };
+        let idle = SiteStatusSnapshot {
+            memory_bytes: 500_000,
+            ..CLEAN
+        };
+        let sites = [idle, idle, loaded];
+        check(&sites, excess(0.0), "checkpoint 0 sites; passivate 0 sites");
+        check(
+            &sites,
+            excess(0.2),
+            "checkpoint 1 sites, 1 for eviction; passivate 0 sites",
+        );
+        check(
+            &sites,
+            excess(0.4),
+            "checkpoint 1 sites, 1 for eviction; passivate 1 sites",
+        );
+    }
+
+    #[test]
+    fn large_busy_site_is_not_passivated_for_memory() {
+        let at = |now_ms| MaintenanceInput {
+            now_ms,
+            memory_excess: 0.5,
+            ..INPUT
+        };
+        let large = SiteStatusSnapshot {
+            memory_bytes: 1 << 30,
+            ..CLEAN
+        };
+        let sites = [(site(1), large)];
+        let plan =
+            |now_ms| MaintenancePlan::compute(&sites, at(now_ms), &PartitionOptions::default());
+        assert_eq!(plan(1_000).passivations, []);
+        assert_eq!(plan(60_000).passivations, [(site(1), 0)]);
     }
 
     #[test]

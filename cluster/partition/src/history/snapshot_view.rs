@@ -19,6 +19,7 @@ use crate::{
     partition::Partition,
     partitions::Partitions,
     rows::{
+        checkpointed_index::CheckpointedIndex,
         complete_generations,
         durable_index_row::DurableIndexRow,
         generations::{self, Generations},
@@ -180,8 +181,8 @@ pub fn row_for_new_ring(
     membership: &Bytes,
 ) -> Result<Option<RawRow>, PartitionError> {
     let decoded = GroupKey::decode(&key)?;
-    // The new ring mirrors into its own keyspace, which is still empty.
-    if decoded == RECORDED_SINCE_KEY {
+    // The new ring mirrors into its own keyspace, which is still empty, and its log may be shorter.
+    if decoded == RECORDED_SINCE_KEY || decoded == CheckpointedIndex::KEY {
         return Ok(None);
     }
     if decoded != DurableIndexRow::KEY {

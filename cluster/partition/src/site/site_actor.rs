@@ -2,6 +2,7 @@
 
 mod messages;
 mod rebuild;
+mod residency;
 mod response;
 
 use std::{
@@ -26,7 +27,7 @@ use crate::{
         lazy_rows::LazyRows,
         site_status::SiteStatus,
     },
-    state::context::PartitionContext,
+    state::{context::PartitionContext, memory_budget::MemoryCharge},
 };
 use rebuild::ApplyFailure;
 use response::ActorResponse;
@@ -58,6 +59,9 @@ pub(crate) struct SiteActor {
     /// Changes with every batch that modifies the site's rows. Background work based on an older revision is discarded,
     /// even if the actor that started it has since been replaced.
     revision: u64,
+    charge: MemoryCharge,
+    /// The time of the last view.
+    viewed_at_ms: Option<u64>,
 }
 
 impl Actor for SiteActor {
@@ -78,6 +82,8 @@ impl SiteActor {
             state: None,
             poisoned: BTreeSet::new(),
             verdicts: PendingVerdicts::default(),
+            charge: MemoryCharge::new(Arc::clone(&partition.memory)),
+            viewed_at_ms: None,
             partition,
         }
     }
@@ -126,7 +132,8 @@ impl SiteActor {
     }
 
     /// Publishes the site's status for the maintenance task.
-    fn publish_status(&self) {
+    fn publish_status(&mut self) {
+        self.publish_memory();
         let Some(state) = &self.state else { return };
         let partition = &self.partition;
         self.status.advance(
@@ -168,7 +175,11 @@ impl SiteActor {
         }
         // Check for free space first, because a rejected write discards the in-memory state.
         self.rows.check_free_space()?;
-        let writes = self.run_on_state("checkpoint", |state, rows| state.checkpoint(rows))?;
+        let keeps_hot_state = self.keeps_hot_state();
+        let writes = self.run_on_state("checkpoint", |state, rows| match keeps_hot_state {
+            true => state.checkpoint(rows),
+            false => state.checkpoint_and_unload(rows),
+        })?;
         let mut written = CheckpointSummary {
             rows: writes.len(),
             ..CheckpointSummary::default()
@@ -279,6 +290,7 @@ impl Handler<Apply> for SiteActor {
                 if let Err(error) = actor.write_unwritten_rows() {
                     tracing::warn!(site = %actor.site, %error, "checkpoint: failed to write changed rows");
                 }
+                actor.preload_hot_state();
                 Ok(codes)
             },
         )
@@ -289,9 +301,13 @@ impl Handler<View> for SiteActor {
     type Result = ActorResponse<Result<ViewAt<Box<dyn Any + Send + Sync>>, SiteError>>;
 
     fn handle(&mut self, _: View, _: &mut Self::Context) -> Self::Result {
-        self.status.touch(self.partition.now_ms());
+        let now_ms = self.partition.now_ms();
+        self.status.touch(now_ms);
+        self.viewed_at_ms = Some(now_ms);
         self.with_state(|actor| {
             actor.write_unwritten_rows()?;
+            actor.load_hot_state()?;
+            actor.publish_memory();
             // Read this before the state, so that the site has applied every entry up to this index.
             let (applied, leader_time) = actor.partition.applied();
             let view =

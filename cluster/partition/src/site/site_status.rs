@@ -30,6 +30,8 @@ pub(crate) struct SiteStatus {
     /// The number of consecutive failed checkpoints.
     failures: AtomicU32,
     retry_at_ms: AtomicU64,
+    memory_bytes: AtomicU64,
+    releasable_bytes: AtomicU64,
 }
 
 /// A point-in-time copy of a site's status.
@@ -46,6 +48,10 @@ pub(crate) struct SiteStatusSnapshot {
     pub(crate) failures: u32,
     /// The earliest time for the next checkpoint, or 0 if the last one did not fail.
     pub(crate) retry_at_ms: u64,
+    /// The estimated memory of the actor and its state.
+    pub(crate) memory_bytes: u64,
+    /// The part of it that a checkpoint would free.
+    pub(crate) releasable_bytes: u64,
 }
 
 impl SiteStatus {
@@ -60,6 +66,8 @@ impl SiteStatus {
             used_at_ms: AtomicU64::new(now_ms),
             failures: AtomicU32::new(0),
             retry_at_ms: AtomicU64::new(0),
+            memory_bytes: AtomicU64::new(0),
+            releasable_bytes: AtomicU64::new(0),
         }
     }
 
@@ -97,6 +105,12 @@ impl SiteStatus {
         self.applied.fetch_max(applied.0, Ordering::AcqRel);
     }
 
+    pub(crate) fn set_memory(&self, bytes: u64, releasable_bytes: u64) {
+        self.memory_bytes.store(bytes, Ordering::Relaxed);
+        self.releasable_bytes
+            .store(releasable_bytes, Ordering::Relaxed);
+    }
+
     /// Records that the site was used.
     pub(crate) fn touch(&self, now_ms: u64) {
         self.used_at_ms.store(now_ms, Ordering::Relaxed);
@@ -128,6 +142,8 @@ impl SiteStatus {
             used_at_ms: self.used_at_ms.load(Ordering::Relaxed),
             failures: self.failures.load(Ordering::Relaxed),
             retry_at_ms: self.retry_at_ms.load(Ordering::Relaxed),
+            memory_bytes: self.memory_bytes.load(Ordering::Relaxed),
+            releasable_bytes: self.releasable_bytes.load(Ordering::Relaxed),
         }
     }
 }

@@ -44,16 +44,13 @@ impl ActiveSites {
         self.active.lock().len()
     }
 
-    /// Returns the status of every active site, sorted by site.
+    /// Returns the status of every active site, in no particular order.
     pub(crate) fn statuses(&self) -> Vec<(SiteGeneration, SiteStatusSnapshot)> {
         let active = self.active.lock();
-        let mut statuses: Vec<_> = active
-            .iter()
-            .map(|(site, entry)| (*site, entry.status.read()))
-            .collect();
-        drop(active);
-        statuses.sort_unstable_by_key(|(site, _)| *site);
+        let statuses = active.iter();
         statuses
+            .map(|(site, entry)| (*site, entry.status.read()))
+            .collect()
     }
 
     /// Returns the lowest index that any site has not checkpointed.

@@ -56,7 +56,9 @@ impl Partition {
         if self.durable_index().is_some() {
             return Ok(());
         }
-        for (site, status) in self.sites.statuses() {
+        let mut statuses = self.sites.statuses();
+        statuses.sort_unstable_by_key(|(site, _)| *site);
+        for (site, status) in statuses {
             if status.dirty_since.is_some() {
                 self.checkpoint_site(site).await?;
             }

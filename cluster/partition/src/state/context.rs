@@ -17,7 +17,10 @@ use crate::{
     machine::SiteMachine,
     options::PartitionOptions,
     spawner::Spawner,
-    state::{active_generations::ActiveGenerations, progress::PartitionProgress},
+    state::{
+        active_generations::ActiveGenerations, memory_budget::MemoryBudget,
+        progress::PartitionProgress,
+    },
 };
 
 /// The part of a partition that its site actors use.
@@ -28,6 +31,7 @@ pub(crate) struct PartitionContext {
     pub(crate) machine: Arc<dyn SiteMachine>,
     pub(crate) deps: PartitionDeps,
     pub(crate) options: PartitionOptions,
+    pub(crate) memory: Arc<MemoryBudget>,
     pub(crate) counters: Counters,
     pub(crate) rows: RwLock<Arc<dyn GroupStore>>,
     pub(crate) revisions: AtomicU64,

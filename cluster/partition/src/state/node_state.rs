@@ -1,12 +1,15 @@
 //! State shared by all partitions of a node.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{
+    Arc,
+    atomic::{AtomicUsize, Ordering},
+};
 
 use ringtail_ring::SlotTable;
 
 use crate::{
     options::PartitionOptions,
-    state::{failure::FatalError, throttle::Throttle},
+    state::{failure::FatalError, memory_budget::MemoryBudget, throttle::Throttle},
 };
 
 /// State shared by all partitions of a node.
@@ -17,6 +20,7 @@ pub(crate) struct SharedNodeState {
     pub(crate) failure: FatalError,
     /// The rate limit for outgoing snapshots.
     pub(crate) throttle: Throttle,
+    pub(crate) memory: Arc<MemoryBudget>,
     sites_active_max: usize,
     /// The current number of partitions on this node.
     replicas: AtomicUsize,
@@ -28,6 +32,7 @@ impl SharedNodeState {
             slots,
             failure: FatalError::default(),
             throttle: Throttle::new(options.snapshot_bytes_per_second_max),
+            memory: Arc::new(MemoryBudget::new(options.memory_bytes_max)),
             sites_active_max: options.sites_active_max,
             replicas: AtomicUsize::new(0),
         }

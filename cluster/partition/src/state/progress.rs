@@ -11,8 +11,8 @@ use ringtail_raft::LogPosition;
 
 use crate::{
     rows::{
-        durable_index_row::DurableIndexRow, group_history::GroupHistory,
-        retention_bound::RetentionBound,
+        checkpointed_index::CheckpointedIndex, durable_index_row::DurableIndexRow,
+        group_history::GroupHistory, retention_bound::RetentionBound,
     },
     state::{
         active_generations::{ActiveGenerations, is_complete},
@@ -31,6 +31,8 @@ pub(crate) struct PartitionProgress {
     pub(crate) memberships: Memberships,
     pub(crate) positions: Positions,
     pub(crate) durable_index: Option<DurableIndexRow>,
+    /// The stored row, or its default if there is none.
+    pub(crate) checkpointed: CheckpointedIndex,
     /// Set while the log is retained for the archive.
     pub(crate) retention_bound: Option<RetentionBound>,
     /// The group's replicated history.

@@ -18,7 +18,7 @@ use ringtail_proto::{
 
 use super::world::take_one;
 use crate::machine::{
-    ApplyAt, DirtyState, SiteChange, SiteMachine, SiteMachineError, SiteMachineState,
+    ApplyAt, DirtyState, SiteChange, SiteMachine, SiteMachineError, SiteMachineState, SiteMemory,
 };
 
 /// Actions that an event triggers in addition to adding. They are passed in the field `engaged_ms`.
@@ -60,6 +60,9 @@ pub(super) struct Adder {
     kills_actor: Arc<AtomicBool>,
     panics_at_checkpoint: Arc<AtomicBool>,
 }
+
+/// The memory that each state reports.
+pub(super) const STATE_BYTES: u64 = 100_000;
 
 /// The view that queries receive.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -205,6 +208,13 @@ impl SiteMachineState for Adder {
             value: Some(value),
         })
         .into())
+    }
+
+    fn memory(&self) -> SiteMemory {
+        SiteMemory {
+            bytes: STATE_BYTES,
+            ..SiteMemory::default()
+        }
     }
 
     fn view(&self) -> Box<dyn Any + Send + Sync> {

@@ -407,3 +407,30 @@ fn joining_replica_receives_the_manifest_and_the_unarchived_log() {
         assert_eq!(joiner.hash(1).await, process.hash(1).await);
     });
 }
+
+#[test]
+fn restart_loads_no_site_for_entries_that_only_the_archive_needs() {
+    run(async {
+        let world = world_with_archive();
+        let process = world.start().await;
+        for id in 1..=300 {
+            process.apply(world.log.append_events(&[add(id, id)])).await;
+        }
+        process
+            .apply(world.log.append_events(&[add(1, 1_000)]))
+            .await;
+        run_checkpoint(&world, &process).await;
+        process
+            .apply(world.log.append_events(&[add(1, 1_001)]))
+            .await;
+        process.kill().await;
+
+        let process = world.start().await;
+        assert_eq!(process.machine.loads.load(Ordering::Relaxed), 1);
+        assert_eq!(
+            (process.sum(1).await.count, process.sum(300).await.count),
+            (3, 1)
+        );
+        assert!(durable_index(&world) < 10);
+    });
+}

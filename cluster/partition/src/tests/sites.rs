@@ -7,9 +7,10 @@ use ringtail_proto::{LogIndex, UnixMillis};
 use ringtail_raft::Machine as _;
 
 use super::{
-    adding_machine::CHANGE_ROWS,
+    adding_machine::{CHANGE_ROWS, STATE_BYTES},
     world::{TestEvent, World, add, run},
 };
+use crate::PartitionOptions;
 
 #[test]
 fn idle_clean_site_is_passivated_and_reloaded() {
@@ -40,9 +41,18 @@ fn idle_clean_site_is_passivated_and_reloaded() {
 
 #[test]
 fn active_site_limit_is_enforced_without_data_loss() {
+    check_at_most_eight_sites_stay(|options| options.sites_active_max = 8);
+}
+
+#[test]
+fn memory_limit_is_enforced_without_data_loss() {
+    check_at_most_eight_sites_stay(|options| options.memory_bytes_max = 8 * STATE_BYTES);
+}
+
+fn check_at_most_eight_sites_stay(limit: fn(&mut PartitionOptions)) {
     run(async {
         let mut world = World::new();
-        world.options.sites_active_max = 8;
+        limit(&mut world.options);
         world.options.dirty_age_ms_max = u64::MAX;
         let process = world.start().await;
         for round in 0..3_u64 {

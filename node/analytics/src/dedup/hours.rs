@@ -6,20 +6,15 @@ use bytes::Bytes;
 use ringtail_proto::{HourStart, LogIndex, RowReader, RowWrite, SiteRow, UnixMillis};
 use serde::{Deserialize, Serialize};
 
-use super::{
-    id_filter::IdFilter,
-    id_rows::{self, IdRows},
-};
-use crate::{
-    state::{error::StateError, id_hash::IdMap},
-    values::ChunkedVec,
-    zone::HOUR_MS,
-};
+use super::{id_filter::IdFilter, id_rows::for_each_id_row, open_hour::OpenHour};
+use crate::{state::error::StateError, values::ChunkedVec, zone::HOUR_MS};
 
 /// How many hours the ids of an hour of leader time are retained, counted from its start. Events are accepted for 72
 /// hours after their time, which can be a minute ahead of the leader timestamp. One more hour covers the hour itself,
 /// and another covers that minute.
 const RETENTION_HOURS: i64 = 72 + 2;
+/// The memory of an hour apart from its ids.
+const HOUR_BYTES: usize = 96;
 
 /// The ids of all retained hours. Whether an id has expired depends only on the leader timestamp, not on when cleanup
 /// runs.
@@ -31,12 +26,8 @@ pub(crate) struct Dedup {
 
 #[derive(Clone, Debug)]
 enum IdHour {
-    /// All ids are in memory with the log index of their first acceptance. `unsaved` lists those not yet written to a
-    /// row.
-    Open {
-        known: IdMap<u64, u64>,
-        unsaved: ChunkedVec<(u64, u64)>,
-    },
+    /// The hour can receive new ids.
+    Open(Box<OpenHour>),
     /// All ids are in rows, and only a filter is in memory.
     Closed(IdFilter),
 }
@@ -55,18 +46,11 @@ impl Dedup {
             let ids = if *is_closed {
                 let row = SiteRow::IdFilter(*hour);
                 let bytes = rows.get(row)?.ok_or(StateError::Missing { row })?;
-                let filter = IdFilter::from_row(bytes);
+                // Copy the row, because a slice would keep a whole block of the store in memory.
+                let filter = IdFilter::from_row(Bytes::copy_from_slice(&bytes));
                 IdHour::Closed(filter.map_err(|source| StateError::Row { row, source })?)
             } else {
-                let mut known = IdMap::default();
-                for_each_id_row(*hour, rows, |ids| {
-                    known.extend(ids.iter());
-                    ControlFlow::Continue(())
-                })?;
-                IdHour::Open {
-                    known,
-                    unsaved: ChunkedVec::default(),
-                }
+                IdHour::Open(Box::new(OpenHour::load(*hour, rows)?))
             };
             hours.insert(*hour, ids);
         }
@@ -94,18 +78,15 @@ impl Dedup {
             if is_expired(*hour, leader_time) {
                 break;
             }
-            match ids {
-                IdHour::Open { known, .. } => {
-                    if let Some(index) = known.get(&hash) {
-                        return Ok(Some(LogIndex(*index)));
-                    }
-                }
+            let index = match ids {
+                IdHour::Open(open) => open.find(*hour, hash, rows)?,
                 IdHour::Closed(filter) if filter.may_contain(hash) => {
-                    if let Some(index) = find_in_rows(*hour, hash, rows)? {
-                        return Ok(Some(LogIndex(index)));
-                    }
+                    find_in_rows(*hour, hash, rows)?
                 }
-                IdHour::Closed(_) => {}
+                IdHour::Closed(_) => None,
+            };
+            if let Some(index) = index {
+                return Ok(Some(LogIndex(index)));
             }
         }
         Ok(None)
@@ -114,13 +95,9 @@ impl Dedup {
     /// Records a new id.
     pub(crate) fn insert(&mut self, hash: u64, leader_time: UnixMillis, index: LogIndex) {
         let hour = utc_hour(leader_time);
-        let ids = self.hours.entry(hour).or_insert_with(|| IdHour::Open {
-            known: IdMap::default(),
-            unsaved: ChunkedVec::default(),
-        });
-        if let IdHour::Open { known, unsaved } = ids {
-            known.insert(hash, index.0);
-            unsaved.push((hash, index.0));
+        let ids = self.hours.entry(hour);
+        if let IdHour::Open(open) = ids.or_insert_with(|| IdHour::Open(Box::default())) {
+            open.insert(hash, index);
         }
     }
 
@@ -135,19 +112,12 @@ impl Dedup {
         self.remove_expired(leader_time, rows, writes)?;
         let open_from = HourStart(utc_hour(leader_time).0.saturating_sub(HOUR_MS));
         for (hour, ids) in &mut self.hours {
-            let IdHour::Open { known, unsaved } = ids else {
+            let IdHour::Open(open) = ids else {
                 continue;
             };
-            if unsaved.len() > 0 {
-                let unsaved = std::mem::take(unsaved);
-                writes.push(RowWrite {
-                    row: SiteRow::Ids(*hour, index),
-                    value: Some(id_rows::encode(unsaved.iter().copied().collect())),
-                });
-            }
-            if *hour < open_from {
-                let mut hashes: Vec<u64> = known.keys().copied().collect();
-                hashes.sort_unstable();
+            let closing = (*hour < open_from).then(|| open.hashes(*hour, rows));
+            writes.extend(open.save(*hour, index));
+            if let Some(hashes) = closing.transpose()? {
                 let filter = IdFilter::from_hashes(&hashes);
                 writes.push(RowWrite {
                     row: SiteRow::IdFilter(*hour),
@@ -162,7 +132,7 @@ impl Dedup {
     /// Returns a view with the retained hours and the ids not yet written to a row.
     pub(crate) fn view(&self) -> DedupView {
         let unsaved = |ids: &IdHour| match ids {
-            IdHour::Open { unsaved, .. } => unsaved.clone(),
+            IdHour::Open(open) => open.unsaved().clone(),
             IdHour::Closed(_) => ChunkedVec::default(),
         };
         DedupView {
@@ -177,10 +147,10 @@ impl Dedup {
     /// Returns the approximate memory usage in bytes.
     pub(crate) fn bytes(&self) -> usize {
         let bytes = |ids: &IdHour| match ids {
-            IdHour::Open { known, unsaved } => known.capacity() * 17 + unsaved.len() * 16,
-            IdHour::Closed(filter) => filter.to_row().len(),
+            IdHour::Open(open) => open.bytes(),
+            IdHour::Closed(filter) => filter.bytes(),
         };
-        self.hours.values().map(bytes).sum()
+        self.hours.len() * HOUR_BYTES + self.hours.values().map(bytes).sum::<usize>()
     }
 
     fn remove_expired(
@@ -256,7 +226,7 @@ fn find_in_rows(
     rows: &dyn RowReader,
 ) -> Result<Option<u64>, StateError> {
     let mut found = None;
-    for_each_id_row(hour, rows, |ids| {
+    for_each_id_row(hour, rows, |_, ids| {
         found = ids.find(hash);
         match found {
             Some(_) => ControlFlow::Break(()),
@@ -264,25 +234,4 @@ fn find_in_rows(
         }
     })?;
     Ok(found)
-}
-
-fn for_each_id_row(
-    hour: HourStart,
-    rows: &dyn RowReader,
-    mut visit: impl FnMut(IdRows<'_>) -> ControlFlow<()>,
-) -> Result<(), StateError> {
-    let mut error = None;
-    let mut each = |row: SiteRow, value: Bytes| match IdRows::read(&value) {
-        Ok(ids) => visit(ids),
-        Err(source) => {
-            error = Some(StateError::Row { row, source });
-            ControlFlow::Break(())
-        }
-    };
-    rows.range(
-        SiteRow::Ids(hour, LogIndex(0)),
-        SiteRow::Ids(hour, LogIndex(u64::MAX)),
-        &mut each,
-    )?;
-    error.map_or(Ok(()), Err)
 }

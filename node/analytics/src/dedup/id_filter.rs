@@ -51,6 +51,11 @@ impl IdFilter {
         self.row.clone()
     }
 
+    /// Returns the memory usage in bytes.
+    pub(crate) const fn bytes(&self) -> usize {
+        self.row.len()
+    }
+
     /// Decodes a row and validates its structure, so that lookups cannot fail.
     pub(crate) fn from_row(row: Bytes) -> Result<Self, RowError> {
         let body = strip_version(&row, FILTER_VERSION..=FILTER_VERSION)?;

@@ -3,9 +3,15 @@
 //! Layout: version byte; width of an offset in bytes (4 or 8); lowest index as a little-endian u64; all hashes, sorted;
 //! for each hash the offset of its index from the lowest.
 
-use bytes::Bytes;
+use std::ops::ControlFlow;
 
-use crate::rows::stored_hour::{RowError, damaged, strip_version};
+use bytes::Bytes;
+use ringtail_proto::{HourStart, LogIndex, RowReader, SiteRow};
+
+use crate::{
+    rows::stored_hour::{RowError, damaged, strip_version},
+    state::error::StateError,
+};
 
 const IDS_VERSION: u8 = 1;
 
@@ -84,6 +90,29 @@ impl<'a> IdRows<'a> {
         self.lowest
             .saturating_add(read_uint(self.offsets, position, self.width))
     }
+}
+
+/// Visits the rows of an hour, each with the log index in its key.
+pub(super) fn for_each_id_row(
+    hour: HourStart,
+    rows: &dyn RowReader,
+    mut visit: impl FnMut(LogIndex, IdRows<'_>) -> ControlFlow<()>,
+) -> Result<(), StateError> {
+    let mut error = None;
+    let mut each = |row: SiteRow, value: Bytes| match (row, IdRows::read(&value)) {
+        (SiteRow::Ids(_, index), Ok(ids)) => visit(index, ids),
+        (_, Ok(_)) => ControlFlow::Continue(()),
+        (_, Err(source)) => {
+            error = Some(StateError::Row { row, source });
+            ControlFlow::Break(())
+        }
+    };
+    rows.range(
+        SiteRow::Ids(hour, LogIndex(0)),
+        SiteRow::Ids(hour, LogIndex(u64::MAX)),
+        &mut each,
+    )?;
+    error.map_or(Ok(()), Err)
 }
 
 fn read_uint(bytes: &[u8], position: usize, width: usize) -> u64 {

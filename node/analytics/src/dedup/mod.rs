@@ -1,5 +1,5 @@
-//! Deduplication of event ids. Recent ids are held in memory. Older ones are checked against a filter and then looked
-//! up in the store.
+//! Deduplication of event ids. The ids since the last checkpoint are held in memory. Older ones are checked against a
+//! filter and then looked up in the store.
 //!
 //! Ids are grouped by the UTC hour of the leader timestamp of the entry that first accepted them, so that whole hours
 //! can expire. An hour is retained until none of its events could be accepted again. Lines of imported logs are tracked
@@ -10,6 +10,7 @@ mod hours;
 mod id_filter;
 mod id_rows;
 mod imported_lines;
+mod open_hour;
 
 pub(crate) use erased_ids::ErasedIds;
 pub(crate) use hours::{Dedup, DedupView, StoredDedup};

@@ -394,7 +394,8 @@ pub(crate) fn pack(value: &impl Serialize, level: i32) -> Vec<u8> {
     pack_bytes(&pack_plain(value), level)
 }
 
-fn pack_bytes(plain: &[u8], level: i32) -> Vec<u8> {
+/// Like [`pack`], for bytes that are already serialized.
+pub(crate) fn pack_bytes(plain: &[u8], level: i32) -> Vec<u8> {
     let mut bytes = (plain.len() as u64).to_le_bytes().to_vec();
     bytes.extend_from_slice(&compress(plain, level));
     bytes

@@ -206,6 +206,30 @@ impl GenerationState {
             .collect())
     }
 
+    /// See [`SiteState::checkpoint_and_unload`].
+    ///
+    /// # Errors
+    ///
+    /// Fails if a required row cannot be read. The state must then be discarded.
+    pub fn checkpoint_and_unload(
+        &mut self,
+        rows: &dyn RowReader,
+    ) -> Result<Vec<RowWrite>, StateError> {
+        match self.unwritten.is_empty() {
+            true => self.state.checkpoint_and_unload(rows),
+            false => self.checkpoint(rows),
+        }
+    }
+
+    /// See [`SiteState::load_hot_state`].
+    ///
+    /// # Errors
+    ///
+    /// Fails if a row cannot be read or decoded. The state must then be discarded.
+    pub fn load_hot_state(&mut self, rows: &dyn RowReader) -> Result<(), StateError> {
+        self.state.load_hot_state(rows)
+    }
+
     /// See [`SiteState::state_hash`].
     ///
     /// # Errors

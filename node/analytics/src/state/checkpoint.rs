@@ -37,6 +37,7 @@ impl SiteState {
     ///
     /// Fails if a required row cannot be read. The state must then be discarded.
     pub fn checkpoint(&mut self, rows: &dyn RowReader) -> Result<Vec<RowWrite>, StateError> {
+        self.load_hot_state(rows)?;
         self.merge_late(rows)?;
         self.keep_sources(rows)?;
         let mut writes = Vec::new();
@@ -51,10 +52,8 @@ impl SiteState {
             self.rebuild_dictionary();
         }
         self.write_hot(&mut writes);
-        writes.push(RowWrite {
-            row: SiteRow::Site,
-            value: Some(self.site_row().encode()),
-        });
+        writes.push(self.site_row_write());
+        self.count_hot_events();
         self.dirty_since = None;
         self.incomplete_since = None;
         self.is_checkpoint_requested = false;
@@ -70,10 +69,7 @@ impl SiteState {
         writes: &mut Vec<RowWrite>,
     ) -> Result<(), StateError> {
         let settings = self.settings.clone();
-        let zone = &settings.zone;
-        let hot_from = zone
-            .previous_hour(zone.hour_of(self.leader_time))
-            .max(old_hot_from);
+        let hot_from = self.hot_window_start().max(old_hot_from);
         let left = self.hours.range(..hot_from).map(|(hour, _)| *hour);
         self.stale.extend(left);
         let stale = std::mem::take(&mut self.stale);
@@ -220,11 +216,22 @@ impl SiteState {
         self.hot_slots = slots;
     }
 
+    /// Recomputes the number of events in the hot hours.
+    pub(super) fn count_hot_events(&mut self) {
+        let minutes = self.hours.values().flat_map(|sums| sums.minutes.iter());
+        self.hot_events = minutes.map(|(_, minute)| minute.events as usize).sum();
+    }
+
+    pub(super) fn site_row_write(&self) -> RowWrite {
+        RowWrite {
+            row: SiteRow::Site,
+            value: Some(self.site_row().encode()),
+        }
+    }
+
     fn site_row(&self) -> SiteRowBody {
         let values = self.interner.values();
-        let runs = self
-            .runs
-            .is_small()
+        let runs = (self.runs.is_small() && !self.is_cold())
             .then(|| StoredRuns::from_runs(self.runs.with_homes(), values));
         let (recent, recent_values) = self.recent.to_stored(values);
         SiteRowBody {
@@ -254,6 +261,7 @@ impl SiteState {
             v1_runs: None,
             expiry: self.expiry.stored,
             erasures: (*self.erasures).clone(),
+            journal: self.journal.clone(),
             trailer: SiteRowTrailer {
                 keeps_source: self.ever_kept_source.then_some(self.settings.keeps_source),
                 runs,

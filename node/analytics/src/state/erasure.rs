@@ -65,6 +65,11 @@ impl SiteErasures {
         self.changed_at
     }
 
+    /// Returns true if an erasure has begun but is not complete.
+    pub(crate) const fn is_pending(&self) -> bool {
+        !self.pending.is_empty()
+    }
+
     /// Returns the exclusions of the completed erasures and of the current one.
     pub(crate) fn exclusions(&self) -> impl Iterator<Item = &Exclusion> {
         self.completed.iter().chain(&self.pending)

@@ -65,6 +65,10 @@ impl HotRuns {
         &self.chunks
     }
 
+    pub(crate) const fn visitors(&self) -> usize {
+        self.visitors
+    }
+
     /// Returns whether there are few enough runs to store them in the site row.
     pub(crate) const fn is_small(&self) -> bool {
         self.chunks.len() == 1

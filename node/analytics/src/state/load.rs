@@ -1,13 +1,15 @@
 //! Loading of a site's state from its rows.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::BTreeMap, mem::take, sync::Arc};
 
 use ringtail_proto::{HourStart, RowReader, SiteId, SiteRow};
 
 use super::{
     error::StateError,
     expiry::ExpiryState,
+    hot_runs::HotRuns,
     hour_sums::HourSums,
+    kept_sources::HourVisitors,
     recent::RecentMinutes,
     rewrite_log::RewriteLog,
     site_row::{SiteRowBody, decode_hot},
@@ -18,10 +20,7 @@ use crate::{
     Zone,
     dedup::Dedup,
     interner::Interner,
-    rows::{
-        minute::Minutes,
-        stored_hour::{RowError, damaged},
-    },
+    rows::{minute::Minutes, stored_hour::damaged},
 };
 
 /// The information about a site that background jobs on its rows need.
@@ -42,13 +41,9 @@ impl SiteHeader {
     ///
     /// Fails if the row cannot be read or decoded.
     pub fn load(rows: &dyn RowReader) -> Result<Option<Self>, StateError> {
-        let Some(bytes) = rows.get(SiteRow::Site)? else {
+        let Some(body) = read_site_row(SiteRow::Site, rows)? else {
             return Ok(None);
         };
-        let body = SiteRowBody::decode(&bytes).map_err(|source| StateError::Row {
-            row: SiteRow::Site,
-            source,
-        })?;
         let settings = body.settings.restore(false);
         Ok(Some(Self {
             zone: settings.zone,
@@ -59,51 +54,26 @@ impl SiteHeader {
 }
 
 impl SiteState {
-    /// Loads the state from its rows. Without rows, the site is new.
+    /// Loads the state from its rows. Without rows, the site is new. A site that was stored cold is loaded cold.
     ///
     /// # Errors
     ///
     /// Fails if a row cannot be read or decoded.
     pub fn load(site: SiteId, rows: &dyn RowReader) -> Result<Self, StateError> {
-        let Some(bytes) = rows.get(SiteRow::Site)? else {
-            return Ok(Self::new(site));
-        };
-        let row_error = |source: RowError| StateError::Row {
-            row: SiteRow::Site,
-            source,
-        };
-        let body = SiteRowBody::decode(&bytes).map_err(row_error)?;
         let mut state = Self::new(site);
-        if let Some(stored) = body.trailer.runs {
-            let runs = &mut state.runs;
-            stored.load(&mut state.interner, |home, run| {
-                runs.restore(home, run);
-            });
-        }
+        let Some(mut body) = read_site_row(SiteRow::Site, rows)? else {
+            return Ok(state);
+        };
         let keeps_source = body.trailer.keeps_source == Some(true);
         state.settings = Arc::new(body.settings.restore(keeps_source));
         state.ever_kept_source = body.trailer.keeps_source.is_some();
         state.hot_from = body.hot_from;
-        // Load the newest row first. Older copies of the same run, and runs that left the hot window, are ignored.
-        for slot in body.hot_slots.iter().rev() {
-            state.load_hot_row(*slot, rows)?;
+        state.journal = body.journal.take();
+        state.has_seen_level_7 = state.is_cold();
+        match state.is_cold() {
+            true => state.hot_slots = body.hot_slots,
+            false => state.restore_hot_state(SiteRow::Site, &mut body, rows)?,
         }
-        state.hot_slots = body.hot_slots;
-        state.recent = load_recent(body.recent, &body.recent_values, &mut state.interner)
-            .ok_or_else(|| row_error(damaged("the set of recent visitors is invalid")))?;
-        let mut hours = BTreeMap::new();
-        for (hour, minutes, remainder_counts) in body.hours {
-            let minutes = Minutes::from_stored(minutes)
-                .ok_or_else(|| row_error(damaged("the visitor set of a minute is invalid")))?;
-            let sums = HourSums {
-                minutes: Arc::new(minutes),
-                remainder_counts,
-                caps: ValueCaps::default(),
-            };
-            hours.insert(hour, sums);
-        }
-        state.hours = hours;
-        state.rebuild_caps();
         state.index = body.index;
         state.rewrite_log = RewriteLog::since(body.index);
         state.leader_time = body.leader_time;
@@ -115,6 +85,56 @@ impl SiteState {
         state.dropped = Arc::new(body.dropped);
         state.dedup = Dedup::load(&body.dedup, rows)?;
         Ok(state)
+    }
+
+    /// Moves the hot state of an ordinary site row into memory, together with that of its hot rows.
+    pub(super) fn restore_hot_state(
+        &mut self,
+        row: SiteRow,
+        body: &mut SiteRowBody,
+        rows: &dyn RowReader,
+    ) -> Result<(), StateError> {
+        let invalid = |message: &str| StateError::Row {
+            row,
+            source: damaged(message),
+        };
+        if let Some(stored) = body.trailer.runs.take() {
+            let runs = &mut self.runs;
+            stored.load(&mut self.interner, |home, run| runs.restore(home, run));
+        }
+        // Load the newest row first. Older copies of the same run, and runs that left the hot window, are ignored.
+        for slot in body.hot_slots.iter().rev() {
+            self.load_hot_row(*slot, rows)?;
+        }
+        self.hot_slots = take(&mut body.hot_slots);
+        self.recent = load_recent(
+            take(&mut body.recent),
+            &body.recent_values,
+            &mut self.interner,
+        )
+        .ok_or_else(|| invalid("the set of recent visitors is invalid"))?;
+        for (hour, minutes, remainder_counts) in take(&mut body.hours) {
+            let minutes = Minutes::from_stored(minutes)
+                .ok_or_else(|| invalid("the visitor set of a minute is invalid"))?;
+            let sums = HourSums {
+                minutes: Arc::new(minutes),
+                remainder_counts,
+                caps: ValueCaps::default(),
+            };
+            self.hours.insert(hour, sums);
+        }
+        self.rebuild_caps();
+        self.count_hot_events();
+        Ok(())
+    }
+
+    /// Frees what [`Self::restore_hot_state`] restores.
+    pub(super) fn drop_hot_state(&mut self) {
+        self.interner = Interner::default();
+        self.runs = HotRuns::default();
+        self.hours = BTreeMap::new();
+        self.recent = RecentMinutes::default();
+        self.hour_visitors = HourVisitors::default();
     }
 
     fn load_hot_row(&mut self, slot: u8, rows: &dyn RowReader) -> Result<(), StateError> {
@@ -133,6 +153,16 @@ impl SiteState {
         });
         Ok(())
     }
+}
+
+/// Reads a row in the format of the site row.
+pub(super) fn read_site_row(
+    row: SiteRow,
+    rows: &dyn RowReader,
+) -> Result<Option<SiteRowBody>, StateError> {
+    let body = rows.get(row)?.map(|bytes| SiteRowBody::decode(&bytes));
+    body.transpose()
+        .map_err(|source| StateError::Row { row, source })
 }
 
 pub(super) fn load_recent(

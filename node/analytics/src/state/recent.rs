@@ -130,7 +130,7 @@ pub(crate) struct ValueCells {
     pub(crate) remainder: RecentCell,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 pub(crate) struct StoredRecent {
     minutes: Vec<(i64, StoredMinute)>,
 }

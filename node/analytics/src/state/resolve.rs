@@ -1,22 +1,20 @@
-//! Conversion of a batch's event into an applied event: validation, choice of its time, and interning of its values.
+//! Conversion of an event into an applied event: the choice of its time, and the interning of its values.
 
-use ringtail_proto::{
-    CurrencyCode, DropReason, EventFlags, UnixMillis,
-    stored::{Acquisition, StoredEvent},
+use ringtail_proto::{DropReason, EventFlags, UnixMillis, stored::StoredEvent};
+
+use super::{
+    batch_tables::BatchTables,
+    event_fields::{ENGAGEMENT, EventFields},
 };
-
-use super::batch_tables::BatchTables;
 use crate::{
     AppliedSettings, Money, NO_VALUE, ValueId,
     goal::GoalRules,
     interner::Interner,
     visit::{
         applied_event::{AppliedEvent, EventKind},
-        derive::VISIT_HOURS_MAX,
         details::{Detail, Details},
         hit_sum::HitKind,
     },
-    zone::HOUR_MS,
 };
 
 /// A client time further ahead of the leader timestamp is replaced by that timestamp.
@@ -25,10 +23,9 @@ const AHEAD_MS_MAX: i64 = 60_000;
 pub(crate) const BEHIND_MS_MAX: i64 = 72 * 3_600_000;
 /// The range of plausible event times, from 1990-01-01 to 2200-01-01.
 const SANE_MS: std::ops::Range<i64> = 631_152_000_000..7_258_118_400_000;
-/// A billion units of any currency.
-const REVENUE_MICROS_MAX: u64 = 1_000_000_000_000_000;
 
-/// Maps a batch's attribute groups to ids in the site's dictionary, filled on demand.
+/// Maps a batch's attribute groups to ids in the site's dictionary, filled on demand. The default maps nothing.
+#[derive(Default)]
 pub(crate) struct BatchPositions {
     clients: Positions,
     geos: Positions,
@@ -36,6 +33,7 @@ pub(crate) struct BatchPositions {
 }
 
 /// Indexed by position in the batch. It is empty if the site has too few of the batch's events to justify a table.
+#[derive(Default)]
 struct Positions(Vec<ValueId>);
 
 impl BatchPositions {
@@ -98,45 +96,23 @@ pub(crate) fn effective_time(event: &StoredEvent, leader_time: UnixMillis) -> i6
     }
 }
 
-/// Validates an event and interns its values. Returns `None` if a position is out of range or a value is invalid.
-pub(crate) fn resolve(
-    event: &StoredEvent,
-    flags: EventFlags,
-    tables: BatchTables<'_>,
-    time_ms: i64,
+/// Interns the values of an event and matches it against the goals.
+pub(super) fn resolve(
+    event: &EventFields<'_>,
     settings: &AppliedSettings,
     interner: &mut Interner,
     positions: &mut BatchPositions,
-) -> Option<AppliedEvent> {
-    let text = |position: u32| tables.text(position);
-    let (name, page) = (text(event.name)?, text(event.page)?);
-    let hostname = text(event.hostname)?;
-    let revenue = match &event.revenue {
-        None => None,
-        Some(revenue) if revenue.amount_micros.unsigned_abs() > REVENUE_MICROS_MAX => return None,
-        Some(revenue) => Some(Money {
-            currency: CurrencyCode::parse(&revenue.currency)?,
-            amount_micros: revenue.amount_micros,
-            events: u32::from(flags.is_level_5()),
-        }),
-    };
-    let scroll_plus_one = u8::try_from(event.scroll_depth_plus_one)
-        .ok()
-        .filter(|depth| *depth <= 101)?;
-    let is_property_broken = event
-        .properties
-        .iter()
-        .any(|property| text(property.key).is_none() || text(property.value).is_none());
-    if is_property_broken {
-        return None;
-    }
-    let client = tables.client(event.client)?;
-    let geo = tables.geo(event.place)?;
-    let acquisition = tables.acquisition(event.acquisition)?;
-
-    let kind = match name.as_ref() {
+) -> AppliedEvent {
+    let (name, page, time_ms) = (event.name, event.page, event.time_ms);
+    let flags = EventFlags(event.flags);
+    let revenue = event.revenue.map(|(currency, amount_micros)| Money {
+        currency,
+        amount_micros,
+        events: u32::from(flags.is_level_5()),
+    });
+    let kind = match name {
         b"pageview" => EventKind::Pageview,
-        b"engagement" => EventKind::Engagement,
+        ENGAGEMENT => EventKind::Engagement,
         _ => EventKind::Custom {
             is_interactive: flags.is_interactive(),
         },
@@ -166,10 +142,7 @@ pub(crate) fn resolve(
             }
         }
         let goals = details.values.len();
-        for property in &event.properties {
-            let (Some(key), Some(value)) = (text(property.key), text(property.value)) else {
-                continue;
-            };
+        for &(key, value) in &event.properties {
             let slot = settings.property_slot(key);
             if slot.is_none() && !flags.is_level_5() {
                 continue;
@@ -194,59 +167,29 @@ pub(crate) fn resolve(
         && flags.is_level_5()
         && (meets_goal || revenue.is_some())
         && kind != EventKind::Engagement
-        && has_no_source(acquisition);
-    let id = event.id();
-    let lasted_ms = match kind {
-        EventKind::Engagement if flags.is_level_5() => i64::from(event.engaged_ms),
-        _ => 0,
-    };
-    Some(AppliedEvent {
+        && event.has_no_source();
+    let [client, geo, acquisition] = event.positions;
+    AppliedEvent {
         time_ms,
-        begins_ms: time_ms - lasted_ms.min(VISIT_HOURS_MAX * HOUR_MS),
-        id: id.hash(),
+        begins_ms: event.begins_ms(),
+        id: event.id,
         visitor: event.visitor,
         visitor_previous: event.visitor_previous,
         kind,
         name: interner.text_bytes(name),
         page: interner.text_bytes(page),
-        hostname: interner.text_bytes(hostname),
+        hostname: interner.text_bytes(event.hostname),
         client: positions
             .clients
-            .get(event.client, || interner.stored_client(client)),
-        geo: positions.geos.get(event.place, || interner.stored_geo(geo)),
-        acquisition: positions.acquisitions.get(event.acquisition, || {
-            interner.stored_acquisition(acquisition)
+            .get(client, || interner.client_fields(event.client)),
+        geo: positions.geos.get(geo, || interner.geo_fields(event.geo)),
+        acquisition: positions.acquisitions.get(acquisition, || {
+            interner.acquisition_fields(event.acquisition)
         }),
-        scroll_plus_one,
+        scroll_plus_one: event.scroll_plus_one,
         engaged_ms: event.engaged_ms,
         details: interner.details(details),
         is_listed: flags.is_level_5(),
         keeps_source,
-    })
-}
-
-/// Returns whether the acquisition has no source information. The channel is ignored because it derives from the other
-/// fields.
-fn has_no_source(acquisition: &Acquisition) -> bool {
-    let Acquisition {
-        referrer,
-        source,
-        channel: _,
-        utm_source,
-        utm_medium,
-        utm_campaign,
-        utm_content,
-        utm_term,
-        raw_referrer: _,
-    } = acquisition;
-    let fields = [
-        referrer,
-        source,
-        utm_source,
-        utm_medium,
-        utm_campaign,
-        utm_content,
-        utm_term,
-    ];
-    fields.iter().all(|field| field.is_empty())
+    }
 }

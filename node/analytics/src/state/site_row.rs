@@ -1,13 +1,16 @@
 //! The site row, which holds all of a site's state except its stored hours, its event ids and the hot rows of a large
 //! site.
 
-use std::{collections::BTreeMap, ops::RangeInclusive};
+use std::{borrow::Cow, collections::BTreeMap, ops::RangeInclusive};
 
 use bytes::Bytes;
 use ringtail_proto::{HourStart, LogIndex, Text, UnixMillis};
 use serde::{Deserialize, Serialize};
 
-use super::{erasure::SiteErasures, expiry::ExpiryBounds, imports::Imports, recent::StoredRecent};
+use super::{
+    erasure::SiteErasures, expiry::ExpiryBounds, imports::Imports, journal::Journal,
+    recent::StoredRecent,
+};
 use crate::{
     AppliedSettings, Zone,
     dedup::StoredDedup,
@@ -15,19 +18,25 @@ use crate::{
     rows::{
         hour_rows::RemainderCounts,
         minute::StoredMinute,
-        stored_hour::{RowError, StoredRuns, damaged, pack, strip_version, unpack},
+        stored_hour::{RowError, StoredRuns, damaged, pack, pack_bytes, strip_version, unpack},
         stored_values::StoredValues,
         version_1::RunsV1,
     },
 };
 
 /// A row has the lowest version that can hold it. In version 3 a [`SiteRowTrailer`] follows the body. Version 4 adds
-/// the [`ExpiryBounds`], and version 5 the [`SiteErasures`].
-const SITE_VERSIONS: RangeInclusive<u8> = 2..=ERASURES_VERSION;
+/// the [`ExpiryBounds`], version 5 the [`SiteErasures`], and version 6 the [`Journal`].
+const SITE_VERSIONS: RangeInclusive<u8> = 2..=JOURNAL_VERSION;
 const TRAILER_VERSION: u8 = 3;
 const EXPIRY_VERSION: u8 = 4;
 const ERASURES_VERSION: u8 = 5;
+const JOURNAL_VERSION: u8 = 6;
 const HOT_VERSIONS: RangeInclusive<u8> = 1..=2;
+/// The versions of a hot row with journaled events. They differ from those of all other hot rows.
+const PLAIN_EVENTS_VERSION: u8 = 128;
+const PACKED_EVENTS_VERSION: u8 = 129;
+/// Fewer bytes of journaled events are not compressed, because the store's own compression is cheaper.
+const PACKED_EVENTS_BYTES_MIN: usize = 2 << 10;
 /// Hot state is written often and read only after a restart.
 const COMPRESSION_LEVEL: i32 = 1;
 
@@ -55,6 +64,9 @@ pub(super) struct SiteRowBody {
     pub(super) expiry: ExpiryBounds,
     #[serde(skip)]
     pub(super) erasures: SiteErasures,
+    /// Present if the site is cold. The body then has no hot state.
+    #[serde(skip)]
+    pub(super) journal: Option<Box<Journal>>,
 }
 
 /// The fields that older binaries do not support.
@@ -75,6 +87,10 @@ impl SiteRowBody {
             self.v1_runs = v1_runs;
         }
         match &self.trailer {
+            trailer if self.journal.is_some() => encode(
+                JOURNAL_VERSION,
+                &(&self, trailer, self.expiry, &self.erasures, &self.journal),
+            ),
             trailer if self.erasures != SiteErasures::default() => encode(
                 ERASURES_VERSION,
                 &(&self, trailer, self.expiry, &self.erasures),
@@ -93,7 +109,10 @@ impl SiteRowBody {
     pub(super) fn decode(bytes: &[u8]) -> Result<Self, RowError> {
         let plain = unpack(strip_version(bytes, SITE_VERSIONS)?)?;
         let (mut body, rest) = postcard::take_from_bytes::<Self>(&plain).map_err(damaged)?;
-        if bytes.first() == Some(&ERASURES_VERSION) {
+        if bytes.first() == Some(&JOURNAL_VERSION) {
+            (body.trailer, body.expiry, body.erasures, body.journal) =
+                postcard::from_bytes(rest).map_err(damaged)?;
+        } else if bytes.first() == Some(&ERASURES_VERSION) {
             (body.trailer, body.expiry, body.erasures) =
                 postcard::from_bytes(rest).map_err(damaged)?;
         } else if bytes.first() == Some(&EXPIRY_VERSION) {
@@ -124,6 +143,28 @@ pub(super) fn decode_hot(bytes: &[u8]) -> Result<StoredRuns, RowError> {
         false => postcard::from_bytes(&plain),
     }
     .map_err(damaged)
+}
+
+/// Encodes a hot row with journaled events.
+pub(super) fn encode_journal(events: &[u8]) -> Bytes {
+    let row = match events.len() < PACKED_EVENTS_BYTES_MIN {
+        true => [&[PLAIN_EVENTS_VERSION], events].concat(),
+        false => [
+            vec![PACKED_EVENTS_VERSION],
+            pack_bytes(events, COMPRESSION_LEVEL),
+        ]
+        .concat(),
+    };
+    row.into()
+}
+
+/// Returns the encoded events of a hot row.
+pub(super) fn decode_journal(bytes: &[u8]) -> Result<Cow<'_, [u8]>, RowError> {
+    let body = strip_version(bytes, PLAIN_EVENTS_VERSION..=PACKED_EVENTS_VERSION)?;
+    match bytes.first() == Some(&PLAIN_EVENTS_VERSION) {
+        true => Ok(body.into()),
+        false => unpack(body).map(Cow::Owned),
+    }
 }
 
 fn encode(version: u8, value: &impl Serialize) -> Bytes {
@@ -185,20 +226,24 @@ impl StoredSettings {
         }
     }
 
-    pub(super) fn restore(self, keeps_source: bool) -> AppliedSettings {
-        let goals = self.goals.into_iter().map(|goal| {
+    pub(super) fn restore(&self, keeps_source: bool) -> AppliedSettings {
+        let goals = self.goals.iter().map(|goal| {
             let condition = match goal.is_page_pattern {
-                true => GoalTrigger::PagePattern(goal.condition),
-                false => GoalTrigger::EventName(goal.condition),
+                true => GoalTrigger::PagePattern(goal.condition.clone()),
+                false => GoalTrigger::EventName(goal.condition.clone()),
             };
-            Goal::new(goal.id, goal.name, goal.since, condition)
+            Goal::new(goal.id, goal.name.clone(), goal.since, condition)
         });
         AppliedSettings {
             revision: self.revision,
-            zone: Zone::from_rows(self.zone, self.first_offset_ms, self.transitions),
+            zone: Zone::from_rows(
+                self.zone.clone(),
+                self.first_offset_ms,
+                self.transitions.clone(),
+            ),
             visit_timeout_ms: self.visit_timeout_ms,
             goals: goals.collect(),
-            property_keys: self.property_keys.into_iter().map(Text::from).collect(),
+            property_keys: self.property_keys.iter().cloned().map(Text::from).collect(),
             sketch_key: self.sketch_key,
             keeps_source,
         }

@@ -15,10 +15,12 @@ use super::{
     batch_tables::BatchTables,
     erasure::SiteErasures,
     error::StateError,
+    event_fields::EventFields,
     expiry::ExpiryState,
     hot_runs::{AddOutcome, HotRuns},
     hour_sums::HourSums,
     imports::{Imports, MarkVerdict},
+    journal::Journal,
     kept_sources::HourVisitors,
     recent::RecentMinutes,
     resolve::{BatchPositions, decide_time, resolve},
@@ -89,6 +91,12 @@ pub struct SiteState {
     pub(super) hour_visitors: HourVisitors,
     /// The dictionary size at which unused values are dropped.
     pub(super) rebuild_at_bytes: usize,
+    /// The approximate number of events in `hours`.
+    pub(super) hot_events: usize,
+    /// Present while the site is cold. `interner`, `runs`, `hours` and `recent`, the hot state, are then empty.
+    pub(super) journal: Option<Box<Journal>>,
+    /// Whether an event or a row has shown that the ring has feature level 7, which a journal needs.
+    pub(super) has_seen_level_7: bool,
 }
 
 impl SiteState {
@@ -124,6 +132,9 @@ impl SiteState {
             ever_kept_source: false,
             hour_visitors: HourVisitors::default(),
             rebuild_at_bytes: REBUILD_BYTES_MIN,
+            hot_events: 0,
+            journal: None,
+            has_seen_level_7: false,
         }
     }
 
@@ -169,12 +180,16 @@ impl SiteState {
         self.late.len()
     }
 
-    /// Returns whether a checkpoint is due now, because the late event list or the dictionary is full or an import has
-    /// finished.
+    /// Returns whether a checkpoint is due now, because the late event list, the journal or the dictionary is full or an
+    /// import has finished.
     #[must_use]
     pub fn needs_checkpoint(&self) -> bool {
         self.is_checkpoint_requested
             || self.late.len() >= LATE_EVENTS_MAX
+            || self
+                .journal
+                .as_deref()
+                .is_some_and(Journal::needs_checkpoint)
             || self.interner.bytes() >= DICTIONARY_BYTES_MAX.max(self.rebuild_at_bytes)
     }
 
@@ -235,6 +250,7 @@ impl SiteState {
         let applied_up_to = match &events.import {
             None => None,
             Some(mark) => {
+                self.load_hot_state(rows)?;
                 let imports = Arc::make_mut(&mut self.imports);
                 match imports.advance(mark, events.events.len()) {
                     MarkVerdict::AppliedUpTo(line) => Some((mark, line)),
@@ -270,6 +286,7 @@ impl SiteState {
         command: &SiteCommand,
         rows: &dyn RowReader,
     ) -> Result<(), StateError> {
+        self.load_hot_state(rows)?;
         self.begin(index, leader_time);
         match &command.change {
             Some(stored::site_command::Change::Settings(settings)) => {
@@ -374,13 +391,12 @@ impl SiteState {
         let flags = EventFlags(event.flags | self.flags);
         if flags.is_level_5() {
             self.discover_property_keys(event, tables);
+        } else {
+            // Older events depend on the property keys of their time, so they cannot be replayed from a journal.
+            self.load_hot_state(rows)?;
         }
-        let settings = self.settings.clone();
-        let interner = &mut self.interner;
-        let resolved = resolve(
-            event, flags, tables, time_ms, &settings, interner, positions,
-        );
-        let Some(resolved) = resolved else {
+        self.has_seen_level_7 |= EventFlags(event.flags).is_level_7();
+        let Some(fields) = EventFields::validate(event, flags, tables, time_ms) else {
             return Ok(self.drop_event(DropReason::Malformed));
         };
         if !is_import {
@@ -389,7 +405,22 @@ impl SiteState {
         if names_line {
             self.lines.insert(id, event.time_ms, self.leader_time);
         }
-        Ok(self.accept(resolved))
+        if !self.append_to_journal(&fields) {
+            self.load_hot_state(rows)?;
+            let resolved = resolve(&fields, &self.settings, &mut self.interner, positions);
+            self.accept(resolved);
+        }
+        // The verdict depends only on the leader timestamp, because the in-memory hours differ between replicas.
+        match time_ms < self.hot_window_start().0 {
+            true => Ok(Verdict::Late),
+            false => Ok(Verdict::Accepted),
+        }
+    }
+
+    /// Returns the first hour that a checkpoint at the leader timestamp keeps in memory.
+    pub(super) fn hot_window_start(&self) -> HourStart {
+        let zone = &self.settings.zone;
+        zone.previous_hour(zone.hour_of(self.leader_time))
     }
 
     /// Assigns slots to new property keys in order of appearance, so reports include a key from its first event on. The
@@ -406,19 +437,19 @@ impl SiteState {
         }
     }
 
-    fn accept(&mut self, event: AppliedEvent) -> Verdict {
+    /// Adds an accepted event to the hot state.
+    pub(super) fn accept(&mut self, event: AppliedEvent) {
         let settings = self.settings.clone();
         let zone = &settings.zone;
         let hour = zone.hour_of(UnixMillis(event.time_ms));
-        // The verdict depends only on the leader timestamp, because the in-memory hours differ between replicas.
-        let late_before = zone.previous_hour(zone.hour_of(self.leader_time));
         if event.kind != EventKind::Engagement
             && RecentMinutes::is_recent(event.time_ms, self.leader_time)
         {
             let hash = self.visitor_hash(event.visitor);
             self.recent.add(&event, hash, self.leader_time);
         }
-        let hot_from = *self.hot_from.get_or_insert(late_before);
+        let hot_from = self.hot_from.unwrap_or_else(|| self.hot_window_start());
+        self.hot_from = Some(hot_from);
         match event.begins_ms >= hour.0 {
             true => self.add(hour, event, hot_from),
             false => {
@@ -426,10 +457,6 @@ impl SiteState {
                     self.add(hour, hour_event, hot_from);
                 }
             }
-        }
-        match hour < late_before {
-            true => Verdict::Late,
-            false => Verdict::Accepted,
         }
     }
 
@@ -482,6 +509,7 @@ impl SiteState {
     pub(super) fn count(&mut self, hour: HourStart, event: &AppliedEvent, is_late: bool) {
         let hash = self.visitor_hash(event.visitor);
         let sums = self.hours.entry(hour).or_default();
+        self.hot_events += 1;
         if event.kind != EventKind::Engagement {
             let is_pageview = event.kind == EventKind::Pageview;
             Arc::make_mut(&mut sums.minutes)

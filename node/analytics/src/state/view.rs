@@ -86,8 +86,13 @@ pub struct RangeVersion {
 
 impl SiteState {
     /// Returns a snapshot that later changes do not affect.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the site is cold.
     #[must_use]
     pub fn view(&self) -> SiteView {
+        assert!(!self.is_cold(), "a view needs the hot state");
         let hot_from = self.hot_from.unwrap_or(HourStart(i64::MIN));
         SiteView {
             site: self.site,

@@ -34,7 +34,7 @@ pub(crate) async fn open(
 ) -> Result<ArchiveService, ExitError> {
     let history = HistoryOptions {
         archive_age_ms_max: config.archive_seal_seconds_max * 1_000,
-        ..HistoryOptions::default()
+        ..config.memory_limit().history_options()
     };
     let opened = ArchiveService::open(
         options(config, data)?,

@@ -15,8 +15,20 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
         "Events in the log entries applied.",
     ),
     (
+        "ringtail_aggregate_hot_state_loads_total",
+        "Cold sites whose hot state was loaded for a query or in advance.",
+    ),
+    (
         "ringtail_aggregate_log_bytes_total",
         "Bytes of the log entries applied.",
+    ),
+    (
+        "ringtail_aggregate_memory_budget_bytes",
+        "The memory that sites may use. It falls while the node is close to its limit.",
+    ),
+    (
+        "ringtail_aggregate_memory_bytes",
+        "The estimated memory of all sites.",
     ),
     (
         "ringtail_aggregate_poisoned_entries_total",
@@ -232,6 +244,10 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     (
         "ringtail_log_written_bytes_total",
         "Bytes written to the log.",
+    ),
+    (
+        "ringtail_memory_limit_bytes",
+        "The setting `memory_bytes_max`.",
     ),
     (
         "ringtail_mirror_breaker",

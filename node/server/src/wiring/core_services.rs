@@ -18,6 +18,7 @@ use ringtail_raft::{Channels, PeerTransport, RaftNode, RaftOptions, SnapshotStag
 use ringtail_runtime::{Clock, SystemClock};
 
 use crate::{
+    config::Config,
     exit::{ExitError, exit_error},
     faults::InjectedFault,
 };
@@ -39,7 +40,11 @@ pub(super) struct CoreServices {
 
 impl CoreServices {
     /// Opens the store, the log and the metadata. Without an archive, purged log segments are kept.
-    pub(super) async fn open(data: &DataDirectory, is_archived: bool) -> Result<Self, ExitError> {
+    pub(super) async fn open(
+        config: &Config,
+        data: &DataDirectory,
+        is_archived: bool,
+    ) -> Result<Self, ExitError> {
         let fault = InjectedFault::from_env()?;
         let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
         let credentials = Arc::new(credentials(data).map_err(exit_error)?);
@@ -47,7 +52,7 @@ impl CoreServices {
             .set(credentials.expires_unix_seconds() as f64);
         let peers = Peers::new(&credentials).map_err(ExitError::damaged)?;
         peers.cache_lookups_in(data.resolved_addresses());
-        let store = open_store(data)?;
+        let store = open_store(config, data)?;
         let machine = MetadataMachine::open(Arc::clone(&store)).map_err(ExitError::damaged)?;
         let known = match machine.view().peer_addresses() {
             known if known.is_empty() => data.peers().map_err(exit_error)?,
@@ -165,9 +170,15 @@ fn channels(peers: &Peers) -> Channels {
     Arc::new(move |node| peers.channel(node))
 }
 
-fn open_store(data: &DataDirectory) -> Result<Arc<dyn CheckpointStore>, ExitError> {
-    let store = EmbeddedStore::open(&data.store(), EmbeddedOptions::default())
-        .map_err(ExitError::damaged)?;
+fn open_store(
+    config: &Config,
+    data: &DataDirectory,
+) -> Result<Arc<dyn CheckpointStore>, ExitError> {
+    let options = EmbeddedOptions {
+        cache_bytes: config.memory_limit().store_cache_bytes(),
+        ..EmbeddedOptions::default()
+    };
+    let store = EmbeddedStore::open(&data.store(), options).map_err(ExitError::damaged)?;
     Ok(Arc::new(store))
 }
 

@@ -189,6 +189,32 @@ fn site_with(hits: &[Hit]) -> TestSite {
     site
 }
 
+#[test]
+fn erasure_removes_a_person_from_the_journal_of_a_cold_site() {
+    let mut site = TestSite::with_settings(settings(30));
+    let apply_and_unload = |site: &mut TestSite, visitors: &[u64], time: i64, page: &str| {
+        let hits = visitors.iter().map(|visitor| Hit {
+            is_level_7: true,
+            ..view(*visitor, time, page)
+        });
+        site.apply(&hits.collect::<Vec<_>>());
+        site.checkpoint_and_unload();
+    };
+    apply_and_unload(&mut site, &[1, 2, 3, JANE], MONDAY, "/");
+    apply_and_unload(&mut site, &[JANE], MONDAY, "/secret");
+    let has_secret = |site: &TestSite| {
+        let mut rows = site.rows.values();
+        rows.any(|row| row.windows(7).any(|bytes| bytes == b"/secret"))
+    };
+    assert!(site.state().is_cold() && has_secret(&site));
+    let (plan, _) = plan(&mut site, &without_jane()).unwrap();
+    apply_and_unload(&mut site, &[4], MONDAY + 5 * MINUTE, "/");
+    assert!(!site.state().is_cold());
+    send_steps(&mut site, &plan.steps);
+    site.checkpoint();
+    assert!(is_erased(&site, &without_jane()) && !has_secret(&site));
+}
+
 proptest! {
     #![proptest_config(ProptestConfig {
         cases: 150,

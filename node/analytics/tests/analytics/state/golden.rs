@@ -117,6 +117,28 @@ fn the_columns_of_a_busy_hour_are_dense() {
 }
 
 #[test]
+fn rows_of_a_cold_site_match_the_golden_files() {
+    let mut site = TestSite::with_settings(settings(30));
+    let sale = custom(5, MONDAY + MINUTE, "signup")
+        .via("Google")
+        .with_previous_visitor(9);
+    for mut hits in [
+        (1..=4).map(|visitor| view(visitor, MONDAY, "/")).collect(),
+        vec![
+            sale.with_property("plan", "pro")
+                .with_revenue(2_500_000, "EUR"),
+            engagement(1, MONDAY + 2 * MINUTE, "/", 12_000, 75),
+        ],
+    ] {
+        hits.iter_mut().for_each(|hit| hit.is_level_7 = true);
+        site.apply(&hits);
+        site.checkpoint_and_unload();
+    }
+    check("site_row_v6.bin", &site.rows[&SiteRow::Site]);
+    check("journal_v128.bin", &site.rows[&SiteRow::Hot(1)]);
+}
+
+#[test]
 fn the_golden_site_rows_load() {
     for (is_before_level_5, name) in [(true, "site_row_v2.bin"), (false, "site_row_v3.bin")] {
         let path = format!("{}/tests/golden/{name}", env!("CARGO_MANIFEST_DIR"));

@@ -11,7 +11,8 @@ use ringtail_analytics::{
 };
 use ringtail_proto::{
     Acquisition, ClientInfo, CurrencyCode, DropReason, Event, EventFlags, EventId, Geo, HourStart,
-    LogIndex, Revenue, SiteGeneration, SiteId, SiteRow, Text, UnixMillis, Verdict, VisitorId,
+    LogIndex, Revenue, RowWrite, SiteGeneration, SiteId, SiteRow, Text, UnixMillis, Verdict,
+    VisitorId,
     stored::{
         BatchWriter, ImportMark, SiteCommand, SiteSettings, partition_entry::Body, site_command,
     },
@@ -48,6 +49,8 @@ pub struct Hit {
     pub dropped: Option<DropReason>,
     /// Whether the event is sent as by a ring below feature level 5.
     pub is_before_level_5: bool,
+    /// Whether the event is sent as by a ring at feature level 7.
+    pub is_level_7: bool,
 }
 
 /// Creates a page view. Its id derives from its content, so equal hits are the same event.
@@ -75,6 +78,7 @@ pub fn view(visitor: u64, time: i64, page: &str) -> Hit {
         referrer: String::new(),
         dropped: None,
         is_before_level_5: false,
+        is_level_7: false,
     };
     hit.id = (u128::from(visitor) << 64) ^ (time as u128) ^ ((page.len() as u128) << 56);
     hit
@@ -189,7 +193,8 @@ impl Hit {
             flags: EventFlags(
                 u32::from(!self.is_interactive)
                     | (u32::from(self.names_line) * EventFlags::NAMES_LINE)
-                    | (u32::from(!self.is_before_level_5) * EventFlags::LEVEL_5),
+                    | (u32::from(!self.is_before_level_5) * EventFlags::LEVEL_5)
+                    | (u32::from(self.is_level_7) * EventFlags::LEVEL_7),
             ),
             dropped: self.dropped,
         }
@@ -324,7 +329,21 @@ impl TestSite {
     }
 
     pub fn checkpoint(&mut self) {
-        for write in self.generation.checkpoint(&self.rows).unwrap() {
+        let writes = self.generation.checkpoint(&self.rows).unwrap();
+        self.write(writes);
+    }
+
+    pub fn checkpoint_and_unload(&mut self) {
+        let writes = self.generation.checkpoint_and_unload(&self.rows).unwrap();
+        self.write(writes);
+    }
+
+    pub fn load_hot_state(&mut self) {
+        self.generation.load_hot_state(&self.rows).unwrap();
+    }
+
+    fn write(&mut self, writes: Vec<RowWrite>) {
+        for write in writes {
             self.written_bytes += write.value.as_ref().map_or(0, Bytes::len);
             match write.value {
                 Some(value) => self.rows.insert(write.row, value),

@@ -1,0 +1,123 @@
+//! A validated event with its strings, independent of a batch's tables and of a site's dictionary.
+
+use ringtail_proto::{CurrencyCode, EventFlags, stored::StoredEvent};
+use serde::{Deserialize, Serialize};
+use smallvec::SmallVec;
+
+use super::batch_tables::BatchTables;
+use crate::{visit::derive::VISIT_HOURS_MAX, zone::HOUR_MS};
+
+/// A billion units of any currency.
+const REVENUE_MICROS_MAX: u64 = 1_000_000_000_000_000;
+pub(super) const ENGAGEMENT: &[u8] = b"engagement";
+
+/// Everything about an event that is counted. Journal rows store this type, so its fields and their order are a format.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct EventFields<'a> {
+    /// The hash of the event id.
+    pub(super) id: u64,
+    pub(super) visitor: u64,
+    pub(super) visitor_previous: u64,
+    /// The effective time.
+    pub(super) time_ms: i64,
+    /// The [`EventFlags`], including those of the site's rules.
+    pub(super) flags: u32,
+    pub(super) scroll_plus_one: u8,
+    pub(super) engaged_ms: u32,
+    /// The amount in millionths.
+    pub(super) revenue: Option<(CurrencyCode, i64)>,
+    pub(super) name: &'a [u8],
+    pub(super) page: &'a [u8],
+    pub(super) hostname: &'a [u8],
+    #[serde(borrow)]
+    pub(super) client: [&'a [u8]; 7],
+    #[serde(borrow)]
+    pub(super) geo: [&'a [u8]; 3],
+    #[serde(borrow)]
+    pub(super) acquisition: [&'a [u8]; 8],
+    /// Pairs of key and value.
+    #[serde(borrow)]
+    pub(super) properties: SmallVec<[(&'a [u8], &'a [u8]); 4]>,
+    /// The positions of the client, the location and the acquisition in the event's batch.
+    #[serde(skip)]
+    pub(super) positions: [u32; 3],
+}
+
+impl<'a> EventFields<'a> {
+    /// Looks up the strings of an event. Returns `None` if a position is out of range or a value is invalid.
+    pub(super) fn validate(
+        event: &StoredEvent,
+        flags: EventFlags,
+        tables: BatchTables<'a>,
+        time_ms: i64,
+    ) -> Option<Self> {
+        let text = |position: u32| tables.text(position).map(|text| &**text);
+        let revenue = match &event.revenue {
+            None => None,
+            Some(revenue) if revenue.amount_micros.unsigned_abs() > REVENUE_MICROS_MAX => {
+                return None;
+            }
+            Some(revenue) => Some((
+                CurrencyCode::parse(&revenue.currency)?,
+                revenue.amount_micros,
+            )),
+        };
+        let scroll_plus_one = u8::try_from(event.scroll_depth_plus_one).ok();
+        let properties = event.properties.iter();
+        let properties = properties.map(|property| text(property.key).zip(text(property.value)));
+        let client = tables.client(event.client)?;
+        let geo = tables.geo(event.place)?;
+        let acquisition = tables.acquisition(event.acquisition)?;
+        Some(Self {
+            id: event.id().hash(),
+            visitor: event.visitor,
+            visitor_previous: event.visitor_previous,
+            time_ms,
+            flags: flags.0,
+            scroll_plus_one: scroll_plus_one.filter(|depth| *depth <= 101)?,
+            engaged_ms: event.engaged_ms,
+            revenue,
+            name: text(event.name)?,
+            page: text(event.page)?,
+            hostname: text(event.hostname)?,
+            client: [
+                &client.browser,
+                &client.browser_version,
+                &client.os,
+                &client.os_version,
+                &client.device,
+                &client.screen,
+                &client.language,
+            ],
+            geo: [&geo.country, &geo.region, &geo.city],
+            acquisition: [
+                &acquisition.referrer,
+                &acquisition.source,
+                &acquisition.channel,
+                &acquisition.utm_source,
+                &acquisition.utm_medium,
+                &acquisition.utm_campaign,
+                &acquisition.utm_content,
+                &acquisition.utm_term,
+            ],
+            properties: properties.collect::<Option<_>>()?,
+            positions: [event.client, event.place, event.acquisition],
+        })
+    }
+
+    /// Returns the time at which the event began. Engagement is reported when it ends.
+    pub(super) fn begins_ms(&self) -> i64 {
+        let lasted_ms = match self.name == ENGAGEMENT && EventFlags(self.flags).is_level_5() {
+            true => i64::from(self.engaged_ms),
+            false => 0,
+        };
+        self.time_ms - lasted_ms.min(VISIT_HOURS_MAX * HOUR_MS)
+    }
+
+    /// Returns whether the event has no source information. The channel is ignored because it derives from the other
+    /// fields.
+    pub(super) fn has_no_source(&self) -> bool {
+        let [referrer, source, _channel, campaign @ ..] = self.acquisition;
+        referrer.is_empty() && source.is_empty() && campaign.iter().all(|field| field.is_empty())
+    }
+}

@@ -1,0 +1,109 @@
+//! The node's memory limit: its default, its division, and the job that enforces it.
+//!
+//! Most buffers and caches have small fixed bounds. The sites take whatever they are given, so they also absorb the
+//! growth of everything else: their budget shrinks while the process is close to the limit.
+
+mod system;
+
+use std::{sync::Arc, time::Duration};
+
+use ringtail_history::HistoryOptions;
+use ringtail_partition::Partitions;
+use ringtail_runtime::JobRunner;
+
+/// The lowest limit, which leaves the sites some room beside the fixed buffers.
+pub(crate) const LIMIT_MIN: u64 = 256 << 20;
+/// The default if the system does not state its memory.
+const FALLBACK_LIMIT: u64 = 4 << 30;
+const INTERVAL: Duration = Duration::from_millis(500);
+
+/// The memory limit of a node, in bytes.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct MemoryLimit(pub(crate) u64);
+
+impl MemoryLimit {
+    /// Returns half of the memory of the machine or container. The other half is left to SQL and the page cache.
+    pub(crate) fn default_bytes() -> u64 {
+        system::memory_bytes().map_or(FALLBACK_LIMIT, |bytes| (bytes / 2).max(LIMIT_MIN))
+    }
+
+    /// Returns the largest budget of the sites.
+    pub(crate) const fn sites_bytes(self) -> u64 {
+        self.0 / 2
+    }
+
+    /// Returns the size of the store's block cache.
+    pub(crate) const fn store_cache_bytes(self) -> u64 {
+        self.0 / 32
+    }
+
+    /// Returns the archiver's options. Its defaults assume several gigabytes, and shrink with the limit.
+    pub(crate) fn history_options(self) -> HistoryOptions {
+        let mut options = HistoryOptions::default();
+        let gibibytes = usize::try_from(self.0 >> 30).unwrap_or(usize::MAX);
+        options.concurrent_groups_max = gibibytes.clamp(2, options.concurrent_groups_max);
+        options.batch_bytes_max = options.batch_bytes_max.min(self.0 / 64);
+        options.archive_log_bytes_max = options.archive_log_bytes_max.min(options.batch_bytes_max);
+        options.merge.rows_max = options.merge.rows_max.min(self.0 / 4_096);
+        options
+    }
+
+    /// Starts the job that adapts the sites' budget to the resident memory of the process.
+    pub(crate) fn enforce(self, jobs: &mut JobRunner, partitions: Arc<Partitions>) {
+        metrics::gauge!("ringtail_memory_limit_bytes").set(self.0 as f64);
+        jobs.call_every("memory limit", INTERVAL, move || {
+            let budget = partitions.memory();
+            if let Some(resident) = system::resident_bytes() {
+                budget.set_limit(self.next_budget(resident, budget.limit(), budget.used()));
+            }
+            metrics::gauge!("ringtail_aggregate_memory_bytes").set(budget.used() as f64);
+            metrics::gauge!("ringtail_aggregate_memory_budget_bytes").set(budget.limit() as f64);
+        });
+    }
+
+    /// Returns the next budget of the sites. It changes slowly and has a floor, because the allocator returns freed
+    /// memory to the system only after a delay, or reuses it instead.
+    fn next_budget(self, resident: u64, budget: u64, used: u64) -> u64 {
+        let next = if resident > self.0 / 8 * 7 {
+            // Lower the budget only once the sites have followed the last step.
+            budget.min(used + used / 8 - used / 32)
+        } else if resident < self.0 / 16 * 13 {
+            budget + self.0 / 128
+        } else {
+            budget
+        };
+        next.clamp(self.0 / 8, self.sites_bytes())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MIB: u64 = 1 << 20;
+    const LIMIT: MemoryLimit = MemoryLimit(1_024 * MIB);
+
+    /// Returns the resident memory and the budget in MiB after a minute in which the sites take what they are given.
+    fn settle(budget_mib: u64, other_mib: u64) -> (u64, u64) {
+        let (mut budget, mut resident) = (budget_mib * MIB, 0);
+        for _ in 0..120 {
+            let used = budget / 8 * 7;
+            resident = other_mib * MIB + used;
+            budget = LIMIT.next_budget(resident, budget, used);
+        }
+        (resident / MIB, budget / MIB)
+    }
+
+    #[test]
+    fn sites_yield_to_other_memory_and_recover_their_share() {
+        assert_eq!(settle(512, 200).1, 512);
+        let (resident, budget) = settle(512, 600);
+        assert!((832..=896).contains(&resident), "{resident}");
+        assert_eq!(settle(budget, 200).1, 512);
+    }
+
+    #[test]
+    fn sites_keep_an_eighth_of_the_limit() {
+        assert_eq!(settle(512, 2_000).1, 128);
+    }
+}
