@@ -16,6 +16,7 @@ use crate::{
     entry::InFlightEntry,
     inbox::Inbox,
     queue::{QueuedSubmission, SubmissionQueue},
+    router::rounds::Rounds,
     spool::Spool,
     stage_metrics::ReplicateMetrics,
 };
@@ -54,6 +55,7 @@ pub(crate) struct Batcher {
 pub(crate) struct BatcherDeps {
     pub(crate) group: GroupId,
     pub(crate) inbox: Arc<Inbox>,
+    pub(crate) rounds: Arc<Rounds>,
     pub(crate) leadership: Arc<dyn GroupLeadership>,
     pub(crate) link: Arc<dyn LeaderLink>,
     pub(crate) clock: Arc<dyn Clock>,

@@ -22,7 +22,9 @@ pub struct RouterOptions {
     pub group_submissions_max: usize,
     /// The minimum number of submissions in flight that starts a round, in which small submissions are gathered.
     pub round_submissions_min: usize,
-    /// The time after which a round ends even if submissions keep arriving, in milliseconds.
+    /// The duration of a round while commits are fast and submissions keep arriving, in milliseconds.
+    pub round_ms_min: u64,
+    /// The duration of a round while commits are slow and submissions keep arriving, in milliseconds.
     pub round_ms_max: u64,
     /// The maximum number of events per site between submission and verdict.
     pub site_events_in_flight_max: usize,
@@ -67,7 +69,8 @@ impl Default for RouterOptions {
             entries_unapplied_max: 32,
             group_submissions_max: 16_384,
             round_submissions_min: 16,
-            round_ms_max: 5,
+            round_ms_min: 5,
+            round_ms_max: 20,
             site_events_in_flight_max: 65_536,
             bytes_in_flight_max: 256 << 20,
             quorum_wait_ms_max: 1_500,

@@ -2,7 +2,7 @@
 
 mod encoded;
 mod group_queue;
-mod rounds;
+pub(crate) mod rounds;
 mod start;
 
 use std::{sync::Arc, time::Duration};
@@ -81,7 +81,7 @@ struct RouterInner {
     slots: SlotTable,
     /// Sorted by group.
     group_queues: Vec<GroupQueue>,
-    rounds: Rounds,
+    rounds: Arc<Rounds>,
     /// Ends the task that runs the rounds.
     shut_down: Notify,
     budget: Arc<Budget>,
@@ -267,12 +267,17 @@ impl Router {
             reply_sender,
             admission_permit,
         })?;
-        let in_flight = self.inner.budget.submissions_in_flight();
-        if !(is_live && self.inner.rounds.join(count, in_flight)) {
-            group_queue.flush();
-        }
+        self.notify_batcher(group_queue, count, is_live);
         self.inner.metrics.submitted(count, self.bytes_in_flight());
         Ok(submission)
+    }
+
+    /// Makes the batcher collect a submission from its inbox, now or at the end of a round.
+    fn notify_batcher(&self, group_queue: &GroupQueue, events: usize, may_wait: bool) {
+        let in_flight = self.inner.budget.submissions_in_flight();
+        if !(may_wait && self.inner.rounds.join(events, in_flight)) {
+            group_queue.flush();
+        }
     }
 
     /// Notifies the batchers at the end of each round. Runs until the router shuts down.

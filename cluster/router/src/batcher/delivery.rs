@@ -183,7 +183,12 @@ impl Batcher {
     ) {
         self.outage.end();
         self.pipeline.resolve(in_flight.entry.kind);
-        self.deps.metrics.committed(self.elapsed_since(started));
+        let took = self.elapsed_since(started);
+        self.deps.metrics.committed(took);
+        // The time of a forwarded entry includes the leader's round, so rounds would lengthen each other.
+        if leader == Leader::Here {
+            self.deps.rounds.record_commit(took);
+        }
         // The leader reports the `apply` span of a forwarded entry.
         in_flight.span = match leader {
             Leader::Here => in_flight

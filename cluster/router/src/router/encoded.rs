@@ -141,11 +141,12 @@ impl Router {
             events,
             kind,
         };
-        group_queue.enqueue(QueuedSubmission::Encoded {
+        group_queue.inbox.push(QueuedSubmission::Encoded {
             entry,
             reply_sender,
             admission_permit,
         })?;
+        self.notify_batcher(group_queue, events, kind == EntryKind::Peer && events > 0);
         Ok(submission)
     }
 }

@@ -51,6 +51,7 @@ impl Router {
         let spool = Spool::open(node, options, Arc::clone(&clock), copies, spool).await?;
         let (own_arbiters, handles) = start_arbiters(executor);
         let metrics = Arc::new(ReplicateMetrics::new());
+        let rounds = Arc::new(Rounds::new(&options));
         let mut group_queues = Vec::with_capacity(routes.len());
         for (
             position,
@@ -65,6 +66,7 @@ impl Router {
             let deps = BatcherDeps {
                 group,
                 inbox: Arc::clone(&inbox),
+                rounds: Arc::clone(&rounds),
                 leadership: Arc::clone(&leadership),
                 link: Arc::clone(&leaders),
                 clock: Arc::clone(&clock),
@@ -96,7 +98,7 @@ impl Router {
                 options,
                 slots,
                 group_queues,
-                rounds: Rounds::new(&options),
+                rounds,
                 shut_down: Notify::new(),
                 budget: Budget::new(&options),
                 gate: Arc::default(),
