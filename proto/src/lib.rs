@@ -34,6 +34,6 @@ pub use page_pattern::{matches_page, matches_page_exactly};
 pub use quota::Quota;
 pub use row::{RowReadError, RowReader, RowWrite, SiteRow};
 pub use site_config::{InvalidSetting, SettingsSchema, SiteConfig};
-pub use text::Text;
+pub use text::{Text, strings_equal};
 pub use verdict::Verdict;
 pub use visit::{VisitAttributes, VisitPart, VisitTotals};

@@ -1,13 +1,17 @@
 //! A cheap, shared, immutable string.
 
-use std::{fmt, ops::Deref};
+use std::{
+    fmt,
+    hash::{Hash, Hasher},
+    ops::Deref,
+};
 
 use bytes::Bytes;
 use bytestring::ByteString;
 
 /// UTF-8 text backed by shared bytes. Cloning increments a reference count, slicing copies nothing, and the text is
 /// validated only once.
-#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Default, Eq, PartialOrd, Ord)]
 pub struct Text(ByteString);
 
 impl Text {
@@ -27,6 +31,7 @@ impl Text {
     }
 
     /// Returns the text as a string slice.
+    #[inline]
     #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0
@@ -42,9 +47,34 @@ impl Text {
 impl Deref for Text {
     type Target = str;
 
+    #[inline]
     fn deref(&self) -> &str {
         self.as_str()
     }
+}
+
+impl PartialEq for Text {
+    #[inline]
+    fn eq(&self, other: &Self) -> bool {
+        strings_equal(self, other)
+    }
+}
+
+impl Hash for Text {
+    #[inline]
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.0.hash(state);
+    }
+}
+
+/// Like `==`, but fast for empty strings.
+///
+/// An empty string usually has a dangling pointer. glibc's `memcmp` for AVX-512 reads it with a masked load, for which
+/// the processor needs hundreds of cycles to suppress the page fault.
+#[inline]
+#[must_use]
+pub fn strings_equal(left: &str, right: &str) -> bool {
+    left.len() == right.len() && (left.is_empty() || left == right)
 }
 
 impl From<&str> for Text {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ringtail_proto::{Acquisition, DropReason, Text, page_name};
+use ringtail_proto::{Acquisition, DropReason, Text, page_name, strings_equal};
 use url::Url;
 
 use crate::{
@@ -39,7 +39,7 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
     ]);
     let is_same = |cached: &CachedAcquisition| {
         cached.rules_id == site.instance_id
-            && *cached.referrer == *referrer
+            && strings_equal(&cached.referrer, referrer)
             && cached.page.hostname == page.hostname
             && cached.page.campaign == *campaign
     };

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ringtail_proto::{ClientInfo, DropReason, Text};
+use ringtail_proto::{ClientInfo, DropReason, Text, strings_equal};
 
 use crate::{
     agents::{Agent, device::screen_class, truncate},
@@ -34,9 +34,9 @@ pub(super) fn agent(context: &mut StepContext<'_, '_>) -> Arc<Agent> {
         screen.as_bytes(),
     ]);
     let found = context.cache.clients.get(hash, |cached| {
-        cached.user_agent.as_str() == user_agent
-            && cached.language.as_str() == language
-            && cached.screen == screen
+        strings_equal(&cached.user_agent, user_agent)
+            && strings_equal(&cached.language, language)
+            && strings_equal(cached.screen, screen)
     });
     let (agent, client) = match found {
         Some(found) => (Arc::clone(&found.agent), Arc::clone(&found.client)),
