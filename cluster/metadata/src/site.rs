@@ -6,7 +6,10 @@ pub(crate) mod settings;
 pub(crate) mod site_retention;
 pub mod zone;
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, LazyLock},
+};
 
 use ringtail_proto::{SiteConfig, SiteId, UnixMillis};
 use serde::{Deserialize, Serialize};
@@ -37,8 +40,14 @@ pub struct Site {
     /// The creator of each goal, as shown in the audit log. Older goals have none.
     pub goal_creators: BTreeMap<GoalId, String>,
     /// The parsed settings record of the site. It is stored in a row of its own, and is the place for all new settings.
-    #[serde(skip)]
+    #[serde(skip, default = "default_config")]
     pub config: Arc<SiteConfig>,
+}
+
+/// Returns the settings of a site without a settings record. All such sites share one allocation.
+pub(crate) fn default_config() -> Arc<SiteConfig> {
+    static DEFAULT: LazyLock<Arc<SiteConfig>> = LazyLock::new(Arc::default);
+    Arc::clone(&DEFAULT)
 }
 
 impl Site {

@@ -211,6 +211,14 @@ impl MetadataView {
         sites
     }
 
+    /// Returns the sites whose records match, ordered by id. Sites without records are not visited.
+    #[must_use]
+    pub fn sites_by_records(&self, matches: impl Fn(&SiteRecords) -> bool) -> Vec<Arc<Site>> {
+        let mut ids = self.tables().records.keys_where(|records| matches(records));
+        ids.sort_unstable();
+        ids.into_iter().filter_map(|id| self.site(id)).collect()
+    }
+
     /// Returns the number of sites.
     #[must_use]
     pub fn site_count(&self) -> usize {

@@ -84,14 +84,9 @@ impl NotificationSender {
             return Vec::new();
         }
         let metadata = self.options.metadata.view();
-        // This takes a while with a million sites.
         let sites = spawn_blocking(move || {
-            let mut sites = metadata.sites();
-            sites.retain(|site| {
-                let records = metadata.records(site.id);
-                records.has::<Alert>() || records.has::<MailedReport>()
-            });
-            sites
+            metadata
+                .sites_by_records(|records| records.has::<Alert>() || records.has::<MailedReport>())
         });
         sites.await.unwrap_or_default()
     }

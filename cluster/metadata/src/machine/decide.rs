@@ -297,7 +297,7 @@ impl CommandRules<'_> {
             delivered_revision: 0,
             keeps_source: false,
             goal_creators: BTreeMap::new(),
-            config: Arc::default(),
+            config: crate::site::default_config(),
         })
     }
 

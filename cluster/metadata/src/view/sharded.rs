@@ -58,6 +58,24 @@ impl<K: Hash + Eq, V: Clone> Sharded<K, V> {
         values
     }
 
+    /// Returns the keys whose values match, in arbitrary order.
+    pub(crate) fn keys_where(&self, matches: impl Fn(&V) -> bool) -> Vec<K>
+    where
+        K: Copy,
+    {
+        let mut keys = Vec::new();
+        for shard in &self.shards {
+            let shard = shard.read();
+            keys.extend(
+                shard
+                    .iter()
+                    .filter(|(_, value)| matches(value))
+                    .map(|(key, _)| *key),
+            );
+        }
+        keys
+    }
+
     /// Visits each value in place. Writes to a shard wait while it is being visited.
     pub(crate) fn for_each(&self, mut visit: impl FnMut(&V)) {
         for shard in &self.shards {
