@@ -27,6 +27,7 @@ const PARTITIONS: u64 = 16;
 /// Measures one node with one site and with many, and a ring of three.
 pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let nginx = nginx::measure().await?;
+    let floor = measure_floor().await?;
     let node = LoadedNode::start(1).await?;
     let one_site = CpuSample::after_warm_up(&node.generator, || node.processor_time()).await?;
     node.finish().await?;
@@ -43,15 +44,35 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
     node.finish().await?;
 
     Ok(vec![
-        one_site.figure("beacons_one_site", &nginx, 2.0),
-        many_sites.figure("beacons_1000_sites", &nginx, 2.5),
+        floor.figure("beacons_unknown_site", &nginx),
+        one_site
+            .figure("beacons_one_site", &nginx)
+            .goal(FigureGoal::AtMost(2.0)),
+        many_sites
+            .figure("beacons_1000_sites", &nginx)
+            .goal(FigureGoal::AtMost(2.5)),
         measure_ring()
             .await?
-            .figure("beacons_ring_of_three", &nginx, 6.0),
+            .figure("beacons_ring_of_three", &nginx)
+            .goal(FigureGoal::AtMost(6.0)),
         latency_figure("beacons_at_half_load", &half.latency).goal(FigureGoal::AtMost(25.0)),
         latency_figure("beacons_one_at_a_time", &idle.latency),
         busy.goal(FigureGoal::AtMost(50.0)),
     ])
+}
+
+/// Measures beacons that are parsed and answered, but neither enriched nor stored. No stored beacon can cost less.
+async fn measure_floor() -> anyhow::Result<CpuSample> {
+    let fixture = NodeFixture::start_with(&[crate::fixture::TRUST_LOOPBACK]).await?;
+    // A node without any site refuses beacons.
+    fixture.add_sites(&["other.example".to_owned()]).await?;
+    let generator = BeaconGenerator::new(std::slice::from_ref(&fixture.node.http), 1);
+    generator.run(LoadMode::UnknownSites, WARM_UP).await?;
+    let before = fixture.processor_time()?;
+    let load = generator.run(LoadMode::UnknownSites, DURATION).await?;
+    let processor = fixture.processor_time()? - before;
+    fixture.shut_down().await?;
+    Ok(CpuSample { load, processor })
 }
 
 async fn measure_ring() -> anyhow::Result<CpuSample> {
@@ -146,13 +167,12 @@ impl CpuSample {
         self.processor.as_secs_f64() * 1e6 / self.load.latency.len() as f64
     }
 
-    fn figure(&self, name: &'static str, nginx: &Self, ratio_max: f64) -> Figure {
+    fn figure(&self, name: &'static str, nginx: &Self) -> Figure {
         Figure::new(
             name,
             self.micros() / nginx.micros(),
             "times the CPU of nginx",
         )
-        .goal(FigureGoal::AtMost(ratio_max))
         .detail("cpu_us_per_beacon", self.micros())
         .detail("nginx_cpu_us_per_request", nginx.micros())
         .detail("beacons_per_second", self.load.per_second().round())

@@ -13,6 +13,8 @@ use tokio::{
 pub(super) enum BeaconOutcome {
     /// The status is 202, and the event was not dropped.
     Accepted,
+    /// The status is 202, and the event was dropped because its site does not exist.
+    UnknownSite,
     /// The status is 429 or 503, with `Retry-After`.
     Refused,
 }
@@ -35,7 +37,7 @@ impl BeaconConnection {
         })
     }
 
-    /// Sends a request and waits for the response. Fails if the response is neither an acceptance nor a refusal.
+    /// Sends a request and waits for the response. Fails if it is not one of the expected outcomes.
     pub(super) async fn send(&mut self, request: &[u8]) -> anyhow::Result<BeaconOutcome> {
         self.stream.write_all(request).await?;
         self.response.clear();
@@ -78,6 +80,9 @@ fn parse_outcome(response: &[u8]) -> anyhow::Result<Option<BeaconOutcome>> {
     }
     match head.split(' ').nth(1) {
         Some("202") if !head.contains("dropped") => Ok(Some(BeaconOutcome::Accepted)),
+        Some("202") if header("x-ringtail-dropped: ") == Some("unknown_site") => {
+            Ok(Some(BeaconOutcome::UnknownSite))
+        }
         Some("429" | "503") if header("retry-after: ").is_some() => {
             Ok(Some(BeaconOutcome::Refused))
         }
@@ -99,6 +104,8 @@ mod tests {
         assert_eq!(outcome("202 Accepted", "o").unwrap(), None);
         assert_eq!(parse_outcome(b"HTTP/1.1 202 Accepted\r\n").unwrap(), None);
         outcome("202 Accepted\r\nx-ringtail-dropped: bot", "ok").unwrap_err();
+        let unknown = outcome("202 Accepted\r\nx-ringtail-dropped: unknown_site", "ok");
+        assert_eq!(unknown.unwrap(), Some(UnknownSite));
     }
 
     #[test]

@@ -29,6 +29,8 @@ pub(crate) enum LoadMode {
     /// Like `Closed`, but the node may refuse beacons. A refused beacon is sent again at once, so that the load does not
     /// drop and each event counts exactly once even if the refusal left its outcome unknown.
     Overload,
+    /// Like `Closed`, but the sites do not exist, so the node must drop each beacon.
+    UnknownSites,
     /// Requests are due at this rate per second. A latency counts from the due time, so it includes stalls.
     Open(f64),
     /// One connection sends one request after another.
@@ -134,7 +136,7 @@ impl BeaconGenerator {
                         LoadMode::Open(rate) => {
                             Some(start + Duration::from_secs_f64(request as f64 / rate))
                         }
-                        LoadMode::Closed | LoadMode::Overload | LoadMode::Single => None,
+                        _ => None,
                     });
             tokio::spawn(
                 self.clone()
@@ -159,6 +161,10 @@ impl BeaconGenerator {
         due_times: impl Iterator<Item = Option<Instant>>,
         end: Instant,
     ) -> anyhow::Result<()> {
+        let expected = match mode {
+            LoadMode::UnknownSites => BeaconOutcome::UnknownSite,
+            _ => BeaconOutcome::Accepted,
+        };
         let mut request = Vec::new();
         for due in due_times {
             let start = due.unwrap_or_else(Instant::now);
@@ -170,10 +176,17 @@ impl BeaconGenerator {
             }
             let view = self.state.lock().traffic.next_view();
             view.write_request(&mut request)?;
-            while connection.send(&request).await? == BeaconOutcome::Refused {
+            loop {
+                let outcome = connection.send(&request).await?;
+                if outcome == expected {
+                    break;
+                }
                 ensure!(
-                    matches!(mode, LoadMode::Overload) && Instant::now() < end + RECOVERY_TIMEOUT,
-                    "a beacon was refused: {}",
+                    matches!(
+                        (mode, outcome),
+                        (LoadMode::Overload, BeaconOutcome::Refused)
+                    ) && Instant::now() < end + RECOVERY_TIMEOUT,
+                    "a beacon got an unexpected response: {}",
                     connection.last_response()
                 );
                 self.state.lock().refused += 1;

@@ -46,7 +46,8 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let mib = |bytes: u64| (bytes >> 20) as f64;
     Ok(vec![
         past_days,
-        last.figure("beacons_100000_sites", &nginx, 4.0),
+        last.figure("beacons_100000_sites", &nginx)
+            .goal(FigureGoal::AtMost(4.0)),
         Figure::new(
             "beacons_steady",
             ratio,
