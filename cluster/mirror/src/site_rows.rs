@@ -76,6 +76,14 @@ impl SiteRows {
         })
     }
 
+    /// Also selects the hot rows in these slots, so that those which this replica lacks are removed.
+    pub(crate) fn with_hot_slots(mut self, slots: BTreeSet<u8>) -> Self {
+        let rows = slots.into_iter().map(SiteRow::Hot);
+        let rows: Vec<_> = rows.filter(|row| !self.changed.contains(row)).collect();
+        self.changed.extend(rows);
+        self
+    }
+
     /// Reads the next batch of rows. The site row is returned with the last batch, so most sites need only one blocking
     /// task.
     pub(crate) async fn next(
@@ -259,6 +267,20 @@ mod tests {
             (SiteRow::IdFilter(HOUR), true),
         ];
         assert_eq!(read(|| SiteRows::all(reader())), expect);
+    }
+
+    #[test]
+    fn hot_rows_of_another_replica_are_removed() {
+        let keys = changed(&[SiteRow::Hot(4)]);
+        let found = read(|| {
+            let rows = SiteRows::changed_and_hot(reader(), &keys).expect("the keys are valid");
+            rows.with_hot_slots([0, 3, 4].into())
+        });
+        let expect = [(4, false), (0, false), (3, true)];
+        assert_eq!(
+            found,
+            expect.map(|(slot, exists)| (SiteRow::Hot(slot), exists))
+        );
     }
 
     #[test]

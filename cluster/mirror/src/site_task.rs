@@ -29,7 +29,7 @@ pub(crate) struct SiteTask {
     pub(crate) batch_bytes_max: u64,
 }
 
-/// The origin of a site's hot rows in the mirror. Each replica lays out the open visits of a large site differently.
+/// The origin of a site's hot rows in the mirror. Each replica lays out the hot state of a site differently.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum HotRowLayout {
     /// The mirror has this replica's layout and already lists the given day.
@@ -73,12 +73,17 @@ impl SiteTask {
 
     async fn write(&self, at: LogIndex) -> Result<(bool, HotRowLayout), MirroringError> {
         let (rows, changed) = (self.rows.clone(), &self.changes.changed);
-        let mut batches = match self.scope().await? {
+        let scope = self.scope().await?;
+        let mut batches = match scope {
             WriteScope::Nothing => return Ok((false, HotRowLayout::Foreign)),
             WriteScope::Changes => SiteRows::changed(rows, changed)?,
             WriteScope::ChangesAndHotRows => SiteRows::changed_and_hot(rows, changed)?,
             WriteScope::AllRows => SiteRows::all(rows),
         };
+        if scope != WriteScope::Changes {
+            // The hot rows of an earlier leader would otherwise keep visits after they are erased or expired.
+            batches = batches.with_hot_slots(self.reader.hot_slots(self.rows.site()).await?);
+        }
         let mut write = self.writer.begin(self.rows.site(), at)?;
         if let Some(HotRowLayout::Own(Some(day))) = self.layout {
             write.mark_listed(day);

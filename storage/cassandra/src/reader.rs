@@ -13,7 +13,9 @@ use ringtail_runtime::boxed;
 use super::{
     Mirror, MirrorError,
     cells::AssembledRow,
-    row_location::{DAY, GROUP, PartitionKey, RowLocation, SITE, UtcDay, row_from_columns},
+    row_location::{
+        DAY, GROUP, OPEN_VISITS, PartitionKey, RowLocation, SITE, UtcDay, row_from_columns,
+    },
 };
 
 /// The number of days of a site that are read concurrently.
@@ -56,6 +58,26 @@ impl MirrorReader {
         let link = self.mirror.link();
         let rows: Vec<(i64,)> = link.rows(|at| &at.written, &values).await?;
         Ok(rows.first().map(|(at,)| LogIndex(*at as u64)))
+    }
+
+    /// Returns the slots of a site's hot rows, including incomplete ones.
+    ///
+    /// # Errors
+    /// Fails if the servers do not respond.
+    #[boxed]
+    pub async fn hot_slots(&self, site: SiteGeneration) -> Result<BTreeSet<u8>, MirrorError> {
+        let partition = PartitionKey::for_site(site.site, UtcDay::NONE);
+        let generation = site.generation.0 as i32;
+        let values = (
+            partition.site,
+            partition.day.column(),
+            generation,
+            OPEN_VISITS,
+        );
+        let link = self.mirror.link();
+        let cells: Vec<(i64, i32, i32, i64)> = link.rows(|at| &at.chunks, &values).await?;
+        let slots = cells.into_iter().map(|(slot, ..)| u8::try_from(slot));
+        Ok(slots.flatten().collect())
     }
 
     /// Returns the generations for which a site has rows.

@@ -8,7 +8,7 @@ const DAY_MS: i64 = 86_400_000;
 const EPOCH: i64 = 1 << 31;
 
 pub(super) const SITE: &str = "site";
-const OPEN_VISITS: &str = "open visits";
+pub(crate) const OPEN_VISITS: &str = "open visits";
 const HOUR: &str = "hour";
 const HOUR_ROLLUP: &str = "page";
 pub(super) const EVENT_IDS: &str = "event ids";

@@ -143,6 +143,8 @@ pub(crate) fn unfinished(server: &mut Server) {
         server.read_all(&mirror, site),
         (7, vec![(SiteRow::Hot(2), Bytes::from("open"))])
     );
+    let slots = server.runtime.block_on(mirror.reader().hot_slots(site));
+    assert_eq!(slots.unwrap(), [2].into());
     // Rows are found whether their day was listed by this write or by an earlier one.
     let mut write = put(8, Vec::new());
     write.mark_listed(listed);
