@@ -322,6 +322,14 @@ impl TestNode {
         report["results"][0]["metrics"].clone()
     }
 
+    /// Returns the value of a Prometheus metric without labels, or 0 if it has not been recorded yet.
+    pub async fn prometheus_value(&self, name: &str) -> u64 {
+        let (_, text) = self.send(Method::GET, "/metrics", None, "").await;
+        let mut lines = text.as_str().unwrap().lines();
+        let value = lines.find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
+        value.map_or(0, |value| value.parse().unwrap())
+    }
+
     /// Runs a CLI command against this node.
     pub fn cli(&self, arguments: &[&str]) -> Output {
         Command::new(binary())

@@ -164,6 +164,8 @@ pub struct SiteMemory {
     pub hot_state_bytes: u64,
     /// Whether the hot state is unloaded.
     pub is_cold: bool,
+    /// Whether a checkpoint could unload the hot state.
+    pub can_unload: bool,
 }
 
 /// An error of a site's state machine.

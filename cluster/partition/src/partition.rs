@@ -44,6 +44,8 @@ pub(crate) struct Partition {
     pub(crate) sites: ActiveSites,
     /// Sites with pending rollups.
     pub(crate) roll_ups: Mutex<RollUpQueue>,
+    /// The earliest time at which applying may wait for another eviction to free memory.
+    pub(crate) next_eviction_ms: AtomicU64,
     /// Held while entries are applied. Any other holder sees all sites at the same index.
     pub(crate) applying: tokio::sync::Mutex<()>,
     /// Take the read lock to access rows or sites, and the write lock to replace them all. Only the outermost caller
@@ -98,6 +100,7 @@ impl Partition {
             context,
             node,
             roll_ups: Mutex::default(),
+            next_eviction_ms: AtomicU64::new(0),
             applying: tokio::sync::Mutex::default(),
             state_lock: tokio::sync::RwLock::default(),
             building: tokio::sync::Mutex::default(),

@@ -122,6 +122,7 @@ impl SiteMachineState for AggregatedSite {
             bytes: state.memory_bytes() as u64,
             hot_state_bytes: state.hot_state_bytes() as u64,
             is_cold: state.is_cold(),
+            can_unload: state.can_unload(),
         }
     }
 

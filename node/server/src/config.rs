@@ -80,7 +80,8 @@ documented_settings! {
         pub partitions: u32,
         /// The number of threads each for HTTP, site actors and SQL, 1 to 256.
         pub threads: usize,
-        /// The memory in bytes that the node aims to stay within, at least 268435456. Near it, sites leave memory.
+        /// The memory in bytes that the node aims to stay within, at least 536870912. Sites are evicted when usage
+        /// approaches it.
         pub memory_bytes_max: u64,
         /// The events per second that this node accepts for one site, with bursts of twice as many; 0 for no limit.
         pub site_events_per_second_max: u32,
@@ -229,11 +230,11 @@ impl Config {
         Ok(ConfigLayers { file, flags }.load()?.config)
     }
 
-    /// Validates all values. This runs before anything is written to disk.
     pub(crate) const fn memory_limit(&self) -> MemoryLimit {
         MemoryLimit(self.memory_bytes_max)
     }
 
+    /// Validates all values. This runs before anything is written to disk.
     fn validate(&self) -> Result<(), ExitError> {
         let checked = self
             .validate_ranges()
@@ -367,6 +368,7 @@ mod tests {
                 "partitions = 0",
                 "partitions is 0, but must be between 1 and 256",
             ),
+            ("memory_bytes_max = 1024", "must be between 536870912 and"),
             ("http_address = \"nowhere\"", "as 127.0.0.1:8080"),
             ("trusted_proxies = [\"10.0.0.1/33\"]", "10.0.0.1/33"),
             ("metrics_address = \"9090\"", "metrics_address: "),

@@ -1,20 +1,25 @@
 //! The node's memory limit: its default, its division, and the job that enforces it.
 //!
-//! Most buffers and caches have small fixed bounds. The sites take whatever they are given, so they also absorb the
-//! growth of everything else: their budget shrinks while the process is close to the limit.
+//! Most buffers and caches have small fixed bounds. The sites use the remaining memory, so their budget shrinks when
+//! the process approaches the limit.
 
 mod system;
 
 use std::{sync::Arc, time::Duration};
 
+use ringtail_checkpoint::EmbeddedOptions;
 use ringtail_history::HistoryOptions;
 use ringtail_partition::Partitions;
 use ringtail_runtime::JobRunner;
 
-/// The lowest limit, which leaves the sites some room beside the fixed buffers.
-pub(crate) const LIMIT_MIN: u64 = 256 << 20;
+/// The memory of a busy node that does not shrink with the limit: code, rules, connections and buffers.
+const FIXED_BYTES: u64 = 384 << 20;
+/// The lowest limit, which leaves the sites some room beside the fixed memory.
+pub(crate) const LIMIT_MIN: u64 = 512 << 20;
 /// The default if the system does not state its memory.
 const FALLBACK_LIMIT: u64 = 4 << 30;
+/// Smaller memtables would be flushed into too many files.
+const MEMTABLE_BYTES_MIN: u64 = 1 << 20;
 const INTERVAL: Duration = Duration::from_millis(500);
 
 /// The memory limit of a node, in bytes.
@@ -22,19 +27,27 @@ const INTERVAL: Duration = Duration::from_millis(500);
 pub(crate) struct MemoryLimit(pub(crate) u64);
 
 impl MemoryLimit {
-    /// Returns half of the memory of the machine or container. The other half is left to SQL and the page cache.
+    /// Returns three quarters of the memory of the machine or container. The rest is left to SQL and the page cache.
     pub(crate) fn default_bytes() -> u64 {
-        system::memory_bytes().map_or(FALLBACK_LIMIT, |bytes| (bytes / 2).max(LIMIT_MIN))
+        system::memory_bytes().map_or(FALLBACK_LIMIT, |bytes| (bytes / 4 * 3).max(LIMIT_MIN))
     }
 
-    /// Returns the largest budget of the sites.
+    /// Returns the largest budget of the sites. It is far below the limit, because evicted sites leave gaps in the heaps
+    /// of their threads that other threads cannot use.
     pub(crate) const fn sites_bytes(self) -> u64 {
-        self.0 / 2
+        self.0.saturating_sub(FIXED_BYTES) / 2
     }
 
-    /// Returns the size of the store's block cache.
-    pub(crate) const fn store_cache_bytes(self) -> u64 {
-        self.0 / 32
+    /// Returns the options of the store, which has one memtable for each of `groups`.
+    pub(crate) fn store_options(self, groups: u32) -> EmbeddedOptions {
+        let defaults = EmbeddedOptions::default();
+        let memtable_bytes = self.0 / 24 / u64::from(groups.max(1));
+        EmbeddedOptions {
+            cache_bytes: self.0 / 32,
+            memtable_bytes_max: memtable_bytes
+                .clamp(MEMTABLE_BYTES_MIN, defaults.memtable_bytes_max),
+            ..defaults
+        }
     }
 
     /// Returns the archiver's options. Its defaults assume several gigabytes, and shrink with the limit.
@@ -42,7 +55,7 @@ impl MemoryLimit {
         let mut options = HistoryOptions::default();
         let gibibytes = usize::try_from(self.0 >> 30).unwrap_or(usize::MAX);
         options.concurrent_groups_max = gibibytes.clamp(2, options.concurrent_groups_max);
-        options.batch_bytes_max = options.batch_bytes_max.min(self.0 / 64);
+        options.batch_bytes_max = options.batch_bytes_max.min(self.0 / 128);
         options.archive_log_bytes_max = options.archive_log_bytes_max.min(options.batch_bytes_max);
         options.merge.rows_max = options.merge.rows_max.min(self.0 / 4_096);
         options
@@ -65,14 +78,14 @@ impl MemoryLimit {
     /// memory to the system only after a delay, or reuses it instead.
     fn next_budget(self, resident: u64, budget: u64, used: u64) -> u64 {
         let next = if resident > self.0 / 8 * 7 {
-            // Lower the budget only once the sites have followed the last step.
+            // Lower the budget again only after usage has fallen below it.
             budget.min(used + used / 8 - used / 32)
         } else if resident < self.0 / 16 * 13 {
             budget + self.0 / 128
         } else {
             budget
         };
-        next.clamp(self.0 / 8, self.sites_bytes())
+        next.clamp(self.sites_bytes() / 3, self.sites_bytes())
     }
 }
 
@@ -83,7 +96,7 @@ mod tests {
     const MIB: u64 = 1 << 20;
     const LIMIT: MemoryLimit = MemoryLimit(1_024 * MIB);
 
-    /// Returns the resident memory and the budget in MiB after a minute in which the sites take what they are given.
+    /// Returns the resident memory and the budget in MiB after one minute at full usage.
     fn settle(budget_mib: u64, other_mib: u64) -> (u64, u64) {
         let (mut budget, mut resident) = (budget_mib * MIB, 0);
         for _ in 0..120 {
@@ -95,15 +108,15 @@ mod tests {
     }
 
     #[test]
-    fn sites_yield_to_other_memory_and_recover_their_share() {
-        assert_eq!(settle(512, 200).1, 512);
-        let (resident, budget) = settle(512, 600);
+    fn budget_shrinks_under_memory_pressure_and_recovers() {
+        assert_eq!(settle(320, 200).1, 320);
+        let (resident, budget) = settle(320, 700);
         assert!((832..=896).contains(&resident), "{resident}");
-        assert_eq!(settle(budget, 200).1, 512);
+        assert_eq!(settle(budget, 200).1, 320);
     }
 
     #[test]
-    fn sites_keep_an_eighth_of_the_limit() {
-        assert_eq!(settle(512, 2_000).1, 128);
+    fn budget_does_not_fall_below_a_third() {
+        assert_eq!(settle(320, 2_000).1, 106);
     }
 }

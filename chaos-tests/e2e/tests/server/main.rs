@@ -16,6 +16,7 @@ mod import_resume;
 mod imports;
 mod ingest;
 mod logs;
+mod memory;
 mod names;
 mod numbers;
 mod oracle;

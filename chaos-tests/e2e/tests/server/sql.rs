@@ -117,17 +117,13 @@ async fn report_rows(
     rows
 }
 
-/// Returns the value of a metric without labels.
-async fn metric(node: &TestNode, name: &str) -> f64 {
-    let (_, text) = node.send(Method::GET, "/metrics", None, "").await;
-    let mut lines = text.as_str().unwrap().lines();
-    let value = lines.find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
-    value.map_or(0.0, |value| value.parse().unwrap())
-}
-
-async fn wait_for_running_statements(node: &TestNode, statements: f64) {
+async fn wait_for_running_statements(node: &TestNode, statements: u64) {
     let started_at = Instant::now();
-    while metric(node, "ringtail_sql_statements_running").await != statements {
+    while node
+        .prometheus_value("ringtail_sql_statements_running")
+        .await
+        != statements
+    {
         assert!(
             started_at.elapsed() < TIMEOUT,
             "expected {statements} running statements"

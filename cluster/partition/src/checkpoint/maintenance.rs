@@ -27,6 +27,10 @@ const SITE_ROLL_UPS_MAX: usize = 32;
 /// entries and queries behind them.
 const CONCURRENT_CHECKPOINTS: usize = 8;
 
+/// The pause after an eviction that left the budget exceeded. The excess may belong to other partitions, or to sites that
+/// cannot be evicted.
+const EVICTION_PAUSE_MS: u64 = 250;
+
 /// The background maintenance of one partition, which runs in rounds.
 pub(crate) struct Maintenance {
     partition: Arc<Partition>,
@@ -350,7 +354,8 @@ impl Partition {
         let sites_max = self.node.sites_active_max();
         let has_room =
             self.sites.len() + incoming <= sites_max || self.sites.len() <= sites_max / 2;
-        if has_room && !self.memory.is_exceeded() {
+        let is_due = || self.now_ms() >= self.next_eviction_ms.load(Ordering::Relaxed);
+        if has_room && !(self.memory.is_exceeded() && is_due()) {
             return;
         }
         let input = MaintenanceInput {
@@ -370,5 +375,9 @@ impl Partition {
         }
         let passivated = self.passivate(&plan).await;
         metrics::counter!("ringtail_aggregate_sites_rested_total").increment(passivated as u64);
+        if self.memory.is_exceeded() {
+            let next_ms = self.now_ms() + EVICTION_PAUSE_MS;
+            self.next_eviction_ms.store(next_ms, Ordering::Relaxed);
+        }
     }
 }

@@ -30,6 +30,7 @@ use crate::{
     state::{context::PartitionContext, memory_budget::MemoryCharge},
 };
 use rebuild::ApplyFailure;
+use residency::Residency;
 use response::ActorResponse;
 
 pub(crate) use messages::{
@@ -60,8 +61,7 @@ pub(crate) struct SiteActor {
     /// even if the actor that started it has since been replaced.
     revision: u64,
     charge: MemoryCharge,
-    /// The time of the last view.
-    viewed_at_ms: Option<u64>,
+    residency: Residency,
 }
 
 impl Actor for SiteActor {
@@ -83,7 +83,7 @@ impl SiteActor {
             poisoned: BTreeSet::new(),
             verdicts: PendingVerdicts::default(),
             charge: MemoryCharge::new(Arc::clone(&partition.memory)),
-            viewed_at_ms: None,
+            residency: Residency::default(),
             partition,
         }
     }
@@ -175,7 +175,7 @@ impl SiteActor {
         }
         // Check for free space first, because a rejected write discards the in-memory state.
         self.rows.check_free_space()?;
-        let keeps_hot_state = self.keeps_hot_state();
+        let keeps_hot_state = self.should_keep_hot_state();
         let writes = self.run_on_state("checkpoint", |state, rows| match keeps_hot_state {
             true => state.checkpoint(rows),
             false => state.checkpoint_and_unload(rows),
@@ -303,7 +303,7 @@ impl Handler<View> for SiteActor {
     fn handle(&mut self, _: View, _: &mut Self::Context) -> Self::Result {
         let now_ms = self.partition.now_ms();
         self.status.touch(now_ms);
-        self.viewed_at_ms = Some(now_ms);
+        self.residency.viewed_at_ms = Some(now_ms);
         self.with_state(|actor| {
             actor.write_unwritten_rows()?;
             actor.load_hot_state()?;

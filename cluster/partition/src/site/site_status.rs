@@ -50,7 +50,7 @@ pub(crate) struct SiteStatusSnapshot {
     pub(crate) retry_at_ms: u64,
     /// The estimated memory of the actor and its state.
     pub(crate) memory_bytes: u64,
-    /// The part of it that a checkpoint would free.
+    /// The number of bytes that a checkpoint would free.
     pub(crate) releasable_bytes: u64,
 }
 

@@ -45,7 +45,7 @@ impl MemoryBudget {
     }
 
     /// Returns true if hot states may stay in memory although no query needs them.
-    pub(crate) fn has_spare(&self) -> bool {
+    pub(crate) fn has_spare_capacity(&self) -> bool {
         self.used() <= self.limit() / 4 * 3
     }
 

@@ -26,7 +26,7 @@ use crate::rows::stored_hour::damaged;
 
 /// A site with fewer events in its hot state is not unloaded, because one small row is cheaper than a journal.
 const UNLOAD_EVENTS_MIN: usize = 4;
-/// With this many hot rows of all kinds, the next checkpoint replays the journal. That needs two more slots.
+/// The number of hot rows at which a checkpoint replays the journal. Replaying needs two more slots.
 const SLOTS_MAX: usize = 250;
 /// With this many unwritten bytes, a checkpoint is due immediately.
 const UNWRITTEN_BYTES_MAX: usize = 16 << 20;
@@ -69,6 +69,13 @@ impl SiteState {
     #[must_use]
     pub const fn is_cold(&self) -> bool {
         self.journal.is_some()
+    }
+
+    /// Returns true if the hot state is in memory and [`Self::checkpoint_and_unload`] would drop it.
+    #[must_use]
+    pub fn can_unload(&self) -> bool {
+        // Older binaries cannot read a journal, and an erasure is planned from an ordinary site row.
+        self.has_seen_level_7 && !self.erasures.is_pending() && self.hot_events >= UNLOAD_EVENTS_MIN
     }
 
     /// Appends an event to the journal of a cold site. Returns false if the event needs the hot state.
@@ -180,9 +187,7 @@ impl SiteState {
 
     /// Drops the hot state after an ordinary checkpoint, whose site row becomes the base of a new journal.
     fn unload(&mut self, writes: &mut Vec<RowWrite>) {
-        // Older binaries cannot read a journal, and an erasure is planned from an ordinary site row.
-        let is_allowed = self.has_seen_level_7 && !self.erasures.is_pending();
-        if !is_allowed || self.hot_events < UNLOAD_EVENTS_MIN {
+        if !self.can_unload() {
             return;
         }
         let written = writes.iter().filter_map(|write| match write.row {

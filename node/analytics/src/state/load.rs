@@ -128,7 +128,7 @@ impl SiteState {
         Ok(())
     }
 
-    /// Frees what [`Self::restore_hot_state`] restores.
+    /// Drops the hot state from memory.
     pub(super) fn drop_hot_state(&mut self) {
         self.interner = Interner::default();
         self.runs = HotRuns::default();

@@ -95,7 +95,7 @@ pub struct SiteState {
     pub(super) hot_events: usize,
     /// Present while the site is cold. `interner`, `runs`, `hours` and `recent`, the hot state, are then empty.
     pub(super) journal: Option<Box<Journal>>,
-    /// Whether an event or a row has shown that the ring has feature level 7, which a journal needs.
+    /// Whether the ring is known to have feature level 7, which journals require.
     pub(super) has_seen_level_7: bool,
 }
 

@@ -35,7 +35,7 @@ fn generated_settings_reference_is_current() {
     {
         let default = match name {
             "threads" => "the number of cores".to_owned(),
-            "memory_bytes_max" => "half of the machine or container".to_owned(),
+            "memory_bytes_max" => "three quarters of the machine or container".to_owned(),
             _ => format!("`{}`", defaults[name]),
         };
         let (variable, description) = (variable_name(name), table_cell(description));

@@ -5,7 +5,7 @@ use std::{any::Any, ops::ControlFlow};
 use bytes::Bytes;
 use ringtail_aggregator::Aggregator;
 use ringtail_partition::{
-    ApplyAt, DirtyState, SiteChange, SiteMachine, SiteMachineError, SiteMachineState,
+    ApplyAt, DirtyState, SiteChange, SiteMachine, SiteMachineError, SiteMachineState, SiteMemory,
 };
 use ringtail_proto::{
     LogIndex, RowReadError, RowReader, RowWrite, SiteGeneration, SiteId, SiteRow, UnixMillis,
@@ -81,6 +81,14 @@ impl SiteMachineState for StateWithoutDedup {
 
     fn checkpoint(&mut self, rows: &dyn RowReader) -> Result<Vec<RowWrite>, SiteMachineError> {
         self.state.checkpoint(&IdHidingReader(rows))
+    }
+
+    fn load_hot_state(&mut self, rows: &dyn RowReader) -> Result<(), SiteMachineError> {
+        self.state.load_hot_state(&IdHidingReader(rows))
+    }
+
+    fn memory(&self) -> SiteMemory {
+        self.state.memory()
     }
 
     fn view(&self) -> Box<dyn Any + Send + Sync> {

@@ -2,7 +2,7 @@
 
 use std::{net::TcpListener, sync::Arc};
 
-use ringtail_checkpoint::{CheckpointStore, EmbeddedOptions, EmbeddedStore};
+use ringtail_checkpoint::{CheckpointStore, EmbeddedStore};
 use ringtail_log::{LocalDisk, LogOptions, SegmentLog};
 use ringtail_membership::{
     MembershipGuard, bootstrap, check_advertised, check_feature_level, credentials,
@@ -174,10 +174,7 @@ fn open_store(
     config: &Config,
     data: &DataDirectory,
 ) -> Result<Arc<dyn CheckpointStore>, ExitError> {
-    let options = EmbeddedOptions {
-        cache_bytes: config.memory_limit().store_cache_bytes(),
-        ..EmbeddedOptions::default()
-    };
+    let options = config.memory_limit().store_options(config.partitions);
     let store = EmbeddedStore::open(&data.store(), options).map_err(ExitError::damaged)?;
     Ok(Arc::new(store))
 }

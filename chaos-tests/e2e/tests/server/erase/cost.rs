@@ -1,7 +1,6 @@
 //! Tests that an erasure reads and rewrites only the data around the person's visits.
 
 use jiff::{SignedDuration, Timestamp};
-use reqwest::Method;
 
 use super::{
     LOCAL_ARCHIVE, add_site,
@@ -17,14 +16,6 @@ use crate::support::{
     data_search::DataSearch,
     ring::{SITE, wait_for_count},
 };
-
-/// Returns the value of a counter, which is absent until it is first incremented.
-async fn counter(node: &TestNode, name: &str) -> u64 {
-    let (_, metrics) = node.send(Method::GET, "/metrics", None, "").await;
-    let mut lines = metrics.as_str().unwrap().lines();
-    let value = lines.find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
-    value.map_or(0, |value| value.parse().unwrap())
-}
 
 #[tokio::test]
 async fn erasure_touches_only_the_days_of_the_person_and_equals_a_reprocessing() {
@@ -51,7 +42,9 @@ async fn erasure_touches_only_the_days_of_the_person_and_equals_a_reprocessing()
     send(&node, &token, &view(5, "/only-jane-read-more", "phone", "")).await;
     wait_for_count(&node, &token, 405).await;
 
-    let archived_visits = counter(&node, "ringtail_archive_visit_rows_total").await;
+    let archived_visits = node
+        .prometheus_value("ringtail_archive_visit_rows_total")
+        .await;
     let started = cli(
         &node,
         &["erase", "--site", SITE, "--user", JANE, "--detach"],
@@ -60,19 +53,27 @@ async fn erasure_touches_only_the_days_of_the_person_and_equals_a_reprocessing()
     wait_for_count(&node, &token, 402).await;
     assert_clean(&jane, &node);
     assert_eq!(
-        counter(&node, "ringtail_erasure_full_replays_total").await,
+        node.prometheus_value("ringtail_erasure_full_replays_total")
+            .await,
         0
     );
-    assert_eq!(counter(&node, "ringtail_reprocess_events_total").await, 4);
+    assert_eq!(
+        node.prometheus_value("ringtail_reprocess_events_total")
+            .await,
+        4
+    );
     // Only the hours of Jane's visits are archived again.
     wait_for_rows(&node, &token, 402).await;
-    let archived_visits =
-        counter(&node, "ringtail_archive_visit_rows_total").await - archived_visits;
+    let archived_visits = node
+        .prometheus_value("ringtail_archive_visit_rows_total")
+        .await
+        - archived_visits;
     assert!(archived_visits <= 4, "{archived_visits}");
 
     cli(&node, &["reprocess", "--site", SITE]);
     assert_eq!(
-        counter(&node, "ringtail_reprocess_events_total").await,
+        node.prometheus_value("ringtail_reprocess_events_total")
+            .await,
         4 + 402
     );
     let groups = hashes(&node, &token).await;
@@ -109,7 +110,8 @@ async fn site_that_is_being_reprocessed_is_rebuilt_without_the_person() {
     );
     wait_for_state(&node, &token, started["id"].as_str().unwrap(), &["done"]).await;
     assert_eq!(
-        counter(&node, "ringtail_erasure_full_replays_total").await,
+        node.prometheus_value("ringtail_erasure_full_replays_total")
+            .await,
         1
     );
     assert_clean(&jane, &node);
@@ -133,7 +135,9 @@ async fn restored_ring_confirms_an_erasure_without_repeating_it() {
     let token = restored.token();
     wait_for_state(&restored, &token, id, &["done"]).await;
     assert_eq!(
-        counter(&restored, "ringtail_erasure_full_replays_total").await,
+        restored
+            .prometheus_value("ringtail_erasure_full_replays_total")
+            .await,
         0
     );
     wait_for_rows(&restored, &token, 2).await;

@@ -4,7 +4,7 @@ use arrow_flight::{decode::FlightRecordBatchStream, sql::client::FlightSqlServic
 use futures::TryStreamExt as _;
 use tonic::transport::{Channel, Endpoint};
 
-use super::{ENDLESS_ROWS, ENDLESS_SUM, metric, start, wait_for_running_statements};
+use super::{ENDLESS_ROWS, ENDLESS_SUM, start, wait_for_running_statements};
 use crate::support::TestNode;
 
 type Client = FlightSqlServiceClient<Channel>;
@@ -32,7 +32,7 @@ async fn count(response: FlightRecordBatchStream) -> Result<usize, String> {
 async fn stalled_client_releases_its_resources_at_the_timeout() {
     let node = start(&[("RINGTAIL_SQL_SECONDS_MAX", "5")]);
     let stalled = execute(&mut connect(&node).await, ENDLESS_ROWS).await;
-    wait_for_running_statements(&node, 0.0).await;
+    wait_for_running_statements(&node, 0).await;
     let message = count(stalled).await.unwrap_err();
     assert!(
         message.contains("must finish and its rows must be read within 5s"),
@@ -46,9 +46,9 @@ async fn statement_ends_when_its_client_disconnects() {
     let mut client = connect(&node).await;
     for sql in [ENDLESS_ROWS, ENDLESS_SUM] {
         let response = execute(&mut client, sql).await;
-        wait_for_running_statements(&node, 1.0).await;
+        wait_for_running_statements(&node, 1).await;
         drop(response);
-        wait_for_running_statements(&node, 0.0).await;
+        wait_for_running_statements(&node, 0).await;
     }
 }
 
@@ -63,7 +63,7 @@ async fn wrong_passwords_are_rejected_and_counted_without_a_lockout() {
         assert!(message.contains("authentication"), "{message}");
     }
     let rejections_metric = "ringtail_sql_errors_total{kind=\"unauthenticated\"}";
-    assert_eq!(metric(&node, rejections_metric).await, 1_000.0);
+    assert_eq!(node.prometheus_value(rejections_metric).await, 1_000);
     let key = node.token();
     client.handshake("anyone", key.trim()).await.unwrap();
     assert_eq!(count(execute(&mut client, "SELECT 1").await).await, Ok(1));

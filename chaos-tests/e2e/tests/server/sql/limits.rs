@@ -12,7 +12,7 @@ use tokio::{
 use tokio_postgres::NoTls;
 
 use super::{
-    ENDLESS_ROWS, ENDLESS_SUM, SHOP, assert_sql_error, command, connect, error_text, metric, rows,
+    ENDLESS_ROWS, ENDLESS_SUM, SHOP, assert_sql_error, command, connect, error_text, rows,
     send_visits, start, try_to_connect, wait_for_running_statements,
 };
 use crate::support::{TestNode, failed_start, ring::TIMEOUT};
@@ -241,10 +241,10 @@ async fn statements_over_the_memory_limit_fail_without_allocating() {
 async fn stalled_client_releases_its_resources_at_the_timeout() {
     let node = start(&[("RINGTAIL_SQL_SECONDS_MAX", "5")]);
     let stalled = send_raw_query(&node, ENDLESS_ROWS).await;
-    wait_for_running_statements(&node, 1.0).await;
-    wait_for_running_statements(&node, 0.0).await;
+    wait_for_running_statements(&node, 1).await;
+    wait_for_running_statements(&node, 0).await;
     let started_at = std::time::Instant::now();
-    while metric(&node, "ringtail_sql_connections").await > 0.0 {
+    while node.prometheus_value("ringtail_sql_connections").await > 0 {
         assert!(
             started_at.elapsed() < TIMEOUT,
             "the connection was not closed"
@@ -261,13 +261,13 @@ async fn stalled_client_releases_its_resources_at_the_timeout() {
 async fn statement_ends_on_disconnect_cancel_or_timeout() {
     let node = start(&[("RINGTAIL_SQL_SECONDS_MAX", "3600")]);
     let disconnecting = send_raw_query(&node, ENDLESS_SUM).await;
-    wait_for_running_statements(&node, 1.0).await;
+    wait_for_running_statements(&node, 1).await;
     drop(disconnecting);
-    wait_for_running_statements(&node, 0.0).await;
+    wait_for_running_statements(&node, 0).await;
 
     let client = connect(&node, &node.token()).await;
     let cancelling = async {
-        wait_for_running_statements(&node, 1.0).await;
+        wait_for_running_statements(&node, 1).await;
         client.cancel_token().cancel_query(NoTls).await.unwrap();
     };
     tokio::join!(
@@ -278,12 +278,12 @@ async fn statement_ends_on_disconnect_cancel_or_timeout() {
         ),
         cancelling
     );
-    wait_for_running_statements(&node, 0.0).await;
+    wait_for_running_statements(&node, 0).await;
 
     rows(&client, "SET statement_timeout = '100ms'").await;
     let error = client.simple_query(ENDLESS_SUM).await.unwrap_err();
     assert!(error_text(&error).contains("within 100ms"), "{error:?}");
-    wait_for_running_statements(&node, 0.0).await;
+    wait_for_running_statements(&node, 0).await;
 }
 
 #[tokio::test]
@@ -292,7 +292,7 @@ async fn cancel_request_at_another_node_reaches_the_statement() {
     let other = node.start_joining();
     let client = connect(&node, &node.token()).await;
     let cancelling = async {
-        wait_for_running_statements(&node, 1.0).await;
+        wait_for_running_statements(&node, 1).await;
         let socket = TcpStream::connect(&other.postgres).await.unwrap();
         client
             .cancel_token()
@@ -333,15 +333,15 @@ async fn huge_joins_do_not_block_others_and_end_with_their_clients() {
         assert!(error_text(&error).contains("within 2s"), "{sql}: {error:?}");
 
         rows(&client, "RESET ALL").await;
-        wait_for_running_statements(&node, 0.0).await;
+        wait_for_running_statements(&node, 0).await;
         let disconnecting = send_raw_query(&node, &sql).await;
-        wait_for_running_statements(&node, 1.0).await;
+        wait_for_running_statements(&node, 1).await;
         assert_eq!(
             timeout(TIMEOUT, rows(&client, "SELECT 1")).await.unwrap(),
             ["1"]
         );
         drop(disconnecting);
-        wait_for_running_statements(&node, 0.0).await;
+        wait_for_running_statements(&node, 0).await;
     }
 }
 
@@ -398,7 +398,7 @@ async fn cursors_connections_and_messages_are_bounded() {
         );
         assert_eq!(rows(&client, &first).await, ["7"]);
     }
-    wait_for_running_statements(&node, 0.0).await;
+    wait_for_running_statements(&node, 0).await;
     for number in 0..8 {
         rows(
             &client,
@@ -457,8 +457,9 @@ async fn wrong_passwords_do_not_lock_out_a_key_from_the_same_address() {
     let client = connect(&node, &node.token()).await;
     assert_eq!(rows(&client, "SELECT 1").await, ["1"]);
     assert_eq!(
-        metric(&node, "ringtail_sql_errors_total{kind=\"unauthenticated\"}").await,
-        30.0
+        node.prometheus_value("ringtail_sql_errors_total{kind=\"unauthenticated\"}")
+            .await,
+        30
     );
 }
 

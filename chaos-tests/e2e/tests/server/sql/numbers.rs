@@ -5,8 +5,8 @@ use serde_json::json;
 use tokio_postgres::Client;
 
 use super::{
-    FAST_CHECKPOINTS, SAMPLE, SHOP, assert_sql_error, command, connect, event, metric,
-    node_with_data, report_rows, rows, send_visits, start,
+    FAST_CHECKPOINTS, SAMPLE, SHOP, assert_sql_error, command, connect, event, node_with_data,
+    report_rows, rows, send_visits, start,
 };
 use crate::support::{TestNode, WITHOUT_ARCHIVE};
 
@@ -275,13 +275,17 @@ async fn site_and_time_pruning_skips_rows_without_losing_any() {
     report_rows(&node, &node.token(), SHOP, "time:day", &["events"]).await;
     command(&node, &["archive", "seal"]);
     let scanned = async |condition: &str| {
-        let before = metric(&node, "ringtail_sql_scanned_rows_total").await;
+        let before = node
+            .prometheus_value("ringtail_sql_scanned_rows_total")
+            .await;
         rows(
             &client,
             &format!("SELECT count(*) FROM events WHERE {condition}"),
         )
         .await;
-        metric(&node, "ringtail_sql_scanned_rows_total").await - before
+        node.prometheus_value("ringtail_sql_scanned_rows_total")
+            .await
+            - before
     };
     let all = scanned("true").await;
     for condition in [
@@ -292,7 +296,7 @@ async fn site_and_time_pruning_skips_rows_without_losing_any() {
         "CAST(site AS TEXT) = 'shop.test'",
         "time AT TIME ZONE 'Asia/Tokyo' > localtimestamp - INTERVAL '7 days'",
     ] {
-        assert!(scanned(condition).await < all / 4.0, "{condition}");
+        assert!(scanned(condition).await < all / 4, "{condition}");
     }
     for zone in ["Pacific/Kiritimati", "Pacific/Pago_Pago"] {
         rows(&client, &format!("SET TIME ZONE '{zone}'")).await;

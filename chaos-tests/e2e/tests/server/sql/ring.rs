@@ -6,7 +6,7 @@ use serde_json::json;
 use tokio_postgres::{Client, SimpleQueryMessage};
 
 use super::{
-    FAST_CHECKPOINTS, command, connect, error_text, metric,
+    FAST_CHECKPOINTS, command, connect, error_text,
     numbers::{ALL_TABLES, assert_matches_reports},
     report_rows, rows, send_visits,
 };
@@ -98,10 +98,21 @@ async fn statement_runs_on_three_nodes_and_still_works_on_two() {
     let first = connect(&nodes[0], &key).await;
     assert_expected_results(&first).await;
     for node in &nodes {
-        assert!(metric(node, "ringtail_sql_worker_tasks_total").await > 0.0);
-        assert!(metric(node, "ringtail_sql_scanned_rows_total").await > 0.0);
+        assert!(
+            node.prometheus_value("ringtail_sql_worker_tasks_total")
+                .await
+                > 0
+        );
+        assert!(
+            node.prometheus_value("ringtail_sql_scanned_rows_total")
+                .await
+                > 0
+        );
     }
-    assert_eq!(metric(&nodes[0], "ringtail_sql_reruns_total").await, 0.0);
+    assert_eq!(
+        nodes[0].prometheus_value("ringtail_sql_reruns_total").await,
+        0
+    );
 
     for node in &nodes {
         assert!(node.cli_as(&key, &["archive", "seal"]).status.success());
@@ -159,7 +170,11 @@ async fn statement_survives_the_removal_of_a_worker_that_is_running_it() {
     let statement = rows(&client, &sql);
     let removal = async {
         let started_at = std::time::Instant::now();
-        while metric(&nodes[2], "ringtail_sql_scanned_rows_total").await == 0.0 {
+        while nodes[2]
+            .prometheus_value("ringtail_sql_scanned_rows_total")
+            .await
+            == 0
+        {
             assert!(started_at.elapsed() < crate::support::ring::TIMEOUT);
             tokio::time::sleep(crate::support::ring::POLL_INTERVAL).await;
         }
@@ -197,21 +212,29 @@ async fn statement_that_loses_a_worker_after_its_first_rows_fails_as_retryable()
         result.try_next().await.unwrap().unwrap(),
         SimpleQueryMessage::Row(_)
     ) {}
-    assert!(metric(&nodes[2], "ringtail_sql_worker_tasks_total").await > 0.0);
+    assert!(
+        nodes[2]
+            .prometheus_value("ringtail_sql_worker_tasks_total")
+            .await
+            > 0
+    );
     nodes.remove(2).kill();
     let rest = result.try_for_each(async |_| Ok(()));
     let rest = tokio::time::timeout(crate::support::ring::TIMEOUT, rest).await;
     let error = error_text(&rest.unwrap().unwrap_err());
     assert!(error.starts_with("57P03"), "{error}");
     // A rerun would have sent the first rows twice.
-    assert_eq!(metric(&nodes[0], "ringtail_sql_reruns_total").await, 0.0);
+    assert_eq!(
+        nodes[0].prometheus_value("ringtail_sql_reruns_total").await,
+        0
+    );
     assert_eq!(rows(&client, "SELECT count(*) FROM events").await, ["320"]);
 }
 
-async fn peer_scans(nodes: &[TestNode]) -> f64 {
-    let mut scans = 0.0;
+async fn peer_scans(nodes: &[TestNode]) -> u64 {
+    let mut scans = 0;
     for node in nodes {
-        scans += metric(node, "ringtail_sql_peer_scans_total").await;
+        scans += node.prometheus_value("ringtail_sql_peer_scans_total").await;
     }
     scans
 }
