@@ -112,6 +112,10 @@ async fn disks_filling_during_flush_and_compaction_lose_no_node_and_no_event() {
         .await;
     }
     send_long_views(&nodes[0], &token).await;
+    // A cold site would write only its new events. After a report, a hot state of this size stays in memory.
+    for node in &nodes {
+        wait_for_count(node, &token, LONG_VIEWS).await;
+    }
 
     // Freeze one node during a compaction and another during a flush, then fill the disk.
     let next = Cell::new(LONG_VIEWS);
