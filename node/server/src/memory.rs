@@ -54,7 +54,7 @@ impl MemoryLimit {
     pub(crate) fn history_options(self) -> HistoryOptions {
         let mut options = HistoryOptions::default();
         let gibibytes = usize::try_from(self.0 >> 30).unwrap_or(usize::MAX);
-        options.concurrent_groups_max = gibibytes.clamp(2, options.concurrent_groups_max);
+        options.concurrent_groups_max = gibibytes.clamp(1, options.concurrent_groups_max);
         options.batch_bytes_max = options.batch_bytes_max.min(self.0 / 128);
         options.archive_log_bytes_max = options.archive_log_bytes_max.min(options.batch_bytes_max);
         options.merge.rows_max = options.merge.rows_max.min(self.0 / 4_096);
