@@ -46,7 +46,7 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
 /// The measurements of one ring.
 struct RingCost {
     load: BeaconLoad,
-    /// Each node's CPU time per event in microseconds, including what it would use when idle.
+    /// Each node's CPU time per event in microseconds, including its idle usage.
     micros: Vec<f64>,
     /// The CPU use of all nodes without traffic, in percent of a core.
     idle_percent: f64,
