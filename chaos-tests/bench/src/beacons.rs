@@ -29,12 +29,16 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let nginx = nginx::measure().await?;
     let floor = measure_floor().await?;
     let node = LoadedNode::start(1).await?;
-    let one_site = CpuSample::after_warm_up(&node.generator, || node.processor_time()).await?;
+    let one_site =
+        CpuSample::after_warm_up(LoadMode::Closed, &node.generator, || node.processor_time())
+            .await?;
     node.finish().await?;
 
     let node = LoadedNode::start(SITES).await?;
     let idle = node.generator.run(LoadMode::Single, WARM_UP).await?;
-    let many_sites = CpuSample::after_warm_up(&node.generator, || node.processor_time()).await?;
+    let many_sites =
+        CpuSample::after_warm_up(LoadMode::Closed, &node.generator, || node.processor_time())
+            .await?;
     let half = LoadMode::Open(many_sites.load.per_second() / 2.0);
     let half = node.generator.run(half, DURATION).await?;
     let busy = LoadMode::Open(many_sites.load.per_second() * 0.8);
@@ -67,19 +71,19 @@ async fn measure_floor() -> anyhow::Result<CpuSample> {
     // A node without any site refuses beacons.
     fixture.add_sites(&["other.example".to_owned()]).await?;
     let generator = BeaconGenerator::new(std::slice::from_ref(&fixture.node.http), 1);
-    generator.run(LoadMode::UnknownSites, WARM_UP).await?;
-    let before = fixture.processor_time()?;
-    let load = generator.run(LoadMode::UnknownSites, DURATION).await?;
-    let processor = fixture.processor_time()? - before;
+    let processor_time = || fixture.processor_time();
+    let sample =
+        CpuSample::after_warm_up(LoadMode::UnknownSites, &generator, processor_time).await?;
     fixture.shut_down().await?;
-    Ok(CpuSample { load, processor })
+    Ok(sample)
 }
 
 async fn measure_ring() -> anyhow::Result<CpuSample> {
     let ring = RingFixture::start(3, PARTITIONS).await?;
     ring.add_sites(&domains(SITES)).await?;
     let generator = BeaconGenerator::new(&ring.http_addresses(), SITES);
-    let sample = CpuSample::after_warm_up(&generator, || ring.processor_time()).await?;
+    let sample =
+        CpuSample::after_warm_up(LoadMode::Closed, &generator, || ring.processor_time()).await?;
     ring.wait_for_counts(&generator.expected_counts()).await?;
     ring.shut_down().await?;
     Ok(sample)
@@ -145,22 +149,24 @@ pub(super) struct CpuSample {
 
 impl CpuSample {
     pub(super) async fn take(
+        mode: LoadMode,
         generator: &BeaconGenerator,
         duration: Duration,
         processor_time: impl Fn() -> anyhow::Result<Duration>,
     ) -> anyhow::Result<Self> {
         let before = processor_time()?;
-        let load = generator.run(LoadMode::Closed, duration).await?;
+        let load = generator.run(mode, duration).await?;
         let processor = processor_time()? - before;
         Ok(Self { load, processor })
     }
 
     async fn after_warm_up(
+        mode: LoadMode,
         generator: &BeaconGenerator,
         processor_time: impl Fn() -> anyhow::Result<Duration>,
     ) -> anyhow::Result<Self> {
-        generator.run(LoadMode::Closed, WARM_UP).await?;
-        Self::take(generator, DURATION, processor_time).await
+        generator.run(mode, WARM_UP).await?;
+        Self::take(mode, generator, DURATION, processor_time).await
     }
 
     pub(super) fn micros(&self) -> f64 {

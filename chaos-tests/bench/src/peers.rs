@@ -76,7 +76,10 @@ async fn measure_beacons() -> anyhow::Result<(IngestCost, Traffic)> {
     let generator = BeaconGenerator::new(&ring.http_addresses(), SITES);
     generator.run(LoadMode::Closed, BEACONS_WARM_UP).await?;
     let traffic = generator.upcoming_traffic();
-    let sample = CpuSample::take(&generator, BEACONS_DURATION, || ring.processor_time()).await?;
+    let sample = CpuSample::take(LoadMode::Closed, &generator, BEACONS_DURATION, || {
+        ring.processor_time()
+    })
+    .await?;
     ring.wait_for_counts(&generator.expected_counts()).await?;
     ring.shut_down().await?;
     let cost = IngestCost {

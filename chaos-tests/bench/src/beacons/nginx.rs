@@ -9,7 +9,10 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{CpuSample, generator::BeaconGenerator};
+use super::{
+    CpuSample,
+    generator::{BeaconGenerator, LoadMode},
+};
 use crate::probe;
 
 const START_TIMEOUT: Duration = Duration::from_secs(10);
@@ -45,7 +48,9 @@ pub(super) async fn measure() -> anyhow::Result<CpuSample> {
         .context("nginx did not start listening in time")?;
     let pid = nginx.id().context("nginx has exited")?;
     let generator = BeaconGenerator::new(&[address.to_string()], 1);
-    let sample = CpuSample::after_warm_up(&generator, || probe::processor_time(pid)).await?;
+    let sample =
+        CpuSample::after_warm_up(LoadMode::Closed, &generator, || probe::processor_time(pid))
+            .await?;
     nginx.kill().await?;
     Ok(sample)
 }

@@ -27,7 +27,12 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let (mut windows, mut resident_mib) = (Vec::new(), Vec::new());
     node.generator.run(LoadMode::Closed, WARM_UP).await?;
     for _ in 0..WINDOWS {
-        windows.push(CpuSample::take(&node.generator, WINDOW, || node.processor_time()).await?);
+        windows.push(
+            CpuSample::take(LoadMode::Closed, &node.generator, WINDOW, || {
+                node.processor_time()
+            })
+            .await?,
+        );
         resident_mib.push(probe::resident_bytes(node.fixture.pid()?)? >> 20);
     }
     let overload = node
