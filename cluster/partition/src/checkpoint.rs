@@ -5,3 +5,4 @@ pub(crate) mod ended_generations;
 mod evictions;
 pub(crate) mod maintenance;
 pub(crate) mod maintenance_plan;
+pub(crate) mod pacing;

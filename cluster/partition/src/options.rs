@@ -19,6 +19,9 @@ pub struct PartitionOptions {
     pub dirty_log_bytes_max: u64,
     /// The maximum number of checkpoints in one maintenance round, oldest first. Default 4,096.
     pub round_checkpoints_max: usize,
+    /// The maximum number of concurrent routine checkpoints of sites with 512 KiB or more, over all partitions. Smaller
+    /// sites count in proportion. Default 1.
+    pub large_checkpoints_max: usize,
     /// The maximum number of rollup steps in one maintenance round. Default 256.
     pub round_roll_ups_max: usize,
     /// The interval between maintenance rounds. Default 2 seconds.
@@ -63,6 +66,7 @@ impl Default for PartitionOptions {
             late_age_ms_max: 5 * 60_000,
             dirty_log_bytes_max: 96 << 20,
             round_checkpoints_max: 4_096,
+            large_checkpoints_max: 1,
             round_roll_ups_max: 256,
             round_interval_ms: 2_000,
             durable_index_age_ms_max: 60_000,

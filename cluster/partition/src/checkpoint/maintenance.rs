@@ -301,13 +301,25 @@ impl Partition {
         MaintenancePlan::compute(&self.sites.statuses(), input, &self.options)
     }
 
-    /// Runs the checkpoints of a plan and yields their results in order.
+    /// Runs the checkpoints of a plan and yields their results. Routine ones come last, because they wait for other
+    /// partitions.
     fn checkpoint_sites<'a>(
         self: &'a Arc<Self>,
         plan: &'a MaintenancePlan,
     ) -> BoxStream<'a, (SiteGeneration, Result<CheckpointSummary, PartitionError>)> {
-        stream::iter(&plan.checkpoints)
-            .map(move |(site, _)| async move { (*site, self.checkpoint_site(*site).await) })
+        let mut checkpoints = plan.checkpoints.clone();
+        checkpoints.sort_by_key(|(_, reason)| reason.is_routine());
+        stream::iter(checkpoints)
+            .map(move |(site, reason)| async move {
+                let _permit = match reason.is_routine() {
+                    true => {
+                        let memory_bytes = self.sites.memory_bytes(site);
+                        Some(self.node.checkpoint_pacing.admit(memory_bytes).await)
+                    }
+                    false => None,
+                };
+                (site, self.checkpoint_site(site).await)
+            })
             .buffered(CONCURRENT_CHECKPOINTS)
             .boxed()
     }

@@ -36,6 +36,13 @@ pub(crate) enum CheckpointReason {
     Shutdown,
 }
 
+impl CheckpointReason {
+    /// Returns true if the checkpoint is not urgent and may be delayed.
+    pub(crate) const fn is_routine(self) -> bool {
+        matches!(self, Self::Late | Self::LogBytes | Self::Age)
+    }
+}
+
 /// The inputs of a plan other than the sites.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct MaintenanceInput {
@@ -113,7 +120,9 @@ fn checkpoint_reason(
     let log_bytes = input
         .node_log_bytes
         .saturating_sub(status.dirty_at_log_bytes);
-    if status.is_checkpoint_requested {
+    if input.is_shutdown {
+        Some(CheckpointReason::Shutdown)
+    } else if status.is_checkpoint_requested {
         Some(CheckpointReason::Requested)
     } else if status
         .late_at_ms
@@ -125,7 +134,7 @@ fn checkpoint_reason(
     } else if age(status.dirty_at_ms) >= options.dirty_age_ms_max {
         Some(CheckpointReason::Age)
     } else {
-        input.is_shutdown.then_some(CheckpointReason::Shutdown)
+        None
     }
 }
 
@@ -276,7 +285,7 @@ mod tests {
         assert_eq!(sites, [2, 3]);
         let shutdown = MaintenanceInput {
             is_shutdown: true,
-            ..INPUT
+            ..input
         };
         check(
             &[DIRTY, CLEAN, DIRTY, DIRTY],

@@ -8,6 +8,7 @@ use std::sync::{
 use ringtail_ring::SlotTable;
 
 use crate::{
+    checkpoint::pacing::CheckpointPacing,
     options::PartitionOptions,
     state::{failure::FatalError, memory_budget::MemoryBudget, throttle::Throttle},
 };
@@ -21,6 +22,7 @@ pub(crate) struct SharedNodeState {
     /// The rate limit for outgoing snapshots.
     pub(crate) throttle: Throttle,
     pub(crate) memory: Arc<MemoryBudget>,
+    pub(crate) checkpoint_pacing: CheckpointPacing,
     sites_active_max: usize,
     /// The current number of partitions on this node.
     replicas: AtomicUsize,
@@ -33,6 +35,7 @@ impl SharedNodeState {
             failure: FatalError::default(),
             throttle: Throttle::new(options.snapshot_bytes_per_second_max),
             memory: Arc::new(MemoryBudget::new(options.memory_bytes_max)),
+            checkpoint_pacing: CheckpointPacing::new(options.large_checkpoints_max),
             sites_active_max: options.sites_active_max,
             replicas: AtomicUsize::new(0),
         }

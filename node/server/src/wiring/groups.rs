@@ -68,6 +68,7 @@ async fn open_partitions(
         dirty_age_ms_max: config.checkpoint_dirty_seconds_max * 1_000,
         site_idle_ms_max: config.site_idle_seconds_max * 1_000,
         memory_bytes_max: config.memory_limit().sites_bytes(),
+        large_checkpoints_max: config.threads.div_ceil(2),
         snapshot_bytes_per_second_max: config.snapshot_bytes_per_second_max,
         is_archive_enabled: archive_service.is_enabled(),
         has_local_archive: archive_service.is_local(),

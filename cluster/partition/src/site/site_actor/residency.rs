@@ -82,7 +82,7 @@ impl SiteActor {
 
     pub(super) fn load_hot_state(&mut self) -> Result<(), SiteError> {
         if self.memory().is_cold {
-            self.residency.was_cold = true;
+            self.residency.observe(true, self.partition.now_ms());
             metrics::counter!("ringtail_aggregate_hot_state_loads_total").increment(1);
             self.run_on_state("load_hot_state", |state, rows| state.load_hot_state(rows))?;
         }

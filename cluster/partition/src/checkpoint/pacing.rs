@@ -1,0 +1,49 @@
+//! Limits the number of concurrent routine checkpoints on a node.
+//!
+//! Busy sites become due together, and a checkpoint occupies its thread for a time that grows with the site's memory.
+//! Without a limit over all partitions, entries and queries would queue behind the checkpoints of many large sites.
+
+use tokio::sync::{Semaphore, SemaphorePermit};
+
+/// Writing sites of this total size takes a few milliseconds. A larger site counts as this size.
+const LARGE_SITE_BYTES: u32 = 512 << 10;
+
+/// Admits checkpoints in the order of their arrival, weighted by the sizes of their sites.
+pub(crate) struct CheckpointPacing(Semaphore);
+
+impl CheckpointPacing {
+    /// Creates a limit that admits `large_sites` large sites at a time, or more small ones.
+    pub(crate) fn new(large_sites: usize) -> Self {
+        Self(Semaphore::new(
+            large_sites.max(1) * LARGE_SITE_BYTES as usize,
+        ))
+    }
+
+    /// Waits until a site of this size may be written. The permit must be held until the checkpoint ends.
+    pub(crate) async fn admit(&self, memory_bytes: u64) -> SemaphorePermit<'_> {
+        let permits = self
+            .0
+            .acquire_many(memory_bytes.min(LARGE_SITE_BYTES.into()) as u32);
+        permits.await.expect("the semaphore is never closed")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt as _;
+
+    use super::*;
+
+    fn admitted_at_once(large_sites: usize, memory_bytes: u64) -> usize {
+        let pacing = CheckpointPacing::new(large_sites);
+        let permits = std::iter::from_fn(|| pacing.admit(memory_bytes).now_or_never());
+        permits.collect::<Vec<_>>().len()
+    }
+
+    #[test]
+    fn limit_is_weighted_by_site_size() {
+        assert_eq!(admitted_at_once(1, 1 << 40), 1);
+        assert_eq!(admitted_at_once(3, 1 << 20), 3);
+        assert_eq!(admitted_at_once(1, 8 << 10), 64);
+    }
+}
