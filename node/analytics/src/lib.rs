@@ -50,7 +50,7 @@ pub use state::{
     DICTIONARY_BYTES_MAX, ErasedEventSearch, ErasurePlan, ErasurePlanner, ExpiryBounds,
     HistoryItem, IMPORT_SOURCES_MAX, ImportProgress, LATE_EVENTS_HARD_MAX, LATE_EVENTS_MAX,
     PlanError, RECENT_MINUTES, RangeVersion, RecentCell, RecentTable, SiteErasures, SiteHeader,
-    SiteState, SiteView, StateError, VisitSpan,
+    SiteState, SiteView, StateError, VisitSpan, discard_unreadable_hot_state,
 };
 pub use values::Values;
 pub use visit::sums::SEGMENT_HITS_MAX;

@@ -68,14 +68,10 @@ impl MirrorReader {
     pub async fn hot_slots(&self, site: SiteGeneration) -> Result<BTreeSet<u8>, MirrorError> {
         let partition = PartitionKey::for_site(site.site, UtcDay::NONE);
         let generation = site.generation.0 as i32;
-        let values = (
-            partition.site,
-            partition.day.column(),
-            generation,
-            OPEN_VISITS,
-        );
         let link = self.mirror.link();
-        let cells: Vec<(i64, i32, i32, i64)> = link.rows(|at| &at.chunks, &values).await?;
+        let cells = link
+            .chunks_of_kind(partition, generation, OPEN_VISITS)
+            .await?;
         let slots = cells.into_iter().map(|(slot, ..)| u8::try_from(slot));
         Ok(slots.flatten().collect())
     }

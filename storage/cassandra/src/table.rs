@@ -170,6 +170,17 @@ impl MirrorLink {
         Ok(found)
     }
 
+    /// Returns the row number, chunk, chunk count and write timestamp of a generation's cells of one kind.
+    pub(super) async fn chunks_of_kind(
+        &self,
+        partition: PartitionKey,
+        generation: i32,
+        kind: &str,
+    ) -> Result<Vec<(i64, i32, i32, i64)>, MirrorError> {
+        let values = (partition.site, partition.day.column(), generation, kind);
+        self.rows(|at| &at.chunks, &values).await
+    }
+
     /// Returns all rows of a query, from all result pages.
     pub(super) async fn rows<R>(
         &self,

@@ -103,14 +103,9 @@ impl MirrorLink {
         &self,
         location: RowLocation,
     ) -> Result<Option<(i64, i64)>, MirrorError> {
-        let RowLocation {
-            partition,
-            generation,
-            kind,
-            ..
-        } = location;
-        let values = (partition.site, partition.day.column(), generation, kind);
-        let cells: Vec<(i64, i32, i32, i64)> = self.rows(|at| &at.chunks, &values).await?;
+        let cells = self
+            .chunks_of_kind(location.partition, location.generation, location.kind)
+            .await?;
         let complete = cells
             .chunk_by(|one, next| one.0 == next.0)
             .filter_map(|row| {

@@ -44,9 +44,11 @@ pub(super) struct EventFields<'a> {
 }
 
 impl<'a> EventFields<'a> {
-    /// Looks up the strings of an event. Returns `None` if a position is out of range or a value is invalid.
+    /// Looks up the strings of an event. Returns `None` if a position is out of range or a value is invalid. `id` is the
+    /// hash of the event's id.
     pub(super) fn validate(
         event: &StoredEvent,
+        id: u64,
         flags: EventFlags,
         tables: BatchTables<'a>,
         time_ms: i64,
@@ -69,7 +71,7 @@ impl<'a> EventFields<'a> {
         let geo = tables.geo(event.place)?;
         let acquisition = tables.acquisition(event.acquisition)?;
         Some(Self {
-            id: event.id().hash(),
+            id,
             visitor: event.visitor,
             visitor_previous: event.visitor_previous,
             time_ms,

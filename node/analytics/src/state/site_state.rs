@@ -396,7 +396,7 @@ impl SiteState {
             self.load_hot_state(rows)?;
         }
         self.has_seen_level_7 |= EventFlags(event.flags).is_level_7();
-        let Some(fields) = EventFields::validate(event, flags, tables, time_ms) else {
+        let Some(fields) = EventFields::validate(event, id, flags, tables, time_ms) else {
             return Ok(self.drop_event(DropReason::Malformed));
         };
         if !is_import {

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use ringtail_analytics::RuleSet;
+use ringtail_analytics::{RuleSet, StateError, discard_unreadable_hot_state};
 use ringtail_cassandra::{Mirror, MirrorError};
+use ringtail_checkpoint::{CheckpointStore, GroupBatch, SiteReader};
 use ringtail_cli::{print_note, time_text};
 use ringtail_membership::data_directory::BOOTSTRAP_NODE;
 use ringtail_metadata::{ClusterId, Erasure, restrict_to_restored_generations};
@@ -73,6 +74,7 @@ pub(super) async fn restore(
                 "site {site} lacks {row}: the ring failed while it was being written"
             ));
         }
+        repair_sites(&*restorer.store, group, &restored)?;
         documents.push(document(group, &restored));
         generations.extend(restored.generations);
     }
@@ -91,6 +93,38 @@ pub(super) async fn restore(
         name: config.mirror_keyspace,
         groups: documents,
     })
+}
+
+/// Discards the hot states that an interrupted write left unreadable. They would stop the partition.
+fn repair_sites(
+    store: &dyn CheckpointStore,
+    group: GroupId,
+    restored: &RestoredGroup,
+) -> Result<(), ExitError> {
+    let rows = store.group(group).map_err(ExitError::failure)?;
+    for &site in restored.generations.keys() {
+        let check =
+            || discard_unreadable_hot_state(site.site, &SiteReader::new(rows.snapshot(), site));
+        let mut outcome = check();
+        if let Some(writes) = outcome.as_mut().ok().filter(|writes| !writes.is_empty()) {
+            let mut batch = GroupBatch::new();
+            writes.drain(..).for_each(|write| batch.write(site, write));
+            rows.commit(batch).map_err(ExitError::failure)?;
+            print_note(&format!(
+                "site {site} lost up to two hours of events, because a write to the mirror was interrupted"
+            ));
+            // The unreadable hot state may have hidden other damage.
+            outcome = check();
+        }
+        match outcome {
+            Ok(_) => {}
+            Err(error @ StateError::Read(_)) => return Err(ExitError::failure(error)),
+            Err(error) => print_note(&format!(
+                "site {site} cannot be loaded, and an event for it will stop partition {group}: {error}"
+            )),
+        }
+    }
+    Ok(())
 }
 
 /// Returns `true` if these rules already exclude the erasure's subject, so that adding its exclusions changes nothing.

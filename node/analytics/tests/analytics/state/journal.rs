@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use proptest::{prelude::*, test_runner::RngSeed};
-use ringtail_analytics::{Dimension, RecentTable, SiteState, StateError};
-use ringtail_proto::{SiteRow, Text, UnixMillis, Verdict, stored::SiteSettings};
+use ringtail_analytics::{
+    Dimension, RecentTable, SiteState, StateError, discard_unreadable_hot_state,
+};
+use ringtail_proto::{RowWrite, SiteRow, Text, UnixMillis, Verdict, stored::SiteSettings};
 
 use super::{
     arrival_order::{any_settings, hit, with_unique_ids},
@@ -223,6 +225,41 @@ fn journal_is_replayed_before_it_runs_out_of_rows_and_leaves_none_behind() {
     replicas.visit(1, NOON + 5 * HOUR);
     replicas.checkpoint();
     assert_eq!(hot_rows(&replicas.cold), 0);
+}
+
+#[test]
+fn unreadable_hot_state_is_discarded_and_stored_hours_are_kept() {
+    let mut replicas = Replicas::with_visitors(4);
+    let stored = replicas.hot.table(Dimension::Total);
+    let later = NOON + 3 * HOUR;
+    let visits: Vec<_> = (10..610).map(|visitor| view(visitor, later, "/")).collect();
+    replicas.apply(later, visits);
+    replicas.checkpoint();
+    replicas.visit(5, later + 1);
+    replicas.checkpoint();
+    assert!(replicas.is_cold());
+    for intact in [&replicas.cold, &replicas.hot] {
+        assert_eq!(
+            discard_unreadable_hot_state(SITE, &intact.rows).unwrap(),
+            []
+        );
+        let slots = intact.rows.range(SiteRow::Hot(0)..=SiteRow::Hot(u8::MAX));
+        assert!(hot_rows(intact) > 0);
+        for (row, _) in slots {
+            let truncated = intact.rows[row].slice(..9);
+            for value in [None, Some(truncated), Some(Bytes::from_static(&[200]))] {
+                let mut site = intact.clone();
+                site.write(vec![RowWrite { row: *row, value }]);
+                site.write(discard_unreadable_hot_state(SITE, &site.rows).unwrap());
+                site.restart();
+                assert_eq!(site.table(Dimension::Total), stored, "{row:?}");
+                assert_eq!(hot_rows(&site), 0);
+                assert_eq!(site.apply(&[view(6, later + 2, "/")]), [Verdict::Accepted]);
+                site.checkpoint();
+                assert_eq!(site.hours().len(), 2);
+            }
+        }
+    }
 }
 
 #[test]

@@ -342,7 +342,7 @@ impl TestSite {
         self.generation.load_hot_state(&self.rows).unwrap();
     }
 
-    fn write(&mut self, writes: Vec<RowWrite>) {
+    pub fn write(&mut self, writes: Vec<RowWrite>) {
         for write in writes {
             self.written_bytes += write.value.as_ref().map_or(0, Bytes::len);
             match write.value {
