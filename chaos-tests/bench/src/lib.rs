@@ -39,7 +39,7 @@ use nats::{kill as nats_kill, power as nats_power, stream as nats_stream};
 use ring::{
     ack as ring_ack, idle as ring_idle, kill as ring_kill, moving as ring_move,
     power as ring_power, replace as ring_replace, roll as ring_roll, scale as ring_scale,
-    stream as ring_stream,
+    stream as ring_stream, upgrade as ring_upgrade,
 };
 
 type BenchmarkFuture = Pin<Box<dyn Future<Output = anyhow::Result<Vec<Figure>>>>>;
@@ -65,7 +65,7 @@ macro_rules! measurement {
 }
 
 /// All benchmarks, in the order in which they run.
-pub const BENCHMARKS: [Benchmark; 33] = [
+pub const BENCHMARKS: [Benchmark; 34] = [
     measurement!(idle, true),
     measurement!(beacons, true),
     measurement!(grpc_stream, true),
@@ -93,6 +93,7 @@ pub const BENCHMARKS: [Benchmark; 33] = [
     measurement!(peers, false),
     measurement!(mirror, false),
     measurement!(ring_power, false),
+    measurement!(ring_upgrade, false),
     measurement!(nats_stream, false),
     measurement!(nats_kill, false),
     measurement!(nats_power, false),

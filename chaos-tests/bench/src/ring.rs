@@ -9,6 +9,7 @@ pub(super) mod replace;
 pub(super) mod roll;
 pub(super) mod scale;
 pub(super) mod stream;
+pub(super) mod upgrade;
 
 mod beacons;
 mod fixed_rate;

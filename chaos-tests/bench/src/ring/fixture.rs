@@ -20,7 +20,7 @@ use crate::{
 };
 use ringtail_harness::{
     client::TestClient,
-    process::{TestNodeOptions, WorkloadNode},
+    process::{TestNodeOptions, WorkloadNode, binary},
     ring_client::RingAdminClient,
 };
 
@@ -42,6 +42,9 @@ struct BenchMember {
 pub(crate) struct RingFixture {
     pub(crate) folder: TempDir,
     pub(crate) partitions: u64,
+    /// The binary and the additional settings of nodes that join.
+    binary: PathBuf,
+    settings: Vec<(String, String)>,
     client: RingAdminClient,
     queries: TestClient,
     members: Vec<BenchMember>,
@@ -59,18 +62,47 @@ impl RingFixture {
         data: Vec<Option<PathBuf>>,
         partitions: u64,
     ) -> anyhow::Result<Self> {
-        let mut ring = Self {
+        Self::empty(binary()?, partitions)?.form(data).await
+    }
+
+    /// Like `start`, with another binary and additional settings.
+    pub(crate) async fn start_binary(
+        binary: PathBuf,
+        settings: &[(&str, &str)],
+        nodes: usize,
+        partitions: u64,
+    ) -> anyhow::Result<Self> {
+        let mut ring = Self::empty(binary, partitions)?;
+        let owned = |(name, value): &(&str, &str)| (name.to_string(), value.to_string());
+        ring.settings = settings.iter().map(owned).collect();
+        ring.form(vec![None; nodes]).await
+    }
+
+    fn empty(binary: PathBuf, partitions: u64) -> anyhow::Result<Self> {
+        Ok(Self {
             folder: tempfile::tempdir_in(".")?,
             partitions,
+            binary,
+            settings: Vec::new(),
             client: RingAdminClient::new()?,
             queries: TestClient::new()?,
             members: Vec::new(),
-        };
+        })
+    }
+
+    async fn form(mut self, data: Vec<Option<PathBuf>>) -> anyhow::Result<Self> {
         for data in data {
-            ring.join(data).await?;
+            self.join(data).await?;
         }
-        ring.wait_until_converged().await?;
-        Ok(ring)
+        self.wait_until_converged().await?;
+        Ok(self)
+    }
+
+    /// Sets the binary with which a member starts next.
+    pub(crate) fn set_binary(&mut self, member: usize, binary: PathBuf) -> anyhow::Result<()> {
+        let member = self.members.get_mut(member);
+        member.context("no such ring member")?.options.binary = binary;
+        Ok(())
     }
 
     /// Adds a node with the given data directory.
@@ -90,6 +122,8 @@ impl RingFixture {
 
     fn options(&self, data: PathBuf) -> anyhow::Result<TestNodeOptions> {
         let mut options = TestNodeOptions::new(data)?;
+        options.binary.clone_from(&self.binary);
+        options.environment.clone_from(&self.settings);
         // Addresses are fixed so that clients find a node again after a restart.
         let flags = ["--http", "--grpc", "--peer"];
         for (flag, address) in flags.into_iter().zip(free_addresses(flags.len())?) {
@@ -190,18 +224,35 @@ impl RingFixture {
         &self,
         domains: &[String],
     ) -> anyhow::Result<BTreeMap<String, u64>> {
+        self.add_sites_through(0, domains).await
+    }
+
+    /// Like `add_sites`, through the given member.
+    pub(crate) async fn add_sites_through(
+        &self,
+        member: usize,
+        domains: &[String],
+    ) -> anyhow::Result<BTreeMap<String, u64>> {
+        let before = self.known_sites(member).await?;
         let adding = domains.iter().map(|domain| async move {
             let body = json!({ "domain": domain, "timezone": "UTC" });
             let site = self
-                .admin_request(0, Method::POST, "/api/v1/sites", body)
+                .admin_request(member, Method::POST, "/api/v1/sites", body)
                 .await?;
             let slot = SiteId(text(&site, "/id")?.parse()?).slot();
             anyhow::Ok((domain.clone(), u64::from(slot.0) % self.partitions + 1))
         });
         let added = stream::iter(adding).buffer_unordered(CONCURRENT_ADDS_MAX);
         let groups = added.try_collect().await?;
-        self.wait_for_sites(domains.len()).await?;
+        self.wait_for_sites(before + domains.len()).await?;
         Ok(groups)
+    }
+
+    async fn known_sites(&self, member: usize) -> anyhow::Result<usize> {
+        let list = self.admin_request(member, Method::GET, "/api/v1/sites", Value::Null);
+        let list = list.await?;
+        let sites = list.get("sites").and_then(Value::as_array).map(Vec::len);
+        sites.with_context(|| format!("no sites in {list}"))
     }
 
     /// Waits until every running node has all sites. A node drops the events of a site that it has not learned of yet.
@@ -209,16 +260,13 @@ impl RingFixture {
         for member in self.up() {
             let started = Instant::now();
             loop {
-                let known = self
-                    .admin_request(member, Method::GET, "/api/v1/sites", Value::Null)
-                    .await?;
-                let known = known.get("sites").and_then(Value::as_array).map(Vec::len);
-                if known.is_some_and(|known| known >= sites) {
+                let known = self.known_sites(member).await?;
+                if known >= sites {
                     break;
                 }
                 ensure!(
                     started.elapsed() < WAIT_TIMEOUT,
-                    "node {} knows {known:?} of {sites} sites",
+                    "node {} knows {known} of {sites} sites",
                     member + 1
                 );
                 sleep(POLL_INTERVAL).await;

@@ -16,8 +16,10 @@ use crate::{
 
 const SITES: usize = 1_000;
 const PARTITIONS: u64 = 16;
-/// The beacons per second over all nodes. Nine nodes on two cores can sustain this rate.
-const RATE: f64 = 1_000.0;
+/// The beacons per second over all nodes. It leaves two cores far from saturation.
+const RATE: f64 = 300.0;
+/// The maximum fraction of the CPU that three nodes may use. Above it, saturation would hide the cost of larger rings.
+const MACHINE_PART_MAX: f64 = 0.5;
 /// A ring sustains the load if it acknowledges at least this part of the rate.
 const SUSTAINED_PART_MIN: f64 = 0.95;
 const WARM_UP: Duration = Duration::from_secs(10);
@@ -27,6 +29,12 @@ const RATIO_MAX: f64 = 1.3;
 /// Runs the benchmark.
 pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
     let three = RingCost::measure(3).await?;
+    let cores = std::thread::available_parallelism()?.get() as f64;
+    let used = three.total_micros() * three.load.per_second() / 1e6;
+    ensure!(
+        used <= cores * MACHINE_PART_MAX,
+        "three nodes already use {used:.2} of {cores} cores"
+    );
     let six = RingCost::measure(6).await?;
     let nine = RingCost::measure(9).await?;
     Ok(vec![
