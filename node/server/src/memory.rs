@@ -9,17 +9,22 @@ use std::{sync::Arc, time::Duration};
 
 use ringtail_checkpoint::EmbeddedOptions;
 use ringtail_history::HistoryOptions;
+use ringtail_log::LogOptions;
 use ringtail_partition::Partitions;
 use ringtail_runtime::JobRunner;
 
 /// The memory of a busy node that does not shrink with the limit: code, rules, connections and buffers.
 const FIXED_BYTES: u64 = 384 << 20;
+/// The memory that archiving and compaction can take faster than the sites release theirs.
+const RESERVE_BYTES: u64 = 320 << 20;
 /// The lowest limit, which leaves the sites some room beside the fixed memory.
 pub(crate) const LIMIT_MIN: u64 = 512 << 20;
 /// The default if the system does not state its memory.
 const FALLBACK_LIMIT: u64 = 4 << 30;
 /// Smaller memtables would be flushed into too many files.
 const MEMTABLE_BYTES_MIN: u64 = 1 << 20;
+/// A smaller cache would not hold the entries that are being replicated and applied.
+const LOG_CACHE_BYTES_MIN: u64 = 512 << 10;
 const INTERVAL: Duration = Duration::from_millis(500);
 
 /// The memory limit of a node, in bytes.
@@ -35,15 +40,31 @@ impl MemoryLimit {
     /// Returns the largest budget of the sites. It is far below the limit, because evicted sites leave gaps in the heaps
     /// of their threads that other threads cannot use.
     pub(crate) const fn sites_bytes(self) -> u64 {
-        self.0.saturating_sub(FIXED_BYTES) / 2
+        self.variable_bytes() / 2
+    }
+
+    /// Returns the memory that the sites and the caches share.
+    const fn variable_bytes(self) -> u64 {
+        self.0.saturating_sub(FIXED_BYTES)
+    }
+
+    /// Returns the options of the log, which has one cache for each of `groups`.
+    pub(crate) fn log_options(self, groups: u32) -> LogOptions {
+        let defaults = LogOptions::default();
+        let cache_bytes = self.variable_bytes() / 64 / u64::from(groups.max(1));
+        LogOptions {
+            group_cache_bytes_max: cache_bytes
+                .clamp(LOG_CACHE_BYTES_MIN, defaults.group_cache_bytes_max),
+            ..defaults
+        }
     }
 
     /// Returns the options of the store, which has one memtable for each of `groups`.
     pub(crate) fn store_options(self, groups: u32) -> EmbeddedOptions {
         let defaults = EmbeddedOptions::default();
-        let memtable_bytes = self.0 / 24 / u64::from(groups.max(1));
+        let memtable_bytes = self.variable_bytes() / 24 / u64::from(groups.max(1));
         EmbeddedOptions {
-            cache_bytes: self.0 / 32,
+            cache_bytes: self.variable_bytes() / 32,
             memtable_bytes_max: memtable_bytes
                 .clamp(MEMTABLE_BYTES_MIN, defaults.memtable_bytes_max),
             ..defaults
@@ -77,10 +98,11 @@ impl MemoryLimit {
     /// Returns the next budget of the sites. It changes slowly and has a floor, because the allocator returns freed
     /// memory to the system only after a delay, or reuses it instead.
     fn next_budget(self, resident: u64, budget: u64, used: u64) -> u64 {
-        let next = if resident > self.0 / 8 * 7 {
+        let resident_max = self.0 - RESERVE_BYTES.clamp(self.0 / 8, self.0 / 3);
+        let next = if resident > resident_max {
             // Lower the budget again only after usage has fallen below it.
             budget.min(used + used / 8 - used / 32)
-        } else if resident < self.0 / 16 * 13 {
+        } else if resident < resident_max - self.0 / 16 {
             budget + self.0 / 128
         } else {
             budget
@@ -110,9 +132,20 @@ mod tests {
     #[test]
     fn budget_shrinks_under_memory_pressure_and_recovers() {
         assert_eq!(settle(320, 200).1, 320);
-        let (resident, budget) = settle(320, 700);
-        assert!((832..=896).contains(&resident), "{resident}");
+        let (resident, budget) = settle(320, 500);
+        assert!((640..=704).contains(&resident), "{resident}");
         assert_eq!(settle(budget, 200).1, 320);
+    }
+
+    #[test]
+    fn caches_shrink_with_the_limit() {
+        let caches = |limit: MemoryLimit| {
+            let (store, log) = (limit.store_options(16), limit.log_options(16));
+            (store.cache_bytes + 16 * (store.memtable_bytes_max + log.group_cache_bytes_max)) / MIB
+        };
+        assert_eq!(caches(MemoryLimit(LIMIT_MIN)), 28);
+        assert_eq!(caches(LIMIT), 56);
+        assert_eq!(caches(MemoryLimit(8_192 * MIB)), 404);
     }
 
     #[test]

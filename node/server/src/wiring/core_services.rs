@@ -65,7 +65,7 @@ impl CoreServices {
             .check_at_startup(&peers, &machine.view())
             .await
             .map_err(exit_error)?;
-        let raft = start_raft(data, &peers, is_archived, fault)?;
+        let raft = start_raft(config, data, &peers, is_archived, fault)?;
         let metadata = open_metadata(&raft, machine, &peers, &clock).await?;
         Ok(Self {
             fault,
@@ -140,6 +140,7 @@ impl CoreServices {
 }
 
 fn start_raft(
+    config: &Config,
     data: &DataDirectory,
     peers: &Peers,
     is_archived: bool,
@@ -148,7 +149,7 @@ fn start_raft(
     let disk = Arc::new(LocalDisk);
     let log_options = LogOptions {
         keeps_purged: !is_archived,
-        ..LogOptions::default()
+        ..config.memory_limit().log_options(config.partitions)
     };
     let (log, report) =
         SegmentLog::open(disk.clone(), &data.log(), log_options).map_err(ExitError::damaged)?;
