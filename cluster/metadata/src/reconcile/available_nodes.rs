@@ -19,7 +19,8 @@ pub(super) struct AvailableNodes<'a> {
 impl AvailableNodes<'_> {
     /// Returns the target to use now for a group whose desired nodes are `desired`. An unreachable node gets no new
     /// replica, and loses its replica first if the group shrinks. Other nodes substitute for it, preferably those that
-    /// already have a replica. If that would cost the group a reachable replica, the group waits for the node instead.
+    /// already have a replica. If that would cost the group a reachable replica, or leave it without any node, the group
+    /// waits for the desired nodes instead.
     pub(super) fn target(&self, desired: &[NodeId], placement: &GroupPlacement) -> Vec<NodeId> {
         let remaining = placement
             .voters
@@ -29,7 +30,8 @@ impl AvailableNodes<'_> {
             return self.substitute(desired, placement, |node| self.is_usable(node));
         }
         let target = self.substitute(desired, placement, |node| self.can_hold(placement, node));
-        match self.count_reachable(&target) < self.count_reachable(&placement.voters) {
+        let loses_replica = self.count_reachable(&target) < self.count_reachable(&placement.voters);
+        match loses_replica || target.is_empty() {
             true => desired.to_vec(),
             false => target,
         }

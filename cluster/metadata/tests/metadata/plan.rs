@@ -287,6 +287,17 @@ fn draining_node_keeps_replicas_that_only_an_unreachable_node_could_take() {
 }
 
 #[test]
+fn group_waits_if_its_draining_node_and_all_active_nodes_are_unreachable() {
+    let nodes = [
+        node(1, "", NodeState::Draining),
+        node(2, "", NodeState::Active),
+    ];
+    let moved = "group 1: +2 -1 -> 2";
+    check_move(&nodes, &[1, 2], converged_on(&[1]), (moved, false));
+    check_move(&nodes, &[], converged_on(&[1]), (moved, true));
+}
+
+#[test]
 fn two_replicas_stay_two_while_there_are_two_nodes() {
     let mut nodes = active(3);
     let mut placement = all_on_first_node(4);

@@ -280,6 +280,7 @@ impl World {
         };
         let before = moving_count(self);
         for change in plan.next {
+            assert!(!change.target.is_empty(), "{change}");
             let command = MetadataCommand::MoveGroup {
                 group: change.group,
                 target: change.target,
