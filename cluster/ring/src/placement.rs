@@ -19,8 +19,8 @@ pub struct PlacementOptions {
     /// The number of virtual points of a node on the hash ring. Default 128. The load imbalance falls with the square
     /// root of this number.
     pub points_per_node: usize,
-    /// The maximum number of replicas on a node, in percent of the mean. Default 125 (consistent hashing with bounded
-    /// loads).
+    /// The maximum number of replicas on a node, in percent of the mean. Default 110 (consistent hashing with bounded
+    /// loads). It is exceeded if a group finds too few nodes with room. A lower limit causes more moves.
     pub load_percent_max: usize,
     /// Whether spreading a group over the zones takes precedence over the load limit. Default true.
     pub prefers_zones: bool,
@@ -31,10 +31,20 @@ impl Default for PlacementOptions {
         Self {
             replicas_max: 3,
             points_per_node: 128,
-            load_percent_max: 125,
+            load_percent_max: 110,
             prefers_zones: true,
         }
     }
+}
+
+impl PlacementOptions {
+    /// The options with which versions below feature level 7 place groups.
+    pub const BELOW_LEVEL_7: Self = Self {
+        replicas_max: 3,
+        points_per_node: 128,
+        load_percent_max: 125,
+        prefers_zones: false,
+    };
 }
 
 /// The nodes of each group, the preferred leader first.

@@ -119,7 +119,7 @@ fn load_limit_holds_if_zones_are_not_preferred() {
         ..PlacementOptions::default()
     };
     let loads = Placement::compute(&groups(16), &zoned(&[2, 2, 1]), &options).loads();
-    assert_eq!(loads.values().max(), Some(&12));
+    assert_eq!(loads.values().max(), Some(&11));
 }
 
 #[test]
@@ -172,17 +172,20 @@ fn a_plan_prints_its_changes() {
 
 #[test]
 fn the_placement_on_four_nodes_is_stable() {
-    let placement = place(6, &nodes([1, 2, 3, 4]));
-    let text: Vec<String> = placement
-        .groups
-        .iter()
-        .map(|(group, replicas)| {
+    let text = |options: PlacementOptions| {
+        let placement = Placement::compute(&groups(6), &nodes([1, 2, 3, 4]), &options);
+        let groups = placement.groups.iter().map(|(group, replicas)| {
             let replicas: Vec<u64> = replicas.iter().map(|node| node.0).collect();
             format!("{group}:{replicas:?}")
-        })
-        .collect();
+        });
+        groups.collect::<Vec<_>>().join(" ")
+    };
     assert_eq!(
-        text.join(" "),
+        text(PlacementOptions::default()),
+        "1:[4, 1, 2] 2:[1, 3, 2] 3:[3, 1, 2] 4:[2, 3, 4] 5:[1, 2, 3] 6:[4, 3, 1]"
+    );
+    assert_eq!(
+        text(PlacementOptions::BELOW_LEVEL_7),
         "1:[4, 1, 2] 2:[1, 3, 2] 3:[3, 1, 2] 4:[2, 3, 4] 5:[1, 2, 3] 6:[2, 4, 3]"
     );
 }
@@ -191,7 +194,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn no_node_has_more_than_a_quarter_over_the_mean(
+    fn no_node_has_much_more_than_a_tenth_over_the_mean(
         group_count in 1_u32..200,
         ids in proptest::collection::btree_set(1_u64..1000, 1..20),
     ) {
@@ -199,7 +202,8 @@ proptest! {
         let placement = place(group_count, &nodes);
         let loads = placement.loads();
         let total: usize = loads.values().sum();
-        let load_max = (total * 125).div_ceil(100 * nodes.len());
+        // The last groups may find too few nodes with room.
+        let load_max = (total * 110).div_ceil(100 * nodes.len()) + 1;
         for (node, load) in loads {
             prop_assert!(load <= load_max, "{} holds {}, at most {}", node, load, load_max);
         }

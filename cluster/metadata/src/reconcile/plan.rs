@@ -46,8 +46,10 @@ impl PlanOptions {
     #[must_use]
     pub fn for_ring(mut self, view: &MetadataView) -> Self {
         let is_level_7 = view.is_feature_level_enabled(LEVEL_7);
+        if !is_level_7 {
+            self.placement = PlacementOptions::BELOW_LEVEL_7;
+        }
         self.placement.replicas_max = view.replicas_max();
-        self.placement.prefers_zones = is_level_7;
         self.metadata_voters_max = match is_level_7 {
             true => view.replicas_max().max(METADATA_VOTERS_DEFAULT),
             false => METADATA_VOTERS_DEFAULT,

@@ -3,10 +3,13 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use ringtail_metadata::{
-    GroupPlacement, METADATA_GROUP, Node, NodeAddresses, NodeState, PlacementMap,
+    GroupPlacement, Limits, METADATA_GROUP, Node, NodeAddresses, NodeState, PlacementMap,
     reconcile::{PlanOptions, ReconcilePlan, groups_stopped_by_zone, plan, under_replicated},
 };
 use ringtail_proto::{GroupId, NodeId, UnixMillis};
+use ringtail_ring::PlacementOptions;
+
+use crate::{records::setup_commands, support::Replica};
 
 fn node(id: u64, zone: &str, state: NodeState) -> Arc<Node> {
     Arc::new(Node {
@@ -427,4 +430,15 @@ fn five_voters_shrink_to_the_reachable_ones() {
     for change in shrunk.all.moves {
         assert_eq!(BTreeSet::from_iter(change.target), reachable);
     }
+}
+
+#[test]
+fn ring_is_placed_as_by_older_nodes_until_level_7() {
+    let mut replica = Replica::initialised(Limits::default());
+    let placement = |replica: &Replica| PlanOptions::default().for_ring(&replica.view()).placement;
+    assert_eq!(placement(&replica), PlacementOptions::BELOW_LEVEL_7);
+    for command in setup_commands() {
+        replica.run(command).unwrap();
+    }
+    assert_eq!(placement(&replica), PlacementOptions::default());
 }

@@ -523,7 +523,7 @@ impl World {
         let active: Vec<_> = nodes.iter().filter(|node| node.is_active()).collect();
         // With two nodes, a group has one replica, or two if it previously had three.
         let replicas = active.len().min(3);
-        let limit = (GROUPS as usize * replicas * 125).div_ceil(100 * active.len());
+        let limit = (GROUPS as usize * replicas * 110).div_ceil(100 * active.len()) + 1;
         for (node, load) in loads {
             assert!(load <= limit, "node {node} holds {load}, at most {limit}");
         }
