@@ -8,6 +8,7 @@ mod bad_snapshots;
 mod convergence;
 mod crashes;
 mod generations;
+mod large_checkpoints;
 mod log_range;
 mod maintenance;
 mod mirror;

@@ -21,18 +21,18 @@ type Site = (SiteGeneration, SiteStatusSnapshot);
 
 /// The sites to evict.
 #[derive(Default)]
-pub(super) struct Evictions {
+pub(super) struct Evictions<'a> {
     /// Dirty sites to write, so that they unload their hot state or can be passivated.
-    pub(super) checkpoints: Vec<SiteGeneration>,
+    pub(super) checkpoints: Vec<&'a Site>,
     /// Sites to passivate, least recently used first, with the time of their last use.
     pub(super) passivations: Vec<(SiteGeneration, u64)>,
 }
 
-impl Evictions {
+impl<'a> Evictions<'a> {
     /// Selects the clean sites that have been idle for long. If memory is short, it adds the largest hot states that no
     /// query needs. If that is not enough or there are too many sites, it adds the least recently used ones.
     pub(super) fn select(
-        statuses: &[Site],
+        statuses: &'a [Site],
         input: MaintenanceInput,
         options: &PartitionOptions,
     ) -> Self {
@@ -60,12 +60,12 @@ impl Evictions {
             candidates.retain(|(_, status)| is_idle(status));
         }
         candidates.sort_unstable_by_key(|(site, status)| (status.used_at_ms, *site));
-        for (site, status) in candidates {
+        for candidate @ (site, status) in candidates {
             let is_busy = status.memory_bytes > BUSY_BYTES_MAX && unused_ms(status) < BUSY_MS;
             if count > 0 || (bytes > 0 && !is_busy) || is_idle(status) {
                 evictions
                     .checkpoints
-                    .extend(status.dirty_since.map(|_| *site));
+                    .extend(status.dirty_since.map(|_| candidate));
                 evictions.passivations.push((*site, status.used_at_ms));
                 count = count.saturating_sub(1);
                 bytes = bytes.saturating_sub(status.memory_bytes);
@@ -75,17 +75,17 @@ impl Evictions {
     }
 
     /// Selects hot states of up to `bytes` to unload, largest first. Returns the bytes that remain to be freed.
-    fn unload(&mut self, candidates: &[&Site], mut bytes: u64) -> u64 {
+    fn unload(&mut self, candidates: &[&'a Site], mut bytes: u64) -> u64 {
         let mut loaded = candidates.to_vec();
         loaded.retain(|(_, status)| {
             status.dirty_since.is_some() && status.releasable_bytes >= RELEASABLE_BYTES_MIN
         });
         loaded.sort_unstable_by_key(|(site, status)| (Reverse(status.releasable_bytes), *site));
-        for (site, status) in loaded {
+        for candidate @ (_, status) in loaded {
             if bytes == 0 {
                 break;
             }
-            self.checkpoints.push(*site);
+            self.checkpoints.push(candidate);
             bytes = bytes.saturating_sub(status.releasable_bytes);
         }
         bytes

@@ -12,7 +12,10 @@ use ringtail_raft::LogPosition;
 use ringtail_runtime::spawn_blocking;
 
 use crate::{
-    checkpoint::maintenance_plan::{MaintenanceInput, MaintenancePlan},
+    checkpoint::{
+        maintenance_plan::{MaintenanceInput, MaintenancePlan, PlannedCheckpoint},
+        pacing::LARGE_SITE_BYTES,
+    },
     error::{PartitionError, SiteError},
     log_source::DurableIndexSink,
     partition::Partition,
@@ -301,27 +304,31 @@ impl Partition {
         MaintenancePlan::compute(&self.sites.statuses(), input, &self.options)
     }
 
-    /// Runs the checkpoints of a plan and yields their results. Routine ones come last, because they wait for other
-    /// partitions.
+    /// Runs the checkpoints of a plan and yields their results.
     fn checkpoint_sites<'a>(
         self: &'a Arc<Self>,
         plan: &'a MaintenancePlan,
     ) -> BoxStream<'a, (SiteGeneration, Result<CheckpointSummary, PartitionError>)> {
-        let mut checkpoints = plan.checkpoints.clone();
-        checkpoints.sort_by_key(|(_, reason)| reason.is_routine());
-        stream::iter(checkpoints)
-            .map(move |(site, reason)| async move {
-                let _permit = match reason.is_routine() {
-                    true => {
-                        let memory_bytes = self.sites.memory_bytes(site);
-                        Some(self.node.checkpoint_pacing.admit(memory_bytes).await)
-                    }
-                    false => None,
-                };
-                (site, self.checkpoint_site(site).await)
-            })
+        stream::iter(plan.checkpoints.iter().copied())
+            .map(move |planned| async move { (planned.site, self.run_planned(planned).await) })
             .buffered(CONCURRENT_CHECKPOINTS)
             .boxed()
+    }
+
+    /// Runs an urgent checkpoint at once, and a routine one when the node's pacing admits it.
+    async fn run_planned(
+        self: &Arc<Self>,
+        planned: PlannedCheckpoint,
+    ) -> Result<CheckpointSummary, PartitionError> {
+        if !planned.reason.is_routine() {
+            return self.checkpoint_site(planned.site).await;
+        }
+        let _permit = self.node.checkpoint_pacing.admit(planned.state_bytes).await;
+        let message = match planned.state_bytes >= u64::from(LARGE_SITE_BYTES) {
+            true => Checkpoint::OnBlockingPool,
+            false => Checkpoint::OnActorThread,
+        };
+        self.request_checkpoint(planned.site, message).await
     }
 
     /// Writes a dirty site in one atomic batch. The batch is visible immediately and durable after the next persist.
@@ -329,7 +336,16 @@ impl Partition {
         self: &Arc<Self>,
         site: SiteGeneration,
     ) -> Result<CheckpointSummary, PartitionError> {
-        let written = self.sites.request(site, || Checkpoint).await?;
+        self.request_checkpoint(site, Checkpoint::OnActorThread)
+            .await
+    }
+
+    async fn request_checkpoint(
+        self: &Arc<Self>,
+        site: SiteGeneration,
+        message: Checkpoint,
+    ) -> Result<CheckpointSummary, PartitionError> {
+        let written = self.sites.request(site, || message).await?;
         self.sites
             .record_checkpoint(site, written.as_ref(), self.now_ms());
         let written = written.map_err(|error: SiteError| self.site_error(site, error));

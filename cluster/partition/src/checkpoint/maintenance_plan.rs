@@ -14,26 +14,48 @@ use crate::{
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct MaintenancePlan {
     /// Dirty sites to write, the most urgent first.
-    pub(crate) checkpoints: Vec<(SiteGeneration, CheckpointReason)>,
+    pub(crate) checkpoints: Vec<PlannedCheckpoint>,
     /// Sites to passivate once they are clean, least recently used first, with the time of their last use.
     pub(crate) passivations: Vec<(SiteGeneration, u64)>,
+}
+
+/// The checkpoint of one site.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct PlannedCheckpoint {
+    pub(crate) site: SiteGeneration,
+    pub(crate) reason: CheckpointReason,
+    /// The size of the state to write. It includes the hot state of a cold site, which the checkpoint may have to load.
+    pub(crate) state_bytes: u64,
+}
+
+impl PlannedCheckpoint {
+    fn new(
+        (site, status): &(SiteGeneration, SiteStatusSnapshot),
+        reason: CheckpointReason,
+    ) -> Self {
+        Self {
+            site: *site,
+            reason,
+            state_bytes: status.memory_bytes.max(status.hot_state_bytes),
+        }
+    }
 }
 
 /// The reason for a checkpoint. Variants are ordered by urgency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum CheckpointReason {
+    /// The node is stopping.
+    Shutdown,
     /// The site's state requested it.
     Requested,
+    /// The site is being evicted.
+    Eviction,
     /// Late events have reached their maximum waiting time.
     Late,
     /// Too much log would have to be replayed.
     LogBytes,
     /// The site has been dirty for the maximum time.
     Age,
-    /// The site is being evicted.
-    Eviction,
-    /// The node is stopping.
-    Shutdown,
 }
 
 impl CheckpointReason {
@@ -62,18 +84,17 @@ impl MaintenancePlan {
         input: MaintenanceInput,
         options: &PartitionOptions,
     ) -> Self {
-        let mut due: Vec<(CheckpointReason, u64, SiteGeneration)> = statuses
+        let mut due: Vec<_> = statuses
             .iter()
-            .filter_map(|(site, status)| {
-                let reason = checkpoint_reason(status, input, options)?;
-                Some((reason, status.dirty_at_ms, *site))
-            })
+            .filter_map(|site| Some((site, checkpoint_reason(&site.1, input, options)?)))
             .collect();
-        due.sort_unstable();
+        due.sort_unstable_by_key(|((site, status), reason)| (*reason, status.dirty_at_ms, *site));
         if !input.is_shutdown {
             due.truncate(options.round_checkpoints_max);
         }
-        let due = due.into_iter().map(|(reason, _, site)| (site, reason));
+        let due = due
+            .into_iter()
+            .map(|(site, reason)| PlannedCheckpoint::new(site, reason));
         Self::with_evictions(due.collect(), statuses, input, options)
     }
 
@@ -88,18 +109,20 @@ impl MaintenancePlan {
 
     /// Adds the evictions to the checkpoints that are due.
     fn with_evictions(
-        mut checkpoints: Vec<(SiteGeneration, CheckpointReason)>,
+        mut checkpoints: Vec<PlannedCheckpoint>,
         statuses: &[(SiteGeneration, SiteStatusSnapshot)],
         input: MaintenanceInput,
         options: &PartitionOptions,
     ) -> Self {
         let evictions = Evictions::select(statuses, input, options);
-        let mut planned: HashSet<_> = checkpoints.iter().map(|(site, _)| *site).collect();
+        let mut planned: HashSet<_> = checkpoints.iter().map(|planned| planned.site).collect();
         let dirty = evictions
             .checkpoints
             .into_iter()
-            .filter(|site| planned.insert(*site));
-        checkpoints.extend(dirty.map(|site| (site, CheckpointReason::Eviction)));
+            .filter(|(site, _)| planned.insert(*site));
+        checkpoints
+            .extend(dirty.map(|site| PlannedCheckpoint::new(site, CheckpointReason::Eviction)));
+        checkpoints.sort_by_key(|planned| planned.reason);
         Self {
             checkpoints,
             passivations: evictions.passivations,
@@ -146,7 +169,7 @@ pub(super) const fn is_backing_off(status: &SiteStatusSnapshot, input: Maintenan
 impl fmt::Display for MaintenancePlan {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let count = |requested: CheckpointReason| {
-            let reasons = self.checkpoints.iter().map(|(_, reason)| *reason);
+            let reasons = self.checkpoints.iter().map(|planned| planned.reason);
             reasons.filter(|reason| *reason == requested).count()
         };
         write!(formatter, "checkpoint {} sites", self.checkpoints.len())?;
@@ -184,6 +207,7 @@ mod tests {
         retry_at_ms: 0,
         memory_bytes: 1_000,
         releasable_bytes: 0,
+        hot_state_bytes: 0,
     };
 
     const DIRTY: SiteStatusSnapshot = SiteStatusSnapshot {
@@ -280,7 +304,7 @@ mod tests {
         let sites: Vec<u64> = plan
             .checkpoints
             .iter()
-            .map(|(site, _)| site.site.0)
+            .map(|planned| planned.site.site.0)
             .collect();
         assert_eq!(sites, [2, 3]);
         let shutdown = MaintenanceInput {
@@ -292,6 +316,36 @@ mod tests {
             shutdown,
             "checkpoint 3 sites, 3 for shutdown; passivate 0 sites",
         );
+    }
+
+    #[test]
+    fn evictions_precede_routine_checkpoints_and_cold_sites_count_with_their_hot_state() {
+        let old_and_cold = SiteStatusSnapshot {
+            used_at_ms: 60,
+            hot_state_bytes: 9_000,
+            ..DIRTY
+        };
+        let unused = SiteStatusSnapshot {
+            dirty_at_ms: 59,
+            ..DIRTY
+        };
+        let input = MaintenanceInput {
+            now_ms: 60,
+            sites_max: 1,
+            ..INPUT
+        };
+        let statuses = [(site(1), old_and_cold), (site(2), unused)];
+        let plan = MaintenancePlan::compute(&statuses, input, &options());
+        let planned = |number, reason, state_bytes| PlannedCheckpoint {
+            site: site(number),
+            reason,
+            state_bytes,
+        };
+        let expect = [
+            planned(2, CheckpointReason::Eviction, 1_000),
+            planned(1, CheckpointReason::Age, 9_000),
+        ];
+        assert_eq!(plan.checkpoints, expect);
     }
 
     #[test]

@@ -1,12 +1,13 @@
 //! Limits the number of concurrent routine checkpoints on a node.
 //!
-//! Busy sites become due together, and a checkpoint occupies its thread for a time that grows with the site's memory.
-//! Without a limit over all partitions, entries and queries would queue behind the checkpoints of many large sites.
+//! Busy sites become due together, and a checkpoint takes time and memory in proportion to the site's size. Without a
+//! limit over all partitions, entries and queries would compete with the checkpoints of many large sites.
 
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-/// Writing sites of this total size takes a few milliseconds. A larger site counts as this size.
-const LARGE_SITE_BYTES: u32 = 512 << 10;
+/// Writing sites of this total size takes a few milliseconds. A larger site counts as this size, and is encoded on the
+/// blocking pool.
+pub(super) const LARGE_SITE_BYTES: u32 = 512 << 10;
 
 /// Admits checkpoints in the order of their arrival, weighted by the sizes of their sites.
 pub(crate) struct CheckpointPacing(Semaphore);
@@ -20,10 +21,10 @@ impl CheckpointPacing {
     }
 
     /// Waits until a site of this size may be written. The permit must be held until the checkpoint ends.
-    pub(crate) async fn admit(&self, memory_bytes: u64) -> SemaphorePermit<'_> {
+    pub(crate) async fn admit(&self, state_bytes: u64) -> SemaphorePermit<'_> {
         let permits = self
             .0
-            .acquire_many(memory_bytes.min(LARGE_SITE_BYTES.into()) as u32);
+            .acquire_many(state_bytes.min(LARGE_SITE_BYTES.into()) as u32);
         permits.await.expect("the semaphore is never closed")
     }
 }
@@ -34,9 +35,9 @@ mod tests {
 
     use super::*;
 
-    fn admitted_at_once(large_sites: usize, memory_bytes: u64) -> usize {
+    fn admitted_at_once(large_sites: usize, state_bytes: u64) -> usize {
         let pacing = CheckpointPacing::new(large_sites);
-        let permits = std::iter::from_fn(|| pacing.admit(memory_bytes).now_or_never());
+        let permits = std::iter::from_fn(|| pacing.admit(state_bytes).now_or_never());
         permits.collect::<Vec<_>>().len()
     }
 

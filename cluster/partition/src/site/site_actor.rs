@@ -1,5 +1,6 @@
 //! The actor of one site, which owns the in-memory state and handles each message type.
 
+mod checkpoint;
 mod messages;
 mod rebuild;
 mod residency;
@@ -15,7 +16,7 @@ use actix::{
     Actor, ActorContext as _, Context, Handler, WrapFuture as _, fut::ActorFutureExt as _,
 };
 use ringtail_checkpoint::{GroupBatch, GroupStore, SiteReader};
-use ringtail_proto::{GroupId, LogIndex, RowWrite, SiteGeneration, SiteRow};
+use ringtail_proto::{GroupId, LogIndex, RowWrite, SiteGeneration};
 
 use crate::{
     error::SiteError,
@@ -153,66 +154,18 @@ impl SiteActor {
             &LazyRows<'_>,
         ) -> Result<T, crate::SiteMachineError>,
     ) -> Result<T, SiteError> {
-        let Some(mut state) = self.state.take() else {
-            let message = "the site has no state".to_owned();
-            return Err(SiteError::Panicked { stage, message });
-        };
+        let mut state = self.take_state(stage)?;
         let rows = LazyRows::new(&*self.rows, self.site);
-        let (result, state) = {
-            let result = catch_panic(stage, || step(&mut *state, &rows));
-            (result, state)
-        };
-        if result.is_ok() {
-            self.state = Some(state);
-        }
-        result
+        let result = catch_panic(stage, || step(&mut *state, &rows))?;
+        self.state = Some(state);
+        Ok(result)
     }
 
-    fn checkpoint(&mut self) -> Result<CheckpointSummary, SiteError> {
-        let dirty = self.status.read().dirty_since;
-        if dirty.is_none() {
-            return Ok(CheckpointSummary::default());
-        }
-        // Check for free space first, because a rejected write discards the in-memory state.
-        self.rows.check_free_space()?;
-        let keeps_hot_state = self.should_keep_hot_state();
-        let writes = self.run_on_state("checkpoint", |state, rows| match keeps_hot_state {
-            true => state.checkpoint(rows),
-            false => state.checkpoint_and_unload(rows),
-        })?;
-        let mut written = CheckpointSummary {
-            rows: writes.len(),
-            ..CheckpointSummary::default()
-        };
-        written.has_pages = writes
-            .iter()
-            .any(|write| matches!(write.row, SiteRow::HourRollup(..)));
-        let record = self.verdicts.to_change_record();
-        let index = self.state.as_ref().map(|state| state.applied());
-        match self.commit(Some((record, index.unwrap_or_default())), writes) {
-            Ok(value_bytes) => written.value_bytes = value_bytes,
-            Err(error) => {
-                self.state = None;
-                return Err(error);
-            }
-        }
-        self.poisoned.clear();
-        self.verdicts.clear();
-        self.publish_status();
-        self.partition
-            .counters
-            .checkpoints
-            .fetch_add(1, Ordering::Relaxed);
-        Ok(written)
-    }
-
-    /// Writes a checkpoint if the state depends on rows that are not in the store yet.
-    fn write_unwritten_rows(&mut self) -> Result<(), SiteError> {
-        let state = self.state.as_ref();
-        if state.is_some_and(|state| state.dirty_state().has_unwritten_rows) {
-            self.checkpoint()?;
-        }
-        Ok(())
+    fn take_state(&mut self, stage: &'static str) -> Result<Box<dyn SiteMachineState>, SiteError> {
+        self.state.take().ok_or_else(|| SiteError::Panicked {
+            stage,
+            message: "the site has no state".to_owned(),
+        })
     }
 
     /// Writes rows together with their change records.
@@ -319,14 +272,6 @@ impl Handler<View> for SiteActor {
                 leader_time,
             })
         })
-    }
-}
-
-impl Handler<Checkpoint> for SiteActor {
-    type Result = ActorResponse<Result<CheckpointSummary, SiteError>>;
-
-    fn handle(&mut self, _: Checkpoint, _: &mut Self::Context) -> Self::Result {
-        self.with_state(Self::checkpoint)
     }
 }
 

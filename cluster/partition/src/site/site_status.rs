@@ -32,6 +32,7 @@ pub(crate) struct SiteStatus {
     retry_at_ms: AtomicU64,
     memory_bytes: AtomicU64,
     releasable_bytes: AtomicU64,
+    hot_state_bytes: AtomicU64,
 }
 
 /// A point-in-time copy of a site's status.
@@ -52,6 +53,8 @@ pub(crate) struct SiteStatusSnapshot {
     pub(crate) memory_bytes: u64,
     /// The number of bytes that a checkpoint would free.
     pub(crate) releasable_bytes: u64,
+    /// The memory that the hot state takes, or would take if it were loaded.
+    pub(crate) hot_state_bytes: u64,
 }
 
 impl SiteStatus {
@@ -68,6 +71,7 @@ impl SiteStatus {
             retry_at_ms: AtomicU64::new(0),
             memory_bytes: AtomicU64::new(0),
             releasable_bytes: AtomicU64::new(0),
+            hot_state_bytes: AtomicU64::new(0),
         }
     }
 
@@ -105,10 +109,12 @@ impl SiteStatus {
         self.applied.fetch_max(applied.0, Ordering::AcqRel);
     }
 
-    pub(crate) fn set_memory(&self, bytes: u64, releasable_bytes: u64) {
+    pub(crate) fn set_memory(&self, bytes: u64, releasable_bytes: u64, hot_state_bytes: u64) {
         self.memory_bytes.store(bytes, Ordering::Relaxed);
         self.releasable_bytes
             .store(releasable_bytes, Ordering::Relaxed);
+        self.hot_state_bytes
+            .store(hot_state_bytes, Ordering::Relaxed);
     }
 
     /// Records that the site was used.
@@ -144,6 +150,7 @@ impl SiteStatus {
             retry_at_ms: self.retry_at_ms.load(Ordering::Relaxed),
             memory_bytes: self.memory_bytes.load(Ordering::Relaxed),
             releasable_bytes: self.releasable_bytes.load(Ordering::Relaxed),
+            hot_state_bytes: self.hot_state_bytes.load(Ordering::Relaxed),
         }
     }
 }

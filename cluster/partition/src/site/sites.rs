@@ -53,13 +53,6 @@ impl ActiveSites {
             .collect()
     }
 
-    /// Returns the estimated memory of a site, or 0 if it has no actor.
-    pub(crate) fn memory_bytes(&self, site: SiteGeneration) -> u64 {
-        let active = self.active.lock();
-        let status = active.get(&site).map(|entry| entry.status.read());
-        status.map_or(0, |status| status.memory_bytes)
-    }
-
     /// Returns the lowest index that any site has not checkpointed.
     pub(crate) fn dirty_since(&self) -> Option<LogIndex> {
         let active = self.active.lock();

@@ -11,6 +11,7 @@ use std::{
 };
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
+use parking_lot::Mutex;
 use ringtail_proto::{
     DropReason, HourStart, LogIndex, RowReadError, RowReader, RowWrite, SiteGeneration, SiteId,
     SiteRow, Verdict, VisitPart, stored::StoredEvent,
@@ -37,6 +38,10 @@ pub(super) struct AddingMachine {
     pub(super) kills_actor: Arc<AtomicBool>,
     /// Makes the next checkpoint panic.
     pub(super) panics_at_checkpoint: Arc<AtomicBool>,
+    /// The hot state size that each site reports.
+    pub(super) hot_state_bytes: Arc<AtomicU64>,
+    /// Runs inside the next checkpoint.
+    pub(super) during_checkpoint: CheckpointHook,
     pub(super) loads: AtomicUsize,
     /// The number of loads that will fail with a read error.
     pub(super) failing_loads: AtomicU64,
@@ -44,8 +49,11 @@ pub(super) struct AddingMachine {
     pub(super) finds_damage: AtomicBool,
 }
 
+/// A function that runs once, on the thread that encodes a checkpoint.
+pub(super) type CheckpointHook = Arc<Mutex<Option<Box<dyn FnOnce() + Send>>>>;
+
 /// A site's state. Ids since the last checkpoint are in memory, and older ones are in rows.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(super) struct Adder {
     index: LogIndex,
     sum: u64,
@@ -59,6 +67,8 @@ pub(super) struct Adder {
     has_unwritten_rows: bool,
     kills_actor: Arc<AtomicBool>,
     panics_at_checkpoint: Arc<AtomicBool>,
+    hot_state_bytes: Arc<AtomicU64>,
+    during_checkpoint: CheckpointHook,
 }
 
 /// The memory that each state reports.
@@ -80,6 +90,8 @@ impl AddingMachine {
         Adder {
             kills_actor: self.kills_actor.clone(),
             panics_at_checkpoint: self.panics_at_checkpoint.clone(),
+            hot_state_bytes: self.hot_state_bytes.clone(),
+            during_checkpoint: self.during_checkpoint.clone(),
             ..Adder::default()
         }
     }
@@ -178,6 +190,10 @@ impl SiteMachineState for Adder {
 
     fn checkpoint(&mut self, _: &dyn RowReader) -> Result<Vec<RowWrite>, SiteMachineError> {
         let ids = std::mem::take(&mut self.new_ids);
+        let hook = self.during_checkpoint.lock().take();
+        if let Some(hook) = hook {
+            hook();
+        }
         assert!(
             !self.panics_at_checkpoint.swap(false, Ordering::Relaxed),
             "injected panic during a checkpoint"
@@ -213,6 +229,7 @@ impl SiteMachineState for Adder {
     fn memory(&self) -> SiteMemory {
         SiteMemory {
             bytes: STATE_BYTES,
+            hot_state_bytes: self.hot_state_bytes.load(Ordering::Relaxed),
             ..SiteMemory::default()
         }
     }

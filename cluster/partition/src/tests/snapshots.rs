@@ -256,7 +256,7 @@ fn installing_a_snapshot_keeps_old_views_and_rejects_writes_of_old_actors() {
         assert_eq!((view.view.sum, view.index), (3, LogIndex(2)));
         let before = rows_of(&*lagging.partition.rows());
         // Simulate a request whose sender has stopped waiting.
-        let written = old.send(Checkpoint).await.unwrap();
+        let written = old.send(Checkpoint::OnActorThread).await.unwrap();
         let expected = StoreError::Replaced { group: GROUP };
         assert!(matches!(written, Err(SiteError::Store(error)) if error == expected));
         assert_eq!(rows_of(&*lagging.partition.rows()), before);

@@ -7,6 +7,9 @@
 //! The archive and the mirror rely on every replica having the same stored hours after a checkpoint. An event that
 //! could change a stored hour is therefore never journaled, and neither is a command. Both load the hot state first, as
 //! does a checkpoint at which an hour leaves the hot window.
+//!
+//! A panic while the journal is replayed cannot be skipped like a poisoned entry, because the events were already
+//! accepted. The site's queries then fail, and its events stay in the journal and the log until the bug is fixed.
 
 use std::collections::BTreeSet;
 

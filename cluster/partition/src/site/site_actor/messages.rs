@@ -52,7 +52,13 @@ impl ViewAt<Box<dyn Any + Send + Sync>> {
 }
 
 /// Writes the state to the store if it is dirty.
-pub(crate) struct Checkpoint;
+#[derive(Clone, Copy)]
+pub(crate) enum Checkpoint {
+    /// The rows are encoded on the actor's thread.
+    OnActorThread,
+    /// The rows are encoded on the blocking pool. The sender must limit how many of these run at a time.
+    OnBlockingPool,
+}
 
 impl Message for Checkpoint {
     type Result = Result<CheckpointSummary, SiteError>;

@@ -97,9 +97,10 @@ impl SiteActor {
         let releasable = self
             .residency
             .releasable_bytes(memory, &self.partition.memory, now_ms);
-        self.charge.set(ACTOR_BYTES + memory.bytes);
+        let bytes = ACTOR_BYTES + memory.bytes;
+        self.charge.set(bytes);
         self.status
-            .set_memory(ACTOR_BYTES + memory.bytes, releasable);
+            .set_memory(bytes, releasable, memory.hot_state_bytes);
     }
 }
 

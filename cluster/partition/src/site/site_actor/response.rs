@@ -1,4 +1,4 @@
-//! An actor response that is either ready or waiting for a log read.
+//! An actor response that is either ready or waiting for a log read or a checkpoint.
 
 use actix::{
     AsyncContext as _, Context, Message,
