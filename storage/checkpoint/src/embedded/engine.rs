@@ -11,6 +11,7 @@ use std::{
 use bytes::Bytes;
 use fjall::{
     AbstractTree as _, CompressionType, Database, Keyspace, KeyspaceCreateOptions, Snapshot,
+    config::PartitioningPolicy,
 };
 use parking_lot::{Mutex, RwLock};
 use ringtail_proto::GroupId;
@@ -77,13 +78,22 @@ impl Engine {
         if let Some(keyspace) = known {
             return Ok(keyspace);
         }
-        let options =
-            || KeyspaceCreateOptions::default().max_memtable_size(self.memtable_bytes_max);
         let name = generations::keyspace_name(group, generation);
-        let keyspace = self.database.keyspace(&name, options)?;
+        let keyspace = self.database.keyspace(&name, || self.keyspace_options())?;
         let mut keyspaces = self.keyspaces.write();
         keyspaces.insert((group, generation), keyspace.clone());
         Ok(keyspace)
+    }
+
+    /// Returns the options of a new keyspace. An existing one keeps those with which it was created.
+    fn keyspace_options(&self) -> KeyspaceCreateOptions {
+        // Unpartitioned, the index and the filter of a large table are single blocks of up to a megabyte, which a read
+        // loads and verifies whenever they are not cached. Those of level 0 are small and stay in memory.
+        let partitioned = || PartitioningPolicy::new([false, true]);
+        KeyspaceCreateOptions::default()
+            .max_memtable_size(self.memtable_bytes_max)
+            .index_block_partitioning_policy(partitioned())
+            .filter_block_partitioning_policy(partitioned())
     }
 
     /// Returns the keyspace of a generation, or fails if it was deleted.
