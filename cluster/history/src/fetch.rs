@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 
 use ringtail_archive::{ArchiveError, ObjectPath};
 use ringtail_proto::{GroupId, LogIndex, stored::ArchiveObject};
-use ringtail_runtime::spawn_blocking;
 
 use crate::{
     Archiver, HistoryError,
@@ -13,6 +12,7 @@ use crate::{
     encode,
     free_space::WritePriority,
     group_state::{GroupArchiverState, remove_expired},
+    own_thread::spawn_on_own_thread,
 };
 
 /// The maximum number of objects fetched for a group in one round.
@@ -179,7 +179,7 @@ impl Archiver {
         let entries = self.partitions.archived_entries(group, first, last, limits);
         let entries = entries.await?;
         let built =
-            spawn_blocking(move || encode::build(group, &entries.entries, &entries.verdicts));
+            spawn_on_own_thread(move || encode::build(group, &entries.entries, &entries.verdicts));
         let built = built.await.map_err(|_| HistoryError::Stopping)??;
         let same = built
             .into_iter()

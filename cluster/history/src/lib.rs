@@ -28,6 +28,7 @@ mod group_state;
 mod merge;
 mod objects;
 mod options;
+mod own_thread;
 mod proposal;
 mod purge;
 mod removal_plan;

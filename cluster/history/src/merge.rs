@@ -5,13 +5,13 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use ringtail_archive::{ArchiveError, MergePlan, PlannedMerge, merge, received_date};
 use ringtail_proto::{GroupId, stored::ArchiveObject};
-use ringtail_runtime::spawn_blocking;
 
 use crate::{
     Archiver, HistoryError,
     archiver::ArchiveRound,
     free_space::WritePriority,
     group_state::{GroupArchiverState, has_interval_elapsed, remove_expired},
+    own_thread::spawn_on_own_thread,
     proposal::ProposedChange,
 };
 
@@ -114,7 +114,7 @@ impl Archiver {
         let objects = self.read_inputs(plan, group_state).await?;
         let removed = objects.iter().map(|(object, _)| object.path.clone());
         let removed = removed.collect();
-        let built = spawn_blocking(move || merge(&objects));
+        let built = spawn_on_own_thread(move || merge(&objects));
         let built = built.await.map_err(|_| HistoryError::Stopping)??;
         let bytes = built.object.bytes;
         let change = ProposedChange {

@@ -9,12 +9,11 @@ use ringtail_proto::{
     GroupId,
     stored::{ArchiveChange, ArchiveObject, CarriedRemoval, Seal},
 };
-use ringtail_runtime::spawn_blocking;
 use tokio::time::timeout;
 
 use crate::{
     Archiver, HistoryError, archiver::ArchiveRound, encode, free_space::WritePriority,
-    group_state::GroupArchiverState,
+    group_state::GroupArchiverState, own_thread::spawn_on_own_thread,
 };
 
 /// The time to wait for a change to be applied. After a timeout, the next round detects whether it took effect.
@@ -91,7 +90,7 @@ impl Archiver {
         };
         let started_at = Instant::now();
         let last = unarchived.range.index;
-        let built = spawn_blocking(move || {
+        let built = spawn_on_own_thread(move || {
             let built = encode::build(group, &unarchived.entries, &unarchived.verdicts);
             built.map(|built| (unarchived.range, built))
         });

@@ -7,9 +7,8 @@
 use bytes::Bytes;
 use ringtail_archive::{BuiltObject, ObjectPath, OrphanPlan, RewriteOutcome, merge, rewrite};
 use ringtail_proto::{GroupId, stored::ArchiveObject};
-use ringtail_runtime::spawn_blocking;
 
-use crate::{Archiver, HistoryError};
+use crate::{Archiver, HistoryError, own_thread::spawn_on_own_thread};
 
 impl Archiver {
     /// Recreates an object from local replaced objects. Returns false if they do not reproduce it.
@@ -34,7 +33,7 @@ impl Archiver {
         for old in replaced.iter().filter(covers) {
             let removals = self.removals_of(group)?;
             let (old, bytes) = self.archive.get_unreferenced(old).await?;
-            let rewritten = spawn_blocking(move || {
+            let rewritten = spawn_on_own_thread(move || {
                 rewrite(&old, bytes, &|row| {
                     !removals.iter().any(|removal| removal.matches(row))
                 })
@@ -53,7 +52,7 @@ impl Archiver {
         if inputs.len() < 2 {
             return Ok(false);
         }
-        let merged = spawn_blocking(move || merge(&inputs));
+        let merged = spawn_on_own_thread(move || merge(&inputs));
         let merged = merged.await.map_err(|_| HistoryError::Stopping)??;
         self.put_if_hash_matches(object, merged).await
     }

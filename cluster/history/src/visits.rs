@@ -10,11 +10,10 @@ use bytes::Bytes;
 use ringtail_archive::{ArchiveBuilder, BuiltObject, TableKind, VisitRow};
 use ringtail_partition::{PendingVisits, SiteHour};
 use ringtail_proto::{GroupId, HourStart, LogIndex, UnixMillis, VisitPart};
-use ringtail_runtime::spawn_blocking;
 
 use crate::{
     Archiver, HistoryError, archiver::ArchiveRound, group_state::GroupArchiverState,
-    proposal::ProposedChange,
+    own_thread::spawn_on_own_thread, proposal::ProposedChange,
 };
 
 /// The maximum age of an hour that counts as recent.
@@ -177,7 +176,7 @@ impl Archiver {
         rows: Vec<VisitRow>,
     ) -> Result<Vec<BuiltObject>, HistoryError> {
         let leader_time = pending.leader_time;
-        let built = spawn_blocking(move || {
+        let built = spawn_on_own_thread(move || {
             let mut builder = ArchiveBuilder::new(group).with_day(leader_time);
             rows.into_iter().for_each(|row| builder.visit(row));
             builder.finish()
