@@ -1,13 +1,20 @@
 //! Country lookup for addresses, using DB-IP's free database.
 
-use std::{net::IpAddr, sync::Arc};
+use std::{
+    net::IpAddr,
+    sync::{Arc, LazyLock},
+};
 
 use maxminddb::Reader;
 use parking_lot::RwLock;
 use ringtail_proto::{Geo, Text};
 use serde::Deserialize;
 
-const DATABASE: &[u8] = include_bytes!("../data/countries/dbip-country.mmdb");
+const COMPRESSED_DATABASE: &[u8] = include_bytes!("../data/countries/dbip-country.mmdb.zst");
+
+static DATABASE: LazyLock<Vec<u8>> = LazyLock::new(|| {
+    zstd::decode_all(COMPRESSED_DATABASE).expect("the database is compiled in and tested")
+});
 
 #[derive(Deserialize)]
 struct CountryRecord<'a> {
@@ -24,7 +31,7 @@ pub(crate) struct Countries {
 impl Countries {
     pub(crate) fn new() -> Self {
         Self {
-            database: Reader::from_source(DATABASE)
+            database: Reader::from_source(DATABASE.as_slice())
                 .expect("the database is compiled in and tested"),
             places: RwLock::new(Vec::new()),
             unknown: Arc::new(Geo::default()),
