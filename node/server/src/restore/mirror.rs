@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use ringtail_analytics::{RuleSet, StateError, discard_unreadable_hot_state};
 use ringtail_cassandra::{Mirror, MirrorError};
-use ringtail_checkpoint::{CheckpointStore, GroupBatch, SiteReader};
+use ringtail_checkpoint::{CheckpointStore, GroupBatch, GroupStore, SiteReader};
 use ringtail_cli::{print_note, time_text};
 use ringtail_membership::data_directory::BOOTSTRAP_NODE;
 use ringtail_metadata::{ClusterId, Erasure, restrict_to_restored_generations};
 use ringtail_mirror::{MirrorRestoreError, MirrorRestorer, RestoredGroup};
-use ringtail_proto::GroupId;
+use ringtail_proto::{GroupId, SiteGeneration};
 use ringtail_runtime::{Clock as _, SystemClock};
 use ringtail_services::archive::exclusions;
 use serde_json::{Value, json};
@@ -103,28 +103,43 @@ fn repair_sites(
 ) -> Result<(), ExitError> {
     let rows = store.group(group).map_err(ExitError::failure)?;
     for &site in restored.generations.keys() {
-        let check =
-            || discard_unreadable_hot_state(site.site, &SiteReader::new(rows.snapshot(), site));
-        let mut outcome = check();
-        if let Some(writes) = outcome.as_mut().ok().filter(|writes| !writes.is_empty()) {
-            let mut batch = GroupBatch::new();
-            writes.drain(..).for_each(|write| batch.write(site, write));
-            rows.commit(batch).map_err(ExitError::failure)?;
-            print_note(&format!(
-                "site {site} lost up to two hours of events, because a write to the mirror was interrupted"
-            ));
-            // The unreadable hot state may have hidden other damage.
-            outcome = check();
-        }
-        match outcome {
-            Ok(_) => {}
-            Err(error @ StateError::Read(_)) => return Err(ExitError::failure(error)),
-            Err(error) => print_note(&format!(
-                "site {site} cannot be loaded, and an event for it will stop partition {group}: {error}"
-            )),
-        }
+        repair_site(&*rows, group, site)?;
     }
     Ok(())
+}
+
+fn repair_site(
+    rows: &dyn GroupStore,
+    group: GroupId,
+    site: SiteGeneration,
+) -> Result<(), ExitError> {
+    let find_repairs = || match discard_unreadable_hot_state(
+        site.site,
+        &SiteReader::new(rows.snapshot(), site),
+    ) {
+        Ok(writes) => Ok(writes),
+        Err(error @ StateError::Read(_)) => Err(ExitError::failure(error)),
+        Err(error) => {
+            print_note(&format!(
+                "site {site} cannot be loaded, and an event for it will stop partition {group}: {error}"
+            ));
+            Ok(Vec::new())
+        }
+    };
+    let writes = find_repairs()?;
+    if writes.is_empty() {
+        return Ok(());
+    }
+    let mut batch = GroupBatch::new();
+    for write in writes {
+        batch.write(site, write);
+    }
+    rows.commit(batch).map_err(ExitError::failure)?;
+    print_note(&format!(
+        "site {site} lost up to two hours of events, because a write to the mirror was interrupted"
+    ));
+    // The unreadable hot state may have hidden other damage.
+    find_repairs().map(drop)
 }
 
 /// Returns `true` if these rules already exclude the erasure's subject, so that adding its exclusions changes nothing.
