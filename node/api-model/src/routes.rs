@@ -64,8 +64,8 @@ routes! {
         /// A dropped event is not an error, even for an unknown site. The header `x-plausible-dropped` counts the sites
         /// that dropped it, `x-ringtail-dropped` lists their reasons, and `x-ringtail-left-out` lists invalid fields
         /// that were ignored. The status is 400 if the body contains no usable event or exceeds a limit, and 503 if the
-        /// ring never had a site. With `X-Debug-Request: true`, nothing is counted and the response is the visitor's IP
-        /// address.
+        /// node is overloaded or the ring never had a site. With `X-Debug-Request: true`, nothing is counted and the
+        /// response is the visitor's IP address.
         SendEvent: POST "/api/event", OptionalWriteKey {
             body::<PlausibleEventBody>(), content(202, TEXT), json::<PlausibleErrorBody>(400)
         }

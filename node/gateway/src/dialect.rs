@@ -27,6 +27,8 @@ pub(crate) trait Dialect: 'static {
     const PATHS: &'static [&'static str];
     /// The methods of those paths. Only a `POST` has a body and a preflight.
     const METHODS: &'static [Method] = &[Method::POST];
+    /// Whether the client learns of errors. If it does not, it cannot retry, so an overloaded node does not refuse it.
+    const REPORTS_ERRORS: bool = true;
 
     /// The result of [`Intake::beacon`] or of [`Intake::batch`].
     type Events: Deliverable;
@@ -109,7 +111,11 @@ async fn serve<D: Dialect>(
     let parent = TraceParent::sample(|| request.headers().get(trace::HEADER)?.to_str().ok());
     let span = stage_span!(parent, "collect", interface = D::NAME);
     let outcome = async {
-        let events = receive::<D>(&request, &mut payload, &gateway, &events).await?;
+        let body = receive::<D>(&request, &mut payload, &gateway).await?;
+        // The body is read first, so that a slow client holds no permit and a refused one can keep its connection.
+        let permit = D::REPORTS_ERRORS.then(|| gateway.begin_request());
+        let _permit = permit.transpose()?;
+        let events = parse::<D>(&request, body, &gateway, &events)?;
         events.deliver(&*gateway.sink).await
     };
     match outcome.instrument(span.clone()).await {
@@ -122,19 +128,28 @@ async fn serve<D: Dialect>(
     }
 }
 
-/// Reads, parses and enriches the events of a request. Its body is freed before they are written.
+/// Reads the body of a request, if its method has one.
 async fn receive<D: Dialect>(
     request: &HttpRequest,
     payload: &mut web::Payload,
+    gateway: &Gateway,
+) -> Result<(body::Encoding, web::Bytes), CollectError> {
+    let bytes_max = D::body_bytes_max(gateway.settings());
+    match request.method() == Method::POST {
+        true => read_body(request, payload, gateway, bytes_max).await,
+        false => Ok((body::Encoding::Identity, web::Bytes::new())),
+    }
+}
+
+/// Parses and enriches the events of a request. Its body is freed before they are written.
+fn parse<D: Dialect>(
+    request: &HttpRequest,
+    (encoding, body): (body::Encoding, web::Bytes),
     gateway: &Gateway,
     events: &Counter,
 ) -> Result<D::Events, CollectError> {
     let settings = gateway.settings();
     let bytes_max = D::body_bytes_max(settings);
-    let (encoding, body) = match request.method() == Method::POST {
-        true => read_body(request, payload, gateway, bytes_max).await?,
-        false => (body::Encoding::Identity, web::Bytes::new()),
-    };
     let envelope = request_context(request);
     let mut intake = Intake::new(gateway, &envelope, events);
     let parsed = body::inflate(&body, encoding, bytes_max, settings.inflate_ratio_max)

@@ -69,6 +69,12 @@ pub enum CollectError {
         /// The time until the request would be within the limit.
         retry_after_ms: u32,
     },
+    /// Too many requests are pending.
+    #[error("the node is overloaded with {requests_max} pending requests; try again in a second")]
+    Overloaded {
+        /// The limit.
+        requests_max: usize,
+    },
     /// The events could not be written.
     #[error(transparent)]
     Sink(#[from] SinkError),
@@ -88,6 +94,7 @@ impl CollectError {
             Self::Unauthenticated { .. } => ErrorKind::Unauthenticated,
             Self::Forbidden => ErrorKind::Forbidden,
             Self::RateLimited { .. } => ErrorKind::RateLimited,
+            Self::Overloaded { .. } => ErrorKind::Overloaded,
             Self::Sink(error) => error.kind,
         }
     }
@@ -107,6 +114,7 @@ impl CollectError {
         match self {
             Self::RateLimited { retry_after_ms, .. } => Some(*retry_after_ms),
             Self::NoSite => Some(10_000),
+            Self::Overloaded { .. } => Some(1_000),
             Self::Sink(error) if error.kind.is_retryable() => Some(1_000),
             _ => None,
         }

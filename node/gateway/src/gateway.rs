@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, net::IpAddr, sync::Arc};
 
 use ringtail_proto::{DropReason, Event, EventId, SiteId, UnixMillis};
 use ringtail_runtime::Clock;
-use tokio::sync::watch;
+use tokio::sync::{Semaphore, SemaphorePermit, watch};
 
 use crate::{
     CountRequests, Rate,
@@ -35,6 +35,8 @@ pub struct Gateway {
     pub(crate) sink: Arc<dyn EventSink>,
     addresses: AddressBuckets,
     untrusted_proxies: UntrustedProxies,
+    /// One permit for each HTTP request that may wait for its outcome.
+    pending_requests: Semaphore,
     /// True once streams must end.
     closing: watch::Sender<bool>,
 }
@@ -48,6 +50,7 @@ impl Gateway {
         salts: Arc<Salts>,
         clock: Arc<dyn Clock>,
     ) -> Self {
+        let pending_requests = Semaphore::new(settings.pending_requests_max);
         let enricher = Enricher::new(sites, salts, clock, settings);
         let addresses = AddressBuckets::new(enricher.seed);
         Self {
@@ -55,6 +58,7 @@ impl Gateway {
             sink,
             addresses,
             untrusted_proxies: UntrustedProxies::default(),
+            pending_requests,
             closing: watch::Sender::new(false),
         }
     }
@@ -67,6 +71,14 @@ impl Gateway {
 
     pub(crate) fn streams_closing(&self) -> watch::Receiver<bool> {
         self.closing.subscribe()
+    }
+
+    /// Counts an HTTP request as pending until the permit is dropped. Without this limit, an overloaded node would answer
+    /// more and more slowly, and eventually close connections.
+    pub(crate) fn begin_request(&self) -> Result<SemaphorePermit<'_>, CollectError> {
+        let requests_max = self.settings().pending_requests_max;
+        let permit = self.pending_requests.try_acquire();
+        permit.map_err(|_| CollectError::Overloaded { requests_max })
     }
 
     /// Returns the gateway's settings.

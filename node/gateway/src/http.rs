@@ -77,7 +77,8 @@ pub(crate) fn error_response(
 ) -> HttpResponse {
     let status =
         StatusCode::from_u16(error.http_status()).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
-    if status.is_server_error() {
+    // A metric counts the refusals at overload. Logging thousands of them per second would add to the load.
+    if status.is_server_error() && !matches!(error, CollectError::Overloaded { .. }) {
         tracing::warn!(%error, "events rejected");
     }
     let mut response = cors_response(request, status);

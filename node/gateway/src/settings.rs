@@ -29,6 +29,8 @@ pub struct GatewaySettings {
     pub batch_events_max: usize,
     /// The maximum number of unacknowledged batches in one gRPC stream. Default: 64.
     pub stream_batches_max: usize,
+    /// The maximum number of HTTP requests that have arrived in full and wait for their outcome. Default: 25,000.
+    pub pending_requests_max: usize,
 }
 
 impl Default for GatewaySettings {
@@ -48,6 +50,7 @@ impl Default for GatewaySettings {
             body_read_ms_max: 15_000,
             batch_events_max: 1_000,
             stream_batches_max: 64,
+            pending_requests_max: 25_000,
         }
     }
 }

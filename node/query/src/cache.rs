@@ -4,8 +4,8 @@ use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use quick_cache::{
-    Weighter,
-    sync::{Cache, GuardResult},
+    DefaultHashBuilder, OptionsBuilder, Weighter,
+    sync::{Cache, DefaultLifecycle, GuardResult},
 };
 use ringtail_analytics::{CellTable, ReadHours, StateError, StoredHoursKey, VisitBlock};
 use ringtail_proto::{Generation, SiteId, SiteRow};
@@ -37,6 +37,17 @@ const TABLES_EXPECTED: usize = 32;
 /// Enough for a month of hours for several sites.
 const BLOCKS_EXPECTED: usize = 10_000;
 
+/// The size of a shard of the row cache. An hour of a large site must fit into one.
+const ROW_SHARD_BYTES: u64 = 8 << 20;
+
+/// The memory of a cache entry apart from its value. It is significant for small sites.
+const ENTRY_BYTES: usize = 128;
+
+/// Returns the weight of a cache entry whose value takes `value_bytes`.
+pub(crate) const fn entry_weight(value_bytes: usize) -> u64 {
+    (ENTRY_BYTES + value_bytes) as u64
+}
+
 /// A cache of recently used cell tables, limited in bytes.
 pub(crate) struct TableCache {
     tables: Cache<CacheKey, Arc<CellTable>, MemoryWeighter>,
@@ -47,8 +58,7 @@ struct MemoryWeighter;
 
 impl Weighter<CacheKey, Arc<CellTable>> for MemoryWeighter {
     fn weight(&self, _: &CacheKey, table: &Arc<CellTable>) -> u64 {
-        // An entry with zero weight would never be evicted.
-        table.memory_bytes().max(1) as u64
+        entry_weight(table.memory_bytes())
     }
 }
 
@@ -89,21 +99,27 @@ struct BlockWeighter;
 
 impl Weighter<(SiteId, SiteRow, u64), Arc<VisitBlock>> for BlockWeighter {
     fn weight(&self, _: &(SiteId, SiteRow, u64), block: &Arc<VisitBlock>) -> u64 {
-        block.memory_bytes().max(1) as u64
+        entry_weight(block.memory_bytes())
     }
 }
 
 impl Weighter<JoinedKey, Option<Arc<VisitBlock>>> for BlockWeighter {
-    fn weight(&self, key: &JoinedKey, block: &Option<Arc<VisitBlock>>) -> u64 {
-        let bytes = block.as_ref().map_or(0, |block| block.memory_bytes());
-        (size_of_val(key) + bytes) as u64
+    fn weight(&self, _: &JoinedKey, block: &Option<Arc<VisitBlock>>) -> u64 {
+        entry_weight(block.as_ref().map_or(0, |block| block.memory_bytes()))
     }
 }
 
 impl BlockCache {
     pub(crate) fn new(bytes_max: u64) -> Self {
+        let options = OptionsBuilder::new()
+            .estimated_items_capacity(BLOCKS_EXPECTED)
+            .weight_capacity(bytes_max)
+            .shards(1 << (bytes_max / ROW_SHARD_BYTES).max(1).ilog2())
+            .build()
+            .expect("both required options are set");
+        let (hasher, lifecycle) = (DefaultHashBuilder::default(), DefaultLifecycle::default());
         Self {
-            rows: Cache::with_weighter(BLOCKS_EXPECTED, bytes_max, BlockWeighter),
+            rows: Cache::with_options(options, BlockWeighter, hasher, lifecycle),
             joined: Cache::with_weighter(TABLES_EXPECTED, bytes_max, BlockWeighter),
             joined_bytes_max: (bytes_max / 4) as usize,
         }

@@ -51,18 +51,15 @@ pub struct ReportEngine {
 }
 
 impl ReportEngine {
-    /// A cache size that is sufficient for the dashboards of a few hundred sites.
-    pub const CACHE_BYTES_MAX: u64 = 64 << 20;
-
     /// Creates an engine with three caches of at most `cache_bytes_max` bytes each: sums, visits of single hours, and
-    /// visits of joined hours.
+    /// visits of joined hours. A cache of results has half that size.
     #[must_use]
     pub fn new(cache_bytes_max: u64) -> Self {
         Self {
             exact_events_max: 500_000,
             cache: TableCache::new(cache_bytes_max),
             blocks: BlockCache::new(cache_bytes_max),
-            results: ResultCache::new(),
+            results: ResultCache::new(cache_bytes_max / 2),
             fast: ScanLane::fast(),
             slow: ScanLane::slow(),
         }

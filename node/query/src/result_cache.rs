@@ -4,11 +4,10 @@ use std::sync::Arc;
 
 use quick_cache::{Weighter, sync::Cache};
 
-use crate::{count::SpanResult, count_visits::ScanOutcome, error::QueryError};
+use crate::{cache::entry_weight, count::SpanResult, count_visits::ScanOutcome, error::QueryError};
 
 /// Enough for the panels of several dashboards.
 const RESULTS_EXPECTED: usize = 1_000;
-const BYTES_MAX: u64 = 32 << 20;
 
 /// Scan results, keyed by the query and the version of the data.
 pub(crate) struct ResultCache {
@@ -20,14 +19,14 @@ struct MemoryWeighter;
 
 impl Weighter<String, Arc<SpanResult>> for MemoryWeighter {
     fn weight(&self, key: &String, result: &Arc<SpanResult>) -> u64 {
-        (key.len() + result.memory_bytes()) as u64
+        entry_weight(key.len() + result.memory_bytes())
     }
 }
 
 impl ResultCache {
-    pub(crate) fn new() -> Self {
+    pub(crate) fn new(bytes_max: u64) -> Self {
         Self {
-            results: Cache::with_weighter(RESULTS_EXPECTED, BYTES_MAX, MemoryWeighter),
+            results: Cache::with_weighter(RESULTS_EXPECTED, bytes_max, MemoryWeighter),
         }
     }
 

@@ -20,6 +20,11 @@ pub(crate) fn raise() -> u64 {
     if let Err(error) = setrlimit(Resource::Nofile, raised) {
         tracing::warn!(%error, "cannot raise the open file limit");
     }
+    current_connections_max()
+}
+
+/// Returns the maximum number of connections under the current limit on open files.
+pub(crate) fn current_connections_max() -> u64 {
     connections_max(getrlimit(Resource::Nofile).current.unwrap_or(UNLIMITED))
 }
 

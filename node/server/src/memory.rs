@@ -7,6 +7,7 @@ mod system;
 
 use std::{sync::Arc, time::Duration};
 
+use ringtail_archive::{ArchiveOptions, StoreLocation};
 use ringtail_checkpoint::EmbeddedOptions;
 use ringtail_history::HistoryOptions;
 use ringtail_log::LogOptions;
@@ -25,6 +26,10 @@ const FALLBACK_LIMIT: u64 = 4 << 30;
 const MEMTABLE_BYTES_MIN: u64 = 1 << 20;
 /// A smaller cache would not hold the entries that are being replicated and applied.
 const LOG_CACHE_BYTES_MIN: u64 = 512 << 10;
+/// This is sufficient for the dashboards of a few hundred sites.
+const REPORT_CACHE_BYTES_MAX: u64 = 64 << 20;
+/// One pending request is allowed for each 512 KiB of the limit. It takes about 30 KiB with its connection.
+const BYTES_PER_PENDING_REQUEST: u64 = 512 << 10;
 const INTERVAL: Duration = Duration::from_millis(500);
 
 /// The memory limit of a node, in bytes.
@@ -40,7 +45,7 @@ impl MemoryLimit {
     /// Returns the largest budget of the sites. It is far below the limit, because evicted sites leave gaps in the heaps
     /// of their threads that other threads cannot use.
     pub(crate) const fn sites_bytes(self) -> u64 {
-        self.variable_bytes() / 2
+        self.variable_bytes() / 5 * 2
     }
 
     /// Returns the memory that the sites and the caches share.
@@ -48,10 +53,21 @@ impl MemoryLimit {
         self.0.saturating_sub(FIXED_BYTES)
     }
 
+    /// Returns the part `1 / divisor` of the variable memory, divided among `groups`.
+    fn share_per_group(self, divisor: u64, groups: u32) -> u64 {
+        self.variable_bytes() / divisor / u64::from(groups.max(1))
+    }
+
+    /// Returns the number of collection requests that may wait for their outcome. Half of the connections stay
+    /// available, so that further requests get a refusal instead of a closed connection.
+    pub(crate) fn pending_requests_max(self, connections_max: u64) -> usize {
+        (self.0 / BYTES_PER_PENDING_REQUEST).min(connections_max / 2) as usize
+    }
+
     /// Returns the options of the log, which has one cache for each of `groups`.
     pub(crate) fn log_options(self, groups: u32) -> LogOptions {
         let defaults = LogOptions::default();
-        let cache_bytes = self.variable_bytes() / 64 / u64::from(groups.max(1));
+        let cache_bytes = self.share_per_group(64, groups);
         LogOptions {
             group_cache_bytes_max: cache_bytes
                 .clamp(LOG_CACHE_BYTES_MIN, defaults.group_cache_bytes_max),
@@ -62,11 +78,25 @@ impl MemoryLimit {
     /// Returns the options of the store, which has one memtable for each of `groups`.
     pub(crate) fn store_options(self, groups: u32) -> EmbeddedOptions {
         let defaults = EmbeddedOptions::default();
-        let memtable_bytes = self.variable_bytes() / 24 / u64::from(groups.max(1));
+        let memtable_bytes = self.share_per_group(24, groups);
         EmbeddedOptions {
             cache_bytes: self.variable_bytes() / 32,
             memtable_bytes_max: memtable_bytes
                 .clamp(MEMTABLE_BYTES_MIN, defaults.memtable_bytes_max),
+            ..defaults
+        }
+    }
+
+    /// Returns the cache size for the report engine, which uses 3.5 times as much in total.
+    pub(crate) fn report_cache_bytes(self) -> u64 {
+        (self.variable_bytes() / 64).min(REPORT_CACHE_BYTES_MAX)
+    }
+
+    /// Returns the options of the archive, which caches the objects that replays read.
+    pub(crate) fn archive_options(self, location: StoreLocation) -> ArchiveOptions {
+        let defaults = ArchiveOptions::new(location);
+        ArchiveOptions {
+            cached_bytes_max: (self.variable_bytes() / 32).min(defaults.cached_bytes_max),
             ..defaults
         }
     }
@@ -107,7 +137,7 @@ impl MemoryLimit {
         } else {
             budget
         };
-        next.clamp(self.sites_bytes() / 3, self.sites_bytes())
+        next.clamp(self.sites_bytes() / 2, self.sites_bytes())
     }
 }
 
@@ -131,25 +161,34 @@ mod tests {
 
     #[test]
     fn budget_shrinks_under_memory_pressure_and_recovers() {
-        assert_eq!(settle(320, 200).1, 320);
-        let (resident, budget) = settle(320, 500);
+        assert_eq!(settle(256, 200).1, 256);
+        let (resident, budget) = settle(256, 500);
         assert!((640..=704).contains(&resident), "{resident}");
-        assert_eq!(settle(budget, 200).1, 320);
+        assert_eq!(settle(budget, 200).1, 256);
     }
 
     #[test]
     fn caches_shrink_with_the_limit() {
         let caches = |limit: MemoryLimit| {
             let (store, log) = (limit.store_options(16), limit.log_options(16));
-            (store.cache_bytes + 16 * (store.memtable_bytes_max + log.group_cache_bytes_max)) / MIB
+            let archive = limit.archive_options(StoreLocation::Local("archive".into()));
+            let per_group = store.memtable_bytes_max + log.group_cache_bytes_max;
+            let reports = limit.report_cache_bytes() * 7 / 2;
+            (store.cache_bytes + 16 * per_group + archive.cached_bytes_max + reports) / MIB
         };
-        assert_eq!(caches(MemoryLimit(LIMIT_MIN)), 28);
-        assert_eq!(caches(LIMIT), 56);
-        assert_eq!(caches(MemoryLimit(8_192 * MIB)), 404);
+        assert_eq!(caches(MemoryLimit(LIMIT_MIN)), 39);
+        assert_eq!(caches(LIMIT), 111);
+        assert_eq!(caches(MemoryLimit(8_192 * MIB)), 756);
     }
 
     #[test]
-    fn budget_does_not_fall_below_a_third() {
-        assert_eq!(settle(320, 2_000).1, 106);
+    fn pending_requests_are_limited_by_memory_and_connections() {
+        assert_eq!(LIMIT.pending_requests_max(50_000), 2_048);
+        assert_eq!(LIMIT.pending_requests_max(1_000), 500);
+    }
+
+    #[test]
+    fn budget_does_not_fall_below_half() {
+        assert_eq!(settle(256, 2_000).1, 128);
     }
 }

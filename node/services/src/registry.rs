@@ -116,6 +116,8 @@ pub struct ServiceDeps {
     pub settings: Arc<SettingsPusher>,
     /// The health of all nodes, as last polled.
     pub node_health: Arc<NodeHealthMonitor>,
+    /// The cache size for [`ringtail_query::ReportEngine::new`].
+    pub report_cache_bytes_max: u64,
 }
 
 impl NodeServices {
@@ -134,6 +136,7 @@ impl NodeServices {
             local.clone(),
             peers.clone(),
             Arc::clone(&deps.clock),
+            deps.report_cache_bytes_max,
         );
         let ring = ring(deps, &access);
         let reprocess = ReprocessService {

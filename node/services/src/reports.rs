@@ -33,8 +33,6 @@ use crate::{
 
 /// The time limit for a report, local or remote.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(30);
-/// The size of the cache of decoded rollups.
-const CACHE_BYTES_MAX: u64 = ringtail_query::ReportEngine::CACHE_BYTES_MAX;
 
 /// Runs report queries.
 #[derive(Clone)]
@@ -94,6 +92,7 @@ impl ReportService {
         local: LocalReplicas,
         peers: PeerReplicas,
         clock: Arc<dyn Clock>,
+        cache_bytes_max: u64,
     ) -> Self {
         Self {
             access,
@@ -102,7 +101,7 @@ impl ReportService {
             local,
             forwarder: ReportForwarder::new(peers),
             clock,
-            engine: Arc::new(ringtail_query::ReportEngine::new(CACHE_BYTES_MAX)),
+            engine: Arc::new(ringtail_query::ReportEngine::new(cache_bytes_max)),
         }
     }
 

@@ -510,6 +510,41 @@ async fn rejected_batch_reports_the_error_kind() {
 }
 
 #[actix_web::test]
+async fn too_many_pending_requests_return_503_until_they_finish() {
+    let node = Node::start(TestGateway::with(|settings| {
+        settings.pending_requests_max = 1
+    }));
+    // A request whose body has not arrived does not count.
+    let mut slow = TcpStream::connect(node.address).await.unwrap();
+    let head = "POST /api/event HTTP/1.1\r\nhost: node\r\ncontent-length: 10\r\n\r\n";
+    slow.write_all(head.as_bytes()).await.unwrap();
+    let paused = node.harness.sink.pause.lock().await;
+    // Whichever request arrives second is refused, and therefore finishes first.
+    let [first, second] = [(); 2].map(|()| Box::pin(node.beacon(view("example.com"))));
+    let (refused, pending) = futures::future::select(first, second).await.into_inner();
+    assert_eq!(refused.status(), 503);
+    assert_eq!(header(refused.headers(), "retry-after"), "1");
+    assert_eq!(header(refused.headers(), "connection"), "");
+    let message = refused.text().await.unwrap();
+    assert!(message.contains("the node is overloaded"), "{message}");
+    drop(paused);
+    assert_eq!(pending.await.status(), 202);
+    assert_eq!(node.beacon(view("example.com")).await.status(), 202);
+    assert_eq!(node.stop().await.sink.count(), 2);
+}
+
+#[actix_web::test]
+async fn pixel_is_counted_although_the_node_is_overloaded() {
+    let node = Node::start(TestGateway::with(|settings| {
+        settings.pending_requests_max = 0
+    }));
+    assert_eq!(node.beacon(view("example.com")).await.status(), 503);
+    let pixel = node.url("/pixel.gif?d=example.com&u=https://example.com/");
+    assert_eq!(node.client.get(pixel).send().await.unwrap().status(), 200);
+    assert_eq!(node.stop().await.sink.count(), 1);
+}
+
+#[actix_web::test]
 async fn exceeding_the_rate_returns_429_with_retry_after() {
     let node = Node::start(TestGateway::with(|settings| {
         settings.address_rate = Rate {

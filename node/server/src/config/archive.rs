@@ -24,7 +24,7 @@ pub(crate) fn options(
         url => StoreLocation::parse(url)
             .map_err(|error| ExitError::new(ExitKind::Usage, format!("configuration: {error}")))?,
     };
-    Ok(Some(ArchiveOptions::new(location)))
+    Ok(Some(config.memory_limit().archive_options(location)))
 }
 
 /// Opens the configured archive.

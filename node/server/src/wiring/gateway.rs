@@ -10,6 +10,7 @@ use super::{core_services::CoreServices, groups::PartitionServices};
 use crate::{
     config::Config,
     exit::{ExitError, ExitKind},
+    file_limit,
 };
 
 /// Creates the gateway and opens the salts that it uses to hash visitors.
@@ -41,6 +42,9 @@ fn settings(config: &Config) -> Result<GatewaySettings, ExitError> {
         trusted_proxies: trusted_proxies.map_err(|error| ExitError::new(ExitKind::Usage, error))?,
         site_rate: Rate::per_second(config.site_events_per_second_max),
         address_rate: Rate::per_second(config.address_events_per_second_max),
+        pending_requests_max: config
+            .memory_limit()
+            .pending_requests_max(file_limit::current_connections_max()),
         ..GatewaySettings::default()
     })
 }

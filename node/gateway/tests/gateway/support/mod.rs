@@ -134,6 +134,8 @@ pub struct RecordingSink {
     pub waits: Arc<Mutex<Vec<&'static str>>>,
     pub rejection: Mutex<Option<ErrorKind>>,
     pub is_spooling: AtomicBool,
+    /// Recorded submissions wait while this lock is held.
+    pub pause: tokio::sync::Mutex<()>,
 }
 
 impl RecordingSink {
@@ -169,6 +171,7 @@ impl EventSink for RecordingSink {
             .lock()
             .unwrap()
             .extend(events.into_iter().map(|event| (site, event)));
+        drop(self.pause.lock().await);
         Ok(Box::new(RecordedSubmission {
             verdicts,
             is_spooling: self.is_spooling.load(Ordering::Relaxed),
