@@ -127,6 +127,10 @@ impl LoadedNode {
     ) -> anyhow::Result<Figure> {
         let reports = ReportLoad::run(&self.fixture, self.sites, duration);
         let (beacons, reports) = tokio::try_join!(self.generator.run(mode, duration), reports)?;
+        anyhow::ensure!(
+            beacons.refused > 0 || !matches!(mode, LoadMode::Overload),
+            "the node refused no beacon, so it was not overloaded"
+        );
         Ok(reports
             .figure(name)
             .detail("beacons_per_second", beacons.per_second().round())
@@ -145,6 +149,8 @@ impl LoadedNode {
 pub(super) struct CpuSample {
     pub(super) load: BeaconLoad,
     processor: Duration,
+    /// The CPU time that the hypervisor gave to other machines meanwhile.
+    stolen: Duration,
 }
 
 impl CpuSample {
@@ -154,10 +160,15 @@ impl CpuSample {
         duration: Duration,
         processor_time: impl Fn() -> anyhow::Result<Duration>,
     ) -> anyhow::Result<Self> {
-        let before = processor_time()?;
+        let (before, stolen_before) = (processor_time()?, probe::stolen_time()?);
         let load = generator.run(mode, duration).await?;
         let processor = processor_time()? - before;
-        Ok(Self { load, processor })
+        let stolen = probe::stolen_time()? - stolen_before;
+        Ok(Self {
+            load,
+            processor,
+            stolen,
+        })
     }
 
     async fn after_warm_up(
@@ -173,6 +184,11 @@ impl CpuSample {
         self.processor.as_secs_f64() * 1e6 / self.load.latency.len() as f64
     }
 
+    /// Returns the stolen time in percent of one core.
+    fn stolen_percent(&self) -> f64 {
+        (100.0 * self.stolen.as_secs_f64() / self.load.took.as_secs_f64()).round()
+    }
+
     fn figure(&self, name: &'static str, nginx: &Self) -> Figure {
         Figure::new(
             name,
@@ -183,5 +199,6 @@ impl CpuSample {
         .detail("nginx_cpu_us_per_request", nginx.micros())
         .detail("beacons_per_second", self.load.per_second().round())
         .detail("connections", CONNECTIONS)
+        .detail("stolen_percent_of_core", self.stolen_percent())
     }
 }

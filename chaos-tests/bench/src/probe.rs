@@ -9,6 +9,7 @@ use std::{
 
 use anyhow::{Context, ensure};
 use hdrhistogram::Histogram;
+use rustix::process::{Resource, getrlimit, setrlimit};
 use tokio::time::sleep;
 
 /// Servers count as idle below this fraction of one core.
@@ -38,6 +39,24 @@ pub(super) fn processor_time(pid: u32) -> anyhow::Result<Duration> {
     let ticks = field(11)? + field(12)?;
     let per_second = rustix::param::clock_ticks_per_second();
     Ok(Duration::from_secs_f64(ticks as f64 / per_second as f64))
+}
+
+/// Returns the CPU time that the hypervisor has withheld from this machine since it started.
+pub(super) fn stolen_time() -> anyhow::Result<Duration> {
+    /// The position of `steal` among the words of the first line.
+    const STEAL_FIELD: usize = 8;
+    let statistics = fs::read_to_string("/proc/stat")?;
+    let ticks = statistics.split_whitespace().nth(STEAL_FIELD);
+    let ticks: f64 = ticks.context("/proc/stat has no stolen time")?.parse()?;
+    let ticks_per_second = rustix::param::clock_ticks_per_second() as f64;
+    Ok(Duration::from_secs_f64(ticks / ticks_per_second))
+}
+
+/// Raises this process's limit on open files as far as the system allows.
+pub(super) fn raise_file_limit() -> anyhow::Result<()> {
+    let mut limit = getrlimit(Resource::Nofile);
+    limit.current = limit.maximum;
+    Ok(setrlimit(Resource::Nofile, limit)?)
 }
 
 /// Waits until the CPU time of some servers has almost stopped growing.

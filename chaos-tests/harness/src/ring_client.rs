@@ -1,6 +1,9 @@
 //! An admin client for a ring of real processes. It joins nodes by token and polls them until the ring has converged.
 
-use std::time::{Duration, Instant};
+use std::{
+    collections::BTreeMap,
+    time::{Duration, Instant},
+};
 
 use anyhow::{Context, bail, ensure};
 use reqwest::Method;
@@ -161,6 +164,27 @@ fn is_converged(ring: &Value, members: usize) -> bool {
     let groups = ring.get("groups").and_then(Value::as_array);
     ring.pointer("/plan/done") == Some(&Value::Bool(true))
         && groups.is_some_and(|groups| !groups.is_empty() && groups.iter().all(is_healthy))
+}
+
+/// The log index and site hashes of each group, as one node reports them.
+pub type GroupHashes = BTreeMap<u64, (u64, BTreeMap<String, String>)>;
+
+/// Parses the response of `/api/v1/ring/hashes`.
+///
+/// # Errors
+///
+/// Fails if any part is malformed, because a skipped part would escape comparison.
+pub fn parse_hashes(document: &Value) -> anyhow::Result<GroupHashes> {
+    let parse_group = |group: &Value| {
+        let sites = group.get("sites")?.as_object()?.iter();
+        let sites = sites.map(|(site, hash)| Some((site.clone(), hash.as_str()?.to_owned())));
+        let index = group.get("index")?.as_u64()?;
+        let sites = sites.collect::<Option<_>>()?;
+        Some((group.get("group")?.as_u64()?, (index, sites)))
+    };
+    let groups = document.get("groups").and_then(Value::as_array);
+    let groups = groups.and_then(|groups| groups.iter().map(parse_group).collect());
+    groups.with_context(|| format!("malformed hashes: {document}"))
 }
 
 #[cfg(test)]

@@ -16,6 +16,8 @@ use crate::probe;
 
 /// The number of connections, over all nodes.
 pub(crate) const CONNECTIONS: u32 = 256;
+/// The number of connections at overload. It exceeds the pending request limit of a 1 GiB node.
+const OVERLOAD_CONNECTIONS: u32 = 6_000;
 /// The maximum number of sites whose counts are checked.
 const CHECKED_SITES_MAX: usize = 1_000;
 /// The time after the end of an overload within which refused beacons must be accepted.
@@ -26,8 +28,8 @@ const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
 pub(crate) enum LoadMode {
     /// Each connection sends its next request when the previous one is answered.
     Closed,
-    /// Like `Closed`, but the node may refuse beacons. A refused beacon is sent again at once, so that the load does not
-    /// drop and each event counts exactly once even if the refusal left its outcome unknown.
+    /// Like `Closed`, but over so many connections that the node refuses beacons. A refused beacon is sent again at once,
+    /// so that the load does not drop and each event counts exactly once even if the refusal left its outcome unknown.
     Overload,
     /// Like `Closed`, but the sites do not exist, so the node must drop each beacon.
     UnknownSites,
@@ -120,10 +122,13 @@ impl BeaconGenerator {
         mode: LoadMode,
         duration: Duration,
     ) -> anyhow::Result<BeaconLoad> {
-        let count = if matches!(mode, LoadMode::Single) {
-            1
-        } else {
-            CONNECTIONS
+        let count = match mode {
+            LoadMode::Single => 1,
+            LoadMode::Overload => {
+                probe::raise_file_limit()?;
+                OVERLOAD_CONNECTIONS
+            }
+            _ => CONNECTIONS,
         };
         let nodes = self.nodes.iter().cycle().take(count as usize);
         let connections = try_join_all(nodes.map(|node| BeaconConnection::open(node))).await?;

@@ -35,18 +35,18 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
         );
         resident_mib.push(probe::resident_bytes(node.fixture.pid()?)? >> 20);
     }
+    let peak_bytes = probe::peak_resident_bytes(node.fixture.pid()?)?;
     let overload = node
         .measure_reports("report_at_overload", LoadMode::Overload, WINDOW / 5)
         .await?;
-    let peak_bytes = probe::peak_resident_bytes(node.fixture.pid()?)?;
+    let overload_peak_bytes = probe::peak_resident_bytes(node.fixture.pid()?)?;
     node.finish().await?;
     let [first, .., last] = windows.as_slice() else {
         anyhow::bail!("the load needs at least two windows");
     };
-    let rates: Vec<u64> = windows
-        .iter()
-        .map(|it| it.load.per_second() as u64)
-        .collect();
+    let by_window = |value: fn(&CpuSample) -> f64| -> Vec<f64> {
+        windows.iter().map(|window| value(window).round()).collect()
+    };
     let ratio = last.load.per_second() / first.load.per_second();
     let mib = |bytes: u64| (bytes >> 20) as f64;
     Ok(vec![
@@ -59,7 +59,12 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
             "times the rate of the first five minutes",
         )
         .goal(FigureGoal::AtLeast(0.9))
-        .detail("beacons_per_second", rates),
+        .detail("beacons_per_second", by_window(|it| it.load.per_second()))
+        .detail("cpu_us_per_beacon", by_window(CpuSample::micros))
+        .detail(
+            "stolen_percent_of_core",
+            by_window(CpuSample::stolen_percent),
+        ),
         Figure::new(
             "beacons_steady_memory",
             mib(peak_bytes),
@@ -68,6 +73,12 @@ pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
         .goal(FigureGoal::AtMost(mib(MEMORY_BYTES_MAX)))
         .detail("resident_mib", resident_mib),
         overload,
+        Figure::new(
+            "memory_at_overload",
+            mib(overload_peak_bytes),
+            "MiB resident at the peak",
+        )
+        .goal(FigureGoal::AtMost(mib(MEMORY_BYTES_MAX))),
         dashboards,
     ])
 }

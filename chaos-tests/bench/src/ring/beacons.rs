@@ -16,10 +16,18 @@ use ringtail_harness::client::USER_AGENT;
 const SEED: u64 = 1 << 32;
 
 /// Sends single beacons with ids over HTTP, like the tracker.
+#[derive(Clone)]
 pub(super) struct HttpBeaconSender {
     pub(super) http: reqwest::Client,
     pub(super) nodes: Vec<String>,
     pub(super) domains: Vec<String>,
+}
+
+impl HttpBeaconSender {
+    /// Returns the expected event count of each site once the first `requests` requests are accepted.
+    pub(super) fn expected(&self, requests: u64) -> BTreeMap<String, u64> {
+        expected_counts(&self.domains, requests, 1)
+    }
 }
 
 impl RequestSender for HttpBeaconSender {
@@ -30,8 +38,7 @@ impl RequestSender for HttpBeaconSender {
     }
 
     fn make_request(&self, number: u64) -> Value {
-        let site = number as usize % self.domains.len();
-        let domain = self.domains.get(site).map_or("", String::as_str);
+        let domain = domain_of_request(&self.domains, number);
         let url = format!("https://{domain}/page/{}", number % 200);
         json!({ "n": "pageview", "u": url, "d": domain, "id": Uuid::new_v4().to_string() })
     }
@@ -75,16 +82,7 @@ impl GrpcBatchSender {
 
     /// Returns the expected event count of each site once the first `requests` requests are accepted.
     pub(super) fn expected(&self, requests: u64) -> BTreeMap<String, u64> {
-        let mut expected = BTreeMap::new();
-        for number in 0..requests {
-            *expected.entry(self.domain(number)).or_default() += self.batch as u64;
-        }
-        expected
-    }
-
-    fn domain(&self, number: u64) -> String {
-        let site = number as usize % self.domains.len();
-        self.domains.get(site).cloned().unwrap_or_default()
+        expected_counts(&self.domains, requests, self.batch as u64)
     }
 }
 
@@ -96,7 +94,8 @@ impl RequestSender for GrpcBatchSender {
     }
 
     fn make_request(&self, number: u64) -> CollectRequest {
-        BatchGenerator::new(SEED + number).next(&self.domain(number), self.batch)
+        BatchGenerator::new(SEED + number)
+            .next(domain_of_request(&self.domains, number), self.batch)
     }
 
     async fn try_send(&self, node: usize, batch: &CollectRequest) -> anyhow::Result<()> {
@@ -112,4 +111,18 @@ impl RequestSender for GrpcBatchSender {
         );
         Ok(())
     }
+}
+
+fn domain_of_request(domains: &[String], number: u64) -> &str {
+    let site = number as usize % domains.len();
+    domains.get(site).map_or("", String::as_str)
+}
+
+fn expected_counts(domains: &[String], requests: u64, events_each: u64) -> BTreeMap<String, u64> {
+    let mut expected = BTreeMap::new();
+    for number in 0..requests {
+        let domain = domain_of_request(domains, number);
+        *expected.entry(domain.to_owned()).or_default() += events_each;
+    }
+    expected
 }

@@ -9,7 +9,10 @@ use std::{
 
 use anyhow::{Context as _, ensure};
 use reqwest::Method;
-use ringtail_harness::{process::binary, ring_client::CONVERGENCE_TIMEOUT};
+use ringtail_harness::{
+    process::binary,
+    ring_client::{CONVERGENCE_TIMEOUT, parse_hashes},
+};
 use serde_json::Value;
 use tokio::time::sleep;
 
@@ -69,9 +72,9 @@ async fn upgrade(ring: &mut RingFixture, member: usize) -> anyhow::Result<BTreeM
     let sender = HttpBeaconSender {
         http: ring.http().clone(),
         nodes: ring.http_addresses(),
-        domains: domains.clone(),
+        domains,
     };
-    let beacons = FixedRateLoad::start(sender, BEACON_INTERVAL);
+    let beacons = FixedRateLoad::start(sender.clone(), BEACON_INTERVAL);
     let level = feature_level(ring).await?;
     ring.terminate(member).await?;
     ring.set_binary(member, binary()?)?;
@@ -82,12 +85,7 @@ async fn upgrade(ring: &mut RingFixture, member: usize) -> anyhow::Result<BTreeM
     }
     ring.kill(next).await?;
     restart_and_run(ring, next).await?;
-    let mut expected = BTreeMap::new();
-    let accepted = accepted(beacons.finish().await?)?;
-    for domain in domains.iter().cycle().take(accepted as usize) {
-        *expected.entry(domain.clone()).or_default() += 1;
-    }
-    Ok(expected)
+    Ok(sender.expected(accepted(beacons.finish().await?)?))
 }
 
 async fn restart_and_run(ring: &mut RingFixture, member: usize) -> anyhow::Result<()> {
@@ -145,12 +143,13 @@ async fn wait_for_equal_hashes(ring: &RingFixture) -> anyhow::Result<()> {
         for member in ring.up() {
             let path = "/api/v1/ring/hashes";
             let document = ring.admin_request(member, Method::GET, path, Value::Null);
-            let document = document.await?;
-            let groups = document.get("groups").and_then(Value::as_array);
+            let groups = parse_hashes(&document.await?)?;
             // A node omits the groups that it cannot hash.
-            let groups = groups.filter(|groups| groups.len() as u64 == PARTITIONS);
-            let groups = groups.with_context(|| format!("partitions are missing in {document}"))?;
-            hashes.push(groups.clone());
+            ensure!(
+                groups.len() as u64 == PARTITIONS,
+                "partitions are missing in {groups:?}"
+            );
+            hashes.push(groups);
         }
         hashes.dedup();
         if hashes.len() == 1 {

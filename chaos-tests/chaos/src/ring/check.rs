@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, time::Instant};
 
-use anyhow::{Context, ensure};
+use anyhow::ensure;
 use parking_lot::Mutex;
 use reqwest::Method;
 use serde_json::Value;
@@ -14,12 +14,9 @@ use ringtail_harness::{
     checkers::Violation,
     client::TestClient,
     process::WorkloadNode,
-    ring_client::CONVERGENCE_TIMEOUT,
+    ring_client::{CONVERGENCE_TIMEOUT, GroupHashes, parse_hashes},
     workload::{EventLedger, WorkloadSite},
 };
-
-/// The log index and site hashes of each group, as one node reports them.
-type GroupHashes = BTreeMap<u64, (u64, BTreeMap<String, String>)>;
 
 /// The inputs for checking a ring that has received its last event.
 pub(super) struct FinalCheck<'a> {
@@ -141,20 +138,7 @@ pub(super) async fn hashes(ring: &TestRing, node: &WorkloadNode) -> anyhow::Resu
     let document = ring
         .admin_request_to(node, Method::GET, "/api/v1/ring/hashes", Value::Null)
         .await?;
-    read_hashes(&document).with_context(|| format!("malformed hashes: {document}"))
-}
-
-/// Parses the hashes. Returns `None` if any part is malformed, because a skipped part would escape comparison.
-fn read_hashes(document: &Value) -> Option<GroupHashes> {
-    let groups = document.get("groups")?.as_array()?.iter();
-    let groups = groups.map(|group| {
-        let sites = group.get("sites")?.as_object()?.iter();
-        let sites = sites.map(|(site, hash)| Some((site.clone(), hash.as_str()?.to_owned())));
-        let index = group.get("index")?.as_u64()?;
-        let sites = sites.collect::<Option<_>>()?;
-        Some((group.get("group")?.as_u64()?, (index, sites)))
-    });
-    groups.collect()
+    parse_hashes(&document)
 }
 
 fn indexes(groups: &GroupHashes) -> BTreeMap<u64, u64> {
@@ -252,10 +236,10 @@ mod tests {
         let document =
             |hash: Value| json!({"groups": [{"group": 1, "index": 5, "sites": {"a": hash}}]});
         assert_eq!(
-            read_hashes(&document(json!("x"))),
+            parse_hashes(&document(json!("x"))).ok(),
             Some(hashes(5, &[("a", "x")]))
         );
-        assert_eq!(read_hashes(&document(Value::Null)), None);
-        assert_eq!(read_hashes(&json!({})), None);
+        parse_hashes(&document(Value::Null)).unwrap_err();
+        parse_hashes(&json!({})).unwrap_err();
     }
 }
