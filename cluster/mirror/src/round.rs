@@ -38,7 +38,7 @@ pub(crate) struct MirrorRound<'a> {
 /// The state of a write after waiting for it up to the time limit.
 enum WriteState {
     Done(SiteWriteResult),
-    InBackground {
+    OnBlockingPool {
         site: SiteGeneration,
         /// The lowest index of the site's change records.
         first: Option<LogIndex>,
@@ -198,7 +198,7 @@ impl MirrorRound<'_> {
         while let Some(state) = writing.next().await {
             match state {
                 WriteState::Done(written) => self.record_write(leader_state, written, outcome)?,
-                WriteState::InBackground {
+                WriteState::OnBlockingPool {
                     site,
                     first,
                     writing,
@@ -241,7 +241,7 @@ impl MirrorRound<'_> {
             return WriteState::Done(written);
         }
         match Arc::clone(self.slow_write_permits).try_acquire_owned() {
-            Ok(permit) => WriteState::InBackground {
+            Ok(permit) => WriteState::OnBlockingPool {
                 site,
                 first,
                 writing: writing.inspect(move |_| drop(permit)).boxed(),
