@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use crate::error::ArchiveError;
+use crate::{cluster_file::ARCHIVE_PATH, error::ArchiveError};
 
 /// Syncs a file and all folders between it and the archive's directory. The object store writes and renames files
 /// without syncing them.
@@ -25,7 +25,8 @@ pub(crate) async fn sync(
 
 /// Removes staging files (`name#1`, `name#2`, …). Complete files have been renamed, so these are partial writes.
 ///
-/// Only this process writes to the directory, so no write is in progress while it opens the archive.
+/// Only this process writes objects to the directory, so no such write is in progress while it opens the archive.
+/// Another one may be trying to claim the directory, so the staging files of the claim are left alone.
 pub(crate) async fn sweep(directory: &Path) -> Result<(), ArchiveError> {
     let root = directory.to_owned();
     let shown = directory.display().to_string();
@@ -41,7 +42,7 @@ fn sweep_folder(folder: &Path) -> io::Result<()> {
         let entry = entry?;
         if entry.file_type()?.is_dir() {
             sweep_folder(&entry.path())?;
-        } else if entry.file_name().to_str().is_some_and(is_staged) {
+        } else if entry.file_name().to_str().is_some_and(is_staged_object) {
             tracing::info!(path = %entry.path().display(), "removing a partial file left by a crash");
             fs::remove_file(entry.path())?;
         }
@@ -49,10 +50,10 @@ fn sweep_folder(folder: &Path) -> io::Result<()> {
     Ok(())
 }
 
-fn is_staged(name: &str) -> bool {
-    let number = name.rsplit_once('#').map(|(_, number)| number);
-    number.is_some_and(|number| {
-        !number.is_empty() && number.bytes().all(|digit| digit.is_ascii_digit())
+fn is_staged_object(name: &str) -> bool {
+    name.rsplit_once('#').is_some_and(|(target, number)| {
+        let is_number = !number.is_empty() && number.bytes().all(|digit| digit.is_ascii_digit());
+        is_number && !Path::new(ARCHIVE_PATH).ends_with(target)
     })
 }
 

@@ -89,7 +89,11 @@ async fn opening_the_archive_removes_partial_files_left_by_a_crash() {
     fs::write(format!("{}#1", file.display()), "half").unwrap();
     fs::write(format!("{}#23", file.display()), "half").unwrap();
     assert_eq!(files(directory.path()).len(), 4);
+    // Another process may be writing its claim.
+    let claim = directory.path().join("v1/cluster.json#1");
+    fs::write(&claim, "half").unwrap();
     let archive = Archive::open(location(), "ring").await.unwrap();
+    fs::remove_file(claim).unwrap();
     assert_eq!(files(directory.path()).len(), 2);
     assert_eq!(archive.get(&built.object).await.unwrap(), built.bytes);
 }
