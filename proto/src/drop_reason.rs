@@ -78,6 +78,12 @@ drop_reasons! {
     Suspended = 17, "suspended";
     /// The site has reached its limit of events for the month.
     OverQuota = 18, "over_quota";
+    /// The visitor's address is in one of the site's excluded networks.
+    ExcludedAddress = 19, "excluded_address";
+    /// The visitor is in one of the site's excluded countries.
+    ExcludedCountry = 20, "excluded_country";
+    /// The page is on one of the site's excluded hosts.
+    ExcludedHost = 21, "excluded_host";
 }
 
 impl DropReason {

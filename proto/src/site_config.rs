@@ -1,5 +1,7 @@
 //! The site settings that are stored as one JSON record.
 
+use std::net::IpAddr;
+
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 /// The settings of a site that need no stored command. Every new setting is a field here.
@@ -17,6 +19,16 @@ pub struct SiteConfig {
     pub ignored_referrers: Vec<String>,
     /// The hosts that count as a source although they are on the built-in list. Subdomains are included.
     pub counted_referrers: Vec<String>,
+    /// The IP addresses and networks whose events are dropped.
+    pub excluded_addresses: Vec<String>,
+    /// The codes of the countries whose events are dropped.
+    pub excluded_countries: Vec<String>,
+    /// The hosts whose pages' events are dropped. Subdomains are included.
+    pub excluded_hosts: Vec<String>,
+    /// Whether anyone may view the dashboard.
+    pub public: bool,
+    /// The origins whose pages may show the dashboard in a frame.
+    pub embed_origins: Vec<String>,
 }
 
 impl Default for SiteConfig {
@@ -26,6 +38,11 @@ impl Default for SiteConfig {
             excluded_paths: Vec::new(),
             ignored_referrers: Vec::new(),
             counted_referrers: Vec::new(),
+            excluded_addresses: Vec::new(),
+            excluded_countries: Vec::new(),
+            excluded_hosts: Vec::new(),
+            public: false,
+            embed_origins: Vec::new(),
         }
     }
 }
@@ -42,15 +59,62 @@ impl SettingsSchema for SiteConfig {
         let is_pattern = |entry: &str| entry.starts_with(['/', '*']) && !entry.contains('?');
         let pattern = "a path pattern without a query, such as /admin/**";
         check_list("excluded_paths", &self.excluded_paths, is_pattern, pattern)?;
-        let is_host = |entry: &str| {
-            let is_letter = |byte: u8| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_');
-            let is_label = |label: &str| !label.is_empty() && label.bytes().all(is_letter);
-            entry.contains('.') && entry.split('.').all(is_label)
-        };
+        let is_domain = |entry: &str| entry.contains('.') && is_host(entry);
         let host = "a host name in lower case, such as pay.example.com";
-        check_list("ignored_referrers", &self.ignored_referrers, is_host, host)?;
-        check_list("counted_referrers", &self.counted_referrers, is_host, host)
+        check_list(
+            "ignored_referrers",
+            &self.ignored_referrers,
+            is_domain,
+            host,
+        )?;
+        check_list(
+            "counted_referrers",
+            &self.counted_referrers,
+            is_domain,
+            host,
+        )?;
+        check_list("excluded_hosts", &self.excluded_hosts, is_host, host)?;
+        let network = "an IP address or a network, such as 192.0.2.0/24";
+        check_list(
+            "excluded_addresses",
+            &self.excluded_addresses,
+            is_network,
+            network,
+        )?;
+        let is_code = |entry: &str| matches!(entry.as_bytes(), [b'A'..=b'Z', b'A'..=b'Z']);
+        let code = "a country code, such as DE";
+        check_list(
+            "excluded_countries",
+            &self.excluded_countries,
+            is_code,
+            code,
+        )?;
+        let origin = "an origin, such as https://example.com";
+        check_list("embed_origins", &self.embed_origins, is_origin, origin)
     }
+}
+
+fn is_host(text: &str) -> bool {
+    let is_letter = |byte: u8| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_');
+    let is_label = |label: &str| !label.is_empty() && label.bytes().all(is_letter);
+    text.split('.').all(is_label)
+}
+
+fn is_network(text: &str) -> bool {
+    let (address, prefix) = text.split_once('/').unwrap_or((text, "0"));
+    match (address.parse::<IpAddr>(), prefix.parse::<u8>()) {
+        (Ok(address), Ok(prefix)) => prefix <= if address.is_ipv4() { 32 } else { 128 },
+        _ => false,
+    }
+}
+
+/// Origins are copied into a `Content-Security-Policy` header, so this accepts no wildcards or separators.
+fn is_origin(text: &str) -> bool {
+    let Some(("http" | "https", authority)) = text.split_once("://") else {
+        return false;
+    };
+    let (host, port) = authority.split_once(':').unwrap_or((authority, "0"));
+    is_host(host) && !port.starts_with('+') && port.parse::<u16>().is_ok()
 }
 
 fn check_list(

@@ -10,14 +10,22 @@ use crate::{
 /// The maximum length in bytes of the names of goals, keys, property keys and parameters.
 pub const NAME_BYTES_MAX: usize = 120;
 
-pub(crate) fn check_name(field: &str, name: &str) -> Result<(), MetadataError> {
+/// Checks a required display name.
+///
+/// # Errors
+/// Fails if the name is empty or too long, or has control characters.
+pub fn check_name(field: &str, name: &str) -> Result<(), MetadataError> {
     if name.trim().is_empty() {
         return Err(MetadataError::invalid(field, "it is empty"));
     }
     check_text(field, name, NAME_BYTES_MAX)
 }
 
-pub(crate) fn check_text(field: &str, text: &str, bytes_max: usize) -> Result<(), MetadataError> {
+/// Checks one line of text.
+///
+/// # Errors
+/// Fails if the text is too long or has control characters.
+pub fn check_text(field: &str, text: &str, bytes_max: usize) -> Result<(), MetadataError> {
     if text.len() > bytes_max {
         let reason = format!("it has {} bytes; the maximum is {bytes_max}", text.len());
         return Err(MetadataError::invalid(field, reason));

@@ -52,7 +52,7 @@ pub use access::{
 pub use domain::{DOMAIN_BYTES_MAX, Domain};
 pub use error::MetadataError;
 pub use feature_level::{FEATURE_LEVEL, LEVEL_5, LEVEL_6, LEVEL_7};
-pub use fields::NAME_BYTES_MAX;
+pub use fields::{NAME_BYTES_MAX, check_name, check_text};
 pub use handle::{
     consensus::{AppliedMetadataEntry, Consensus},
     leader_link::{MetadataLeaderLink, MetadataLinkError},

@@ -251,11 +251,10 @@ impl MetadataMachine {
             let record = AuditRecord {
                 index,
                 at: head.at,
-                site: self
-                    .shared
-                    .view
-                    .key_of_actor(&entry.who)
-                    .and_then(|key| key.site),
+                site: match self.shared.view.key_of_actor(&entry.who) {
+                    Some(key) => key.site,
+                    None => AuditRecord::share_of_user(&entry.who),
+                },
                 who: entry.who,
                 why: entry.why,
                 what: summary,

@@ -211,6 +211,11 @@ impl MetadataView {
         sites
     }
 
+    /// Visits all sites in arbitrary order. There may be a million.
+    pub fn for_each_site(&self, visit: impl FnMut(&Arc<Site>)) {
+        self.tables().sites.for_each(visit);
+    }
+
     /// Returns the sites whose records match, ordered by id. Sites without records are not visited.
     #[must_use]
     pub fn sites_by_records(&self, matches: impl Fn(&SiteRecords) -> bool) -> Vec<Arc<Site>> {

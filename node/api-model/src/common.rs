@@ -14,6 +14,66 @@ pub struct ErrorBody {
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(required))]
     pub kind: String,
+    /// The specific reason, for errors to which a client may want to react.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub code: Option<ErrorCode>,
+}
+
+/// The specific reason of an error.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum ErrorCode {
+    /// The email address or the password is wrong.
+    WrongPassword,
+    /// The account has a second factor, so `totp` is required.
+    TotpRequired,
+    /// The code is wrong or was already used.
+    WrongTotp,
+    /// The shared link needs a password.
+    LinkPasswordRequired,
+    /// Too many attempts were made for this account or from this address.
+    TooManyAttempts,
+    /// The account has no password, so it must sign in again before this change.
+    SignInAgain,
+    /// The new password is too short, too long or easy to guess.
+    WeakPassword,
+    /// The text is not an email address.
+    InvalidEmail,
+    /// Another account has this email address.
+    EmailTaken,
+    /// The link is unknown, used or expired.
+    InvalidLink,
+    /// The invitation was sent to another email address.
+    WrongRecipient,
+    /// The node does not let the caller create an account.
+    SignUpClosed,
+    /// The node does not send email.
+    NoMail,
+    /// The change would leave a team without an owner, or the service without an operator.
+    LastOwner,
+    /// The team still owns sites.
+    TeamHasSites,
+    /// Another site has this domain.
+    DomainTaken,
+    /// Neither the DNS record nor the file holds the token.
+    DomainNotProved,
+    /// A limit on teams, sites, members or invitations is reached.
+    LimitReached,
+}
+
+/// Selects one page of a list.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(default)]
+pub struct PageParameters {
+    /// Includes only entries that match this text.
+    pub search: Option<String>,
+    /// The `next` value of the previous page.
+    pub after: Option<String>,
+    /// The page size: 100 by default and 1,000 at most.
+    pub limit: Option<usize>,
 }
 
 /// A 64-bit id. It is sent as a decimal string, because JavaScript numbers are exact only up to 2^53.

@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{ApiTime, TextId};
+use crate::{ApiTime, TextId, UserDocument};
 
-/// The permission of a key or shared link.
+/// The permission of a caller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(rename_all = "snake_case")]
@@ -15,8 +15,10 @@ pub enum CallerScope {
     Write,
     /// Does everything.
     Admin,
-    /// Views the dashboard of one site through a shared link.
+    /// Views the dashboard of one site through a shared link, or because it is public.
     Link,
+    /// Does what the roles of an account allow. An operator's account has the scope `admin` instead.
+    Account,
 }
 
 impl CallerScope {
@@ -28,6 +30,7 @@ impl CallerScope {
             Self::Write => "write",
             Self::Admin => "admin",
             Self::Link => "link",
+            Self::Account => "account",
         }
     }
 }
@@ -129,7 +132,7 @@ pub struct SignInLinkDocument {
     pub expires_seconds: u64,
 }
 
-/// Credentials for signing in. Exactly one of the fields is required.
+/// Credentials for signing in. Exactly one of `email`, `code` and `key` is required.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
@@ -138,14 +141,22 @@ pub struct SignInRequest {
     pub code: Option<String>,
     /// The secret of a key or shared link.
     pub key: Option<String>,
+    /// The email address of an account.
+    pub email: Option<String>,
+    /// The password of the account or shared link.
+    pub password: Option<String>,
+    /// A code from the authenticator app or a recovery code, if the account has a second factor.
+    pub totp: Option<String>,
 }
 
 /// The result of signing in.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct SignInResponse {
-    /// The secret that the cookie holds.
-    pub token: String,
+    /// The secret that the cookie holds, for a key or shared link. The secret of an account is only in its cookie.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub token: Option<String>,
 }
 
 /// An optional feature of a node.
@@ -167,10 +178,14 @@ pub struct SessionDocument {
     pub name: String,
     /// The caller's permission.
     pub scope: CallerScope,
-    /// The domain of the caller's only site, or null for all sites.
+    /// The domain of the caller's only site, or null for all sites and for an account.
     pub site: Option<String>,
     /// The optional features that this node offers.
     pub features: Vec<NodeFeature>,
+    /// The account, unless the caller uses a key or link.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub user: Option<UserDocument>,
 }
 
 /// Selects entries of the audit log.

@@ -6,6 +6,7 @@
 //!
 //! This crate depends on no other part of Ringtail, so that the generator builds in seconds.
 
+mod accounts;
 mod alerts;
 mod archive;
 mod collect;
@@ -19,6 +20,7 @@ mod generate;
 pub mod generated_file;
 mod imports;
 mod keys;
+mod overview;
 mod policy;
 mod quotas;
 mod records;
@@ -28,11 +30,12 @@ mod ring;
 mod routes;
 mod sites;
 mod status;
+mod teams;
 
 pub use self::{
-    alerts::*, archive::*, collect::*, common::*, erasures::*, events::*, forecast::*, imports::*,
-    keys::*, policy::*, quotas::*, records::*, reports::*, reprocess::*, ring::*, routes::*,
-    sites::*, status::*,
+    accounts::*, alerts::*, archive::*, collect::*, common::*, erasures::*, events::*, forecast::*,
+    imports::*, keys::*, overview::*, policy::*, quotas::*, records::*, reports::*, reprocess::*,
+    ring::*, routes::*, sites::*, status::*, teams::*,
 };
 
 /// The OpenAPI document of the HTTP API.

@@ -9,19 +9,31 @@ pub enum AccessPolicy {
     Public,
     /// No credentials, but a write key unlocks more fields. The gateway checks the key.
     OptionalWriteKey,
-    /// Any key or shared link. The response contains only data that the caller may see.
+    /// Any key, account or shared link. The response contains only data that the caller may see.
     AnyCaller,
-    /// Any key, but no shared link.
+    /// Any key, but no account or shared link.
     AnyKey,
-    /// A read key of the site, or a shared link to it.
+    /// Any account.
+    Account,
+    /// Any account, or an admin key for all sites.
+    AccountOrOperator,
+    /// A viewer of the site, a read key of it, or a shared link to it.
     ViewSite,
-    /// A read key of the site.
+    /// An editor or a read key of the site.
     ReadSite,
-    /// A write key of the site.
+    /// An editor or a write key of the site.
     WriteSite,
-    /// An admin key of the site.
+    /// An editor or an admin key of the site.
     AdminSite,
-    /// An admin key for all sites.
+    /// An owner or an admin key of the site.
+    ControlSite,
+    /// An owner of the site, or an admin key for all sites.
+    OwnSite,
+    /// A member of the team, or an admin key for all sites.
+    ViewTeam,
+    /// An owner of the team, or an admin key for all sites.
+    OwnTeam,
+    /// An operator: an admin key for all sites, or an account with the same rights.
     AdminGlobal,
     /// A read key. The SQL server checks it, because Flight SQL has a handshake of its own.
     SqlSession,
@@ -36,15 +48,36 @@ impl AccessPolicy {
         match self {
             Self::Public => "public",
             Self::OptionalWriteKey => "public; a write key is optional",
-            Self::AnyCaller => "any key or shared link",
+            Self::AnyCaller => "any key, account or shared link",
             Self::AnyKey => "any key",
-            Self::ViewSite => "read key or shared link",
-            Self::ReadSite | Self::SqlSession => "read key",
-            Self::WriteSite => "write key",
-            Self::AdminSite => "admin key",
-            Self::AdminGlobal => "admin key for all sites",
+            Self::Account => "any account",
+            Self::AccountOrOperator => "any account, or operator",
+            Self::ViewSite => "viewer, read key or shared link",
+            Self::ReadSite => "editor or read key",
+            Self::WriteSite => "editor or write key",
+            Self::AdminSite => "editor or admin key",
+            Self::ControlSite => "owner or admin key",
+            Self::OwnSite => "owner or operator",
+            Self::ViewTeam => "member of the team, or operator",
+            Self::OwnTeam => "owner of the team, or operator",
+            Self::AdminGlobal => "operator",
+            Self::SqlSession => "read key",
             Self::Peer => "node certificate",
         }
+    }
+
+    /// Returns `true` if a change under this policy counts towards the caller's `changes_per_minute`.
+    #[must_use]
+    pub const fn is_administrative(self) -> bool {
+        matches!(
+            self,
+            Self::Account
+                | Self::AccountOrOperator
+                | Self::AdminSite
+                | Self::ControlSite
+                | Self::OwnSite
+                | Self::OwnTeam
+        )
     }
 
     /// Returns the policy of a gRPC call such as `/ringtail.v1.Admin/AddSite`, or `None` if it has none.
@@ -79,9 +112,9 @@ pub const RPC_POLICIES: &[(&str, AccessPolicy)] = &[
     ("ringtail.v1.Admin/ListSegments", AccessPolicy::ViewSite),
     ("ringtail.v1.Admin/AddAnnotation", AccessPolicy::AdminSite),
     ("ringtail.v1.Admin/ListAnnotations", AccessPolicy::ViewSite),
-    ("ringtail.v1.Admin/AddKey", AccessPolicy::AdminSite),
-    ("ringtail.v1.Admin/ListKeys", AccessPolicy::AdminSite),
-    ("ringtail.v1.Admin/RevokeKey", AccessPolicy::AdminSite),
+    ("ringtail.v1.Admin/AddKey", AccessPolicy::ControlSite),
+    ("ringtail.v1.Admin/ListKeys", AccessPolicy::ControlSite),
+    ("ringtail.v1.Admin/RevokeKey", AccessPolicy::ControlSite),
     ("ringtail.v1.Admin/Status", AccessPolicy::AdminGlobal),
     ("arrow.flight.protocol.FlightService/*", AccessPolicy::SqlSession),
     ("grpc.health.v1.Health/*", AccessPolicy::Public),

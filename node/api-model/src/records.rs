@@ -102,6 +102,9 @@ pub struct NewSharedLink {
     pub name: String,
     /// Days until the link expires, 1 to 3,653. Without it, the link never expires.
     pub expires_days: Option<u32>,
+    /// A password of 8 to 256 characters that visitors of the link must enter.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub password: Option<String>,
 }
 
 /// A link that shows a site's dashboard without a key.
@@ -115,6 +118,9 @@ pub struct LinkDocument {
     pub name: String,
     /// When the link expires, or null if it never does.
     pub expires: Option<ApiTime>,
+    /// Whether the link needs a password.
+    #[serde(default)]
+    pub has_password: bool,
     /// The link with its secret. It is returned only when the link is created.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(nullable = false))]

@@ -144,18 +144,26 @@ routes! {
 
     "Sites and goals" {
         /// Lists the sites that the caller may see.
-        ListSites: GET "/api/v1/sites", AnyCaller { json::<SiteList>(200) }
+        ///
+        /// Without parameters, the response has all sites, oldest first. With any parameter, it has one page, ordered
+        /// by domain. `search` matches any part of a domain or alias.
+        ListSites: GET "/api/v1/sites", AnyCaller { query::<PageParameters>(), json::<SiteList>(200) }
+        /// Returns the visitors, sales and tracking state of the sites that the caller may view.
+        GetOverview: GET "/api/v1/overview", ViewSite { query::<OverviewParameters>(), json::<OverviewPage>(200) }
+        /// Reports whether events of a site arrive, and which ones were ignored.
+        CheckSetup: GET "/api/v1/sites/{domain}/check", ReadSite { json::<SetupCheckDocument>(200) }
         /// Adds a site. A ring holds up to 1,000,000 sites.
-        AddSite: POST "/api/v1/sites", AdminGlobal { body::<NewSite>(), json::<SiteDocument>(201) }
+        AddSite: POST "/api/v1/sites", AccountOrOperator { body::<NewSite>(), json::<SiteDocument>(201) }
         /// Returns the settings of a site.
         GetSite: GET "/api/v1/sites/{domain}", ViewSite { json::<SiteDocument>(200) }
         /// Renames, pauses or configures a site.
         ///
         /// The status is 409 if a name belongs to another site, with or without `www.`, or if the site's quota does not
-        /// let the caller claim it.
+        /// let the caller claim it. An editor cannot change `domain`, `aliases`, `archive_days`, `public` or
+        /// `embed_origins`.
         ChangeSite: PATCH "/api/v1/sites/{domain}", AdminSite { body::<SitePatch>(), json::<SiteDocument>(200) }
         /// Deletes a site and starts purging its data.
-        DeleteSite: DELETE "/api/v1/sites/{domain}", AdminGlobal { json::<ErasureDocument>(202) }
+        DeleteSite: DELETE "/api/v1/sites/{domain}", OwnSite { json::<ErasureDocument>(202) }
         /// Lists the goals of a site.
         ListGoals: GET "/api/v1/sites/{domain}/goals", ViewSite { json::<GoalList>(200) }
         /// Adds a goal, which also counts past events. A site holds up to 100 goals.
@@ -259,14 +267,15 @@ routes! {
 
     "Keys and sign-in" {
         /// Lists keys.
-        ListKeys: GET "/api/v1/keys", AdminSite { query::<KeyListParameters>(), json::<KeyPage>(200) }
+        ListKeys: GET "/api/v1/keys", ControlSite { query::<KeyListParameters>(), json::<KeyPage>(200) }
         /// Adds a key. A ring holds up to 2,500,000 keys that are not revoked.
         ///
         /// Unless the caller has a permanent key for all sites, the new key expires no later than the caller's and is
-        /// revoked together with it.
-        AddKey: POST "/api/v1/keys", AdminSite { body::<NewApiKey>(), json::<CreatedKey>(201) }
+        /// revoked together with it. A read or admin key that an account creates is revoked when the account stops
+        /// being an owner.
+        AddKey: POST "/api/v1/keys", ControlSite { body::<NewApiKey>(), json::<CreatedKey>(201) }
         /// Revokes a key, and the keys that have it as their parent.
-        RevokeKey: DELETE "/api/v1/keys/{id}", AdminSite { json::<KeyDocument>(200) }
+        RevokeKey: DELETE "/api/v1/keys/{id}", ControlSite { json::<KeyDocument>(200) }
         /// Lists the shared links of a site.
         ListLinks: GET "/api/v1/sites/{domain}/links", AdminSite { json::<LinkList>(200) }
         /// Creates a shared link. A site holds up to 100 links.
@@ -280,12 +289,160 @@ routes! {
         /// Signs a browser in by setting a cookie.
         ///
         /// This route requires `Content-Type: application/json`. The status is 401 if the code or secret is unknown,
-        /// used or expired, and 409 if a shared link would replace a key.
+        /// used or expired, or if the password is wrong. It is 409 if a shared link would replace a key or account,
+        /// and 429 after too many failed attempts.
         SignIn: POST "/api/v1/sign-in", Public { body::<SignInRequest>(), json::<SignInResponse>(200) }
-        /// Returns the identity of the caller, and extends the cookie to 90 days.
+        /// Returns the ways to sign in.
+        GetSignInOptions: GET "/api/v1/sign-in", Public { json::<SignInOptions>(200) }
+        /// Redirects the browser to the single sign-on provider.
+        StartSso: GET "/api/v1/sso", Public { query::<SsoStartParameters>(), empty(303) }
+        /// Completes a single sign-on. Register this URL with the provider.
+        ///
+        /// After a failure, the browser is redirected to `/-/sign-in?sso=failed`, or to `/-/sign-in?sso=no_account`.
+        FinishSso: GET "/api/v1/sso/callback", Public { query::<SsoCallbackParameters>(), empty(303) }
+        /// Returns the identity of the caller, and renews the cookie.
         GetSession: GET "/api/v1/session", AnyCaller { json::<SessionDocument>(200) }
-        /// Signs the browser out. The key stays valid.
+        /// Signs the browser out. The session of an account is revoked; a key stays valid.
         SignOut: DELETE "/api/v1/session", Public { empty(204) }
+    }
+
+    "Accounts" {
+        /// Mails a link that creates an account, if sign-up is open.
+        ///
+        /// The response is the same whether or not the address has an account.
+        SignUp: POST "/api/v1/sign-up", Public { body::<EmailLinkRequest>(), empty(202) }
+        /// Mails a link that sets a new password.
+        ///
+        /// The response is the same whether or not the address has an account.
+        RequestPasswordReset: POST "/api/v1/password-resets", Public { body::<EmailLinkRequest>(), empty(202) }
+        /// Describes the link `/-/link#TOKEN` without using it. The status is 404 if it is unknown, used or expired.
+        InspectAccountLink: POST "/api/v1/account-links/inspect", Public {
+            body::<AccountLinkToken>(), json::<AccountLinkDocument>(200)
+        }
+        /// Uses a link and signs the browser in. For an invitation, this creates an account.
+        UseAccountLink: POST "/api/v1/account-links/use", Public {
+            body::<AccountLinkUse>(), json::<AccountLinkResult>(200)
+        }
+        /// Accepts an invitation with the caller's account.
+        AcceptInvitation: POST "/api/v1/account/invitations", Account {
+            body::<AccountLinkToken>(), json::<AccountLinkResult>(200)
+        }
+        /// Changes the caller's name or language.
+        ChangeAccount: PATCH "/api/v1/account", Account { body::<AccountPatch>(), json::<UserDocument>(200) }
+        /// Deletes the caller's account, and the teams that have no other member.
+        ///
+        /// The status is 409 while the caller is the last owner of a team with sites or other members. As in the
+        /// following routes, the status is 403 if the password or code is wrong.
+        DeleteAccount: POST "/api/v1/account/delete", Account { body::<Reauthentication>(), empty(204) }
+        /// Changes the caller's password, ends all sessions and sets a new cookie.
+        ChangePassword: POST "/api/v1/account/password", Account { body::<PasswordChange>(), empty(204) }
+        /// Creates a secret for an authenticator app. It has no effect until it is enabled.
+        StartTotp: POST "/api/v1/account/totp", Account { body::<Reauthentication>(), json::<TotpSetupDocument>(200) }
+        /// Enables the new secret, ends all sessions and sets a new cookie.
+        EnableTotp: POST "/api/v1/account/totp/enable", Account { body::<TotpCode>(), json::<RecoveryCodeList>(200) }
+        /// Removes the second factor, ends all sessions and sets a new cookie.
+        DisableTotp: POST "/api/v1/account/totp/disable", Account { body::<Reauthentication>(), empty(204) }
+        /// Replaces the recovery codes.
+        RenewRecoveryCodes: POST "/api/v1/account/recovery-codes", Account {
+            body::<Reauthentication>(), json::<RecoveryCodeList>(200)
+        }
+        /// Lists the caller's sessions. An account has up to 50; a further one ends the oldest.
+        ListAccountSessions: GET "/api/v1/account/sessions", Account { json::<AccountSessionList>(200) }
+        /// Revokes all sessions of the caller except the current one.
+        RevokeOtherSessions: DELETE "/api/v1/account/sessions", Account { empty(204) }
+        /// Revokes one of the caller's sessions.
+        RevokeAccountSession: DELETE "/api/v1/account/sessions/{id}", Account { json::<RemovedRecord>(200) }
+        /// Lists users. `search` matches the start of the email address.
+        ListUsers: GET "/api/v1/users", AdminGlobal { query::<PageParameters>(), json::<UserPage>(200) }
+        /// Creates an account. The status is 409 while some node is below feature level 7.
+        AddUser: POST "/api/v1/users", AdminGlobal { body::<NewUser>(), json::<UserDocument>(201) }
+        /// Changes an account.
+        ChangeUser: PATCH "/api/v1/users/{id}", AdminGlobal { body::<UserPatch>(), json::<UserDocument>(200) }
+        /// Deletes an account, under the same conditions as its user can.
+        RemoveUser: DELETE "/api/v1/users/{id}", AdminGlobal { json::<RemovedRecord>(200) }
+        /// Creates a link with which the user chooses a password. It works once, within 24 hours.
+        AddPasswordLink: POST "/api/v1/users/{id}/password-link", AdminGlobal { json::<PasswordLinkDocument>(201) }
+    }
+
+    "Teams and members" {
+        /// Lists the caller's teams.
+        ///
+        /// For a key, and for an operator who sends `search`, it lists all teams whose names start with that text.
+        ListTeams: GET "/api/v1/teams", AccountOrOperator { query::<PageParameters>(), json::<TeamPage>(200) }
+        /// Creates a team. An account becomes its owner.
+        AddTeam: POST "/api/v1/teams", AccountOrOperator { body::<TeamName>(), json::<TeamDocument>(201) }
+        /// Returns a team.
+        GetTeam: GET "/api/v1/teams/{team}", ViewTeam { json::<TeamDocument>(200) }
+        /// Renames a team.
+        RenameTeam: PATCH "/api/v1/teams/{team}", OwnTeam { body::<TeamName>(), json::<TeamDocument>(200) }
+        /// Deletes a team. The status is 409 while it owns sites.
+        RemoveTeam: DELETE "/api/v1/teams/{team}", OwnTeam { json::<RemovedRecord>(200) }
+        /// Lists the sites of a team, ordered by domain.
+        ListTeamSites: GET "/api/v1/teams/{team}/sites", ViewTeam { query::<PageParameters>(), json::<SiteList>(200) }
+        /// Lists the members of a team.
+        ListTeamMembers: GET "/api/v1/teams/{team}/members", ViewTeam {
+            query::<PageParameters>(), json::<MemberPage>(200)
+        }
+        /// Gives an existing user a role in a team, without an invitation.
+        AddTeamMember: POST "/api/v1/teams/{team}/members", AdminGlobal {
+            body::<NewMember>(), json::<MemberDocument>(201)
+        }
+        /// Changes the role of a member of a team.
+        ChangeTeamMember: PATCH "/api/v1/teams/{team}/members/{id}", OwnTeam {
+            body::<RoleChange>(), json::<MemberDocument>(200)
+        }
+        /// Removes a member from a team.
+        RemoveTeamMember: DELETE "/api/v1/teams/{team}/members/{id}", OwnTeam { json::<RemovedRecord>(200) }
+        /// Removes the caller from the members of a team.
+        LeaveTeam: DELETE "/api/v1/teams/{team}/membership", Account { empty(204) }
+        /// Lists the open invitations to a team.
+        ListTeamInvitations: GET "/api/v1/teams/{team}/invitations", OwnTeam { json::<InvitationList>(200) }
+        /// Invites a person to a team. The invitation works once, within seven days.
+        AddTeamInvitation: POST "/api/v1/teams/{team}/invitations", OwnTeam {
+            body::<NewInvitation>(), json::<InvitationDocument>(201)
+        }
+        /// Revokes an invitation to a team.
+        RemoveTeamInvitation: DELETE "/api/v1/teams/{team}/invitations/{id}", OwnTeam {
+            json::<RemovedRecord>(200)
+        }
+        /// Lists the members of a site. The members of its team are not included.
+        ListSiteMembers: GET "/api/v1/sites/{domain}/members", OwnSite {
+            query::<PageParameters>(), json::<MemberPage>(200)
+        }
+        /// Gives an existing user a role in a site, without an invitation.
+        AddSiteMember: POST "/api/v1/sites/{domain}/members", AdminGlobal {
+            body::<NewMember>(), json::<MemberDocument>(201)
+        }
+        /// Changes the role of a member of a site.
+        ChangeSiteMember: PATCH "/api/v1/sites/{domain}/members/{id}", OwnSite {
+            body::<RoleChange>(), json::<MemberDocument>(200)
+        }
+        /// Removes a member from a site.
+        RemoveSiteMember: DELETE "/api/v1/sites/{domain}/members/{id}", OwnSite { json::<RemovedRecord>(200) }
+        /// Removes the caller from the members of a site.
+        LeaveSite: DELETE "/api/v1/sites/{domain}/membership", Account { empty(204) }
+        /// Lists the open invitations to a site.
+        ListSiteInvitations: GET "/api/v1/sites/{domain}/invitations", OwnSite { json::<InvitationList>(200) }
+        /// Invites a person to a site. The invitation works once, within seven days.
+        AddSiteInvitation: POST "/api/v1/sites/{domain}/invitations", OwnSite {
+            body::<NewInvitation>(), json::<InvitationDocument>(201)
+        }
+        /// Revokes an invitation to a site.
+        RemoveSiteInvitation: DELETE "/api/v1/sites/{domain}/invitations/{id}", OwnSite {
+            json::<RemovedRecord>(200)
+        }
+        /// Moves a site to another team. The caller must own the team that has it.
+        TransferSite: POST "/api/v1/sites/{domain}/transfer", OwnSite {
+            body::<SiteTransfer>(), json::<SiteDocument>(200)
+        }
+        /// Returns the token that proves control of a domain. The status is 403 unless sign-up is open.
+        StartDomainClaim: POST "/api/v1/domain-claims", Account {
+            body::<DomainClaim>(), json::<DomainClaimDocument>(200)
+        }
+        /// Checks the proof, takes the domain from the site that has it, and adds a new site.
+        ///
+        /// The former site keeps its data under a name that ends in `.invalid`. A site without a team keeps its domain.
+        FinishDomainClaim: POST "/api/v1/domain-claims/verify", Account { body::<NewSite>(), json::<SiteDocument>(201) }
     }
 
     "Imports" {
@@ -320,7 +477,7 @@ routes! {
         /// possible in the current state.
         StepReprocess: POST "/api/v1/sites/{domain}/reprocess/{step}", AdminSite { json::<GenerationsDocument>(200) }
         /// Starts erasing a visitor or user. The status is 409 if the site cannot be rebuilt from the archive.
-        Erase: POST "/api/v1/sites/{domain}/erasures", AdminSite { body::<NewErasure>(), json::<ErasureDocument>(202) }
+        Erase: POST "/api/v1/sites/{domain}/erasures", ControlSite { body::<NewErasure>(), json::<ErasureDocument>(202) }
         /// Lists the erasures of the sites that the caller administers.
         ListErasures: GET "/api/v1/erasures", AnyCaller { json::<ErasureList>(200) }
         /// Returns an erasure of a site that the caller administers.
@@ -384,7 +541,8 @@ routes! {
         Robots: GET "/robots.txt", Public { content(200, TEXT) }
         /// Returns the icon of the dashboard.
         Favicon: GET "/favicon.ico", Public { content(200, ICON) }
-        /// Returns the dashboard or one of its files. `/DOMAIN` opens the dashboard of a site.
+        /// Returns the dashboard or one of its files. `/DOMAIN` opens the dashboard of a site, and its other pages
+        /// are below `/-/` and `/DOMAIN/-/`.
         Dashboard: GET "/{path}", Public { content(200, HTML) }
     }
 }

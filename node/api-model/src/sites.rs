@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{ApiTime, TextId};
+use crate::{ApiTime, MemberRole, TeamDocument, TextId};
 
 /// A site and its settings.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -50,6 +50,29 @@ pub struct SiteDocument {
     /// Hosts that count as a source although they are ignored by default.
     #[serde(default)]
     pub counted_referrers: Vec<String>,
+    /// IP addresses and networks whose events are dropped. The list is empty for callers who may not change it.
+    #[serde(default)]
+    pub excluded_addresses: Vec<String>,
+    /// Codes of the countries whose events are dropped.
+    #[serde(default)]
+    pub excluded_countries: Vec<String>,
+    /// Hosts whose pages' events are dropped.
+    #[serde(default)]
+    pub excluded_hosts: Vec<String>,
+    /// Whether anyone may view the dashboard.
+    #[serde(default)]
+    pub public: bool,
+    /// The origins whose pages may embed the dashboard.
+    #[serde(default)]
+    pub embed_origins: Vec<String>,
+    /// The role of the caller's account. An operator has the role `owner`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub role: Option<MemberRole>,
+    /// The team that owns the site. Only accounts and admin keys for all sites see it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub team: Option<TeamDocument>,
 }
 
 /// The sites that the caller may see.
@@ -58,6 +81,10 @@ pub struct SiteDocument {
 pub struct SiteList {
     /// The sites.
     pub sites: Vec<SiteDocument>,
+    /// The `after` parameter for the next page, if there is one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub next: Option<String>,
     /// Proxies that send `X-Forwarded-For` but are not in `trusted_proxies`. Present only for a global admin key,
     /// and only if there are any.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -74,6 +101,9 @@ pub struct NewSite {
     /// The IANA time zone in which days begin and end. The default is `UTC`.
     #[serde(default = "utc")]
     pub timezone: String,
+    /// The id of the team that owns the site. By default, an account uses the first team that it owns or a new one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub team: Option<u64>,
 }
 
 fn utc() -> String {
@@ -140,6 +170,21 @@ pub struct SitePatch {
     /// Up to 50 hosts that count as a source although they are ignored by default.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub counted_referrers: Option<Vec<String>>,
+    /// Up to 50 IP addresses or networks, such as `192.0.2.0/24`, whose events are dropped.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub excluded_addresses: Option<Vec<String>>,
+    /// Up to 50 codes of countries, such as `DE`, whose events are dropped.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub excluded_countries: Option<Vec<String>>,
+    /// Up to 50 hosts whose pages' events are dropped. Subdomains are included.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub excluded_hosts: Option<Vec<String>>,
+    /// Lets anyone view the dashboard, including revenue.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub public: Option<bool>,
+    /// Up to 50 origins, such as `https://example.org`, whose pages may show `/DOMAIN?embed` in a frame.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub embed_origins: Option<Vec<String>>,
 }
 
 /// A conversion goal.

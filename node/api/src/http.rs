@@ -1,5 +1,6 @@
 //! The node's HTTP API: thin handlers over the services. The beacon routes are in the gateway crate.
 
+mod accounts;
 mod app;
 mod archive;
 mod assets;
@@ -27,10 +28,13 @@ mod routes;
 mod session;
 mod sign_in;
 mod sites;
+mod sso;
 mod status;
 mod subscribe;
+mod teams;
 #[cfg(feature = "forecast")]
 mod unsubscribe;
+mod users;
 
 use std::sync::Arc;
 
@@ -43,10 +47,7 @@ use actix_web::{
 };
 use ringtail_membership::{LifecycleState, NodeLifecycle};
 use ringtail_proto::ErrorKind;
-use ringtail_services::{
-    ApiError,
-    access::{AccessControl, bearer_secret},
-};
+use ringtail_services::{ApiError, access::bearer_secret};
 
 use self::error::HttpError;
 
@@ -118,16 +119,33 @@ where
     }
 }
 
-/// Returns the unverified credential of a request: its `Authorization` header, or else its session cookie.
-fn secret(access: &AccessControl, request: &HttpRequest) -> Result<String, ApiError> {
+/// The unverified credential of a request.
+enum Credential {
+    Header(String),
+    Cookie(String),
+}
+
+/// Returns the `Authorization` header of a request, or else its session cookie.
+fn credential(request: &HttpRequest) -> Result<Credential, ApiError> {
     let header = request.headers().get(header::AUTHORIZATION);
     let header = header.and_then(|value| value.to_str().ok());
     if header.is_none()
-        && let Some(secret) = session::secret(access, request)?
+        && let Some(secret) = session::secret(request)?
     {
-        return Ok(secret);
+        return Ok(Credential::Cookie(secret));
     }
-    bearer_secret(header).map(str::to_owned)
+    Ok(Credential::Header(bearer_secret(header)?.to_owned()))
+}
+
+/// Returns a service that the application has registered.
+fn service<T: 'static>(request: &HttpRequest) -> Result<&T, ApiError> {
+    let service = request.app_data::<web::Data<T>>().map(web::Data::get_ref);
+    service.ok_or_else(|| {
+        ApiError::internal(format!(
+            "the application has no {}",
+            std::any::type_name::<T>()
+        ))
+    })
 }
 
 /// Returns a response with an already serialized JSON body.

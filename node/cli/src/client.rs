@@ -116,6 +116,25 @@ impl Client {
         self.send(Method::GET, path, None).await
     }
 
+    /// Fetches all pages of a list and joins their entries, which are in `field`. `path` must have a query string.
+    pub(super) async fn get_all_pages<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        field: &str,
+    ) -> Result<Reply<T>, ExitError> {
+        let (mut entries, mut after) = (Vec::new(), String::new());
+        loop {
+            let mut page = self.get::<Value>(&format!("{path}{after}")).await?.body;
+            if let Some(Value::Array(more)) = page.get_mut(field).map(Value::take) {
+                entries.extend(more);
+            }
+            match page.get("next").and_then(Value::as_str) {
+                Some(next) => after = format!("&after={}", encoded(next)),
+                None => return Reply::parse(serde_json::json!({field: entries})),
+            }
+        }
+    }
+
     /// Fetches a JSON document, retrying while the server is unavailable.
     pub(super) async fn get_with_retries<T: DeserializeOwned>(
         &self,

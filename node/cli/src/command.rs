@@ -8,9 +8,9 @@ use futures::future::LocalBoxFuture;
 use super::{
     alert, archive, audit, backup,
     client::{Client, LocalNode, server_address},
-    dashboard, erase, event, export, forecast, goal, import, key,
+    dashboard, erase, event, export, forecast, goal, import, key, member,
     output::Output,
-    query, quota, record, reprocess, ring, site, status, subscribe, token,
+    query, quota, record, reprocess, ring, site, status, subscribe, token, user,
 };
 use crate::exit::ExitError;
 
@@ -78,6 +78,10 @@ pub enum ClientCommand {
     Quota(RemoteArguments<quota::QuotaArguments>),
     /// Show the events of each site in a month.
     Usage(RemoteArguments<quota::UsageArguments>),
+    /// Add, list, change and remove accounts.
+    User(RemoteArguments<user::UserArguments>),
+    /// Add, list and remove the members of a site or team.
+    Member(RemoteArguments<member::MemberArguments>),
 }
 
 /// A command's own arguments together with the server options.
@@ -156,6 +160,8 @@ impl ClientCommand {
             Self::Audit(command) => command.run(local, audit::run),
             Self::Quota(command) => command.run(local, quota::run),
             Self::Usage(command) => command.run(local, quota::usage),
+            Self::User(command) => command.run(local, user::run),
+            Self::Member(command) => command.run(local, member::run),
         }
     }
 }

@@ -2,10 +2,9 @@
 
 use clap::{Args, Subcommand, ValueEnum};
 use ringtail_api_model::{CreatedKey, KeyDocument, KeyPage, NewApiKey};
-use serde_json::{Value, json};
 
 use super::{
-    client::{Client, Reply, encoded},
+    client::{Client, encoded},
     output::{Output, field_table},
 };
 use crate::exit::ExitError;
@@ -87,7 +86,9 @@ pub(super) async fn run(
             output.show(&key, |key| key.secret.clone())
         }
         Command::List { site } => {
-            let keys = fetch_all(client, site.as_deref()).await?;
+            let site = site.map(|site| format!("&site={}", encoded(&site)));
+            let path = format!("/api/v1/keys?limit={PAGE_KEYS}{}", site.unwrap_or_default());
+            let keys = client.get_all_pages::<KeyPage>(&path, "keys").await?;
             output.show(
                 &keys,
                 |page| field_table!(page.keys; id, name, scope, site, last_used, expires, revoked),
@@ -98,27 +99,5 @@ pub(super) async fn run(
             let key = client.delete::<KeyDocument>(&path).await?;
             output.show(&key, |key| format!("revoked {}", key.id))
         }
-    }
-}
-
-/// Fetches all pages of the key list.
-async fn fetch_all(client: &Client, site: Option<&str>) -> Result<Reply<KeyPage>, ExitError> {
-    let site_parameter = site.map(|site| format!("&site={}", encoded(site)));
-    let mut path = format!(
-        "/api/v1/keys?limit={PAGE_KEYS}{}",
-        site_parameter.unwrap_or_default()
-    );
-    let base_length = path.len();
-    let mut keys = Vec::new();
-    loop {
-        let mut page = client.get::<KeyPage>(&path).await?;
-        if let Some(Value::Array(more)) = page.json.get_mut("keys").map(Value::take) {
-            keys.extend(more);
-        }
-        let Some(next) = &page.body.next else {
-            return Reply::parse(json!({"keys": keys}));
-        };
-        path.truncate(base_length);
-        path.push_str(&format!("&after={}", encoded(next)));
     }
 }

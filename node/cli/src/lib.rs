@@ -22,6 +22,7 @@ mod forecast;
 mod goal;
 mod import;
 mod key;
+mod member;
 mod output;
 mod progress;
 mod query;
@@ -34,6 +35,7 @@ mod site_settings;
 mod status;
 mod subscribe;
 mod token;
+mod user;
 
 pub use client::LocalNode;
 pub use command::ClientCommand;

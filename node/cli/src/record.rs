@@ -152,7 +152,11 @@ impl Record for LinkArguments {
 
     fn into_request(self) -> impl Serialize {
         let Self { name, expires_days } = self;
-        NewSharedLink { name, expires_days }
+        NewSharedLink {
+            name,
+            expires_days,
+            password: None,
+        }
     }
 
     fn render_added(document: &LinkDocument) -> String {

@@ -90,6 +90,7 @@ pub(super) async fn run(
             let body = NewSite {
                 domain: domain.clone(),
                 timezone,
+                team: None,
             };
             let mut site = client.post::<SiteDocument>("/api/v1/sites", &body).await?;
             if !settings.is_empty() {

@@ -57,6 +57,21 @@ pub(super) struct SiteSettings {
     /// Hosts that count as a source although they are ignored by default, separated by commas; "" clears the list.
     #[arg(long, value_name = "HOSTS")]
     counted_referrers: Option<NameList>,
+    /// IP addresses or networks whose events are dropped, separated by commas; "" clears the list.
+    #[arg(long, value_name = "NETWORKS")]
+    excluded_addresses: Option<NameList>,
+    /// Codes of the countries whose events are dropped, separated by commas; "" clears the list.
+    #[arg(long, value_name = "CODES")]
+    excluded_countries: Option<NameList>,
+    /// Hosts whose pages' events are dropped, separated by commas; "" clears the list.
+    #[arg(long, value_name = "HOSTS")]
+    excluded_hosts: Option<NameList>,
+    /// Let anyone view the dashboard, including revenue.
+    #[arg(long, value_name = "true|false")]
+    public: Option<bool>,
+    /// Origins whose pages may embed the dashboard, separated by commas; "" clears the list.
+    #[arg(long, value_name = "ORIGINS")]
+    embed_origins: Option<NameList>,
 }
 
 impl SiteSettings {
@@ -86,6 +101,11 @@ impl From<SiteSettings> for SitePatch {
             excluded_paths: flags.excluded_paths.map(|names| names.0),
             ignored_referrers: flags.ignored_referrers.map(|names| names.0),
             counted_referrers: flags.counted_referrers.map(|names| names.0),
+            excluded_addresses: flags.excluded_addresses.map(|names| names.0),
+            excluded_countries: flags.excluded_countries.map(|names| names.0),
+            excluded_hosts: flags.excluded_hosts.map(|names| names.0),
+            embed_origins: flags.embed_origins.map(|names| names.0),
+            public: flags.public,
         }
     }
 }
@@ -140,6 +160,11 @@ mod tests {
             "excluded_paths": ["/admin/**"],
             "ignored_referrers": ["bank.example"],
             "counted_referrers": ["stripe.com"],
+            "excluded_addresses": ["192.0.2.0/24"],
+            "excluded_countries": ["DE"],
+            "excluded_hosts": ["staging.shop.example"],
+            "public": true,
+            "embed_origins": ["https://shop.example"],
         });
         let values = values.as_object().unwrap();
         let mut line = vec!["set".to_owned()];

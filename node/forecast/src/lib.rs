@@ -42,4 +42,4 @@ pub use signing::{SigningKey, WebhookSecret};
 pub use source::{ReportProvider, ReportSource};
 pub use transport::NotificationTransport;
 pub use unsubscribe::UnsubscribeLink;
-pub use webhook::{WebhookClient, WebhookTargets};
+pub use webhook::WebhookClient;

@@ -6,8 +6,8 @@ use jiff::Timestamp;
 use lettre::{
     Address, Message,
     message::{
-        Mailbox, MultiPart,
-        header::{HeaderName, HeaderValue},
+        Mailbox, MessageBuilder, MultiPart,
+        header::{ContentType, HeaderName, HeaderValue},
     },
     transport::smtp::{
         authentication::Credentials,
@@ -110,27 +110,52 @@ impl Mailer {
         self.client.send(&message).await
     }
 
+    /// Sends a plain-text email that is not about a site, such as a password link.
+    ///
+    /// # Errors
+    ///
+    /// Returns the reason if the address is invalid or the server does not accept the email.
+    pub async fn send_text(&self, to: &str, subject: &str, text: String) -> Result<(), String> {
+        let id = format!(
+            "<{}@{}>",
+            Timestamp::now().as_nanosecond(),
+            self.from.email.domain()
+        );
+        let builder = self.builder(to, subject).map_err(|error| error.message)?;
+        let message = builder
+            .message_id(Some(id))
+            .header(ContentType::TEXT_PLAIN)
+            .body(text);
+        let message = message.map_err(|error| error.to_string())?;
+        self.client
+            .send(&message)
+            .await
+            .map_err(|error| error.message)
+    }
+
+    fn builder(&self, to: &str, subject: &str) -> Result<MessageBuilder, ForecastError> {
+        Ok(Message::builder()
+            .from(self.from.clone())
+            .to(parse_address(to)?.into())
+            .subject(one_line(subject))
+            // This header suppresses out-of-office replies (RFC 3834).
+            .raw_header(header("Auto-Submitted", "auto-generated")))
+    }
+
     fn message(
         &self,
         email: &Email,
         links: &EmailLinks,
         headers: &MailHeaders<'_>,
     ) -> Result<Message, ForecastError> {
-        let header = |name, value: &str| {
-            HeaderValue::new(HeaderName::new_from_ascii_str(name), value.to_owned())
-        };
-        let mut message = Message::builder()
-            .from(self.from.clone())
-            .to(parse_address(headers.to)?.into())
-            .subject(one_line(&email.subject))
+        let mut message = self
+            .builder(headers.to, &email.subject)?
             .date(headers.date.into())
             .message_id(Some(format!(
                 "<{}@{}>",
                 headers.id,
                 self.from.email.domain()
-            )))
-            // This header suppresses out-of-office replies (RFC 3834).
-            .raw_header(header("Auto-Submitted", "auto-generated"));
+            )));
         // Parsing encodes the URL as ASCII.
         if let Some(url) = links
             .unsubscribe
@@ -149,6 +174,10 @@ impl Mailer {
         let bodies = MultiPart::alternative_plain_html(email.text(links), email.html(links));
         message.multipart(bodies).map_err(ForecastError::internal)
     }
+}
+
+fn header(name: &'static str, value: &str) -> HeaderValue {
+    HeaderValue::new(HeaderName::new_from_ascii_str(name), value.to_owned())
 }
 
 /// Returns a fully qualified host name for `EHLO`. Some relays reject an address or `localhost`.

@@ -1,20 +1,13 @@
 //! Posts to URLs that tenants provide, while preventing requests into the operator's network.
 
-use std::{
-    error::Error,
-    net::{IpAddr, Ipv4Addr, SocketAddr},
-    sync::{Arc, OnceLock},
-    time::Duration,
-};
+use std::{error::Error, sync::OnceLock, time::Duration};
 
 use jiff::{Timestamp, fmt::rfc2822::DateTimeParser};
 use reqwest::{
     Client, StatusCode, Url,
-    dns::{Addrs, Name, Resolve, Resolving},
     header::{CONTENT_TYPE, RETRY_AFTER},
-    redirect::Policy,
 };
-use ringtail_access_log::is_public;
+use ringtail_outbound::AllowedTargets;
 use serde_json::Value;
 
 use crate::{
@@ -26,87 +19,45 @@ use crate::{
 pub(crate) const ATTEMPT_MAX: Duration = Duration::from_secs(15);
 /// The longest delay that a receiver can request.
 const RETRY_AFTER_MAX: Duration = Duration::from_hours(24);
-const NOT_PUBLIC: &str =
-    "is not on the public internet and is not allowed by the node's webhook_networks";
-
-/// The addresses that webhooks may reach: the public internet and any that the operator allows.
-#[derive(Clone)]
-pub struct WebhookTargets(Arc<dyn Fn(IpAddr) -> bool + Send + Sync>);
 
 /// A client that posts JSON to webhooks.
 pub struct WebhookClient {
     /// Created on first use, because it loads the system's certificates.
     client: OnceLock<Result<Client, DeliveryError>>,
-    targets: WebhookTargets,
+    targets: AllowedTargets,
 }
 
-impl WebhookTargets {
-    /// Allows the public internet and the addresses for which `is_allowed` returns true.
-    pub fn new(is_allowed: impl Fn(IpAddr) -> bool + Send + Sync + 'static) -> Self {
-        Self(Arc::new(is_allowed))
-    }
-
-    fn allows(&self, address: IpAddr) -> bool {
-        is_internet_address(address) || (self.0)(address)
-    }
-
-    /// Validates a URL without network access. Host names are checked when they are resolved.
-    fn check(&self, address: &str) -> Result<Url, ForecastError> {
-        let url = Url::parse(address)
-            .ok()
-            .filter(|url| matches!(url.scheme(), "http" | "https"));
-        let url = url.ok_or_else(|| {
-            ForecastError::invalid("webhook must be a URL that starts with https:// or http://")
-        })?;
-        // The URL parser has already normalized all spellings of an IP address.
-        let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
-        match host.parse() {
-            Ok(address) if !self.allows(address) => Err(ForecastError::invalid(format!(
-                "webhook: {address} {NOT_PUBLIC}"
-            ))),
-            _ => Ok(url),
-        }
-    }
-}
-
-/// Connections use exactly the addresses that were checked, which prevents DNS rebinding.
-impl Resolve for WebhookTargets {
-    fn resolve(&self, name: Name) -> Resolving {
-        let targets = self.clone();
-        Box::pin(async move {
-            let found = tokio::net::lookup_host((name.as_str(), 0)).await?;
-            let allowed: Vec<SocketAddr> =
-                found.filter(|found| targets.allows(found.ip())).collect();
-            if allowed.is_empty() {
-                return Err(format!("the host {NOT_PUBLIC}").into());
-            }
-            Ok(Box::new(allowed.into_iter()) as Addrs)
-        })
-    }
+/// Validates a URL without network access. Host names are checked when they are resolved.
+fn check_url(targets: &AllowedTargets, address: &str) -> Result<Url, ForecastError> {
+    let url = Url::parse(address)
+        .ok()
+        .filter(|url| matches!(url.scheme(), "http" | "https"));
+    let url = url.ok_or_else(|| {
+        ForecastError::invalid("webhook must be a URL that starts with https:// or http://")
+    })?;
+    targets
+        .check_literal_address(&url)
+        .map_err(|reason| ForecastError::invalid(format!("webhook: {reason}")))?;
+    Ok(url)
 }
 
 impl WebhookClient {
     /// Creates a client that only reaches `targets`.
     #[must_use]
-    pub const fn new(targets: WebhookTargets) -> Self {
+    pub const fn new(targets: AllowedTargets) -> Self {
         let client = OnceLock::new();
         Self { client, targets }
     }
 
-    /// Builds the client. Redirects and proxies are disabled, because either could change the target.
     fn new_client(&self) -> Result<Client, DeliveryError> {
-        Client::builder()
-            .no_proxy()
-            .redirect(Policy::none())
-            .dns_resolver(Arc::new(self.targets.clone()))
-            .pool_max_idle_per_host(0)
-            .user_agent(concat!("ringtail/", env!("CARGO_PKG_VERSION")))
+        self.targets
+            .client_builder()
             .build()
             .map_err(|error| DeliveryError::temporary(root_cause(&error)))
     }
 
     pub(crate) fn check(&self, address: &str) -> Result<Url, ForecastError> {
-        self.targets.check(address)
+        check_url(&self.targets, address)
     }
 
     /// Posts `body`, signed if there is a secret. The response body is never read, and errors omit the URL, which is
@@ -172,30 +123,12 @@ fn root_cause(error: &dyn Error) -> String {
     error.source().map_or_else(|| error.to_string(), root_cause)
 }
 
-/// Returns true for public addresses, according to IANA's special-purpose address registries.
-fn is_internet_address(address: IpAddr) -> bool {
-    match address.to_canonical() {
-        IpAddr::V4(address) => {
-            let is_special = matches!(
-                address.octets(),
-                [0 | 224.., ..] | [192, 0, 0, _] | [198, 18 | 19, ..]
-            );
-            is_public(address.into()) && !is_special && !address.is_documentation()
-        }
-        IpAddr::V6(address) => match address.segments() {
-            // NAT64 forwards to the IPv4 address in the last 32 bits.
-            [0x64, 0xff9b, 0, 0, 0, 0, ..] => {
-                is_internet_address(Ipv4Addr::from_bits(address.to_bits() as u32).into())
-            }
-            // Tunnels (Teredo, 6to4) and documentation addresses.
-            [0x2001, ..0x200 | 0xdb8, ..] | [0x2002, ..] => false,
-            [first, ..] => (0x2000..0x4000).contains(&first),
-        },
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use std::net::Ipv4Addr;
+
+    use ringtail_outbound::NOT_PUBLIC;
+
     use super::*;
 
     #[test]
@@ -220,8 +153,8 @@ mod tests {
     /// This test only validates strings. It does not resolve names or open connections.
     #[test]
     fn private_addresses_are_rejected_in_any_spelling() {
-        let targets = WebhookTargets::new(|address| address == Ipv4Addr::new(10, 1, 2, 3));
-        let check = |host: &str| targets.check(&format!("http://{host}/hook")).map(drop);
+        let targets = AllowedTargets::new(|address| address == Ipv4Addr::new(10, 1, 2, 3));
+        let check = |host: &str| check_url(&targets, &format!("http://{host}/hook")).map(drop);
         for host in [
             "127.0.0.1",
             "127.1",
@@ -262,7 +195,7 @@ mod tests {
             assert_eq!(check(host), Ok(()), "{host}");
         }
         for address in ["", "example.org", "ftp://example.org", "file:///hook"] {
-            assert!(targets.check(address).is_err(), "{address}");
+            assert!(check_url(&targets, address).is_err(), "{address}");
         }
     }
 }

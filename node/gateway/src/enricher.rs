@@ -14,6 +14,7 @@ use crate::{
     counters::Counters,
     countries::Countries,
     event_ids::EventIds,
+    ignored_events::IgnoredEventLog,
     page::Page,
     recent_drops::RecentDrops,
     salts::{Secret, random},
@@ -33,6 +34,7 @@ pub(crate) struct Enricher {
     pub(crate) ids: EventIds,
     pub(crate) counters: Counters,
     pub(crate) recent_drops: RecentDrops,
+    pub(crate) ignored_events: IgnoredEventLog,
     pub(crate) count_requests: CountRequests,
     pub(crate) caches: WorkerCachePool,
     /// A secret hash seed, so that clients cannot target a cache slot.
@@ -59,6 +61,7 @@ impl Enricher {
             ids: EventIds::new(random()),
             counters: Counters::new(),
             recent_drops: RecentDrops::new(),
+            ignored_events: IgnoredEventLog::new(),
             count_requests: CountRequests::default(),
             caches: WorkerCachePool::new(),
             seed,

@@ -8,14 +8,14 @@ use ringtail_runtime::Clock;
 use tokio::sync::{Semaphore, SemaphorePermit, watch};
 
 use crate::{
-    CountRequests, Rate,
+    CountRequests, IgnoredEvents, Rate,
     batch::EnrichedBatch,
     enricher::{EnrichMode, Enricher},
     error::CollectError,
     hit::Hit,
     ignored_fields::IgnoredFields,
     pipeline,
-    rate::AddressBuckets,
+    rate::BucketTable,
     request_context::RequestContext,
     responses::EventError,
     salts::{Salts, SaltsError},
@@ -33,7 +33,7 @@ use crate::{
 pub struct Gateway {
     pub(crate) enricher: Enricher,
     pub(crate) sink: Arc<dyn EventSink>,
-    addresses: AddressBuckets,
+    addresses: BucketTable,
     untrusted_proxies: UntrustedProxies,
     /// One permit for each HTTP request that may wait for its outcome.
     pending_requests: Semaphore,
@@ -52,7 +52,7 @@ impl Gateway {
     ) -> Self {
         let pending_requests = Semaphore::new(settings.pending_requests_max);
         let enricher = Enricher::new(sites, salts, clock, settings);
-        let addresses = AddressBuckets::new(enricher.seed);
+        let addresses = BucketTable::new(enricher.seed);
         Self {
             enricher,
             sink,
@@ -127,6 +127,14 @@ impl Gateway {
     #[must_use]
     pub fn recent_drop(&self, site: SiteId, id: EventId) -> Option<DropReason> {
         self.enricher.recent_drops.reason(site, id)
+    }
+
+    /// Returns the events of a site that this node has dropped within the last hour.
+    #[must_use]
+    pub fn ignored_events(&self, site: SiteId) -> Vec<IgnoredEvents> {
+        self.enricher
+            .ignored_events
+            .of_site(site, self.enricher.clock.now())
     }
 
     /// Returns the proxies that forward visitors' addresses but are not trusted. All visitors behind such a proxy count
@@ -267,9 +275,8 @@ impl Gateway {
     fn check_address_rate(&self, address: IpAddr, events: usize) -> Result<(), CollectError> {
         let now = self.enricher.clock.now();
         let count = u32::try_from(events).unwrap_or(u32::MAX);
-        let taken = self
-            .addresses
-            .take(address, self.settings().address_rate, now, count);
+        let bucket = self.addresses.of_address(address, &[]);
+        let taken = bucket.take(self.settings().address_rate, now, count);
         taken.map_err(|retry_after_ms| self.rate_limited("address", events, retry_after_ms))
     }
 

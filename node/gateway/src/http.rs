@@ -159,6 +159,16 @@ async fn read_chunks(payload: &mut web::Payload, bytes_max: usize) -> Result<Byt
     })
 }
 
+impl crate::Gateway {
+    /// Returns the address of a request's client, which may be behind trusted proxies.
+    #[must_use]
+    pub fn client_address(&self, request: &HttpRequest) -> IpAddr {
+        let context = request_context(request);
+        let proxies = &self.settings().trusted_proxies;
+        proxies.client_address(context.peer, context.forwarded_for.as_deref())
+    }
+}
+
 pub(crate) fn request_context(request: &HttpRequest) -> RequestContext<'_> {
     let headers = request.headers();
     let any_text = |name| {

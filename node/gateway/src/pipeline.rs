@@ -7,7 +7,7 @@ use ringtail_proto::{DropReason, Event, UnixMillis};
 use crate::{
     Hit, SiteRules,
     enricher::{EnrichMode, Enricher, EventBuilder, StepContext},
-    steps,
+    ignored_events, steps,
     worker_cache::WorkerCache,
 };
 
@@ -20,7 +20,7 @@ pub(crate) struct PipelineStep {
 /// All steps between parsing and routing.
 ///
 /// The limits come directly after the site lookup, so that no later step has to process unbounded text.
-pub(crate) const STEPS: [PipelineStep; 12] = [
+pub(crate) const STEPS: [PipelineStep; 13] = [
     PipelineStep {
         name: "site lookup",
         run: steps::site::run,
@@ -56,6 +56,10 @@ pub(crate) const STEPS: [PipelineStep; 12] = [
     PipelineStep {
         name: "country",
         run: steps::country::run,
+    },
+    PipelineStep {
+        name: "excluded visitors",
+        run: steps::excluded_visitors::run,
     },
     PipelineStep {
         name: "acquisition",
@@ -109,6 +113,9 @@ pub(crate) fn enrich(
     };
     if let Some(reason) = reason {
         enricher.counters.dropped(reason, 1);
+        if matches!(mode, EnrichMode::Live) {
+            ignored_events::record(enricher, site.as_deref(), hit, reason, received_at);
+        }
         if let (Some(id), Some(site)) = (hit.id, site) {
             enricher.recent_drops.record(site.id(), id, reason);
         }

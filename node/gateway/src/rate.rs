@@ -79,35 +79,44 @@ impl RateBucket {
             }
         }
     }
+
+    /// Returns one unit that was taken at this rate.
+    pub fn give_back(&self, rate: Rate) {
+        self.0.fetch_sub(rate.interval_ns(), Ordering::Relaxed);
+    }
 }
 
-/// A fixed-size table of rate limiters, indexed by address.
+/// A fixed-size table of rate limiters.
 ///
-/// Two addresses that hash to the same slot share its limit. The seed is secret, so a client cannot target a slot.
+/// Two keys that hash to the same slot share its limit. The seed is secret, so a client cannot target a slot.
 #[derive(Debug)]
-pub(crate) struct AddressBuckets {
+pub struct BucketTable {
     slots: Box<[RateBucket]>,
     seed: u64,
 }
 
-impl AddressBuckets {
+impl BucketTable {
     /// The number of slots, which take 512 KiB in total.
     const SLOTS: usize = 1 << 16;
 
-    pub(crate) fn new(seed: u64) -> Self {
+    /// Creates a table of full buckets.
+    #[must_use]
+    pub fn new(seed: u64) -> Self {
         Self {
             slots: (0..Self::SLOTS).map(|_| RateBucket::default()).collect(),
             seed,
         }
     }
 
-    pub(crate) fn take(
-        &self,
-        address: IpAddr,
-        rate: Rate,
-        now: UnixMillis,
-        count: u32,
-    ) -> Result<(), u32> {
+    /// Returns the bucket of a key.
+    #[must_use]
+    pub fn of_key(&self, key: &[u8]) -> &RateBucket {
+        self.slot(xxh3_64_with_seed(key, self.seed))
+    }
+
+    /// Returns the bucket of an address together with a key, which may be empty.
+    #[must_use]
+    pub fn of_address(&self, address: IpAddr, key: &[u8]) -> &RateBucket {
         let hash = match address {
             IpAddr::V4(address) => xxh3_64_with_seed(&address.octets(), self.seed),
             // A household has a whole /64, so its addresses share one limit.
@@ -116,12 +125,17 @@ impl AddressBuckets {
                 xxh3_64_with_seed(&network.to_le_bytes(), self.seed)
             }
         };
+        match key {
+            [] => self.slot(hash),
+            key => self.slot(xxh3_64_with_seed(key, hash)),
+        }
+    }
+
+    fn slot(&self, hash: u64) -> &RateBucket {
         let slot = (hash % Self::SLOTS as u64) as usize;
-        let bucket = self
-            .slots
+        self.slots
             .get(slot)
-            .expect("the remainder is below the number of slots");
-        bucket.take(rate, now, count)
+            .expect("the remainder is below the number of slots")
     }
 }
 
@@ -172,10 +186,11 @@ mod tests {
 
     #[test]
     fn each_address_and_each_v6_network_has_its_own_limit() {
-        let buckets = AddressBuckets::new(7);
+        let buckets = BucketTable::new(7);
         let take = |text: &str| {
             buckets
-                .take(text.parse().unwrap(), RATE, UnixMillis(0), 20)
+                .of_address(text.parse().unwrap(), &[])
+                .take(RATE, UnixMillis(0), 20)
                 .is_ok()
         };
         assert!(take("192.0.2.1"));

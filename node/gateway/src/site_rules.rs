@@ -9,7 +9,7 @@ use jiff::{Timestamp, tz::TimeZone};
 use parking_lot::Mutex;
 use ringtail_proto::{SiteConfig, SiteId, UnixMillis};
 
-use crate::{MonthlyAllowance, rate::RateBucket, stored_page_name};
+use crate::{MonthlyAllowance, Network, rate::RateBucket, stored_page_name};
 
 /// The site settings from which [`SiteRules`] are built.
 #[derive(Clone, Debug, Default)]
@@ -65,6 +65,7 @@ pub struct SiteRules {
     pub(crate) sketch_key: u64,
     /// The excluded patterns, in the stored spelling of pages.
     pub(crate) excluded_paths: Vec<String>,
+    pub(crate) excluded_networks: Vec<Network>,
     config: Arc<SiteConfig>,
     /// An id that is unique within this process, so that caches can detect different rules without comparing them.
     pub(crate) instance_id: u64,
@@ -111,6 +112,12 @@ impl SiteRules {
                 .iter()
                 .map(|pattern| stored_page_name(pattern))
                 .collect(),
+            excluded_networks: input
+                .config
+                .excluded_addresses
+                .iter()
+                .filter_map(|network| network.parse().ok())
+                .collect(),
             config: input.config,
             instance_id: NEXT_INSTANCE_ID.fetch_add(1, Ordering::Relaxed),
             is_suspended: input.is_suspended,
@@ -155,10 +162,7 @@ impl SiteRules {
     /// Returns true for the site's own hosts and their subdomains. The host must be in lower case.
     pub(crate) fn owns_host(&self, host: &str) -> bool {
         let host = without_www(host);
-        self.hosts.iter().any(|own| {
-            host.strip_suffix(own.as_str())
-                .is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
-        })
+        self.hosts.iter().any(|own| is_within(host, own))
     }
 
     /// Returns the local date at a time, in days since 1970-01-01.
@@ -186,6 +190,12 @@ impl SiteRules {
             day,
         }
     }
+}
+
+/// Returns true if `host` is `domain` or one of its subdomains.
+pub(crate) fn is_within(host: &str, domain: &str) -> bool {
+    let rest = host.strip_suffix(domain);
+    rest.is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
 }
 
 /// Strips a leading `www.`, unless that would leave only a top-level domain, as in `www.com`.

@@ -5,6 +5,7 @@ pub(crate) mod bot;
 pub(crate) mod consent;
 pub(crate) mod country;
 pub(crate) mod excluded_paths;
+pub(crate) mod excluded_visitors;
 pub(crate) mod limits;
 pub(crate) mod origin;
 pub(crate) mod site;

@@ -1,6 +1,7 @@
 //! The node's configuration. It is read from defaults, a file, `RINGTAIL_*` variables and flags, in increasing
 //! precedence, and validated before startup.
 
+pub(crate) mod accounts;
 mod address;
 pub(crate) mod archive;
 mod documented;
@@ -15,9 +16,11 @@ mod reference;
 
 use std::{net::SocketAddr, path::PathBuf};
 
+use ringtail_api_model::SignUpMode;
 use ringtail_archive::StoreLocation;
-use ringtail_gateway::TrustedProxies;
+use ringtail_gateway::{Network, TrustedProxies};
 use ringtail_metadata::FEATURE_LEVEL;
+use ringtail_outbound::AllowedTargets;
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -128,7 +131,7 @@ documented_settings! {
         pub sql_seconds_max: u64,
         /// The largest number of rows in the result of one SQL statement.
         pub sql_rows_max: u64,
-        /// The SMTP server (`host:port`) for alerts and email reports; empty to send no email.
+        /// The SMTP server (`host:port`) for alerts, email reports and account emails; empty to send no email.
         pub smtp_server: String,
         /// `starttls` (required, never skipped), `tls`, or `none` for a relay without a login.
         pub smtp_security: String,
@@ -140,10 +143,27 @@ documented_settings! {
         pub smtp_ca_file: PathBuf,
         /// The sender of emails, such as `Stats <stats@example.org>`. Required with `smtp_server`.
         pub mail_from: String,
-        /// The URL of the dashboard for all links. If it is empty, emails and webhooks have no links, and sign-in links
-        /// and shared links use the address of the request.
+        /// The URL of the dashboard for all links. If it is empty, alerts have no links, no account emails are sent,
+        /// and other links use the address of the request.
         pub public_url: String,
-        /// Networks (CIDR) that the webhooks of all sites may reach in addition to the public internet.
+        /// Who may create an account: `closed` for the operator alone, `invitation`, or `open` for anyone who confirms
+        /// an email address. `open` requires `smtp_server` and `public_url`.
+        pub sign_up: SignUpMode,
+        /// The number of sites beyond which only an operator can add more to a team.
+        pub sites_per_team_max: u32,
+        /// The issuer URL of an OpenID Connect provider; empty for no single sign-on. It requires `public_url`.
+        pub oidc_issuer: String,
+        /// The client id at the provider.
+        pub oidc_client_id: String,
+        /// A file that contains the client secret; empty for a public client.
+        pub oidc_client_secret_file: PathBuf,
+        /// The name of the provider on the sign-in page.
+        pub oidc_name: String,
+        /// Gives an account to everyone whom the provider signs in, even if sign-up is not open.
+        pub oidc_creates_accounts: bool,
+        /// The DNS servers (`address:port`) for proofs of domains; empty for those of the system.
+        pub dns_servers: Vec<String>,
+        /// Networks (CIDR) that webhooks and proofs of domains may reach in addition to the public internet.
         pub webhook_networks: Vec<String>,
         /// The seconds between checks of alerts and email reports, and before the first retry of a delivery, 1 to 600.
         pub alert_check_seconds: u64,
@@ -209,6 +229,14 @@ impl Default for Config {
             smtp_ca_file: PathBuf::new(),
             mail_from: String::new(),
             public_url: String::new(),
+            sign_up: SignUpMode::Invitation,
+            sites_per_team_max: 500,
+            oidc_issuer: String::new(),
+            oidc_client_id: String::new(),
+            oidc_client_secret_file: PathBuf::new(),
+            oidc_name: "single sign-on".to_owned(),
+            oidc_creates_accounts: false,
+            dns_servers: Vec::new(),
             webhook_networks: Vec::new(),
             alert_check_seconds: 60,
             drain_seconds_max: 10,
@@ -323,6 +351,23 @@ impl Config {
         let text = Some(self.metrics_address.as_str()).filter(|text| !text.is_empty());
         let address = text.map(parse_listen_address).transpose();
         address.map_err(|error| format!("metrics_address: {error}"))
+    }
+
+    /// Returns the addresses that requests to the URLs of tenants may reach.
+    ///
+    /// # Errors
+    ///
+    /// Fails if an entry of `webhook_networks` is not a valid network.
+    pub(crate) fn allowed_targets(&self) -> Result<AllowedTargets, String> {
+        let networks: Result<Vec<Network>, String> = self
+            .webhook_networks
+            .iter()
+            .map(|network| network.parse())
+            .collect();
+        let networks = networks.map_err(|error| format!("webhook_networks: {error}"))?;
+        Ok(AllowedTargets::new(move |address| {
+            networks.iter().any(|network| network.contains(address))
+        }))
     }
 
     /// Parses the networks of the trusted proxies.

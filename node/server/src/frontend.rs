@@ -82,7 +82,7 @@ impl Frontend {
         // A shared link is public, so it does not count as a key.
         let limits = ClientLimits {
             is_key: Arc::new(move |secret| {
-                access.authenticate(secret).is_ok_and(|it| it.has_key())
+                access.authenticate(secret).is_ok_and(|it| !it.is_guest())
             }),
             ..ClientLimits::default()
         };

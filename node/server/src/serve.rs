@@ -14,7 +14,8 @@ use ringtail_gateway::Salts;
 use ringtail_membership::{
     JoinOptions, LifecycleState, NodeLifecycle, check_advertised, check_same_ring,
     data_directory::{
-        DataDirectory, LockedDirectory, ServingAddresses, require_data, spooled_files,
+        BOOTSTRAP_NODE, DataDirectory, LockedDirectory, ServingAddresses, require_data,
+        spooled_files,
     },
 };
 use serde_json::json;
@@ -53,7 +54,7 @@ pub(crate) fn serve(
     }
     // Check the files that these settings name before anything is written to disk.
     config::mirror::options(&config)?;
-    config::forecast::open(&config)?;
+    config::accounts::options(&config, &config::forecast::open(&config)?)?;
     let certificate = ServerCertificate::open(&config)?;
     let metrics = telemetry::start_metrics()?;
     let threads = config.threads;
@@ -208,7 +209,7 @@ async fn run(
     };
     let frontend = Frontend::start(&config, &node, listeners)?;
     let result = tokio::select! {
-        result = serve_until_failed(&node, &data, &addresses, postgres_address.as_deref()) => result,
+        result = serve_until_failed(&config, &node, &data, &addresses, postgres_address.as_deref()) => result,
         () = signals.received() => Ok(()),
     };
     // Fail the readiness check first. Requests are still served until leadership has moved.
@@ -256,15 +257,36 @@ async fn ready_or_failed(node: &RunningNode, data: &DataDirectory) -> Result<(),
 
 /// Announces the node's addresses and waits until the node fails.
 async fn serve_until_failed(
+    config: &Config,
     node: &RunningNode,
     data: &DataDirectory,
     addresses: &ServingAddresses,
     postgres: Option<&str>,
 ) -> Result<(), ExitError> {
     data.write_addresses(addresses).map_err(exit_error)?;
-    announce(addresses, postgres, data);
+    let setup_url = setup_url(config, node, data, &addresses.http).await;
+    announce(addresses, postgres, setup_url.as_deref(), data);
     notify(READY);
     Err(failed(node, node.failed().await))
+}
+
+/// Returns the link that creates the operator's account, if this is the first node of an unused ring.
+async fn setup_url(
+    config: &Config,
+    node: &RunningNode,
+    data: &DataDirectory,
+    http: &str,
+) -> Option<String> {
+    if data.identity.node != BOOTSTRAP_NODE {
+        return None;
+    }
+    let base_url = config::accounts::base_url(config, http);
+    let created = node.services.accounts.create_setup_link(&base_url).await;
+    created
+        .inspect_err(
+            |error| tracing::warn!(%error, "cannot create the link for the operator's account"),
+        )
+        .ok()?
 }
 
 fn failed(node: &RunningNode, failure: ExitError) -> ExitError {
@@ -295,8 +317,13 @@ impl ShutdownSignals {
     }
 }
 
-/// Announces that the node is ready, with one JSON line on stdout and three log lines on stderr.
-fn announce(addresses: &ServingAddresses, postgres: Option<&str>, data: &DataDirectory) {
+/// Announces that the node is ready, with one JSON line on stdout and a few log lines on stderr.
+fn announce(
+    addresses: &ServingAddresses,
+    postgres: Option<&str>,
+    setup_url: Option<&str>,
+    data: &DataDirectory,
+) {
     let ServingAddresses { http, grpc, peer } = addresses;
     let version = env!("CARGO_PKG_VERSION");
     tracing::info!(%http, %grpc, postgres = postgres.map(tracing::field::display), %peer, "serving");
@@ -310,6 +337,9 @@ fn announce(addresses: &ServingAddresses, postgres: Option<&str>, data: &DataDir
         }
     }
     tracing::info!(%version, node = %data.identity.node, "ready");
+    if let Some(url) = setup_url {
+        tracing::info!("to create the operator's account, open this link within 24 hours: {url}");
+    }
     let line = json!({
         "http": http,
         "grpc": grpc,
@@ -317,6 +347,7 @@ fn announce(addresses: &ServingAddresses, postgres: Option<&str>, data: &DataDir
         "peer": peer,
         "version": version,
         "pid": std::process::id(),
+        "setup_url": setup_url,
     });
     let mut stdout = io::stdout().lock();
     // A closed stdout is no reason to stop serving clients.

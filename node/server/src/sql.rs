@@ -99,12 +99,12 @@ impl ringtail_sql::SqlHost for NodeSqlHost {
             .authenticate(secret)
             .map_err(sql_error)?;
         caller
-            .require(Scope::Read, caller.site())
+            .require(Scope::Read, caller.only_site())
             .map_err(sql_error)?;
         let tenant = match &caller {
             // The highest bit separates the ids of sites from those of keys.
             ApiCaller::Key(key) => key.site.map_or(key.id.0, |site| site.0 | 1 << 63),
-            ApiCaller::Link(_) => {
+            ApiCaller::Account(_) | ApiCaller::Link(_) | ApiCaller::Public(_) => {
                 return Err(SqlError::new(
                     ErrorKind::Forbidden,
                     "a shared link cannot be used for SQL",
@@ -161,7 +161,7 @@ impl ringtail_sql::SqlCaller for AuthenticatedReader {
     }
 
     fn site(&self) -> Option<SiteId> {
-        self.caller.site()
+        self.caller.only_site()
     }
 
     fn check(&self) -> Result<(), SqlError> {

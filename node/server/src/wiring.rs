@@ -91,7 +91,9 @@ impl RunningNode {
         let (gateway, salts) = gateway::open(config, data, &core, &groups)?;
         let gate = groups.router.gate();
         let free_space: Arc<dyn FreeSpace> = Arc::new(DiskFreeSpace::new(data.path().to_owned()));
+        let forecast_service = config::forecast::open(config)?;
         let deps = ServiceDeps {
+            accounts: Arc::new(config::accounts::options(config, &forecast_service)?),
             identity: core.identity.clone(),
             actor: core.actor.clone(),
             clock: Arc::clone(&core.clock),
@@ -144,7 +146,7 @@ impl RunningNode {
             store: core.store,
             raft: core.raft,
             metadata: core.metadata,
-            forecast_service: config::forecast::open(config)?,
+            forecast_service,
             partitions: groups.partitions,
             replica_manager: groups.replica_manager,
             router: groups.router,

@@ -1,19 +1,29 @@
 //! Authentication and authorization of API callers.
 
+mod caller;
+mod lease;
+mod sessions;
 mod sign_in_links;
 mod sign_in_routing;
+mod site_lists;
 
 use std::sync::Arc;
 
-use ringtail_api_model::{AccessPolicy, CallerScope};
-use ringtail_metadata::{Actor, Key, KeyRejection, MetadataView, Scope, SharedLinkRef, Site};
+use ringtail_accounts::{Directory, MemberTarget, Team};
+use ringtail_api_model::{AccessPolicy, ErrorCode, MemberRole};
+use ringtail_metadata::{KeyRejection, Metadata, MetadataView, Scope, SharedLinkRef, Site, Stored};
 use ringtail_proto::{ErrorKind, SiteId, UnixMillis};
 use ringtail_runtime::Clock;
 
-use crate::{error::ApiError, quotas::Shares, wire::api_scope};
+use self::lease::MetadataLease;
+use crate::{error::ApiError, quotas::Shares};
 
+pub use caller::{AccountCaller, ApiCaller, CallerSites};
 pub use sign_in_links::{LIFETIME, SignInLinks};
 pub use sign_in_routing::SignInService;
+
+/// Precedes a domain in the credential of a public dashboard.
+const PUBLIC_PREFIX: &str = "public:";
 
 /// Authenticates callers and checks their permissions.
 #[derive(Clone)]
@@ -22,67 +32,91 @@ pub struct AccessControl {
     pub metadata_view: Arc<MetadataView>,
     /// The callers' shares of this node's resources.
     pub shares: Arc<Shares>,
+    pub(crate) lease: Arc<MetadataLease>,
     clock: Arc<dyn Clock>,
 }
 
-/// A caller that was authenticated with a key or a shared link.
-#[derive(Clone)]
-pub enum ApiCaller {
-    /// A caller with an API key.
-    Key(Arc<Key>),
-    /// A shared link, which only grants access to the dashboard of one site.
-    Link(SharedLinkRef),
+/// The site or team that the path of a request names.
+#[derive(Clone, Debug, Default, serde::Deserialize)]
+pub struct RequestTarget {
+    /// The domain of a site.
+    pub domain: Option<String>,
+    /// The id of a team.
+    pub team: Option<u64>,
 }
 
 impl AccessControl {
+    pub(crate) fn new(metadata: Metadata, clock: Arc<dyn Clock>) -> Self {
+        let metadata_view = metadata.view();
+        Self {
+            shares: Arc::new(Shares::new(Arc::clone(&metadata_view))),
+            metadata_view,
+            lease: Arc::new(MetadataLease::new(metadata)),
+            clock,
+        }
+    }
+
     /// Checks the part of an access policy that does not depend on the request body.
     ///
-    /// `domain` is the site that the request path names, if any. Without it, only the caller's permission is checked, and
-    /// the service checks the site later.
+    /// If the path names no site, only the caller's permission is checked, and the service checks the site later.
     pub fn authorize(
         &self,
         caller: &ApiCaller,
         policy: AccessPolicy,
-        domain: Option<&str>,
+        target: &RequestTarget,
     ) -> Result<(), ApiError> {
-        let needed = match policy {
-            AccessPolicy::Public | AccessPolicy::OptionalWriteKey | AccessPolicy::AnyCaller => {
-                return Ok(());
+        let domain = target.domain.as_deref();
+        let team = |role| {
+            self.team(caller, role, target.team.unwrap_or_default())
+                .map(drop)
+        };
+        let forbidden = |message| Err(ApiError::new(ErrorKind::Forbidden, message));
+        let (scope, role) = match (policy, caller) {
+            (
+                AccessPolicy::Public | AccessPolicy::OptionalWriteKey | AccessPolicy::AnyCaller,
+                _,
+            )
+            | (AccessPolicy::AnyKey, ApiCaller::Key(_))
+            | (AccessPolicy::AccountOrOperator, ApiCaller::Account(_)) => return Ok(()),
+            (AccessPolicy::Peer, _) => {
+                return forbidden("only nodes of the ring may make this call");
             }
-            AccessPolicy::AnyKey if caller.has_key() => return Ok(()),
-            AccessPolicy::ViewSite if !caller.has_key() => {
+            (AccessPolicy::AnyKey | AccessPolicy::SqlSession, ApiCaller::Account(_)) => {
+                return forbidden("this needs a key");
+            }
+            (AccessPolicy::Account, _) => return caller.require_account().map(drop),
+            (AccessPolicy::ViewTeam, _) => return team(MemberRole::Viewer),
+            (AccessPolicy::OwnTeam, _) => return team(MemberRole::Owner),
+            (AccessPolicy::OwnSite, ApiCaller::Account(_)) | (AccessPolicy::ControlSite, _) => {
+                (Scope::Admin, MemberRole::Owner)
+            }
+            (
+                AccessPolicy::AdminGlobal | AccessPolicy::AccountOrOperator | AccessPolicy::OwnSite,
+                _,
+            ) => {
+                return caller.require(Scope::Admin, None);
+            }
+            (AccessPolicy::ViewSite, ApiCaller::Link(_) | ApiCaller::Public(_)) => {
                 return domain.map_or(Ok(()), |domain| {
                     self.viewable_site(caller, domain).map(drop)
                 });
             }
-            AccessPolicy::AnyKey
-            | AccessPolicy::ViewSite
-            | AccessPolicy::ReadSite
-            | AccessPolicy::SqlSession => Scope::Read,
-            AccessPolicy::WriteSite => Scope::Write,
-            AccessPolicy::AdminSite => Scope::Admin,
-            AccessPolicy::AdminGlobal => return caller.require(Scope::Admin, None),
-            AccessPolicy::Peer => {
-                return Err(ApiError::new(
-                    ErrorKind::Forbidden,
-                    "only nodes of the ring may make this call",
-                ));
+            (AccessPolicy::ViewSite, _) => (Scope::Read, MemberRole::Viewer),
+            (AccessPolicy::AnyKey | AccessPolicy::ReadSite | AccessPolicy::SqlSession, _) => {
+                (Scope::Read, MemberRole::Editor)
             }
+            (AccessPolicy::WriteSite, _) => (Scope::Write, MemberRole::Editor),
+            (AccessPolicy::AdminSite, _) => (Scope::Admin, MemberRole::Editor),
         };
-        match domain {
-            // A key for all sites may name a site that this node has not heard of yet; the service waits for it.
-            Some(domain) if caller.require(needed, None).is_err() => {
-                self.site(caller, needed, domain).map(drop)
+        match (caller, domain) {
+            // A caller for all sites may name a site that this node has not heard of yet; the service waits for it.
+            _ if caller.require(scope, None).is_ok() => Ok(()),
+            (ApiCaller::Account(_), Some(domain)) => {
+                self.site_with_role(caller, role, domain).map(drop)
             }
-            _ => caller.require(needed, caller.site()),
-        }
-    }
-
-    pub(crate) fn new(metadata_view: Arc<MetadataView>, clock: Arc<dyn Clock>) -> Self {
-        Self {
-            shares: Arc::new(Shares::new(Arc::clone(&metadata_view))),
-            metadata_view,
-            clock,
+            (ApiCaller::Account(_), None) => Ok(()),
+            (_, Some(domain)) => self.site(caller, scope, domain).map(drop),
+            (_, None) => caller.require(scope, caller.only_site()),
         }
     }
 
@@ -90,13 +124,16 @@ impl AccessControl {
         self.clock.now()
     }
 
-    /// Counts an administrative change against the quota of the caller's site.
+    pub(crate) fn directory(&self) -> Directory {
+        Directory::new(&self.metadata_view)
+    }
+
+    /// Counts an administrative change against the quota of the caller's site or user.
     pub fn count_change(&self, caller: &ApiCaller) -> Result<(), ApiError> {
         self.shares.count_change(caller, self.now())
     }
 
-    fn check_not_suspended(&self, caller: &ApiCaller) -> Result<(), ApiError> {
-        let site = caller.site();
+    fn check_not_suspended(&self, site: Option<SiteId>) -> Result<(), ApiError> {
         if site.is_none() || !self.metadata_view.quota(site).suspended {
             return Ok(());
         }
@@ -104,19 +141,21 @@ impl AccessControl {
         Err(ApiError::new(ErrorKind::Forbidden, message))
     }
 
-    /// Authenticates the secret of a key or a shared link.
+    /// Authenticates the secret of a key or a shared link, or the name of a public site. It accepts no session.
     pub fn authenticate(&self, secret: &str) -> Result<ApiCaller, ApiError> {
-        let now = self.clock.now();
-        let caller = match SharedLinkRef::from_secret(&self.metadata_view, secret, now) {
-            Some(link) => link.map(ApiCaller::Link),
-            None => self
-                .metadata_view
-                .key_by_secret(secret, now)
-                .map(ApiCaller::Key),
+        let (view, now) = (&self.metadata_view, self.clock.now());
+        let public = secret
+            .strip_prefix(PUBLIC_PREFIX)
+            .and_then(|domain| view.site_by_domain(domain));
+        let caller = match (
+            public.filter(|site| site.config.public),
+            SharedLinkRef::from_secret(view, secret, now),
+        ) {
+            (Some(site), _) => ApiCaller::Public(site.id),
+            (None, Some(link)) => ApiCaller::Link(link?),
+            (None, None) => ApiCaller::Key(view.key_by_secret(secret, now)?),
         };
-        let caller =
-            caller.map_err(|rejection| ApiError::new(ErrorKind::Unauthenticated, rejection))?;
-        self.check_not_suspended(&caller)?;
+        self.check_not_suspended(caller.only_site())?;
         Ok(caller)
     }
 
@@ -133,21 +172,77 @@ impl AccessControl {
         Ok(site)
     }
 
-    /// Returns the site if the caller may view its dashboard, with a read key or a shared link.
+    /// Returns the site if the caller is its owner or has an admin key for it.
+    pub fn controlled_site(&self, caller: &ApiCaller, domain: &str) -> Result<Arc<Site>, ApiError> {
+        let site = self.accessible_site(caller, domain)?;
+        caller.require_control(Some(site.id))?;
+        Ok(site)
+    }
+
+    /// Returns the site if the caller has at least this role on it, or is an operator.
+    pub fn site_with_role(
+        &self,
+        caller: &ApiCaller,
+        needed: MemberRole,
+        domain: &str,
+    ) -> Result<Arc<Site>, ApiError> {
+        let site = self.accessible_site(caller, domain)?;
+        caller.require_role(needed, MemberTarget::Site(site.id))?;
+        Ok(site)
+    }
+
+    /// Returns the site if the caller may view its dashboard.
     pub fn viewable_site(&self, caller: &ApiCaller, domain: &str) -> Result<Arc<Site>, ApiError> {
         match caller {
             ApiCaller::Key(_) => self.site(caller, Scope::Read, domain),
-            ApiCaller::Link(_) => self.accessible_site(caller, domain),
+            _ => self.accessible_site(caller, domain),
         }
     }
 
     fn accessible_site(&self, caller: &ApiCaller, domain: &str) -> Result<Arc<Site>, ApiError> {
-        let site = self.metadata_view.site_by_domain(domain);
-        let is_accessible =
-            |site: &Arc<Site>| caller.site().is_none_or(|allowed| allowed == site.id);
-        site.filter(is_accessible).ok_or_else(|| {
+        let site = self
+            .metadata_view
+            .site_by_domain(domain)
+            .filter(|site| self.can_reach(caller, site.id));
+        let site = site.ok_or_else(|| {
             ApiError::new(ErrorKind::NotFound, format!("there is no site {domain:?}"))
-        })
+        })?;
+        if caller.sites() != CallerSites::All {
+            self.check_not_suspended(Some(site.id))?;
+        }
+        Ok(site)
+    }
+
+    fn can_reach(&self, caller: &ApiCaller, site: SiteId) -> bool {
+        match caller.sites() {
+            CallerSites::All => true,
+            CallerSites::One(own) => own == site,
+            CallerSites::OfUser(user) => self
+                .directory()
+                .role(user, MemberTarget::Site(site))
+                .is_some(),
+        }
+    }
+
+    /// Returns the team if the caller has at least this role in it, or is an operator. A team of which the caller is
+    /// not a member is reported as not found.
+    pub(crate) fn team(
+        &self,
+        caller: &ApiCaller,
+        needed: MemberRole,
+        id: u64,
+    ) -> Result<Stored<Team>, ApiError> {
+        let (target, unknown) = (MemberTarget::Team(id), || {
+            ApiError::new(ErrorKind::NotFound, format!("there is no team {id}"))
+        });
+        if caller
+            .account()
+            .is_some_and(|account| account.role(target).is_none())
+        {
+            return Err(unknown());
+        }
+        caller.require_role(needed, target)?;
+        self.directory().get(id).ok_or_else(unknown)
     }
 
     /// Returns `true` if the site exists.
@@ -155,33 +250,50 @@ impl AccessControl {
         self.metadata_view.site(site).is_some()
     }
 
-    /// Fails if the caller's key or link was revoked, deleted or has expired since it was authenticated, or if its site
-    /// was suspended.
+    /// Fails if the caller's key, link or session has become invalid since it was authenticated, or if the site of a
+    /// key or link was suspended.
     pub fn revalidate(&self, caller: &ApiCaller) -> Result<(), ApiError> {
-        self.check_not_suspended(caller)?;
-        let now = self.clock.now();
-        let id = match caller {
-            ApiCaller::Key(key) => key.id,
-            ApiCaller::Link(link) if link.is_valid(&self.metadata_view, now) => return Ok(()),
-            ApiCaller::Link(_) => {
-                let rejection = KeyRejection::InvalidLink;
-                return Err(ApiError::new(ErrorKind::Unauthenticated, rejection));
+        self.check_not_suspended(caller.only_site())?;
+        let (view, now) = (&self.metadata_view, self.clock.now());
+        let rejection = match caller {
+            ApiCaller::Account(account) => return self.current_session(account).map(drop),
+            ApiCaller::Link(link) if link.is_valid(view, now) => return Ok(()),
+            ApiCaller::Public(site) if view.site(*site).is_some_and(|site| site.config.public) => {
+                return Ok(());
             }
+            ApiCaller::Link(_) | ApiCaller::Public(_) => KeyRejection::InvalidLink,
+            ApiCaller::Key(key) => match view.key(key.id) {
+                None => KeyRejection::Unknown,
+                Some(key) if key.is_revoked => KeyRejection::Revoked(key.id),
+                Some(key) if key.is_expired(now) => KeyRejection::Expired(key.id),
+                Some(_) => return Ok(()),
+            },
         };
-        let rejection = match self.metadata_view.key(id) {
-            None => KeyRejection::Unknown,
-            Some(key) if key.is_revoked => KeyRejection::Revoked(id),
-            Some(key) if key.is_expired(now) => KeyRejection::Expired(id),
-            Some(_) => return Ok(()),
-        };
-        Err(ApiError::new(ErrorKind::Unauthenticated, rejection))
+        Err(rejection.into())
     }
 
-    /// Returns all sites that the caller may read.
-    pub fn sites(&self, caller: &ApiCaller) -> Vec<Arc<Site>> {
-        match caller.site() {
-            Some(site) => self.metadata_view.site(site).into_iter().collect(),
-            None => self.metadata_view.sites(),
+    /// Like [`Self::revalidate`], for a stream of one site or of all sites. An account must also still have its role.
+    pub(crate) async fn revalidate_stream(
+        &self,
+        caller: &ApiCaller,
+        site: Option<SiteId>,
+        role: MemberRole,
+    ) -> Result<(), ApiError> {
+        if caller.account().is_some() {
+            self.lease.require_recent().await?;
+            caller.require_role(role, site.map_or(MemberTarget::Service, MemberTarget::Site))?;
+            self.check_not_suspended(site.filter(|_| !caller.is_operator()))?;
+        }
+        self.revalidate(caller)
+    }
+}
+
+impl From<KeyRejection> for ApiError {
+    fn from(rejection: KeyRejection) -> Self {
+        let error = Self::new(ErrorKind::Unauthenticated, rejection);
+        match rejection {
+            KeyRejection::LinkNeedsPassword => error.with_code(ErrorCode::LinkPasswordRequired),
+            _ => error,
         }
     }
 }
@@ -197,59 +309,4 @@ pub fn bearer_secret(authorization: Option<&str>) -> Result<&str, ApiError> {
             let message = "a key is required: `Authorization: Bearer KEY`";
             ApiError::new(ErrorKind::Unauthenticated, message)
         })
-}
-
-impl ApiCaller {
-    /// Returns the caller's permission.
-    pub fn scope(&self) -> CallerScope {
-        match self {
-            Self::Key(key) => api_scope(key.scope),
-            Self::Link(_) => CallerScope::Link,
-        }
-    }
-
-    /// Fails unless the caller has the `needed` scope on the site, or on all sites if `site` is `None`.
-    pub fn require(&self, needed: Scope, site: Option<SiteId>) -> Result<(), ApiError> {
-        let key = match self {
-            Self::Key(key) => key,
-            Self::Link(_) => {
-                let message = "a shared link only grants access to its site's dashboard";
-                return Err(ApiError::new(ErrorKind::Forbidden, message));
-            }
-        };
-        if key.permits(needed, site) {
-            return Ok(());
-        }
-        let reach = if site.is_some() { "" } else { " for all sites" };
-        Err(ApiError::new(
-            ErrorKind::Forbidden,
-            format!("key {} does not have {needed} permission{reach}", key.id),
-        ))
-    }
-
-    /// Returns the site that the caller is restricted to, or `None` if it can access all sites.
-    pub fn site(&self) -> Option<SiteId> {
-        match self {
-            Self::Key(key) => key.site,
-            Self::Link(link) => Some(link.site),
-        }
-    }
-
-    /// Returns `false` if the caller used a shared link.
-    pub fn has_key(&self) -> bool {
-        matches!(self, Self::Key(_))
-    }
-
-    /// Returns a name that identifies the caller's key or link.
-    pub fn name(&self) -> String {
-        match self {
-            Self::Key(key) => key.actor_name(),
-            Self::Link(link) => format!("link {} of site {}", link.id, link.site),
-        }
-    }
-
-    /// Returns the caller's identity for the audit log.
-    pub fn actor(&self) -> Actor {
-        Actor::new(self.name())
-    }
 }

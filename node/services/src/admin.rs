@@ -4,37 +4,38 @@
 mod claims;
 mod documents;
 mod input;
+mod keys;
 mod records;
 mod settings_pusher;
 
 use std::sync::Arc;
 
+use ringtail_accounts::PasswordWorkers;
 use ringtail_api_model::{
-    GoalDocument, KeyDocument, KeyListParameters, KeyPage, NewApiKey, NewGoal, SiteDocument,
-    SitePatch,
+    GoalDocument, NewGoal, PageParameters, SiteDocument, SiteList, SitePatch,
 };
 use ringtail_metadata::{
-    CommandOutcome, Domain, GoalCondition, GoalId, KeyId, Metadata, MetadataCommand, MetadataError,
-    MetadataView, OptionsChange, Scope, Secret, Site,
+    CommandOutcome, Domain, GoalCondition, GoalId, Metadata, MetadataCommand, MetadataError,
+    MetadataView, OptionsChange, Scope, Site,
 };
-use ringtail_proto::{ErrorKind, SiteConfig, SiteId, UnixMillis};
+use ringtail_proto::{ErrorKind, SiteConfig, SiteId};
 use ringtail_runtime::Clock;
 
 use crate::{
     access::{AccessControl, ApiCaller},
     error::ApiError,
+    paging::PageRequest,
     reprocess::ReprocessService,
 };
 
-use documents::{describe_goal, describe_key, describe_site};
+pub(crate) use documents::describe_team;
+use documents::{describe_goal, describe_site};
+pub(crate) use input::host_of;
 pub(crate) use records::segment_filters;
 pub use records::{EditableRecord, RecordDocument};
 pub use settings_pusher::SettingsPusher;
 
 pub(crate) const DAY_MS: i64 = 86_400_000;
-/// The default number of keys in one response.
-const KEYS_LISTED_DEFAULT: usize = 1_000;
-const KEYS_LISTED_MAX: usize = 10_000;
 /// The reason recorded in the audit log.
 pub const AUDIT_REASON: &str = "asked through the API";
 
@@ -49,6 +50,7 @@ pub struct AdminService {
     pub metadata_view: Arc<MetadataView>,
     pub(crate) settings: Arc<SettingsPusher>,
     pub(crate) reprocess: ReprocessService,
+    pub(crate) passwords: Arc<PasswordWorkers>,
     /// The source of the current time.
     pub clock: Arc<dyn Clock>,
 }
@@ -71,13 +73,51 @@ impl AdminService {
                 AUDIT_REASON,
             )
             .await?;
-        self.deliver_settings(site.id).await
+        self.deliver_settings(caller, site.id).await
     }
 
     /// Lists the sites that the caller may read.
     pub fn sites(&self, caller: &ApiCaller) -> Vec<SiteDocument> {
         let sites = self.access.sites(caller);
-        sites.iter().map(|site| self.document(site)).collect()
+        sites
+            .iter()
+            .map(|site| self.document(caller, site))
+            .collect()
+    }
+
+    /// Lists the caller's sites: all of them without parameters, and otherwise one page.
+    pub async fn site_list(
+        &self,
+        caller: &ApiCaller,
+        parameters: &PageParameters,
+    ) -> Result<SiteList, ApiError> {
+        match *parameters == PageParameters::default() {
+            true => Ok(site_list(self.sites(caller), None)),
+            false => {
+                self.site_page(caller, self.access.site_ids(caller), parameters)
+                    .await
+            }
+        }
+    }
+
+    /// Returns one page of the given sites, or of all sites.
+    pub(crate) async fn site_page(
+        &self,
+        caller: &ApiCaller,
+        ids: Option<Vec<SiteId>>,
+        parameters: &PageParameters,
+    ) -> Result<SiteList, ApiError> {
+        let (sites, next) = self
+            .access
+            .site_page(ids, PageRequest::new(parameters)?)
+            .await?;
+        Ok(site_list(
+            sites
+                .iter()
+                .map(|site| self.document(caller, site))
+                .collect(),
+            next,
+        ))
     }
 
     /// Returns a site with its settings.
@@ -87,7 +127,7 @@ impl AdminService {
         domain: &str,
     ) -> Result<SiteDocument, ApiError> {
         let site = self.access.viewable_site(caller, domain)?;
-        Ok(self.document(&site))
+        Ok(self.document(caller, &site))
     }
 
     /// Changes the name or the settings of a site.
@@ -98,6 +138,9 @@ impl AdminService {
         change: SitePatch,
     ) -> Result<SiteDocument, ApiError> {
         let site = self.access.site(caller, Scope::Admin, domain)?;
+        if needs_owner(&change) {
+            caller.require_control(Some(site.id))?;
+        }
         let name = change.domain.as_deref().map(input::host_of);
         let name = name.map(Domain::parse).transpose()?;
         let aliases = change.aliases.as_deref().map(domains).transpose()?;
@@ -147,7 +190,7 @@ impl AdminService {
                 .change_timezone(caller, &*self.site(site)?, &timezone, &self.settings)
                 .await?;
         }
-        self.deliver_settings(site).await
+        self.deliver_settings(caller, site).await
     }
 
     /// Adds a goal to a site.
@@ -176,7 +219,7 @@ impl AdminService {
         };
         match self.execute(caller, command).await? {
             CommandOutcome::Goal(goal) => {
-                self.deliver_settings(site).await?;
+                self.deliver_settings(caller, site).await?;
                 self.goal(site, goal)
             }
             other => Err(ApiError::internal(format!(
@@ -195,7 +238,7 @@ impl AdminService {
         let site = self.access.site(caller, Scope::Admin, domain)?.id;
         self.execute(caller, MetadataCommand::RemoveGoal { site, goal })
             .await?;
-        self.deliver_settings(site).await?;
+        self.deliver_settings(caller, site).await?;
         Ok(())
     }
 
@@ -205,90 +248,12 @@ impl AdminService {
         let goals = site.settings.goals.iter();
         Ok(goals
             .map(|goal| describe_goal(goal, &site))
-            // A shared link does not reveal the names of keys.
+            // A shared link does not reveal the names of keys or users.
             .map(|goal| GoalDocument {
-                made_by: goal.made_by.filter(|_| caller.has_key()),
+                made_by: goal.made_by.filter(|_| !caller.is_guest()),
                 ..goal
             })
             .collect())
-    }
-
-    /// Adds a key. Its secret is returned only here and is not stored.
-    pub async fn add_key(
-        &self,
-        caller: &ApiCaller,
-        key: NewApiKey,
-    ) -> Result<(KeyDocument, Secret), ApiError> {
-        let site = match &key.site {
-            Some(domain) => Some(self.access.site(caller, Scope::Admin, domain)?.id),
-            None => {
-                caller.require(Scope::Admin, None)?;
-                None
-            }
-        };
-        let scope = Scope::from_name(&key.scope).ok_or_else(|| {
-            ApiError::invalid(format!(
-                "invalid scope {:?}; expected read, write or admin",
-                key.scope
-            ))
-        })?;
-        let key = ringtail_metadata::NewKey {
-            expires: key_expiry(&key, self.clock.now()),
-            name: key.name,
-            scope,
-            site,
-        };
-        let (key, secret) = self
-            .metadata
-            .add_key(key, &caller.actor(), AUDIT_REASON)
-            .await?;
-        Ok((self.key_document(&key), secret))
-    }
-
-    /// Lists one page of keys.
-    pub fn keys(
-        &self,
-        caller: &ApiCaller,
-        filter: &KeyListParameters,
-    ) -> Result<KeyPage, ApiError> {
-        let site = match &filter.site {
-            Some(domain) => Some(self.access.site(caller, Scope::Admin, domain)?.id),
-            None => {
-                caller.require(Scope::Admin, None)?;
-                None
-            }
-        };
-        let count = page_size(filter.limit, KEYS_LISTED_DEFAULT, KEYS_LISTED_MAX)?;
-        let after = match &filter.after {
-            Some(after) => key_id(after)?,
-            None => KeyId(0),
-        };
-        let (keys, next) = self.metadata_view.keys_after(site, after, count);
-        Ok(KeyPage {
-            next: next.map(|key| key.to_string()),
-            keys: keys.iter().map(|key| self.key_document(key)).collect(),
-        })
-    }
-
-    /// Revokes a key. A site's admin can revoke only the keys of that site.
-    pub async fn revoke_key(&self, caller: &ApiCaller, id: &str) -> Result<KeyDocument, ApiError> {
-        caller.require(Scope::Admin, caller.site())?;
-        let key = key_id(id)?;
-        if let Some(site) = caller.site() {
-            self.metadata.read_barrier().await?;
-            let stored = self
-                .metadata_view
-                .key(key)
-                .filter(|it| it.site == Some(site));
-            let stored = stored.ok_or(MetadataError::UnknownKey { key })?;
-            // Revocations are exempt from the rate limit, so a repeated one must not reach the log.
-            if stored.is_revoked {
-                return Ok(self.key_document(&stored));
-            }
-        }
-        self.execute(caller, MetadataCommand::RevokeKey { key })
-            .await?;
-        self.key(key)
     }
 
     async fn execute(
@@ -303,14 +268,18 @@ impl AdminService {
     }
 
     /// Delivers the site's latest settings to its partition's log, then returns the site.
-    async fn deliver_settings(&self, site: SiteId) -> Result<SiteDocument, ApiError> {
+    pub(crate) async fn deliver_settings(
+        &self,
+        caller: &ApiCaller,
+        site: SiteId,
+    ) -> Result<SiteDocument, ApiError> {
         self.settings.push(site).await?;
         let site = self.site(site)?;
-        Ok(self.document(&site))
+        Ok(self.document(caller, &site))
     }
 
-    fn document(&self, site: &Site) -> SiteDocument {
-        describe_site(site, self.metadata_view.archive_days(site.id))
+    pub(crate) fn document(&self, caller: &ApiCaller, site: &Site) -> SiteDocument {
+        describe_site(&self.metadata_view, caller, site)
     }
 
     pub(crate) fn site(&self, site: SiteId) -> Result<Arc<Site>, ApiError> {
@@ -326,23 +295,23 @@ impl AdminService {
         let found = site.goal(goal).map(|goal| describe_goal(goal, &site));
         found.ok_or_else(not_found)
     }
+}
 
-    fn key(&self, key: KeyId) -> Result<KeyDocument, ApiError> {
-        let not_found =
-            || ApiError::new(ErrorKind::NotFound, format!("key {key} no longer exists"));
-        let key = self.metadata_view.key(key).ok_or_else(not_found)?;
-        Ok(self.key_document(&key))
-    }
-
-    fn key_document(&self, key: &ringtail_metadata::Key) -> KeyDocument {
-        let site = key.site.and_then(|site| self.metadata_view.site(site));
-        describe_key(key, site.as_deref())
+fn site_list(sites: Vec<SiteDocument>, next: Option<String>) -> SiteList {
+    SiteList {
+        sites,
+        next,
+        overlooked_proxies: Vec::new(),
     }
 }
 
-fn key_id(text: &str) -> Result<KeyId, ApiError> {
-    let id = text.parse().map(KeyId);
-    id.map_err(|_| ApiError::invalid(format!("key id {text:?} is not a number")))
+/// Returns `true` if a change can destroy data, reveal it or take a domain.
+fn needs_owner(change: &SitePatch) -> bool {
+    change.domain.is_some()
+        || change.aliases.is_some()
+        || change.archive_days.is_some()
+        || change.public.is_some()
+        || change.embed_origins.is_some()
 }
 
 fn domains(names: &[String]) -> Result<Vec<Domain>, MetadataError> {
@@ -360,13 +329,6 @@ fn options_change(change: SitePatch) -> Result<OptionsChange, ApiError> {
         require_consent: change.require_consent,
         obey_do_not_track: change.obey_do_not_track,
     })
-}
-
-fn key_expiry(key: &NewApiKey, now: UnixMillis) -> Option<UnixMillis> {
-    let days = key
-        .expires_days
-        .map(|days| now.0 + i64::from(days) * DAY_MS);
-    key.expires_unix_ms.or(days).map(UnixMillis)
 }
 
 impl From<MetadataError> for ApiError {

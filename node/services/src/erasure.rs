@@ -5,7 +5,8 @@ mod job;
 use std::sync::Arc;
 
 use ringtail_api_model::{
-    ErasureDocument, ErasureKind, ErasureList, ErasurePhase, NewErasure, NodePurgeDocument, TextId,
+    ErasureDocument, ErasureKind, ErasureList, ErasurePhase, MemberRole, NewErasure,
+    NodePurgeDocument, TextId,
 };
 use ringtail_gateway::hash_client_id;
 use ringtail_membership::NodeHealthMonitor;
@@ -47,7 +48,7 @@ impl ErasureService {
         requested: NewErasure,
     ) -> Result<ErasureDocument, ApiError> {
         self.metadata.read_barrier().await?;
-        let site = self.access.site(caller, Scope::Admin, domain)?;
+        let site = self.access.controlled_site(caller, domain)?;
         let subject = subject_of(&requested, &site)?;
         let _permit = self.admit(caller, site.id, &subject)?;
         self.reprocess.check_history_available(&site).await?;
@@ -80,9 +81,10 @@ impl ErasureService {
         caller: &ApiCaller,
         domain: &str,
     ) -> Result<ErasureDocument, ApiError> {
-        caller.require(Scope::Admin, None)?;
         self.metadata.read_barrier().await?;
-        let site = self.access.site(caller, Scope::Admin, domain)?;
+        let site = self
+            .access
+            .site_with_role(caller, MemberRole::Owner, domain)?;
         // Require an exact match, so that deleting `www.example.com` twice does not delete `example.com`.
         let is_exact_match = |name: &Domain| *name.as_str() == *Domain::normalise(domain);
         if !site.domains().any(is_exact_match) {

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use ringtail_api_model::ErrorCode;
 use ringtail_membership::NotReady;
 use ringtail_proto::ErrorKind;
 
@@ -12,13 +13,28 @@ pub struct ApiError {
     pub kind: ErrorKind,
     /// A description of the failure, including the relevant values.
     pub message: String,
+    /// The specific reason, if clients may want to react to it.
+    pub code: Option<ErrorCode>,
 }
 
 impl ApiError {
     /// Creates an error of the given kind.
     pub fn new(kind: ErrorKind, message: impl fmt::Display) -> Self {
         let message = message.to_string();
-        Self { kind, message }
+        Self {
+            kind,
+            message,
+            code: None,
+        }
+    }
+
+    /// Adds the specific reason.
+    #[must_use]
+    pub fn with_code(self, code: ErrorCode) -> Self {
+        Self {
+            code: Some(code),
+            ..self
+        }
     }
 
     /// Creates an error for an invalid request.

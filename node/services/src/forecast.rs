@@ -12,7 +12,10 @@ use ringtail_metadata::Site;
 use ringtail_proto::{ErrorKind, UnixMillis};
 use ringtail_runtime::{Clock, JobRunner};
 
-use crate::{admin::AdminService, error::ApiError, registry::NodeServices, reports::ReportService};
+use crate::{
+    accounts::AccountMailer, admin::AdminService, error::ApiError, registry::NodeServices,
+    reports::ReportService,
+};
 
 /// Provides forecasts and sends notifications. Clones share their state.
 #[derive(Clone)]
@@ -44,6 +47,14 @@ impl ForecastService {
     pub fn features(&self) -> Vec<NodeFeature> {
         let mail = self.transport.mailer.as_ref().map(|_| NodeFeature::Mail);
         [NodeFeature::Forecast].into_iter().chain(mail).collect()
+    }
+
+    /// Returns the sender of account emails, or `None` if no SMTP server is configured.
+    pub fn account_mailer(&self) -> Option<Arc<dyn AccountMailer>> {
+        self.transport
+            .mailer
+            .as_ref()
+            .map(|_| Arc::clone(&self.transport) as _)
     }
 
     /// Starts the job that checks alerts and sends email reports.
@@ -90,6 +101,14 @@ impl ringtail_forecast::ReportProvider for ReportAdapter {
 
     fn now(&self) -> UnixMillis {
         self.clock.now()
+    }
+}
+
+#[async_trait]
+impl AccountMailer for NotificationTransport {
+    async fn send(&self, to: &str, subject: &str, text: String) -> Result<(), String> {
+        let mailer = self.mailer.as_ref().ok_or("no SMTP server is configured")?;
+        mailer.send_text(to, subject, text).await
     }
 }
 

@@ -19,7 +19,7 @@ use crate::{
 const TIMEZONE_CHANGES_INTERVAL: Duration = Duration::from_secs(2);
 
 impl NodeServices {
-    /// Starts erasure, retention, backfill, changes of time zone, archiving, mirroring and the ring's gauges.
+    /// Starts erasure, retention, backfill, changes of time zone, account cleanup, archiving, mirroring and the ring's gauges.
     pub fn start_jobs(
         &self,
         jobs: &mut JobRunner,
@@ -39,6 +39,7 @@ impl NodeServices {
         jobs.spawn("monthly allowances", allowances);
         jobs.spawn("retention", retention_job(self).run());
         advance_timezone_changes(jobs, self);
+        self.accounts.start_sweep(jobs, deps.actor.clone());
         export_ring_metrics(jobs, self.status.ring.clone());
         deps.archive
             .start(jobs, &deps.partitions, &deps.metadata, &deps.peers);

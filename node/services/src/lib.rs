@@ -5,6 +5,7 @@
 //! their background jobs.
 
 pub mod access;
+pub mod accounts;
 pub mod admin;
 pub mod archive;
 mod backfill;
@@ -19,6 +20,8 @@ mod jobs;
 pub mod lookup;
 #[cfg_attr(not(feature = "mirror"), path = "mirror/disabled.rs")]
 pub mod mirror;
+mod overview;
+mod paging;
 mod peer_queries;
 pub mod quotas;
 pub mod read_path;
@@ -28,6 +31,7 @@ pub mod reports;
 pub mod reprocess;
 mod retention;
 pub mod ring;
+pub mod setup_check;
 pub mod status;
 pub mod subscriptions;
 mod wire;

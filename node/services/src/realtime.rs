@@ -5,6 +5,7 @@ mod poller;
 use std::{sync::Arc, time::Duration};
 
 use futures::{FutureExt as _, Stream, stream};
+use ringtail_api_model::MemberRole;
 use ringtail_membership::NodeLifecycle;
 use ringtail_proto::{ErrorKind, SiteId, UnixMillis, wire::peer};
 use ringtail_runtime::Clock;
@@ -81,7 +82,7 @@ impl RealtimeService {
     }
 
     /// Streams the number of current visitors: immediately, on every change, and at least every ten seconds. The stream
-    /// ends if the site cannot be read, the caller's key or link becomes invalid, or the node shuts down.
+    /// ends if the site cannot be read, the caller loses access, or the node shuts down.
     pub fn stream_counts(
         &self,
         caller: &ApiCaller,
@@ -95,6 +96,7 @@ impl RealtimeService {
         let follower = CountStream {
             access: self.access.clone(),
             caller: caller.clone(),
+            site,
             health: Arc::clone(&self.counter.health),
             watcher: self.pollers.watch(site),
             last: None,
@@ -185,6 +187,7 @@ impl VisitorCounter {
 struct CountStream {
     access: AccessControl,
     caller: ApiCaller,
+    site: SiteId,
     health: Arc<NodeLifecycle>,
     watcher: CountWatcher,
     last: Option<(RealtimeCount, Instant)>,
@@ -203,8 +206,12 @@ impl CountStream {
                 }
                 None => self.watcher.next().await?,
             };
+            let allowed = self
+                .access
+                .revalidate_stream(&self.caller, Some(self.site), MemberRole::Viewer)
+                .await;
             // An open stream would delay the node's shutdown.
-            if !self.health.is_ready() || self.access.revalidate(&self.caller).is_err() {
+            if !self.health.is_ready() || allowed.is_err() {
                 return None;
             }
             let now = Instant::now();

@@ -20,6 +20,7 @@ use tonic::service::Routes;
 
 use crate::{
     access::{AccessControl, SignInLinks, SignInService},
+    accounts::{AccountOptions, AccountService},
     admin::{AdminService, SettingsPusher},
     archive::{ArchiveAdminService, ArchiveService},
     backfill::BackfillTracker,
@@ -35,6 +36,7 @@ use crate::{
     reports::ReportService,
     reprocess::ReprocessService,
     ring::{ClusterOverview, ClusterPoller, NodeStatusService, RingAdminService},
+    setup_check::SetupCheckService,
     status::StatusService,
     subscriptions::{ARCHIVE_READS_MAX, EventStreamService, SubscriptionService},
 };
@@ -45,6 +47,10 @@ pub struct NodeServices {
     pub(crate) deps: ServiceDeps,
     /// Sites, goals, keys and records.
     pub admin: AdminService,
+    /// Accounts, teams and the ownership of sites.
+    pub accounts: AccountService,
+    /// The check of a site's setup.
+    pub setup_checks: SetupCheckService,
     /// Quotas and usage.
     pub quotas: QuotaService,
     /// Sign-in links for the dashboard.
@@ -116,6 +122,8 @@ pub struct ServiceDeps {
     pub settings: Arc<SettingsPusher>,
     /// The health of all nodes, as last polled.
     pub node_health: Arc<NodeHealthMonitor>,
+    /// The settings for accounts.
+    pub accounts: Arc<AccountOptions>,
     /// The cache size for [`ringtail_query::ReportEngine::new`].
     pub report_cache_bytes_max: u64,
 }
@@ -124,7 +132,7 @@ impl NodeServices {
     /// Builds all services of a node.
     pub fn new(deps: &ServiceDeps) -> Self {
         let metadata_view = deps.metadata.view();
-        let access = AccessControl::new(Arc::clone(&metadata_view), Arc::clone(&deps.clock));
+        let access = AccessControl::new(deps.metadata.clone().fail_fast(), Arc::clone(&deps.clock));
         let (partitions, raft) = (Arc::clone(&deps.partitions), Arc::clone(&deps.raft));
         let node = deps.identity.node;
         let local = LocalReplicas::new(node, Arc::clone(&metadata_view), partitions, raft);
@@ -145,14 +153,22 @@ impl NodeServices {
             poller: ring.poller.clone(),
             reports: reports.clone(),
         };
+        let admin = admin(deps, &access, &reprocess);
         Self {
             deps: deps.clone(),
+            accounts: AccountService::new(admin.clone(), Arc::clone(&deps.accounts)),
+            setup_checks: SetupCheckService {
+                node,
+                peers: deps.peers.clone(),
+                gateway: Arc::clone(&deps.gateway),
+                reports: reports.clone(),
+            },
             sign_in: SignInService {
                 node,
                 peers: deps.peers.clone(),
                 local: Arc::new(SignInLinks::new(Arc::clone(&deps.clock))),
             },
-            admin: admin(deps, &access, &reprocess),
+            admin,
             quotas: QuotaService {
                 access: access.clone(),
                 metadata: deps.metadata.clone().fail_fast(),
@@ -216,6 +232,7 @@ impl NodeServices {
             .add_service(members.restrict(node_status_service(&self.deps).server()))
             .add_service(members.restrict(queries.server()))
             .add_service(members.restrict(self.sign_in.server()))
+            .add_service(members.restrict(self.setup_checks.server()))
             .add_service(members.restrict(event_streams.server()))
             .add_service(members.restrict(uploads.server()));
         match self.deps.archive.objects() {
@@ -232,6 +249,7 @@ fn admin(deps: &ServiceDeps, access: &AccessControl, reprocess: &ReprocessServic
         metadata_view: deps.metadata.view(),
         settings: Arc::clone(&deps.settings),
         reprocess: reprocess.clone(),
+        passwords: Arc::default(),
         clock: Arc::clone(&deps.clock),
     }
 }

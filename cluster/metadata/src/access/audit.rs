@@ -20,6 +20,21 @@ pub struct AuditRecord {
     pub what: String,
     /// The reason for the rejection, or `None` if the command was executed.
     pub refused: Option<MetadataError>,
-    /// The site whose share of the log the record counts against. It is set if a key of that site made the request.
+    /// The site whose share of the log the record counts against. It is set if a key of that site made the request. The
+    /// share of a user has an id that no site has.
     pub site: Option<SiteId>,
+}
+
+impl AuditRecord {
+    /// Returns the share of an actor such as `user 5 (ada@example.org)`, so that one user cannot push the records of
+    /// others out of the log. Operators have the prefix `operator` and no share.
+    pub(crate) fn share_of_user(actor: &str) -> Option<SiteId> {
+        let id: u64 = actor
+            .strip_prefix("user ")?
+            .split(' ')
+            .next()?
+            .parse()
+            .ok()?;
+        Some(SiteId(id | 1 << 63))
+    }
 }

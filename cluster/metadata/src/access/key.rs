@@ -114,6 +114,9 @@ pub enum KeyRejection {
     /// The shared link was revoked, has expired or never existed.
     #[error("this link was withdrawn or has expired")]
     InvalidLink,
+    /// The shared link has a password, which the caller has not entered.
+    #[error("this link needs a password")]
+    LinkNeedsPassword,
 }
 
 /// The BLAKE3 hash of a secret. The timing of a hash table lookup reveals nothing about the secret's bytes.

@@ -19,6 +19,9 @@ pub struct SharedLink {
     pub secret_hash: SecretHash,
     /// The expiry time, or `None` if the link does not expire.
     pub expires: Option<UnixMillis>,
+    /// The Argon2 hash of the link's password. It needs feature level 7, because older nodes ignore it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub password_hash: Option<String>,
 }
 
 impl Record for SharedLink {
@@ -44,6 +47,7 @@ impl SharedLink {
             name,
             secret_hash: SecretHash::of(&random),
             expires,
+            password_hash: None,
         };
         (link, random)
     }

@@ -81,6 +81,28 @@ impl ClusterRecords {
         })
     }
 
+    /// Like [`Self::list`], for the names that start with `prefix`.
+    ///
+    /// # Errors
+    /// Fails if a record cannot be parsed.
+    pub fn with_prefix<T: ClusterRecord>(
+        &self,
+        prefix: &str,
+        after: &str,
+        count_max: usize,
+    ) -> Result<Vec<Stored<T>>, MetadataError> {
+        let start = if after < prefix {
+            Included(prefix)
+        } else {
+            Excluded(after)
+        };
+        self.select(|index| {
+            let names = index.by_name.range::<str, _>((start, Unbounded));
+            let names = names.take_while(|(name, _)| name.starts_with(prefix));
+            names.map(|(_, id)| *id).take(count_max).collect()
+        })
+    }
+
     /// Returns up to `count_max` records of a site with ids above `after`, by id. Pass 0 for the first page.
     ///
     /// # Errors

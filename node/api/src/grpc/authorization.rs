@@ -6,7 +6,7 @@ use futures::future::{Either, Ready, ready};
 use ringtail_api_model::AccessPolicy;
 use ringtail_services::{
     ApiError,
-    access::{AccessControl, ApiCaller, bearer_secret},
+    access::{AccessControl, ApiCaller, RequestTarget, bearer_secret},
 };
 use tonic::{
     Request, Status,
@@ -36,12 +36,10 @@ impl<S> AuthorizedService<S> {
         let caller = self
             .access
             .authenticate(bearer_secret(header.and_then(|value| value.to_str().ok()))?)?;
-        self.access.authorize(&caller, policy, None)?;
+        self.access
+            .authorize(&caller, policy, &RequestTarget::default())?;
         // As over HTTP, reading and revoking do not count as changes.
-        if policy == AccessPolicy::AdminSite
-            && !path.contains("/List")
-            && !path.ends_with("/RevokeKey")
-        {
+        if policy.is_administrative() && !path.contains("/List") && !path.ends_with("/RevokeKey") {
             self.access.count_change(&caller)?;
         }
         Ok(caller)

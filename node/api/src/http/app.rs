@@ -39,6 +39,8 @@ pub fn ready_routes(
     let access = web::Data::new(services.admin.access.clone());
     let admin = web::Data::new(services.admin.clone());
     let sign_in_links = web::Data::new(services.sign_in.clone());
+    let accounts = web::Data::new(services.accounts.clone());
+    let setup_checks = web::Data::new(services.setup_checks.clone());
     let quotas = web::Data::new(services.quotas.clone());
     let reports = web::Data::new(services.reports.clone());
     let realtime = web::Data::new(services.realtime.clone());
@@ -61,6 +63,8 @@ pub fn ready_routes(
             .app_data(access.clone())
             .app_data(admin.clone())
             .app_data(sign_in_links.clone())
+            .app_data(accounts.clone())
+            .app_data(setup_checks.clone())
             .app_data(quotas.clone())
             .app_data(reports.clone())
             .app_data(forecasting.clone())

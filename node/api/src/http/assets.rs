@@ -8,7 +8,7 @@ use actix_web::{
     HttpRequest, HttpResponse, HttpResponseBuilder, ResponseError as _, http::header, web,
 };
 use ringtail_api_model::OPENAPI_JSON;
-use ringtail_dashboard::Dashboard;
+use ringtail_dashboard::{CONTENT_SECURITY_POLICY, Dashboard};
 use ringtail_proto::ErrorKind;
 use ringtail_services::ApiError;
 use ringtail_tracker::Tracker;
@@ -61,11 +61,21 @@ pub(super) async fn icon() -> HttpResponse {
         .body(ICON)
 }
 
-/// Serves a dashboard file, or the index page for `/` and `/{domain}`.
+/// Serves a dashboard file, or the index page for any page of the application.
 pub(super) async fn file(request: HttpRequest, path: web::Path<String>) -> HttpResponse {
     let response = respond(&request, &path).or_else(|| {
         let is_page = page::is_page_request(&request, &path);
-        is_page.then(|| respond(&request, ringtail_dashboard::INDEX))?
+        let mut response = is_page.then(|| respond(&request, ringtail_dashboard::INDEX))??;
+        if let Some(origins) = page::frame_ancestors(&request, &path) {
+            let policy = CONTENT_SECURITY_POLICY.replace(
+                "frame-ancestors 'none'",
+                &format!("frame-ancestors {origins}"),
+            );
+            response
+                .headers_mut()
+                .insert(header::CONTENT_SECURITY_POLICY, policy.try_into().ok()?);
+        }
+        Some(response)
     });
     response.unwrap_or_else(not_found)
 }
@@ -85,10 +95,7 @@ fn respond(request: &HttpRequest, path: &str) -> Option<HttpResponse> {
         |response: &mut HttpResponseBuilder| {
             response
                 .content_type(content_type)
-                .insert_header((
-                    header::CONTENT_SECURITY_POLICY,
-                    ringtail_dashboard::CONTENT_SECURITY_POLICY,
-                ))
+                .insert_header((header::CONTENT_SECURITY_POLICY, CONTENT_SECURITY_POLICY))
                 .insert_header((header::REFERRER_POLICY, "same-origin"));
         },
     )

@@ -6,24 +6,17 @@ use actix_web::{
     dev::{ServiceRequest, ServiceResponse},
     http::header::{self, HeaderMap, HeaderValue},
     middleware::Next,
-    web,
 };
-use ringtail_api_model::{AccessPolicy, ApiRoute};
+use ringtail_api_model::ApiRoute;
 use ringtail_services::{
     ApiError,
-    access::{AccessControl, ApiCaller},
+    access::{AccessControl, ApiCaller, RequestTarget},
 };
-use serde::Deserialize;
 
-use super::{HttpError, secret};
+use super::{Credential, HttpError, credential, service};
 
 /// The content type that `curl -d` sends.
 const FORM: &str = "application/x-www-form-urlencoded";
-
-#[derive(Deserialize)]
-pub(super) struct SiteInPath {
-    pub(super) domain: Option<String>,
-}
 
 /// Rejects a request that does not satisfy the route's policy. Otherwise passes the caller to the handler in `ReqData`.
 pub(super) async fn authorize(
@@ -31,31 +24,50 @@ pub(super) async fn authorize(
     mut request: ServiceRequest,
     next: Next<BoxBody>,
 ) -> Result<ServiceResponse, Error> {
-    match authorized_caller(route, request.request()) {
-        Ok(caller) => {
-            request.extensions_mut().insert(caller);
-            default_to_json(request.headers_mut());
-            next.call(request).await
-        }
-        Err(error) => Ok(request.error_response(HttpError::from(error))),
+    let caller = match authorized_caller(route, request.request()).await {
+        Ok(caller) => caller,
+        Err(error) => return Ok(request.error_response(HttpError::from(error))),
+    };
+    let is_account = caller.account().is_some();
+    request.extensions_mut().insert(caller);
+    default_to_json(request.headers_mut());
+    let mut response = next.call(request).await?;
+    if is_account {
+        response
+            .headers_mut()
+            .insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
     }
+    Ok(response)
 }
 
-fn authorized_caller(route: ApiRoute, request: &HttpRequest) -> Result<ApiCaller, ApiError> {
-    let access = request.app_data::<web::Data<AccessControl>>();
-    let access =
-        access.ok_or_else(|| ApiError::internal("the application has no access service"))?;
-    let caller = access.authenticate(&secret(access, request)?)?;
-    let path: SiteInPath = request.match_info().load().map_err(ApiError::invalid)?;
-    access.authorize(&caller, route.policy(), path.domain.as_deref())?;
-    // A leaked key must not be able to prevent its own revocation by using up the rate.
-    if route.policy() == AccessPolicy::AdminSite
-        && route.method() != "GET"
-        && route != ApiRoute::RevokeKey
-    {
+async fn authorized_caller(route: ApiRoute, request: &HttpRequest) -> Result<ApiCaller, ApiError> {
+    let access = service::<AccessControl>(request)?;
+    let caller = match credential(request)? {
+        Credential::Header(secret) => access.authenticate(&secret)?,
+        Credential::Cookie(value) => access.authenticate_cookie(&value).await?,
+    };
+    access.authorize(&caller, route.policy(), &request_target(request)?)?;
+    if counts_as_change(route) {
         access.count_change(&caller)?;
     }
     Ok(caller)
+}
+
+/// Returns the site or team in the path.
+pub(super) fn request_target(request: &HttpRequest) -> Result<RequestTarget, ApiError> {
+    request.match_info().load().map_err(ApiError::invalid)
+}
+
+fn counts_as_change(route: ApiRoute) -> bool {
+    // A leaked key or session must not be able to prevent its own revocation by using up the rate.
+    let is_revocation = matches!(
+        route,
+        ApiRoute::RevokeKey
+            | ApiRoute::RevokeAccountSession
+            | ApiRoute::RevokeOtherSessions
+            | ApiRoute::ChangePassword
+    );
+    route.policy().is_administrative() && route.method() != "GET" && !is_revocation
 }
 
 /// Treats the body as JSON if the client sent a key and either no content type or the form type.
@@ -63,7 +75,7 @@ fn authorized_caller(route: ApiRoute, request: &HttpRequest) -> Result<ApiCaller
 /// Requests with a cookie must still declare JSON. An HTML form on another site cannot do that, and it cannot set
 /// `Authorization` either.
 fn default_to_json(headers: &mut HeaderMap) {
-    // `secret` falls back to the cookie if the header is not text.
+    // `credential` falls back to the cookie if the header is not text.
     let has_key = headers
         .get(header::AUTHORIZATION)
         .is_some_and(|value| value.to_str().is_ok());

@@ -43,5 +43,6 @@ pub(super) fn error_body(error: &ApiError) -> ErrorBody {
     ErrorBody {
         error: error.message.clone(),
         kind: error.kind.name().to_owned(),
+        code: error.code,
     }
 }

@@ -2,15 +2,18 @@
 
 use actix_web::{HttpResponse, web};
 use ringtail_api_model::UsageParameters;
-use ringtail_services::{access::ApiCaller, quotas::QuotaService};
+use ringtail_services::{
+    access::{ApiCaller, RequestTarget},
+    quotas::QuotaService,
+};
 use serde_json::{Map, Value};
 
-use super::{HttpError, authorization::SiteInPath};
+use super::HttpError;
 
 pub(super) async fn show(
     quotas: web::Data<QuotaService>,
     caller: web::ReqData<ApiCaller>,
-    path: web::Path<SiteInPath>,
+    path: web::Path<RequestTarget>,
 ) -> Result<HttpResponse, HttpError> {
     Ok(HttpResponse::Ok().json(quotas.quota(&caller, path.domain.as_deref())?))
 }
@@ -19,7 +22,7 @@ pub(super) async fn show(
 pub(super) async fn change(
     quotas: web::Data<QuotaService>,
     caller: web::ReqData<ApiCaller>,
-    path: web::Path<SiteInPath>,
+    path: web::Path<RequestTarget>,
     patch: web::Json<Map<String, Value>>,
 ) -> Result<HttpResponse, HttpError> {
     let changed = quotas.change_quota(&caller, path.domain.as_deref(), &patch);

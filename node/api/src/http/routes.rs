@@ -10,9 +10,9 @@ use ringtail_api_model::{AccessPolicy, ApiRoute};
 use ringtail_metadata::{Annotation, Segment, SharedLink};
 
 use super::{
-    archive, assets, authorization::authorize, backups, erasures, events, export, forecasts,
-    health, imports, json_config, keys, links, query, quotas, records, reprocess, ring, session,
-    sign_in, sites, status, subscribe,
+    accounts, archive, assets, authorization::authorize, backups, erasures, events, export,
+    forecasts, health, imports, json_config, keys, links, query, quotas, records, reprocess, ring,
+    session, sign_in, sites, sso, status, subscribe, teams, users,
 };
 
 /// The size limit of a request that contains a rule file.
@@ -152,6 +152,52 @@ fn handler(route: ApiRoute) -> Option<Route> {
         ApiRoute::SignIn => web::to(sign_in::exchange),
         ApiRoute::GetSession => web::to(session::show),
         ApiRoute::SignOut => web::to(session::sign_out),
+        ApiRoute::GetOverview => web::to(sites::overview),
+        ApiRoute::CheckSetup => web::to(sites::check),
+        ApiRoute::TransferSite => web::to(sites::transfer),
+        ApiRoute::StartDomainClaim => web::to(sites::start_claim),
+        ApiRoute::FinishDomainClaim => web::to(sites::finish_claim),
+        ApiRoute::GetSignInOptions => web::to(accounts::options),
+        ApiRoute::StartSso => web::to(sso::start),
+        ApiRoute::FinishSso => web::to(sso::finish),
+        ApiRoute::SignUp => web::to(accounts::sign_up),
+        ApiRoute::RequestPasswordReset => web::to(accounts::request_reset),
+        ApiRoute::InspectAccountLink => web::to(accounts::inspect_link),
+        ApiRoute::UseAccountLink => web::to(accounts::use_link),
+        ApiRoute::AcceptInvitation => web::to(accounts::accept_invitation),
+        ApiRoute::ChangeAccount => web::to(accounts::change),
+        ApiRoute::DeleteAccount => web::to(accounts::delete),
+        ApiRoute::ChangePassword => web::to(accounts::change_password),
+        ApiRoute::StartTotp => web::to(accounts::start_totp),
+        ApiRoute::EnableTotp => web::to(accounts::enable_totp),
+        ApiRoute::DisableTotp => web::to(accounts::disable_totp),
+        ApiRoute::RenewRecoveryCodes => web::to(accounts::renew_recovery_codes),
+        ApiRoute::ListAccountSessions => web::to(accounts::sessions),
+        ApiRoute::RevokeOtherSessions => web::to(accounts::revoke_other_sessions),
+        ApiRoute::RevokeAccountSession => web::to(accounts::revoke_session),
+        ApiRoute::ListUsers => web::to(users::list),
+        ApiRoute::AddUser => web::to(users::add),
+        ApiRoute::ChangeUser => web::to(users::change),
+        ApiRoute::RemoveUser => web::to(users::remove),
+        ApiRoute::AddPasswordLink => web::to(users::add_password_link),
+        ApiRoute::ListTeams => web::to(teams::list),
+        ApiRoute::AddTeam => web::to(teams::add),
+        ApiRoute::GetTeam => web::to(teams::show),
+        ApiRoute::RenameTeam => web::to(teams::rename),
+        ApiRoute::RemoveTeam => web::to(teams::remove),
+        ApiRoute::ListTeamSites => web::to(teams::sites),
+        ApiRoute::ListTeamMembers | ApiRoute::ListSiteMembers => web::to(teams::members),
+        ApiRoute::AddTeamMember | ApiRoute::AddSiteMember => web::to(teams::add_member),
+        ApiRoute::ChangeTeamMember | ApiRoute::ChangeSiteMember => web::to(teams::change_member),
+        ApiRoute::RemoveTeamMember | ApiRoute::RemoveSiteMember => web::to(teams::remove_member),
+        ApiRoute::LeaveTeam | ApiRoute::LeaveSite => web::to(teams::leave),
+        ApiRoute::ListTeamInvitations | ApiRoute::ListSiteInvitations => {
+            web::to(teams::invitations)
+        }
+        ApiRoute::AddTeamInvitation | ApiRoute::AddSiteInvitation => web::to(teams::invite),
+        ApiRoute::RemoveTeamInvitation | ApiRoute::RemoveSiteInvitation => {
+            web::to(teams::revoke_invitation)
+        }
         ApiRoute::StartImport => web::to(imports::start),
         ApiRoute::ImportLines => web::to(imports::lines),
         ApiRoute::FinishImport => web::to(imports::finish),

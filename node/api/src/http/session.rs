@@ -1,23 +1,29 @@
 //! The route `/api/v1/session` and the session cookie of signed-in browsers.
 //!
-//! An `HttpOnly` cookie holds the secret of the key or shared link. Nodes store no session state, so a session works on
-//! every node, survives restarts and ends with its key.
+//! An `HttpOnly` cookie holds the session secret of an account, or the secret of a key or shared link. For a key or
+//! link, nodes store no session state, and the session ends with that key or link.
 
-use actix_web::{HttpRequest, HttpResponse, http::header, web};
+use actix_web::{
+    HttpRequest, HttpResponse, HttpResponseBuilder,
+    http::{Method, header},
+    web,
+};
+use ringtail_accounts::{SESSION_SECONDS_MAX, SessionCookie};
 use ringtail_api_model::SessionDocument;
+use ringtail_gateway::Gateway;
 use ringtail_metadata::LEVEL_7;
 use ringtail_proto::ErrorKind;
 use ringtail_services::{
     ApiError,
     access::{AccessControl, ApiCaller},
-    admin::AdminService,
+    accounts::{AccountService, RequestOrigin},
     forecast::ForecastService,
 };
 
-use super::{HttpError, TlsConnection};
+use super::{Credential, HttpError, TlsConnection, credential, service};
 
-/// How long a browser stays signed in after it last opened the page: 90 days.
-const AGE_SECONDS_MAX: u32 = 90 * 86_400;
+/// How long a browser stays signed in with a key after it last opened the page: 90 days.
+const KEY_SECONDS_MAX: u32 = 90 * 86_400;
 
 /// Ends the value of a `Secure` cookie. Browsers do not send a cookie's attributes, and a renewal must not weaken them.
 const SECURE_SUFFIX: &str = ".s";
@@ -27,64 +33,99 @@ pub(super) struct PublicUrl(pub(super) String);
 
 /// Returns the signed-in caller and renews the cookie.
 pub(super) async fn show(
-    admin: web::Data<AdminService>,
+    access: web::Data<AccessControl>,
+    accounts: web::Data<AccountService>,
     forecast_service: web::Data<ForecastService>,
     caller: web::ReqData<ApiCaller>,
     request: HttpRequest,
 ) -> Result<HttpResponse, HttpError> {
-    let access = &admin.access;
-
     let site = caller
-        .site()
+        .only_site()
         .and_then(|site| access.metadata_view.site(site));
-    let site = site.map(|site| site.domain.to_string());
     let mut response = HttpResponse::Ok();
-    if !request.headers().contains_key(header::AUTHORIZATION)
-        && let Some(secret) = secret(access, &request)?
-    {
-        response.insert_header((header::SET_COOKIE, cookie(access, &request, &secret)));
+    if let Credential::Cookie(value) = credential(&request)? {
+        response.insert_header((
+            header::SET_COOKIE,
+            cookie(&request, &access.renew_cookie(&value))?,
+        ));
     }
-    let features = forecast_service.features();
     Ok(response
         .insert_header((header::CACHE_CONTROL, "no-store"))
         .json(SessionDocument {
             name: caller.name(),
             scope: caller.scope(),
-            site,
-            features,
+            site: site.map(|site| site.domain.to_string()),
+            features: forecast_service.features(),
+            user: accounts.own_document(&caller),
         }))
 }
 
-/// Signs the browser out. The key remains valid.
+/// Signs the browser out. The session of an account is revoked, and a key remains valid.
 pub(super) async fn sign_out(
-    admin: web::Data<AdminService>,
+    accounts: web::Data<AccountService>,
     request: HttpRequest,
 ) -> Result<HttpResponse, HttpError> {
-    // Reject cross-origin requests.
-    secret(&admin.access, &request)?;
-    let name = cookie_name(&admin.access);
-    let expired_cookie = format!("{name}=; Path=/; Max-Age=0; HttpOnly; SameSite=Lax");
+    if let Some(value) = secret(&request)? {
+        accounts.sign_out(&value).await?;
+    }
+    signed_out(&request)
+}
+
+/// Returns the response that removes the cookie.
+pub(super) fn signed_out(request: &HttpRequest) -> Result<HttpResponse, HttpError> {
+    let expired_cookie = format!(
+        "{}=; Path=/; Max-Age=0; HttpOnly; SameSite=Lax",
+        cookie_name(request)?
+    );
     Ok(HttpResponse::NoContent()
         .insert_header((header::SET_COOKIE, expired_cookie))
         .finish())
 }
 
+/// Adds the cookie that signs a browser in with `secret`, and revokes the session that it replaces.
+pub(super) async fn replace_session(
+    mut response: HttpResponseBuilder,
+    request: &HttpRequest,
+    secret: &str,
+) -> Result<HttpResponseBuilder, ApiError> {
+    if let Some(former) = unchecked_secret(request)?
+        // The new cookie must still be delivered, because the link or code that earned it is used up.
+        && let Err(error) = service::<AccountService>(request)?.sign_out(&former).await
+    {
+        tracing::warn!(%error, "cannot revoke a replaced session");
+    }
+    response
+        .insert_header((header::CACHE_CONTROL, "no-store"))
+        .append_header((header::SET_COOKIE, cookie(request, secret)?));
+    Ok(response)
+}
+
+/// Returns the client's address and user agent.
+pub(super) fn origin(request: &HttpRequest) -> Result<RequestOrigin, ApiError> {
+    Ok(RequestOrigin {
+        address: service::<Gateway>(request)?.client_address(request),
+        user_agent: header_text(request, "user-agent")
+            .unwrap_or_default()
+            .to_owned(),
+    })
+}
+
 /// Returns the `Set-Cookie` value that signs a browser in.
-pub(super) fn cookie(access: &AccessControl, request: &HttpRequest, secret: &str) -> String {
-    let (name, value) = (cookie_name(access), hex::encode(secret));
+fn cookie(request: &HttpRequest, secret: &str) -> Result<String, ApiError> {
+    let (name, value) = (cookie_name(request)?, hex::encode(secret));
     let was_secure =
-        cookie_value(access, request).is_some_and(|value| value.ends_with(SECURE_SUFFIX));
+        cookie_value(request, &name).is_some_and(|value| value.ends_with(SECURE_SUFFIX));
+    let view = &service::<AccessControl>(request)?.metadata_view;
     let (suffix, secure) = match was_secure || is_encrypted(request) {
         // Older nodes cannot decode a value with the suffix.
-        true if access.metadata_view.is_feature_level_enabled(LEVEL_7) => {
-            (SECURE_SUFFIX, "; Secure")
-        }
+        true if view.is_feature_level_enabled(LEVEL_7) => (SECURE_SUFFIX, "; Secure"),
         true => ("", "; Secure"),
         false => ("", ""),
     };
-    format!(
-        "{name}={value}{suffix}; Path=/; Max-Age={AGE_SECONDS_MAX}; HttpOnly; SameSite=Lax{secure}"
-    )
+    let seconds = SessionCookie::parse(secret).map_or(KEY_SECONDS_MAX, |_| SESSION_SECONDS_MAX);
+    Ok(format!(
+        "{name}={value}{suffix}; Path=/; Max-Age={seconds}; HttpOnly; SameSite=Lax{secure}"
+    ))
 }
 
 /// Returns the unverified secret from the session cookie, or `None` if there is no cookie.
@@ -92,25 +133,27 @@ pub(super) fn cookie(access: &AccessControl, request: &HttpRequest, secret: &str
 /// # Errors
 ///
 /// Fails if the request is cross-origin.
-pub(super) fn secret(
-    access: &AccessControl,
-    request: &HttpRequest,
-) -> Result<Option<String>, ApiError> {
-    let Some(value) = cookie_value(access, request) else {
+pub(super) fn secret(request: &HttpRequest) -> Result<Option<String>, ApiError> {
+    let Some(secret) = unchecked_secret(request)? else {
         return Ok(None);
     };
-    if !is_same_origin(request) {
-        let message =
-            "the session cookie is not valid for cross-origin requests; send a key instead";
-        return Err(ApiError::new(ErrorKind::Forbidden, message));
+    if is_same_origin(request)
+        || (SessionCookie::parse(&secret).is_some() && is_from_script(request))
+    {
+        return Ok(Some(secret));
     }
-    let secret = hex::decode(value.strip_suffix(SECURE_SUFFIX).unwrap_or(value)).ok();
-    let secret = secret.and_then(|secret| String::from_utf8(secret).ok());
-    Ok(Some(secret.unwrap_or_default()))
+    let message = "the session cookie is not valid for cross-origin requests; send a key instead";
+    Err(ApiError::new(ErrorKind::Forbidden, message))
 }
 
-fn cookie_value<'a>(access: &AccessControl, request: &'a HttpRequest) -> Option<&'a str> {
-    let name = cookie_name(access);
+fn unchecked_secret(request: &HttpRequest) -> Result<Option<String>, ApiError> {
+    Ok(cookie_value(request, &cookie_name(request)?).map(|value| {
+        let secret = hex::decode(value.strip_suffix(SECURE_SUFFIX).unwrap_or(value));
+        String::from_utf8(secret.unwrap_or_default()).unwrap_or_default()
+    }))
+}
+
+pub(super) fn cookie_value<'a>(request: &'a HttpRequest, name: &str) -> Option<&'a str> {
     let cookies = request.headers().get_all(header::COOKIE);
     cookies
         .filter_map(|cookies| cookies.to_str().ok())
@@ -120,10 +163,21 @@ fn cookie_value<'a>(access: &AccessControl, request: &'a HttpRequest) -> Option<
 }
 
 /// Returns a cookie name that is specific to the ring, because browsers send cookies to all ports of a host.
-fn cookie_name(access: &AccessControl) -> String {
-    let cluster = access.metadata_view.cluster();
+pub(super) fn cookie_name(request: &HttpRequest) -> Result<String, ApiError> {
+    let cluster = service::<AccessControl>(request)?.metadata_view.cluster();
     let ring = cluster.map_or(0, |cluster| cluster.id.0);
-    format!("ringtail-{:08x}", ring >> 96)
+    Ok(format!("ringtail-{:08x}", ring >> 96))
+}
+
+/// Returns `true` if the request names no origin and is one that a foreign page can send only after a CORS preflight.
+/// No route allows credentials in its preflight.
+fn is_from_script(request: &HttpRequest) -> bool {
+    let is_json = header_text(request, "content-type")
+        .is_some_and(|kind| kind.starts_with("application/json"));
+    let names_origin = ["sec-fetch-site", "origin"]
+        .iter()
+        .any(|name| request.headers().contains_key(*name));
+    !names_origin && (is_json || request.method() != Method::POST)
 }
 
 /// Returns `true` for a same-origin request. Browsers also attach the cookie to requests from other hosts of the same
@@ -142,7 +196,7 @@ fn is_same_origin(request: &HttpRequest) -> bool {
 
 /// Returns `true` if the browser uses HTTPS. Without an `Origin`, a request for the host of `public_url` is assumed to
 /// use the scheme of that URL.
-fn is_encrypted(request: &HttpRequest) -> bool {
+pub(super) fn is_encrypted(request: &HttpRequest) -> bool {
     if request_url(request).starts_with("https:") {
         return true;
     }

@@ -7,13 +7,14 @@ use ringtail_proto::ErrorKind;
 use ringtail_services::{
     ApiError,
     access::{AccessControl, ApiCaller, LIFETIME as SIGN_IN_LIFETIME, SignInService},
+    accounts::AccountService,
     admin::AdminService,
     quotas::SharedResource,
 };
 
 use super::{
-    HttpError, JSON_BYTES_MAX, checked_body, secret,
-    session::{self, base_url, cookie},
+    Credential, HttpError, JSON_BYTES_MAX, checked_body, credential,
+    session::{self, base_url, origin, replace_session},
 };
 
 /// Creates a sign-in link for the caller's own key. The body is optional.
@@ -24,7 +25,7 @@ pub(super) async fn create_link(
     request: HttpRequest,
     body: Result<web::Bytes, Error>,
 ) -> Result<HttpResponse, HttpError> {
-    let secret = secret(&admin.access, &request)?;
+    let (Credential::Header(secret) | Credential::Cookie(secret)) = credential(&request)?;
 
     let body = checked_body(body, JSON_BYTES_MAX)?;
     let link = match &body[..] {
@@ -55,39 +56,58 @@ pub(super) async fn create_link(
         .json(document))
 }
 
-/// Signs a browser in. The code or key in the body is the credential, so no `Authorization` header is needed.
+/// Signs a browser in. The credential is in the body, so no `Authorization` header is needed.
 pub(super) async fn exchange(
-    admin: web::Data<AdminService>,
+    access: web::Data<AccessControl>,
+    accounts: web::Data<AccountService>,
     links: web::Data<SignInService>,
     request: HttpRequest,
     sign_in: web::Json<SignInRequest>,
 ) -> Result<HttpResponse, HttpError> {
-    let token = match sign_in.into_inner() {
-        SignInRequest {
-            code: Some(code),
-            key: None,
-        } => links.exchange(&code).await?.expose().to_owned(),
-        SignInRequest {
-            code: None,
-            key: Some(key),
-        } => key.trim().to_owned(),
-        _ => return Err(ApiError::invalid("exactly one of `code` and `key` is required").into()),
+    let SignInRequest {
+        code,
+        key,
+        email,
+        password,
+        totp,
+    } = sign_in.into_inner();
+    let token = match (code, key, email, password) {
+        (Some(code), None, None, None) => links.exchange(&code).await?.expose().to_owned(),
+        (None, Some(key), None, None) => key.trim().to_owned(),
+        (None, Some(key), None, Some(password)) => {
+            accounts
+                .unlock_link(key.trim(), &password, &origin(&request)?)
+                .await?
+        }
+        (None, None, Some(email), Some(password)) => {
+            let cookie = accounts
+                .sign_in(&email, &password, totp.as_deref(), &origin(&request)?)
+                .await?;
+            let mut response = replace_session(HttpResponse::Ok(), &request, &cookie).await?;
+            return Ok(response.json(SignInResponse { token: None }));
+        }
+        _ => {
+            return Err(ApiError::invalid(
+                "exactly one of `code`, `key`, and `email` with `password` is required",
+            )
+            .into());
+        }
     };
-    let access = &admin.access;
-    if !access.authenticate(&token)?.has_key() && is_signed_in_with_key(access, &request) {
-        let message =
-            "the browser is already signed in with a key; a shared link cannot replace it";
+    if access.authenticate(&token)?.is_guest() && is_signed_in(&access, &request).await {
+        let message = "the browser is already signed in with a key or account; a shared link cannot replace it";
         return Err(ApiError::new(ErrorKind::Conflict, message).into());
     }
-    Ok(HttpResponse::Ok()
-        .insert_header((header::CACHE_CONTROL, "no-store"))
-        .insert_header((header::SET_COOKIE, cookie(access, &request, &token)))
-        .json(SignInResponse { token }))
+    let mut response = replace_session(HttpResponse::Ok(), &request, &token).await?;
+    Ok(response.json(SignInResponse { token: Some(token) }))
 }
 
-/// Returns `true` if the browser has a key session. Opening a shared link must not replace that session.
-fn is_signed_in_with_key(access: &AccessControl, request: &HttpRequest) -> bool {
-    let secret = session::secret(access, request).ok().flatten();
-    let caller = secret.and_then(|secret| access.authenticate(&secret).ok());
-    caller.is_some_and(|caller| caller.has_key())
+/// Returns `true` if the browser has the session of a key or account. Opening a shared link must not replace it.
+async fn is_signed_in(access: &AccessControl, request: &HttpRequest) -> bool {
+    let Ok(Some(value)) = session::secret(request) else {
+        return false;
+    };
+    access
+        .authenticate_cookie(&value)
+        .await
+        .is_ok_and(|caller| !caller.is_guest())
 }

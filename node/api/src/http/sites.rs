@@ -1,12 +1,18 @@
-//! The routes under `/api/v1/sites` for sites and their goals.
+//! The routes for sites and their goals.
 
-use actix_web::{HttpResponse, web};
-use ringtail_api_model::{GoalList, NewGoal, NewSite, RemovedGoal, SiteList, SitePatch, TextId};
+use actix_web::{HttpRequest, HttpResponse, web};
+use ringtail_api_model::{
+    DomainClaim, GoalList, NewGoal, NewSite, OverviewParameters, PageParameters, RemovedGoal,
+    SiteList, SitePatch, SiteTransfer, TextId,
+};
 use ringtail_gateway::Gateway;
 use ringtail_metadata::{GoalId, Scope};
-use ringtail_services::{access::ApiCaller, admin::AdminService};
+use ringtail_services::{
+    access::ApiCaller, accounts::AccountService, admin::AdminService, reports::ReportService,
+    setup_check::SetupCheckService,
+};
 
-use super::{HttpError, records::record_id};
+use super::{HttpError, cancel_on_disconnect, records::record_id};
 
 /// Lists the sites. Ring administrators also get the untrusted proxies that hide visitor addresses, because this is the
 /// dashboard's first request.
@@ -14,8 +20,9 @@ pub(super) async fn list(
     admin: web::Data<AdminService>,
     gateway: web::Data<Gateway>,
     caller: web::ReqData<ApiCaller>,
+    page: web::Query<PageParameters>,
 ) -> Result<HttpResponse, HttpError> {
-    let sites = admin.sites(&caller);
+    let sites = admin.site_list(&caller, &page).await?;
     let overlooked_proxies = match caller.require(Scope::Admin, None) {
         Ok(()) => gateway
             .untrusted_proxies()
@@ -25,9 +32,27 @@ pub(super) async fn list(
         Err(_) => Vec::new(),
     };
     Ok(HttpResponse::Ok().json(SiteList {
-        sites,
         overlooked_proxies,
+        ..sites
     }))
+}
+
+pub(super) async fn overview(
+    reports: web::Data<ReportService>,
+    caller: web::ReqData<ApiCaller>,
+    request: HttpRequest,
+    parameters: web::Query<OverviewParameters>,
+) -> Result<HttpResponse, HttpError> {
+    let overview = reports.overview(&caller, parameters.into_inner());
+    Ok(HttpResponse::Ok().json(cancel_on_disconnect(&request, overview).await?))
+}
+
+pub(super) async fn check(
+    checks: web::Data<SetupCheckService>,
+    caller: web::ReqData<ApiCaller>,
+    domain: web::Path<String>,
+) -> Result<HttpResponse, HttpError> {
+    Ok(HttpResponse::Ok().json(checks.check(&caller, &domain).await?))
 }
 
 pub(super) async fn show(
@@ -39,14 +64,40 @@ pub(super) async fn show(
 }
 
 pub(super) async fn add(
-    admin: web::Data<AdminService>,
+    accounts: web::Data<AccountService>,
     caller: web::ReqData<ApiCaller>,
     site: web::Json<NewSite>,
 ) -> Result<HttpResponse, HttpError> {
-    let site = admin
-        .add_site(&caller, &site.domain, &site.timezone)
-        .await?;
-    Ok(HttpResponse::Created().json(site))
+    Ok(HttpResponse::Created().json(accounts.add_site(&caller, site.into_inner()).await?))
+}
+
+pub(super) async fn transfer(
+    accounts: web::Data<AccountService>,
+    caller: web::ReqData<ApiCaller>,
+    domain: web::Path<String>,
+    transfer: web::Json<SiteTransfer>,
+) -> Result<HttpResponse, HttpError> {
+    Ok(HttpResponse::Ok().json(
+        accounts
+            .transfer_site(&caller, &domain, transfer.team)
+            .await?,
+    ))
+}
+
+pub(super) async fn start_claim(
+    accounts: web::Data<AccountService>,
+    caller: web::ReqData<ApiCaller>,
+    claim: web::Json<DomainClaim>,
+) -> Result<HttpResponse, HttpError> {
+    Ok(HttpResponse::Ok().json(accounts.start_claim(&caller, &claim.domain)?))
+}
+
+pub(super) async fn finish_claim(
+    accounts: web::Data<AccountService>,
+    caller: web::ReqData<ApiCaller>,
+    site: web::Json<NewSite>,
+) -> Result<HttpResponse, HttpError> {
+    Ok(HttpResponse::Created().json(accounts.finish_claim(&caller, site.into_inner()).await?))
 }
 
 pub(super) async fn change(

@@ -1,5 +1,49 @@
 // Generated from node/api-model/openapi.json, which documents these types. Do not edit.
 
+export type AccountLinkDocument = {
+  creates_account: boolean;
+  email: string | null;
+  kind: AccountLinkKind;
+  needs_totp: boolean;
+  offer: InvitationOffer | null;
+};
+
+export type AccountLinkKind = "setup" | "sign_up" | "reset" | "second_factor" | "invitation";
+
+export type AccountLinkResult = {
+  site: string | null;
+};
+
+export type AccountLinkToken = {
+  token: string;
+};
+
+export type AccountLinkUse = {
+  email?: string | null;
+  language?: UserLanguage;
+  name?: string | null;
+  password?: string | null;
+  token: string;
+  totp?: string | null;
+};
+
+export type AccountPatch = {
+  language?: UserLanguage | null;
+  name?: string | null;
+};
+
+export type AccountSessionDocument = {
+  created: ApiTime;
+  current: boolean;
+  expires: ApiTime;
+  id: number;
+  user_agent: string;
+};
+
+export type AccountSessionList = {
+  sessions: AccountSessionDocument[];
+};
+
 export type ActiveBuildDocument = BuildDocument & {
   generation: number;
   is_paused: boolean;
@@ -155,7 +199,7 @@ export type BundledListDocument = {
   version: string;
 };
 
-export type CallerScope = "read" | "write" | "admin" | "link";
+export type CallerScope = "read" | "write" | "admin" | "link" | "account";
 
 export type ChangedNodeDocument = RingNodeDocument & {
   warnings?: string[];
@@ -197,10 +241,25 @@ export type DiffRow = {
   is_changed: boolean;
 };
 
+export type DomainClaim = {
+  domain: string;
+};
+
+export type DomainClaimDocument = {
+  dns_name: string;
+  file_url: string;
+  token: string;
+};
+
 export type DroppedEventDocument = {
   error?: string;
   position: number;
   reason: string;
+};
+
+export type EmailLinkRequest = {
+  email: string;
+  language?: UserLanguage;
 };
 
 export type EmailPeriod = "week" | "month";
@@ -241,9 +300,12 @@ export type ErasureList = {
 export type ErasurePhase = "looking" | "waiting" | "building" | "clearing" | "done" | "refused";
 
 export type ErrorBody = {
+  code?: ErrorCode;
   error: string;
   kind: string;
 };
+
+export type ErrorCode = "wrong_password" | "totp_required" | "wrong_totp" | "link_password_required" | "too_many_attempts" | "sign_in_again" | "weak_password" | "invalid_email" | "email_taken" | "invalid_link" | "wrong_recipient" | "sign_up_closed" | "no_mail" | "last_owner" | "team_has_sites" | "domain_taken" | "domain_not_proved" | "limit_reached";
 
 export type EventBatchBody = {
   events: EventInput[];
@@ -507,6 +569,13 @@ export type HealthSummaryDocument = {
   text: string;
 };
 
+export type IgnoredEventsDocument = {
+  detail: string | null;
+  events: number;
+  last: ApiTime;
+  reason: string;
+};
+
 export type IgnoredFieldsDocument = {
   parts: string[];
   position: number;
@@ -535,6 +604,27 @@ export type IngestProblemsDocument = {
   drops_not_kept: number;
   left_out: Record<string, number>;
   overlooked_proxies: string[];
+};
+
+export type InvitationDocument = {
+  email: string | null;
+  expires: ApiTime;
+  id: number;
+  role: MemberRole;
+  transfer: boolean;
+  url?: string;
+};
+
+export type InvitationList = {
+  invitations: InvitationDocument[];
+};
+
+export type InvitationOffer = {
+  invited_by: string | null;
+  role: MemberRole;
+  site: string | null;
+  team: string | null;
+  transfer: boolean;
 };
 
 export type JoinTokenDocument = {
@@ -567,6 +657,7 @@ export type LatestBackup = {
 
 export type LinkDocument = RecordOrigin & {
   expires: ApiTime | null;
+  has_password?: boolean;
   name: string;
   url?: string;
 };
@@ -602,6 +693,22 @@ export type LoggedEventDocument = {
   received: ApiTime;
   time: ApiTime;
 };
+
+export type MemberDocument = {
+  email: string;
+  email_confirmed: boolean;
+  id: number;
+  name: string;
+  role: MemberRole;
+  since: ApiTime;
+};
+
+export type MemberPage = {
+  members: MemberDocument[];
+  next: string | null;
+};
+
+export type MemberRole = "viewer" | "editor" | "owner";
 
 export type MembershipState = "joining" | "active" | "draining" | "left";
 
@@ -701,9 +808,21 @@ export type NewGoal = {
   page?: string | null;
 };
 
+export type NewInvitation = {
+  email?: string | null;
+  language?: UserLanguage;
+  role: MemberRole;
+  transfer?: boolean;
+};
+
 export type NewJoinToken = {
   expires_hours?: number | null;
   name?: string;
+};
+
+export type NewMember = {
+  email: string;
+  role: MemberRole;
 };
 
 export type NewReprocess = {
@@ -720,6 +839,7 @@ export type NewSegment = {
 export type NewSharedLink = {
   expires_days?: number | null;
   name: string;
+  password?: string | null;
 };
 
 export type NewSignInLink = {
@@ -728,7 +848,15 @@ export type NewSignInLink = {
 
 export type NewSite = {
   domain: string;
+  team?: number | null;
   timezone?: string;
+};
+
+export type NewUser = {
+  email: string;
+  name?: string;
+  operator?: boolean;
+  password?: string | null;
 };
 
 export type NextGenerationDocument = GenerationDocument & BuildDocument & {
@@ -779,6 +907,27 @@ export type NotifierState = "ok" | "firing" | "muted" | "paused";
 export type ObjectCheckDocument = ArchiveObjectDocument & {
   error: string | null;
   is_replaced: boolean;
+};
+
+export type OverviewFigures = {
+  sales: Record<string, number>;
+  visitors: number;
+};
+
+export type OverviewPage = {
+  next: string | null;
+  sites: SiteOverview[];
+};
+
+export type PasswordChange = {
+  new_password: string;
+  password?: string | null;
+  totp?: string | null;
+};
+
+export type PasswordLinkDocument = {
+  expires: ApiTime;
+  url: string;
 };
 
 export type PlausibleErrorBody = {
@@ -832,6 +981,11 @@ export type RealtimeUpdate = {
   visitors: number;
 };
 
+export type Reauthentication = {
+  password?: string | null;
+  totp?: string | null;
+};
+
 export type RebalanceDocument = {
   done: boolean;
   moves: GroupMoveDocument[];
@@ -843,6 +997,10 @@ export type RecordOrigin = {
   id: number;
   made_at: ApiTime;
   made_by: string | null;
+};
+
+export type RecoveryCodeList = {
+  recovery_codes: string[];
 };
 
 export type RemovedGoal = {
@@ -937,6 +1095,10 @@ export type RingSettingsDocument = {
   replicas_max: number;
 };
 
+export type RoleChange = {
+  role: MemberRole;
+};
+
 export type SegmentDocument = RecordOrigin & {
   filters: unknown[];
   name: string;
@@ -951,6 +1113,12 @@ export type SessionDocument = {
   name: string;
   scope: CallerScope;
   site: string | null;
+  user?: UserDocument;
+};
+
+export type SetupCheckDocument = {
+  counted: number;
+  ignored: IgnoredEventsDocument[];
 };
 
 export type SignInLinkDocument = {
@@ -958,14 +1126,26 @@ export type SignInLinkDocument = {
   url: string;
 };
 
+export type SignInOptions = {
+  has_accounts: boolean;
+  mail: boolean;
+  sign_up: SignUpMode;
+  sso: string | null;
+};
+
 export type SignInRequest = {
   code?: string | null;
+  email?: string | null;
   key?: string | null;
+  password?: string | null;
+  totp?: string | null;
 };
 
 export type SignInResponse = {
-  token: string;
+  token?: string;
 };
+
+export type SignUpMode = "closed" | "invitation" | "open";
 
 export type SiteBackfillDocument = {
   progress: number | null;
@@ -983,6 +1163,10 @@ export type SiteDocument = {
   counted_referrers?: string[];
   created: ApiTime;
   domain: string;
+  embed_origins?: string[];
+  excluded_addresses?: string[];
+  excluded_countries?: string[];
+  excluded_hosts?: string[];
   excluded_paths?: string[];
   id: TextId;
   ignored_referrers?: string[];
@@ -991,14 +1175,26 @@ export type SiteDocument = {
   obey_do_not_track: boolean;
   paused: boolean;
   property_keys: string[];
+  public?: boolean;
   require_consent: boolean;
+  role?: MemberRole;
+  team?: TeamDocument;
   timezone: string;
   visit_timeout_minutes: number;
 };
 
 export type SiteList = {
+  next?: string;
   overlooked_proxies?: string[];
   sites: SiteDocument[];
+};
+
+export type SiteOverview = {
+  current: OverviewFigures;
+  domain: string;
+  previous: OverviewFigures;
+  series: number[];
+  tracking: TrackingState;
 };
 
 export type SitePatch = {
@@ -1009,6 +1205,10 @@ export type SitePatch = {
   check_origin?: boolean | null;
   counted_referrers?: string[] | null;
   domain?: string | null;
+  embed_origins?: string[] | null;
+  excluded_addresses?: string[] | null;
+  excluded_countries?: string[] | null;
+  excluded_hosts?: string[] | null;
   excluded_paths?: string[] | null;
   ignored_referrers?: string[] | null;
   keep_source?: boolean | null;
@@ -1016,9 +1216,14 @@ export type SitePatch = {
   obey_do_not_track?: boolean | null;
   paused?: boolean | null;
   property_keys?: string[] | null;
+  public?: boolean | null;
   require_consent?: boolean | null;
   timezone?: string | null;
   visit_timeout_minutes?: number | null;
+};
+
+export type SiteTransfer = {
+  team: number;
 };
 
 export type SiteUsage = {
@@ -1146,7 +1351,33 @@ export type StatusDocument = {
 
 export type SubscriptionLine = EventLine | CursorLine | ErrorBody;
 
+export type TeamDocument = {
+  id: number;
+  name: string;
+  role: MemberRole | null;
+};
+
+export type TeamName = {
+  name: string;
+};
+
+export type TeamPage = {
+  next: string | null;
+  teams: TeamDocument[];
+};
+
 export type TextId = string;
+
+export type TotpCode = {
+  totp: string;
+};
+
+export type TotpSetupDocument = {
+  secret: string;
+  url: string;
+};
+
+export type TrackingState = "active" | "waiting" | "stopped" | "paused" | "suspended" | "unavailable";
 
 export type UnparsedLineDocument = {
   lack?: string;
@@ -1157,6 +1388,35 @@ export type UnparsedLineDocument = {
 export type UsagePage = {
   next: number | null;
   sites: SiteUsage[];
+};
+
+export type UserDocument = {
+  created: ApiTime;
+  disabled: boolean;
+  email: string;
+  email_confirmed: boolean;
+  has_password: boolean;
+  has_totp: boolean;
+  id: number;
+  language: UserLanguage;
+  name: string;
+  operator: boolean;
+  recovery_codes: number;
+};
+
+export type UserLanguage = "en" | "de";
+
+export type UserPage = {
+  next: string | null;
+  users: UserDocument[];
+};
+
+export type UserPatch = {
+  disabled?: boolean | null;
+  email?: string | null;
+  operator?: boolean | null;
+  remove_totp?: boolean;
+  sign_out?: boolean;
 };
 
 export type WebhookBodyFormat = "json" | "discord" | "teams" | "google_chat";

@@ -2,10 +2,7 @@
 
 use std::{fs, path::Path, time::Duration};
 
-use ringtail_forecast::{
-    MailOptions, Mailer, NotificationTransport, SmtpSecurity, WebhookClient, WebhookTargets,
-};
-use ringtail_gateway::Network;
+use ringtail_forecast::{MailOptions, Mailer, NotificationTransport, SmtpSecurity, WebhookClient};
 use ringtail_services::forecast::ForecastService;
 
 use super::Config;
@@ -22,15 +19,6 @@ pub(crate) fn open(config: &Config) -> Result<ForecastService, ExitError> {
 }
 
 fn build_transport(config: &Config) -> Result<NotificationTransport, String> {
-    let networks = config
-        .webhook_networks
-        .iter()
-        .map(|network| network.parse());
-    let networks: Result<Vec<Network>, String> = networks.collect();
-    let networks = networks.map_err(|error| format!("webhook_networks: {error}"))?;
-    let targets = WebhookTargets::new(move |address| {
-        networks.iter().any(|network| network.contains(address))
-    });
     let public_url = Some(config.public_url.clone()).filter(|url| !url.is_empty());
     let is_web = |url: &String| url.starts_with("https://") || url.starts_with("http://");
     if !public_url.as_ref().is_none_or(is_web) {
@@ -39,7 +27,7 @@ fn build_transport(config: &Config) -> Result<NotificationTransport, String> {
     let mailer = mail_options(config)?.map(Mailer::new).transpose();
     Ok(NotificationTransport::new(
         mailer.map_err(|error| error.message)?,
-        WebhookClient::new(targets),
+        WebhookClient::new(config.allowed_targets()?),
         public_url,
     ))
 }

@@ -323,6 +323,10 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
         "Checkpoints forced to satisfy a consistency token.",
     ),
     (
+        "ringtail_password_checks_total",
+        "Checks of the passwords of accounts and shared links, by outcome: right, wrong or throttled.",
+    ),
+    (
         "ringtail_quota_rejections_total",
         "Requests rejected because a share or a shared resource was used up, by resource.",
     ),

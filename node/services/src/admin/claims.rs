@@ -1,9 +1,12 @@
-//! Decides which domains a site's own keys may give it.
+//! Decides which domains a site's own keys and owners may give it.
 
 use ringtail_metadata::{Domain, MetadataView, Site};
 use ringtail_proto::ErrorKind;
 
-use crate::{access::ApiCaller, error::ApiError};
+use crate::{
+    access::{ApiCaller, CallerSites},
+    error::ApiError,
+};
 
 /// Fails unless the caller may give the site this name. The error does not reveal whether the name is taken.
 pub(super) fn check(
@@ -12,14 +15,17 @@ pub(super) fn check(
     site: &Site,
     name: &Domain,
 ) -> Result<(), ApiError> {
-    if caller.site().is_none() {
+    if caller.sites() == CallerSites::All {
         return Ok(());
     }
     let is_allowed = match view.site_by_domain(name.as_str()) {
         Some(owner) => owner.id == site.id,
         None => {
             let is_below = |own: &Domain| is_subdomain(name.as_str(), own.as_str());
-            site.domains().any(is_below) || view.quota(Some(site.id)).may_claim_domains
+            // An account could also add the name as a site of its own.
+            caller.account().is_some()
+                || site.domains().any(is_below)
+                || view.quota(Some(site.id)).may_claim_domains
         }
     };
     if is_allowed {

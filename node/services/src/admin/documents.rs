@@ -1,12 +1,21 @@
-//! Builds the API documents of sites, goals and keys.
+//! Builds the API documents of sites, teams, goals and keys.
 
-use ringtail_api_model::{GoalDocument, KeyDocument, SiteDocument, TextId};
-use ringtail_metadata::{Domain, GoalCondition, Key, Site, SiteGoal};
+use ringtail_accounts::{Directory, MemberTarget, Team};
+use ringtail_api_model::{GoalDocument, KeyDocument, SiteDocument, TeamDocument, TextId};
+use ringtail_metadata::{Domain, GoalCondition, Key, MetadataView, Scope, Site, SiteGoal, Stored};
 
-use crate::wire::{api_scope, api_time};
+use crate::{
+    access::ApiCaller,
+    wire::{api_scope, api_time},
+};
 
-pub(super) fn describe_site(site: &Site, archive_days: Option<u32>) -> SiteDocument {
-    let settings = &site.settings;
+pub(super) fn describe_site(view: &MetadataView, caller: &ApiCaller, site: &Site) -> SiteDocument {
+    let (settings, directory) = (&site.settings, Directory::new(view));
+    let may_change = caller.require(Scope::Admin, Some(site.id)).is_ok();
+    let ownership = directory
+        .ownership(site.id)
+        .filter(|_| caller.account().is_some() || caller.is_operator());
+    let team = ownership.and_then(|ownership| directory.get(ownership.record.team));
     SiteDocument {
         id: TextId(site.id.0),
         domain: site.domain.to_string(),
@@ -22,11 +31,42 @@ pub(super) fn describe_site(site: &Site, archive_days: Option<u32>) -> SiteDocum
         require_consent: settings.require_consent,
         obey_do_not_track: settings.obey_do_not_track,
         keep_source: site.keeps_source,
-        archive_days: archive_days.unwrap_or_default(),
+        archive_days: view.archive_days(site.id).unwrap_or_default(),
         mask_urls: site.config.mask_urls,
         excluded_paths: site.config.excluded_paths.clone(),
         ignored_referrers: site.config.ignored_referrers.clone(),
         counted_referrers: site.config.counted_referrers.clone(),
+        // These are often the addresses of the site's staff.
+        excluded_addresses: site
+            .config
+            .excluded_addresses
+            .iter()
+            .filter(|_| may_change)
+            .cloned()
+            .collect(),
+        excluded_countries: site.config.excluded_countries.clone(),
+        excluded_hosts: site.config.excluded_hosts.clone(),
+        public: site.config.public,
+        embed_origins: site.config.embed_origins.clone(),
+        role: caller
+            .account()
+            .and_then(|account| account.role(MemberTarget::Site(site.id))),
+        team: team.map(|team| describe_team(&directory, caller, team)),
+    }
+}
+
+pub(crate) fn describe_team(
+    directory: &Directory,
+    caller: &ApiCaller,
+    team: Stored<Team>,
+) -> TeamDocument {
+    let membership = caller
+        .account()
+        .and_then(|account| directory.membership(MemberTarget::Team(team.id), account.user));
+    TeamDocument {
+        id: team.id,
+        name: team.record.name,
+        role: membership.map(|it| it.record.role),
     }
 }
 

@@ -8,7 +8,7 @@ use serde_json::{Map, Value};
 use crate::error::ApiError;
 
 /// Returns the host of a web address. Other text is returned unchanged, to be validated as a domain.
-pub(super) fn host_of(text: &str) -> &str {
+pub(crate) fn host_of(text: &str) -> &str {
     let text = text.trim();
     let is_web = |scheme: &str| {
         ["http", "https"]
@@ -27,30 +27,57 @@ pub(super) fn host_of(text: &str) -> &str {
 
 /// Returns the part of a change that belongs to the site's settings record.
 pub(super) fn config_patch(change: &SitePatch) -> Map<String, Value> {
-    let hosts = |list: &Option<Vec<String>>| {
-        let hosts = list.as_ref()?.iter();
+    let list = |list: &Option<Vec<String>>, normalize: fn(&str) -> String| {
         Some(
-            hosts
-                .map(|host| Domain::normalise(host_of(host)).into_owned())
+            list.as_ref()?
+                .iter()
+                .map(|entry| normalize(entry.trim()))
                 .collect(),
         )
     };
-    let settings: [(&str, Option<Value>); 4] = [
+    let host = |entry: &str| Domain::normalise(host_of(entry)).into_owned();
+    let settings: [(&str, Option<Value>); 9] = [
         ("mask_urls", change.mask_urls.map(Value::Bool)),
+        ("public", change.public.map(Value::Bool)),
+        ("excluded_paths", list(&change.excluded_paths, widened)),
+        ("ignored_referrers", list(&change.ignored_referrers, host)),
+        ("counted_referrers", list(&change.counted_referrers, host)),
         (
-            "excluded_paths",
-            change
-                .excluded_paths
-                .as_ref()
-                .map(|patterns| patterns.iter().map(|pattern| widened(pattern)).collect()),
+            "excluded_addresses",
+            list(&change.excluded_addresses, str::to_owned),
         ),
-        ("ignored_referrers", hosts(&change.ignored_referrers)),
-        ("counted_referrers", hosts(&change.counted_referrers)),
+        (
+            "excluded_countries",
+            list(&change.excluded_countries, str::to_ascii_uppercase),
+        ),
+        ("excluded_hosts", list(&change.excluded_hosts, page_host)),
+        ("embed_origins", list(&change.embed_origins, origin_of)),
     ];
     let given = settings
         .into_iter()
         .filter_map(|(name, value)| Some((name.to_owned(), value?)));
     given.collect()
+}
+
+/// Returns a host as events store it, which is without `www.`.
+fn page_host(text: &str) -> String {
+    let host = Domain::normalise(host_of(text));
+    host.strip_prefix("www.")
+        .filter(|bare| bare.contains('.'))
+        .unwrap_or(&host)
+        .to_owned()
+}
+
+/// Returns the origin of a web address. HTTPS is assumed if it has no scheme.
+fn origin_of(text: &str) -> String {
+    let (scheme, rest) = text.split_once("://").unwrap_or(("https", text));
+    let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
+    let (host, port) = authority.split_at(authority.find(':').unwrap_or(authority.len()));
+    format!(
+        "{}://{}{port}",
+        scheme.to_ascii_lowercase(),
+        Domain::normalise(host)
+    )
 }
 
 /// Turns `/blog*` into `/blog**`. People mean everything under `/blog`, but a single star stops at the next slash.

@@ -2,7 +2,7 @@
 
 use ringtail_api_model::{ApiTime, LinkDocument, NewSharedLink, RecordOrigin};
 use ringtail_metadata::{
-    Annotation, GoalCondition, Record, Scope, Segment, SharedLink, SharedLinkRef, Site,
+    Annotation, GoalCondition, LEVEL_7, Record, Scope, Segment, SharedLink, SharedLinkRef, Site,
     SiteRecords, Stored,
 };
 use ringtail_proto::{ErrorKind, UnixMillis};
@@ -24,7 +24,7 @@ pub struct RecordDocument<T> {
     /// The fields of the record.
     #[serde(flatten)]
     pub record: T,
-    /// The creator, or `None` if the caller has no key.
+    /// The creator, or `None` if the caller is a guest.
     pub made_by: Option<String>,
     /// The creation time.
     pub made_at: ApiTime,
@@ -86,7 +86,7 @@ impl AdminService {
         let records = self.metadata_view.records(site).all::<T>()?;
         let documents = records.into_iter().map(|record| {
             let mut document = RecordDocument::from(record);
-            document.made_by = document.made_by.filter(|_| caller.has_key());
+            document.made_by = document.made_by.filter(|_| !caller.is_guest());
             document
         });
         Ok(documents.collect())
@@ -144,7 +144,16 @@ impl AdminService {
     ) -> Result<(LinkDocument, String), ApiError> {
         let site = self.access.site(caller, Scope::Admin, domain)?.id;
         let expires = expiry(&link, self.clock.now())?;
+        let mut password_hash = None;
+        if let Some(password) = &link.password {
+            self.metadata_view.check_feature_level(LEVEL_7)?;
+            password_hash = Some(self.passwords.hash_new(password, &[domain]).await?);
+        }
         let (link, random) = SharedLink::new(link.name, expires, self.metadata.random());
+        let link = SharedLink {
+            password_hash,
+            ..link
+        };
         let actor = caller.actor();
         let link = self
             .metadata
@@ -186,6 +195,7 @@ fn link_document(link: Stored<SharedLink>) -> LinkDocument {
         },
         name: link.record.name,
         expires: link.record.expires.map(api_time),
+        has_password: link.record.password_hash.is_some(),
         url: None,
     }
 }

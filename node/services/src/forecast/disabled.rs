@@ -1,9 +1,11 @@
 //! A stub for builds without the `forecast` feature. The node replicates alert records but sends nothing.
 
+use std::sync::Arc;
+
 use ringtail_api_model::NodeFeature;
 use ringtail_runtime::JobRunner;
 
-use crate::registry::NodeServices;
+use crate::{accounts::AccountMailer, registry::NodeServices};
 
 /// The reason given for requests and settings that need forecasts.
 pub const DISABLED_MESSAGE: &str =
@@ -17,6 +19,11 @@ impl ForecastService {
     /// Returns no features.
     pub const fn features(&self) -> Vec<NodeFeature> {
         Vec::new()
+    }
+
+    /// Returns no sender, because the SMTP client is part of the feature.
+    pub const fn account_mailer(&self) -> Option<Arc<dyn AccountMailer>> {
+        None
     }
 
     /// Starts no job.

@@ -9,7 +9,10 @@ use ringtail_metadata::{ERASURES_MAX, KeyId, MetadataView};
 use ringtail_proto::{ErrorKind, Quota, SiteId, UnixMillis};
 use tokio::sync::Notify;
 
-use crate::{access::ApiCaller, error::ApiError};
+use crate::{
+    access::{ApiCaller, CallerSites},
+    error::ApiError,
+};
 
 /// The number of sites whose rate of changes is tracked. An evicted site starts with a full burst.
 const CHANGING_SITES_MAX: usize = 10_000;
@@ -70,6 +73,8 @@ impl SharedResource {
 enum Tenant {
     Site(SiteId),
     Key(KeyId),
+    /// A user has the share of one site with the default quota.
+    User(u64),
 }
 
 /// An amount of a resource: one tenant's part, and the total.
@@ -97,7 +102,7 @@ pub struct SharePermit {
 pub struct Shares {
     metadata_view: Arc<MetadataView>,
     holdings: Arc<Holdings>,
-    changes: Cache<SiteId, Arc<RateBucket>>,
+    changes: Cache<Tenant, Arc<RateBucket>>,
 }
 
 impl Shares {
@@ -138,21 +143,25 @@ impl Shares {
 
     /// Counts an administrative change. Fails if the caller's site makes them too fast.
     pub(crate) fn count_change(&self, caller: &ApiCaller, now: UnixMillis) -> Result<(), ApiError> {
-        let Some(site) = caller.site() else {
+        if caller.sites() == CallerSites::All {
             return Ok(());
-        };
-        let events = self.metadata_view.quota(Some(site)).changes_per_minute;
+        }
+        let events = self
+            .metadata_view
+            .quota(caller.only_site())
+            .changes_per_minute;
         let rate = Rate {
             period_ms: 60_000,
             ..Rate::per_second(events)
         };
         let bucket = self
             .changes
-            .get_or_insert_with(&site, || Ok::<_, ApiError>(Arc::default()))?;
+            .get_or_insert_with(&Tenant::of(caller), || Ok::<_, ApiError>(Arc::default()))?;
         bucket.take(rate, now, 1).map_err(|wait_ms| {
             count_rejection("changes");
             let message = format!(
-                "the site exceeds its quota of {events} changes per minute; retry in {wait_ms} ms"
+                "the {} exceeds its quota of {events} changes per minute; retry in {wait_ms} ms",
+                Tenant::of(caller).noun()
             );
             ApiError::new(ErrorKind::RateLimited, message)
         })
@@ -160,15 +169,32 @@ impl Shares {
 
     fn share(&self, resource: SharedResource, caller: &ApiCaller) -> (Tenant, u32) {
         let limits = resource.limits();
-        let site = match caller {
-            ApiCaller::Link(link) => link.site,
-            ApiCaller::Key(key) => match key.site {
-                Some(site) => site,
-                None => return (Tenant::Key(key.id), limits.per_key),
-            },
-        };
-        let quota = self.metadata_view.quota(Some(site));
-        (Tenant::Site(site), (limits.per_site)(&quota))
+        match Tenant::of(caller) {
+            tenant @ Tenant::Key(_) => (tenant, limits.per_key),
+            tenant => (
+                tenant,
+                (limits.per_site)(&self.metadata_view.quota(caller.only_site())),
+            ),
+        }
+    }
+}
+
+impl Tenant {
+    fn of(caller: &ApiCaller) -> Self {
+        match caller {
+            ApiCaller::Key(key) => key.site.map_or(Self::Key(key.id), Self::Site),
+            ApiCaller::Account(account) => Self::User(account.user),
+            ApiCaller::Link(link) => Self::Site(link.site),
+            ApiCaller::Public(site) => Self::Site(*site),
+        }
+    }
+
+    const fn noun(self) -> &'static str {
+        match self {
+            Self::Site(_) => "site",
+            Self::Key(_) => "key",
+            Self::User(_) => "user",
+        }
     }
 }
 
@@ -193,9 +219,9 @@ impl Holdings {
         let mut counts = self.counts.lock();
         let held = |tenant| counts.get(&(resource, tenant)).copied().unwrap_or_default();
         let (own, total) = (stored.own + held(Some(tenant)), stored.total + held(None));
-        let is_site = matches!(tenant, Tenant::Site(_));
+        let is_site = !matches!(tenant, Tenant::Key(_));
         if share > 0 && own >= share as usize {
-            let holder = if is_site { "site" } else { "key" };
+            let holder = tenant.noun();
             let message = format!("this {holder} already has {share} {name}, which is its quota");
             return Err(ApiError::new(rejection, message));
         }

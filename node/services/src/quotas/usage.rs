@@ -37,14 +37,16 @@ impl QuotaService {
         caller: &ApiCaller,
         parameters: &UsageParameters,
     ) -> Result<UsagePage, ApiError> {
-        caller.require(Scope::Admin, caller.site())?;
         let month = parameters.month.as_deref().map(parse_month).transpose()?;
         let count = page_size(parameters.limit, SITES_DEFAULT, SITES_MAX)?;
         let mut sites = match &parameters.site {
             Some(domain) => vec![self.access.site(caller, Scope::Admin, domain)?],
             None => self.access.sites(caller),
         };
-        sites.retain(|site| Some(site.id.0) > parameters.after);
+        sites.retain(|site| {
+            Some(site.id.0) > parameters.after
+                && caller.require(Scope::Admin, Some(site.id)).is_ok()
+        });
         sites.sort_unstable_by_key(|site| site.id);
         let has_more = sites.len() > count;
         sites.truncate(count);

@@ -2,6 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
+use ringtail_api_model::MemberRole;
 use ringtail_membership::NodeLifecycle;
 use ringtail_proto::{ErrorKind, SiteId, wire::v1};
 use tokio::{
@@ -82,7 +83,7 @@ impl ActiveSubscription {
     /// Waits briefly for the next batch and returns its events.
     async fn receive(&mut self) -> Result<Option<Vec<v1::SubscribedEvent>>, ApiError> {
         let message = timeout(POLL_INTERVAL, self.batches.recv()).await;
-        self.check_caller()?;
+        self.check_caller().await?;
         match message {
             Err(_elapsed) => Ok(None),
             Ok(Some(Ok((group, batch)))) => {
@@ -110,9 +111,11 @@ impl ActiveSubscription {
         has_all_positions
     }
 
-    /// Fails if the caller's key is no longer valid or the site was deleted.
-    fn check_caller(&self) -> Result<(), ApiError> {
-        self.access.revalidate(&self.caller)?;
+    /// Fails if the caller has lost access or the site was deleted.
+    async fn check_caller(&self) -> Result<(), ApiError> {
+        self.access
+            .revalidate_stream(&self.caller, self.site, MemberRole::Editor)
+            .await?;
         match self.site.is_none_or(|site| self.access.site_exists(site)) {
             true => Ok(()),
             false => Err(ApiError::new(ErrorKind::NotFound, "the site was deleted")),

@@ -3,6 +3,9 @@
 
 use actix_web::{HttpRequest, http::header};
 use ringtail_metadata::Domain;
+use ringtail_services::access::AccessControl;
+
+use crate::http::service;
 
 /// File extensions that are not top-level domains.
 const FILE_EXTENSIONS: [&str; 22] = [
@@ -30,13 +33,35 @@ const FILE_EXTENSIONS: [&str; 22] = [
     "xml",
 ];
 
-/// Returns `true` if the path is `/` or `/{domain}` and the client accepts a page.
+/// Returns `true` if the path is `/`, `/{domain}`, or below `/-/` or `/{domain}/-/`, and the client accepts a page.
 pub(super) fn is_page_request(request: &HttpRequest, path: &str) -> bool {
     let accepted = request.headers().get(header::ACCEPT);
     let accepted = accepted.map_or(Some("*/*"), |value| value.to_str().ok());
     let accepts = |kind: &str| accepted.is_some_and(|kinds| kinds.contains(kind));
+    if path.starts_with("-/")
+        || path
+            .split_once("/-/")
+            .is_some_and(|(site, _)| can_be_site(site))
+    {
+        return accepts("text/html") || accepts("*/*");
+    }
     let accepts_anything = accepts("*/*") && (path.is_empty() || path.contains('.'));
     (path.is_empty() || can_be_site(path)) && (accepts("text/html") || accepts_anything)
+}
+
+/// Returns the origins that may show the page in a frame. The page is read-only and uses no cookie if its query has
+/// `embed`, so no other URL may be framed.
+pub(super) fn frame_ancestors(request: &HttpRequest, path: &str) -> Option<String> {
+    let mut names = request
+        .query_string()
+        .split('&')
+        .map(|pair| pair.split('=').next());
+    names.find(|name| *name == Some("embed"))?;
+    let site = service::<AccessControl>(request)
+        .ok()?
+        .metadata_view
+        .site_by_domain(path)?;
+    Some(site.config.embed_origins.join(" ")).filter(|origins| !origins.is_empty())
 }
 
 fn can_be_site(path: &str) -> bool {
@@ -65,6 +90,9 @@ mod tests {
         for accepted in [None, Some("*/*"), Some(BROWSER)] {
             check("", accepted, true);
             check("example.org", accepted, true);
+            check("-/sign-in", accepted, true);
+            check("example.org/-/settings/goals", accepted, true);
+            check("a/b/-/settings", accepted, false);
             check("matomo.php", accepted, false);
             check("script.js", accepted, false);
             check("com.snowplowanalytics.snowplow/tp2", accepted, false);

@@ -1,0 +1,120 @@
+//! A summary of each site's recently dropped events, which tells its owner why a new snippet counts nothing.
+
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use quick_cache::sync::Cache;
+use ringtail_proto::{DropReason, SiteId, UnixMillis};
+
+use crate::{Hit, SiteRules, enricher::Enricher};
+
+/// The maximum number of sites with a summary.
+const SITES_MAX: usize = 10_000;
+/// A reason is forgotten after an hour without events.
+const AGE_MS_MAX: i64 = 3_600_000;
+/// The length of the longest domain.
+const DETAIL_CHARACTERS_MAX: usize = 253;
+
+/// The events of a site that were dropped for one reason.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct IgnoredEvents {
+    /// The reason.
+    pub reason: DropReason,
+    /// The number of events.
+    pub events: u64,
+    /// The arrival of the latest event.
+    pub last: UnixMillis,
+    /// The unknown site or the foreign host that the latest event named.
+    pub detail: Option<String>,
+}
+
+/// The summaries of the sites that have recently dropped events.
+pub(crate) struct IgnoredEventLog(Cache<SiteId, Arc<Mutex<Vec<IgnoredEvents>>>>);
+
+impl IgnoredEventLog {
+    pub(crate) fn new() -> Self {
+        Self(Cache::new(SITES_MAX))
+    }
+
+    pub(crate) fn of_site(&self, site: SiteId, now: UnixMillis) -> Vec<IgnoredEvents> {
+        let mut all = self
+            .0
+            .get(&site)
+            .map(|all| all.lock().clone())
+            .unwrap_or_default();
+        all.retain(|it| now.0 - it.last.0 < AGE_MS_MAX);
+        all
+    }
+
+    fn add(&self, site: SiteId, reason: DropReason, detail: Option<&str>, now: UnixMillis) {
+        let Ok(all) = self
+            .0
+            .get_or_insert_with(&site, || Ok::<_, std::convert::Infallible>(Arc::default()));
+        let mut all = all.lock();
+        let former = all.iter().position(|it| it.reason == reason);
+        let former = former.map(|position| all.swap_remove(position));
+        let former = former.filter(|it| now.0 - it.last.0 < AGE_MS_MAX);
+        all.push(IgnoredEvents {
+            reason,
+            events: former.map_or(0, |it| it.events) + 1,
+            last: now,
+            detail: detail.map(|text| text.chars().take(DETAIL_CHARACTERS_MAX).collect()),
+        });
+    }
+}
+
+/// Records a dropped event. An event for an unknown site is recorded for the site of its page, whose snippet probably
+/// has a typing error.
+pub(crate) fn record(
+    enricher: &Enricher,
+    site: Option<&SiteRules>,
+    hit: &Hit<'_>,
+    reason: DropReason,
+    now: UnixMillis,
+) {
+    let log = &enricher.ignored_events;
+    match site {
+        Some(site) => {
+            let host = (reason == DropReason::Origin).then(|| host_of(&hit.url));
+            log.add(site.id(), reason, host, now);
+        }
+        None => {
+            if let Some(site) = enricher.sites.rules(host_of(&hit.url)) {
+                log.add(site.id(), reason, Some(hit.domain), now);
+            }
+        }
+    }
+}
+
+fn host_of(url: &str) -> &str {
+    let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
+    let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
+    let host = authority.rsplit('@').next().unwrap_or_default();
+    host.split(':').next().unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reason_is_counted_until_it_pauses_for_an_hour() {
+        let (log, site) = (IgnoredEventLog::new(), SiteId(1));
+        let counts = |now| {
+            Vec::from_iter(
+                log.of_site(site, UnixMillis(now))
+                    .iter()
+                    .map(|it| it.events),
+            )
+        };
+        log.add(site, DropReason::Bot, None, UnixMillis(0));
+        log.add(site, DropReason::Bot, None, UnixMillis(1));
+        assert_eq!(
+            (counts(AGE_MS_MAX), counts(AGE_MS_MAX + 1)),
+            (vec![2], vec![])
+        );
+        log.add(site, DropReason::Bot, None, UnixMillis(AGE_MS_MAX + 1));
+        assert_eq!(counts(AGE_MS_MAX + 1), [1]);
+        assert!(log.of_site(SiteId(2), UnixMillis(0)).is_empty());
+    }
+}
