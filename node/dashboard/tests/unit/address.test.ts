@@ -8,6 +8,7 @@ test.each([
   "/example.com?period=day",
   "/example.com?from=2026-01-01&to=2026-02-01&compare=year_over_year&metric=bounce_rate&interval=week",
   "/example.com?compare=none",
+  "/example.com?metric=visitors",
   "/example.com?period=day&metric=sales&currency=USD&f=is,visit:country,DE,FR&f=contains,event:page,/shop&goal=Purchase",
   "/",
 ])("%s survives a round trip", (path) => expect(writeAddress(read(path))).toBe(path));

@@ -1,5 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import kinds from "../../../../proto/src/error_kind.rs?raw";
+import type { ErrorCode } from "../../web/api/generated";
+import generated from "../../web/api/generated.ts?raw";
 import type { Account, Query } from "../../web/api/types";
 
 beforeEach(() => {
@@ -29,4 +31,22 @@ test("a deleted segment has its own message", async () => {
   const nested = ["has_done", ["and", [["is", "segment", [99]]]]] satisfies [string, ...unknown[]];
   expect(await displayedMessage(400, "invalid_request", [nested])).toMatch(/Segment gibt es nicht mehr/);
   expect(await displayedMessage(400, "invalid_request")).not.toMatch(/Segment/);
+});
+
+test.each(["en", "de"])("every error code has its own message in %s", async (language) => {
+  vi.stubGlobal("navigator", { languages: [language] });
+  const { ApiError, errorMessage } = await import("../../web/api/http");
+  const codes = [...(/type ErrorCode = (.*);/.exec(generated)?.[1] ?? "").matchAll(/\w+/g)].map(([code]) => code as ErrorCode);
+  expect(codes).toContain("wrong_totp");
+  const messages = codes.map((code) => errorMessage(new ApiError(409, "from the server", "conflict", code)));
+  expect(new Set(messages).size).toBe(codes.length);
+  expect(messages).not.toContain("from the server");
+});
+
+test("English shows the server's message only for invalid input, and only without internal terms", async () => {
+  vi.stubGlobal("navigator", { languages: ["en"] });
+  const { ApiError, errorMessage } = await import("../../web/api/http");
+  expect(errorMessage(new ApiError(400, "the name is empty", "invalid_request"))).toBe("the name is empty");
+  expect(errorMessage(new ApiError(409, "node 2 is too old", "conflict"))).toMatch(/^This change conflicts/);
+  expect(errorMessage(new ApiError(503, "no replica responds", "unavailable"))).toMatch(/^The server cannot respond/);
 });

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { Finding, RingNode, RingSnapshot } from "../../web/api/ring";
 import { formatAge, formatBytes } from "../../web/model/format";
 import { groupRows, jobs, nodeRows, sentences, steps } from "../../web/model/ring";
-import { de } from "../../web/text/de";
+import { de } from "../../web/text/ring";
 
 const server = "https://stats.test";
 const node = (id: number, change: Partial<RingNode> = {}): RingNode => ({
@@ -80,7 +80,7 @@ test("English uses the node's sentences, and German builds them from the finding
   const { findings, ...withoutFindings } = snapshot([silent, { kind: "unsettled", groups: 1 }]).status.summary;
   expect(sentences({ ...withoutFindings, findings: findings! })).toEqual(["first", "next"]);
   expect(sentences(withoutFindings)).toEqual(["first", "next"]);
-  const translate = (finding: Finding): string => de.ring.finding(finding, "");
+  const translate = (finding: Finding): string => de.finding(finding, "");
   expect(translate(silent)).toBe(
     "1 von 3 Servern antwortet nicht: beim nächsten Ausfall wird nicht mehr gezählt. Starten Sie Server 3, oder nehmen Sie einen weiteren auf.",
   );
@@ -90,7 +90,7 @@ test("English uses the node's sentences, and German builds them from the finding
   const failing = { kind: "archive_fails", nodes: [2], nodes_all: 3, reason: "…" } as const;
   expect(translate(failing)).toBe("Ereignisse von Server 2 werden nicht archiviert, und das Log wächst: …");
   expect(translate({ kind: "mirror_fails", reason: "…" })).toBe("Der Spiegel wird nicht beschrieben: …");
-  expect(de.ring.finding({ kind: "new" } as unknown as Finding, "as it came")).toBe("as it came");
+  expect(de.finding({ kind: "new" } as unknown as Finding, "as it came")).toBe("as it came");
 });
 
 test("an unreachable node shows when it was last seen, and its groups are unhealthy", () => {

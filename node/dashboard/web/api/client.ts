@@ -1,29 +1,23 @@
-// Requests to the node that served this page. The browser adds the session cookie.
+// The API as one caller sees it: a signed-in browser, or a guest whose key is held in memory.
 
+import { type Rights, rightsOf } from "../model/rights";
 import { text } from "../text";
 import { ConsistencyTokens } from "./consistency_tokens";
 import type { Forecast, ForecastQuery } from "./forecast";
+import { hasStatus, invalid, jsonRequest, type Method, type RequestOptions, request, send, type Transport } from "./http";
 import type { Erasure, Ring, RingSnapshot, Status } from "./ring";
-import type { Account, Answer, Kept, Query, Secret, Sites } from "./types";
+import type { Account, Answer, Kept, Query, Site } from "./types";
 
-/** An error response, or a request that got no response (`status` 0). */
-export class ApiError extends Error {
-  constructor(
-    readonly status: number,
-    message: string,
-    /** The error kind from the response body, such as `conflict`. */
-    readonly kind = "",
-  ) {
-    super(message);
-  }
+export { ApiError, errorMessage, hasCode, hasStatus, invalid } from "./http";
+
+export interface ClientOptions {
+  /** The default transport uses the session cookie. */
+  transport?: Transport;
+  /** Makes the client read-only, whatever its key allows. */
+  isGuest?: boolean;
+  /** The site to which `rights` apply. */
+  site?: () => Site;
 }
-
-export const signIn = (secret: Secret): Promise<Response> => send("/api/v1/sign-in", jsonRequest("POST", secret));
-
-export const signOut = (): Promise<Response> => send("/api/v1/session", { method: "DELETE" });
-
-/** Returns the signed-in account. */
-export const account = async (): Promise<Account> => (await send("/api/v1/session")).json() as Promise<Account>;
 
 export class Client {
   private readonly tokens = new ConsistencyTokens();
@@ -32,24 +26,57 @@ export class Client {
     readonly account: Account,
     /** Called on every 401 response. */
     private readonly onUnauthorized: () => void,
+    private readonly options: ClientOptions = {},
   ) {}
 
-  /** Only administrators see the controls that change a site. */
-  get canEdit(): boolean {
-    return this.account.scope === "admin";
+  /** Returns a client with the same credentials whose `rights` apply to `site`. */
+  forSite(site: () => Site): Client {
+    return new Client(this.account, this.onUnauthorized, { ...this.options, site });
   }
 
-  /** An operator is an administrator of all sites, and may see the ring's status. */
+  /** True for a shared link, a public dashboard and the embedded view. */
+  get isGuest(): boolean {
+    return this.options.isGuest === true || this.account.scope === "link";
+  }
+
+  get rights(): Rights {
+    return rightsOf(this.isGuest ? { scope: "link", site: null } : this.account, this.options.site?.().role);
+  }
+
+  get canEdit(): boolean {
+    return this.rights.canEdit;
+  }
+
+  /** True for an operator's account and for an admin key for all sites. */
   get isOperator(): boolean {
-    return this.canEdit && this.account.site === null;
+    return !this.isGuest && this.account.scope === "admin" && this.account.site === null;
+  }
+
+  get canAddSites(): boolean {
+    return this.isOperator || this.account.user !== undefined;
   }
 
   has(feature: "forecast" | "mail"): boolean {
     return this.account.features?.includes(feature) ?? false;
   }
 
+  /** Sends a request and parses its JSON response. */
+  request<Result = void>(method: Method, path: string, options?: RequestOptions): Promise<Result> {
+    return request(method, path, options, (path, request) => this.fetch(path, request));
+  }
+
+  /** Sends a request with the caller's credentials. Fails with an `ApiError` unless the status is 2xx. */
+  async fetch(path: string, request: RequestInit = {}): Promise<Response> {
+    try {
+      return await (this.options.transport ?? send)(path, request);
+    } catch (error) {
+      if (hasStatus(error, 401)) this.onUnauthorized();
+      throw error;
+    }
+  }
+
   async ring(signal: AbortSignal): Promise<RingSnapshot> {
-    const get = async <Part>(path: string): Promise<Part> => (await this.send(path, { signal })).json() as Promise<Part>;
+    const get = async <Part>(path: string): Promise<Part> => (await this.fetch(path, { signal })).json() as Promise<Part>;
     const [status, ring, { erasures }] = await Promise.all([
       get<Status>("/api/v1/status"),
       get<Ring>("/api/v1/ring"),
@@ -58,28 +85,24 @@ export class Client {
     return { status, ring, erasures };
   }
 
-  async sites(signal: AbortSignal): Promise<Sites> {
-    return (await this.send("/api/v1/sites", { signal })).json() as Promise<Sites>;
-  }
-
   async records<Kind extends keyof Kept>(domain: string, kind: Kind, signal: AbortSignal): Promise<Kept[Kind][]> {
-    const response = await this.send(pathOf(domain, kind), { signal });
+    const response = await this.fetch(pathOf(domain, kind), { signal });
     return ((await response.json()) as Record<Kind, Kept[Kind][]>)[kind];
   }
 
   /** Creates a record, or replaces the record with `id`. Returns the stored record. */
   async save<Kind extends keyof Kept>(domain: string, kind: Kind, record: object, id?: number): Promise<Kept[Kind]> {
     const request = id === undefined ? jsonRequest("POST", record) : jsonRequest("PUT", record);
-    return (await this.send(pathOf(domain, kind, id), request)).json() as Promise<Kept[Kind]>;
+    return (await this.fetch(pathOf(domain, kind, id), request)).json() as Promise<Kept[Kind]>;
   }
 
   /** Updates the given fields of a record. */
   async change<Kind extends keyof Kept>(domain: string, kind: Kind, id: number, fields: object): Promise<Kept[Kind]> {
-    return (await this.send(pathOf(domain, kind, id), jsonRequest("PATCH", fields))).json() as Promise<Kept[Kind]>;
+    return (await this.fetch(pathOf(domain, kind, id), jsonRequest("PATCH", fields))).json() as Promise<Kept[Kind]>;
   }
 
   async remove(domain: string, kind: keyof Kept, id: number): Promise<void> {
-    await this.send(pathOf(domain, kind, id), { method: "DELETE" });
+    await this.fetch(pathOf(domain, kind, id), { method: "DELETE" });
   }
 
   async query(query: Query, signal: AbortSignal): Promise<Answer> {
@@ -92,7 +115,7 @@ export class Client {
   }
 
   async forecast(query: ForecastQuery, signal: AbortSignal): Promise<Forecast> {
-    return (await this.send("/api/v1/forecast", { ...jsonRequest("POST", query), signal })).json() as Promise<Forecast>;
+    return (await this.fetch("/api/v1/forecast", { ...jsonRequest("POST", query), signal })).json() as Promise<Forecast>;
   }
 
   /** Returns the rows of a query as CSV. */
@@ -102,12 +125,12 @@ export class Client {
 
   /** Returns all events in the range as CSV. Fails if the download is incomplete. */
   async events(domain: string, range: Query["date_range"]): Promise<Blob> {
-    return (await this.send(`${pathOf(domain, "events")}?range=${range}`, { headers: { Accept: "text/csv" } })).blob();
+    return (await this.fetch(`${pathOf(domain, "events")}?range=${range}`, { headers: { Accept: "text/csv" } })).blob();
   }
 
   private async sendQuery(query: Query, accept: string, signal: AbortSignal | null): Promise<Response> {
-    const post = (query: Query): Promise<Response> => this.send("/api/v2/query", { ...jsonRequest("POST", query, accept), signal });
-    const isBadRequest = (error: unknown): boolean => error instanceof ApiError && error.status === 400;
+    const post = (query: Query): Promise<Response> => this.fetch("/api/v2/query", { ...jsonRequest("POST", query, accept), signal });
+    const isBadRequest = (error: unknown): boolean => hasStatus(error, 400);
     try {
       return await post(this.tokens.withToken(query)).catch((error) => {
         if (isBadRequest(error) && this.tokens.forget(query)) return post(query);
@@ -116,54 +139,13 @@ export class Client {
     } catch (error) {
       // A bookmarked URL can refer to a segment that has been deleted.
       const namesSegment = JSON.stringify(query.filters ?? []).includes('"segment"');
-      throw isBadRequest(error) && namesSegment ? new ApiError(400, text.segment.gone) : error;
-    }
-  }
-
-  private async send(path: string, request: RequestInit): Promise<Response> {
-    try {
-      return await send(path, request);
-    } catch (error) {
-      if (error instanceof ApiError && error.status === 401) this.onUnauthorized();
-      throw error;
+      throw isBadRequest(error) && namesSegment ? invalid(text.segment.gone) : error;
     }
   }
 }
 
-const jsonRequest = (method: "POST" | "PUT" | "PATCH", body: object, accept = "application/json"): RequestInit => ({
-  method,
-  headers: { "Content-Type": "application/json", Accept: accept },
-  body: JSON.stringify(body),
-});
-
-async function send(path: string, request: RequestInit = {}): Promise<Response> {
-  let response: Response;
-  try {
-    response = await fetch(path, { ...request, cache: "no-store" });
-  } catch (cause) {
-    // A cancelled request keeps its abort error. A timeout counts as a missing response.
-    if (request.signal?.aborted && request.signal.reason.name !== "TimeoutError") throw cause;
-    throw new ApiError(0, text.app.noResponse);
-  }
-  if (response.ok) return response;
-  throw await toApiError(response);
-}
-
-/** Converts an error response, using the node's message if the body has one. */
-async function toApiError(response: Response): Promise<ApiError> {
-  const body = await response.text();
-  try {
-    const { error, kind = "" } = JSON.parse(body) as { error?: unknown; kind?: string };
-    if (typeof error === "string" && error) return new ApiError(response.status, error, kind);
-  } catch {
-    // The body is not JSON, for example a proxy's error page, so only the status is reported.
-  }
-  return new ApiError(response.status, text.app.failedWithStatus(`${response.status} ${response.statusText}`.trim()));
-}
+/** Returns the API path of a site. */
+export const sitePath = (domain: string): string => "/api/v1/sites/" + encodeURIComponent(domain);
 
 const pathOf = (domain: string, kind: keyof Kept | "events", id?: number): string =>
-  `/api/v1/sites/${encodeURIComponent(domain)}/${kind}` + (id === undefined ? "" : "/" + id);
-
-/** Returns the message to display for an error. */
-export const errorMessage = (cause: unknown): string =>
-  cause instanceof ApiError ? (text.app.problems[cause.kind] ?? cause.message) : text.app.unreadable;
+  `${sitePath(domain)}/${kind}` + (id === undefined ? "" : "/" + id);

@@ -12,12 +12,11 @@ export type View<T, Keys extends keyof T, Narrowed extends { [Key in keyof Narro
 > &
   Narrowed;
 
-export type Site = Pick<api.SiteDocument, "id" | "domain" | "timezone" | "paused">;
-export type Sites = View<api.SiteList, "overlooked_proxies", { sites: Site[] }>;
+export type Site = api.SiteDocument;
 
 /** The code of a sign-in link, or the secret of a key or shared link. */
 export type Secret = Required<Pick<api.SignInRequest, "code">> | Required<Pick<api.SignInRequest, "key">>;
-export type Account = View<api.SessionDocument, "name" | "scope" | "site", { features?: api.NodeFeature[] }>;
+export type Account = View<api.SessionDocument, "name" | "scope" | "site" | "user", { features?: api.NodeFeature[] }>;
 
 /** The records of a site, by their names in the API. */
 export interface Kept {
@@ -29,10 +28,10 @@ export interface Kept {
   reports: MailedReport;
 }
 
-export type Goal = Pick<api.GoalDocument, "id" | "name" | "event">;
+export type Goal = Pick<api.GoalDocument, "id" | "name" | "event"> & Partial<api.GoalDocument>;
 export type Segment = Pick<api.SegmentDocument, "id" | "name" | "filters">;
 export type Annotation = Pick<api.AnnotationDocument, "id" | "at" | "text" | "link">;
-export type SharedLink = Pick<api.LinkDocument, "id" | "name" | "expires" | "url">;
+export type SharedLink = api.LinkDocument;
 
 export type Query = View<
   api.StatsRequest,

@@ -7,12 +7,13 @@ import { type MetricName, metricNames } from "./metrics";
 import { type Comparison, comparisons, type Interval, intervalNames, type Period, periods } from "./period";
 
 export interface View {
-  /** `null` selects the most recently viewed site. */
+  /** `null` if the URL names no site. */
   domain: string | null;
   /** `null` if the user has not chosen a period. */
   period: Period | null;
   comparison: Comparison;
-  metric: MetricName;
+  /** `null` selects sales for a shop, and visitors otherwise. */
+  metric: MetricName | null;
   /** The currency of the sales chart. `null` selects the currency with the most sales. */
   currency: string | null;
   /** `null` selects the default interval for the period. */
@@ -22,11 +23,6 @@ export interface View {
   /** The goal used for buyers and conversion rates, or `noGoal`. `null` selects all goals with revenue. */
   goal: string | null;
 }
-
-/** The URL of the ring status page. */
-export const ringAddress = "/?ring";
-
-export const isRingUrl = (url: URL): boolean => url.searchParams.has("ring");
 
 export const noGoal = "-";
 
@@ -38,7 +34,7 @@ export function readAddress(url: URL): View {
     domain: readDomain(url.pathname),
     period: readPeriod(parameter("period"), parameter("from"), parameter("to")),
     comparison: oneOf(comparisons, parameter("compare")) ?? "previous_period",
-    metric: oneOf(metricNames, parameter("metric")) ?? "visitors",
+    metric: oneOf(metricNames, parameter("metric")) ?? null,
     currency: /^[A-Z]{3}$/.exec(parameter("currency"))?.[0] ?? null,
     interval: oneOf(intervalNames, parameter("interval")) ?? null,
     filters: readFilters(url.searchParams.getAll("f")),
@@ -57,7 +53,7 @@ export function writeAddress(view: View): string {
     query.set("period", period.name);
   }
   if (view.comparison !== "previous_period") query.set("compare", view.comparison);
-  if (view.metric !== "visitors") query.set("metric", view.metric);
+  if (view.metric) query.set("metric", view.metric);
   if (view.currency) query.set("currency", view.currency);
   if (view.interval) query.set("interval", view.interval);
   for (const filter of view.filters) query.append("f", writeFilter(filter));

@@ -1,10 +1,8 @@
 // Converts the ring's status to localized rows and sentences for the ring page.
 
 import type { Finding, Group, RingNode, RingSnapshot, Summary } from "../api/ring";
-import { text } from "../text";
+import { ringText } from "../text/ring";
 import { dash, formatAge, formatBytes, formatShare, formatValue } from "./format";
-
-const { ring: ringText } = text;
 
 /** The threshold of the alert for lagging replicas. A small lag is normal. */
 const lagMax = 1_000;
@@ -204,5 +202,5 @@ const spaceRequests = (nodes: RingSnapshot["erasures"][number]["nodes"]): string
 /** Returns rows for the first items of a list, and one row that counts the rest. */
 function truncatedJobs<Item>(list: Item[], job: (item: Item) => Job): Job[] {
   const more = list.length - jobsMax;
-  return [...list.slice(0, jobsMax).map(job), ...(more > 0 ? [{ label: text.panels.more(formatValue(more)), state: "" }] : [])];
+  return [...list.slice(0, jobsMax).map(job), ...(more > 0 ? [{ label: ringText.jobs.more(formatValue(more)), state: "" }] : [])];
 }

@@ -1,34 +1,12 @@
-// Selects the page's language. The English texts define the type, so a missing translation is a compile error.
+// The texts of the dashboard in the page's language. Pages that load on demand have their own text files.
 
-import { loadPreference, savePreference } from "../storage";
+import { appText } from "./app";
 import { de } from "./de";
 import { en } from "./en";
+import { localized } from "./language";
 
-const texts = { en, de };
+export { chooseLanguage, type Language, language, languages, localized, plural } from "./language";
 
-export type Language = keyof typeof texts;
 export type Texts = typeof en;
 
-export const languages: { code: Language; name: string }[] = [
-  { code: "en", name: "English" },
-  { code: "de", name: "Deutsch" },
-];
-
-const isLanguage = (code: string | null | undefined): code is Language => languages.some((language) => language.code === code);
-
-/** Returns the stored language, or else the browser's first supported language, or else English. */
-function detectLanguage(): Language {
-  const chosen = loadPreference("language");
-  if (isLanguage(chosen)) return chosen;
-  const preferred = typeof navigator === "undefined" ? [] : navigator.languages;
-  return preferred.map((language) => language.split("-")[0]).find(isLanguage) ?? "en";
-}
-
-export const language = detectLanguage();
-export const text: Texts = texts[language];
-
-/** Stores the language and reloads the page, because the texts are constants. */
-export function chooseLanguage(code: Language): void {
-  savePreference("language", code);
-  location.reload();
-}
+export const text = { ...localized(en, de), app: appText };

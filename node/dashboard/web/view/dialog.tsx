@@ -1,7 +1,7 @@
 // A modal dialog. The browser traps the focus and closes the dialog on Escape.
 
 import { type JSX, onCleanup, onMount } from "solid-js";
-import { text } from "../text";
+import { appText } from "../text/app";
 
 export function Dialog(props: { title: string; onClose: () => void; children: JSX.Element }) {
   let dialog!: HTMLDialogElement;
@@ -23,7 +23,7 @@ export function Dialog(props: { title: string; onClose: () => void; children: JS
       <div class="dialog-body">
         <header class="dialog-head">
           <h2>{props.title}</h2>
-          <button type="button" class="quiet" aria-label={text.app.close} onClick={() => dialog.close()}>
+          <button type="button" class="quiet" aria-label={appText.close} onClick={() => dialog.close()}>
             <Cross />
           </button>
         </header>

@@ -5,43 +5,16 @@ import type { RingSnapshot } from "../api/ring";
 import { clockTime } from "../model/format";
 import { sentences, steps } from "../model/ring";
 import { text } from "../text";
+import { ringText } from "../text/ring";
 import { Show } from "./conditional";
-import { Logo } from "./logo";
 import { createPoll } from "./poll";
 import { Prose } from "./prose";
 import { Groups, Jobs, Nodes } from "./ring_tables";
 import { useClient } from "./session";
 import { Snippet } from "./snippet";
+import "../style/ring.css";
 
-const { ring: ringText } = text;
-
-export function RingPage(props: { onSignOut: () => void }) {
-  const client = useClient();
-  return (
-    <Show
-      when={client.isOperator}
-      fallback={
-        <main class="centered">
-          <Logo />
-          <h1>{ringText.forbidden}</h1>
-          <p class="muted">{ringText.forbiddenHint}</p>
-          <div class="row">
-            <a class="button" href="/">
-              {text.app.showSites}
-            </a>
-            <button type="button" onClick={props.onSignOut}>
-              {text.app.switchAccount}
-            </button>
-          </div>
-        </main>
-      }
-    >
-      <Ring />
-    </Show>
-  );
-}
-
-function Ring() {
+export function RingPage() {
   const client = useClient();
   const { latest, error } = createPoll((signal) => client.ring(signal));
   const snapshot = (): RingSnapshot | null => latest()?.response ?? null;
@@ -56,22 +29,14 @@ function Ring() {
   });
   return (
     <>
-      <header class="top">
-        <div class="top-site">
-          <h1 class="site-name">{ringText.title}</h1>
-          <Show when={latest()}>
-            {(latest) => (
-              <p class="muted" data-testid="as-of">
-                {ringText.asOf(clockTime(latest().at), latest().response.status.node.id, latest().response.status.version)}
-              </p>
-            )}
-          </Show>
-        </div>
-        <a class="button" href="/">
-          {ringText.toSites}
-        </a>
-      </header>
-      <main class="ring">
+      <Show when={latest()}>
+        {(latest) => (
+          <p class="muted" data-testid="as-of">
+            {ringText.asOf(clockTime(latest().at), latest().response.status.node.id, latest().response.status.version)}
+          </p>
+        )}
+      </Show>
+      <div class="ring">
         <section class="card health" data-condition={condition()} data-testid="health">
           <div role="status">
             <p class="health-text">
@@ -92,7 +57,7 @@ function Ring() {
             </div>
           )}
         </Show>
-      </main>
+      </div>
     </>
   );
 }

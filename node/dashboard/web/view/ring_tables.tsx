@@ -3,10 +3,9 @@
 import { createMemo, createSignal, Index, type JSX } from "solid-js";
 import type { RingSnapshot } from "../api/ring";
 import { groupRows, jobs, nodeRows } from "../model/ring";
-import { text } from "../text";
+import { ringText } from "../text/ring";
 import { Show } from "./conditional";
 
-const { ring: ringText } = text;
 const groupsMax = 8;
 
 /** A card with a table. The heading also labels the table. */
@@ -96,7 +95,7 @@ export function Groups(props: { snapshot: RingSnapshot }) {
         <Show when={isOpen() || rows().length > shown().length}>
           <div class="panel-foot">
             <button type="button" class="quiet" aria-expanded={isOpen()} onClick={() => setOpen(!isOpen())}>
-              {isOpen() ? text.panels.fewer : ringText.groups.showAll(rows().length)}
+              {isOpen() ? ringText.groups.fewer : ringText.groups.showAll(rows().length)}
             </button>
           </div>
         </Show>

@@ -8,7 +8,7 @@ const userAgent = (version, isPhone) =>
   `Chrome/${version}.0.0.0 ${isPhone ? "Mobile " : ""}Safari/537.36`;
 
 /** The timeout is long because other tests may keep the machine busy. */
-const waitMsMax = 120_000;
+const waitMsMax = Number(process.env.BROWSER_TIMEOUT_MS ?? 120_000);
 
 /** All host names that end in `.test` resolve to the loopback address. */
 export async function startChromium() {
@@ -52,7 +52,8 @@ export async function startChromium() {
       });
       page.on("request", (request) => requested.push(request.url()));
       const pending = new Set();
-      page.on("request", (request) => request.resourceType() === "fetch" && pending.add(request));
+      // The stream of current visitors never ends.
+      page.on("request", (request) => request.resourceType() === "fetch" && !request.url().includes("/realtime") && pending.add(request));
       page.on("requestfinished", (request) => pending.delete(request));
       page.on("requestfailed", (request) => pending.delete(request));
       // Requests of the previous document may never report their end.

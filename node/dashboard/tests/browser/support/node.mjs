@@ -3,6 +3,7 @@ import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -20,15 +21,27 @@ function binary() {
   return path;
 }
 
-/** Starts a node. `joins` is a node whose ring it joins, and `settings` are extra environment variables. */
-export async function startNode({ joins, settings } = {}) {
+/** Returns a loopback port that is free now, for a server whose URL must be known before it starts. */
+export async function freePort() {
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const { port } = server.address();
+  await once(server.close(), "close");
+  return port;
+}
+
+/**
+ * Starts a node. `joins` is a node whose ring it joins, and `settings` are extra environment variables. With `port`, the node serves HTTP
+ * on that port and uses it in its public URL.
+ */
+export async function startNode({ joins, settings, port = 0 } = {}) {
   const program = binary();
   const directory = await mkdtemp(join(tmpdir(), "ringtail-browser-"));
-  const addresses = ["--http", "--grpc", "--postgres", "--peer"].flatMap((name) => [name, "127.0.0.1:0"]);
+  const addresses = ["--http", `127.0.0.1:${port}`, ...["--grpc", "--postgres", "--peer"].flatMap((name) => [name, "127.0.0.1:0"])];
   const joining = joins ? ["--join", joins.peer, "--token", (await joins.cli("token", "create")).token] : [];
   const process_ = spawn(program, ["serve", "--data-dir", directory, ...addresses, ...joining], {
     stdio: ["ignore", "pipe", "pipe"],
-    env: { ...process.env, ...settings },
+    env: { ...process.env, ...(port && { RINGTAIL_PUBLIC_URL: `http://127.0.0.1:${port}` }), ...settings },
   });
   let log = "";
   process_.stderr.on("data", (data) => (log = (log + data).slice(-20_000)));
@@ -39,25 +52,30 @@ export async function startNode({ joins, settings } = {}) {
     exited.then(([code]) => Promise.reject(new Error(`the node exited with ${code} before it was ready:\n${log}`))),
     delay(startMsMax).then(() => Promise.reject(new Error(`the node was not ready within ${startMsMax} ms:\n${log}`))),
   ]);
-  const { http, peer } = JSON.parse(line);
+  const { http, peer, setup_url: setupUrl } = JSON.parse(line);
   const url = "http://" + http;
   const token = joins?.token ?? (await readFile(join(directory, "admin.token"), "utf8")).trim();
 
-  const post = async (path, body) => {
+  const api = async (method, path, body) => {
     const response = await fetch(url + path, {
-      method: "POST",
+      method,
       headers: { Authorization: `Bearer ${token}`, "Content-Type": "application/json" },
       body: JSON.stringify(body),
     });
-    const result = await response.json();
-    if (!response.ok) throw new Error(`${path} returned ${response.status}: ${JSON.stringify(result)}`);
-    return result;
+    const result = await response.text();
+    if (!response.ok) throw new Error(`${method} ${path} returned ${response.status}: ${result}`);
+    return result ? JSON.parse(result) : undefined;
   };
+  const post = (path, body) => api("POST", path, body);
 
   return {
     url,
     peer,
     token,
+    /** The link that creates the operator's account. */
+    setupUrl,
+    /** Sends a request with the admin key and returns its JSON response. Fails unless the status is 2xx. */
+    api,
     /** Runs a CLI command against this node and returns its JSON output. */
     async cli(...words) {
       const { stdout } = await run(binary(), [...words, "--json", "--server", url, "--token", token], { maxBuffer: 1 << 24 });
@@ -65,10 +83,7 @@ export async function startNode({ joins, settings } = {}) {
     },
     query: (body) => post("/api/v2/query", body),
     post,
-    async delete(path) {
-      const response = await fetch(url + path, { method: "DELETE", headers: { Authorization: `Bearer ${token}` } });
-      if (!response.ok) throw new Error(`${path} returned ${response.status}: ${await response.text()}`);
-    },
+    delete: (path) => api("DELETE", path),
     /** Kills the node to simulate a crash. */
     async kill() {
       process_.kill("SIGKILL");

@@ -2,15 +2,15 @@
 
 import assert from "node:assert/strict";
 import { after } from "node:test";
-import { startChromium } from "./chromium.mjs";
+import { chromium } from "./browser.mjs";
 import { startNode } from "./node.mjs";
 import { importSample } from "./sample.mjs";
 
-/** A site without visits. Its domain sorts first, so the dashboard opens it by default. */
+/** A site without visits. */
 export const emptyDomain = "empty.test";
 
-// Playwright ends the browser when this process exits, so a node that fails to start leaves nothing running.
-export const chromium = await startChromium();
+export { chromium };
+
 export const node = await startNode();
 try {
   await importSample(node);
@@ -21,6 +21,7 @@ try {
 }
 
 after(async () => {
+  // Open pages would keep their connections to the node.
   await chromium.stop();
   assert.equal(await node.stop(), 0, "the node exits with 0 after SIGTERM");
 });

@@ -1,0 +1,114 @@
+// Requests to the node that served this page, and the messages for their errors.
+
+import { errorText } from "../text/errors";
+import { language } from "../text/language";
+import type { ErrorBody, ErrorCode } from "./generated";
+
+/** An error response, or a request that got no response (`status` 0). */
+export class ApiError extends Error {
+  constructor(
+    readonly status: number,
+    message: string,
+    /** The error kind from the response body, such as `conflict`. */
+    readonly kind = "",
+    readonly code: ErrorCode | null = null,
+  ) {
+    super(message);
+  }
+}
+
+/** Returns an error whose message is displayed unchanged. */
+export const invalid = (message: string): ApiError => new ApiError(400, message);
+
+export const hasStatus = (error: unknown, ...statuses: number[]): boolean => error instanceof ApiError && statuses.includes(error.status);
+
+export const hasCode = (error: unknown, code: ErrorCode): boolean => error instanceof ApiError && error.code === code;
+
+export type Method = "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
+
+export interface RequestOptions {
+  /** A value to send as JSON. */
+  body?: object;
+  /** Query parameters. Empty and absent values are omitted. */
+  query?: Record<string, string | number | boolean | null | undefined>;
+  signal?: AbortSignal;
+}
+
+export type Transport = (path: string, request: RequestInit) => Promise<Response>;
+
+/** Sends a request and parses its JSON response. A response without a body yields `undefined`. */
+export async function request<Result = void>(
+  method: Method,
+  path: string,
+  { body, query = {}, signal }: RequestOptions = {},
+  transport: Transport = send,
+): Promise<Result> {
+  const parameters = new URLSearchParams();
+  for (const [name, value] of Object.entries(query)) if (value != null && value !== "") parameters.set(name, String(value));
+  const search = parameters.toString();
+  const response = await transport(path + (search && "?" + search), {
+    method,
+    signal: signal ?? null,
+    ...(body && jsonRequest(method, body)),
+  });
+  const content = await response.text();
+  return (content ? JSON.parse(content) : undefined) as Result;
+}
+
+export const jsonRequest = (method: Method, body: object, accept = "application/json"): RequestInit => ({
+  method,
+  headers: { "Content-Type": "application/json", Accept: accept },
+  body: JSON.stringify(body),
+});
+
+/** Sends a request with the session cookie. Fails with an `ApiError` unless the status is 2xx. */
+export async function send(path: string, request: RequestInit = {}): Promise<Response> {
+  let response: Response;
+  try {
+    response = await fetch(path, { ...request, cache: "no-store" });
+  } catch (cause) {
+    // A cancelled request keeps its abort error. A timeout counts as a missing response.
+    if (request.signal?.aborted && request.signal.reason.name !== "TimeoutError") throw cause;
+    throw new ApiError(0, errorText.noResponse);
+  }
+  if (response.ok) return response;
+  throw await toApiError(response);
+}
+
+/** Returns a transport that neither sends nor stores cookies. It authenticates with `key`, if there is one. */
+export const withoutCookies =
+  (key?: string): Transport =>
+  (path, request) => {
+    const headers = new Headers(request.headers);
+    if (key) headers.set("Authorization", "Bearer " + key);
+    return send(path, { ...request, headers, credentials: "omit" });
+  };
+
+/** Converts an error response, using the node's message if the body has one. */
+async function toApiError(response: Response): Promise<ApiError> {
+  const body = await response.text();
+  try {
+    const { error, kind, code } = JSON.parse(body) as Partial<ErrorBody>;
+    if (typeof error === "string" && error) return new ApiError(response.status, error, kind, code);
+  } catch {
+    // The body is not JSON, for example a proxy's error page, so only the status is reported.
+  }
+  return new ApiError(response.status, errorText.failedWithStatus(`${response.status} ${response.statusText}`.trim()));
+}
+
+/** The kinds of errors whose message says what is wrong with the input. */
+const validationKinds = ["invalid_request", "conflict", "too_large"];
+
+/** Returns the node's English description of invalid input, unless the error has a code or the text is meant for operators. */
+export function errorDetail(cause: unknown): string | null {
+  if (!(cause instanceof ApiError) || cause.code || !validationKinds.includes(cause.kind)) return null;
+  return /\b(node|ring|beacon)s?\b/.test(cause.message) ? null : cause.message;
+}
+
+/** Returns the message to display for an error, in the page's language. */
+export function errorMessage(cause: unknown): string {
+  if (!(cause instanceof ApiError)) return errorText.unreadable;
+  const kinds: Record<string, string> = errorText.kinds;
+  const detail = language === "en" ? errorDetail(cause) : null;
+  return (cause.code && errorText.codes[cause.code]) ?? detail ?? kinds[cause.kind] ?? cause.message;
+}

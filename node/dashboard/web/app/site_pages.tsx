@@ -1,0 +1,164 @@
+// The pages of one site: finds out how the caller may view it, and shows its navigation and the selected page.
+
+import { createEffect, createMemo, createSignal, For, Switch, untrack } from "solid-js";
+import { type Access, findAccess } from "../api/access";
+import type { Site } from "../api/types";
+import { LinkPassword } from "../auth/link_password";
+import { Prompt, usePageTitle } from "../kit/layout";
+import { createLoad, Loading } from "../kit/load";
+import { readAddress, type View, writeAddress } from "../model/address";
+import type { Rights } from "../model/rights";
+import { paths, type Route, type SitePage } from "../model/routes";
+import { appText } from "../text/app";
+import { Match, Show } from "../view/conditional";
+import { ClientProvider, useClient, useSession } from "../view/session";
+import { SignIn } from "../view/sign_in";
+import { SitePicker } from "../view/site_picker";
+import { lazyPage } from "./lazy";
+import { NoAccess, PageFailed } from "./messages";
+import { isEmbedded, navigate, url } from "./router";
+import { Shell } from "./shell";
+
+type SiteRoute = Extract<Route, { page: "site" }>;
+
+export const Dashboard = lazyPage(async () => ({ default: (await import("../view/dashboard")).Dashboard }));
+const Settings = lazyPage(() => import("../site/settings"));
+const Setup = lazyPage(() => import("../site/setup"));
+
+/** The tabs of a site. A new report needs an entry here, a name in `SitePage`, and a `Match` in `SiteView`. */
+const tabs: { view: SitePage; label: string; path: (domain: string) => string; isAllowed: (rights: Rights) => boolean }[] = [
+  { view: "dashboard", label: appText.nav.overview, path: paths.site, isAllowed: () => true },
+  { view: "setup", label: appText.nav.setup, path: paths.setup, isAllowed: (rights) => rights.canRead },
+  { view: "settings", label: appText.nav.settings, path: paths.settings, isAllowed: (rights) => rights.canEdit },
+];
+
+export function SitePages(props: { route: SiteRoute }) {
+  const session = useSession();
+  const domain = createMemo(() => props.route.domain);
+  const [unlockedKey, setUnlockedKey] = createSignal<string | null>(null);
+  /** A site whose canonical or new domain is about to replace the one in the URL. It need not be loaded again. */
+  let renamed: Access | null = null;
+  const access = createLoad<Access>(async (signal) => {
+    const request = { domain: domain(), client: session.client(), linkKey: unlockedKey() ?? session.linkKey() };
+    const known = renamed;
+    renamed = null;
+    return known ?? findAccess({ ...request, onRevoked: () => access.reload(), signal });
+  });
+  const granted = () => {
+    const found = access.value();
+    return found?.state === "granted" ? found : null;
+  };
+  const lockedKey = (): string | null => {
+    const found = access.value();
+    return found?.state === "password" ? found.key : null;
+  };
+  createEffect(() => {
+    const found = granted();
+    untrack(() => {
+      if (!found || found.site.domain === domain()) return;
+      renamed = found;
+      navigate(url().pathname.replace(/^\/[^/]+/, paths.site(found.site.domain)) + url().search, { replace: true });
+    });
+  });
+  const onSite = (site: Site): void => {
+    const found = granted();
+    if (found?.site.id === site.id) access.set({ ...found, site });
+  };
+  return (
+    <Switch fallback={<Loading />}>
+      <Match when={access.error()}>{(message) => <PageFailed hint={message()} />}</Match>
+      <Match when={granted()}>
+        {(found) => (
+          <Show when={found().client} keyed>
+            {(client) => (
+              <ClientProvider value={client.forSite(() => found().site)}>
+                <Show when={!isEmbedded} fallback={<Embedded site={found().site} />}>
+                  <SiteView route={props.route} site={found().site} isPublic={found().isPublic} onSite={onSite} />
+                </Show>
+              </ClientProvider>
+            )}
+          </Show>
+        )}
+      </Match>
+      <Match when={access.isLoading()}>
+        <Loading />
+      </Match>
+      <Match when={lockedKey()}>{(key) => <LinkPassword domain={domain()} linkKey={key()} onUnlocked={setUnlockedKey} />}</Match>
+      <Match when={isEmbedded}>
+        <Prompt title={appText.notEmbeddable} hint={appText.notEmbeddableHint} />
+      </Match>
+      <Match when={session.client()}>
+        <Shell>
+          <NoAccess title={appText.noSuchSite(domain())} hint={appText.noSuchSiteHint} />
+        </Shell>
+      </Match>
+      <Match when={true}>
+        <SignIn />
+      </Match>
+    </Switch>
+  );
+}
+
+function SiteView(props: { route: SiteRoute; site: Site; isPublic: boolean; onSite: (site: Site) => void }) {
+  const client = useClient();
+  const allowed = createMemo(() => tabs.filter((tab) => tab.isAllowed(client.rights)));
+  const isAllowed = (): boolean => allowed().some(({ view }) => view === props.route.view);
+  // The period stays selected, but filters and goals belong to one site.
+  const switchTo = (domain: string): void => navigate(writeAddress({ ...readAddress(url()), domain, filters: [], goal: null }));
+  const bar = (
+    <>
+      <SitePicker domain={props.site.domain} isHeading={props.route.view === "dashboard"} onSelect={switchTo} />
+      <Show when={allowed().length > 1}>
+        <nav class="appbar-tabs" aria-label={appText.nav.site}>
+          <For each={allowed()}>
+            {(tab) => (
+              <a href={tab.path(props.site.domain)} aria-current={tab.view === props.route.view ? "page" : undefined}>
+                {tab.label}
+              </a>
+            )}
+          </For>
+        </nav>
+      </Show>
+      <Show when={client.isGuest}>
+        <p class="appbar-note muted">{props.isPublic ? appText.public : appText.shared}</p>
+      </Show>
+    </>
+  );
+  return (
+    <Shell bar={bar}>
+      <Show when={props.site.id} keyed>
+        {(_id) => (
+          <Switch>
+            <Match when={!isAllowed()}>
+              <NoAccess title={appText.forEditors} />
+            </Match>
+            <Match when={props.route.view === "dashboard"}>
+              <Reports site={props.site} />
+            </Match>
+            <Match when={props.route.view === "setup"}>
+              <Setup site={props.site} />
+            </Match>
+            <Match when={props.route.view === "settings"}>
+              <Settings site={props.site} section={props.route.section} onSite={props.onSite} />
+            </Match>
+          </Switch>
+        )}
+      </Show>
+    </Shell>
+  );
+}
+
+function Embedded(props: { site: Site }) {
+  return (
+    <>
+      <h1 class="visually-hidden">{props.site.domain}</h1>
+      <Reports site={props.site} />
+    </>
+  );
+}
+
+function Reports(props: { site: Site }) {
+  const view = createMemo((): View => ({ ...readAddress(url()), domain: props.site.domain }));
+  usePageTitle(() => props.site.domain);
+  return <Dashboard site={props.site} view={view()} onView={(change) => navigate(writeAddress({ ...view(), ...change }))} />;
+}

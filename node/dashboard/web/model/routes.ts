@@ -1,0 +1,72 @@
+// The pages of the application and their URLs.
+
+export type SitePage = "dashboard" | "setup" | "settings";
+
+export type Route =
+  | { page: "home" | "sign-in" | "sign-up" | "forgot-password" | "link" | "new-site" | "teams" | "unknown" }
+  | { page: "account" | "admin"; section: string }
+  | { page: "team"; id: number; section: string }
+  | { page: "site"; domain: string; view: SitePage; section: string };
+
+const withSection = (path: string, section: string): string => (section ? `${path}/${section}` : path);
+
+export const paths = {
+  home: "/",
+  signUp: "/-/sign-up",
+  forgotPassword: "/-/forgot-password",
+  link: "/-/link",
+  newSite: "/-/sites/new",
+  teams: "/-/teams",
+  signIn: (next = "/"): string => "/-/sign-in" + (next === "/" ? "" : "?next=" + encodeURIComponent(next)),
+  account: (section = ""): string => withSection("/-/account", section),
+  admin: (section = ""): string => withSection("/-/admin", section),
+  team: (id: number, section = ""): string => withSection(`/-/teams/${id}`, section),
+  site: (domain: string): string => "/" + encodeURIComponent(domain),
+  setup: (domain: string): string => `${paths.site(domain)}/-/setup`,
+  settings: (domain: string, section = ""): string => withSection(`${paths.site(domain)}/-/settings`, section),
+};
+
+const unknown: Route = { page: "unknown" };
+
+export function readRoute(url: URL): Route {
+  let parts: string[];
+  try {
+    parts = url.pathname.split("/").filter(Boolean).map(decodeURIComponent);
+  } catch {
+    // The path has an invalid escape sequence.
+    return unknown;
+  }
+  const [first, ...rest] = parts;
+  if (first === undefined) return url.searchParams.has("ring") ? { page: "admin", section: "cluster" } : { page: "home" };
+  return first === "-" ? readApplicationRoute(rest) : readSiteRoute(first, rest);
+}
+
+function readApplicationRoute([page, second = "", third = "", ...rest]: string[]): Route {
+  if (rest.length > 0) return unknown;
+  if (page === "teams" && /^\d{1,15}$/.test(second)) return { page: "team", id: Number(second), section: third };
+  if (third) return unknown;
+  if (page === "account" || page === "admin") return { page, section: second };
+  if (page === "sites" && second === "new") return { page: "new-site" };
+  const simple = (["sign-in", "sign-up", "forgot-password", "link", "teams"] as const).find((name) => name === page);
+  return simple && !second ? { page: simple } : unknown;
+}
+
+function readSiteRoute(domain: string, [separator, view, section = "", ...rest]: string[]): Route {
+  if (separator === undefined) return { page: "site", domain, view: "dashboard", section };
+  const isKnown = separator === "-" && rest.length === 0 && (view === "settings" || (view === "setup" && !section));
+  return isKnown ? { page: "site", domain, view, section } : unknown;
+}
+
+/** Returns the path and query of `next` if it is a page of this application, and `/` otherwise. */
+export function safeNext(next: string | null): string {
+  const base = "http://application.invalid";
+  if (!next?.startsWith("/")) return "/";
+  try {
+    const url = new URL(next, base);
+    // A path such as `/.//example.org` is normalized to `//example.org`, which names another host.
+    const isLocal = url.origin === base && !url.pathname.startsWith("//");
+    return isLocal && !["unknown", "sign-in"].includes(readRoute(url).page) ? url.pathname + url.search : "/";
+  } catch {
+    return "/";
+  }
+}
