@@ -1,0 +1,44 @@
+// The numbers that differ between two versions of a site's history.
+
+import type { DiffDocument } from "../api/generated";
+import type { Kind } from "./format";
+import type { Value } from "./values";
+
+/** The metrics that are compared. The API's other metrics are derived from these or are their numerators. */
+export const diffMetrics = {
+  visitors: "count",
+  visits: "count",
+  pageviews: "count",
+  events: "count",
+  total_revenue: "money",
+  bounce_rate: "percent",
+  visit_duration: "seconds",
+  engaged_visits: "count",
+  time_on_page: "seconds",
+  scroll_depth: "percent",
+} satisfies Record<string, Kind>;
+
+export type DiffMetric = keyof typeof diffMetrics;
+
+export interface Change {
+  /** The dimension value, or an empty string for totals. */
+  value: string;
+  metric: DiffMetric;
+  before: Value;
+  after: Value;
+}
+
+/** Returns one entry for each changed number. A count is zero in a version that lacks the row. */
+export function changesOf(diff: Pick<DiffDocument, "metrics" | "rows"> | undefined): Change[] {
+  const compared = (Object.keys(diffMetrics) as DiffMetric[]).filter((metric) => diff?.metrics.includes(metric));
+  return (diff?.rows ?? []).flatMap((row) =>
+    compared.flatMap((metric) => {
+      const cell = (cells: Value[] | null): Value => cells?.[diff!.metrics.indexOf(metric)] ?? (diffMetrics[metric] === "count" ? 0 : null);
+      const [before, after] = [cell(row.before), cell(row.after)];
+      return JSON.stringify(before) === JSON.stringify(after) ? [] : [{ value: row.dimensions[0] ?? "", metric, before, after }];
+    }),
+  );
+}
+
+/** The server's label for a version that only changes the time zone. It switches to that version and accepts it by itself. */
+export const zoneChangeLabel = "change of time zone";

@@ -1,0 +1,216 @@
+// Imports access logs from the user's computer.
+
+import { createEffect, createSignal, For, onCleanup } from "solid-js";
+import { invalid } from "../../api/client";
+import type { Site } from "../../api/types";
+import { Control, Field, Toggle } from "../../kit/fields";
+import { Card, Name, Notice } from "../../kit/layout";
+import { formatShare, formatValue } from "../../model/format";
+import { addCounts, byCount, type ImportCounts, importWarning, noCounts } from "../../model/import/counts";
+import { ConflictingImport, type ImportJob, importLog } from "../../model/import/importer";
+import { FileError } from "../../model/import/log_file";
+import { plainName } from "../../model/names";
+import { createAttempt } from "../../view/attempt";
+import { Show } from "../../view/conditional";
+import { Prose } from "../../view/prose";
+import { useClient } from "../../view/session";
+import { explain } from "../reasons";
+import { recordsText } from "../records/text";
+import { importText as text } from "./text/data";
+
+const hostsShownMax = 10;
+
+type Phase = "running" | "done" | "stopped";
+
+export function Import(props: { site: Site }) {
+  const client = useClient();
+  const { attempt, isRunning, ErrorMessage } = createAttempt();
+  const [files, setFiles] = createSignal<File[]>([]);
+  const [format, setFormat] = createSignal("");
+  const [hasAllHosts, setAllHosts] = createSignal(false);
+  const [run, setRun] = createSignal<{ isDryRun: boolean; phase: Phase } | null>(null);
+  const [progress, setProgress] = createSignal(0);
+  const [counts, setCounts] = createSignal(noCounts);
+  const [isRetrying, setRetrying] = createSignal(false);
+  let controller = new AbortController();
+  onCleanup(() => controller.abort());
+  createEffect(() => {
+    if (!isRunning()) return;
+    const warn = (event: Event): void => event.preventDefault();
+    addEventListener("beforeunload", warn);
+    onCleanup(() => removeEventListener("beforeunload", warn));
+  });
+
+  const start = async (isDryRun: boolean): Promise<void> => {
+    controller = new AbortController();
+    const { signal } = controller;
+    const all = files();
+    const totalBytes = all.reduce((sum, file) => sum + file.size, 0) || 1;
+    let doneBytes = 0;
+    const job: ImportJob = {
+      site: props.site.domain,
+      format: format().trim(),
+      hasAllHosts: hasAllHosts(),
+      isDryRun,
+      signal,
+      post: async (path, body) =>
+        body instanceof Uint8Array
+          ? (
+              await client.fetch(path, {
+                method: "POST",
+                headers: { "Content-Type": "application/octet-stream" },
+                body: body as BodyInit,
+                signal,
+              })
+            ).json()
+          : client.request("POST", path, { body, signal }),
+      onRead: (bytes) => {
+        // Skipping the imported lines sends no request, so reading must also stop.
+        signal.throwIfAborted();
+        setProgress((doneBytes + bytes) / totalBytes);
+      },
+      onCounts: (more) => setCounts((counts) => addCounts(counts, more)),
+      onRetrying: setRetrying,
+    };
+    setCounts(noCounts);
+    setProgress(0);
+    setRun({ isDryRun, phase: "running" });
+    for (const file of all) {
+      try {
+        await importLog(file, job);
+      } catch (error) {
+        setRetrying(false);
+        setRun(counts().lines > 0 || signal.aborted ? { isDryRun, phase: "stopped" } : null);
+        if (signal.aborted) return;
+        if (error instanceof FileError) throw invalid(text.problems[error.problem](plainName(file.name)));
+        throw error instanceof ConflictingImport ? invalid(text.conflict) : error;
+      }
+      doneBytes += file.size;
+    }
+    setRun({ isDryRun, phase: "done" });
+  };
+
+  return (
+    <Card title={text.title} hint={text.hint}>
+      <div class="fields">
+        <Control label={text.files} hint={text.filesHint}>
+          {(link) => (
+            <input
+              {...link}
+              type="file"
+              multiple
+              disabled={isRunning()}
+              onChange={(event) => setFiles([...(event.currentTarget.files ?? [])])}
+            />
+          )}
+        </Control>
+        <details>
+          <summary>{recordsText.moreOptions}</summary>
+          <div class="fields">
+            <Toggle label={text.allHosts} hint={text.allHostsHint} checked={hasAllHosts()} onChange={setAllHosts} />
+            <Field
+              label={text.format}
+              hint={<Prose text={text.formatHint} />}
+              value={format()}
+              onInput={setFormat}
+              spellcheck={false}
+              autocomplete="off"
+              autocapitalize="none"
+            />
+          </div>
+        </details>
+        <ErrorMessage />
+        <div class="actions">
+          <button
+            type="button"
+            class="primary"
+            disabled={files().length === 0}
+            aria-busy={isRunning()}
+            onClick={() => void attempt(() => start(false))}
+          >
+            {text.start}
+          </button>
+          <button
+            type="button"
+            disabled={files().length === 0}
+            onClick={() => (isRunning() ? controller.abort() : void attempt(() => start(true)))}
+          >
+            {isRunning() ? text.stop : text.preview}
+          </button>
+        </div>
+      </div>
+      <Show when={run()}>
+        {(run) => (
+          <div class="fields" data-testid="import-result">
+            <Show when={run().phase === "running"} fallback={<Outcome {...run()} counts={counts()} />}>
+              <div>
+                <progress aria-label={text.title} value={progress()} />
+                <p class="control-hint">{isRetrying() ? text.retrying : text.running(formatShare(progress(), 1))}</p>
+              </div>
+            </Show>
+            <Show when={counts().lines > 0}>
+              <Counts counts={counts()} isDryRun={run().isDryRun} />
+            </Show>
+          </div>
+        )}
+      </Show>
+    </Card>
+  );
+}
+
+function Outcome(props: { phase: Phase; isDryRun: boolean; counts: ImportCounts }) {
+  const warning = (): string | null => {
+    if (props.phase === "stopped") return props.isDryRun ? text.previewStopped : text.stopped;
+    const name = props.counts.lines === 0 ? "empty" : importWarning(props.counts);
+    return name && text.warnings[name];
+  };
+  return <Notice tone={warning() ? "warning" : "success"}>{warning() ?? (props.isDryRun ? text.previewed : text.done)}</Notice>;
+}
+
+function Counts(props: { counts: ImportCounts; isDryRun: boolean }) {
+  const rows = (): [string, number][] => {
+    const { lines, accepted, duplicates, unfinished, unreported, dropped, other_hosts } = props.counts;
+    const optional: [string, number][] = [
+      [text.duplicates, duplicates],
+      [text.unfinished, unfinished],
+      [text.unreported, unreported],
+      ...byCount(dropped).map(([reason, count]): [string, number] => [text.skipped(explain(reason).title), count]),
+      ...byCount(other_hosts)
+        .slice(0, hostsShownMax)
+        .map(([host, count]): [string, number] => [text.otherHost(plainName(host)), count]),
+    ];
+    return [
+      [text.lines, lines],
+      [props.isDryRun ? text.wouldAccept : text.accepted, accepted],
+      ...optional.filter(([, count]) => count > 0),
+    ];
+  };
+  return (
+    <>
+      <table class="data-table">
+        <tbody>
+          <For each={rows()}>
+            {([label, count]) => (
+              <tr>
+                <th scope="row">{label}</th>
+                <td class="number">{formatValue(count)}</td>
+              </tr>
+            )}
+          </For>
+        </tbody>
+      </table>
+      <Show when={props.counts.form}>{(form) => <p class="control-hint">{text.detected(form())}</p>}</Show>
+      <Show when={props.counts.first_unread}>
+        {(first) => (
+          <p class="control-hint">
+            {text.firstUnread(formatValue(first().line))}{" "}
+            <code>
+              <Name>{first().text}</Name>
+            </code>{" "}
+            <span lang="en">{first().lack}</span>
+          </p>
+        )}
+      </Show>
+    </>
+  );
+}

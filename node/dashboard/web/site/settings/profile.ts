@@ -1,0 +1,29 @@
+// The site's events, goals and properties, which the forms of the settings offer as choices.
+
+import { type Accessor, createMemo } from "solid-js";
+import type { ApiFilter } from "../../model/filters";
+import type { QueryContext } from "../../view/query_context";
+import { createRecords } from "../../view/records";
+import { createSiteProfile, featuresOf, selectGoals } from "../../view/site_profile";
+
+const range = "all";
+
+export function createSettingsProfile(domain: Accessor<string>) {
+  const never = (): number => 0;
+  const goals = createRecords(domain, "goals");
+  const profile = createSiteProfile(domain, goals.list, never, () => range, never);
+  const selection = createMemo(() => selectGoals(profile(), null));
+  return {
+    goals,
+    profile,
+    features: () => featuresOf(profile(), selection()),
+    context: (filters: ApiFilter[] = [], visitFilters = filters): QueryContext => ({
+      site_id: domain(),
+      date_range: range,
+      filters,
+      visitFilters,
+      compare: undefined,
+      ...selection(),
+    }),
+  };
+}

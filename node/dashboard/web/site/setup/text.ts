@@ -1,0 +1,164 @@
+// The texts of the setup page. Text between backticks is displayed as code.
+
+import { localized, plural } from "../../text/language";
+
+const en = {
+  title: (domain: string) => `Set up ${domain}`,
+  loopback: (host: string) =>
+    `The snippet points to ${host}, which only this computer can reach. For a public site, open Ringtail at its public address and copy the snippet there.`,
+  install: {
+    title: "1. Add the snippet",
+    platform: "Platform",
+    snippet: "Snippet",
+    steps: {
+      html: ["Add this snippet to the `<head>` of every page."],
+      wordpress: [
+        "Install a plugin that runs PHP snippets, such as Code Snippets, or open the `functions.php` of your child theme.",
+        "Add this code and activate it.",
+        "Clear the page cache if your site has one.",
+      ],
+      shopify: [
+        "In the Shopify admin, open Online Store → Themes, and choose Edit code in the menu of your theme.",
+        "Open `layout/theme.liquid`, paste this snippet before `</head>`, and save.",
+      ],
+      nextjs: [
+        "Add the `Script` component to `app/layout.js`, as shown here. With the Pages Router, add it to `pages/_app.js`.",
+        "Deploy the site. Navigation between routes is counted automatically.",
+      ],
+      gtm: [
+        "Create a tag of the type Custom HTML, and paste this code. Tag Manager would remove the site's name from the plain snippet.",
+        "Choose the trigger All Pages.",
+        "Save the tag and publish the container.",
+      ],
+    },
+    consent: "Consent",
+    consentHint: "This site requires consent. Run this code on every page once the visitor has agreed.",
+  },
+  check: {
+    title: "2. Visit your site",
+    hint: "Open any page in your browser. The result appears here within seconds.",
+    openSite: "Open my site",
+    waiting: "Waiting for the first visit…",
+    works: "Tracking works.",
+    counted: (count: number, formatted: string) => `${formatted} ${plural(count, "event was", "events were")} counted since yesterday.`,
+    openDashboard: "Open the dashboard",
+    ignored: "These events arrived in the last hour but were ignored",
+    events: (count: number, formatted: string) => `${formatted} ${plural(count, "event", "events")}`,
+    usedName: "The page sent",
+    insteadOf: (domain: string) => ` instead of ${domain}.`,
+    usedHost: "Host:",
+    last: (age: string) => `The last one arrived ${age}.`,
+    openSettings: "Open settings",
+    nothingArrives: "Nothing arrives?",
+    tips: [
+      "Pages on `localhost` and local files send nothing. To count them, add `data-local` to the snippet.",
+      "An ad blocker can block the script. Try a private window without extensions.",
+      "Clear your site's cache, and look for `ringtail.js` in the page source.",
+      "If your site has a content security policy, allow the snippet's host in `script-src` and `connect-src`.",
+    ],
+  },
+  sale: {
+    title: "3. Track sales (optional)",
+    hint: "Send an event with an amount for each order. The dashboard then shows sales for every source, country and device.",
+    code: "Code for a sale",
+    browser: ["Run this code on the order confirmation page, with the amount and currency of the order."],
+    once: "Run it once for each order, because reloading the page counts the sale again. The product is optional.",
+    wooCommerce: ["For WooCommerce, add this code next to the snippet. It sends each order once, from the order confirmation page."],
+    shopify: [
+      "The checkout does not use your theme. Open Settings → Customer events, and choose Add custom pixel.",
+      "Paste this code, save it, and choose Connect. Under Customer privacy, require the permission for analytics.",
+    ],
+    shopifyHint: "Shopify runs this code in a sandbox, so the setting “Accept events only from my hosts” must stay off.",
+    server: "Send sales from your server instead",
+    serverHint:
+      "Use the order number as `id`, so that a repeated request counts once. The request needs an access key that can send events.",
+    createKey: "Create an access key",
+    askForKey: "Ask an owner of the site for one.",
+    request: "Request",
+  },
+  history: { title: "Have older data?", hint: "Import your web server's access logs to see past visits.", open: "Import logs" },
+};
+
+export const setupText = localized(en, {
+  title: (domain) => `${domain} einrichten`,
+  loopback: (host) =>
+    `Der Code verweist auf ${host}, was nur dieser Computer erreicht. Öffnen Sie Ringtail für eine öffentliche Website unter seiner öffentlichen Adresse, und kopieren Sie den Code dort.`,
+  install: {
+    title: "1. Code einfügen",
+    platform: "Plattform",
+    snippet: "Code",
+    steps: {
+      html: ["Fügen Sie diesen Code in den `<head>` jeder Seite ein."],
+      wordpress: [
+        "Installieren Sie ein Plugin für PHP-Code, etwa Code Snippets, oder öffnen Sie die `functions.php` Ihres Child-Themes.",
+        "Fügen Sie diesen Code ein, und aktivieren Sie ihn.",
+        "Leeren Sie den Seiten-Cache, falls Ihre Website einen hat.",
+      ],
+      shopify: [
+        "Öffnen Sie im Shopify-Adminbereich Onlineshop → Themes, und wählen Sie im Menü Ihres Themes „Code bearbeiten“.",
+        "Öffnen Sie `layout/theme.liquid`, fügen Sie diesen Code vor `</head>` ein, und speichern Sie.",
+      ],
+      nextjs: [
+        "Fügen Sie die Komponente `Script` wie gezeigt in `app/layout.js` ein, beim Pages Router in `pages/_app.js`.",
+        "Veröffentlichen Sie die Website. Wechsel zwischen Routen werden automatisch gezählt.",
+      ],
+      gtm: [
+        "Erstellen Sie ein Tag vom Typ „Benutzerdefiniertes HTML“ mit diesem Code. Aus dem einfachen Code würde der Tag Manager den Namen der Website entfernen.",
+        "Wählen Sie den Trigger „All Pages“.",
+        "Speichern Sie das Tag, und veröffentlichen Sie den Container.",
+      ],
+    },
+    consent: "Einwilligung",
+    consentHint:
+      "Diese Website erfordert eine Einwilligung. Führen Sie diesen Code auf jeder Seite aus, sobald der Besucher zugestimmt hat.",
+  },
+  check: {
+    title: "2. Website besuchen",
+    hint: "Öffnen Sie eine beliebige Seite in Ihrem Browser. Das Ergebnis erscheint hier nach wenigen Sekunden.",
+    openSite: "Meine Website öffnen",
+    waiting: "Warten auf den ersten Besuch …",
+    works: "Die Erfassung funktioniert.",
+    counted: (count, formatted) =>
+      `Seit gestern ${plural(count, "wurde", "wurden")} ${formatted} ${plural(count, "Ereignis", "Ereignisse")} gezählt.`,
+    openDashboard: "Dashboard öffnen",
+    ignored: "Diese Ereignisse kamen in der letzten Stunde an, wurden aber ignoriert",
+    events: (count, formatted) => `${formatted} ${plural(count, "Ereignis", "Ereignisse")}`,
+    usedName: "Die Seite sendete",
+    insteadOf: (domain) => ` statt ${domain}.`,
+    usedHost: "Host:",
+    last: (age) => `Das letzte kam ${age} an.`,
+    openSettings: "Einstellungen öffnen",
+    nothingArrives: "Es kommt nichts an?",
+    tips: [
+      "Seiten auf `localhost` und lokale Dateien senden nichts. Ergänzen Sie `data-local` im Code, um sie zu zählen.",
+      "Ein Werbeblocker kann das Skript blockieren. Versuchen Sie es in einem privaten Fenster ohne Erweiterungen.",
+      "Leeren Sie den Cache Ihrer Website, und suchen Sie im Quelltext der Seite nach `ringtail.js`.",
+      "Wenn Ihre Website eine Content Security Policy hat, erlauben Sie den Host des Codes in `script-src` und `connect-src`.",
+    ],
+  },
+  sale: {
+    title: "3. Umsatz erfassen (optional)",
+    hint: "Senden Sie für jede Bestellung ein Ereignis mit Betrag. Das Dashboard zeigt dann den Umsatz je Quelle, Land und Gerät.",
+    code: "Code für einen Verkauf",
+    browser: ["Führen Sie diesen Code auf der Bestellbestätigung aus, mit Betrag und Währung der Bestellung."],
+    once: "Führen Sie ihn je Bestellung einmal aus, denn beim Neuladen der Seite zählt der Verkauf erneut. Das Produkt ist optional.",
+    wooCommerce: ["Fügen Sie für WooCommerce zusätzlich diesen Code ein. Er sendet jede Bestellung einmal von der Bestellbestätigung."],
+    shopify: [
+      "Der Checkout verwendet Ihr Theme nicht. Öffnen Sie Einstellungen → Kundenereignisse, und fügen Sie ein benutzerdefiniertes Pixel hinzu.",
+      "Fügen Sie diesen Code ein, speichern Sie, und wählen Sie „Verbinden“. Verlangen Sie unter Kundendatenschutz die Berechtigung für Analysen.",
+    ],
+    shopifyHint:
+      "Shopify führt diesen Code in einer Sandbox aus. Die Einstellung „Ereignisse nur von meinen Hosts annehmen“ muss deshalb aus bleiben.",
+    server: "Verkäufe stattdessen vom Server senden",
+    serverHint:
+      "Verwenden Sie die Bestellnummer als `id`, damit eine wiederholte Anfrage einmal zählt. Die Anfrage braucht einen Zugangsschlüssel, der Ereignisse senden darf.",
+    createKey: "Zugangsschlüssel erstellen",
+    askForKey: "Bitten Sie einen Inhaber der Website darum.",
+    request: "Anfrage",
+  },
+  history: {
+    title: "Haben Sie ältere Daten?",
+    hint: "Importieren Sie die Zugriffslogs Ihres Webservers, um frühere Besuche zu sehen.",
+    open: "Logs importieren",
+  },
+});
