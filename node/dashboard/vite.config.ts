@@ -1,10 +1,11 @@
 import solid from "vite-plugin-solid";
 import { defineConfig } from "vitest/config";
+import { icons } from "./icons.mjs";
 import { world } from "./world.mjs";
 
 export default defineConfig({
   root: "web",
-  plugins: [solid(), world()],
+  plugins: [solid(), world(), icons()],
   build: {
     outDir: "../node_modules/.built",
     emptyOutDir: true,

@@ -1,6 +1,7 @@
 // Automated WCAG AA checks of every view, in each colour scheme and width.
 import { after, before, describe, test } from "node:test";
 import { assertAccessible } from "./support/axe.mjs";
+import { chooseAction } from "./support/controls.mjs";
 import { domain, from, to } from "./support/sample.mjs";
 import { chromium, node } from "./support/shared.mjs";
 
@@ -39,13 +40,16 @@ describe("accessibility", () => {
     "the notes dialog": {
       path: `/${domain}?from=${from}&to=${to}`,
       open: async (page) => {
-        await page.getByTestId("notes").click();
+        await chooseAction(page, "Notes");
         await page.getByRole("listitem").first().waitFor();
       },
     },
     "the goal dialog": {
       path: `/${domain}?from=${from}&to=${to}`,
-      open: (page) => page.getByRole("button", { name: "New goal" }).click(),
+      open: async (page) => {
+        await chooseAction(page, "New goal");
+        await page.getByLabel("Goal type").waitFor();
+      },
     },
     "the ring page": { path: "/?ring", open: (page) => page.locator("[data-condition=well]").waitFor() },
     "a new site": { path: "/empty.test", open: (page) => page.getByTestId("setup").waitFor() },

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { describe, test } from "node:test";
+import { chooseAction, confirm } from "./support/controls.mjs";
 import { domain, from, to } from "./support/sample.mjs";
 import { chromium, node } from "./support/shared.mjs";
 
@@ -35,11 +36,11 @@ describe("the dashboard", () => {
     await page.goto(node.url + "/");
     await page.getByLabel("Access key").fill("wrong");
     await page.keyboard.press("Enter");
-    await page.getByRole("alert").getByText("401").waitFor();
+    await page.getByRole("alert").getByText("was not accepted").waitFor();
 
     await page.getByLabel("Access key").fill(node.token);
-    await page.getByRole("button", { name: "Sign in" }).click();
-    await page.getByTestId("site-picker").waitFor();
+    await page.getByRole("button", { name: "Sign in", exact: true }).click();
+    await page.getByRole("button", { name: "Account menu" }).waitFor();
 
     await page.goto(address(`/${domain}`));
     await page.getByRole("heading", { name: domain }).waitFor();
@@ -50,7 +51,7 @@ describe("the dashboard", () => {
   });
 
   test("the headline and the lists match the API for a custom range", async () => {
-    const { page, problems, requested, close } = await chromium.merchant();
+    const { page, problems, requested, idle, close } = await chromium.merchant();
     await page.goto(address(`/${domain}?period=28d`));
     await page.getByTestId("empty").waitFor();
 
@@ -59,6 +60,8 @@ describe("the dashboard", () => {
     await page.getByLabel("Last day").fill(to);
     await page.getByRole("button", { name: "Apply" }).click();
     await headline(page, "visitors").and(page.locator(':not([data-value="0"])')).waitFor();
+    assert.match(await page.getByTestId("period").locator("option:checked").textContent(), /17.*20 May 2015/);
+    await idle();
 
     const expected = await node.query({ site_id: domain, metrics, date_range: [from, to] });
     assert.deepEqual(await headlineValues(page), expected.results[0].metrics);
@@ -221,6 +224,7 @@ describe("the dashboard", () => {
     await page.getByTestId("site-picker").focus();
     await page.keyboard.press("Enter");
     await page.getByRole("combobox", { name: "Search sites" }).pressSequentially("empty");
+    await page.getByRole("option", { name: domain }).waitFor({ state: "detached" });
     await page.keyboard.press("Enter");
     await page.waitForURL(/\/empty\.test/);
     await page.getByTestId("setup").waitFor();
@@ -262,7 +266,11 @@ describe("the dashboard", () => {
         const [content, width] = await page.evaluate(() => [document.documentElement.scrollWidth, window.innerWidth]);
         assert.ok(content <= width, `${path}: ${content} px of content in ${width} px`);
       }
-      assert.deepEqual(problems, []);
+      // The browser logs the responses for the unknown site.
+      assert.deepEqual(
+        problems.filter((problem) => !/status of 40[14]/.test(problem)),
+        [],
+      );
       await close();
     });
   }
@@ -309,6 +317,8 @@ describe("the dashboard", () => {
   test("a click on the map filters by the country", async () => {
     const { page, close } = await chromium.merchant();
     await page.goto(address(`/${domain}?from=${from}&to=${to}`));
+    await rows(page, "pages").first().waitFor();
+    await page.getByTestId("panel-places").scrollIntoViewIfNeeded();
     await page.locator("path.has-visitors[data-code=US]").click();
     await page.waitForURL(/f=is,visit:country,US/);
     await page.getByTestId("filter").filter({ hasText: "Country is United States" }).waitFor();
@@ -343,6 +353,7 @@ describe("the dashboard", () => {
     await page.getByTestId("segments").selectOption("Readers");
     await page.getByRole("button", { name: "Edit the filter Segment" }).click();
     await page.getByRole("button", { name: "Delete" }).click();
+    await page.getByRole("dialog", { name: "Delete this segment" }).getByRole("button", { name: "Delete" }).click();
     await page.getByTestId("segments").waitFor({ state: "detached" });
     await close();
   });
@@ -376,7 +387,7 @@ describe("the dashboard", () => {
   test("a note appears on its day, can be read with the keyboard, and can be removed", async () => {
     const { page, problems, close } = await chromium.merchant();
     await page.goto(address(`/${domain}?from=${from}&to=${to}&interval=day`));
-    await page.getByTestId("notes").click();
+    await chooseAction(page, "Notes");
     const dialog = page.getByRole("dialog");
     await dialog.getByLabel("Day").fill("2015-05-18");
     await dialog.getByLabel("Note").fill("Winter sale");
@@ -391,8 +402,8 @@ describe("the dashboard", () => {
     await page.keyboard.press("ArrowRight");
     await page.locator(".tip-box").filter({ hasText: "Winter sale" }).waitFor();
 
-    await page.getByTestId("notes").click();
-    await dialog.getByRole("button", { name: "Remove the note “Winter sale”" }).click();
+    await chooseAction(page, "Notes");
+    await confirm(page, "Remove “Winter sale”", "Remove");
     await dialog.getByRole("listitem").waitFor({ state: "detached" });
     assert.deepEqual(problems, []);
     await close();
@@ -426,9 +437,10 @@ describe("the dashboard", () => {
       [node.token, ["All visitors behind the proxy 127.0.0.1 are counted as one. Add the proxy to the trusted_proxies setting."]],
       [secret, []],
     ]) {
-      const { page, close } = await chromium.merchant();
+      const { page, idle, close } = await chromium.merchant();
       await page.goto(`${node.url}/${domain}#token=${token}`);
       await page.getByRole("heading", { name: domain }).waitFor();
+      await idle();
       const notices = await page.getByRole("status").allInnerTexts();
       assert.deepEqual(
         notices.filter((text) => text.includes("proxy")),

@@ -8,8 +8,9 @@ import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { after, before, describe, test } from "node:test";
 import { forEachAppearance, violations } from "./support/axe.mjs";
+import { chromium } from "./support/browser.mjs";
+import { chooseAction, confirm } from "./support/controls.mjs";
 import { startNode } from "./support/node.mjs";
-import { chromium } from "./support/shared.mjs";
 
 describe("forecasts and alerts", () => {
   const domain = "shop.test";
@@ -77,8 +78,8 @@ describe("forecasts and alerts", () => {
     const { page, problems, close } = await open();
     await page.getByText(/Expected range \(typical error \d+%\)/).waitFor();
     const rows = page.locator(".chart table tr");
-    await rows.nth(36).waitFor({ state: "attached" });
-    assert.equal(await rows.count(), 37);
+    await rows.nth(35).waitFor({ state: "attached" });
+    assert.equal(await rows.count(), 36);
     assert.match(await rows.last().textContent(), /Expected \d+ – \d+$/);
     await page.locator("#chart").press("ArrowLeft");
     assert.match(await page.locator(".tip").textContent(), /≈\d+Expected\d+ – \d+/);
@@ -105,7 +106,7 @@ describe("forecasts and alerts", () => {
 
   test("an alert can be created, muted and removed, and a report shows its delivery error", async () => {
     const { page, close } = await open();
-    await page.getByTestId("alerts").click();
+    await chooseAction(page, "Alerts");
     const dialog = page.getByRole("dialog");
     await dialog.getByLabel("Webhook").fill("ftp://127.0.0.1/");
     await dialog.getByRole("button", { name: "Add" }).click();
@@ -115,7 +116,7 @@ describe("forecasts and alerts", () => {
     await dialog.getByLabel("Webhook").press("Enter");
     const [{ alert, reason }] = await posted;
     assert.equal(alert.name, "Drop: Visitors");
-    const entry = page.getByTestId("notifier").first();
+    const entry = dialog.getByRole("listitem").first();
     await entry.filter({ hasText: "Firing" }).filter({ hasText: reason }).waitFor();
 
     await dialog.getByLabel("Alert type").selectOption("Weekly report");
@@ -123,11 +124,11 @@ describe("forecasts and alerts", () => {
     await dialog.getByRole("button", { name: "Add" }).click();
     await dialog.getByText("Delivery to b@shop.test failed and will be retried").waitFor();
 
-    await entry.getByRole("button", { name: "Mute" }).press("Enter");
+    await entry.getByRole("button", { name: "Mute “Drop: Visitors”" }).press("Enter");
     await entry.getByText("Muted", { exact: true }).waitFor();
     assert.match(await page.locator(":focus").textContent(), /^Unmute/);
     assert.equal((await node.cli("alert", "list", "--site", domain)).alerts[0].muted, true);
-    await entry.getByRole("button", { name: "Remove" }).click();
+    await confirm(page, "Remove “Drop: Visitors”", "Remove");
     await dialog.getByText("Muted", { exact: true }).waitFor({ state: "detached" });
     assert.deepEqual((await node.cli("alert", "list", "--site", domain)).alerts, []);
     await close();
@@ -148,8 +149,8 @@ describe("forecasts and alerts", () => {
     await page.getByTestId("anomaly").first().click();
     await page.getByRole("button", { name: "forum.example" }).and(page.locator("dialog *")).waitFor();
     await check("explanation");
-    await page.getByTestId("alerts").click();
-    await page.getByTestId("notifier").filter({ hasText: "Quiet Firing" }).waitFor();
+    await chooseAction(page, "Alerts");
+    await page.getByRole("listitem").filter({ hasText: "Quiet Firing" }).waitFor();
     await check("alerts");
     await close();
   });
@@ -161,8 +162,9 @@ describe("forecasts and alerts", () => {
     });
     await page.goto(`${node.url}/${domain}?period=30d#token=${node.token}`);
     await page.locator(".chart canvas").waitFor();
-    await page.getByTestId("share").waitFor();
-    assert.equal(await page.getByTestId("alerts").or(page.getByTestId("forecast-summary")).count(), 0);
+    await page.getByTestId("actions").click();
+    await page.getByTestId("action-notes").waitFor();
+    assert.equal(await page.getByTestId("action-alerts").or(page.getByTestId("forecast-summary")).count(), 0);
     assert.deepEqual([...problems, ...requested.filter((url) => url.endsWith("/forecast"))], []);
     await close();
   });

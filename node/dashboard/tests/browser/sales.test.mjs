@@ -64,9 +64,10 @@ describe("sales", () => {
     await waitForText(headline(page, "pageviews"), "3");
     await waitForText(headline(page, "buyers"), "2");
     await waitForText(headline(page, "conversion"), "66.7%");
-    await waitForText(headline(page, "sales"), "€132 + US$20");
+    await waitForText(headline(page, "sales"), "€132");
+    await waitForText(page.getByTestId("other-sales"), "+ US$19.79");
     await waitForText(cell(page, "devices", "Desktop", "buyers"), "2");
-    await waitForText(cell(page, "devices", "Desktop", "sales"), "€132 + US$20");
+    await waitForText(cell(page, "devices", "Desktop", "sales"), "€132 + US$19.79");
     await waitForText(cell(page, "goals", "Purchase", "visitors"), "2");
 
     await page.getByTestId("panel-goals").getByLabel("Properties").selectOption({ label: "product" });
@@ -88,7 +89,7 @@ describe("sales", () => {
     await close();
   });
 
-  test("the sales chart can be drawn in each currency", async () => {
+  test("the chart, the headline and the lists follow the selected currency", async () => {
     const { page, close } = await open("?period=all&metric=sales");
     const currency = page.getByTestId("currency");
     /** Waits for the sum of all buckets, because the events may span two hours. */
@@ -105,19 +106,19 @@ describe("sales", () => {
     await currency.selectOption("USD");
     await drawn("US$", 1_979);
     await page.waitForURL(/currency=USD/);
-    await page.getByRole("tab", { name: "Visitors" }).click();
-    await currency.waitFor({ state: "detached" });
+    await waitForText(headline(page, "sales"), "US$19.79");
+    await waitForText(cell(page, "devices", "Desktop", "sales"), "US$19.79 + €162");
     await close();
   });
 
   for (const width of [1280, 768, 390]) {
     test(`amounts in two currencies fit their card at a width of ${width} pixels`, async () => {
       const { page, close } = await open("?period=all&metric=sales", { viewport: { width, height: 900 } });
-      await waitForText(cell(page, "devices", "Desktop", "sales"), "€162 + US$20");
-      await waitForText(headline(page, "sales"), "€162 + US$20");
+      await waitForText(cell(page, "devices", "Desktop", "sales"), "€162 + US$19.79");
+      await waitForText(headline(page, "sales"), "€162");
       const [content, overflowing] = await page.evaluate(() => [
         document.documentElement.scrollWidth,
-        [...document.querySelectorAll("[data-column=sales], [data-testid=headline-sales]")]
+        [...document.querySelectorAll("[data-column=sales], [data-tab=sales]")]
           .filter((element) => element.scrollWidth > element.clientWidth)
           .map((element) => element.textContent),
       ]);
@@ -129,7 +130,7 @@ describe("sales", () => {
 
   test("sales, filters and the segment dialog are accessible in every appearance", async () => {
     const { page, idle, close } = await open("?period=all&f=is,event:page,/shoes&f=is,visit:device,Desktop");
-    await waitForText(cell(page, "devices", "Desktop", "sales"), "€132 + US$20");
+    await waitForText(cell(page, "devices", "Desktop", "sales"), "€132 + US$19.79");
     await idle();
     await assertAccessible(page);
     await page.getByTestId("save-segment").click();
@@ -198,8 +199,9 @@ describe("sales", () => {
 
     const { page, problems, close } = await chromium.merchant();
     await page.goto(`${eager.url}/${site}?from=${day}&to=${day}&metric=sales#token=${eager.token}`);
-    await waitForText(headline(page, "sales"), "-US$40 + CA$15");
-    await waitForText(page.getByRole("tab", { name: "Sales" }).locator(".tile-change"), "−150% USD");
+    await waitForText(headline(page, "sales"), "−US$40.00");
+    await waitForText(page.getByRole("tab", { name: "Sales" }).locator(".tile-change"), "−150%");
+    await waitForText(page.getByTestId("other-sales"), "+ CA$15.00");
     await waitForText(headline(page, "conversion"), "3.8%");
     await waitForText(cell(page, "devices", "Desktop", "conversion"), "3.8%");
     assert.deepEqual(problems, []);
@@ -231,7 +233,7 @@ describe("sales", () => {
     await page.getByTestId("save-segment").click();
     await page.getByLabel("Name").fill("Schuhe");
     await page.keyboard.press("Enter");
-    await page.getByRole("dialog").getByRole("alert").getByText("Das gibt es schon").waitFor();
+    await page.getByRole("dialog").getByRole("alert").getByText("Name schon vergeben").waitFor();
     await page.goto(`${node.url}/${domain}?period=all&f=is,segment,99`);
     await page.getByTestId("failure").getByText("Dieses Segment gibt es nicht mehr").waitFor();
     await close();

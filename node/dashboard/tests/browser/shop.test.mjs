@@ -2,8 +2,10 @@
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { after, before, describe, test } from "node:test";
+import { chooseAction } from "./support/controls.mjs";
 import { chromium, node } from "./support/shared.mjs";
 import { startShop } from "./support/shop.mjs";
+import { checkView } from "./support/views.mjs";
 
 describe("a shop", () => {
   const shopDomain = "shop.test";
@@ -70,6 +72,33 @@ describe("a shop", () => {
     await waitForText(headline("conversion"), "40.0%");
   });
 
+  test("sales, products and goals come before the other figures", async () => {
+    const { page } = merchant;
+    const tiles = await page.locator(".headline [role=tab]").evaluateAll((tabs) => tabs.map((tab) => tab.dataset.tab));
+    assert.deepEqual(tiles.slice(0, 4), ["sales", "buyers", "conversion", "visitors"]);
+    assert.equal(await page.getByRole("tab", { name: "Sales" }).getAttribute("aria-selected"), "true");
+    await waitForText(cell("products", "Scarf", "orders"), "2");
+    await waitForText(cell("products", "Scarf", "sales"), "€120");
+    const cards = await page.locator(".panel").evaluateAll((cards) => cards.map((card) => card.dataset.testid));
+    assert.deepEqual(cards, ["panel-products", "panel-goals", "panel-sources", "panel-devices", "panel-pages", "panel-places"]);
+  });
+
+  test("the map is hidden while no visitor has a known country", async () => {
+    await card("places").scrollIntoViewIfNeeded();
+    await card("places").getByText("Unknown").waitFor();
+    await merchant.idle();
+    assert.equal(await card("places").locator(".map").count(), 0);
+  });
+
+  test("the count of current visitors opens the live view", async () => {
+    await merchant.page.getByTestId("realtime").click();
+    const live = merchant.page.getByRole("dialog", { name: "Last 30 minutes" });
+    await live.getByRole("row", { name: "/mittens 2" }).waitFor();
+    await live.getByRole("row", { name: "Google 2" }).waitFor();
+    await checkView(merchant.page, "live");
+    await merchant.page.keyboard.press("Escape");
+  });
+
   test("the sources list shows buyers", async () => {
     await tab("sources", "Source");
     await waitForText(cell("sources", "newsletter", "buyers"), "1");
@@ -134,7 +163,7 @@ describe("a shop", () => {
   });
 
   test("a page view can be a goal", async () => {
-    await card("goals").getByRole("button", { name: "New goal" }).click();
+    await chooseAction(merchant.page, "New goal");
     const form = merchant.page.getByRole("dialog");
     await form.getByLabel("Goal type").selectOption("Page view");
     await form.getByLabel("Page", { exact: true }).fill("/siz*");

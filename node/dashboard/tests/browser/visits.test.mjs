@@ -42,7 +42,6 @@ describe("live visits", () => {
     await page.goto(`${node.url}/${shopDomain}?period=day&goal=Basket#token=${node.token}`);
     await page.getByTestId("setup").waitFor();
     assert.match(await page.getByTestId("setup").innerText(), /data-domain="visits\.test"/);
-    await waitForText(count(page), "0");
 
     const visitor = await chromium.visitor(131);
     const shopPage = await visit(visitor, "/", "https://news.ycombinator.com/item?id=1");

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { moneyChange, pairLabels } from "../../web/model/comparison";
+import { isSignificant, moneyChange, pairLabels } from "../../web/model/comparison";
 import { bucketLabels } from "../../web/model/series";
 
 const range = (from: string, to = from) => ({ from, to });
@@ -34,12 +34,23 @@ describe("the change of money", () => {
   const eur = (value: number) => ({ value, currency: "EUR" });
   const chf = (value: number) => ({ value, currency: "CHF" });
 
-  test("is that of the largest amount", () =>
-    expect(moneyChange([chf(10), eur(400)], [chf(90), eur(300)])).toEqual({ percent: -25, currency: "EUR" }));
-  test("is positive after a loss", () => expect(moneyChange(eur(-40), eur(20))).toEqual({ percent: 150, currency: null }));
-  test("is −100% without sales", () => expect(moneyChange(eur(40), null)).toEqual({ percent: -100, currency: null }));
+  test("is that of one currency", () => {
+    expect(moneyChange([chf(10), eur(400)], [chf(90), eur(300)], "EUR")).toBe(-25);
+    expect(moneyChange([chf(10), eur(400)], [chf(90), eur(300)], "CHF")).toBe(800);
+  });
+  test("is positive after a loss", () => expect(moneyChange(eur(-40), eur(20), "EUR")).toBe(150));
+  test("is −100% without sales", () => expect(moneyChange(eur(40), null, "EUR")).toBe(-100));
   test("is undefined without an earlier amount", () => {
-    expect(moneyChange(null, eur(5))).toBeNull();
-    expect(moneyChange(chf(5), eur(5))).toBeNull();
+    expect(moneyChange(null, eur(5), "EUR")).toBeNull();
+    expect(moneyChange(chf(5), eur(5), "EUR")).toBeNull();
   });
 });
+
+test.each([
+  [3, 7, false],
+  [1, 19, false],
+  [24, 1, true],
+  [100, 115, false],
+  [100, 140, true],
+  [10_000, 10_400, true],
+])("a change from %d to %d visitors is significant: %s", (before, after, expected) => expect(isSignificant(before, after)).toBe(expected));

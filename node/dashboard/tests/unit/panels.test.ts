@@ -1,5 +1,14 @@
 import { describe, expect, test } from "vitest";
-import { columnsOf, countsMatchingEvents, listRows, panels, type Table } from "../../web/model/panels";
+import {
+  columnsOf,
+  countsMatchingEvents,
+  listRows,
+  matchingRows,
+  panels,
+  productKey,
+  type Table,
+  withoutUnmeasured,
+} from "../../web/model/panels";
 
 const all = Object.values(panels).flat();
 const plain = { hasSales: false, hasGoal: false };
@@ -12,7 +21,7 @@ describe("columns", () => {
     expect(names("visit:source", plain)).toEqual(["visitors", "bounce_rate"]);
     expect(names("visit:source", shop)).toEqual(["visitors", "buyers", "conversion", "sales"]);
     expect(names("visit:source", { hasSales: true, hasGoal: false })).toEqual(["visitors", "sales"]);
-    expect(names("event:page", shop)).toEqual(["visitors", "pageviews", "buyers"]);
+    expect(names("event:page", shop)).toEqual(["visitors", "pageviews", "time_on_page", "scroll_depth", "buyers"]);
     expect(names("event:props:product", shop)).toEqual(["visitors", "events", "sales"]);
   });
   test("of the goals list use each goal's own conversion rate", () =>
@@ -67,5 +76,30 @@ describe("rows", () => {
     ]);
   });
 });
+
+describe("a list", () => {
+  const rowsOf = (dimension: string, ...rows: [string, ...(number | null)[]][]) =>
+    listRows(
+      dimension,
+      { columns: columnsOf({ dimension }, plain), rows: rows.map(([value, ...metrics]) => ({ dimensions: [value], metrics })) },
+      null,
+    );
+
+  test("is searched by label and by value, without its remainder", () => {
+    const rows = rowsOf("visit:country", ["DE", 5], ["NL", 4], ["US", 3], ["(other)", 2]);
+    expect(matchingRows(rows, "GERM").map((row) => row.value)).toEqual(["DE"]);
+    expect(matchingRows(rows, "ther").map((row) => row.value)).toEqual(["NL"]);
+    expect(matchingRows(rows, "us").map((row) => row.value)).toEqual(["US"]);
+  });
+  test("of pages omits time and scroll depth only if no row has them", () => {
+    const shown = (...rows: [string, ...(number | null)[]][]) =>
+      withoutUnmeasured(columnsOf({ dimension: "event:page" }, plain), rowsOf("event:page", ...rows)).map((column) => column.name);
+    expect(shown(["/", 2, 3, null, null])).toEqual(["visitors", "pageviews"]);
+    expect(shown(["/", 2, 3, null, null], ["/a", 1, 1, 12, 80])).toEqual(["visitors", "pageviews", "time_on_page", "scroll_depth"]);
+  });
+});
+
+test("the product property is found by its usual names", () =>
+  expect([productKey(["order", "SKU", "Product"]), productKey(["plan"])]).toEqual(["Product", undefined]));
 
 test("no dimension has two tabs", () => expect(new Set(all.map((tab) => tab.dimension)).size).toBe(all.length));

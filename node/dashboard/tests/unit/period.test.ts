@@ -21,8 +21,8 @@ function check(period: Period, comparison: Comparison, range: string, before: st
 
 describe("periods and their comparison ranges", () => {
   test("today with yesterday", () => check({ name: "day" }, "previous_period", "2026-11-21 2026-11-21", "2026-11-20 2026-11-20"));
-  test("last days end yesterday", () => check({ name: "7d" }, "previous_period", "2026-11-14 2026-11-20", "2026-11-07 2026-11-13"));
-  test("28 days", () => check({ name: "28d" }, "previous_period", "2026-10-24 2026-11-20", "2026-09-26 2026-10-23"));
+  test("last days include today", () => check({ name: "7d" }, "previous_period", "2026-11-15 2026-11-21", "2026-11-08 2026-11-14"));
+  test("28 days", () => check({ name: "28d" }, "previous_period", "2026-10-25 2026-11-21", "2026-09-27 2026-10-24"));
   test("month to date with the same days of the month before", () =>
     check({ name: "month" }, "previous_period", "2026-11-01 2026-11-21", "2026-10-01 2026-10-21"));
   test("year to date with the same days of the year before", () =>
@@ -36,7 +36,7 @@ describe("periods and their comparison ranges", () => {
   test("February with all of February in a leap year", () =>
     check({ name: "custom", from: "2025-02-01", to: "2025-02-28" }, "year_over_year", "2025-02-01 2025-02-28", "2024-02-01 2024-02-29"));
   test("the year before", () => check({ name: "yesterday" }, "year_over_year", "2026-11-20 2026-11-20", "2025-11-20 2025-11-20"));
-  test("no comparison", () => check({ name: "7d" }, "none", "2026-11-14 2026-11-20", null));
+  test("no comparison", () => check({ name: "7d" }, "none", "2026-11-15 2026-11-21", null));
 
   test("all time has neither range nor comparison", () => {
     expect(resolvePeriod({ name: "all" }, today)).toBeNull();

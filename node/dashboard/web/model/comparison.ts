@@ -1,7 +1,7 @@
 // Pairs the buckets of a chart with those of its comparison range, and computes changes of money.
 
 import { addDays, addMonths, type Day, isWholeMonths, lengthDays, monthsBetween, type Range } from "./dates";
-import { amounts, numberOf, type Value } from "./values";
+import { numberOf, type Value } from "./values";
 
 /**
  * Returns the day of `before` that a day of `range` is compared with, or `null` if that month is too short. The node applies the same rule
@@ -32,21 +32,17 @@ export function pairLabels(labels: string[], available: string[], range: Range, 
   });
 }
 
-export interface MoneyChange {
-  /** The change in percent of the earlier amount's magnitude. */
-  percent: number;
-  /** The compared currency, if there are several. */
-  currency: string | null;
-}
+/** Fewer visitors or buyers than this are too few to call a change good or bad. */
+const sampleMin = 20;
 
-/** Returns the change in the currency with the largest amount, or `null` if the earlier amount in that currency is zero. */
-export function moneyChange(before: Value | undefined, after: Value | undefined): MoneyChange | null {
-  const all = [...amounts(after), ...amounts(before)];
-  const currency = all[0]?.currency;
+export const isLargeSample = (before: number, after: number): boolean => Math.max(before, after) >= sampleMin;
+
+/** Returns whether two counts differ by more than chance explains, which is two standard deviations of a Poisson count. */
+export const isSignificant = (before: number, after: number): boolean =>
+  isLargeSample(before, after) && Math.abs(after - before) > 2 * Math.sqrt(before + after);
+
+/** Returns the change in one currency, in percent of the earlier amount's magnitude. Returns `null` if the earlier amount is zero. */
+export function moneyChange(before: Value | undefined, after: Value | undefined, currency: string | null): number | null {
   const earlier = numberOf(before, currency);
-  if (!currency || !earlier) return null;
-  return {
-    percent: (((numberOf(after, currency) ?? 0) - earlier) / Math.abs(earlier)) * 100,
-    currency: all.some((amount) => amount.currency !== currency) ? currency : null,
-  };
+  return currency && earlier ? (((numberOf(after, currency) ?? 0) - earlier) / Math.abs(earlier)) * 100 : null;
 }

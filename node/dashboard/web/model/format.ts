@@ -76,10 +76,10 @@ export function formatMoney(value: number, currency: string, isShort = false, is
         : {};
   try {
     // Unlike narrow symbols, the default symbols distinguish currencies such as US and Canadian dollars.
-    return new Intl.NumberFormat(locale, { style: "currency", currency, ...length }).format(value);
+    return new Intl.NumberFormat(locale, { style: "currency", currency, ...length }).format(value).replace("-", "−");
   } catch {
     // The browser rejects the currency code, so show it unchanged.
-    return `${plain.format(value)} ${currency}`;
+    return `${plain.format(value).replace("-", "−")} ${currency}`;
   }
 }
 

@@ -50,9 +50,15 @@ export interface SiteFeatures {
   hasGoal: boolean;
 }
 
-/** Returns the metrics that apply to a site. */
-export const metricsOf = ({ hasSales, hasGoal }: SiteFeatures): Metric[] =>
-  metrics.filter((metric: Metric) => (metric.scope !== "goal" || hasGoal) && (metric.name !== "sales" || hasSales));
+/** The metrics that a shop sees first. */
+const shopOrder = ["sales", "buyers", "conversion"];
+
+/** Returns the metrics that apply to a site, most important first. */
+export function metricsOf({ hasSales, hasGoal }: SiteFeatures): Metric[] {
+  const all = metrics.filter((metric: Metric) => (metric.scope !== "goal" || hasGoal) && (metric.name !== "sales" || hasSales));
+  const rank = ({ name }: Metric): number => (hasSales && shopOrder.includes(name) ? shopOrder.indexOf(name) : shopOrder.length);
+  return all.toSorted((a, b) => rank(a) - rank(b));
+}
 
 /** Returns the API metrics to request for a scope, in response order. */
 export const apiMetricNames = (part: MetricScope, isByTime: boolean): string[] =>

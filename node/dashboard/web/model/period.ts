@@ -44,8 +44,8 @@ export function resolvePeriod(period: Period, today: Day): Range | null {
       // The range covers whole months and excludes the current one.
       return { from: addMonths(startOfMonth(today), -12), to: addDays(startOfMonth(today), -1) };
     default:
-      // The range covers whole days and excludes today.
-      return { from: addDays(today, -Number.parseInt(period.name, 10)), to: yesterday };
+      // Unlike the API's period of the same name, the range includes today.
+      return { from: addDays(today, 1 - Number.parseInt(period.name, 10)), to: today };
   }
 }
 

@@ -4,91 +4,20 @@ import type { Texts } from ".";
 
 const plural = (count: number, one: string, many: string): string => (count === 1 ? one : many);
 
-/** Returns an empty string if the finding applies to all nodes. */
-const ofNodes = ({ nodes = [], nodes_all = 0 }: { nodes?: readonly number[]; nodes_all?: number }): string =>
-  nodes.length < nodes_all ? ` von Server ${nodes.join(" und ")}` : "";
-
 export const de: Texts = {
-  app: {
-    loading: "Wird geladen …",
-    stillLoading: "Es wird noch gezählt …",
-    language: "Sprache",
-    source: "IP-Geolokalisierung von DB-IP",
-    noResponse: "Der Server antwortet nicht. Vielleicht startet er gerade neu.",
-    unreadable: "Die Antwort des Servers war nicht lesbar.",
-    failedWithStatus: (status) => `Der Server antwortet mit ${status}`,
-    problems: {
-      invalid_request: "Das nimmt der Server so nicht an. Bitte prüfen Sie die Angaben.",
-      unauthenticated: "Sie sind nicht mehr angemeldet.",
-      forbidden: "Das dürfen Sie mit Ihrem Schlüssel nicht.",
-      not_found: "Das gibt es nicht mehr. Bitte laden Sie die Seite neu.",
-      conflict: "Das gibt es schon, unter diesem oder einem anderen Namen.",
-      too_large: "Das ist mehr, als der Server davon aufnimmt. Entfernen Sie zuerst etwas anderes.",
-      rate_limited: "Das waren zu viele Anfragen. Versuchen Sie es gleich noch einmal.",
-      overloaded: "Der Server hat gerade zu viel zu tun. Versuchen Sie es gleich noch einmal.",
-      storage_full: "Auf dem Server ist kein Platz mehr. Es wurde nichts gespeichert.",
-      unavailable: "Der Server kann das gerade nicht. Versuchen Sie es gleich noch einmal, oder mit einem kürzeren Zeitraum.",
-      in_doubt: "Vielleicht ist es gespeichert, vielleicht nicht. Bitte laden Sie die Seite neu und sehen Sie nach.",
-      internal: "Im Server ist ein Fehler aufgetreten. Sein Log sagt mehr.",
-    },
-    proxies: (names) =>
-      `Alle hinter dem Proxy ${names} zählen als ein Besucher, solange die Einstellung trusted_proxies des Servers ihn nicht nennt.`,
-    noSiteYet: "Noch keine Website",
-    addSite: "Legen Sie die erste auf der Kommandozeile des Servers an und laden Sie neu:",
-    refresh: "Noch einmal nachsehen",
-    noSuchSite: (domain) => `Keine Website „${domain}“`,
-    noSuchSiteHint: "Auf diesem Server gibt es sie nicht, oder Sie dürfen sie nicht sehen.",
-    showSites: "Meine Websites zeigen",
-    switchAccount: "Anders anmelden",
-    signedIn: (name) => `Angemeldet als ${name}`,
-    signOut: "Abmelden",
-    shared: "Für Sie freigegeben, zum Lesen",
-    signIn: "Anmelden",
-    sitesFailed: "Die Websites konnten nicht geladen werden",
-    tryAgain: "Noch einmal versuchen",
-    close: "Schließen",
-    copy: "Kopieren",
-    copied: "Kopiert",
-  },
-  signIn: {
-    title: "Mit einem Token anmelden",
-    hint: "Die Zahlen auf diesem Server sieht, wer einen seiner Schlüssel hat.",
-    token: "Token",
-    open: "Öffnen",
-    help: "`ringtail dashboard` auf dem Server gibt einen Link aus, der Sie anmeldet. Das erste Token steht in `admin.token` im Datenverzeichnis, weitere macht `ringtail key add`. Danach bleibt dieser Browser angemeldet, bis Sie sich abmelden.",
-    problems: {
-      token: "Der Server nimmt dieses Token nicht an (401). Vielleicht ist es vertippt, abgelaufen oder widerrufen.",
-      link: "Dieser Link wurde schon benutzt oder gilt nicht mehr. Bitten Sie um einen neuen, oder melden Sie sich mit einem Token an.",
-      ended: "Dieser Browser ist nicht mehr angemeldet: Sie haben sich abgemeldet, oder Ihr Schlüssel oder Link gilt nicht mehr.",
-      node: "Der Server antwortet nicht. Öffnen Sie die Seite gleich noch einmal.",
-    },
-  },
-  setup: {
-    title: "Warten auf den ersten Besuch",
-    hint: (domain) =>
-      `Setzen Sie diese Zeile in den Kopf jeder Seite von ${domain}. Der erste Seitenaufruf erscheint hier innerhalb einer Sekunde.`,
-    history: (domain) =>
-      `Es gibt schon eine Vorgeschichte? \`ringtail import access-log --site ${domain} DATEI…\` liest das Log eines Webservers.`,
-  },
-  share: {
-    open: "Teilen",
-    title: "Diese Seite teilen",
-    hint: "Wer einen Link hat, sieht diese Seite, auch aktuelle Besucher und Umsätze, und ändert nichts.",
-    made: "Kopieren Sie den Link: Er wird nur dieses eine Mal gezeigt.",
-    name: "Für wen?",
-    end: "Endet",
-    never: "Nie",
-    inDays: (days) => `In ${days} Tagen`,
-    make: "Link anlegen",
-    until: (day) => `bis ${day}`,
-    ended: (day) => `endete am ${day}`,
-    revoke: (name) => `Link für ${name} zurückziehen`,
+  actions: {
+    menu: "Weitere Aktionen",
+    share: "Teilen",
+    goal: "Neues Ziel",
+    notes: "Notizen",
+    alerts: "Alarme",
+    leave: "Website verlassen",
   },
   forecast: {
     band: "Erwartet",
-    projectedTotal: "Bis zum Ende erwartet",
-    bandHint: "19 von 20 Werten liegen in diesem Band",
-    bandWithError: (error) => `Erwartet, bisher ${error} daneben`,
+    projectedTotal: "Hochgerechnete Summe",
+    bandHint: "95 % der Werte liegen voraussichtlich in diesem Bereich",
+    bandWithError: (error) => `Erwarteter Bereich (typische Abweichung ${error})`,
     ahead: "Prognose",
     tooLittleHistory: {
       day: (count, needed) => `Eine Prognose braucht ${needed} ganze Tage Verlauf; bisher ${count}.`,
@@ -101,77 +30,23 @@ export const de: Texts = {
     fewer: "Weniger",
     expectedRange: (lower, upper) => `statt erwarteter ${lower} bis ${upper}`,
     looking: "Der Grund wird gesucht …",
-    columns: ["Woher es kommt", "Sonst", "Diesmal", "Erklärt"],
+    columns: ["Mögliche Ursache", "Typisch", "Tatsächlich", "Anteil"],
     rowsHint: "Zeilen können dieselben Besucher meinen. Wählen Sie eine, um die Seite danach zu filtern.",
     even: "Keine einzelne Quelle oder Seite, kein Land, Gerät oder Browser erklärt es.",
-  },
-  alerts: {
-    open: "Alarme",
-    title: "Alarme und Berichte",
-    hint: "Erfahren Sie samt Grund, wenn eine Zahl einbricht oder hochschnellt oder die Website verstummt.",
-    kind: "Neu",
-    kinds: { drop: "Einbruch", spike: "Anstieg", silence: "Stille", week: "Wochenbericht", month: "Monatsbericht" },
-    name: "Name (optional)",
-    interval: "Geprüft",
-    intervals: { day: "täglich", hour: "stündlich" },
-    silence: "Kein Ereignis für",
-    minutes: (count) => (count % 60 === 0 ? `${count / 60} ${count === 60 ? "Stunde" : "Stunden"}` : `${count} Minuten`),
-    withFilters: "Mit den Filtern dieser Seite",
-    filtered: "gefiltert",
-    mail: "E-Mail an (mehrere mit Komma)",
-    webhook: "Webhook",
-    webhookAt: (host) => `Webhook bei ${host}`,
-    noMail: "E-Mails, und damit Wochen- und Monatsberichte, brauchen die Einstellung smtp_server des Knotens.",
-    reportHint: "Der letzte Bericht kommt sofort, die nächsten um 7:00 Uhr nach jeder Woche oder jedem Monat, auf Englisch.",
-    add: "Hinzufügen",
-    states: { ok: "", firing: "Ausgelöst", muted: "Stumm", paused: "Website pausiert" },
-    mutedUntil: (time) => `Stumm bis ${time}`,
-    mute: "Stummschalten",
-    unmute: "Einschalten",
-    remove: (name) => `„${name}“ entfernen`,
-    sent: (time) => `Gesendet ${time}:`,
-    problem: (reason) => `Nicht prüfbar: ${reason}`,
-    retried: (to, error) => `Noch nicht an ${to} zugestellt, wird wiederholt: ${error}`,
-    failed: (to, error) => `Nicht an ${to} zugestellt: ${error}`,
-  },
-  notes: {
-    title: "Notizen",
-    hint: "Eine Notiz markiert einen Tag auf der Linie: eine Aktion, einen Newsletter, ein neues Schaufenster.",
-    day: "Tag",
-    text: "Notiz",
-    link: "Link (optional)",
-    add: "Hinzufügen",
-    remove: (note) => `Notiz „${note}“ entfernen`,
-  },
-  goal: {
-    add: "Neues Ziel",
-    title: "Neues Ziel",
-    kind: "Erreicht durch",
-    kinds: { event: "Ein Ereignis", page: "Einen Seitenaufruf" },
-    targetLabel: { event: "Ereignis", page: "Seite" },
-    pattern: "`/danke` ist eine Seite, `/bestellung/*` sind alle Seiten darunter, `/shop/**` auch die tieferen.",
-    name: "Name (optional)",
-    submit: "Zum Ziel machen",
-  },
-  sites: {
-    find: (count) => `Eine von ${count} Websites suchen`,
-    label: "Website suchen",
-    list: "Websites",
-    paused: "pausiert",
-    none: "Keine Website dieses Namens.",
-    more: (count) => `${count} weitere: tippen Sie, um einzugrenzen.`,
   },
   realtime: {
     connecting: "Verbinden …",
     visitors: (count) => plural(count, "Besucher jetzt", "Besucher jetzt"),
     reconnecting: "(verbindet neu)",
     salesToday: "heute",
-    showToday: "Heute zeigen",
+    live: "Letzte 30 Minuten",
+    showLive: "Die letzten 30 Minuten anzeigen",
+    showToday: "Heute anzeigen",
   },
   period: {
     label: "Zeitraum",
-    before: "Zeitraum davor",
-    after: "Zeitraum danach",
+    before: "Vorheriger Zeitraum",
+    after: "Nächster Zeitraum",
     names: {
       day: "Heute",
       yesterday: "Gestern",
@@ -190,20 +65,17 @@ export const de: Texts = {
     apply: "Anwenden",
     comparison: "Vergleich",
     comparisons: {
-      previous_period: "mit Zeitraum davor",
-      year_over_year: "mit Vorjahr",
+      previous_period: "vs. Vorperiode",
+      year_over_year: "vs. Vorjahr",
       none: "Kein Vergleich",
     },
-    interval: "Abstände",
+    interval: "Intervall",
     intervals: { hour: "Stunden", day: "Tage", week: "Wochen", month: "Monate" },
     weekOf: (day) => `Woche ab ${day}`,
     since: (day) => `Ab ${day}`,
   },
   view: {
-    label: "Was gezeigt wird",
-    comparedWith: (days) => `Vergleich: ${days}`,
-    resetPeriod: "Zurück zum üblichen Zeitraum",
-    noComparison: "Mit nichts vergleichen",
+    label: "Filter",
     removeFilter: (filter) => `Filter entfernen: ${filter}`,
     editFilter: (filter) => `Filter ändern: ${filter}`,
     addFilter: "Filter",
@@ -215,12 +87,12 @@ export const de: Texts = {
   },
   filter: {
     title: "Filter",
-    by: "Nach",
+    by: "Filtern nach",
     condition: "Bedingung",
     value: "Wert",
     text: "Text",
     find: "Wert suchen",
-    noValue: "Kein solcher Wert in diesem Zeitraum.",
+    noValue: "Keine passenden Werte in diesem Zeitraum.",
     useTyped: (value) => `„${value}“ verwenden`,
     apply: "Anwenden",
     remove: "Entfernen",
@@ -247,13 +119,15 @@ export const de: Texts = {
   segment: {
     name: "Segment",
     menu: "Segmente",
-    save: "Als Segment sichern",
-    title: "Als Segment sichern",
+    save: "Als Segment speichern",
+    title: "Als Segment speichern",
     editTitle: "Segment",
     label: "Name",
-    submit: "Sichern",
+    submit: "Speichern",
     delete: "Löschen",
-    expandSegments: "Seine Filter zeigen",
+    deleteTitle: "Dieses Segment löschen",
+    deleteHint: "Lesezeichen und Alarme mit diesem Segment funktionieren nicht mehr. Ereignisse werden nicht gelöscht.",
+    expandSegments: "In Filter auflösen",
     unknown: (id) => `Nr. ${id}`,
     gone: "Dieses Segment gibt es nicht mehr: Nehmen Sie es aus den Filtern.",
   },
@@ -265,10 +139,10 @@ export const de: Texts = {
     bounce_rate: "Absprungrate",
     visit_duration: "Besuchsdauer",
     buyers: "Käufer",
-    converted: "Am Ziel",
-    conversion: "Konversion",
+    converted: "Konvertiert",
+    conversion: "Konversionsrate",
     sales: "Umsatz",
-    currency: "Währung der Linie",
+    currency: "Währung",
     comparedIn: (value, days) => `${value} im Zeitraum ${days}`,
     upToNow: ", bis zur selben Uhrzeit",
     points: () => "Pkt.",
@@ -298,7 +172,7 @@ export const de: Texts = {
     "visit:language": "Sprache",
     "visit:device": "Gerät",
     "visit:browser": "Browser",
-    "visit:os": "System",
+    "visit:os": "Betriebssystem",
     "visit:screen": "Bildschirm",
   },
   panels: {
@@ -307,6 +181,8 @@ export const de: Texts = {
     places: "Länder",
     devices: "Geräte",
     goals: "Ziele",
+    products: "Produkte",
+    product: "Produkt",
     tabs: {
       "event:page": "Seiten",
       "visit:entry_page": "Einstieg",
@@ -323,22 +199,28 @@ export const de: Texts = {
       part: "Anteil an allen Besuchern des Zeitraums",
       pageviews: "Aufrufe",
       visits: "Besuche",
-      bounce_rate: "Absprünge",
-      events: "Gesamt",
+      bounce_rate: "Absprungrate",
+      events: "Ereignisse",
+      orders: "Käufe",
+      time_on_page: "Zeit auf Seite",
+      scroll_depth: "Scrolltiefe",
       buyers: "Käufer",
-      converted: "Am Ziel",
-      conversion: "Quote",
+      converted: "Konvertiert",
+      conversion: "Konv.-Rate",
       sales: "Umsatz",
     },
-    conversionTitle: "Wie viele Besucher einer Zeile das Ziel erreichen",
-    sortBy: (column) => `Nach ${column} ordnen`,
-    nothing: "Nichts in diesem Zeitraum.",
+    conversionTitle: "Konversionsrate: der Anteil der Besucher dieser Zeile, die das Ziel erreicht haben",
+    sortBy: (column) => `Nach ${column} sortieren`,
+    nothing: "Keine Daten in diesem Zeitraum.",
     others: "Alle anderen zusammen",
     othersTitle: "Werte ohne eigene Zeile",
+    search: (list) => `In der Liste ${list} suchen`,
+    shown: (count, total) => `${count} von ${total}`,
     more: (count) => `${count} weitere`,
-    fewer: "Weniger zeigen",
+    fewer: "Weniger anzeigen",
     map: "Weltkarte. Die Liste hat dieselben Zahlen.",
-    goalsHint: "Ein Ziel ist ein Ereignis, auf das es ankommt, etwa ein Kauf. Mit ihm sehen Sie, wer es erreicht und woher er kommt.",
+    goalsHint:
+      "Ein Ziel ist ein wichtiges Ereignis, etwa ein Kauf. Erstellen Sie eines, um zu sehen, wie viele Besucher es erreichen und woher sie kommen.",
     salesHint: (event) => `Umsatz kommt mit dem Ereignis „${event}“. Machen Sie es zum Ziel, um zu sehen, wer kauft.`,
     makeGoal: (event) => `„${event}“ zum Ziel machen`,
     propertiesHint: "Nennen Sie eine Eigenschaft, die Ihre Ereignisse senden.",
@@ -363,136 +245,8 @@ export const de: Texts = {
     Unassigned: "Nicht zugeordnet",
     Referral: "Verweise",
     Email: "E-Mail",
-    Mobile: "Telefon",
+    Mobile: "Smartphone",
     Desktop: "Computer",
-  },
-  ring: {
-    open: "Zustand des Rings",
-    title: "Ring",
-    toSites: "Zurück zu den Websites",
-    forbidden: "Diese Seite ist für Betreiber",
-    forbiddenHint: "Sie braucht einen Admin-Schlüssel für alle Websites.",
-    asOf: (time, node, version) => `Stand ${time}, von Server ${node} (${version})`,
-    stale: (time) => `Was darunter steht, ist von ${time}. Vielleicht weiß ein anderer Server mehr.`,
-    finding: (finding, sentence) => {
-      switch (finding.kind) {
-        case "well": {
-          const copies = `${finding.replicas} ${plural(finding.replicas, "Kopie", "Kopien")}`;
-          return `Alles in Ordnung: ${finding.nodes} Server, ${copies} jeder Gruppe.`;
-        }
-        case "silent": {
-          const names = "Server " + finding.nodes.join(" oder ");
-          const who = `${finding.nodes.length} von ${finding.nodes_all} Servern ${plural(finding.nodes.length, "antwortet", "antworten")} nicht`;
-          if (finding.groups_stopped > 0) {
-            const what =
-              finding.groups_stopped === finding.groups_all
-                ? "Es wird nichts Neues gezählt"
-                : `${finding.groups_stopped} von ${finding.groups_all} Gruppen zählen nichts Neues`;
-            return `${who}. ${what}, Ereignisse warten auf der Platte. Starten Sie ${names}.`;
-          }
-          const cost = finding.can_spare_one ? "es wird weiter gezählt" : "beim nächsten Ausfall wird nicht mehr gezählt";
-          return `${who}: ${cost}. Starten Sie ${names}, oder nehmen Sie einen weiteren auf.`;
-        }
-        case "disk_full":
-          return finding.is_refused
-            ? "Keine Platte hat Platz für Ereignisse, sie werden abgewiesen: Schaffen Sie Platz."
-            : `Die Platte von Server ${finding.nodes.join(" und ")} hat keinen Platz für Ereignisse: Schaffen Sie dort Platz.`;
-        case "few_replicas":
-          return `${finding.groups} von ${finding.groups_all} Gruppen haben zu wenige Kopien: Nehmen Sie einen Server auf, oder machen Sie einen Abzug rückgängig.`;
-        case "unsettled":
-          return `${finding.groups} ${plural(finding.groups, "Gruppe zieht um oder wählt", "Gruppen ziehen um oder wählen")} einen Leiter: Halten Sie noch keinen Server an.`;
-        case "spooled":
-          return `Bestätigte Ereignisse auf Server ${finding.nodes.join(" und ")} sind noch nicht gezählt: Halten Sie noch keinen Server an.`;
-        case "zone_risk":
-          return `Fällt Zone ${finding.zone} aus, ${plural(finding.groups.length, "steht Gruppe", "stehen die Gruppen")} ${finding.groups.join(", ")} still: Nehmen Sie Server in anderen Zonen auf.`;
-        case "mirror_fails":
-          return `Der Spiegel wird${ofNodes(finding)} nicht beschrieben: ${finding.reason}`;
-        case "archive_fails":
-          return `Ereignisse${ofNodes(finding)} werden nicht archiviert, und das Log wächst: ${finding.reason}`;
-        default:
-          return sentence;
-      }
-    },
-    steps: {
-      start: (machines) => `Den Dienst wieder starten, auf der Maschine von ${machines}`,
-      why: "Wenn er nicht weiterläuft: nachsehen, warum",
-      join: "Eine neue Maschine aufnehmen, mit dem Token, das dies ausgibt",
-      room: (machines) => `Nachsehen, was den Platz braucht, auf der Maschine von ${machines}`,
-      activate: (node) => `Den Abzug von Server ${node} rückgängig machen`,
-      wait: "Warten, bis alles in Ordnung ist",
-      switch: "Eine Vergangenheit nach anderen Regeln ist fertig: Berichte daraus lesen",
-      hint: "Befehle mit `--server` laufen überall, mit einem Admin-Schlüssel in `RINGTAIL_TOKEN`.",
-    },
-    node: (id) => `Server ${id}`,
-    nodes: "Server",
-    columns: {
-      node: "Server",
-      state: "Zustand",
-      disk: "Freier Platz",
-      leads: "Leitet",
-      replicaNodes: "Kopien",
-      group: "Gruppe",
-      replicasOn: "Kopien auf",
-      leader: "Leiter",
-      lag: "Rückstand",
-      job: "Was",
-    },
-    states: {
-      ready: "Bereit",
-      silent: "Keine Antwort",
-      replaying: "Startet",
-      draining: "Hält an",
-      failed: "Ausgefallen",
-      drained: "Abgezogen",
-      joining: "Kommt hinzu",
-    },
-    lastSeen: (formatAge) => `Letzte Antwort ${formatAge}`,
-    spooled: (files) =>
-      `${files} ${plural(files, "Datei", "Dateien")} mit Ereignissen ${plural(files, "wartet", "warten")} hier auf einen Leiter`,
-    clock: (seconds, isAhead) => `Uhr geht ${seconds} s ${isAhead ? "vor" : "nach"}`,
-    diskFull: "Kein Platz für Ereignisse",
-    groups: {
-      allHealthy: (all) => (all === 1 ? "Die Gruppe ist in Ordnung" : `Alle ${all} Gruppen sind in Ordnung`),
-      someUnhealthy: (some, all) => `${some} von ${all} Gruppen brauchen Aufmerksamkeit`,
-      showAll: (all) => `Alle ${all} zeigen`,
-      metadata: "0 (Metadaten)",
-      lagOf: (entries, node) => `${entries} (Server ${node})`,
-    },
-    jobs: {
-      title: "Laufende Arbeiten",
-      moves: (groups) => `${groups} ${plural(groups, "Gruppe zieht", "Gruppen ziehen")} um`,
-      copied: (part) => `${part} kopiert`,
-      building: {
-        rules: (site) => `${site} nach anderen Regeln`,
-        erasure: (site) => `${site} ohne eine gelöschte Person`,
-        upgrade: (site) => `${site} neu, Ereignis für Ereignis`,
-      },
-      built: "Fertig",
-      paused: "Angehalten",
-      waits: "Wartet",
-      renewals: (sites) => `${sites} ${plural(sites, "Website", "Websites")} neu abzuleiten`,
-      refused: (reason) => `Nicht möglich: ${reason}`,
-      erasure: {
-        visitor: (site) => `Löschen eines Besuchers von ${site}`,
-        user: (site) => `Löschen eines Nutzers von ${site}`,
-        site: (site) => `Löschen von ${site}`,
-      },
-      erasureStates: {
-        looking: "Sucht Spuren",
-        waiting: "Wartet",
-        building: "Leitet die Vergangenheit neu ab",
-        clearing: "Räumt Platten auf",
-        done: "Fertig",
-        refused: "Abgelehnt",
-      },
-      needsSpace: (node, room) => `Server ${node} braucht ${room} freien Platz`,
-      mirror: "Spiegel",
-      archive: "Archiv",
-      off: "Keiner",
-      connecting: "Verbindet sich",
-      upToDate: "Aktuell",
-      behind: (entries) => `${entries} Einträge im Rückstand`,
-    },
   },
   unknown: {
     page: "(keine Seite)",
@@ -503,7 +257,7 @@ export const de: Texts = {
     other: "Unbekannt",
   },
   report: {
-    paused: "Diese Website ist pausiert: ihre Aufrufe werden nicht gezählt.",
+    paused: "Diese Website ist pausiert. Besuche werden nicht erfasst.",
     fallback: (days) => `Keine Besuche in den letzten 28 Tagen. Dies sind die letzten, aus dem Zeitraum ${days}.`,
     empty: "Keine Besuche in diesem Zeitraum.",
     emptyFiltered: "Keine Besuche mit diesen Filtern in diesem Zeitraum.",
@@ -511,11 +265,12 @@ export const de: Texts = {
     asOf: (time, zone) => `Stand ${time}, ${zone}`,
     behind: "kein Server mit den neuesten Ereignissen war erreichbar: neuere Zahlen folgen",
     estimates: (list) => `≈ ist geschätzt: ${list}`,
+    otherCurrencies: "+ steht für weiteren Umsatz in anderen Währungen",
     unlisted: (count) =>
       `Filter und Ziele übergehen ${count} ${plural(count, "Ereignis", "Ereignisse")} aus Besuchen mit mehr als 1.000 in einer Stunde`,
     events: "Alle Ereignisse als CSV",
     eventsHint: "Jedes Ereignis dieser Tage herunterladen, ohne Filter",
     late: (count) =>
-      `${count} ${plural(count, "verspätetes Ereignis wartet", "verspätete Ereignisse warten")} auf die Einordnung in die Geschichte`,
+      `${count} ${plural(count, "verspätetes Ereignis wartet", "verspätete Ereignisse warten")} auf die Übernahme in den Verlauf`,
   },
 };

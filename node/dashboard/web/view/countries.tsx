@@ -1,11 +1,13 @@
 // The countries panel. The map has its own query, because it shows all countries and not only the top rows.
 
-import { createMemo, lazy, Suspense } from "solid-js";
+import { createMemo, createSignal, lazy, onCleanup, Suspense } from "solid-js";
 import { formatShort } from "../model/format";
 import { type Column, countsMatchingEvents, panels } from "../model/panels";
 import { numberOf } from "../model/values";
 import { text } from "../text";
-import { filtersOf, Panel, type PanelProps } from "./panel";
+import { Show } from "./conditional";
+import { Panel } from "./panel";
+import { filtersOf, type PanelProps } from "./query_context";
 import { createReport } from "./report";
 
 /** The map is loaded lazily, because its outlines are half the size of the rest of the page. */
@@ -14,12 +16,21 @@ const countriesMax = 300;
 const country = "visit:country";
 
 export function CountriesPanel(props: PanelProps) {
+  // The map and the flags are downloaded only when the card is about to be visible.
+  const [isNear, setNear] = createSignal(false);
+  const observer = new IntersectionObserver((entries) => entries.some((entry) => entry.isIntersecting) && setNear(true), {
+    rootMargin: "200px",
+  });
+  onCleanup(() => observer.disconnect());
   return (
     <Panel
       {...props}
       name="places"
       tabs={panels.places}
-      renderVisual={(dimension, column) => (dimension === country ? <Countries {...props} column={column} /> : null)}
+      isWide
+      ref={(card) => observer.observe(card)}
+      showsFlags={isNear()}
+      renderVisual={(dimension, column) => (dimension === country && isNear() ? <Countries {...props} column={column} /> : null)}
     />
   );
 }
@@ -45,8 +56,10 @@ function Countries(props: PanelProps & { column: Column }) {
     })),
   );
   return (
-    <Suspense fallback={<div class="map" />}>
-      <WorldMap label={text.panels.map} values={values()} onPick={(code) => props.onPick(country, code)} />
-    </Suspense>
+    <Show when={values().some(({ code }) => /^[A-Z]{2}$/.test(code))}>
+      <Suspense fallback={<div class="map" />}>
+        <WorldMap label={text.panels.map} values={values()} onPick={(code) => props.onPick(country, code)} />
+      </Suspense>
+    </Show>
   );
 }

@@ -1,56 +1,53 @@
 // The dashboard of one site. It holds the period and filters that all reports share, and lays out the reports.
 
-import { createEffect, createMemo, createSignal, on, onCleanup } from "solid-js";
-import type { Answer, Query, Site } from "../api/types";
+import { createEffect, createMemo, createSignal, on } from "solid-js";
+import type { Query, Site } from "../api/types";
+import { lazyPage } from "../app/lazy";
 import { defaultPeriod, type View } from "../model/address";
-import { type Range, todayIn, wallClock } from "../model/dates";
+import { type Range, todayIn } from "../model/dates";
 import { expandSegments, filterForRow, toApi, toggle, toVisitFilters } from "../model/filters";
-import { days, formatMargin, formatShort } from "../model/format";
-import { apiMetricNames, type MetricScope, metricLabel, metrics, type SiteFeatures } from "../model/metrics";
-import { panels } from "../model/panels";
+import { days } from "../model/format";
+import { apiMetricNames, type MetricScope, type SiteFeatures } from "../model/metrics";
 import { comparisonQuery, comparisonRange, latestRange, type Period, resolvePeriod } from "../model/period";
 import { amounts, numberOf } from "../model/values";
 import { text } from "../text";
-import { Alerts } from "./alerts";
+import { Actions } from "./actions";
+import { AsOf } from "./as_of";
 import { Show } from "./conditional";
-import { CountriesPanel } from "./countries";
 import { DownloadEvents } from "./download";
-import { Goals } from "./goals";
 import { Overview } from "./overview";
-import { filtersOf, Panel, type PanelProps, type QueryContext } from "./panel";
+import { Panels } from "./panels";
 import { PeriodPicker } from "./period_picker";
-import { createRealtime, RealtimeCount } from "./realtime";
+import { filtersOf, type PanelProps, type QueryContext } from "./query_context";
+import { createRealtime, RealtimeCount, SalesToday } from "./realtime";
 import { createRecords } from "./records";
+import { createRefresh } from "./refresh";
 import { createReport, unlistedEvents } from "./report";
 import { Scope } from "./scope";
 import { useClient } from "./session";
-import { Setup } from "./setup";
-import { Share } from "./share";
-import { SitePicker } from "./site_picker";
-import { createSiteProfile, selectGoals } from "./site_profile";
+import { createSiteProfile, featuresOf, selectGoals } from "./site_profile";
 
-/** The minimum time between refreshes of reports that include today. */
-const refreshMsMin = 5_000;
+const Setup = lazyPage(() => import("../site/setup"));
+
 const latestDaysMax = 60;
 
-export function Dashboard(props: { site: Site; sites: Site[]; view: View; onView: (change: Partial<View>) => void }) {
+export function Dashboard(props: { site: Site; view: View; onView: (change: Partial<View>) => void }) {
   const client = useClient();
-  const domain = (): string => props.site.domain;
-  const [clock, setClock] = createSignal(new Date());
-  /** `liveTick` refreshes the reports about the present. `refreshTick` refreshes the selected range while it can still change. */
-  const [liveTick, setLiveTick] = createSignal(0);
-  const [refreshTick, setRefreshTick] = createSignal(0);
-  const today = createMemo(() => todayIn(props.site.timezone, clock()));
+  const domain = createMemo(() => props.site.domain);
+  const refresh = createRefresh({
+    isUrgent: () => site().isEmpty,
+    range: () => range(),
+    today: () => today(),
+  });
+  const { liveTick, refreshTick } = refresh;
+  const today = createMemo(() => todayIn(props.site.timezone, refresh.clock()));
 
-  // If no period is selected and the default period is empty, the dashboard shows the most recent days with visits.
-  const [latest, setLatest] = createSignal<{ domain: string; range: Range } | null>(null);
-  // After midnight the default period includes one more day, so the fallback is computed again.
-  createEffect(on(today, () => setLatest(null), { defer: true }));
-  const fallback = (): Range | null => (latest()?.domain === domain() ? latest()!.range : null);
+  // If no period is selected, a site on its first day shows today, and a site without recent visits shows its most recent ones.
+  const [fallback, setFallback] = createSignal<Range | null>(null);
+  createEffect(on(today, () => setFallback(null), { defer: true }));
   const period = createMemo((): Period => {
     const range = fallback();
     if (props.view.period || !range) return props.view.period ?? defaultPeriod;
-    // The default period excludes today, so a site on its first day shows today.
     return range.from === today() ? { name: "day" } : { name: "custom", ...range };
   });
   const range = createMemo(() => resolvePeriod(period(), today()), null, { equals: sameRange });
@@ -61,7 +58,8 @@ export function Dashboard(props: { site: Site; sites: Site[]; view: View; onView
   const notes = createRecords(domain, "annotations");
   const site = createSiteProfile(domain, goals.list, liveTick, () => dateRange(range()), refreshTick);
   const target = createMemo(() => selectGoals(site(), props.view.goal));
-  const features = createMemo((): SiteFeatures => ({ hasSales: site().sales.length > 0, hasGoal: target().goals.length > 0 }));
+  const features = createMemo((): SiteFeatures => featuresOf(site(), target()));
+  createEffect(() => site().firstDay === today() && setFallback({ from: today(), to: today() }));
   const context = createMemo(
     (): QueryContext => ({
       site_id: domain(),
@@ -88,6 +86,8 @@ export function Dashboard(props: { site: Site; sites: Site[]; view: View; onView
   const salesReport = createReport(() => (features().hasSales ? totalQuery("sales") : null), refreshTick);
   const converted = createReport(() => (features().hasGoal ? totalQuery("goal") : null), refreshTick);
   const visitors = (): number | null => numberOf(total.response()?.results[0]?.metrics[0]);
+  const currencies = createMemo((): string[] => amounts(salesReport.response()?.results[0]?.metrics[0]).map(({ currency }) => currency));
+  const currency = createMemo(() => currencies().find((name) => name === props.view.currency) ?? currencies()[0] ?? site().currency);
   // Only a response to the current query counts. The previous response stays visible while the next one loads.
   const isEmpty = createMemo((): boolean => {
     const request = total.request();
@@ -121,50 +121,18 @@ export function Dashboard(props: { site: Site; sites: Site[]; view: View; onView
         .filter(Boolean) ?? [],
     ),
   );
-  const isNew = (): boolean => isEmpty() && activeDays.response() !== null && !lastRange();
   createEffect(() => {
     const found = lastRange();
     const defaultRange = range();
     // Filters can make a period empty even though it has visits.
     const isOutsideRange = found && defaultRange && (found.from > defaultRange.to || found.to < defaultRange.from);
-    if (isOutsideRange && isEmpty() && !props.view.period) setLatest({ domain: domain(), range: found });
+    if (isOutsideRange && isEmpty() && !props.view.period) setFallback(found);
   });
 
-  const salesTodayReport = createReport(
-    () => (features().hasSales ? { site_id: domain(), date_range: [today(), today()], metrics: ["total_revenue"] } : null),
-    liveTick,
-  );
-  const salesToday = (): string | null => {
-    const response = salesTodayReport.response();
-    const currency = site().currency;
-    if (!response || !currency) return null;
-    const sales = amounts(response.results[0]?.metrics[0]);
-    return formatShort(sales.length > 0 ? sales : { value: 0, currency });
-  };
-
-  // Refreshes the reports that can still change, at most once per `refreshMsMin`.
-  let refreshed = Date.now();
-  let refreshTimer: ReturnType<typeof setTimeout> | undefined;
-  const canChange = (): boolean => isNew() || (range()?.to ?? today()) >= today();
-  const refresh = (): void => {
-    setClock(new Date());
-    if (refreshTimer !== undefined) return;
-    const waitMs = isNew() ? 0 : Math.max(0, refreshed + refreshMsMin - Date.now());
-    refreshTimer = setTimeout(() => {
-      refreshTimer = undefined;
-      refreshed = Date.now();
-      setLiveTick((refreshTick) => refreshTick + 1);
-      if (canChange()) setRefreshTick((refreshTick) => refreshTick + 1);
-    }, waitMs);
-  };
-  onCleanup(() => clearTimeout(refreshTimer));
-  const realtime = createRealtime(domain, refresh);
-  const clockTimer = setInterval(() => setClock(new Date()), 60_000);
-  onCleanup(() => clearInterval(clockTimer));
-
+  const realtime = createRealtime(domain, refresh.request);
   const addGoal = async (goal: object): Promise<void> => {
     await goals.save(goal);
-    setRefreshTick((refreshTick) => refreshTick + 1);
+    refresh.now();
   };
 
   // Getters make each panel depend only on the properties that it reads.
@@ -178,6 +146,9 @@ export function Dashboard(props: { site: Site; sites: Site[]; view: View; onView
     get visitors() {
       return visitors();
     },
+    get currency() {
+      return currency();
+    },
     get filters() {
       return props.view.filters;
     },
@@ -186,42 +157,35 @@ export function Dashboard(props: { site: Site; sites: Site[]; view: View; onView
   };
 
   return (
-    <>
-      <header class="top">
-        <div class="top-site">
-          <SitePicker sites={props.sites} domain={domain()} onSelect={(domain) => props.onView({ domain, filters: [], goal: null })} />
-          <RealtimeCount state={realtime} />
-          <Show when={salesToday()}>
-            {(sales) => (
-              <button
-                type="button"
-                class="sales-today"
-                title={text.realtime.showToday}
-                data-testid="sales-today"
-                onClick={() => props.onView({ period: { name: "day" }, interval: null, metric: "sales" })}
-              >
-                <strong>{sales()}</strong> {text.realtime.salesToday}
-              </button>
-            )}
-          </Show>
-          <Show when={client.canEdit}>
-            <Share domain={domain()} />
-          </Show>
-          <Show when={client.canEdit && client.has("forecast")}>
-            <Alerts context={context()} features={features()} timezone={props.site.timezone} />
-          </Show>
-        </div>
-        <PeriodPicker
-          period={period()}
-          range={range()}
-          today={today()}
-          comparison={props.view.comparison}
-          onPeriod={(period) => props.onView({ period, interval: null })}
-          onComparison={(comparison) => props.onView({ comparison })}
-        />
-      </header>
-
+    <Show when={!site().isEmpty || !client.rights.canRead} fallback={<Setup site={props.site} />}>
       <main>
+        <div class="top">
+          <div class="top-now">
+            <RealtimeCount state={realtime} domain={domain()} refreshTick={liveTick} />
+            <Show when={site().currency}>
+              {(currency) => (
+                <SalesToday
+                  domain={domain()}
+                  today={today()}
+                  currency={currency()}
+                  refreshTick={liveTick}
+                  onClick={() => props.onView({ period: { name: "day" }, interval: null, metric: "sales" })}
+                />
+              )}
+            </Show>
+          </div>
+          <PeriodPicker period={period()} range={range()} today={today()} onPeriod={(period) => props.onView({ period, interval: null })} />
+          <Scope view={props.view} context={context()} profile={site()} segments={segments} onView={props.onView} />
+          <Actions
+            site={props.site}
+            context={context()}
+            features={features()}
+            profile={site()}
+            notes={notes}
+            day={range()?.to ?? today()}
+            onGoal={addGoal}
+          />
+        </div>
         <Show when={props.site.paused}>
           <p class="notice">{text.report.paused}</p>
         </Show>
@@ -236,24 +200,15 @@ export function Dashboard(props: { site: Site; sites: Site[]; view: View; onView
           {(message) => (
             <div class="notice warning" role="alert" data-testid="failure">
               <p>{message()}</p>
-              <button type="button" onClick={() => setRefreshTick((refreshTick) => refreshTick + 1)}>
+              <button type="button" onClick={refresh.now}>
                 {text.app.tryAgain}
               </button>
             </div>
           )}
         </Show>
 
-        <Show when={!isNew() || !client.canEdit} fallback={<Setup domain={domain()} />}>
-          <Scope
-            view={props.view}
-            context={context()}
-            range={range()}
-            before={before()}
-            today={today()}
-            profile={site()}
-            segments={segments}
-            onView={props.onView}
-          />
+        {/* The layout depends on whether the site has sales, so it waits until that is known. */}
+        <Show when={site().isSettled} fallback={<div class="card overview is-loading is-placeholder" />}>
           <Overview
             view={props.view}
             context={context()}
@@ -262,10 +217,12 @@ export function Dashboard(props: { site: Site; sites: Site[]; view: View; onView
             totals={{ all: total.response(), sales: salesReport.response(), goal: converted.response() }}
             firstDay={total.request()?.date_range === "all" ? (total.response()?.meta.date_range?.[0].slice(0, 10) ?? null) : null}
             features={features()}
-            notes={notes}
-            currency={site().currency}
+            goals={site().goals}
+            notes={notes.list()}
+            currencies={currencies()}
+            currency={currency()}
             timezone={props.site.timezone}
-            clock={clock()}
+            clock={refresh.clock()}
             today={today()}
             refreshTick={refreshTick}
             isSlow={total.isSlow() || salesReport.isSlow() || converted.isSlow()}
@@ -285,66 +242,23 @@ export function Dashboard(props: { site: Site; sites: Site[]; view: View; onView
               </div>
             </Show>
           </Overview>
-          <div class="panels">
-            <div class="stack">
-              <Panel {...panelProps} name="sources" tabs={panels.sources} menu={text.panels.moreSources} />
-              <CountriesPanel {...panelProps} />
-            </div>
-            <div class="stack">
-              <Panel {...panelProps} name="pages" tabs={panels.pages} />
-              <Panel {...panelProps} name="devices" tabs={panels.devices} />
-              <Goals {...panelProps} site={site()} onGoal={addGoal} />
-            </div>
-          </div>
+          <Panels {...panelProps} site={site()} onGoal={addGoal} />
         </Show>
+
+        <div class="footnotes">
+          <AsOf
+            timezone={props.site.timezone}
+            response={total.response()}
+            hasRevenue={target().hasRevenue}
+            hasCurrencies={currencies().length > 1}
+            unlisted={unlistedEvents(context().date_range)}
+          />
+          <Show when={client.rights.canRead}>
+            <DownloadEvents query={context()} />
+          </Show>
+        </div>
       </main>
-
-      <div class="footnotes">
-        <AsOf
-          site={props.site}
-          response={total.response()}
-          hasRevenue={target().hasRevenue}
-          unlisted={unlistedEvents(context().date_range)}
-        />
-        <Show when={client.account.scope !== "link" && !isNew()}>
-          <DownloadEvents query={context()} />
-        </Show>
-      </div>
-    </>
-  );
-}
-
-/** The footnote with the time of the data, its margin of error, and any missing events. */
-function AsOf(props: { site: Site; response: Answer | null; hasRevenue: boolean; unlisted: number }) {
-  // A fresh response is current as of now. Its `as_of` is the time of the last event, which may be much earlier.
-  const asOf = createMemo((): string | null => {
-    const meta = props.response?.meta;
-    if (!meta?.as_of) return null;
-    const date = meta.is_fresh === false ? new Date(meta.as_of) : new Date();
-    return Number.isNaN(date.getTime()) ? null : wallClock(props.site.timezone, date).slice(11);
-  });
-  const estimates = (): string =>
-    (props.response?.meta.approximate ?? [])
-      .map((estimate) => {
-        const metric = metrics.find(({ apiName }) => apiName === estimate.metric);
-        return `${metric ? metricLabel(metric, props.hasRevenue) : estimate.metric} ${formatMargin(estimate.relative_standard_error)}`;
-      })
-      .join(", ");
-  const late = (): number => props.response?.meta.pending_late ?? 0;
-  return (
-    <p class="muted" data-testid="as-of">
-      <Show when={asOf()}>{(time) => <span>{text.report.asOf(time(), props.site.timezone)}</span>}</Show>
-      <Show when={props.response?.meta.is_fresh === false}>
-        <span data-testid="behind">{" · " + text.report.behind}</span>
-      </Show>
-      <Show when={estimates()}>{(found) => <span data-testid="estimates">{" · " + text.report.estimates(found())}</span>}</Show>
-      <Show when={props.unlisted > 0}>
-        <span data-testid="unlisted">{" · " + text.report.unlisted(props.unlisted)}</span>
-      </Show>
-      <Show when={late() > 0}>
-        <span data-testid="pending-late">{" · " + text.report.late(late())}</span>
-      </Show>
-    </p>
+    </Show>
   );
 }
 

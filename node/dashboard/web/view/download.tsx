@@ -17,7 +17,7 @@ export function Download(props: { queries: () => { all: Query | null; sales?: Qu
     if (!all) return;
     const [allTable, salesTable, goalTable] = await Promise.all([table(all), sales && table(sales), goal && table(goal)]);
     const withSales = salesTable ? joinTables(allTable, salesTable) : allTable;
-    save(fileName(all), goalTable ? joinTables(withSales, goalTable, "goal_") : withSales);
+    saveCsv(fileName(all), goalTable ? joinTables(withSales, goalTable, "goal_") : withSales);
   };
   return (
     <Button title={text.panels.download(props.label)} download={download}>
@@ -30,7 +30,7 @@ export function Download(props: { queries: () => { all: Query | null; sales?: Qu
 export function DownloadEvents(props: { query: Pick<Query, "site_id" | "date_range"> }) {
   const client = useClient();
   const download = async (): Promise<void> =>
-    save(fileName(props.query, "events"), await client.events(props.query.site_id, props.query.date_range));
+    saveCsv(fileName(props.query, "events"), await client.events(props.query.site_id, props.query.date_range));
   return (
     <Button title={text.report.eventsHint} download={download}>
       {text.report.events}
@@ -52,9 +52,10 @@ function Button(props: { title: string; download: () => Promise<void>; children:
   );
 }
 
-function save(name: string, table: BlobPart): void {
-  // Without a byte order mark, Excel assumes the local code page instead of UTF-8.
-  const file = new Blob(["\ufeff", table], { type: "text/csv" });
+/** Without a byte order mark, Excel assumes the local code page instead of UTF-8. */
+export const saveCsv = (name: string, table: BlobPart): void => saveFile(name, new Blob(["\ufeff", table], { type: "text/csv" }));
+
+export function saveFile(name: string, file: Blob): void {
   const link = document.createElement("a");
   link.href = URL.createObjectURL(file);
   link.download = name;

@@ -9,8 +9,8 @@ import { panels } from "../model/panels";
 import { text } from "../text";
 import { Show } from "./conditional";
 import { Dialog } from "./dialog";
-import type { QueryContext } from "./panel";
 import { Progress } from "./progress";
+import type { QueryContext } from "./query_context";
 import { createReport } from "./report";
 
 const valuesListedMax = 50;

@@ -1,4 +1,4 @@
-// The forecast legend below the chart, and the anomalies with their possible causes.
+// The anomalies below the chart, with their possible causes.
 
 import { createSignal, For, Switch } from "solid-js";
 import type { Anomaly, Forecast, ForecastQuery } from "../api/forecast";
@@ -20,8 +20,6 @@ interface ForecastSummaryProps {
   metric: Metric;
   /** The display name of the metric. */
   label: string;
-  /** Whether the chart shows future buckets. */
-  isAhead: boolean;
   onPick: (dimension: string, value: string) => void;
 }
 
@@ -41,20 +39,6 @@ export function ForecastSummary(props: ForecastSummaryProps) {
   return (
     <div class="forecast-summary" data-testid="forecast-summary">
       <Show when={unavailable()}>{(message) => <p class="muted">{message()}</p>}</Show>
-      <Show when={props.response?.error}>
-        {(error) => (
-          <p class="legend muted">
-            <span title={text.forecast.bandHint}>
-              <span class="swatch is-band" /> {text.forecast.bandWithError(formatShare(error().relative, 1))}
-            </span>
-            <Show when={props.isAhead}>
-              <span>
-                <span class="swatch is-ahead" /> {text.forecast.ahead}
-              </span>
-            </Show>
-          </p>
-        )}
-      </Show>
       <Show when={all().length > 0}>
         <div class="anomalies">
           <span class="muted">{text.forecast.odd}</span>

@@ -7,8 +7,8 @@ import { text } from "../text";
 import { createAttempt } from "./attempt";
 import { Show } from "./conditional";
 import { Dialog } from "./dialog";
-import { GoalDialog } from "./goal_dialog";
-import { Panel, type PanelProps } from "./panel";
+import { Panel } from "./panel";
+import type { PanelProps } from "./query_context";
 import { useClient } from "./session";
 import type { SiteProfile } from "./site_profile";
 
@@ -19,10 +19,10 @@ export interface GoalsProps extends PanelProps {
   onGoal: (goal: object) => Promise<void>;
 }
 
-export function Goals(props: GoalsProps) {
+export function Goals(props: GoalsProps & { isWide: boolean }) {
   const client = useClient();
   const [enteredDimensions, setEnteredDimensions] = createSignal<string[]>([]);
-  const [opened, setOpened] = createSignal<"goal" | "property" | null>(null);
+  const [isNaming, setNaming] = createSignal(false);
   const tabs = createMemo((): Tab[] => {
     const filtered = props.filters.map((filter) => propertyKey(filter.dimension)).filter((key) => key !== null);
     const dimensions = new Set([...[...props.site.propertyKeys, ...filtered].map(propertyDimension), ...enteredDimensions()]);
@@ -38,24 +38,15 @@ export function Goals(props: GoalsProps) {
         whenEmpty={(dimension) =>
           dimension === "event:goal" && props.site.goals.length === 0 && client.canEdit ? <NoGoal {...props} /> : null
         }
-        onOther={() => setOpened("property")}
+        onOther={() => setNaming(true)}
         forcedDimension={enteredDimensions().at(-1) ?? null}
-      >
-        <Show when={client.canEdit}>
-          <button type="button" class="quiet" onClick={() => setOpened("goal")}>
-            {text.goal.add}
-          </button>
-        </Show>
-      </Panel>
-      <Show when={opened() === "goal"}>
-        <GoalDialog {...props} onClose={() => setOpened(null)} />
-      </Show>
-      <Show when={opened() === "property"}>
-        <Dialog title={text.filter.propertyName} onClose={() => setOpened(null)}>
+      />
+      <Show when={isNaming()}>
+        <Dialog title={text.filter.propertyName} onClose={() => setNaming(false)}>
           <PropertyForm
             onName={(key) => {
               setEnteredDimensions((dimensions) => [...dimensions, propertyDimension(key)]);
-              setOpened(null);
+              setNaming(false);
             }}
           />
         </Dialog>

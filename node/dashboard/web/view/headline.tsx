@@ -1,11 +1,12 @@
 // The headline metrics. Selecting one shows it in the chart.
 
 import type { Answer } from "../api/types";
-import { moneyChange } from "../model/comparison";
+import { isLargeSample, moneyChange } from "../model/comparison";
 import type { Range } from "../model/dates";
-import { dash, days, formatChange, formatMargin, formatShort, formatValue, type Kind, markEstimate, roundedChange } from "../model/format";
+import { days, formatChange, formatMargin, formatShort, formatValue, type Kind, markEstimate, roundedChange } from "../model/format";
 import { type Metric, type MetricName, type MetricScope, metricLabel, positionOf } from "../model/metrics";
-import type { Value } from "../model/values";
+import { mainAmount } from "../model/money";
+import { amounts, numberOf, type Value } from "../model/values";
 import { text } from "../text";
 import { Show } from "./conditional";
 import { Tabs } from "./tabs";
@@ -17,7 +18,7 @@ interface TileContext {
   /** Whether the range includes the present. If so, the comparison range was counted up to the same time. */
   includesToday: boolean;
   hasRevenue: boolean;
-  /** The currency in which zero sales are shown. */
+  /** The currency that the sales tile shows first. */
   currency: string | null;
 }
 
@@ -43,12 +44,17 @@ function Tile(props: TileContext & { metric: Metric }) {
   const before = (): Value => orZero(row()?.comparison?.metrics[at()]);
   // A change from zero visitors or zero sales is not meaningful, so it is not shown.
   const hadAny = (): boolean => Boolean(row()?.comparison?.metrics[0]);
-  // The node has no change for amounts in several currencies.
-  const salesChange = () => (props.metric.kind === "money" ? moneyChange(before(), value()) : null);
   const changeValue = (): number | null => {
-    if (props.metric.kind === "money") return salesChange()?.percent ?? null;
+    // The node has no change for amounts in several currencies.
+    if (props.metric.kind === "money")
+      return moneyChange(before(), value(), mainAmount(value(), props.currency)?.currency ?? props.currency);
     return before() !== null && hadAny() ? (row()?.comparison?.change[at()] ?? null) : null;
   };
+  // Sales are judged by the number of buyers, if it is known.
+  const sample = () => (props.responses[props.metric.scope === "all" ? "all" : "goal"] ?? props.responses.all)?.results[0];
+  const isMeaningful = (): boolean => isLargeSample(numberOf(sample()?.comparison?.metrics[0]) ?? 0, numberOf(sample()?.metrics[0]) ?? 0);
+  const shown = (): Value => mainAmount(value(), props.currency) ?? value();
+  const otherSales = () => amounts(value()).filter((amount) => amount !== shown() && amount.value !== 0);
   const estimate = () => props.responses[props.metric.scope]?.meta.approximate?.find(({ metric }) => metric === props.metric.apiName);
   const title = (): string => {
     const error = estimate();
@@ -62,14 +68,8 @@ function Tile(props: TileContext & { metric: Metric }) {
     <span class="tile">
       <span class="tile-label">{metricLabel(props.metric, props.hasRevenue)}</span>
       <Show when={row()} fallback={<span class="tile-value skeleton" aria-hidden="true" />}>
-        <span
-          class="tile-value"
-          classList={{ "is-money": props.metric.kind === "money" }}
-          data-testid={"headline-" + props.metric.name}
-          data-value={dataValue(value())}
-          title={title()}
-        >
-          {markEstimate(formatShort(value(), props.metric.kind), estimate() !== undefined)}
+        <span class="tile-value" data-testid={"headline-" + props.metric.name} data-value={dataValue(value())} title={title()}>
+          {markEstimate(formatShort(shown(), props.metric.kind), estimate() !== undefined)}
         </span>
       </Show>
       <span class="tile-change">
@@ -79,22 +79,27 @@ function Tile(props: TileContext & { metric: Metric }) {
               value={changeValue()}
               kind={props.metric.kind}
               isHigherBetter={props.metric.isHigherBetter}
+              isMeaningful={isMeaningful()}
               title={beforeTitle(range())}
             />
           )}
         </Show>
-        <Show when={salesChange()?.currency}>{(currency) => <span class="is-even">{"\u00a0" + currency()}</span>}</Show>
       </span>
+      <Show when={otherSales().length > 0}>
+        <span class="tile-others" data-testid="other-sales">
+          {"+\u00a0" + formatShort(otherSales(), "money")}
+        </span>
+      </Show>
     </span>
   );
 }
 
 const dataValue = (value: Value): string => (value === null ? "" : typeof value === "number" ? String(value) : JSON.stringify(value));
 
-function Change(props: { value: number | null; kind: Kind; isHigherBetter: boolean; title: string }) {
+function Change(props: { value: number | null; kind: Kind; isHigherBetter: boolean; isMeaningful: boolean; title: string }) {
   const changeValue = (): number => roundedChange(props.value ?? 0, props.kind);
   const tone = (): string => {
-    if (!changeValue()) return "is-even";
+    if (!changeValue() || !props.isMeaningful) return "is-even";
     return changeValue() > 0 === props.isHigherBetter ? "is-good" : "is-bad";
   };
   return (
@@ -103,7 +108,7 @@ function Change(props: { value: number | null; kind: Kind; isHigherBetter: boole
       keyed
       fallback={
         <span class="is-even" title={props.title}>
-          {props.value === null ? dash : formatChange(0, props.kind)}
+          {props.value === null ? "" : formatChange(0, props.kind)}
         </span>
       }
     >

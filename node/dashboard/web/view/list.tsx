@@ -1,15 +1,20 @@
 // The table of a panel. Clicking a row filters the dashboard by its value.
 
-import { For, Index } from "solid-js";
+import { createMemo, For, Index } from "solid-js";
 import { dimensionLabel } from "../model/dimensions";
 import { type Filter, filterForRow, isSame } from "../model/filters";
-import { dash, formatChange, formatShare, formatShort, formatValue, markEstimate } from "../model/format";
+import { formatChange, formatShare, formatShort, formatValue, markEstimate } from "../model/format";
+import { formatColumnAmount, mainAmount, showsCents } from "../model/money";
 import type { Column, ColumnName, ListRow } from "../model/panels";
-import { amounts, numberOf } from "../model/values";
+import { amounts, numberOf, type Value } from "../model/values";
 import { text } from "../text";
 import { Show } from "./conditional";
+import { ValueIcon } from "./value_icon";
 
 const { columns: names } = text.panels;
+
+/** With more number columns than this, a narrow card puts them below the row's name. */
+const inlineNumbersMax = 3;
 
 interface ListContext {
   dimension: string;
@@ -21,20 +26,29 @@ interface ListContext {
   isEstimate: (column: Column) => boolean;
   /** The total visitors in the range. */
   visitors: number | null;
+  /** The currency that the sales column prefers. */
+  currency: string | null;
+  showsFlags: boolean;
   filters: Filter[];
 }
 
 export function List(
   props: ListContext & { rows: ListRow[]; onSort: (column: ColumnName) => void; onPick: (dimension: string, value: string) => void },
 ) {
-  const most = (): number =>
-    props.rows.reduce((most, row) => (row.isRemainder ? most : Math.max(most, numberOf(row.cells[props.sorted.name]) ?? 0)), 0);
+  const most = createMemo(() => Math.max(0, ...props.rows.map((row) => (row.isRemainder ? 0 : barValue(row, props)))));
+  const hasCents = createMemo(() =>
+    showsCents(
+      props.rows.map((row) => row.cells.sales),
+      props.currency,
+    ),
+  );
+  const numbers = (): number => props.columns.length + Number(showsShare(props)) + Number(props.isCompared);
   return (
     <div class="list-frame">
-      <table class="list" classList={{ "is-wide": props.columns.length > 3 }}>
+      <table class="list" classList={{ "is-wide": numbers() > inlineNumbersMax, "is-widest": numbers() > inlineNumbersMax + 2 }}>
         <thead>
           <tr>
-            <th scope="col">{dimensionLabel(props.dimension)}</th>
+            <th scope="col">{props.columns[0]?.name === "orders" ? text.panels.product : dimensionLabel(props.dimension)}</th>
             <For each={props.columns}>
               {(column) => (
                 <>
@@ -61,7 +75,7 @@ export function List(
                       <span class="visually-hidden">{names.part}</span>%
                     </th>
                   </Show>
-                  <Show when={column.name === "visitors" && props.isCompared}>
+                  <Show when={column === props.columns[0] && props.isCompared}>
                     <th scope="col" class="number is-change">
                       {names.change}
                     </th>
@@ -73,7 +87,7 @@ export function List(
         </thead>
         <tbody>
           {/* Rows are keyed by index, so that a refresh does not move the focus. */}
-          <Index each={props.rows}>{(row) => <TableRow {...props} row={row()} most={most()} />}</Index>
+          <Index each={props.rows}>{(row) => <TableRow {...props} row={row()} most={most()} hasCents={hasCents()} />}</Index>
         </tbody>
       </table>
     </div>
@@ -81,13 +95,18 @@ export function List(
 }
 
 /** The share column is shown only if there is space for it. */
-const showsShare = (list: ListContext): boolean => list.columns.length < 3;
+const showsShare = (list: ListContext): boolean =>
+  list.columns[0]?.name === "visitors" && list.columns.length + Number(list.isCompared) < 3;
 
 const columnLabel = (column: Column, hasRevenue: boolean): string =>
   column.name === "buyers" && !hasRevenue ? names.converted : names[column.name];
 
-function TableRow(props: ListContext & { row: ListRow; most: number; onPick: (dimension: string, value: string) => void }) {
-  const amount = (): number => numberOf(props.row.cells[props.sorted.name]) ?? 0;
+const barValue = (row: ListRow, list: ListContext): number => numberOf(row.cells[list.sorted.name], list.currency) ?? 0;
+
+function TableRow(
+  props: ListContext & { row: ListRow; most: number; hasCents: boolean; onPick: (dimension: string, value: string) => void },
+) {
+  const amount = (): number => barValue(props.row, props);
   const width = (): number => (props.row.isRemainder || amount() <= 0 ? 0 : Math.max(0.5, (amount() / props.most) * 100));
   const isPicked = (): boolean => props.filters.some((filter) => isSame(filter, filterForRow(props.dimension, props.row.value)));
   const pick = (): void => void (props.row.isRemainder || props.onPick(props.dimension, props.row.value));
@@ -107,7 +126,8 @@ function TableRow(props: ListContext & { row: ListRow; most: number; onPick: (di
           }
         >
           <button type="button" class="value" title={props.row.label} aria-pressed={isPicked()}>
-            {props.row.label}
+            <ValueIcon dimension={props.dimension} value={props.row.value} showsFlags={props.showsFlags} />
+            <bdi>{props.row.label}</bdi>
           </button>
         </Show>
       </th>
@@ -118,19 +138,22 @@ function TableRow(props: ListContext & { row: ListRow; most: number; onPick: (di
             <>
               <td
                 class={"number is-" + column.name}
-                classList={{ "is-none": !numberOf(value()), "is-stacked": amounts(value()).length > 1 }}
+                classList={{ "is-none": !numberOf(value()) }}
                 data-column={column.name}
                 title={formatValue(value(), column.kind)}
               >
-                {markEstimate(formatShort(value(), column.kind), props.isEstimate(column) && value() != null)}
+                <Show
+                  when={column.kind === "money"}
+                  fallback={markEstimate(formatShort(value(), column.kind), props.isEstimate(column) && value() != null)}
+                >
+                  <Sales value={value()} currency={props.currency} hasCents={props.hasCents} />
+                </Show>
               </td>
               <Show when={column.name === "visitors" && showsShare(props)}>
                 <td class="number is-part">{props.visitors === null ? "" : formatShare(numberOf(value()) ?? 0, props.visitors)}</td>
               </Show>
-              <Show when={column.name === "visitors" && props.isCompared}>
-                <td class={"number is-change " + tone(props.row.change)}>
-                  {props.row.change === null ? dash : formatChange(props.row.change)}
-                </td>
+              <Show when={column === props.columns[0] && props.isCompared}>
+                <td class={"number is-change " + tone(props.row)}>{props.row.change === null ? "" : formatChange(props.row.change)}</td>
               </Show>
             </>
           );
@@ -140,4 +163,21 @@ function TableRow(props: ListContext & { row: ListRow; most: number; onPick: (di
   );
 }
 
-const tone = (change: number | null): string => (!change ? "is-even" : change > 0 ? "is-good" : "is-bad");
+/** Shows one amount, so that all rows have the same height. A plus sign marks sales in further currencies. */
+function Sales(props: { value: Value | undefined; currency: string | null; hasCents: boolean }) {
+  const main = () => mainAmount(props.value, props.currency);
+  const others = () => amounts(props.value).filter((amount) => amount.currency !== main()?.currency && amount.value !== 0);
+  return (
+    <>
+      {formatColumnAmount(main(), props.hasCents)}
+      <Show when={others().length > 0}>
+        <span class="other-currencies">
+          {" +"}
+          <span class="visually-hidden">{" " + formatShort(others(), "money")}</span>
+        </span>
+      </Show>
+    </>
+  );
+}
+
+const tone = ({ change, isSignificant }: ListRow): string => (!change || !isSignificant ? "is-even" : change > 0 ? "is-good" : "is-bad");

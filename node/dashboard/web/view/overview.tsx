@@ -1,30 +1,44 @@
 // The headline metrics and the chart of the selected metric.
 
-import { type Accessor, createMemo, For, type JSX } from "solid-js";
+import { type Accessor, createMemo, type JSX } from "solid-js";
 import type { ForecastQuery } from "../api/forecast";
-import type { Answer, Query, Row } from "../api/types";
+import type { Annotation, Answer, Query, Row } from "../api/types";
 import type { View } from "../model/address";
 import { pairLabels } from "../model/comparison";
 import { type Range, wallClock } from "../model/dates";
 import { horizonOf, overlay } from "../model/forecast";
-import { apiMetricNames, type Metric, type MetricScope, metricLabel, metricsOf, positionOf, type SiteFeatures } from "../model/metrics";
+import {
+  apiMetricNames,
+  type Metric,
+  type MetricName,
+  type MetricScope,
+  metricLabel,
+  metricsOf,
+  positionOf,
+  type SiteFeatures,
+} from "../model/metrics";
 import { notesAt } from "../model/notes";
 import { type Interval, intervals } from "../model/period";
 import { align, bucketLabels, bucketOf, type SeriesInput } from "../model/series";
-import { amounts, numberOf } from "../model/values";
+import { numberOf } from "../model/values";
 import { text } from "../text";
 import { Chart } from "./chart";
+import { ChartOptions } from "./chart_options";
+import { hasComparison } from "./chart_values";
 import { Show } from "./conditional";
 import { Download } from "./download";
 import { createForecast } from "./forecast";
 import { ForecastSummary } from "./forecast_summary";
 import { Headline } from "./headline";
-import { Notes } from "./notes";
-import { filtersOf, type QueryContext } from "./panel";
+import { Legend } from "./legend";
 import { Progress } from "./progress";
-import type { Records } from "./records";
+import { filtersOf, type QueryContext } from "./query_context";
 import { createReport, isEstimate } from "./report";
 import { useClient } from "./session";
+import type { SiteProfile } from "./site_profile";
+
+/** With more buckets than this, bars would be too thin. */
+const barsMax = 100;
 
 export function Overview(props: {
   view: View;
@@ -35,7 +49,10 @@ export function Overview(props: {
   totals: Record<MetricScope, Answer | null>;
   firstDay: string | null;
   features: SiteFeatures;
-  notes: Records<"annotations">;
+  goals: SiteProfile["goals"];
+  notes: Annotation[];
+  currencies: string[];
+  /** The chart shows one currency at a time, because amounts in different currencies cannot be summed. */
   currency: string | null;
   timezone: string;
   clock: Date;
@@ -63,10 +80,6 @@ export function Overview(props: {
     return known ? intervals(known) : ["day"];
   });
   const interval = createMemo((): Interval => choices().find((choice) => choice === props.view.interval) ?? choices()[0]);
-
-  // The chart shows one currency at a time, because amounts in different currencies cannot be summed.
-  const currencies = createMemo((): string[] => amounts(props.totals.sales?.results[0]?.metrics[0]).map(({ currency }) => currency));
-  const currency = createMemo(() => currencies().find((name) => name === props.view.currency) ?? currencies()[0] ?? props.currency);
 
   const seriesQuery = (date_range: Query["date_range"], scope = metric().scope): Query => {
     const all = filtersOf(props.context, scope);
@@ -98,7 +111,7 @@ export function Overview(props: {
     const earlier = comparisonReport.response();
     const earlierRequest = comparisonReport.request();
     const timeRows = (rows: Pick<Row, "dimensions" | "metrics">[]) =>
-      rows.map(({ dimensions, metrics }) => ({ dimensions, metrics: metrics.map((value) => numberOf(value, currency())) }));
+      rows.map(({ dimensions, metrics }) => ({ dimensions, metrics: metrics.map((value) => numberOf(value, props.currency)) }));
     const shownLabels = labels(response.meta.time_labels, request, shown, chartRange());
     const comparison = (): SeriesInput["comparison"] => {
       if (!earlier || !earlierRequest || intervalOf(earlierRequest) !== shown || !includesMetric(earlierRequest, metric())) return;
@@ -127,7 +140,7 @@ export function Overview(props: {
       date_range: [range.from, range.to],
       interval: width,
       filters: filtersOf(props.context, metric().scope),
-      currency: metric().kind === "money" ? currency() : null,
+      currency: metric().kind === "money" ? props.currency : null,
       horizon,
     };
   });
@@ -140,13 +153,16 @@ export function Overview(props: {
     return known && response && !response.unavailable && !seriesReport.isLoading() ? overlay(known, response) : null;
   });
 
+  // Sales are separate events, and many buckets have none, so a line between them would suggest a trend that does not exist.
+  const hasBars = (): boolean => metric().kind === "money" && (series()?.labels.length ?? 0) <= barsMax;
+
   const notes = createMemo(() => {
     const range = chartRange();
-    return range ? notesAt(props.notes.list(), series()?.labels ?? [], range, props.timezone) : new Map<number, never>();
+    return range ? notesAt(props.notes, series()?.labels ?? [], range, props.timezone) : new Map<number, never>();
   });
 
   return (
-    <section class="card overview" classList={{ "is-loading": seriesReport.isLoading() }}>
+    <section class="card overview" classList={{ "is-loading": seriesReport.isLoading(), "has-bars": hasBars() }}>
       <Progress isSlow={props.isSlow || seriesReport.isSlow()} />
       <Headline
         responses={props.totals}
@@ -155,12 +171,22 @@ export function Overview(props: {
         includesToday={(props.range?.to ?? "") >= props.today}
         hasRevenue={props.context.hasRevenue}
         currency={props.currency}
-        selected={metric().name as View["metric"]}
+        selected={metric().name as MetricName}
         onSelect={(metric) => props.onView({ metric })}
       />
       <div class="overview-body">
-        <div class="tools">
-          <Notes notes={props.notes} day={chartRange()?.to ?? props.today} timezone={props.timezone} />
+        <div class="chart-tools">
+          <ChartOptions
+            view={props.view}
+            canCompare={props.range !== null}
+            goals={props.goals}
+            hasGoal={props.features.hasGoal}
+            currencies={props.currencies}
+            currency={props.currency}
+            intervals={choices()}
+            interval={interval()}
+            onView={props.onView}
+          />
           <Download
             label={text.metrics.overTime(text.metrics.label)}
             queries={() => ({
@@ -169,32 +195,6 @@ export function Overview(props: {
               goal: props.features.hasGoal ? seriesQuery(props.context.date_range, "goal") : null,
             })}
           />
-          <Show when={metric().kind === "money" && currencies().length > 1}>
-            <select
-              class="interval"
-              aria-label={text.metrics.currency}
-              data-testid="currency"
-              onChange={(event) => props.onView({ currency: event.currentTarget.value })}
-            >
-              <For each={currencies()}>
-                {(name) => (
-                  <option value={name} selected={name === currency()}>
-                    {name}
-                  </option>
-                )}
-              </For>
-            </select>
-          </Show>
-          <Show when={choices().length > 1}>
-            <select
-              class="interval"
-              aria-label={text.period.interval}
-              value={interval()}
-              onChange={(event) => props.onView({ interval: event.currentTarget.value as Interval })}
-            >
-              <For each={choices()}>{(choice) => <option value={choice}>{text.period.intervals[choice]}</option>}</For>
-            </select>
-          </Show>
         </div>
         <Show when={seriesReport.error()}>
           {(message) => (
@@ -210,7 +210,8 @@ export function Overview(props: {
               expected={overlaid()?.expected ?? null}
               metric={metric()}
               label={metricLabel(metric(), props.context.hasRevenue)}
-              currency={currency()}
+              currency={props.currency}
+              hasBars={hasBars()}
               interval={chartSeries().shown}
               notes={notes()}
               isStale={seriesReport.isLoading()}
@@ -220,19 +221,27 @@ export function Overview(props: {
         </Show>
         {props.children}
       </div>
-      <Show when={!seriesReport.error() && forecastQuery()}>
-        {(query) => (
-          <ForecastSummary
-            query={query()}
-            response={forecast.response()}
-            error={forecast.error()}
-            metric={metric()}
-            label={metricLabel(metric(), props.context.hasRevenue)}
-            isAhead={overlaid()?.expected.forecastStart != null}
-            onPick={props.onPick}
-          />
-        )}
-      </Show>
+      <div class="chart-foot">
+        <Legend
+          range={chartRange()}
+          before={series() && hasComparison(series()!) ? props.before : null}
+          today={props.today}
+          error={overlaid() && !hasBars() ? (forecast.response()?.error?.relative ?? null) : null}
+          isAhead={overlaid()?.expected.forecastStart != null}
+        />
+        <Show when={!seriesReport.error() && forecastQuery()}>
+          {(query) => (
+            <ForecastSummary
+              query={query()}
+              response={forecast.response()}
+              error={forecast.error()}
+              metric={metric()}
+              label={metricLabel(metric(), props.context.hasRevenue)}
+              onPick={props.onPick}
+            />
+          )}
+        </Show>
+      </div>
     </section>
   );
 }

@@ -1,75 +1,37 @@
-// A panel with the top values of a dimension. Its table joins two responses: one for all visitors, and one for visitors who reached the
-// goal. The primary query contains the sort column; the secondary query fetches the same dimension values.
+// A card with the top values of a dimension, with tabs, a search field and a download.
 
-import { type Accessor, createEffect, createMemo, createSignal, createUniqueId, For, type JSX, on } from "solid-js";
-import type { Query } from "../api/types";
+import { createEffect, createMemo, createSignal, createUniqueId, For, type JSX, on, onCleanup } from "solid-js";
 import { rowsMax } from "../model/csv";
-import { dimensionLabel, noProperty, propertyKey, remainder } from "../model/dimensions";
-import type { ApiFilter, Filter } from "../model/filters";
+import { dimensionLabel } from "../model/dimensions";
 import { formatShort } from "../model/format";
-import type { MetricScope, SiteFeatures } from "../model/metrics";
-import {
-  type Column,
-  type ColumnName,
-  columnsOf,
-  countsMatchingEvents,
-  listRows,
-  type PanelName,
-  type Tab,
-  type Table,
-} from "../model/panels";
+import { type Column, type ColumnName, type PanelName, type Tab, withoutUnmeasured } from "../model/panels";
 import { text } from "../text";
 import { Show } from "./conditional";
 import { Download } from "./download";
+import { Icon } from "./icon";
 import { List } from "./list";
+import { createPanelRows } from "./panel_rows";
 import { Progress } from "./progress";
-import { createReport, isEstimate, type Report } from "./report";
+import type { PanelProps } from "./query_context";
 import { Tabs } from "./tabs";
 
-const initialRows = 9;
+/** A row takes two lines on a phone, so fewer are shown there. */
+const initialRows = matchMedia("(max-width: 480px)").matches ? 5 : 9;
 const rowsPerPage = 50;
+const typingPauseMs = 250;
 /** The value of the menu's last option. No dimension has this name. */
 const other = "other";
-
-/** The query parameters that all reports on the page share. */
-export interface QueryContext {
-  site_id: string;
-  date_range: Query["date_range"];
-  filters: ApiFilter[];
-  /** The filters for goal and revenue queries. See `toVisitFilters`. */
-  visitFilters: ApiFilter[];
-  compare: NonNullable<Query["include"]>["compare"];
-  /** The goals used for buyers and conversion rates. */
-  goals: string[];
-  /** Whether these goals have revenue. */
-  hasRevenue: boolean;
-}
-
-/** The dashboard state that every panel receives. */
-export interface PanelProps {
-  context: QueryContext;
-  features: SiteFeatures;
-  /** The total visitors in the range, used to compute each row's share. */
-  visitors: number | null;
-  filters: Filter[];
-  refreshTick: Accessor<number>;
-  onPick: (dimension: string, value: string) => void;
-}
-
-/**
- * Returns the filters for a metric scope. They apply to single events if `isEventLevel` is set. Otherwise they apply to whole visits,
- * because a visitor usually reaches the goal on a different page.
- */
-export function filtersOf({ filters, visitFilters, goals }: QueryContext, scope: MetricScope, isEventLevel = scope === "all"): ApiFilter[] {
-  const reached: ApiFilter = ["is", "event:goal", goals];
-  if (isEventLevel) return scope === "goal" ? [...filters, ["has_done", reached]] : filters;
-  return scope === "goal" ? [...visitFilters, reached] : visitFilters;
-}
 
 export function Panel(
   props: PanelProps & {
     name: PanelName;
     tabs: Tab[];
+    /** Whether the card takes the full width of the page. */
+    isWide?: boolean;
+    /** The initial sort column. The default is the first column. */
+    sorted?: ColumnName;
+    showsFlags?: boolean;
+    ref?: (card: HTMLElement) => void;
     /** The label of the drop-down menu of tabs. */
     menu?: string;
     /** Renders content before the list. */
@@ -80,112 +42,50 @@ export function Panel(
     onOther?: () => void;
     /** A dimension to switch to whenever this value changes. */
     forcedDimension?: string | null;
-    /** Displayed at the end of the header. */
-    children?: JSX.Element;
   },
 ) {
   const id = createUniqueId();
   const [chosen, setDimension] = createSignal(props.tabs[0]!.dimension);
   const [limit, setLimit] = createSignal(initialRows);
-  const [sorted, setSorted] = createSignal<ColumnName>("visitors");
+  const [sorted, setSorted] = createSignal<ColumnName>(props.sorted ?? "visitors");
+  /** `null` while the search field is hidden. */
+  const [search, setSearch] = createSignal<string | null>(null);
+  const [isAtEnd, setAtEnd] = createSignal(true);
   const tab = createMemo((): Tab => props.tabs.find((tab) => tab.dimension === chosen()) ?? props.tabs[0]!);
   const dimension = (): string => tab().dimension;
   const hasTabs = (): boolean => props.tabs.length > 1 || !!props.onOther;
   const plain = (): Tab[] => props.tabs.filter((tab) => !tab.isInMenu);
   const inMenu = (): Tab[] => props.tabs.filter((tab) => tab.isInMenu);
+  let body!: HTMLDivElement;
+  let searchButton!: HTMLButtonElement;
 
   createEffect(() => {
     if (props.forcedDimension) setDimension(props.forcedDimension);
   });
-  // An expanded list collapses when the site or dimension changes.
+  // An expanded or searched list is reset when the site or dimension changes.
   const subject = createMemo(() => JSON.stringify([props.context.site_id, dimension()]));
-  createEffect(on(subject, () => setLimit(initialRows), { defer: true }));
+  const reset = (): void => {
+    setLimit(initialRows);
+    setSearch(null);
+  };
+  createEffect(on(subject, reset, { defer: true }));
 
-  const columns = createMemo(() => columnsOf(tab(), props.features));
-  const sortColumn = createMemo((): Column => columns().find((column) => column.name === sorted()) ?? columns()[0]!);
-  // The order matters: each query is evaluated immediately, and the goal query initially depends on the first report.
-  const allReport = createReport(() => queryFor("all"), props.refreshTick);
-  const goalReport = createReport(() => queryFor("goal"), props.refreshTick);
-
-  function reportOf(scope: Column["scope"]): Report {
-    return scope === "all" ? allReport : goalReport;
-  }
-
-  function primary(): Report {
-    return reportOf(sortColumn().scope);
-  }
-
-  function queryFor(scope: Column["scope"]): Query | null {
-    if (scope === sortColumn().scope) return rowsQuery(scope, limit());
-    const values = primaryValues();
-    return values.length > 0 ? rowsQuery(scope, values.length, ["is", dimension(), values]) : null;
-  }
-
-  /** Returns the query for the top rows of a scope, or `null` if the scope has no columns. */
-  function rowsQuery(scope: Column["scope"], limit: number, ...only: ApiFilter[]): Query | null {
-    const { site_id, date_range, compare } = props.context;
-    const requested = columns().filter((column) => column.scope === scope);
-    if (requested.length === 0) return null;
-    const all = [
-      ...filtersOf(props.context, scope, countsMatchingEvents(dimension(), props.features)),
-      ...only,
-      // Exclude the events that lack this property.
-      ...(propertyKey(dimension()) === null ? [] : [["is_not", dimension(), [noProperty]] satisfies ApiFilter]),
-    ];
-    const isPrimary = scope === sortColumn().scope;
-    return {
-      site_id,
-      date_range,
-      ...(all.length > 0 && { filters: all }),
-      dimensions: [dimension()],
-      metrics: requested.map((column) => column.apiName),
-      ...(isPrimary && { order_by: [[sortColumn().apiName, "desc"]] }),
-      include: { ...(isPrimary && { total_rows: true }), ...(compare && scope === "all" && { compare }) },
-      pagination: { limit },
-    };
-  }
-
-  /** Returns the dimension values of the primary response, once it matches the current tab and sort order. */
-  function primaryValues(): string[] {
-    const requested = primary().request();
-    if (requested?.dimensions?.[0] !== dimension() || requested.order_by?.[0]?.[0] !== sortColumn().apiName) return [];
-    const values =
-      primary()
-        .response()
-        ?.results.map((row) => row.dimensions[0] ?? "") ?? [];
-    return values.filter((value) => value !== remainder);
-  }
-
-  // Each response is interpreted using its own query, which belongs to the previous tab while the next one loads.
-  const shown = createMemo(() => {
-    const requested = primary().request()?.dimensions?.[0];
-    const shownTab = props.tabs.find((tab) => tab.dimension === requested) ?? tab();
-    const all = columnsOf(shownTab, props.features);
-    const table = (scope: Column["scope"]): Table | null => {
-      const query = reportOf(scope).request();
-      if (!query || query.dimensions?.[0] !== shownTab.dimension) return null;
-      const own = all.filter((column) => column.scope === scope);
-      return {
-        columns: query.metrics.flatMap((metric) => own.find((column) => column.apiName === metric) ?? []),
-        rows: reportOf(scope).response()?.results ?? [],
-      };
-    };
-    const primaryTable = table(sortColumn().scope);
-    const secondaryTable = table(sortColumn().scope === "all" ? "goal" : "all");
-    return { tab: shownTab, columns: all, rows: primaryTable ? listRows(shownTab.dimension, primaryTable, secondaryTable) : [] };
-  });
-  const hidden = (): number => Math.max(0, (primary().response()?.meta.total_rows ?? 0) - shown().rows.length);
-  const isSlow = (): boolean => allReport.isSlow() || goalReport.isSlow();
-  const error = (): string | null => primary().error() ?? allReport.error() ?? goalReport.error();
+  const rows = createPanelRows(props, { tab, sorted, limit, search: () => search() ?? "" });
+  const { shown } = rows;
+  const hidden = (): number => Math.max(0, shown().total - shown().rows.length);
+  const isOpen = (): boolean => limit() > initialRows;
+  const measure = (): void => void setAtEnd(body.scrollTop + body.clientHeight >= body.scrollHeight - 4);
+  createEffect(on(shown, () => isOpen() && measure()));
 
   return (
     <section
+      ref={(card) => props.ref?.(card)}
       class="card panel"
-      classList={{ "is-loading": primary().isLoading() }}
+      classList={{ "is-loading": rows.isLoading(), "is-wide": !!props.isWide }}
       aria-label={text.panels[props.name]}
       data-testid={"panel-" + props.name}
     >
-      <Progress isSlow={isSlow()} />
+      <Progress isSlow={rows.isSlow()} />
       <header class="panel-head">
         <Show when={hasTabs()} fallback={<h2 class="panel-title">{text.panels[props.name]}</h2>}>
           <Tabs
@@ -225,38 +125,73 @@ export function Panel(
           </select>
         </Show>
         <div class="tools">
-          {props.children}
+          <button
+            ref={searchButton}
+            type="button"
+            class="quiet"
+            aria-label={text.panels.search(text.panels[props.name])}
+            title={text.panels.search(text.panels[props.name])}
+            aria-expanded={search() !== null}
+            onClick={() => setSearch(search() === null ? "" : null)}
+          >
+            <Icon name="search" />
+          </button>
           <Download
             label={dimensionLabel(dimension())}
-            queries={() => ({ all: rowsQuery("all", rowsMax), goal: rowsQuery("goal", rowsMax) })}
+            queries={() => ({ all: rows.rowsQuery("all", rowsMax), goal: rows.rowsQuery("goal", rowsMax) })}
           />
         </div>
       </header>
-      <div id={id} role={hasTabs() ? "tabpanel" : undefined} class="panel-body" classList={{ "is-open": limit() > initialRows }}>
+      <Show when={search() !== null}>
+        <SearchField
+          label={text.panels.search(text.panels[props.name])}
+          onSearch={setSearch}
+          onClose={() => {
+            setSearch(null);
+            searchButton.focus();
+          }}
+        />
+      </Show>
+      <div
+        ref={body}
+        id={id}
+        role={hasTabs() ? "tabpanel" : undefined}
+        class="panel-body"
+        classList={{ "is-open": isOpen() }}
+        onScroll={measure}
+      >
         <Show
-          when={!error()}
+          when={!rows.error()}
           fallback={
             <p class="note warning" role="alert">
-              {error()}
+              {rows.error()}
             </p>
           }
         >
-          {props.renderVisual?.(dimension(), sortColumn())}
-          <Show when={primary().response()} fallback={<Skeleton />}>
+          {props.renderVisual?.(dimension(), rows.sortColumn())}
+          <Show when={rows.hasResponse()} fallback={<Skeleton />}>
             <Show
               when={shown().rows.length > 0}
-              fallback={props.whenEmpty?.(dimension()) ?? <p class="note muted">{text.panels.nothing}</p>}
+              fallback={
+                (!search() && props.whenEmpty?.(dimension())) || (
+                  <p class="note muted" role="status">
+                    {search() ? text.filter.noValue : text.panels.nothing}
+                  </p>
+                )
+              }
             >
               <List
                 dimension={shown().tab.dimension}
-                columns={shown().columns}
+                columns={withoutUnmeasured(shown().columns, shown().rows)}
                 rows={shown().rows}
-                sorted={sortColumn()}
+                sorted={rows.sortColumn()}
                 onSort={setSorted}
                 isCompared={shown().rows.some((row) => row.change !== null)}
                 hasRevenue={props.context.hasRevenue}
-                isEstimate={(column) => isEstimate(reportOf(column.scope).response(), column.apiName)}
+                isEstimate={rows.isEstimate}
                 visitors={props.visitors}
+                currency={props.currency}
+                showsFlags={!!props.showsFlags}
                 filters={props.filters}
                 onPick={props.onPick}
               />
@@ -264,14 +199,17 @@ export function Panel(
           </Show>
         </Show>
       </div>
-      <Show when={hidden() > 0 || limit() > initialRows}>
-        <footer class="panel-foot">
+      <Show when={hidden() > 0 || isOpen()}>
+        <footer class="panel-foot" classList={{ "has-more-below": isOpen() && !isAtEnd() }}>
+          <Show when={isOpen()}>
+            <span class="muted">{text.panels.shown(formatShort(shown().rows.length), formatShort(shown().total))}</span>
+          </Show>
           <Show when={hidden() > 0}>
-            <button type="button" class="quiet" onClick={() => setLimit((limit() === initialRows ? 0 : limit()) + rowsPerPage)}>
+            <button type="button" class="quiet" onClick={() => setLimit((isOpen() ? limit() : 0) + rowsPerPage)}>
               {text.panels.more(formatShort(hidden()))}
             </button>
           </Show>
-          <Show when={limit() > initialRows}>
+          <Show when={isOpen()}>
             <button type="button" class="quiet" onClick={() => setLimit(initialRows)}>
               {text.panels.fewer}
             </button>
@@ -284,6 +222,28 @@ export function Panel(
 
 const tabLabel = (dimension: string): string =>
   (text.panels.tabs as Partial<Record<string, string>>)[dimension] ?? dimensionLabel(dimension);
+
+/** Reports its text after a pause in typing. */
+function SearchField(props: { label: string; onSearch: (search: string) => void; onClose: () => void }) {
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  onCleanup(() => clearTimeout(timer));
+  return (
+    <input
+      ref={(input) => queueMicrotask(() => input.focus())}
+      type="search"
+      class="panel-search"
+      aria-label={props.label}
+      placeholder={text.filter.find}
+      spellcheck={false}
+      autocomplete="off"
+      onInput={({ currentTarget: { value } }) => {
+        clearTimeout(timer);
+        timer = setTimeout(() => props.onSearch(value.trim()), typingPauseMs);
+      }}
+      onKeyDown={(event) => event.key === "Escape" && props.onClose()}
+    />
+  );
+}
 
 function Skeleton() {
   return (

@@ -1,12 +1,22 @@
-// The number of current visitors, updated by server-sent events.
+// The number of current visitors, updated by server-sent events, and today's sales.
 
 import { type Accessor, createEffect, createSignal, onCleanup } from "solid-js";
 import type { Realtime as Update } from "../api/types";
-import { formatValue } from "../model/format";
+import { lazyPage } from "../app/lazy";
+import type { Day } from "../model/dates";
+import { formatShort, formatValue } from "../model/format";
+import { serverEvents } from "../model/server_events";
+import { amounts } from "../model/values";
 import { text } from "../text";
 import { Show } from "./conditional";
+import { Dialog } from "./dialog";
+import { createReport } from "./report";
+import { useClient } from "./session";
 
-const retryMs = 10_000;
+const Live = lazyPage(() => import("./live"));
+
+/** The pauses before reconnecting after a stream has ended, and after a request has failed. */
+const [reconnectMs, retryMs] = [2_000, 10_000];
 
 export interface RealtimeState {
   visitors: Accessor<number | null>;
@@ -15,6 +25,7 @@ export interface RealtimeState {
 
 /** Subscribes while the browser tab is visible. Calls `onUpdate` for every event. */
 export function createRealtime(domain: Accessor<string>, onUpdate: () => void): RealtimeState {
+  const client = useClient();
   const [visitors, setVisitors] = createSignal<number | null>(null);
   const [isConnected, setConnected] = createSignal(false);
   const [isVisible, setVisible] = createSignal(document.visibilityState === "visible");
@@ -23,52 +34,88 @@ export function createRealtime(domain: Accessor<string>, onUpdate: () => void): 
   document.addEventListener("visibilitychange", onVisibility);
   onCleanup(() => document.removeEventListener("visibilitychange", onVisibility));
 
-  createEffect((before: string | undefined) => {
-    const currentDomain = domain();
-    if (currentDomain !== before) setVisitors(null);
-    if (!isVisible()) return currentDomain;
-    let source: EventSource;
+  createEffect(() => {
+    const path = "/api/v1/realtime?site=" + encodeURIComponent(domain());
+    if (!isVisible()) return;
+    const controller = new AbortController();
+    const { signal } = controller;
     let retry: ReturnType<typeof setTimeout> | undefined;
-    const listen = (): void => {
-      source = new EventSource("/api/v1/realtime?site=" + encodeURIComponent(currentDomain));
-      source.addEventListener("realtime", ({ data }) => {
-        setConnected(true);
-        setVisitors((JSON.parse(data) as Update).visitors);
-        onUpdate();
-      });
-      source.onerror = () => {
-        setConnected(false);
-        // The browser reconnects after a lost connection, but not after an error response. Refreshing the reports displays that error.
-        if (source.readyState !== EventSource.CLOSED) return;
-        onUpdate();
-        retry = setTimeout(listen, retryMs);
-      };
+    const listen = async (): Promise<void> => {
+      let hadUpdate = false;
+      try {
+        const { body } = await client.fetch(path, { signal, headers: { Accept: "text/event-stream" } });
+        for await (const { name, data } of serverEvents(body!)) {
+          if (name !== "realtime") continue;
+          hadUpdate = true;
+          setConnected(true);
+          setVisitors((JSON.parse(data) as Update).visitors);
+          onUpdate();
+        }
+      } catch {
+        // Refreshing the reports displays the error, if it lasts.
+        if (!signal.aborted && !hadUpdate) onUpdate();
+      }
+      if (signal.aborted) return;
+      setConnected(false);
+      retry = setTimeout(() => void listen(), hadUpdate ? reconnectMs : retryMs);
     };
-    listen();
+    void listen();
     onCleanup(() => {
-      source.close();
+      controller.abort();
       clearTimeout(retry);
       setConnected(false);
     });
-    return currentDomain;
   });
 
   return { visitors, isConnected };
 }
 
-export function RealtimeCount(props: { state: RealtimeState }) {
+/** The count is a button that opens the live view. */
+export function RealtimeCount(props: { state: RealtimeState; domain: string; refreshTick: Accessor<number> }) {
+  const [isOpen, setOpen] = createSignal(false);
   return (
-    <p class="realtime" classList={{ "is-live": props.state.isConnected() }} role="status" data-testid="realtime">
-      <span class="dot" aria-hidden="true" />
-      <Show when={props.state.visitors() !== null} fallback={<span class="muted">{text.realtime.connecting}</span>}>
-        <strong class="count" data-testid="realtime-count">
-          {formatValue(props.state.visitors())}
-        </strong>
-        <span>{text.realtime.visitors(props.state.visitors() ?? 0)}</span>
-        <Show when={!props.state.isConnected()}>
-          <span class="muted">{text.realtime.reconnecting}</span>
+    <>
+      <button
+        type="button"
+        class="realtime"
+        classList={{ "is-live": props.state.isConnected() }}
+        title={text.realtime.showLive}
+        aria-haspopup="dialog"
+        data-testid="realtime"
+        onClick={() => setOpen(true)}
+      >
+        <span class="dot" aria-hidden="true" />
+        <Show when={props.state.visitors() !== null} fallback={<span class="muted">{text.realtime.connecting}</span>}>
+          <strong class="count" data-testid="realtime-count">
+            {formatValue(props.state.visitors())}
+          </strong>{" "}
+          <span>{text.realtime.visitors(props.state.visitors() ?? 0)}</span>
+          <Show when={!props.state.isConnected()}>
+            <span class="muted">{text.realtime.reconnecting}</span>
+          </Show>
         </Show>
+      </button>
+      <Show when={isOpen()}>
+        <Dialog title={text.realtime.live} onClose={() => setOpen(false)}>
+          <Live domain={props.domain} refreshTick={props.refreshTick} />
+        </Dialog>
       </Show>
-    </p>
+    </>
+  );
+}
+
+/** `currency` is the one in which zero sales are shown. */
+export function SalesToday(props: { domain: string; today: Day; currency: string; refreshTick: Accessor<number>; onClick: () => void }) {
+  const report = createReport(
+    () => ({ site_id: props.domain, date_range: [props.today, props.today], metrics: ["total_revenue"] }),
+    props.refreshTick,
+  );
+  const sales = () => amounts(report.response()?.results[0]?.metrics[0]);
+  return (
+    <Show when={report.response()}>
+      <button type="button" title={text.realtime.showToday} data-testid="sales-today" onClick={() => props.onClick()}>
+        <strong>{formatShort(sales().length > 0 ? sales() : { value: 0, currency: props.currency })}</strong> {text.realtime.salesToday}
+      </button>
+    </Show>
   );
 }

@@ -1,27 +1,25 @@
-// Removable chips that show the period, the comparison and each filter.
+// The Filter button, and a removable chip for each filter.
 
-import { createSignal, For, type JSX } from "solid-js";
+import { createSignal, For } from "solid-js";
 import type { Segment } from "../api/types";
-import { noGoal, type View } from "../model/address";
-import type { Day, Range } from "../model/dates";
+import { lazyPage } from "../app/lazy";
+import type { View } from "../model/address";
 import { type Filter, filterLabel, fromApi, segmentDimension } from "../model/filters";
-import { days } from "../model/format";
 import { text } from "../text";
 import { Show } from "./conditional";
 import { Cross } from "./dialog";
 import { FilterDialog } from "./filter_dialog";
-import type { QueryContext } from "./panel";
+import { Icon } from "./icon";
+import type { QueryContext } from "./query_context";
 import type { Records } from "./records";
-import { SegmentDialog } from "./segment_dialog";
 import { useClient } from "./session";
 import type { SiteProfile } from "./site_profile";
+
+const SegmentDialog = lazyPage(() => import("./segment_dialog"));
 
 export function Scope(props: {
   view: View;
   context: QueryContext;
-  range: Range | null;
-  before: Range | null;
-  today: Day;
   profile: SiteProfile;
   segments: Records<"segments">;
   onView: (change: Partial<View>) => void;
@@ -54,99 +52,52 @@ export function Scope(props: {
   };
 
   return (
-    <section class="scope" aria-label={text.view.label}>
-      <Show when={props.range}>
-        {(range) => (
-          <Chip
-            testId="range"
-            onRemove={props.view.period ? () => props.onView({ period: null, interval: null }) : null}
-            remove={text.view.resetPeriod}
+    <>
+      <div class="top-filter">
+        <button ref={add} type="button" class="with-icon" data-testid="add-filter" onClick={() => setEdited("new")}>
+          <Icon name="plus" />
+          {text.view.addFilter}
+        </button>
+        <Show when={props.segments.list().length > 0}>
+          <select
+            aria-label={text.segment.menu}
+            data-testid="segments"
+            onChange={(event) => {
+              const id = event.currentTarget.value;
+              event.currentTarget.value = "";
+              replace("new", [{ operator: "is", dimension: segmentDimension, values: [id] }]);
+            }}
           >
-            {days(range(), props.today)}
-          </Chip>
-        )}
-      </Show>
-      <Show when={props.before}>
-        {(before) => (
-          <Chip testId="compared" onRemove={() => props.onView({ comparison: "none" })} remove={text.view.noComparison}>
-            {text.view.comparedWith(days(before(), props.today))}
-          </Chip>
-        )}
-      </Show>
-      <For each={filters()}>
-        {(filter) => (
-          <Chip
-            testId="filter"
-            isFilter
-            onEdit={() => edit(filter)}
-            edit={text.view.editFilter(label(filter))}
-            onRemove={() => remove(filters().filter((other) => other !== filter))}
-            remove={text.view.removeFilter(label(filter))}
-          >
-            {label(filter)}
-          </Chip>
-        )}
-      </For>
-      <button ref={add} type="button" class="chip is-button" data-testid="add-filter" onClick={() => setEdited("new")}>
-        <svg class="chevron" viewBox="0 0 16 16" aria-hidden="true">
-          <path d="M8 3.5v9M3.5 8h9" />
-        </svg>
-        {text.view.addFilter}
-      </button>
-      <Show when={props.segments.list().length > 0}>
-        <select
-          class="chip is-button"
-          aria-label={text.segment.menu}
-          data-testid="segments"
-          onChange={(event) => {
-            const id = event.currentTarget.value;
-            event.currentTarget.value = "";
-            replace("new", [{ operator: "is", dimension: segmentDimension, values: [id] }]);
-          }}
-        >
-          <option value="" selected disabled hidden>
-            {text.segment.menu}
-          </option>
-          <For each={props.segments.list()}>{(segment) => <option value={String(segment.id)}>{segment.name}</option>}</For>
-        </select>
-      </Show>
-      <Show when={filters().length > 0}>
-        <div class="scope-actions">
-          <Show when={client.canEdit && filters().some((filter) => filter.dimension !== segmentDimension)}>
-            <button type="button" class="quiet" data-testid="save-segment" onClick={() => setSegment("new")}>
-              {text.segment.save}
-            </button>
-          </Show>
-          <button type="button" class="quiet" onClick={() => remove([])}>
-            {text.view.clear}
-          </button>
-        </div>
-      </Show>
-      <Show when={props.profile.goals.length > 0}>
-        <select
-          class="chip is-button goal"
-          aria-label={text.view.goal}
-          data-testid="goal"
-          onChange={(event) => props.onView({ goal: event.currentTarget.value || null })}
-        >
-          <Show when={props.profile.goals.some((goal) => goal.hasRevenue)}>
-            <option value="" selected={!props.view.goal}>
-              {text.view.goalOfSales}
+            <option value="" selected disabled hidden>
+              {text.segment.menu}
             </option>
-          </Show>
-          <For each={props.profile.goals}>
-            {(goal) => (
-              <option value={goal.name} selected={goal.name === props.view.goal}>
-                {text.view.goalNamed(goal.name)}
-              </option>
+            <For each={props.segments.list()}>{(segment) => <option value={String(segment.id)}>{segment.name}</option>}</For>
+          </select>
+        </Show>
+      </div>
+      <Show when={filters().length > 0}>
+        <section class="scope" aria-label={text.view.label}>
+          <For each={filters()}>
+            {(filter) => (
+              <FilterChip
+                label={label(filter)}
+                onEdit={() => edit(filter)}
+                onRemove={() => remove(filters().filter((other) => other !== filter))}
+              />
             )}
           </For>
-          <option value={noGoal} selected={props.context.goals.length === 0}>
-            {text.view.noGoal}
-          </option>
-        </select>
+          <div class="scope-actions">
+            <Show when={client.canEdit && filters().some((filter) => filter.dimension !== segmentDimension)}>
+              <button type="button" class="quiet" data-testid="save-segment" onClick={() => setSegment("new")}>
+                {text.segment.save}
+              </button>
+            </Show>
+            <button type="button" class="quiet" onClick={() => remove([])}>
+              {text.view.clear}
+            </button>
+          </div>
+        </section>
       </Show>
-
       <Show when={edited()} keyed>
         {(filter) => (
           <FilterDialog
@@ -170,34 +121,20 @@ export function Scope(props: {
           />
         )}
       </Show>
-    </section>
+    </>
   );
 }
 
-function Chip(props: {
-  testId: string;
-  isFilter?: boolean;
-  children: JSX.Element;
-  edit?: string;
-  onEdit?: () => void;
-  /** The accessible label of the remove button. */
-  remove: string;
-  onRemove: (() => void) | null;
-}) {
+export function FilterChip(props: { label: string; onEdit: () => void; onRemove: () => void }) {
+  const [edit, remove] = [() => text.view.editFilter(props.label), () => text.view.removeFilter(props.label)];
   return (
-    <span class="chip" classList={{ "is-filter": !!props.isFilter }} data-testid={props.testId}>
-      <Show when={props.onEdit} fallback={<span class="chip-text">{props.children}</span>}>
-        <button type="button" class="chip-text" aria-label={props.edit} title={props.edit} onClick={() => props.onEdit?.()}>
-          {props.children}
-        </button>
-      </Show>
-      <Show when={props.onRemove}>
-        {(remove) => (
-          <button type="button" class="chip-remove" aria-label={props.remove} title={props.remove} onClick={() => remove()()}>
-            <Cross />
-          </button>
-        )}
-      </Show>
+    <span class="chip is-filter" data-testid="filter">
+      <button type="button" class="chip-text" aria-label={edit()} title={edit()} onClick={() => props.onEdit()}>
+        {props.label}
+      </button>
+      <button type="button" class="chip-remove" aria-label={remove()} title={remove()} onClick={() => props.onRemove()}>
+        <Cross />
+      </button>
     </span>
   );
 }

@@ -2,6 +2,7 @@
 
 import { createSignal, For } from "solid-js";
 import type { Segment } from "../api/types";
+import { Confirm } from "../kit/confirm";
 import { type Filter, filterLabel, fromApi, segmentDimension, toApi } from "../model/filters";
 import { text } from "../text";
 import { createAttempt } from "./attempt";
@@ -11,7 +12,7 @@ import type { Records } from "./records";
 
 const nameCharactersMax = 100;
 
-export function SegmentDialog(props: {
+export default function SegmentDialog(props: {
   /** `null` creates a segment from the current filters. */
   segment: Segment | null;
   filters: Filter[];
@@ -21,6 +22,7 @@ export function SegmentDialog(props: {
 }) {
   const { attempt, ErrorMessage } = createAttempt();
   const [name, setName] = createSignal(props.segment?.name ?? "");
+  const [isDeleting, setDeleting] = createSignal(false);
   const saved = (): Filter[] | null => (props.segment ? fromApi(props.segment.filters) : props.filters);
   const chip = (id: number): Filter => ({ operator: "is", dimension: segmentDimension, values: [String(id)] });
   const isOwn = (filter: Filter): boolean => filter.dimension === segmentDimension && filter.values[0] === String(props.segment?.id);
@@ -65,23 +67,31 @@ export function SegmentDialog(props: {
             {text.segment.submit}
           </button>
           <Show when={props.segment}>
-            {(segment) => (
-              <>
-                <Show when={saved()}>
-                  {(own) => (
-                    <button type="button" onClick={() => expandSegments(own())}>
-                      {text.segment.expandSegments}
-                    </button>
-                  )}
-                </Show>
-                <button type="button" class="danger" onClick={() => void attempt(() => remove(segment().id))}>
-                  {text.segment.delete}
+            <Show when={saved()}>
+              {(own) => (
+                <button type="button" onClick={() => expandSegments(own())}>
+                  {text.segment.expandSegments}
                 </button>
-              </>
-            )}
+              )}
+            </Show>
+            <button type="button" class="danger" onClick={() => setDeleting(true)}>
+              {text.segment.delete}
+            </button>
           </Show>
         </div>
       </form>
+      <Show when={isDeleting() && props.segment}>
+        {(segment) => (
+          <Confirm
+            title={text.segment.deleteTitle}
+            confirm={text.segment.delete}
+            onConfirm={() => remove(segment().id)}
+            onClose={() => setDeleting(false)}
+          >
+            <p>{text.segment.deleteHint}</p>
+          </Confirm>
+        )}
+      </Show>
     </Dialog>
   );
 }

@@ -4,6 +4,7 @@ import { type Accessor, createMemo } from "solid-js";
 import type { Goal, Query } from "../api/types";
 import { noGoal } from "../model/address";
 import { noProperty, remainder } from "../model/dimensions";
+import type { SiteFeatures } from "../model/metrics";
 import { amounts } from "../model/values";
 import { createReport } from "./report";
 
@@ -11,6 +12,12 @@ import { createReport } from "./report";
 const namesMax = 200;
 
 export interface SiteProfile {
+  /** False until the site's events are known. It becomes true earlier if that request fails or is slow. */
+  isSettled: boolean;
+  /** Whether the site is known to have no events. */
+  isEmpty: boolean;
+  /** The day of the site's first event. */
+  firstDay: string | null;
   goals: { name: string; hasRevenue: boolean }[];
   /** The names of events with revenue. */
   sales: string[];
@@ -39,11 +46,17 @@ export function createSiteProfile(
   const names = createReport(() => breakdownQuery("event:name", "all", ["events", "total_revenue"]), liveTick);
   const properties = createReport(() => breakdownQuery("event:props", range(), ["visitors"]), refreshTick);
 
+  // Once it is true, it stays true while the next request loads.
+  const isSettled = createMemo((was) => was === true || names.response() !== null || names.error() !== null || names.isSlow());
+
   const profile = (): SiteProfile => {
     const events = (names.response()?.results ?? []).map((row) => ({ name: row.dimensions[0] ?? "", revenue: amounts(row.metrics[1]) }));
     const sales = events.filter(({ revenue }) => revenue.length > 0);
     const most = sales.flatMap(({ revenue }) => revenue).toSorted((a, b) => b.value - a.value)[0];
     return {
+      isSettled: isSettled(),
+      isEmpty: names.response() !== null && events.length === 0,
+      firstDay: events.length > 0 ? (names.response()?.meta.date_range?.[0].slice(0, 10) ?? null) : null,
       goals: goals().map(({ name, event }) => ({ name, hasRevenue: sales.some((sale) => sale.name === event) })),
       sales: sales.map(({ name }) => name),
       events: events.map(({ name }) => name).filter((name) => name !== "pageview" && name !== "engagement" && !name.startsWith("(")),
@@ -68,3 +81,8 @@ export function selectGoals(profile: SiteProfile, chosen: string | null): GoalSe
   const goals = named.length > 0 ? named : chosen === noGoal ? [] : profile.goals.filter((goal) => goal.hasRevenue);
   return { goals: goals.map((goal) => goal.name), hasRevenue: goals.length > 0 && goals.every((goal) => goal.hasRevenue) };
 }
+
+export const featuresOf = (profile: SiteProfile, selection: GoalSelection): SiteFeatures => ({
+  hasSales: profile.sales.length > 0,
+  hasGoal: selection.goals.length > 0,
+});

@@ -1,0 +1,43 @@
+// The query parameters and the state that all reports of the dashboard share.
+
+import type { Accessor } from "solid-js";
+import type { Query } from "../api/types";
+import type { ApiFilter, Filter } from "../model/filters";
+import type { MetricScope, SiteFeatures } from "../model/metrics";
+
+/** The query parameters that all reports on the page share. */
+export interface QueryContext {
+  site_id: string;
+  date_range: Query["date_range"];
+  filters: ApiFilter[];
+  /** The filters for goal and revenue queries. See `toVisitFilters`. */
+  visitFilters: ApiFilter[];
+  compare: NonNullable<Query["include"]>["compare"];
+  /** The goals used for buyers and conversion rates. */
+  goals: string[];
+  /** Whether these goals have revenue. */
+  hasRevenue: boolean;
+}
+
+/** The dashboard state that every panel receives. */
+export interface PanelProps {
+  context: QueryContext;
+  features: SiteFeatures;
+  /** The total visitors in the range, used to compute each row's share. */
+  visitors: number | null;
+  /** The currency that charts and lists prefer. */
+  currency: string | null;
+  filters: Filter[];
+  refreshTick: Accessor<number>;
+  onPick: (dimension: string, value: string) => void;
+}
+
+/**
+ * Returns the filters for a metric scope. They apply to single events if `isEventLevel` is set. Otherwise they apply to whole visits,
+ * because a visitor usually reaches the goal on a different page.
+ */
+export function filtersOf({ filters, visitFilters, goals }: QueryContext, scope: MetricScope, isEventLevel = scope === "all"): ApiFilter[] {
+  const reached: ApiFilter = ["is", "event:goal", goals];
+  if (isEventLevel) return scope === "goal" ? [...filters, ["has_done", reached]] : filters;
+  return scope === "goal" ? [...visitFilters, reached] : visitFilters;
+}
