@@ -1,6 +1,6 @@
 // The default quota, and the quota and suspension of single sites.
 
-import { createMemo, createSignal, For } from "solid-js";
+import { createMemo, createSignal, For, type JSX } from "solid-js";
 import { sitePath } from "../api/client";
 import type { QuotaDocument, QuotaLimits, SiteList } from "../api/generated";
 import { url } from "../app/router";
@@ -124,7 +124,7 @@ function QuotaForm(props: { quota: QuotaDocument; onSave: (change: QuotaLimits) 
     const value = props.quota.overrides[limit] == null ? props.quota.limits[limit] : null;
     return value == null ? text.inherited : value === 0 ? text.unlimited : formatValue(value);
   };
-  const Limits = (group: { limits: Limit[] }) => (
+  const Limits = (group: { limits: Limit[]; children?: JSX.Element }) => (
     <div class="quota-limits">
       <For each={group.limits}>
         {(limit) => (
@@ -139,23 +139,25 @@ function QuotaForm(props: { quota: QuotaDocument; onSave: (change: QuotaLimits) 
           />
         )}
       </For>
+      {group.children}
     </div>
   );
   return (
     <>
       <Form submit={appText.save} done={isSaved() ? appText.saved : ""} onSubmit={submit}>
-        <Limits limits={limits.slice(0, mainLimits)} />
-        <Select
-          label={text.claim}
-          hint={text.claimHint}
-          value={String(overrides().may_claim_domains ?? "")}
-          options={[
-            { value: "", label: text.inherited },
-            { value: "true", label: text.yes },
-            { value: "false", label: text.no },
-          ]}
-          onChange={(value) => edit({ may_claim_domains: value === "" ? null : value === "true" })}
-        />
+        <Limits limits={limits.slice(0, mainLimits)}>
+          <Select
+            label={text.claim}
+            hint={text.claimHint}
+            value={String(overrides().may_claim_domains ?? "")}
+            options={[
+              { value: "", label: text.inherited },
+              { value: "true", label: text.yes },
+              { value: "false", label: text.no },
+            ]}
+            onChange={(value) => edit({ may_claim_domains: value === "" ? null : value === "true" })}
+          />
+        </Limits>
         <details class="quota-more">
           <summary>{text.advanced}</summary>
           <Limits limits={limits.slice(mainLimits)} />

@@ -13,7 +13,7 @@ export { ApiError, errorMessage, hasCode, hasStatus, invalid } from "./http";
 export interface ClientOptions {
   /** The default transport uses the session cookie. */
   transport?: Transport;
-  /** Makes the client read-only, whatever its key allows. */
+  /** Makes the client read-only, regardless of the scope of its key. */
   isGuest?: boolean;
   /** The site to which `rights` apply. */
   site?: () => Site;

@@ -96,7 +96,7 @@ async function toApiError(response: Response): Promise<ApiError> {
   return new ApiError(response.status, errorText.failedWithStatus(`${response.status} ${response.statusText}`.trim()));
 }
 
-/** The kinds of errors whose message says what is wrong with the input. */
+/** The kinds of errors whose message describes the invalid input. */
 const validationKinds = ["invalid_request", "conflict", "too_large"];
 
 /** Returns the node's English description of invalid input, unless the error has a code or the text is meant for operators. */

@@ -1,4 +1,4 @@
-// The page `/-/link#TOKEN`. It asks the node what the link is for, and shows the matching form.
+// The page `/-/link#TOKEN`. It inspects the link and shows the form for its kind.
 
 import { createMemo, createSignal, Switch } from "solid-js";
 import type { AccountLinkDocument, AccountLinkResult, AccountLinkUse, InvitationOffer } from "../api/generated";

@@ -26,7 +26,7 @@ export default function MailLink(props: { purpose: keyof typeof routes }) {
     await request("POST", routes[props.purpose], { body: { email: email(), language } });
     setSent(true);
   };
-  const hint = (): string => (isSent() ? text.sentHint : isAvailable(options.value()) ? own.hint : "");
+  const hint = (): string => (!isSent() && isAvailable(options.value()) ? own.hint : "");
   return (
     <Prompt title={isSent() ? text.sentTitle : own.title} hint={hint()}>
       <Loaded load={options}>
@@ -41,6 +41,7 @@ export default function MailLink(props: { purpose: keyof typeof routes }) {
               }
             >
               <Notice tone="success">{own.sent(email())}</Notice>
+              <p class="muted">{text.sentHint}</p>
               <div class="prompt-links">
                 <button type="button" class="link" onClick={() => setSent(false)}>
                   {text.otherAddress}

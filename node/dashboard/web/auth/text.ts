@@ -33,8 +33,8 @@ export const signInText = localized(
       link: "This link has expired or was already used. Ask for a new link, or sign in.",
       ended: "Your session has ended. Sign in again.",
       server: "The server is not responding. Reload the page in a moment.",
-      failed: "Single sign-on failed. Try again, and check that your provider has verified your email address.",
-      no_account: "No account exists for this email address. Ask your administrator for one.",
+      failed: "Single sign-on failed. Try again.",
+      no_account: "No account matches your email address, or your provider has not verified it. Ask your administrator.",
     },
   },
   {
@@ -67,9 +67,9 @@ export const signInText = localized(
       link: "Dieser Link ist abgelaufen oder wurde schon verwendet. Bitten Sie um einen neuen Link, oder melden Sie sich an.",
       ended: "Ihre Sitzung ist beendet. Melden Sie sich erneut an.",
       server: "Der Server antwortet nicht. Laden Sie die Seite gleich noch einmal.",
-      failed:
-        "Single Sign-on ist fehlgeschlagen. Versuchen Sie es erneut, und prüfen Sie, ob Ihr Anbieter Ihre E-Mail-Adresse bestätigt hat.",
-      no_account: "Für diese E-Mail-Adresse gibt es kein Konto. Wenden Sie sich an Ihren Administrator.",
+      failed: "Single Sign-on ist fehlgeschlagen. Versuchen Sie es erneut.",
+      no_account:
+        "Zu Ihrer E-Mail-Adresse gibt es kein Konto, oder Ihr Anbieter hat sie nicht bestätigt. Wenden Sie sich an Ihren Administrator.",
     },
   },
 );

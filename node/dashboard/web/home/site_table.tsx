@@ -3,7 +3,7 @@
 import { createMemo, createSignal, For } from "solid-js";
 import type { SiteOverview, TrackingState } from "../api/generated";
 import { Tag, type Tone } from "../kit/layout";
-import { dash, formatChange, formatMoney, formatShort } from "../model/format";
+import { formatChange, formatMoney, formatShort } from "../model/format";
 import { paths } from "../model/routes";
 import { change, type Figure, type Order, type SortKey, salesOf, sortSites, sparkline, visitorsOf } from "../model/site_overview";
 import { loadPreference, savePreference } from "../storage";
@@ -79,7 +79,7 @@ function SiteRow(props: { site: SiteOverview; hasSales: boolean }) {
           </svg>
         )}
       </td>
-      <td class="visitors">{hasFigures ? formatShort(site.current.visitors) : dash}</td>
+      <td class="visitors">{hasFigures ? formatShort(site.current.visitors) : ""}</td>
       <td class="visitorsChange">
         <Change figure={visitorsOf([site])} isCount />
       </td>

@@ -1,4 +1,4 @@
-// What a caller may do with one site. The node enforces these rules; the page uses them to hide controls.
+// The rights of a caller on one site. The node enforces these rules; the page uses them to hide controls.
 
 import type { MemberRole, SessionDocument } from "../api/generated";
 

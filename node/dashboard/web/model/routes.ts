@@ -65,7 +65,7 @@ export function safeNext(next: string | null): string {
     const url = new URL(next, base);
     // A path such as `/.//example.org` is normalized to `//example.org`, which names another host.
     const isLocal = url.origin === base && !url.pathname.startsWith("//");
-    return isLocal && !["unknown", "sign-in"].includes(readRoute(url).page) ? url.pathname + url.search : "/";
+    return isLocal && !["unknown", "sign-in", "sign-up"].includes(readRoute(url).page) ? url.pathname + url.search : "/";
   } catch {
     return "/";
   }
