@@ -1,11 +1,13 @@
-// The ring status page, while a ring of three loses its nodes.
+// A ring of three: sessions on all of its nodes, and the cluster page while it loses nodes.
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
+import { addMember, addUser, chooseFromMenu, submitSignIn } from "./support/accounts.mjs";
 import { violations } from "./support/axe.mjs";
+import { chromium } from "./support/browser.mjs";
 import { startNode } from "./support/node.mjs";
-import { chromium } from "./support/shared.mjs";
+import { checkView } from "./support/views.mjs";
 
-describe("the ring page", () => {
+describe("a ring of three", () => {
   const domain = "ring.test";
 
   let first, second, third;
@@ -26,8 +28,9 @@ describe("the ring page", () => {
       const { secret } = await first.cli("key", "add", "--scope", scope, "--site", domain);
       const { page, problems, requested, close } = await chromium.merchant();
       await page.goto(`${first.url}/${domain}#token=${secret}`);
+      await page.getByRole("button", { name: "Account menu" }).click();
       await page.getByText("Signed in as").waitFor();
-      assert.equal(await page.getByRole("link", { name: "Ring status" }).count(), 0, scope);
+      assert.equal(await page.getByRole("link", { name: "Administration" }).count(), 0, scope);
 
       await page.goto(`${first.url}/?ring`);
       await page.getByRole("heading", { name: "This page is for operators" }).waitFor();
@@ -43,13 +46,53 @@ describe("the ring page", () => {
     }
   });
 
+  test("a session works on every node, and its revocation reaches all of them within five seconds", async (t) => {
+    const email = "owner@ring.test";
+    await addUser(first, email);
+    await addMember(first, `/api/v1/sites/${domain}`, email, "owner");
+    const nodes = [first, second, third];
+    const [laptop, phone] = [await chromium.merchant(), await chromium.merchant()];
+    for (const [{ page }, node] of [
+      [laptop, second],
+      [phone, third],
+    ]) {
+      await page.goto(node.url);
+      await submitSignIn(page, email);
+      await page.getByRole("link", { name: domain }).waitFor();
+    }
+    // Cookies do not depend on the port, so the browser sends the same one to every node, as it would behind a load balancer.
+    for (const node of nodes) {
+      await phone.page.goto(node.url);
+      await phone.page.getByRole("link", { name: domain }).waitFor();
+    }
+    const cookie = (await phone.page.context().cookies()).map(({ name, value }) => `${name}=${value}`).join("; ");
+    const statuses = () => Promise.all(nodes.map(async ({ url }) => (await fetch(`${url}/api/v1/sites`, { headers: { cookie } })).status));
+    assert.deepEqual(await statuses(), [200, 200, 200]);
+
+    await laptop.page.goto(`${first.url}/-/account/sessions`);
+    await laptop.page.getByRole("button", { name: "Sign out all other devices" }).click();
+    const response = laptop.page.waitForResponse((response) => response.request().method() === "DELETE");
+    await laptop.page.getByRole("dialog").getByRole("button", { name: "Sign out" }).click();
+    assert.equal((await response).status(), 204);
+    const revoked = performance.now();
+    for (let asked = revoked; (await statuses()).some((status) => status !== 401); asked = performance.now()) {
+      assert.ok(asked - revoked < 5_000, "a node still accepts the session");
+    }
+    t.diagnostic(`all three nodes rejected the session after ${Math.round(performance.now() - revoked)} ms`);
+
+    await phone.page.getByLabel("Period").selectOption("Today");
+    await phone.page.getByRole("alert").getByText("Your session has ended").waitFor();
+    await Promise.all([laptop.close(), phone.close()]);
+  });
+
   test("the page shows the ring's health and recommended actions, and refreshes itself", async () => {
     const { page, problems, close } = await chromium.merchant({ permissions: ["clipboard-read", "clipboard-write"] });
-    const health = page.getByRole("status").first();
+    const health = page.getByTestId("health").getByRole("status");
     const nodes = page.getByTestId("ring-nodes").locator("tbody tr");
     const groups = page.getByTestId("ring-groups");
     await page.goto(`${first.url}/${domain}#token=${first.token}`);
-    await page.getByRole("link", { name: "Ring status" }).click();
+    await chooseFromMenu(page, "Administration");
+    await page.getByRole("link", { name: "Cluster" }).click();
     const summary = async () => (await first.cli("status")).summary.text;
     await page.locator("[data-condition=well]").waitFor();
     await health.getByText(await summary()).waitFor();
@@ -60,6 +103,7 @@ describe("the ring page", () => {
     await nodes.filter({ hasText: "Ready" }).nth(2).waitFor();
     await groups.getByText(/^All \d+ groups are healthy$/).waitFor();
     assert.equal(await page.getByRole("listitem").count(), 0, "no action is recommended");
+    await checkView(page, "admin-cluster", { forOperators: true });
     assert.deepEqual(problems, []);
 
     await third.kill();

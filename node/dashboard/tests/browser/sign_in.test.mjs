@@ -1,7 +1,8 @@
-// Signing in, sessions, and shared links.
+// Signing in with an access key, a sign-in link or a shared link.
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { domain, from, to } from "./support/sample.mjs";
+import { chooseFromMenu } from "./support/accounts.mjs";
+import { domain } from "./support/sample.mjs";
 import { chromium, emptyDomain, node } from "./support/shared.mjs";
 
 describe("signing in", () => {
@@ -15,11 +16,12 @@ describe("signing in", () => {
     assert.equal(page.url(), `${node.url}/${domain}`);
     await page.reload();
     await heading(page);
+    await page.getByRole("button", { name: "Account menu" }).click();
     await page.getByText("Signed in as admin.token").waitFor();
 
     const tab = await page.context().newPage();
     await tab.goto(node.url);
-    await heading(tab);
+    await heading(tab, "All sites");
 
     // A browser discards cookies without an expiry date when it exits.
     const { cookies } = await page.context().storageState();
@@ -34,7 +36,7 @@ describe("signing in", () => {
     await page.goto(url);
     await heading(page);
 
-    await page.getByRole("button", { name: "Sign out" }).click();
+    await chooseFromMenu(page, "Sign out");
     await page.getByLabel("Access key").waitFor();
     await tab.reload();
     await tab.getByLabel("Access key").waitFor();
@@ -45,7 +47,7 @@ describe("signing in", () => {
     const { url } = await node.cli("dashboard");
     const first = await chromium.merchant();
     await first.page.goto(url);
-    await heading(first.page, emptyDomain);
+    await heading(first.page, "All sites");
     await first.close();
 
     const { page, close } = await chromium.merchant();
@@ -54,29 +56,12 @@ describe("signing in", () => {
     assert.equal(new URL(page.url()).hash, "");
     await page.getByLabel("Access key").fill(node.token);
     await page.keyboard.press("Enter");
-    await heading(page, emptyDomain);
+    await heading(page, "All sites");
     await close();
   });
 
-  /** Creates a shared link in the owner's browser and returns its URL. */
-  async function share(owner, name, end) {
-    await owner.getByTestId("share").click();
-    const dialog = owner.getByRole("dialog");
-    await dialog.getByLabel("Who is it for?").fill(name);
-    await dialog.getByLabel("Expires").selectOption(end);
-    await dialog.getByRole("button", { name: "Create link" }).click();
-    await dialog.getByRole("button", { name: "Copy" }).click();
-    await dialog.getByRole("button", { name: "Copied" }).waitFor();
-    return owner.evaluate(() => navigator.clipboard.readText());
-  }
-
   test("a shared link gives read-only access to one site until it is revoked", async () => {
-    const owner = await chromium.merchant({ permissions: ["clipboard-read", "clipboard-write"] });
-    await owner.page.goto(`${node.url}/${domain}?from=${from}&to=${to}#token=${node.token}`);
-    const url = await share(owner.page, "Investors", "In 30 days");
-    const entry = owner.page.getByRole("dialog").getByRole("listitem").filter({ hasText: "Investors" });
-    assert.match(await entry.innerText(), /expires on \d+ \w+ \d{4}/);
-
+    const { id, url } = await node.post(`/api/v1/sites/${domain}/links`, { name: "Investors" });
     const guest = await chromium.merchant();
     const { page } = guest;
     await page.goto(url);
@@ -88,38 +73,36 @@ describe("signing in", () => {
       assert.equal(await page.getByRole("button", { name }).count(), 0, String(name));
     }
     assert.equal(await page.getByTestId("site-picker").count(), 0);
+    assert.equal(await page.getByRole("button", { name: "Account menu" }).count(), 0);
+    assert.equal(await page.getByRole("link", { name: "Settings" }).count(), 0);
     assert.deepEqual(guest.problems, [], "the page makes no forbidden request");
     await page.goto(`${node.url}/${emptyDomain}`);
     await heading(page, `Site “${emptyDomain}” not found`);
     await page.goBack();
     await page.getByTestId("panel-pages").locator("tbody tr").first().waitFor();
 
-    await entry.getByRole("button", { name: "Revoke the link for Investors" }).click();
-    await entry.waitFor({ state: "detached" });
+    await node.delete(`/api/v1/sites/${domain}/links/${id}`);
     // The page refreshes by itself, so it may notice the revocation before the guest acts.
     const signedOut = page.getByRole("alert").getByText("session has ended").waitFor();
     await Promise.any([page.getByTestId("comparison").selectOption("year_over_year"), signedOut]);
     await signedOut;
-    await Promise.all([owner.close(), guest.close()]);
+    await guest.close();
   });
 
-  test("a shared link does not replace a key's session, and a guest sees no setup instructions", async () => {
-    const owner = await chromium.merchant({ permissions: ["clipboard-read", "clipboard-write"] });
-    await owner.page.goto(`${node.url}/${emptyDomain}#token=${node.token}`);
-    await owner.page.getByTestId("setup").waitFor();
-    const url = await share(owner.page, "Everybody", "Never");
-    await owner.close();
-
+  test("a shared link opens without replacing a key's session, and a guest sees no setup instructions", async () => {
+    const { id, url } = await node.post(`/api/v1/sites/${emptyDomain}/links`, { name: "Supplier" });
     const { secret } = await node.cli("key", "add", "--scope", "read", "--site", domain);
     const { page, close } = await chromium.merchant();
     await page.goto(`${node.url}/#token=${secret}`);
     await heading(page);
     await page.goto(url);
-    await heading(page, `Site “${emptyDomain}” not found`);
-    await page.getByRole("button", { name: "Sign in with another key" }).click();
     await page.getByTestId("empty").waitFor();
-    await heading(page, emptyDomain);
+    await page.getByText("Shared link, view only").waitFor();
     assert.equal(await page.getByTestId("setup").count(), 0);
+
+    await page.getByRole("link", { name: "All sites" }).click();
+    await heading(page);
+    await node.delete(`/api/v1/sites/${emptyDomain}/links/${id}`);
     await close();
   });
 });

@@ -35,5 +35,6 @@ test.each([
   "javascript:alert(1)",
   "/api/v1/sso",
   "/-/sign-in?next=/-/sign-in",
+  "/-/sign-up",
   "//",
 ])("%j is replaced by the home page", (next) => expect(safeNext(next)).toBe("/"));

@@ -12,6 +12,10 @@ export const hostileText = "<img src=x onerror=alert(1)>";
 /** If this variable names a directory, each checked view is saved there in both colour schemes and widths. */
 const screenshots = process.env.SCREENSHOTS;
 
+export async function screenshot(page, name) {
+  if (screenshots) await page.screenshot({ path: join(screenshots, `${name}.png`) });
+}
+
 const checked = [
   ["dark", 390],
   ["light", 1280],
@@ -33,7 +37,7 @@ export async function checkView(page, name, { forOperators = false } = {}) {
     await page.emulateMedia({ colorScheme });
     await page.setViewportSize({ width, height: width < 720 ? 844 : 900 });
     await page.evaluate(() => new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve))));
-    if (screenshots) await page.screenshot({ path: join(screenshots, `${name}-${width}-${colorScheme}.png`) });
+    await screenshot(page, `${name}-${width}-${colorScheme}`);
     const where = `${name}, ${colorScheme}, ${width} pixels wide`;
     const overflows = await page.evaluate(() =>
       [document.documentElement, ...document.querySelectorAll("dialog")].some((element) => element.scrollWidth > element.clientWidth),

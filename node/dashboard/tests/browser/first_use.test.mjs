@@ -1,0 +1,217 @@
+// A service with open sign-up: from the operator's link and the sign-up page to the first counted visit.
+import assert from "node:assert/strict";
+import { after, before, describe, test } from "node:test";
+import { addUser, password, signIn, submitSignIn } from "./support/accounts.mjs";
+import { chromium } from "./support/browser.mjs";
+import { startDns } from "./support/dns.mjs";
+import { freePort, startNode } from "./support/node.mjs";
+import { startSite } from "./support/site.mjs";
+import { startSmtp } from "./support/smtp.mjs";
+import { alert, checkView, copyField, heading, press } from "./support/views.mjs";
+
+describe("first use", () => {
+  let node, smtp, dns;
+
+  before(async () => {
+    smtp = await startSmtp();
+    dns = await startDns();
+    node = await startNode({ port: await freePort(), settings: { ...smtp.settings, ...dns.settings, RINGTAIL_SIGN_UP: "open" } });
+  });
+
+  after(() => Promise.all([node?.kill(), smtp?.stop(), dns?.stop()]));
+
+  test("the printed link creates the operator's account once", async () => {
+    const { page, close } = await chromium.merchant();
+    await page.goto(node.url);
+    await page.getByText("No account exists yet").waitFor();
+    await checkView(page, "sign-in-key");
+
+    await page.goto(node.setupUrl);
+    await page.getByLabel("Email address").fill("operator@stats.test");
+    await page.getByLabel("Password").fill("password1");
+    await press(page, "Create account");
+    await alert(page, "too easy to guess");
+    await checkView(page, "link-setup");
+    await page.getByLabel("Password").fill(password);
+    await press(page, "Create account");
+    await heading(page, "Welcome to Ringtail");
+    assert.equal(page.url(), `${node.url}/`);
+    await checkView(page, "home-first-use");
+    assert.equal((await node.api("GET", "/api/v1/users")).users[0].operator, true);
+
+    await page.goto(node.setupUrl);
+    await heading(page, "This link is no longer valid");
+    await checkView(page, "link-invalid");
+    await close();
+  });
+
+  test("a merchant gets from the sign-up page to the first counted visit", async (t) => {
+    const email = "owner@first-shop.test";
+    const { page, problems, close } = await chromium.merchant({ timezoneId: "America/Chicago" });
+    let clicks = 0;
+    await page.exposeFunction("countClick", () => clicks++);
+    await page.addInitScript(() => addEventListener("click", () => window.countClick(), true));
+    const started = performance.now();
+
+    await page.goto(`${node.url}/-/sign-up`);
+    await page.getByLabel("Email address").fill(email);
+    await press(page, "Continue");
+    await heading(page, "Check your inbox");
+    const link = await smtp.nextLink(email);
+    await page.goto(link);
+    await page.getByLabel("Password").fill(password);
+    await press(page, "Create account");
+    await page.getByLabel("Website address").fill("https://www.First-Shop.test:8443/products/scarf?utm_source=mail");
+    await press(page, "Add site");
+    await page.waitForURL(`${node.url}/first-shop.test/-/setup`);
+
+    const snippet = await page.locator("code", { hasText: "<script" }).first().innerText();
+    const shop = await startSite("first-shop.test", () => `<!doctype html><html><head>${snippet}</head><body>Shop</body></html>`);
+    t.after(shop.stop);
+    const visitor = await chromium.visitor();
+    await (await visitor.newPage()).goto(shop.url);
+    await page.getByRole("link", { name: /open (the )?dashboard/i }).click();
+    await page.getByTestId("realtime-count").getByText("1", { exact: true }).waitFor();
+    t.diagnostic(`${clicks} clicks, one mailed link, three typed fields and ${((performance.now() - started) / 1_000).toFixed(1)} s`);
+
+    assert.equal((await node.api("GET", "/api/v1/sites/first-shop.test")).timezone, "America/Chicago");
+    assert.deepEqual((await node.query({ site_id: "first-shop.test", metrics: ["visitors"], date_range: "day" })).results[0].metrics, [1]);
+    const unexpected = problems.filter((problem) => !problem.includes("401"));
+    assert.deepEqual(unexpected, [], "only the check for a session fails");
+    await page.goto(link);
+    await heading(page, "This link is no longer valid");
+    await Promise.all([visitor.close(), close()]);
+  });
+
+  test("a mailed link resets a password once, and the form does not reveal whether an account exists", async () => {
+    const email = "forgetful@shop.test";
+    await addUser(node, email);
+    const { page, close } = await chromium.merchant();
+    await page.goto(node.url);
+    await heading(page, "Sign in to Ringtail");
+    await checkView(page, "sign-in");
+    await page.getByRole("link", { name: "Create an account" }).click();
+    await heading(page, "Create your account");
+    await checkView(page, "sign-up");
+    await page.goBack();
+    await page.getByRole("link", { name: "Forgot your password?" }).click();
+    await heading(page, "Reset your password");
+    for (const address of ["unknown@shop.test", email]) {
+      await page.getByLabel("Email address").fill(address);
+      await press(page, "Send link");
+      await page.getByText(`If ${address} has an account`).waitFor();
+      if (address !== email) await press(page, "Use a different address");
+    }
+    await checkView(page, "forgot-password-sent");
+
+    const link = await smtp.nextLink(email);
+    await page.goto(link);
+    await page.getByLabel("New password").fill("another quiet harbour 12");
+    await checkView(page, "link-reset");
+    await press(page, "Save password");
+    await heading(page, "Welcome to Ringtail");
+    await page.context().clearCookies();
+    await page.goto(link);
+    await heading(page, "This link is no longer valid");
+    await page.getByRole("link", { name: "Sign in" }).click();
+    await submitSignIn(page, email);
+    await alert(page, "The email address or password is incorrect.");
+    await submitSignIn(page, email, "another quiet harbour 12");
+    await heading(page, "Welcome to Ringtail");
+    await close();
+  });
+
+  test("an international address becomes a domain, and invalid or known addresses are explained", async () => {
+    await addUser(node, "books@shop.test");
+    const { page, close } = await chromium.merchant();
+    await signIn(page, node, "books@shop.test");
+    const add = async (address) => {
+      await page.goto(`${node.url}/-/sites/new`);
+      await page.getByLabel("Website address").fill(address);
+      await press(page, "Add site");
+    };
+    await add("javascript:alert(1)");
+    await alert(page, "Enter a web address");
+    await add("bücher.test/neu");
+    await page.waitForURL(`${node.url}/xn--bcher-kva.test/-/setup`);
+    await add("http://www.bücher.test");
+    await page.getByText("You already have access to xn--bcher-kva.test.").waitFor();
+    await checkView(page, "new-site");
+    await close();
+  });
+
+  test("a DNS record proves a domain that another team has added", async () => {
+    const [earlier, owner] = [await chromium.merchant(), await chromium.merchant()];
+    const { page } = owner;
+    await Promise.all(["earlier@shop.test", "owner@claimed.test"].map((email) => addUser(node, email)));
+    const earlierApi = await signIn(earlier.page, node, "earlier@shop.test");
+    await earlierApi("POST", "/api/v1/sites", { domain: "claimed.test" });
+    const ownerApi = await signIn(page, node, "owner@claimed.test");
+
+    await page.goto(node.url);
+    await page.getByLabel("Website address").fill("claimed.test");
+    await press(page, "Add site");
+    await press(page, "Verify and add site");
+    await alert(page, "The verification code was not found");
+    await checkView(page, "new-site-proof");
+    await dns.publish({ [await copyField(page, "DNS record")]: await copyField(page, "Verification code") });
+    await press(page, "Verify and add site");
+    await page.waitForURL(`${node.url}/claimed.test/-/setup`);
+    assert.equal((await ownerApi("GET", "/api/v1/sites/claimed.test")).role, "owner");
+    assert.match((await earlierApi("GET", "/api/v1/sites")).sites[0].domain, /\.invalid$/);
+    await Promise.all([earlier.close(), owner.close()]);
+  });
+
+  test("a copied invitation sends a new user to the sign-up page, which confirms the address", async () => {
+    const team = await node.post("/api/v1/teams", { name: "Shop" });
+    const { url } = await node.post(`/api/v1/teams/${team.id}/invitations`, { role: "owner" });
+    const { page, close } = await chromium.merchant();
+    await page.goto(url);
+    await page.getByText("and then open this invitation again").waitFor();
+    await page.getByRole("link", { name: "Create an account" }).click();
+    await heading(page, "Create your account");
+    await page.getByLabel("Email address").fill("invited@shop.test");
+    await press(page, "Continue");
+    await page.goto(await smtp.nextLink("invited@shop.test"));
+    await page.getByLabel("Password").fill(password);
+    await checkView(page, "link-sign-up");
+    await press(page, "Create account");
+    await heading(page, "Add site");
+    await page.goto(url);
+    await press(page, "Accept invitation");
+    await page.waitForURL(`${node.url}/`);
+    assert.equal((await node.api("GET", `/api/v1/teams/${team.id}/members`)).members[0].email, "invited@shop.test");
+    await close();
+  });
+
+  test("each first view transfers at most 120 kB", async (t) => {
+    await addUser(node, "size@shop.test");
+    const setup = await chromium.merchant();
+    await (await signIn(setup.page, node, "size@shop.test"))("POST", "/api/v1/sites", { domain: "size.test" });
+    const signedIn = { storageState: await setup.page.context().storageState() };
+    await setup.close();
+    const user_agent = "Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/131.0.0.0 Safari/537.36";
+    const event = { name: "pageview", url: "https://size.test/", referrer: "https://www.google.com/", ip: "81.2.69.142", user_agent };
+    await node.post("/api/v1/events", { site: "size.test", events: [event] });
+
+    for (const [name, path, options, selectors] of [
+      ["sign-in", "/", {}, ["form"]],
+      ["home", "/", signedIn, ["table"]],
+      // In a tall window, the map and the flags also load.
+      ["dashboard", "/size.test?period=day", { ...signedIn, viewport: { width: 1280, height: 2400 } }, ["canvas", ".map svg", ".is-flag"]],
+    ]) {
+      const { page, idle, close } = await chromium.merchant(options);
+      await page.goto(node.url + path);
+      for (const selector of selectors) await page.locator(selector).first().waitFor();
+      await idle();
+      const bytes = await page.evaluate(() =>
+        [...performance.getEntriesByType("navigation"), ...performance.getEntriesByType("resource")]
+          .filter(({ name }) => !name.includes("/api/"))
+          .reduce((sum, entry) => sum + entry.encodedBodySize, 0),
+      );
+      t.diagnostic(`${name}: ${(bytes / 1_000).toFixed(1)} kB`);
+      assert.ok(bytes > 10_000 && bytes <= 120_000, `${name} transfers ${bytes} bytes`);
+      await close();
+    }
+  });
+});

@@ -1,0 +1,146 @@
+// Single sign-on against a local OpenID Connect provider.
+import assert from "node:assert/strict";
+import { after, before, describe, test } from "node:test";
+import { addUser, authenticator, password, sessionApi, signIn } from "./support/accounts.mjs";
+import { chromium } from "./support/browser.mjs";
+import { freePort, startNode } from "./support/node.mjs";
+import { startProvider } from "./support/oidc.mjs";
+import { startSite } from "./support/site.mjs";
+import { alert, checkView, heading, press } from "./support/views.mjs";
+
+describe("single sign-on", () => {
+  let provider, node, creatingPort;
+
+  before(async () => {
+    const port = await freePort();
+    creatingPort = await freePort();
+    provider = await startProvider([port, creatingPort].map((port) => `http://127.0.0.1:${port}`));
+    node = await startNode({ port, settings: provider.settings });
+    await Promise.all(["known@shop.test", "unverified@shop.test"].map((email) => addUser(node, email)));
+  });
+
+  after(() => Promise.all([node?.kill(), provider?.stop()]));
+
+  const start = (page) => page.getByRole("link", { name: "Continue with Example ID" }).click();
+  const assertSignedOut = (page) => assert.rejects(sessionApi(page, node)("GET", "/api/v1/session"), /401/);
+
+  async function logIn(page, email) {
+    await page.getByLabel("User").fill(email);
+    await press(page, "Continue");
+  }
+
+  test("a known user returns to the requested page", async () => {
+    const { page, close } = await chromium.merchant();
+    await page.goto(`${node.url}/-/account/sessions`);
+    await start(page);
+    await logIn(page, "known@shop.test");
+    await page.getByText("This device").waitFor();
+    assert.equal(page.url(), `${node.url}/-/account/sessions`);
+    await close();
+  });
+
+  for (const email of ["unverified@shop.test", "unknown@shop.test"]) {
+    test(`${email} is not signed in`, async () => {
+      const { page, close } = await chromium.merchant();
+      await page.goto(node.url);
+      await start(page);
+      await logIn(page, email);
+      await alert(page, "No account matches your email address");
+      await checkView(page, "sign-in-sso");
+      await assertSignedOut(page);
+      await close();
+    });
+  }
+
+  test("a response with another state, or for another browser, is rejected", async () => {
+    const [first, second] = [await chromium.merchant(), await chromium.merchant()];
+    const authorization = async ({ page }) =>
+      new URL((await page.request.get(`${node.url}/api/v1/sso`, { maxRedirects: 0 })).headers().location);
+
+    const changed = await authorization(first);
+    changed.searchParams.set("state", "another-state");
+    await first.page.goto(changed.href);
+    await logIn(first.page, "known@shop.test");
+    await alert(first.page, "Single sign-on failed");
+    await assertSignedOut(first.page);
+
+    await second.page.goto((await authorization(first)).href);
+    await logIn(second.page, "known@shop.test");
+    await alert(second.page, "Single sign-on failed");
+    await assertSignedOut(second.page);
+    await Promise.all([first.close(), second.close()]);
+  });
+
+  test("`next` cannot name another host", async (t) => {
+    const other = await startSite("other.test", () => "Another site");
+    t.after(other.stop);
+    const { host } = new URL(other.url);
+    const { page, requested, close } = await chromium.merchant();
+    for (const next of [other.url, `//${host}`, `/\\${host}`, `/\t/${host}`]) {
+      await page.context().clearCookies();
+      await page.goto(`${node.url}/api/v1/sso?next=${encodeURIComponent(next)}`);
+      await logIn(page, "known@shop.test");
+      await heading(page, "Welcome to Ringtail");
+      assert.equal(page.url(), `${node.url}/`, next);
+    }
+    assert.ok(requested.every((url) => new URL(url).hostname === "127.0.0.1"));
+    await close();
+  });
+
+  test("an account with a second factor still needs its code", async () => {
+    const email = "totp@shop.test";
+    await addUser(node, email);
+    const { page, close } = await chromium.merchant();
+    const api = await signIn(page, node, email);
+    const nextCode = authenticator((await api("POST", "/api/v1/account/totp", { password })).secret);
+    const usedCode = nextCode();
+    await api("POST", "/api/v1/account/totp/enable", { totp: usedCode });
+    await page.context().clearCookies();
+
+    await page.goto(`${node.url}/-/teams`);
+    await start(page);
+    await logIn(page, email);
+    await page.getByLabel("Authentication code").fill(usedCode);
+    await press(page, "Verify");
+    await alert(page, "The code is incorrect");
+    await assertSignedOut(page);
+    const link = page.url();
+    await page.getByLabel("Authentication code").fill(nextCode());
+    await press(page, "Verify");
+    await heading(page, "Your teams");
+    await page.goto(link);
+    await heading(page, "This link is no longer valid");
+    await close();
+  });
+
+  test("an invitation survives the visit to the provider, without appearing in a request URL", async () => {
+    const team = await node.post("/api/v1/teams", { name: "Shop" });
+    const { url } = await node.post(`/api/v1/teams/${team.id}/invitations`, { role: "owner" });
+    const { page, requested, close } = await chromium.merchant();
+    await page.goto(url);
+    await heading(page, "You are invited");
+    await press(page, "Sign in");
+    await start(page);
+    await logIn(page, "known@shop.test");
+    await press(page, "Accept invitation");
+    await page.waitForURL(`${node.url}/`);
+    assert.equal((await sessionApi(page, node)("GET", `/api/v1/teams/${team.id}`)).role, "owner");
+    assert.ok(requested.every((request) => !request.split("#")[0].includes(new URL(url).hash.slice(1))));
+    await close();
+  });
+
+  test("a node that creates accounts admits a new user, who can then set a password", async (t) => {
+    const creating = await startNode({ port: creatingPort, settings: { ...provider.settings, RINGTAIL_OIDC_CREATES_ACCOUNTS: "true" } });
+    t.after(creating.kill);
+    await addUser(creating, "operator@stats.test", { operator: true });
+    const { page, close } = await chromium.merchant();
+    await page.goto(`${creating.url}/-/account/security`);
+    await start(page);
+    await logIn(page, "new@shop.test");
+    await page.getByLabel("New password").fill(password);
+    await press(page, "Set password");
+    await page.getByLabel("Current password").waitFor();
+    await signIn(page, creating, "new@shop.test");
+    await close();
+  });
+});
