@@ -27,6 +27,27 @@ describe("an account", () => {
     return { ...browser, api };
   }
 
+  test("passwords are masked and can be pasted, and every page offers to sign out", async () => {
+    const email = "paste@shop.test";
+    const { page, api, close } = await open(email, "/");
+    await api("POST", "/api/v1/sites", { domain: "paste.test" });
+    for (const path of ["/", "/paste.test", "/paste.test/-/settings/general", "/-/account"]) {
+      await page.goto(node.url + path);
+      await chooseFromMenu(page, "Sign out");
+      await heading(page, "Sign in to Ringtail");
+      const [address, secret] = ["Email address", "Password"].map((name) => page.getByLabel(name, { exact: true }));
+      assert.deepEqual([await secret.getAttribute("type"), await secret.getAttribute("autocomplete")], ["password", "current-password"]);
+      await address.fill(password);
+      await address.press("Control+a");
+      await address.press("Control+x");
+      await secret.press("Control+v");
+      await address.fill(email);
+      await secret.press("Enter");
+      await page.getByRole("button", { name: "Account menu" }).waitFor();
+    }
+    await close();
+  });
+
   test("signing in returns to the requested page, but never to another host", async (t) => {
     const other = await startSite("other.test", () => "Another site");
     t.after(other.stop);

@@ -31,10 +31,12 @@ describe("the lists of the dashboard", () => {
     await rows(page, "pages").nth(8).waitFor();
 
     await panel(page, "places").getByRole("button", { name: "Search in Countries" }).click();
-    await page.keyboard.type("zealand");
+    const [code] = (await node.query({ ...query, dimensions: ["visit:country"], pagination: { limit: 1, offset: 20 } })).results[0]
+      .dimensions;
+    await page.keyboard.type(new Intl.DisplayNames("en-GB", { type: "region" }).of(code).toLowerCase());
     await row(page, "places", "US").waitFor({ state: "detached" });
     await idle();
-    assert.deepEqual(await rows(page, "places").evaluateAll((rows) => rows.map((row) => row.dataset.value)), ["NZ"]);
+    assert.deepEqual(await rows(page, "places").evaluateAll((rows) => rows.map((row) => row.dataset.value)), [code]);
     assert.deepEqual(problems, []);
     await close();
   });

@@ -71,7 +71,7 @@ describe("sales", () => {
     await waitForText(cell(page, "goals", "Purchase", "visitors"), "2");
 
     await page.getByTestId("panel-goals").getByLabel("Properties").selectOption({ label: "product" });
-    await waitForText(cell(page, "goals", "Scarf", "sales"), "€30.00");
+    await waitForText(cell(page, "goals", "Scarf", "sales"), "€30");
     await row(page, "goals", "Scarf").click();
     await page.getByTestId("filter").filter({ hasText: "Visits with property product Scarf" }).waitFor();
     await waitForText(headline(page, "visitors"), "1");
@@ -82,7 +82,7 @@ describe("sales", () => {
   test("filtering by a product shows only its own sales", async () => {
     const { page, close } = await open();
     await page.getByTestId("panel-goals").getByLabel("Properties").selectOption({ label: "product" });
-    await waitForText(cell(page, "goals", "Scarf", "sales"), "€60.00");
+    await waitForText(cell(page, "goals", "Scarf", "sales"), "€60");
     await row(page, "goals", "Scarf").click();
     await waitForText(headline(page, "buyers"), "2");
     await waitForText(headline(page, "sales"), "€60.00");

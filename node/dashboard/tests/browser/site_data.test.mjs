@@ -4,6 +4,7 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
+import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { card, confirm } from "./support/controls.mjs";
 import { startStaff, userAgent } from "./support/staff.mjs";
@@ -100,6 +101,16 @@ describe("the data of a site", () => {
     assert.equal(await staff.total("both.test", "pageviews"), 30);
   });
 
+  test("a real log gives the same counts as on the command line", async () => {
+    await openData("semicomplete.com");
+    const file = fileURLToPath(new URL("../../../../ops/sample/access.log.gz", import.meta.url));
+    const cli = (...options) => staff.node.cli("import", "access-log", "--site", "semicomplete.com", ...options, file);
+    const expected = await cli("--dry-run");
+    await run(file);
+    assert.deepEqual([await count("Lines read"), await count("Page views imported")], [expected.lines, expected.accepted]);
+    assert.equal((await cli()).duplicates, expected.lines);
+  });
+
   test("an import survives a lost response, can be stopped, and continues where it stopped", async () => {
     await openData("large.test");
     const file = await write("large.log", lines(0, 200, "p".repeat(25_000)));
@@ -132,7 +143,7 @@ describe("the data of a site", () => {
     await run(await write("logs.zip", "PK\x03\x04rest"), "Import", "logs.zip is an archive");
     await run(await write("cut.gz", gzipSync(lines(0, 50)).subarray(0, 200)), "Import", "cut.gz could not be read to its end");
     await run(await write("other.log", "other.test:443 " + lines(0, 1)), "Preview", "page views only for other hosts");
-    await page.getByText("More options").click();
+    await page.getByText("More options", { exact: true }).click();
     await page.getByRole("switch", { name: "Count all hosts" }).click();
     await run(join(folder, "other.log"));
     await page.getByLabel("Line format").fill('%t|%h|%r|%>s|"%{User-Agent}i"');

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { json } from "node:stream/consumers";
 import { after, before, describe, test } from "node:test";
+import { chromium } from "./support/browser.mjs";
 import { card, chooseAction, confirm, copyable, flip, saveField } from "./support/controls.mjs";
 import { startSmtp } from "./support/smtp.mjs";
 import { startStaff } from "./support/staff.mjs";
@@ -320,6 +321,25 @@ describe("the settings of a site", () => {
     await viewer.page.getByRole("dialog").getByRole("button", { name: "Leave site" }).click();
     await viewer.page.waitForURL(staff.node.url + "/");
     assert.deepEqual((await staff.node.api("GET", `${path}/members`)).members, []);
+  });
+
+  test("an operator can move a site to any team, and mail a transfer invitation", async () => {
+    await staff.viewer.api("POST", "/api/v1/teams", { name: "Agency" });
+    await staff.node.post("/api/v1/sites", { domain: "teamless.test" });
+    const { page, close } = await chromium.merchant();
+    await page.goto(`${staff.node.url}/teamless.test/-/settings/ownership#token=${staff.node.token}`);
+    await page.getByLabel("Search teams").fill("agen");
+    await page.getByRole("listitem").filter({ hasText: staff.owner.email }).waitFor({ state: "detached" });
+    await page.waitForFunction(() => !document.querySelector(".is-loading"));
+    await confirm(page, "Move here “Agency”", "Move site");
+    assert.equal((await staff.viewer.api("GET", "/api/v1/sites/teamless.test")).role, "owner");
+    await button("Start transfer", page).click();
+    await page.getByLabel("Email address").fill(staff.editor.email);
+    await button("Send invitation", page).click();
+    await page.getByText("The invitation was sent").waitFor();
+    const token = new URL(await smtp.nextLink(staff.editor.email)).hash.slice(1);
+    assert.equal((await staff.node.post("/api/v1/account-links/inspect", { token })).offer.transfer, true);
+    await close();
   });
 
   test("a site can be renamed, moved to another team, handed to another person and deleted", async () => {

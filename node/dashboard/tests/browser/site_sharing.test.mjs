@@ -49,7 +49,7 @@ describe("sharing a dashboard", () => {
 
   test("a link with a password opens only with that password, until it is revoked", async () => {
     await staff.owner.open(`/${domain}`);
-    await page.getByRole("button", { name: "Share" }).click();
+    await page.getByRole("button", { name: "Share", exact: true }).click();
     await page.getByLabel("Who is it for?").fill(hostileName);
     await page.getByLabel("Expires").selectOption("In 7 days");
     await page.getByLabel("Password (optional)").fill("amber ladder comet");

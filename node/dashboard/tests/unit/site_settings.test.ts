@@ -36,7 +36,7 @@ test("loopback hosts are recognized", () =>
 test("the difference lists only changed numbers", () => {
   const rows = [
     { dimensions: ["/a"], before: [2, 50, 7], after: [2, 40, 8], is_changed: true },
-    { dimensions: ["/b"], before: null, after: [1, null, 1], is_changed: true },
+    { dimensions: ["/b"], before: null, after: [1, 100, 1], is_changed: true },
   ];
   expect(changesOf({ metrics: ["visitors", "bounce_rate", "bounces"], rows })).toEqual([
     { value: "/a", metric: "bounce_rate", before: 50, after: 40 },

@@ -13,8 +13,12 @@ const pageSize = 50;
 /** The number of entries that the node keeps. */
 const entriesMax = 10_000;
 
-const matches = ({ who, what, why, refused }: AuditEntryDocument, search: string): boolean =>
-  [who, what, why, refused].join("\n").toLowerCase().includes(search.toLowerCase());
+/** Returns the explanation of an entry, starting with the names behind its ids. */
+const details = ({ names = {}, who, why, refused }: AuditEntryDocument): string =>
+  [...Object.entries(names).map(([id, name]) => `${id}: ${name}`), who, why, refused].filter(Boolean).join(" · ");
+
+const matches = (entry: AuditEntryDocument, search: string): boolean =>
+  `${entry.what}\n${details(entry)}`.toLowerCase().includes(search.toLowerCase());
 
 export function AuditLog() {
   const client = useClient();
@@ -38,7 +42,7 @@ export function AuditLog() {
                 {entry.refused !== null && <Tag tone="danger">{text.refused}</Tag>}
               </>
             }
-            detail={<Name>{[formatDateTime(entry.at), entry.who, entry.why, entry.refused].filter(Boolean).join(" · ")}</Name>}
+            detail={<Name>{`${formatDateTime(entry.at)} · ${details(entry)}`}</Name>}
           />
         )}
       </PagedList>

@@ -146,6 +146,7 @@ export type ArchiveRunDocument = {
 export type AuditEntryDocument = {
   at: ApiTime;
   index: number;
+  names?: Record<string, string>;
   refused: string | null;
   what: string;
   who: string;

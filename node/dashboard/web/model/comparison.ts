@@ -33,13 +33,15 @@ export function pairLabels(labels: string[], available: string[], range: Range, 
 }
 
 /** Fewer visitors or buyers than this are too few to call a change good or bad. */
-const sampleMin = 20;
+const sampleMin = 30;
+/** A significant change of a row also needs at least this many. */
+const significantMin = 20;
 
 export const isLargeSample = (before: number, after: number): boolean => Math.max(before, after) >= sampleMin;
 
 /** Returns whether two counts differ by more than chance explains, which is two standard deviations of a Poisson count. */
 export const isSignificant = (before: number, after: number): boolean =>
-  isLargeSample(before, after) && Math.abs(after - before) > 2 * Math.sqrt(before + after);
+  Math.max(before, after) >= significantMin && Math.abs(after - before) > 2 * Math.sqrt(before + after);
 
 /** Returns the change in one currency, in percent of the earlier amount's magnitude. Returns `null` if the earlier amount is zero. */
 export function moneyChange(before: Value | undefined, after: Value | undefined, currency: string | null): number | null {

@@ -28,14 +28,17 @@ export interface Change {
   after: Value;
 }
 
-/** Returns one entry for each changed number. A count is zero in a version that lacks the row. */
+/** Returns one entry for each changed number. If a version lacks a row, its counts are zero and its means are not compared. */
 export function changesOf(diff: Pick<DiffDocument, "metrics" | "rows"> | undefined): Change[] {
   const compared = (Object.keys(diffMetrics) as DiffMetric[]).filter((metric) => diff?.metrics.includes(metric));
   return (diff?.rows ?? []).flatMap((row) =>
     compared.flatMap((metric) => {
       const cell = (cells: Value[] | null): Value => cells?.[diff!.metrics.indexOf(metric)] ?? (diffMetrics[metric] === "count" ? 0 : null);
       const [before, after] = [cell(row.before), cell(row.after)];
-      return JSON.stringify(before) === JSON.stringify(after) ? [] : [{ value: row.dimensions[0] ?? "", metric, before, after }];
+      const isComparable = (row.before && row.after) || diffMetrics[metric] === "count" || diffMetrics[metric] === "money";
+      return !isComparable || JSON.stringify(before) === JSON.stringify(after)
+        ? []
+        : [{ value: row.dimensions[0] ?? "", metric, before, after }];
     }),
   );
 }

@@ -1,4 +1,4 @@
-// Explains why an event or a log line was not counted, and what to do about it.
+// The reasons for ignoring an event or a log line, and their remedies.
 
 import { localized } from "../text/language";
 

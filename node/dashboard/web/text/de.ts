@@ -149,6 +149,7 @@ export const de: Texts = {
     estimate: (formatMargin) => `geschätzt, ${formatMargin} in 19 von 20 Fällen`,
     overTime: (metric) => `${metric} im Verlauf`,
     chart: (metric) => `${metric} im Verlauf. Pfeiltasten lesen einzelne Werte.`,
+    incomplete: "Bisher",
     soFar: " bisher",
   },
   dimensions: {

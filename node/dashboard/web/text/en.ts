@@ -143,6 +143,7 @@ export const en = {
     estimate: (formatMargin: string) => `Estimate, ${formatMargin} at 95% confidence`,
     overTime: (metric: string) => `${metric} over time`,
     chart: (metric: string) => `${metric} over time. Use the arrow keys to read each value.`,
+    incomplete: "So far",
     soFar: " so far",
   },
   dimensions: {

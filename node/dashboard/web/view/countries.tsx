@@ -6,7 +6,7 @@ import { type Column, countsMatchingEvents, panels } from "../model/panels";
 import { numberOf } from "../model/values";
 import { text } from "../text";
 import { Show } from "./conditional";
-import { Panel } from "./panel";
+import { isPhone, Panel } from "./panel";
 import { filtersOf, type PanelProps } from "./query_context";
 import { createReport } from "./report";
 
@@ -30,7 +30,9 @@ export function CountriesPanel(props: PanelProps) {
       isWide
       ref={(card) => observer.observe(card)}
       showsFlags={isNear()}
-      renderVisual={(dimension, column) => (dimension === country && isNear() ? <Countries {...props} column={column} /> : null)}
+      renderVisual={(dimension, column) =>
+        dimension === country && isNear() && !isPhone ? <Countries {...props} column={column} /> : null
+      }
     />
   );
 }

@@ -12,6 +12,8 @@ export function Legend(props: {
   today: Day;
   /** The typical error of the forecast, or `null` if no expected range is drawn. */
   error: number | null;
+  /** Whether the line ends in an incomplete bucket, which is dotted. */
+  isIncomplete: boolean;
   /** Whether the chart shows future buckets. */
   isAhead: boolean;
 }) {
@@ -30,6 +32,11 @@ export function Legend(props: {
             <span class="swatch is-before" /> {days(before(), props.today)}
           </span>
         )}
+      </Show>
+      <Show when={props.isIncomplete}>
+        <span>
+          <span class="swatch is-incomplete" /> {text.metrics.incomplete}
+        </span>
       </Show>
       <Show when={props.isAhead}>
         <span>

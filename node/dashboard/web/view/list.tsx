@@ -13,7 +13,7 @@ import { ValueIcon } from "./value_icon";
 
 const { columns: names } = text.panels;
 
-/** With more number columns than this, a narrow card puts them below the row's name. */
+/** With more number columns than this, a narrow card puts them below the row's name. It always does so for page paths. */
 const inlineNumbersMax = 3;
 
 interface ListContext {
@@ -45,7 +45,7 @@ export function List(
   const numbers = (): number => props.columns.length + Number(showsShare(props)) + Number(props.isCompared);
   return (
     <div class="list-frame">
-      <table class="list" classList={{ "is-wide": numbers() > inlineNumbersMax, "is-widest": numbers() > inlineNumbersMax + 2 }}>
+      <table class="list" classList={{ "is-wide": numbers() > inlineNumbersMax || props.dimension.endsWith("page") }}>
         <thead>
           <tr>
             <th scope="col">{props.columns[0]?.name === "orders" ? text.panels.product : dimensionLabel(props.dimension)}</th>

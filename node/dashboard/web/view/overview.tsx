@@ -227,6 +227,7 @@ export function Overview(props: {
           before={series() && hasComparison(series()!) ? props.before : null}
           today={props.today}
           error={overlaid() && !hasBars() ? (forecast.response()?.error?.relative ?? null) : null}
+          isIncomplete={!hasBars() && !!series()?.incompleteIndex}
           isAhead={overlaid()?.expected.forecastStart != null}
         />
         <Show when={!seriesReport.error() && forecastQuery()}>

@@ -15,8 +15,9 @@ import { Progress } from "./progress";
 import type { PanelProps } from "./query_context";
 import { Tabs } from "./tabs";
 
-/** A row takes two lines on a phone, so fewer are shown there. */
-const initialRows = matchMedia("(max-width: 480px)").matches ? 5 : 9;
+/** A row takes two lines on a phone, so the page shows fewer rows and no map there. */
+export const isPhone = matchMedia("(max-width: 480px)").matches;
+const initialRows = isPhone ? 5 : 9;
 const rowsPerPage = 50;
 const typingPauseMs = 250;
 /** The value of the menu's last option. No dimension has this name. */

@@ -49,7 +49,7 @@ export const byCount = (counts: Record<string, number>): [string, number][] => O
 /** Reasons that do not show that a log has page views of this site. */
 const nonSiteReasons = ["other_host", "blank", "comment", "malformed", "not_a_pageview", "too_long"];
 
-/** Returns why a finished import is probably not what the user wanted, or `null` if it looks right. */
+/** Returns the warning for a finished import, or `null` if it needs none. */
 export function importWarning(counts: ImportCounts): "other_hosts" | "unparsed" | null {
   const dropped = (...reasons: string[]): number => reasons.reduce((sum, reason) => sum + (counts.dropped[reason] ?? 0), 0);
   const known = counts.duplicates + counts.unreported;

@@ -88,7 +88,9 @@ function TimeZone(props: SectionProps) {
         <Notice>{text.zone.changing(formatShare(generations.value()?.next?.progress ?? 1, 1), props.site.timezone)}</Notice>
       </Show>
       <Form submit={appText.save} done={appText.saved} onSubmit={save}>
-        <TimeZoneSelect label={text.zone.label} value={zone()} onChange={setZone} />
+        <div class="control" data-unchanged={zone() === props.site.timezone}>
+          <TimeZoneSelect label={text.zone.label} value={zone()} onChange={setZone} />
+        </div>
       </Form>
     </Card>
   );

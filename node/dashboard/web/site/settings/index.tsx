@@ -59,7 +59,11 @@ export default function Settings(props: { site: Site; section: string; onSite: (
   );
   const save: SectionProps["save"] = async (body) => {
     refresh.abort();
-    const site = await client.request<Site>("PATCH", sitePath(props.site.domain), { body });
+    const site = await client.request<Site>("PATCH", sitePath(props.site.domain), { body }).catch((error: unknown) => {
+      // The message appears below its field, so it does not need the field's name in the API.
+      if (error instanceof Error) error.message = error.message.replace(/^\w+ is not valid: /, "");
+      throw error;
+    });
     props.onSite(site);
     return site;
   };

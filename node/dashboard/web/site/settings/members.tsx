@@ -18,7 +18,7 @@ import { membersText as text } from "./text/access";
 export function SiteMembers(props: SectionProps) {
   const client = useClient();
   const [isLeaving, setLeaving] = createSignal(false);
-  // If the request fails, the page keeps the former role, and the server rejects what that role no longer allows.
+  // If the request fails, the page keeps the former role. The server still enforces the new one.
   const reloadSite = (): void => void client.request<Site>("GET", sitePath(props.site.domain)).then(props.onSite, () => undefined);
   return (
     <>

@@ -47,7 +47,15 @@ function Retention(props: SectionProps) {
         done={isShorter() ? undefined : appText.saved}
         onSubmit={async () => (isShorter() ? setConfirming(true) : save())}
       >
-        <Field label={text.retention.label} hint={text.retention.hint} type="number" min={1} value={draft()} onInput={setDraft} />
+        <Field
+          label={text.retention.label}
+          hint={text.retention.hint}
+          type="number"
+          min={1}
+          data-unchanged={days() === props.site.archive_days}
+          value={draft()}
+          onInput={setDraft}
+        />
       </Form>
       <Show when={isConfirming()}>
         <Confirm

@@ -56,7 +56,9 @@ export function Reprocessing(props: SectionProps) {
                 <Notice>{text.changingZone}</Notice>
               </Match>
               <Match when={all().next}>{(next) => <Build next={next()} onStep={step} />}</Match>
-              <Match when={all().former}>{(former) => <Former former={former()} onStep={step} />}</Match>
+              <Match when={all().former}>
+                {(former) => <Former former={former()} isNewer={former().generation > all().serving.generation} onStep={step} />}
+              </Match>
             </Switch>
           </Card>
           <Show when={!isZoneChange(all()) && (all().next ? all().next?.is_complete : all().former)}>
@@ -144,12 +146,13 @@ function Build(props: { next: NextGenerationDocument; onStep: (step: Step) => Pr
   );
 }
 
-function Former(props: { former: GenerationDocument; onStep: (step: Step) => Promise<void> }) {
+/** After an undo, the version that is kept is the newer one. */
+function Former(props: { former: GenerationDocument; isNewer: boolean; onStep: (step: Step) => Promise<void> }) {
   return (
     <>
       <Notice>{text.kept(nameOf(props.former))}</Notice>
       <div class="actions">
-        <ActionButton onClick={() => props.onStep("undo")}>{text.undo}</ActionButton>
+        <ActionButton onClick={() => props.onStep("undo")}>{props.isNewer ? text.switch : text.undo}</ActionButton>
         <ConfirmButton button={text.accept} title={text.accept} confirm={text.accept} onConfirm={() => props.onStep("accept")}>
           <p>{text.acceptHint(nameOf(props.former))}</p>
         </ConfirmButton>

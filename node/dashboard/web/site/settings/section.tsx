@@ -57,7 +57,8 @@ export function ListSetting(
     actions?: (add: (entry: string) => void) => JSX.Element;
   },
 ) {
-  const [draft, setDraft] = createDraft(() => (props.site[props.name] ?? []).join("\n"));
+  const stored = (): string => (props.site[props.name] ?? []).join("\n");
+  const [draft, setDraft] = createDraft(stored);
   // A page pattern may contain commas.
   const entries = (): string[] => splitList(draft(), props.name !== "excluded_paths");
   const save = async (): Promise<void> => {
@@ -77,6 +78,7 @@ export function ListSetting(
       readonly={props.isForOwners ?? false}
       spellcheck={false}
       autocapitalize="none"
+      data-unchanged={draft() === stored()}
       value={draft()}
       onInput={setDraft}
     />

@@ -21,6 +21,7 @@ export function Tracking(props: SectionProps) {
             type="number"
             min={1}
             max={240}
+            data-unchanged={Number(minutes()) === props.site.visit_timeout_minutes}
             value={minutes()}
             onInput={setMinutes}
             required
