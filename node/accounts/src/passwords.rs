@@ -43,7 +43,11 @@ pub enum PasswordError {
 
 /// The threads that hash passwords with Argon2id, using 19 MiB and two passes. They start on first use.
 #[derive(Default)]
-pub struct PasswordWorkers(OnceLock<SyncSender<Job>>);
+pub struct PasswordWorkers {
+    jobs: OnceLock<SyncSender<Job>>,
+    /// New passwords enter the queue one at a time, so that they cannot crowd out sign-ins.
+    new_password: tokio::sync::Mutex<()>,
+}
 
 impl PasswordWorkers {
     /// Checks that a new password is strong enough, and returns its hash. `context` holds texts such as the user's
@@ -63,7 +67,7 @@ impl PasswordWorkers {
             .iter()
             .flat_map(|text| text.split(['@', '.', ' ']).chain([*text]));
         let words: Vec<String> = words.chain(CONTEXT_WORDS).map(str::to_owned).collect();
-        let password = password.to_owned();
+        let (password, _turn) = (password.to_owned(), self.new_password.lock().await);
         self.run(move || {
             let words: Vec<&str> = words.iter().map(String::as_str).collect();
             match zxcvbn(&password, &words).score() {
@@ -103,7 +107,7 @@ impl PasswordWorkers {
     ) -> Result<T, PasswordError> {
         let (sender, result) = oneshot::channel();
         let job = Box::new(move || drop(sender.send(work())));
-        self.0
+        self.jobs
             .get_or_init(start_threads)
             .try_send(job)
             .map_err(|_| PasswordError::Busy)?;

@@ -13,7 +13,10 @@ use openidconnect::{
     AuthorizationCode, ClientId, ClientSecret, CsrfToken, EndpointMaybeSet, EndpointNotSet,
     EndpointSet, HttpRequest, HttpResponse, IssuerUrl, Nonce, OAuth2TokenResponse as _,
     PkceCodeChallenge, PkceCodeVerifier, RedirectUrl, Scope, TokenResponse as _,
-    core::{CoreAuthenticationFlow, CoreClient, CoreProviderMetadata, CoreUserInfoClaims},
+    core::{
+        CoreAuthenticationFlow, CoreClient, CoreIdToken, CoreIdTokenClaims, CoreProviderMetadata,
+        CoreUserInfoClaims,
+    },
 };
 use reqwest::redirect::Policy;
 use tokio::sync::{Mutex, OnceCell};
@@ -119,7 +122,7 @@ impl SsoClient {
         Ok(url.into())
     }
 
-    /// Exchanges the code, and verifies the signature, issuer, audience, expiry and nonce of the ID token.
+    /// Exchanges the code for an ID token, and returns its verified claims.
     ///
     /// # Errors
     /// Returns a message if the state belongs to another browser, or if a request or a check fails.
@@ -137,12 +140,7 @@ impl SsoClient {
             .await
             .map_err(describe)?;
         let token = tokens.id_token().ok_or("the provider sent no ID token")?;
-        let claims = token
-            .claims(
-                &client.id_token_verifier(),
-                &Nonce::new(derive("nonce", secret)),
-            )
-            .map_err(describe)?;
+        let claims = verified_claims(&client, token, secret)?;
         // Some providers put the address only in their UserInfo response.
         let mut profile = (
             claims.email().cloned(),
@@ -223,6 +221,20 @@ impl SsoClient {
     }
 }
 
+/// Verifies the signature, issuer, audience, expiry and nonce of an ID token.
+fn verified_claims<'a>(
+    client: &ProviderClient,
+    token: &'a CoreIdToken,
+    secret: &str,
+) -> Result<&'a CoreIdTokenClaims, String> {
+    token
+        .claims(
+            &client.id_token_verifier(),
+            &Nonce::new(derive("nonce", secret)),
+        )
+        .map_err(describe)
+}
+
 fn derive(purpose: &str, secret: &str) -> String {
     hash_hex(&format!("{purpose} {secret}"))
 }
@@ -235,4 +247,80 @@ fn verifier(secret: &str) -> PkceCodeVerifier {
 fn describe(error: impl Error) -> String {
     let causes = std::iter::successors(error.source(), |cause| (*cause).source());
     causes.fold(error.to_string(), |text, cause| format!("{text}: {cause}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use openidconnect::{
+        Audience, EmptyAdditionalClaims, StandardClaims, SubjectIdentifier,
+        core::{CoreHmacKey, CoreJwsSigningAlgorithm},
+    };
+    use serde_json::json;
+
+    use super::*;
+
+    const ISSUER: &str = "https://id.test";
+
+    /// Signs a token that differs from a genuine one in `changes`.
+    fn token(key: &str, changes: serde_json::Value) -> CoreIdToken {
+        let (now, subject) = (
+            std::time::SystemTime::now(),
+            SubjectIdentifier::new("7".to_owned()),
+        );
+        let claims = CoreIdTokenClaims::new(
+            IssuerUrl::new(ISSUER.to_owned()).unwrap(),
+            vec![Audience::new("client".to_owned())],
+            (now + Duration::from_secs(600)).into(),
+            now.into(),
+            StandardClaims::new(subject),
+            EmptyAdditionalClaims {},
+        );
+        let mut claims = json!(claims.set_nonce(Some(Nonce::new(derive("nonce", "flow")))));
+        claims
+            .as_object_mut()
+            .unwrap()
+            .extend(changes.as_object().unwrap().clone());
+        let (claims, key) = (
+            serde_json::from_value(claims).unwrap(),
+            CoreHmacKey::new(key),
+        );
+        CoreIdToken::new(
+            claims,
+            &key,
+            CoreJwsSigningAlgorithm::HmacSha256,
+            None,
+            None,
+        )
+        .unwrap()
+    }
+
+    #[test]
+    fn only_a_genuine_id_token_is_accepted() {
+        let provider = json!({"issuer": ISSUER, "authorization_endpoint": ISSUER, "jwks_uri": ISSUER,
+            "response_types_supported": ["code"], "subject_types_supported": ["public"],
+            "id_token_signing_alg_values_supported": ["HS256", "none"]});
+        let provider: CoreProviderMetadata = serde_json::from_value(provider).unwrap();
+        let (id, secret) = (
+            ClientId::new("client".to_owned()),
+            ClientSecret::new("secret".to_owned()),
+        );
+        let client = CoreClient::from_provider_metadata(provider, id, Some(secret));
+        let is_accepted = |token: &CoreIdToken| verified_claims(&client, token, "flow").is_ok();
+        let genuine = token("secret", json!({}));
+        assert!(is_accepted(&genuine) && !is_accepted(&token("other secret", json!({}))));
+        for changes in [
+            json!({"iss": "https://evil.test"}),
+            json!({"aud": "other"}),
+            json!({"exp": 1}),
+            json!({"nonce": "other"}),
+        ] {
+            assert!(!is_accepted(&token("secret", changes.clone())), "{changes}");
+        }
+        // The header is `{"alg":"none"}`.
+        let unsigned = format!(
+            "eyJhbGciOiJub25lIn0.{}.",
+            genuine.to_string().split('.').nth(1).unwrap()
+        );
+        assert!(!is_accepted(&unsigned.parse().unwrap()));
+    }
 }

@@ -221,7 +221,7 @@ pub struct NewUser {
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields, default)]
 pub struct UserPatch {
-    /// A new email address. The user is signed out everywhere.
+    /// A new email address, or the current one to confirm it. The user is signed out everywhere.
     pub email: Option<String>,
     /// Grants or removes the operator's rights.
     pub operator: Option<bool>,

@@ -1,5 +1,7 @@
 //! API keys, sign-in and the audit log.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use crate::{ApiTime, TextId, UserDocument};
@@ -226,4 +228,7 @@ pub struct AuditEntryDocument {
     pub why: String,
     /// Why the change was rejected, or null if it was applied.
     pub refused: Option<String>,
+    /// The current names of the sites, teams and users that the entry mentions, such as `{"site 7": "example.org"}`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub names: BTreeMap<String, String>,
 }

@@ -44,6 +44,9 @@ enum Command {
     Set {
         /// The email address.
         email: String,
+        /// A new address, or the current one to confirm it.
+        #[arg(long, value_name = "EMAIL")]
+        new_email: Option<String>,
         /// Grant or remove the rights of an operator.
         #[arg(long, value_name = "true|false")]
         operator: Option<bool>,
@@ -114,13 +117,14 @@ pub(super) async fn run(
         }
         Command::Set {
             email,
+            new_email,
             operator,
             disabled,
             remove_totp,
             sign_out,
         } => {
             let patch = UserPatch {
-                email: None,
+                email: new_email,
                 operator,
                 disabled,
                 remove_totp,

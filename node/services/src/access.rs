@@ -82,7 +82,7 @@ impl AccessControl {
                 return forbidden("only nodes of the ring may make this call");
             }
             (AccessPolicy::AnyKey | AccessPolicy::SqlSession, ApiCaller::Account(_)) => {
-                return forbidden("this needs a key");
+                return forbidden("this request requires an API key");
             }
             (AccessPolicy::Account, _) => return caller.require_account().map(drop),
             (AccessPolicy::ViewTeam, _) => return team(MemberRole::Viewer),

@@ -144,10 +144,16 @@ impl AccountService {
 
     /// Removes a record. Returns `false` if it was already removed.
     async fn remove<T: ClusterRecord>(&self, id: u64, by: &Actor) -> Result<bool, ApiError> {
+        // The audit log would otherwise show only the id.
+        let name = self
+            .directory()
+            .get::<T>(id)
+            .filter(|_| T::IS_AUDITED)
+            .map(|it| it.record.key().name);
         match self
             .admin
             .metadata
-            .remove_cluster_record::<T>(id, by, AUDIT_REASON)
+            .remove_cluster_record::<T>(id, by, name.as_deref().unwrap_or_default())
             .await
         {
             Ok(()) => Ok(true),
@@ -163,7 +169,7 @@ fn actor_of(user: &Stored<User>) -> Actor {
 }
 
 /// Returns the audit log's name for a person without an account. All of them have one share of the log.
-fn visitor() -> Actor {
+fn anonymous_actor() -> Actor {
     Actor::new("user 0 (not signed in)")
 }
 

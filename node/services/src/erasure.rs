@@ -28,6 +28,10 @@ use crate::{
 
 pub(crate) use job::{ErasureJob, Residue, SEARCHES_MAX, redacted_rules};
 
+/// The number of unfinished deletions of sites beyond which only an operator can start another. The remaining erasures
+/// stay available for people.
+const DELETIONS_MAX: usize = ringtail_metadata::ERASURES_MAX / 4;
+
 /// Erases people and deletes sites.
 #[derive(Clone)]
 pub struct ErasureService {
@@ -93,6 +97,22 @@ impl ErasureService {
                 site.domain
             );
             return Err(ApiError::new(ErrorKind::NotFound, message));
+        }
+        let is_deletion = |it: &&Arc<Erasure>| it.is_open() && it.subject == ErasureSubject::Site;
+        if !caller.is_operator()
+            && self
+                .metadata
+                .view()
+                .erasures()
+                .iter()
+                .filter(is_deletion)
+                .count()
+                >= DELETIONS_MAX
+        {
+            return Err(ApiError::new(
+                ErrorKind::RateLimited,
+                "too many sites are being deleted; try again later",
+            ));
         }
         let site = site.id;
         self.begin(caller, MetadataCommand::DeleteSite { site })

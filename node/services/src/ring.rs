@@ -1,5 +1,6 @@
 //! Ring administration: nodes, group placement, join tokens, and draining and removing nodes.
 
+mod audit_names;
 mod cluster_status;
 mod document;
 mod gauges;
@@ -169,6 +170,7 @@ impl RingAdminService {
         caller.require(Scope::Admin, None)?;
         let records = self.metadata.audit(limit.min(AUDIT_RECORDS_MAX))?;
         let records = records.into_iter().map(|record| AuditEntryDocument {
+            names: audit_names::names_in(&self.access, &format!("{} {}", record.what, record.why)),
             index: record.index.0,
             at: api_time(record.at),
             who: record.who,

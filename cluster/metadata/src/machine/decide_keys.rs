@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use ringtail_proto::{SiteId, UnixMillis};
 
 use crate::{
-    access::key::Key,
+    access::{audit::AuditRecord, key::Key},
     error::MetadataError,
     ids::KeyId,
     machine::{
@@ -46,6 +46,12 @@ impl CommandRules<'_> {
             if let Some(site) = parent.site {
                 evicted = self.key_to_evict(site)?;
             }
+        }
+        if let Some(site) = key
+            .site
+            .filter(|_| AuditRecord::share_of_user(actor).is_some())
+        {
+            evicted = self.key_to_evict(site)?;
         }
         if evicted.is_none() && is_at_limit(self.view.key_count(), max) {
             let revoked = self.view.oldest_revoked_key();

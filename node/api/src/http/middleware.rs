@@ -1,4 +1,4 @@
-//! Middleware for all routes: HEAD support and compression of long text responses.
+//! Middleware: HEAD support, compression of long text responses, and handlers that outlive their connection.
 
 use std::convert::Infallible;
 
@@ -10,11 +10,16 @@ use actix_web::{
         Method,
         header::{self, ContentEncoding, HeaderMap, HeaderValue},
     },
+    middleware::Next,
     web::Bytes,
 };
 use flate2::Compression;
+use ringtail_services::ApiError;
 
-use super::encoding::{gzip, preferred_encoding};
+use super::{
+    HttpError,
+    encoding::{gzip, preferred_encoding},
+};
 
 /// The minimum size for compression. Smaller responses fit in one packet anyway.
 const COMPRESSED_BYTES_MIN: u64 = 1 << 10;
@@ -45,6 +50,18 @@ where
         }
         Ok(compress(response))
     }
+}
+
+/// Runs a handler to its end even if the client disconnects. Otherwise a client could stop a change between two of its
+/// writes, or have a password checked without the attempt being counted.
+pub(super) async fn run_to_completion(
+    request: ServiceRequest,
+    next: Next<BoxBody>,
+) -> Result<ServiceResponse, Error> {
+    let handler = actix_web::rt::spawn(next.call(request));
+    handler
+        .await
+        .map_err(|error| HttpError::from(ApiError::internal(error)))?
 }
 
 /// Compresses a buffered text response. This is safe from BREACH: a foreign page cannot add the `Authorization` header

@@ -11,8 +11,9 @@ use ringtail_metadata::{Annotation, Segment, SharedLink};
 
 use super::{
     accounts, archive, assets, authorization::authorize, backups, erasures, events, export,
-    forecasts, health, imports, json_config, keys, links, query, quotas, records, reprocess, ring,
-    session, sign_in, sites, sso, status, subscribe, teams, users,
+    forecasts, health, imports, json_config, keys, links, middleware::run_to_completion, query,
+    quotas, records, reprocess, ring, session, sign_in, sites, sso, status, subscribe, teams,
+    users,
 };
 
 /// The size limit of a request that contains a rule file.
@@ -53,6 +54,15 @@ pub fn hide_metrics(config: &mut web::ServiceConfig) {
 }
 
 fn register_route(config: &mut web::ServiceConfig, route: ApiRoute, mut handler: Route) {
+    let is_change = route.policy().is_administrative() && route.method() != "GET";
+    if is_change
+        || matches!(
+            route,
+            ApiRoute::SignIn | ApiRoute::UseAccountLink | ApiRoute::FinishSso
+        )
+    {
+        handler = handler.wrap(from_fn(run_to_completion));
+    }
     if route.policy() != AccessPolicy::Public {
         handler = handler.wrap(from_fn(move |request, next| {
             authorize(route, request, next)

@@ -89,7 +89,7 @@ pub(super) async fn replace_session(
     secret: &str,
 ) -> Result<HttpResponseBuilder, ApiError> {
     if let Some(former) = unchecked_secret(request)?
-        // The new cookie must still be delivered, because the link or code that earned it is used up.
+        // The new cookie must still be delivered, because the link or code that created the session is used up.
         && let Err(error) = service::<AccountService>(request)?.sign_out(&former).await
     {
         tracing::warn!(%error, "cannot revoke a replaced session");

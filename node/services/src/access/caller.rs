@@ -52,8 +52,8 @@ impl AccountCaller {
     fn require(&self, needed: MemberRole, target: MemberTarget) -> Result<(), ApiError> {
         let message = match target {
             _ if self.role(target) >= Some(needed) => return Ok(()),
-            MemberTarget::Service => "only an operator may do this".to_owned(),
-            _ => format!("this needs the role {}", needed.name()),
+            MemberTarget::Service => "this request requires an operator".to_owned(),
+            _ => format!("this request requires the role {}", needed.name()),
         };
         Err(ApiError::new(ErrorKind::Forbidden, message))
     }
@@ -80,9 +80,8 @@ impl ApiCaller {
                 format!("key {} does not have {needed} permission{reach}", key.id)
             }
             Self::Account(account) => return account.require(MemberRole::Editor, target_of(site)),
-            Self::Link(_) | Self::Public(_) => {
-                "a shared link only grants access to its site's dashboard".to_owned()
-            }
+            Self::Link(_) => "a shared link only grants access to its site's dashboard".to_owned(),
+            Self::Public(_) => "only the dashboard of this site is public".to_owned(),
         };
         Err(ApiError::new(ErrorKind::Forbidden, message))
     }
@@ -139,7 +138,7 @@ impl ApiCaller {
         self.account().ok_or_else(|| {
             ApiError::new(
                 ErrorKind::Forbidden,
-                "this needs an account, not a key or link",
+                "this request requires an account, not a key or link",
             )
         })
     }

@@ -9,10 +9,10 @@ use ringtail_metadata::Stored;
 use ringtail_proto::ErrorKind;
 
 use super::{
-    AccountService, RequestOrigin, TargetName, actor_of, conflict,
+    AccountService, RequestOrigin, TargetName, actor_of, anonymous_actor, conflict,
     links::{invalid_link, link_url, sign_up_closed},
     mail::AccountEmail,
-    not_found, parse_email, visitor,
+    not_found, parse_email,
 };
 use crate::{access::ApiCaller, error::ApiError, wire::api_time};
 
@@ -200,7 +200,7 @@ impl AccountService {
         self.invitation(&input.token)?;
         self.check_room_for_member(invitation.target, None)?;
         self.consume::<Invitation>(id).await?;
-        let user = self.create_user(user, &visitor()).await?;
+        let user = self.create_user(user, &anonymous_actor()).await?;
         Ok((
             self.grant(&invitation, &user).await?,
             self.start_session(&user, origin).await?,
@@ -230,6 +230,13 @@ impl AccountService {
             .map(|it| it.record.role);
         match target {
             MemberTarget::Site(site) if invitation.is_transfer => {
+                // An owner of the site alone could still delete it, and the sender could have become one.
+                for member in self.directory().members(target) {
+                    if member.record.role == MemberRole::Owner && member.record.user != user.id {
+                        self.set_role(target, member.record.user, MemberRole::Editor, &actor)
+                            .await?;
+                    }
+                }
                 self.set_team(site, self.default_team(user.id, &actor).await?, &actor)
                     .await?;
             }

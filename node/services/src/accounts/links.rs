@@ -9,8 +9,8 @@ use ringtail_metadata::{ClusterRecord, LEVEL_7, Stored};
 use ringtail_proto::{ErrorKind, UnixMillis};
 
 use super::{
-    AccountService, RequestOrigin, actor_of, mail::AccountEmail, parse_email, users::email_taken,
-    visitor,
+    AccountService, RequestOrigin, actor_of, anonymous_actor, mail::AccountEmail, parse_email,
+    users::email_taken,
 };
 use crate::error::ApiError;
 
@@ -20,7 +20,7 @@ pub(super) const MAILED_LINK_MINUTES: i64 = 30;
 
 impl AccountService {
     /// Returns a new link that creates the first operator, or `None` once the ring has had an operator or a site. The
-    /// link appears in the log, whose readers must not be able to take over a ring that is in use.
+    /// link appears in the log, so a ring that is in use must not print a new one.
     pub async fn create_setup_link(&self, base_url: &str) -> Result<Option<String>, ApiError> {
         let view = &self.admin.metadata_view;
         if !view.never_had_a_site()
@@ -95,9 +95,10 @@ impl AccountService {
         let (token, format) = LinkToken::new(expires);
         let link = AccountLink { purpose, token };
         if let Some(former) = self.directory().by_name::<AccountLink>(&link.key().name) {
-            self.remove::<AccountLink>(former.id, &visitor()).await?;
+            self.remove::<AccountLink>(former.id, &anonymous_actor())
+                .await?;
         }
-        Ok(format(self.insert(link, &visitor()).await?.id))
+        Ok(format(self.insert(link, &anonymous_actor()).await?.id))
     }
 
     /// Describes a link or an invitation without using it.
@@ -132,7 +133,7 @@ impl AccountService {
         input: &AccountLinkUse,
         origin: &RequestOrigin,
     ) -> Result<(AccountLinkResult, String), ApiError> {
-        let attempt = self.throttles.link(origin.address)?;
+        let attempt = self.throttles.by_address(origin.address)?;
         self.catch_up().await?;
         let result = match self.directory().link(&input.token, self.now()) {
             Some(link) => self
@@ -141,7 +142,7 @@ impl AccountService {
                 .map(|cookie| (AccountLinkResult::default(), cookie)),
             None => self.join_with_new_account(input, origin).await,
         };
-        result.inspect_err(|_| attempt.count())
+        result.inspect_err(|_| attempt.keep())
     }
 
     async fn use_account_link(
@@ -185,7 +186,7 @@ impl AccountService {
                 };
                 let user = self.prepare_user(email, input).await?;
                 self.consume::<AccountLink>(link.id).await?;
-                let user = self.create_user(user, &visitor()).await?;
+                let user = self.create_user(user, &anonymous_actor()).await?;
                 if is_setup {
                     self.set_role(
                         MemberTarget::Service,
@@ -242,7 +243,7 @@ impl AccountService {
 
     /// Removes the record of a link. Fails if another request has used the link first.
     pub(super) async fn consume<T: ClusterRecord>(&self, id: u64) -> Result<(), ApiError> {
-        self.remove::<T>(id, &visitor())
+        self.remove::<T>(id, &anonymous_actor())
             .await?
             .then_some(())
             .ok_or_else(invalid_link)
@@ -269,7 +270,7 @@ pub(super) fn invalid_link() -> ApiError {
 pub(super) fn sign_up_closed() -> ApiError {
     let error = ApiError::new(
         ErrorKind::Forbidden,
-        "you cannot create an account this way; ask the administrator",
+        "accounts cannot be created this way on this service",
     );
     error.with_code(ErrorCode::SignUpClosed)
 }

@@ -178,7 +178,7 @@ impl AccountEmail {
     }
 }
 
-/// Returns the name of the team or site. A team's name keeps only characters from which no mail program makes a link.
+/// Returns the domain of the site, or the name of the team without the characters from which mail programs make links.
 fn target_name(offer: &InvitationOffer) -> String {
     let is_plain = |letter: char| letter.is_alphanumeric() || "&'-+!()".contains(letter);
     let words = offer

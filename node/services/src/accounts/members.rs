@@ -6,7 +6,7 @@ use ringtail_api_model::{
 };
 use ringtail_metadata::{Actor, MetadataCommand, Scope, Stored};
 
-use super::{AccountService, conflict, not_found, parse_email};
+use super::{AccountService, conflict, not_found, parse_email, users::require_confirmed};
 use crate::{access::ApiCaller, error::ApiError, paging::PageRequest, wire::api_time};
 
 const MEMBERS_MAX: usize = 1_000;
@@ -63,6 +63,7 @@ impl AccountService {
             .directory()
             .user_by_email(&parse_email(&new.email)?)
             .ok_or_else(|| not_found("user"))?;
+        require_confirmed(&user.record)?;
         self.check_room_for_member(target, Some(user.id))?;
         self.replace_role(target, user.id, new.role, &caller.actor())
             .await
@@ -243,7 +244,7 @@ impl AccountService {
         Err(conflict(ErrorCode::LimitReached, message))
     }
 
-    /// Revokes those of the keys whose creators are no longer owners, so that a removed member keeps no access.
+    /// Revokes the keys whose creators are no longer owners.
     pub(super) async fn revoke_unauthorized_keys(
         &self,
         keys: Vec<Stored<KeyCreator>>,

@@ -59,9 +59,9 @@ impl AccountService {
             .admin
             .access
             .current_session(caller.require_account()?)?;
-        let attempt = self.throttles.link(origin.address)?;
+        let attempt = self.throttles.by_address(origin.address)?;
         let hash = self.hash_password(&user.record, &new_password).await;
-        attempt.count();
+        attempt.keep();
         let hash = hash?;
         let user = self
             .reauthenticate(caller, &Reauthentication { password, totp }, origin)
@@ -120,10 +120,10 @@ impl AccountService {
         })?;
         let attempt = self.throttles.code(user.id)?;
         let Some(step) = secret.step_of(code, self.now()) else {
-            attempt.count();
+            attempt.keep();
             return Err(as_forbidden(wrong_code()));
         };
-        // The steps that were used with a former secret say nothing about this one.
+        // The steps that were used with a former secret do not apply to this one.
         for former in self.directory().of_user::<TotpUse>(user.id) {
             self.remove::<TotpUse>(former.id, &caller.actor()).await?;
         }
@@ -192,7 +192,7 @@ impl AccountService {
         proof: &Reauthentication,
         origin: &RequestOrigin,
     ) -> Result<(), ApiError> {
-        // This is checked first, so that a refusal does not use up the code.
+        // This is checked first, so that a failure does not use up the code.
         self.teams_to_delete(caller.require_account()?.user)?;
         let user = self.reauthenticate(caller, proof, origin).await?;
         self.delete_user(user.id, &caller.actor()).await

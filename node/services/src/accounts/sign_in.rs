@@ -24,7 +24,7 @@ impl AccountService {
     ) -> Result<String, ApiError> {
         let email = parse_email(email)?;
         // A client that is over its limit must not cause a request to the leader.
-        drop(self.throttles.link(origin.address)?);
+        drop(self.throttles.by_address(origin.address)?);
         self.catch_up().await?;
         let user = self
             .directory()
@@ -84,15 +84,15 @@ impl AccountService {
         password: &str,
         origin: &RequestOrigin,
     ) -> Result<(), ApiError> {
-        let attempt = self
-            .throttles
-            .password(account, origin.address)
-            .inspect_err(|_| count_check("throttled"))?;
+        let attempt = self.throttles.password(account, origin.address);
+        let attempt =
+            attempt.and_then(|attempt| self.throttles.password_check(account).map(|()| attempt));
+        let attempt = attempt.inspect_err(|_| count_check("throttled"))?;
         if self.admin.passwords.verify(password, hash).await? {
             count_check("right");
             return Ok(());
         }
-        attempt.count();
+        attempt.keep();
         count_check("wrong");
         Err(wrong_password())
     }
@@ -123,7 +123,7 @@ impl AccountService {
         if is_valid {
             return Ok(());
         }
-        attempt.count();
+        attempt.keep();
         Err(wrong_code())
     }
 
@@ -230,7 +230,7 @@ impl AccountService {
         self.catch_up().await?;
         match self.directory().session(&cookie) {
             Some(session) => self
-                .remove::<Session>(session.id, &super::visitor())
+                .remove::<Session>(session.id, &super::anonymous_actor())
                 .await
                 .map(drop),
             None => Ok(()),

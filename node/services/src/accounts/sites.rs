@@ -14,6 +14,8 @@ use crate::{
     error::ApiError,
 };
 
+const CLAIM_ATTEMPTS: usize = 20;
+
 impl AccountService {
     /// Adds a site to a team. A site that a key adds has no team unless the request names one.
     pub async fn add_site(
@@ -33,20 +35,36 @@ impl AccountService {
         if self.admin.metadata_view.site_by_domain(&domain).is_some() {
             return Err(domain_taken(&domain));
         }
-        let (team, actor) = (self.team_for_site(caller, new.team).await?, caller.actor());
+        let team = self.team_for_site(caller, new.team).await?;
+        let site = self
+            .create_site(&domain, &timezone, team, &caller.actor())
+            .await?;
+        drop(turn);
+        self.admin
+            .deliver_settings(caller, site.ok_or_else(|| domain_taken(&domain))?)
+            .await
+    }
+
+    /// Adds a site to a team. Returns `None` if another site has the domain.
+    async fn create_site(
+        &self,
+        domain: &Domain,
+        timezone: &str,
+        team: u64,
+        by: &Actor,
+    ) -> Result<Option<SiteId>, ApiError> {
         let site = match self
             .admin
             .metadata
-            .add_site(&domain, &timezone, &actor, AUDIT_REASON)
+            .add_site(domain, timezone, by, AUDIT_REASON)
             .await
         {
-            Err(MetadataError::SiteExists { .. }) => return Err(domain_taken(&domain)),
+            Err(MetadataError::SiteExists { .. }) => return Ok(None),
             site => site?.id,
         };
         // After a crash at this point the site has no team, and only an operator can assign or delete it.
-        self.set_team(site, team, &actor).await?;
-        drop(turn);
-        self.admin.deliver_settings(caller, site).await
+        self.set_team(site, team, by).await?;
+        Ok(Some(site))
     }
 
     /// Moves a site to another team. Its own members, links and write keys stay.
@@ -93,7 +111,7 @@ impl AccountService {
     ) -> Result<SiteDocument, ApiError> {
         let domain = Domain::parse(host_of(&new.domain))?;
         let proof = self.proof(caller, &domain)?;
-        zone::canonical_name(&new.timezone)?;
+        let timezone = zone::canonical_name(&new.timezone)?;
         self.throttles
             .outgoing_request(caller.require_account()?.user)?;
         if !self
@@ -110,18 +128,28 @@ impl AccountService {
             return Err(error.with_code(ErrorCode::DomainNotProved));
         }
         let turn = self.begin_change().await?;
-        let team = Some(self.team_for_site(caller, new.team).await?);
-        if let Some(former) = self.admin.metadata_view.site_by_domain(&domain) {
-            // The operator's own sites cannot be claimed, and a claim must not lift a suspension.
-            let is_protected = self.directory().ownership(former.id).is_none()
-                || self.admin.metadata_view.quota(Some(former.id)).suspended;
-            if is_protected || caller.require_control(Some(former.id)).is_ok() {
-                return Err(domain_taken(&domain));
+        let (team, actor, view) = (
+            self.team_for_site(caller, new.team).await?,
+            caller.actor(),
+            &self.admin.metadata_view,
+        );
+        // The former owner can take the domain back between the two writes, through an alias or another node.
+        for _ in 0..CLAIM_ATTEMPTS {
+            if let Some(former) = view.site_by_domain(&domain) {
+                // Sites without a team cannot be claimed, and a claim must not lift a suspension.
+                let is_protected = self.directory().ownership(former.id).is_none()
+                    || view.quota(Some(former.id)).suspended;
+                if is_protected || caller.require_control(Some(former.id)).is_ok() {
+                    break;
+                }
+                self.release(&former, &domain, &actor).await?;
             }
-            self.release(&former, &domain, &caller.actor()).await?;
+            if let Some(site) = self.create_site(&domain, &timezone, team, &actor).await? {
+                drop(turn);
+                return self.admin.deliver_settings(caller, site).await;
+            }
         }
-        drop(turn);
-        self.add_site(caller, NewSite { team, ..new }).await
+        Err(domain_taken(&domain))
     }
 
     /// Removes a domain, with and without `www.`, from a site. The site keeps its data, which the claimant never sees.

@@ -5,7 +5,7 @@ use ringtail_api_model::{SignUpMode, UserLanguage};
 use ringtail_metadata::{NAME_BYTES_MAX, Stored};
 use ringtail_proto::ErrorKind;
 
-use super::{AccountService, RequestOrigin, actor_of, links::link_url, visitor};
+use super::{AccountService, RequestOrigin, actor_of, anonymous_actor, links::link_url};
 use crate::error::ApiError;
 
 const SECOND_FACTOR_MINUTES: i64 = 10;
@@ -41,11 +41,11 @@ impl AccountService {
         code: &str,
         origin: &RequestOrigin,
     ) -> Result<SsoOutcome, ApiError> {
-        let (sso, attempt) = (self.sso()?, self.throttles.link(origin.address)?);
+        let (sso, attempt) = (self.sso()?, self.throttles.by_address(origin.address)?);
         let claims = sso
             .finish(secret, state, code)
             .await
-            .inspect_err(|_| attempt.count())
+            .inspect_err(|_| attempt.keep())
             .map_err(provider_error)?;
         self.catch_up().await?;
         Ok(
@@ -97,8 +97,11 @@ impl AccountService {
             None if sso.options.creates_accounts || self.options.sign_up == SignUpMode::Open => {
                 let name = claims.name.replace(char::is_control, " ");
                 let name = &name[..name.floor_char_boundary(NAME_BYTES_MAX)];
-                self.create_user(User::new(email, name, UserLanguage::default()), &visitor())
-                    .await?
+                self.create_user(
+                    User::new(email, name, UserLanguage::default()),
+                    &anonymous_actor(),
+                )
+                .await?
             }
             _ => return Ok(None),
         };

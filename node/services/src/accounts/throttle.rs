@@ -37,19 +37,21 @@ pub(super) struct Throttles {
     /// This is lower than the limit by account, so that one address cannot lock an account's user out.
     failures_by_account_and_address: Limit,
     failures_by_account: Limit,
+    /// Right passwords also cost a hash and a write.
+    checks_by_account: Limit,
     wrong_codes: Limit,
     requests_by_address: Limit,
     requests_by_user: Limit,
     emails_by_recipient: Limit,
 }
 
-/// An attempt that is counted in advance, so that concurrent guesses cannot exceed a limit. Unless it is marked as
-/// failed, it is taken back on drop.
+/// An attempt that is counted in advance, so that concurrent guesses cannot exceed a limit. Unless it is kept,
+/// it is taken back on drop.
 pub(super) struct Attempt<'a>(Vec<(&'a RateBucket, Rate)>);
 
 impl Attempt<'_> {
-    /// Makes the attempt count.
-    pub(super) fn count(mut self) {
+    /// Keeps the attempt in the counts.
+    pub(super) fn keep(mut self) {
         self.0.clear();
     }
 }
@@ -69,6 +71,7 @@ impl Throttles {
             failures_by_address: Limit::new(seed, 100, 600),
             failures_by_account_and_address: Limit::new(seed, 10, 30),
             failures_by_account: Limit::new(seed, 50, 100),
+            checks_by_account: Limit::new(seed, 200, 1_200),
             wrong_codes: Limit::new(seed, 10, 6),
             requests_by_address: Limit::new(seed, 50, 120),
             requests_by_user: Limit::new(seed, 50, 30),
@@ -86,13 +89,19 @@ impl Throttles {
         ])
     }
 
+    /// Counts the check of a password, whatever its result.
+    pub(super) fn password_check(&self, account: &str) -> Result<(), ApiError> {
+        self.begin([self.checks_by_account.of_key(account)])
+            .map(Attempt::keep)
+    }
+
     /// Begins to check a second factor.
     pub(super) fn code(&self, user: u64) -> Result<Attempt<'_>, ApiError> {
         self.begin([self.wrong_codes.of_key(&user.to_string())])
     }
 
-    /// Begins to use a link, which may hash a password.
-    pub(super) fn link(&self, address: IpAddr) -> Result<Attempt<'_>, ApiError> {
+    /// Begins an attempt that names no account, such as using a link.
+    pub(super) fn by_address(&self, address: IpAddr) -> Result<Attempt<'_>, ApiError> {
         self.begin([self.failures_by_address.of_address(address, "")])
     }
 
@@ -102,13 +111,13 @@ impl Throttles {
             self.requests_by_address.of_address(address, ""),
             self.emails_by_recipient.of_key(recipient),
         ];
-        self.begin(buckets).map(Attempt::count)
+        self.begin(buckets).map(Attempt::keep)
     }
 
     /// Counts an email or another outgoing request that a user causes.
     pub(super) fn outgoing_request(&self, user: u64) -> Result<(), ApiError> {
         self.begin([self.requests_by_user.of_key(&user.to_string())])
-            .map(Attempt::count)
+            .map(Attempt::keep)
     }
 
     fn begin<'a, const N: usize>(
@@ -152,7 +161,7 @@ mod tests {
     fn exhaust<'a>(attempt: impl Fn(u8) -> Result<Attempt<'a>, ApiError>) -> usize {
         (0..=u8::MAX)
             .filter_map(|number| attempt(number).ok())
-            .map(Attempt::count)
+            .map(Attempt::keep)
             .count()
     }
 
@@ -169,6 +178,12 @@ mod tests {
             100
         );
         assert_eq!(exhaust(|_| throttles.code(1)), 10);
+        assert_eq!(
+            (0..300)
+                .filter(|_| throttles.password_check("a").is_ok())
+                .count(),
+            200
+        );
     }
 
     #[test]

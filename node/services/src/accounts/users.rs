@@ -1,11 +1,12 @@
 //! The operator's management of users, and the creation and deletion of accounts.
 
-use ringtail_accounts::{LinkPurpose, MemberTarget, Membership, Team, User};
+use ringtail_accounts::{LinkPurpose, MemberTarget, Membership, SsoIdentity, Team, User};
 use ringtail_api_model::{
     ErrorCode, MemberRole, NewUser, PageParameters, PasswordLinkDocument, UserDocument,
     UserLanguage, UserPage, UserPatch,
 };
 use ringtail_metadata::{Actor, ClusterRecord as _, MetadataError, Scope, Stored};
+use ringtail_proto::ErrorKind;
 
 use super::{AccountService, conflict, links::link_url, not_found, parse_email};
 use crate::{access::ApiCaller, error::ApiError, paging::PageRequest, wire::api_time};
@@ -68,7 +69,16 @@ impl AccountService {
         caller.require(Scope::Admin, None)?;
         let email = patch.email.as_deref().map(parse_email).transpose()?;
         let (_turn, actor) = (self.begin_change().await?, caller.actor());
-        self.user(id)?;
+        let former = self.user(id)?.record;
+        if patch.operator == Some(true) && email.is_none() {
+            require_confirmed(&former)?;
+        }
+        // The account may be passing to another person, so the former one must not keep single sign-on.
+        if email.as_ref().is_some_and(|email| *email != former.email) {
+            for identity in self.directory().of_user::<SsoIdentity>(id) {
+                self.remove::<SsoIdentity>(identity.id, &actor).await?;
+            }
+        }
         if patch.disabled == Some(true) || patch.operator == Some(false) {
             self.check_other_owner(MemberTarget::Service, id)?;
         }
@@ -210,6 +220,14 @@ impl AccountService {
             created: api_time(stored.made_at),
         }
     }
+}
+
+/// Fails if the user chose the address without proving it. A role that is granted by address could reach an impostor.
+pub(super) fn require_confirmed(user: &User) -> Result<(), ApiError> {
+    let message = "this user has not confirmed the email address; send an invitation, or confirm the address by setting it again";
+    user.is_email_confirmed
+        .then_some(())
+        .ok_or_else(|| ApiError::new(ErrorKind::Conflict, message))
 }
 
 pub(super) fn email_taken() -> ApiError {
