@@ -1,5 +1,6 @@
 //! Benchmarks. Each runs the real binary, along with a raw baseline of the same machine in the same run.
 
+mod accounts;
 mod ack_latency;
 mod apply;
 mod archive;
@@ -65,7 +66,7 @@ macro_rules! measurement {
 }
 
 /// All benchmarks, in the order in which they run.
-pub const BENCHMARKS: [Benchmark; 34] = [
+pub const BENCHMARKS: [Benchmark; 35] = [
     measurement!(idle, true),
     measurement!(beacons, true),
     measurement!(grpc_stream, true),
@@ -89,6 +90,7 @@ pub const BENCHMARKS: [Benchmark; 34] = [
     measurement!(ring_replace, true),
     measurement!(ring_scale, true),
     measurement!(beacons_steady, false),
+    measurement!(accounts, false),
     measurement!(million_sites, false),
     measurement!(peers, false),
     measurement!(mirror, false),

@@ -37,6 +37,15 @@ pub fn binary() -> PathBuf {
     process::binary().unwrap()
 }
 
+/// Returns the path of libfaketime in its Debian location.
+pub fn faketime_library() -> String {
+    let folders = std::fs::read_dir("/usr/lib").unwrap().flatten();
+    let mut paths = folders.map(|folder| folder.path().join("faketime/libfaketimeMT.so.1"));
+    let path = paths.find(|path| path.exists());
+    let path = path.expect("libfaketime is missing; on Debian: sudo apt-get install faketime");
+    path.display().to_string()
+}
+
 /// Builds a `ringtail serve` command. Addresses that are not in `arguments` get a free port.
 pub fn serve(data: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(binary());

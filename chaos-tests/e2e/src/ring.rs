@@ -15,6 +15,18 @@ pub const TIMEOUT: Duration = Duration::from_secs(60);
 /// The interval between two polls.
 pub const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
+/// Polls until a condition holds.
+pub async fn wait_until(mut condition: impl AsyncFnMut() -> bool) {
+    let started_at = Instant::now();
+    while !condition().await {
+        assert!(
+            started_at.elapsed() < TIMEOUT,
+            "the condition does not hold after {TIMEOUT:?}"
+        );
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
 /// Waits until the ring status on this node satisfies `predicate`, and returns it.
 pub async fn wait_for_ring(
     node: &TestNode,

@@ -46,6 +46,11 @@ pub(crate) fn for_shifted_clocks() -> anyhow::Result<()> {
     ensure_installed("/usr/bin/faketime", "faketime")
 }
 
+/// Provides the DNS server of the tests that prove a domain.
+pub(crate) fn for_domain_proofs() -> anyhow::Result<()> {
+    ensure_installed("/usr/sbin/dnsmasq", "dnsmasq-base")
+}
+
 /// The programs that run and download Cassandra.
 const CASSANDRA: [(&str, &str); 2] = [("java", "openjdk-17-jre-headless"), ("mvn", "maven")];
 
@@ -120,9 +125,10 @@ fn require_programs(programs: &[(&str, &str)]) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Provides Node.js and Chromium.
+/// Provides Node.js, Chromium and a DNS server.
 pub(crate) fn for_browser_tests() -> anyhow::Result<()> {
     for_web_files()?;
+    for_domain_proofs()?;
     ensure_installed(CHROMIUM, "chromium-headless-shell")
 }
 

@@ -101,6 +101,7 @@ fn install_prerequisites(selection: &Selection) -> anyhow::Result<()> {
     if selection.includes(Suite::E2e) {
         prerequisites::for_sql_clients()?;
         prerequisites::for_differential_test()?;
+        prerequisites::for_domain_proofs()?;
     }
     if selection.includes(Suite::Cassandra) {
         prerequisites::for_cassandra()?;

@@ -52,6 +52,9 @@ pub(crate) fn verify(workspace: &Workspace) -> anyhow::Result<()> {
     steps.run("length of the manual", || {
         manual::check_length(&tracked::sources(root, &files)?)
     });
+    steps.run("tests cited by the manual", || {
+        manual::check_cited_tests(&tracked::sources(root, &files)?)
+    });
     steps.run("web lints", || lints::web(workspace, false));
     steps.run("shell lints", || lints::shell(root, &files));
     steps.run("python lints", || lints::python(workspace, &files));

@@ -51,7 +51,7 @@ pub(crate) async fn start(random: &mut ChaCha8Rng) -> (TestNode, Client) {
     command.envs([
         ("RINGTAIL_PARTITIONS", "1"),
         ("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1"),
-        ("LD_PRELOAD", &faketime_library()),
+        ("LD_PRELOAD", &ringtail_e2e::faketime_library()),
         ("FAKETIME", &format!("@{NOW}")),
         ("FAKETIME_DONT_FAKE_MONOTONIC", "1"),
         ("TZ", "UTC"),
@@ -70,15 +70,6 @@ pub(crate) async fn start(random: &mut ChaCha8Rng) -> (TestNode, Client) {
     let (client, connection) = tokio_postgres::connect(&url, NoTls).await.unwrap();
     tokio::spawn(connection);
     (node, client)
-}
-
-/// Returns the path of libfaketime in its Debian location.
-fn faketime_library() -> String {
-    let folders = fs::read_dir("/usr/lib").unwrap().flatten();
-    let mut paths = folders.map(|folder| folder.path().join("faketime/libfaketimeMT.so.1"));
-    let path = paths.find(|path| path.exists());
-    let path = path.expect("libfaketime is missing; on Debian: sudo apt-get install faketime");
-    path.display().to_string()
 }
 
 /// Returns a time within `hours` of `center`, with milliseconds.

@@ -2,7 +2,8 @@
 
 use std::{thread, time::Instant};
 
-use serde_json::Value;
+use reqwest::Method;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::{
@@ -19,6 +20,23 @@ pub(crate) fn from_the_mirror(fixture: &mut MirrorFixture) {
     environment.push(("RINGTAIL_PARTITIONS", "4".to_owned()));
     let node = start(&environment);
     assert_success(&store_init(&node, &environment));
+    // The sites are added afterwards, so a mirror that has them also has these records.
+    let run = |node: &TestNode, line: &str| {
+        let output = node.cli(&Vec::from_iter(line.split(' ')));
+        assert_success(&output);
+        String::from_utf8(output.stdout).unwrap()
+    };
+    run(&node, "user add jo@shop.test");
+    let team = fixture.runtime.block_on(node.admin(
+        Method::POST,
+        "/api/v1/teams",
+        json!({"name": "Shop"}),
+    ))["id"]
+        .take();
+    run(
+        &node,
+        &format!("member add --team {team} jo@shop.test --role owner"),
+    );
     let mut load = Load::new(fixture, &node, 5);
     load.send(fixture, &node, 4_000);
     load.wait_until_mirrored(fixture, std::slice::from_ref(&node), KEYSPACE);
@@ -32,6 +50,7 @@ pub(crate) fn from_the_mirror(fixture: &mut MirrorFixture) {
 
     let node = TestNode::start_with(data, &[], &[("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")]);
     load.token = node.token();
+    assert!(run(&node, &format!("member list --team {team}")).contains("jo@shop.test"));
     assert_eq!(wait_for_count(fixture, &node, 800), hours);
     assert_eq!(load.node_hashes(fixture, &node), held);
     // The restored ring accepts new events and deduplicates those counted before.

@@ -29,6 +29,7 @@ async fn status_without_body(node: &TestNode, route: ApiRoute, secret: Option<&s
     let parameters = [
         ("{domain}", "shop.test"),
         ("{id}", "1"),
+        ("{team}", "1"),
         ("{step}", "pause"),
         ("{endpoint}", "aggregate"),
     ];
@@ -55,20 +56,29 @@ async fn status_without_body(node: &TestNode, route: ApiRoute, secret: Option<&s
 
 #[tokio::test]
 async fn every_route_enforces_its_policy_before_it_reads_the_body() {
-    use AccessPolicy::{
-        AdminGlobal, AdminSite, AnyKey, OptionalWriteKey, Public, ReadSite, ViewSite, WriteSite,
-    };
+    use AccessPolicy::*;
 
     let node = node_with_site().await;
     let mut callers = Vec::new();
-    for (scope, forbidden) in [
-        ("read", &[WriteSite, AdminSite, AdminGlobal][..]),
-        ("write", &[ViewSite, ReadSite, AdminSite, AdminGlobal]),
-        ("admin", &[AdminGlobal]),
+    for (scope, allowed) in [
+        ("read", &[AnyCaller, AnyKey, ViewSite, ReadSite][..]),
+        ("write", &[AnyCaller, AnyKey, WriteSite]),
+        (
+            "admin",
+            &[
+                AnyCaller,
+                AnyKey,
+                ViewSite,
+                ReadSite,
+                WriteSite,
+                AdminSite,
+                ControlSite,
+            ],
+        ),
     ] {
         let key = json!({"scope": scope, "site": "shop.test"});
         let key = node.admin(Method::POST, "/api/v1/keys", key).await;
-        callers.push((key["secret"].as_str().unwrap().to_owned(), forbidden));
+        callers.push((key["secret"].as_str().unwrap().to_owned(), allowed));
     }
     let link = node
         .admin(
@@ -78,10 +88,15 @@ async fn every_route_enforces_its_policy_before_it_reads_the_body() {
         )
         .await;
     let (_, secret) = link["url"].as_str().unwrap().split_once("#token=").unwrap();
-    callers.push((
-        secret.to_owned(),
-        &[AnyKey, ReadSite, WriteSite, AdminSite, AdminGlobal],
-    ));
+    node.admin(
+        Method::PATCH,
+        "/api/v1/sites/shop.test",
+        json!({"public": true}),
+    )
+    .await;
+    for guest in [secret, "public:shop.test"] {
+        callers.push((guest.to_owned(), &[AnyCaller, ViewSite]));
+    }
 
     for &route in ApiRoute::ALL {
         if matches!(route.policy(), Public | OptionalWriteKey) {
@@ -92,8 +107,8 @@ async fn every_route_enforces_its_policy_before_it_reads_the_body() {
             401,
             "{route:?}"
         );
-        for (secret, forbidden) in &callers {
-            if forbidden.contains(&route.policy()) {
+        for (secret, allowed) in &callers {
+            if !allowed.contains(&route.policy()) {
                 assert_eq!(
                     status_without_body(&node, route, Some(secret)).await,
                     403,

@@ -4,7 +4,7 @@ mod alerts;
 mod backtest;
 mod bands;
 mod mail;
-mod receivers;
+pub(crate) mod receivers;
 mod shifts;
 mod shop;
 mod unsubscribe;

@@ -28,7 +28,7 @@ pub(crate) struct Package {
 const LAYERS: [&str; 4] = ["proto", "storage", "cluster", "node"];
 
 /// The heavy dependencies and the directories that may use them.
-const OWNERS: [(&str, &[&str]); 15] = [
+const OWNERS: [(&str, &[&str]); 17] = [
     ("openraft", &["cluster/raft"]),
     ("openraft-rt-tokio", &["cluster/raft"]),
     ("actix", &["cluster/partition", "cluster/router"]),
@@ -44,6 +44,8 @@ const OWNERS: [(&str, &[&str]); 15] = [
     ("consistent_hash", &["cluster/ring"]),
     ("augurs", &["node/forecast"]),
     ("lettre", &["node/forecast"]),
+    ("openidconnect", &["node/accounts"]),
+    ("hickory-resolver", &["node/accounts"]),
 ];
 
 /// The name of the folders whose crates only tests may import.

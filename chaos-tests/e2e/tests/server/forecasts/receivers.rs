@@ -20,10 +20,10 @@ use tokio::{
 use crate::{support::ring::TIMEOUT, tls::issue};
 
 /// The messages that a server received, in order.
-pub(super) struct Inbox(UnboundedReceiver<Value>);
+pub(crate) struct Inbox(UnboundedReceiver<Value>);
 
 impl Inbox {
-    pub(super) async fn next(&mut self) -> Value {
+    pub(crate) async fn next(&mut self) -> Value {
         timeout(TIMEOUT, self.0.recv()).await.unwrap().unwrap()
     }
 
@@ -113,8 +113,8 @@ async fn read_post(stream: &mut TcpStream) -> Option<Value> {
 }
 
 /// See `smtp_server.py`.
-pub(super) struct SmtpServer {
-    pub(super) inbox: Inbox,
+pub(crate) struct SmtpServer {
+    pub(crate) inbox: Inbox,
     /// The environment that makes a node use this server.
     settings: Vec<(&'static str, String)>,
     child: Child,
@@ -122,7 +122,7 @@ pub(super) struct SmtpServer {
 }
 
 impl SmtpServer {
-    pub(super) fn start(security: &str) -> Self {
+    pub(crate) fn start(security: &str) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let [certificate, key, password] =
             ["chain.pem", "key.pem", "password"].map(|name| folder.path().join(name));
@@ -171,7 +171,7 @@ impl SmtpServer {
     }
 
     /// Returns the environment of a node that checks alerts frequently and sends email to this server.
-    pub(super) fn environment(&self) -> Vec<(&str, &str)> {
+    pub(crate) fn environment(&self) -> Vec<(&str, &str)> {
         let settings = self
             .settings
             .iter()

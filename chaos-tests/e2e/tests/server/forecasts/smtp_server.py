@@ -34,7 +34,8 @@ class Mailboxes:
 
     async def handle_DATA(self, server, session, envelope):
         mail = email.message_from_bytes(envelope.content, policy=email.policy.default)
-        text, html = (mail.get_body([kind]).get_content() for kind in ("plain", "html"))
+        bodies = (mail.get_body([kind]) for kind in ("plain", "html"))
+        text, html = (None if body is None else body.get_content() for body in bodies)
         headers = {name: str(value) for name, value in mail.items()}
         received = {"hello": session.host_name, "to": envelope.rcpt_tos, "headers": headers, "text": text, "html": html}
         print(json.dumps(received), flush=True)
