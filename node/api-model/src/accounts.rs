@@ -93,11 +93,11 @@ pub struct AccountLinkDocument {
     pub creates_account: bool,
     /// Whether using the link needs `totp`.
     pub needs_totp: bool,
-    /// What an invitation grants; null for other links.
+    /// The offer of an invitation; null for other links.
     pub offer: Option<InvitationOffer>,
 }
 
-/// What an invitation grants.
+/// The role that an invitation grants.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct InvitationOffer {

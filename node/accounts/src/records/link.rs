@@ -44,7 +44,7 @@ impl LinkToken {
     }
 }
 
-/// What an [`AccountLink`] does. There is at most one link for each purpose and person.
+/// The purpose of an [`AccountLink`]. There is at most one link for each purpose and person.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum LinkPurpose {
@@ -73,7 +73,7 @@ pub enum LinkPurpose {
 /// A link that creates an account or signs its user in.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct AccountLink {
-    /// What the link does.
+    /// The purpose of the link.
     pub purpose: LinkPurpose,
     /// The token.
     pub token: LinkToken,
@@ -107,7 +107,7 @@ impl ClusterRecord for AccountLink {
 /// An offer of a role.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Invitation {
-    /// What the role applies to.
+    /// The team, site or service to which the role applies.
     pub target: MemberTarget,
     /// The role.
     pub role: MemberRole,

@@ -77,7 +77,7 @@ impl ClusterRecord for TeamSite {
     }
 }
 
-/// What a role applies to.
+/// The scope of a role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum MemberTarget {
@@ -116,7 +116,7 @@ impl fmt::Display for MemberTarget {
 /// The role of a user.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Membership {
-    /// What the role applies to.
+    /// The team, site or service to which the role applies.
     pub target: MemberTarget,
     /// The id of the user.
     pub user: u64,

@@ -73,7 +73,7 @@ describe("the data of a site", () => {
     assert.equal(await staff.total("logs.test", "pageviews"), 0);
 
     await run(file);
-    const rows = ["Lines read", "Page views imported", "not a page view", "looks like a robot", "could not be read"];
+    const rows = ["Lines read", "Page views imported", "not a page view", "looks like a bot", "could not be read"];
     assert.deepEqual(await Promise.all(rows.map(count)), [33, 30, 1, 1, 1]);
     await result().getByText(hostileText).waitFor();
     assert.equal(await staff.total("logs.test", "pageviews"), 30);

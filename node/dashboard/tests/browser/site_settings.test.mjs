@@ -140,7 +140,7 @@ describe("the settings of a site", () => {
     await item("France").waitFor({ state: "detached" });
     await saveField(page, "Excluded pages", "/admin/**\n/a,b");
     await saveField(page, "Excluded hosts", "staging.settings.test");
-    await saveField(page, "Further referrers to ignore", "bank.test");
+    await saveField(page, "Additional referrers to ignore", "bank.test");
     await saveField(page, "Referrers to count anyway", "paypal.com");
     await assertStored({
       excluded_addresses: ["192.0.2.0/24"],

@@ -41,7 +41,7 @@ describe("the setup of a site", () => {
     await openSetup("plain.test", "HTML");
     await page.getByText("Waiting for the first visit").waitFor();
     await page.getByText("which only this computer can reach").waitFor();
-    await page.getByText("Nothing arrives?").click();
+    await page.getByText("No visits yet?").click();
     await page.getByText("data-local").waitFor();
     await checkView(page, "setup");
 
@@ -127,7 +127,7 @@ describe("the setup of a site", () => {
     await item("IP address is excluded").waitFor();
     await item("The page sent ignroed.test instead of ignored.test.").waitFor();
     await item("Host: copycat.test").waitFor();
-    for (const text of ["looks like a robot", "host is excluded", "The page is excluded"]) await item(text).waitFor();
+    for (const text of ["looks like a bot", "host is excluded", "The page is excluded"]) await item(text).waitFor();
     await page.getByText("Waiting for the first visit").waitFor();
     await page.getByTestId("ignored").scrollIntoViewIfNeeded();
     await checkView(page, "setup-ignored");

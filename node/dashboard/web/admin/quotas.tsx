@@ -26,8 +26,6 @@ const limits = Object.keys(text.limits) as Limit[];
 /** The limits after these are folded away. */
 const mainLimits = 4;
 
-export const quotaPath = (domain: string): string => `${paths.admin("quotas")}?site=${encodeURIComponent(domain)}`;
-
 export function Quotas() {
   const site = createMemo(() => url().searchParams.get("site"));
   return (
@@ -55,7 +53,7 @@ function Sites() {
   return (
     <Card title={text.sites} hint={text.sitesHint}>
       <PagedList list={list} empty={text.noSites} search={appText.sites.search}>
-        {(site) => <Item title={<a href={quotaPath(site.domain)}>{site.domain}</a>} detail={plainName(site.team?.name ?? "")} />}
+        {(site) => <Item title={<a href={paths.quota(site.domain)}>{site.domain}</a>} detail={plainName(site.team?.name ?? "")} />}
       </PagedList>
     </Card>
   );
@@ -105,7 +103,9 @@ function Quota(props: { domain: string | null }) {
 function QuotaForm(props: { quota: QuotaDocument; onSave: (change: QuotaLimits) => Promise<void> }) {
   /** Only edited limits are sent, so that a concurrent change to another limit is kept. */
   const [edits, setEdits] = createSignal<QuotaLimits>({});
-  const [isConfirming, setConfirming] = createSignal(false);
+  const client = useClient();
+  /** The shorter retention that awaits confirmation. */
+  const [shorterDays, setShorterDays] = createSignal(0);
   const [isSaved, setSaved] = createSignal(false);
   const overrides = (): QuotaLimits => ({ ...props.quota.overrides, ...edits() });
   const edit = (change: QuotaLimits): void => void setEdits({ ...edits(), ...change });
@@ -115,9 +115,12 @@ function QuotaForm(props: { quota: QuotaDocument; onSave: (change: QuotaLimits) 
     setSaved(true);
   };
   const submit = async (): Promise<void> => {
-    const [days, before] = [edits().retention_days, props.quota.limits.retention_days];
+    const before = props.quota.limits.retention_days;
+    let days = edits().retention_days;
     setSaved(false);
-    if (days && (!before || days < before)) setConfirming(true);
+    // A site whose own limit is removed inherits the default, which may be shorter.
+    if (days === null) days = (await client.request<QuotaDocument>("GET", "/api/v1/quota")).limits.retention_days;
+    if (days && (!before || days < before)) setShorterDays(days);
     else await save();
   };
   const placeholder = (limit: Limit): string => {
@@ -163,9 +166,9 @@ function QuotaForm(props: { quota: QuotaDocument; onSave: (change: QuotaLimits) 
           <Limits limits={limits.slice(mainLimits)} />
         </details>
       </Form>
-      <Show when={isConfirming()}>
-        <Confirm title={text.retentionTitle} confirm={text.retentionConfirm} onConfirm={save} onClose={() => setConfirming(false)}>
-          <p>{text.retentionHint(edits().retention_days ?? 0)}</p>
+      <Show when={shorterDays()}>
+        <Confirm title={text.retentionTitle} confirm={text.retentionConfirm} onConfirm={save} onClose={() => setShorterDays(0)}>
+          <p>{text.retentionHint(shorterDays())}</p>
         </Confirm>
       </Show>
     </>

@@ -5,8 +5,8 @@ import type { UsagePage } from "../api/generated";
 import { Card, Tag } from "../kit/layout";
 import { createPaged, PagedFrame } from "../kit/paged";
 import { dash, formatShare, formatValue, locale } from "../model/format";
+import { paths } from "../model/routes";
 import { useClient } from "../view/session";
-import { quotaPath } from "./quotas";
 import { adminText } from "./text";
 
 const { usage: text } = adminText;
@@ -62,7 +62,7 @@ export function Usage() {
               {(site) => (
                 <tr>
                   <th scope="row">
-                    <a href={quotaPath(site.site)}>{site.site}</a> {site.suspended && <Tag tone="danger">{text.suspended}</Tag>}
+                    <a href={paths.quota(site.site)}>{site.site}</a> {site.suspended && <Tag tone="danger">{text.suspended}</Tag>}
                   </th>
                   <td class="number">{formatValue(site.events)}</td>
                   <td class="number">{formatValue(site.pageviews)}</td>

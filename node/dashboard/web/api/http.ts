@@ -99,15 +99,22 @@ async function toApiError(response: Response): Promise<ApiError> {
 /** The kinds of errors whose message describes the invalid input. */
 const validationKinds = ["invalid_request", "conflict", "too_large"];
 
+const describesInput = (cause: unknown): cause is ApiError =>
+  cause instanceof ApiError && !cause.code && validationKinds.includes(cause.kind);
+
+const isForOperators = (message: string): boolean => /\b(node|ring|beacon)s?\b/.test(message);
+
+/** Returns a message from the node, or a general one if it is meant for operators. */
+export const merchantMessage = (message: string): string => (isForOperators(message) ? errorText.forOperators : message);
+
 /** Returns the node's English description of invalid input, unless the error has a code or the text is meant for operators. */
-export function errorDetail(cause: unknown): string | null {
-  if (!(cause instanceof ApiError) || cause.code || !validationKinds.includes(cause.kind)) return null;
-  return /\b(node|ring|beacon)s?\b/.test(cause.message) ? null : cause.message;
-}
+export const errorDetail = (cause: unknown): string | null =>
+  describesInput(cause) && !isForOperators(cause.message) ? cause.message : null;
 
 /** Returns the message to display for an error, in the page's language. */
 export function errorMessage(cause: unknown): string {
   if (!(cause instanceof ApiError)) return errorText.unreadable;
+  if (!cause.code && validationKinds.includes(cause.kind) && isForOperators(cause.message)) return errorText.forOperators;
   const kinds: Record<string, string> = errorText.kinds;
   const detail = language === "en" ? errorDetail(cause) : null;
   return (cause.code && errorText.codes[cause.code]) ?? detail ?? kinds[cause.kind] ?? cause.message;

@@ -11,11 +11,18 @@ export { url };
 /** True if the page is shown in another site's frame. It then uses no cookies and shows only the dashboard. */
 export const isEmbedded = url().searchParams.has("embed");
 
+/** While this holds a question, the user must confirm it before another page of the application opens. */
+const [leaveQuestion, setLeaveQuestion] = createSignal<string | null>(null);
+
+export { setLeaveQuestion };
+
 /** Opens a page of the application. `path` may include a query and a fragment. */
 export function navigate(path: string, { replace = false } = {}): void {
   const next = new URL(path, location.href);
   if (isEmbedded && !next.searchParams.has("embed")) next.search = "embed" + next.search.replace("?", "&");
   const isNewPage = next.pathname !== location.pathname;
+  const question = leaveQuestion();
+  if (isNewPage && !replace && question && !confirm(question)) return;
   history[replace || next.href === location.href ? "replaceState" : "pushState"](null, "", next);
   setUrl(next);
   if (isNewPage && !replace) scrollTo(0, 0);

@@ -62,7 +62,8 @@ export function SitePages(props: { route: SiteRoute }) {
   });
   const onSite = (site: Site): void => {
     const found = granted();
-    if (found?.site.id === site.id) access.set({ ...found, site });
+    // During a switch, the former site is still shown. An update of it would look like a rename.
+    if (found?.site.id === site.id && found.site.domain === domain()) access.set({ ...found, site });
   };
   return (
     <Switch fallback={<Loading />}>

@@ -47,7 +47,7 @@ export const membersText = localized(
     members: "Mitglieder",
     hints: {
       team: "Mitglieder haben ihre Rolle auf allen Websites des Teams.",
-      site: "Diese Personen haben nur auf diese Website Zugriff. Die Mitglieder ihres Teams haben ebenfalls Zugriff.",
+      site: "Diese Personen haben nur auf diese Website Zugriff. Die Mitglieder des Teams dieser Website haben ebenfalls Zugriff.",
     },
     search: "Mitglieder suchen",
     none: "Noch keine Mitglieder.",
@@ -58,7 +58,7 @@ export const membersText = localized(
     roleHints: {
       viewer: "Sieht Berichte.",
       editor: "Sieht Berichte, ändert Einstellungen und importiert und exportiert Daten.",
-      owner: "Hat alle Rechte, auch für Mitglieder, Zugriffsschlüssel und das Löschen.",
+      owner: "Hat alle Rechte, auch für Mitglieder, Zugangsschlüssel und das Löschen.",
     },
     demoteTitle: "Rolle als Inhaber abgeben?",
     demoteHint: "Nur ein anderer Inhaber kann sie Ihnen zurückgeben.",
@@ -74,7 +74,8 @@ export const membersText = localized(
     email: "E-Mail-Adresse",
     sent: (email) => `Die Einladung wurde an ${email} gesendet.`,
     link: "Einladungslink",
-    linkHint: "Kopieren Sie den Link jetzt. Er wird nicht noch einmal angezeigt und gilt einmalig innerhalb von sieben Tagen.",
+    linkHint:
+      "Kopieren Sie den Link jetzt. Er wird nicht noch einmal angezeigt. Jeder, der ihn hat, kann ihn innerhalb von sieben Tagen einmal verwenden.",
     done: "Fertig",
     invitations: "Offene Einladungen",
     noInvitations: "Keine offenen Einladungen.",

@@ -20,6 +20,7 @@ export const paths = {
   signIn: (next = "/"): string => "/-/sign-in" + (next === "/" ? "" : "?next=" + encodeURIComponent(next)),
   account: (section = ""): string => withSection("/-/account", section),
   admin: (section = ""): string => withSection("/-/admin", section),
+  quota: (domain: string): string => `${paths.admin("quotas")}?site=${encodeURIComponent(domain)}`,
   team: (id: number, section = ""): string => withSection(`/-/teams/${id}`, section),
   site: (domain: string): string => "/" + encodeURIComponent(domain),
   setup: (domain: string): string => `${paths.site(domain)}/-/setup`,

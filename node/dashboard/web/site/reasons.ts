@@ -17,7 +17,7 @@ const en = {
   origin: ["The page is on a host that is not allowed", "If the host is yours, add it to the allowed hosts."],
   consent: ["The visitor has not given consent", 'Add `data-consent` to the snippet, and call `ringtail("consent", true)` after consent.'],
   do_not_track: ["The browser asks not to be tracked", "Test with a browser that sends neither Do Not Track nor Global Privacy Control."],
-  bot: ["The sender looks like a robot", "Test with an ordinary browser. Your server needs an access key to send events."],
+  bot: ["The sender looks like a bot", "Test with an ordinary browser. Your server needs an access key to send events."],
   rate_limited: [
     "Too many events arrived at once",
     "Check that no script sends events in a loop, or ask your administrator for a higher limit.",
@@ -62,7 +62,7 @@ const explanations = localized<Record<ReasonName, Explanation>>(en, {
     "Testen Sie mit einem Browser, der weder Do Not Track noch Global Privacy Control sendet.",
   ],
   bot: [
-    "Der Absender sieht wie ein Roboter aus",
+    "Der Absender sieht wie ein Bot aus",
     "Testen Sie mit einem gewöhnlichen Browser. Ihr Server braucht zum Senden einen Zugangsschlüssel.",
   ],
   rate_limited: [

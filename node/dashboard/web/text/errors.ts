@@ -6,6 +6,7 @@ import { localized } from "./language";
 const en = {
   noResponse: "The server is not responding. It may be restarting. Try again in a moment.",
   unreadable: "The server's response could not be read. Reload the page.",
+  forOperators: "The server's configuration does not allow this. Ask your administrator.",
   failedWithStatus: (status: string) => `The request failed with status ${status}.`,
   kinds: {
     invalid_request: "The input is not valid. Check it and try again.",
@@ -17,7 +18,7 @@ const en = {
     rate_limited: "There were too many requests. Try again in a moment.",
     overloaded: "The server is busy. Try again in a moment.",
     storage_full: "The server has no free storage. Nothing was saved.",
-    unavailable: "The server cannot respond right now. Try again in a moment, or choose a shorter period.",
+    unavailable: "The server cannot respond right now. Try again in a moment.",
     in_doubt: "The change may or may not have been saved. Reload the page to check.",
     internal: "An error occurred on the server. Try again later.",
   },
@@ -48,6 +49,7 @@ const en = {
 export const errorText = localized(en, {
   noResponse: "Der Server antwortet nicht. Möglicherweise startet er gerade neu. Versuchen Sie es gleich noch einmal.",
   unreadable: "Die Antwort des Servers war nicht lesbar. Laden Sie die Seite neu.",
+  forOperators: "Die Konfiguration des Servers lässt das nicht zu. Wenden Sie sich an Ihren Administrator.",
   failedWithStatus: (status) => `Die Anfrage ist mit dem Status ${status} fehlgeschlagen.`,
   kinds: {
     invalid_request: "Die Eingabe ist ungültig. Bitte prüfen Sie die Angaben.",
@@ -59,7 +61,7 @@ export const errorText = localized(en, {
     rate_limited: "Es gab zu viele Anfragen. Versuchen Sie es gleich noch einmal.",
     overloaded: "Der Server ist ausgelastet. Versuchen Sie es gleich noch einmal.",
     storage_full: "Der Server hat keinen freien Speicherplatz. Es wurde nichts gespeichert.",
-    unavailable: "Der Server kann gerade nicht antworten. Versuchen Sie es gleich noch einmal, oder wählen Sie einen kürzeren Zeitraum.",
+    unavailable: "Der Server kann gerade nicht antworten. Versuchen Sie es gleich noch einmal.",
     in_doubt: "Es ist unklar, ob die Änderung gespeichert wurde. Laden Sie die Seite neu, um es zu prüfen.",
     internal: "Auf dem Server ist ein Fehler aufgetreten. Versuchen Sie es später noch einmal.",
   },

@@ -4,6 +4,7 @@ import { type Accessor, createSignal, For, onCleanup } from "solid-js";
 import { sitePath } from "../../api/client";
 import type { Alert, MailedReport } from "../../api/forecast";
 import type { NotificationDocument, WebhookTestResult } from "../../api/generated";
+import { merchantMessage } from "../../api/http";
 import type { Site } from "../../api/types";
 import { CopyField } from "../../kit/copy";
 import { ActionButton } from "../../kit/form";
@@ -77,7 +78,9 @@ function Notifier(props: {
         <span lang="en">{props.notice.reason}</span>
       </p>
       <For each={props.notice.deliveries.filter(({ state, error }) => error && state !== "cancelled")}>
-        {({ to, state, error }) => <p class="warning">{(state === "failed" ? text.failed : text.retried)(to, error ?? "")}</p>}
+        {({ to, state, error }) => (
+          <p class="warning">{(state === "failed" ? text.failed : text.retried)(to, merchantMessage(error ?? ""))}</p>
+        )}
       </For>
     </>
   );
@@ -94,10 +97,10 @@ function Notifier(props: {
       detail={
         <>
           <p>{summary(props.record)}</p>
-          <Show when={props.record.problem}>{(problem) => <p>{text.problem(problem())}</p>}</Show>
+          <Show when={props.record.problem}>{(problem) => <p>{text.problem(merchantMessage(problem()))}</p>}</Show>
           <Show when={props.record.notices[0]}>{(notice) => <Notification notice={notice()} />}</Show>
           <p role="status" classList={{ warning: tested()?.is_sent === false }}>
-            {tested() && (tested()?.is_sent ? text.testSent : text.testFailed(tested()?.error ?? ""))}
+            {tested() && (tested()?.is_sent ? text.testSent : text.testFailed(merchantMessage(tested()?.error ?? "")))}
           </p>
           <details>
             <summary>{text.details}</summary>

@@ -28,7 +28,7 @@ const en = {
     neverExpires: "Does not expire",
     expires: (day: string) => `Expires on ${day}`,
     expired: (day: string) => `Expired on ${day}`,
-    revokeHint: "The link stops working at once, also where it is embedded.",
+    revokeHint: "The link stops working at once, including where it is embedded.",
     moreSharing: "Public dashboard and embedding",
   },
   notes: {
@@ -179,7 +179,7 @@ export const recordsText = localized(en, {
     states: { ok: "", firing: "Ausgelöst", muted: "Stumm", paused: "Website pausiert" },
     mutedUntil: (time) => `Stumm bis ${time}`,
     mute: "Stummschalten",
-    unmute: "Einschalten",
+    unmute: "Stummschaltung aufheben",
     muteForDay: "24 Stunden stummschalten",
     test: "Testen",
     testSent: "Die Testnachricht wurde zugestellt.",

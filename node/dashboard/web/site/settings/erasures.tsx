@@ -3,6 +3,7 @@
 import { createMemo, createSignal, Index } from "solid-js";
 import { sitePath } from "../../api/client";
 import type { ErasureDocument, ErasureList } from "../../api/generated";
+import { merchantMessage } from "../../api/http";
 import type { Site } from "../../api/types";
 import { Confirm } from "../../kit/confirm";
 import { Field, Select } from "../../kit/fields";
@@ -95,7 +96,7 @@ function Erasure(props: { erasure: ErasureDocument }) {
           </Show>
           <Show when={state() === "done"}>{text.copies}</Show>
           <Show when={props.erasure.reason}>
-            <p lang="en">{props.erasure.reason}</p>
+            <p lang="en">{merchantMessage(props.erasure.reason ?? "")}</p>
           </Show>
         </>
       }

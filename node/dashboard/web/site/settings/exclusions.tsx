@@ -50,8 +50,16 @@ function Countries(props: SectionProps) {
   const all = countryCodes.map((value) => ({ value, label: countryName(value) })).toSorted((a, b) => a.label.localeCompare(b.label));
   const none = { value: "", label: text.countries.choose };
   const options = createMemo(() => [none, ...all.filter(({ value }) => !excluded().includes(value))]);
+  let saving: Promise<unknown> = Promise.resolve();
+  /** The list is saved as a whole, so each change waits for the previous one. */
+  const change = (edit: (codes: string[]) => string[]): Promise<unknown> => {
+    const save = () => props.save({ excluded_countries: edit(excluded()) });
+    saving = saving.then(save, save);
+    return saving;
+  };
   const add = async (): Promise<void> => {
-    await props.save({ excluded_countries: [...excluded(), chosen()] });
+    const code = chosen();
+    await change((codes) => [...codes, code]);
     setChosen("");
   };
   return (
@@ -64,7 +72,7 @@ function Countries(props: SectionProps) {
                 <ActionButton
                   class="quiet"
                   label={recordsText.actOn(recordsText.remove, countryName(code))}
-                  onClick={() => props.save({ excluded_countries: excluded().filter((other) => other !== code) })}
+                  onClick={() => change((codes) => codes.filter((other) => other !== code))}
                 >
                   {recordsText.remove}
                 </ActionButton>

@@ -3,6 +3,7 @@
 import { createEffect, createSignal, For, onCleanup } from "solid-js";
 import { invalid } from "../../api/client";
 import type { Site } from "../../api/types";
+import { setLeaveQuestion } from "../../app/router";
 import { Control, Field, Toggle } from "../../kit/fields";
 import { Card, Name, Notice } from "../../kit/layout";
 import { formatShare, formatValue } from "../../model/format";
@@ -38,7 +39,11 @@ export function Import(props: { site: Site }) {
     if (!isRunning()) return;
     const warn = (event: Event): void => event.preventDefault();
     addEventListener("beforeunload", warn);
-    onCleanup(() => removeEventListener("beforeunload", warn));
+    setLeaveQuestion(text.leave);
+    onCleanup(() => {
+      removeEventListener("beforeunload", warn);
+      setLeaveQuestion(null);
+    });
   });
 
   const start = async (isDryRun: boolean): Promise<void> => {

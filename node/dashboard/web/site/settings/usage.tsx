@@ -67,7 +67,7 @@ export function Usage(props: SectionProps) {
         hint={text.limitsHint}
         actions={
           <Show when={client.isOperator}>
-            <a class="button" href={paths.admin("quotas")}>
+            <a class="button" href={paths.quota(props.site.domain)}>
               {text.change}
             </a>
           </Show>

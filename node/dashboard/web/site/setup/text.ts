@@ -49,7 +49,7 @@ const en = {
     usedHost: "Host:",
     last: (age: string) => `The last one arrived ${age}.`,
     openSettings: "Open settings",
-    nothingArrives: "Nothing arrives?",
+    nothingArrives: "No visits yet?",
     tips: [
       "Pages on `localhost` and local files send nothing. To count them, add `data-local` to the snippet.",
       "An ad blocker can block the script. Try a private window without extensions.",

@@ -20,6 +20,7 @@ export const importText = localized(
     retrying: "The server is not responding. The import continues as soon as it does.",
     done: "The import is complete.",
     previewed: "This is a preview. Nothing was stored.",
+    leave: "Leave this page and stop the import?",
     stopped: "The import has stopped. Import the same files again to continue where it left off.",
     previewStopped: "The preview has stopped. Nothing was stored.",
     warnings: {
@@ -62,6 +63,7 @@ export const importText = localized(
     retrying: "Der Server antwortet nicht. Der Import wird fortgesetzt, sobald er wieder antwortet.",
     done: "Der Import ist abgeschlossen.",
     previewed: "Dies ist eine Vorschau. Es wurde nichts gespeichert.",
+    leave: "Seite verlassen und Import anhalten?",
     stopped: "Der Import wurde angehalten. Importieren Sie dieselben Dateien erneut, um ihn fortzusetzen.",
     previewStopped: "Die Vorschau wurde angehalten. Es wurde nichts gespeichert.",
     warnings: {

@@ -5,7 +5,7 @@ import { localized } from "../../../text/language";
 export const reprocessingText = localized(
   {
     title: "Reprocess history",
-    hint: "Count past events again with other rules for robots, channels or pages. Reports do not change until you switch to the new version.",
+    hint: "Count past events again with other rules for bots, channels or pages. Reports do not change until you switch to the new version.",
     version: (number: number, label: string) => `Version ${number}` + (label && ` (${label})`),
     zoneChange: "new time zone",
     serving: (version: string) => `Reports use ${version}.`,
@@ -36,7 +36,7 @@ export const reprocessingText = localized(
   },
   {
     title: "Verlauf neu berechnen",
-    hint: "Zählen Sie frühere Ereignisse mit anderen Regeln für Roboter, Kanäle oder Seiten neu. Die Berichte ändern sich erst, wenn Sie zur neuen Version wechseln.",
+    hint: "Zählen Sie frühere Ereignisse mit anderen Regeln für Bots, Kanäle oder Seiten neu. Die Berichte ändern sich erst, wenn Sie zur neuen Version wechseln.",
     version: (number, label) => `Version ${number}` + (label && ` (${label})`),
     zoneChange: "neue Zeitzone",
     serving: (version) => `Die Berichte verwenden ${version}.`,

@@ -121,7 +121,7 @@ export const exclusionsText = localized(
       title: "Referrers",
       hint: "Common payment and sign-in providers never count as a source, so a buyer who returns from them keeps the original source.",
     },
-    ignored: { label: "Further referrers to ignore", hint: "Their visits are counted, but not credited to them." },
+    ignored: { label: "Additional referrers to ignore", hint: "Their visits are counted, but not credited to them." },
     counted: { label: "Referrers to count anyway", hint: "These hosts count as a source although they are ignored by default." },
   },
   {
