@@ -172,6 +172,13 @@ describe("the operator", () => {
     await saveLimit("");
     const { limits } = await node.api("GET", "/api/v1/sites/busy.test/quota");
     assert.deepEqual([limits.events_per_month, limits.retention_days, limits.suspended], [1_000, 400, false]);
+
+    // Removing the site's own limit makes it inherit a shorter one.
+    await node.api("PATCH", "/api/v1/quota", { retention_days: 100 });
+    await page.getByLabel("Longest retention").fill("");
+    await press(page, "Save");
+    await confirm(page, "Save and delete older events");
+    assert.equal((await node.api("GET", "/api/v1/sites/busy.test/quota")).limits.retention_days, 100);
   });
 
   test("pages through the audit log and searches it", async () => {

@@ -126,6 +126,9 @@ describe("the data of a site", () => {
     await button("Import").click();
     const second = await held;
     await result().getByRole("progressbar").waitFor();
+    const question = page.waitForEvent("dialog").then((dialog) => dialog.dismiss().then(() => dialog.message()));
+    await page.getByRole("link", { name: "Overview" }).click();
+    assert.equal(await question, "Leave this page and stop the import?");
     await button("Stop").click();
     await page.getByText("The import has stopped.").waitFor();
     const sent = await count("connection was interrupted");

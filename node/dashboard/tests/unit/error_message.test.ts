@@ -47,6 +47,6 @@ test("English shows the server's message only for invalid input, and only withou
   vi.stubGlobal("navigator", { languages: ["en"] });
   const { ApiError, errorMessage } = await import("../../web/api/http");
   expect(errorMessage(new ApiError(400, "the name is empty", "invalid_request"))).toBe("the name is empty");
-  expect(errorMessage(new ApiError(409, "node 2 is too old", "conflict"))).toMatch(/^This change conflicts/);
+  expect(errorMessage(new ApiError(409, "node 2 is too old", "conflict"))).toMatch(/Ask your administrator/);
   expect(errorMessage(new ApiError(503, "no replica responds", "unavailable"))).toMatch(/^The server cannot respond/);
 });
