@@ -33,12 +33,12 @@ async fn unwritable_log_output_does_not_affect_the_node() {
 }
 
 #[tokio::test]
-async fn startup_logs_three_lines_with_address_token_path_and_readiness() {
+async fn startup_logs_only_the_address_token_path_readiness_and_setup_link() {
     let (node, log) = TestNode::start_logged_at("info");
-    let printed = fs::read_to_string(log.path()).unwrap();
+    let printed = wait_for_log_text(&log, "/-/link#").await;
     let lines: Vec<&str> = printed.lines().collect();
     let token = node.path("admin.token");
-    let expected = [&node.peer, token.to_str().unwrap(), "ready"];
+    let expected = [&node.peer, token.to_str().unwrap(), "ready", "/-/link#"];
     assert_eq!(lines.len(), expected.len(), "{printed}");
     for (line, expected) in lines.iter().zip(expected) {
         assert!(line.contains(expected), "{expected}: {printed}");
