@@ -307,6 +307,10 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
         "Delivery attempts postponed because their site exceeded its hourly quota.",
     ),
     (
+        "ringtail_password_checks_total",
+        "Checks of the passwords of accounts and shared links, by outcome: right, wrong or throttled.",
+    ),
+    (
         "ringtail_query_forwards_refused_total",
         "Reports rejected because too many are waiting for other nodes.",
     ),
@@ -321,10 +325,6 @@ const DESCRIPTIONS: &[(&str, &str)] = &[
     (
         "ringtail_query_session_checkpoints_total",
         "Checkpoints forced to satisfy a consistency token.",
-    ),
-    (
-        "ringtail_password_checks_total",
-        "Checks of the passwords of accounts and shared links, by outcome: right, wrong or throttled.",
     ),
     (
         "ringtail_quota_rejections_total",
