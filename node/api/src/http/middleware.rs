@@ -1,6 +1,6 @@
 //! Middleware: HEAD support, compression of long text responses, and handlers that outlive their connection.
 
-use std::convert::Infallible;
+use std::{convert::Infallible, pin::Pin, thread};
 
 use actix_web::{
     Error,
@@ -14,12 +14,8 @@ use actix_web::{
     web::Bytes,
 };
 use flate2::Compression;
-use ringtail_services::ApiError;
 
-use super::{
-    HttpError,
-    encoding::{gzip, preferred_encoding},
-};
+use super::encoding::{gzip, preferred_encoding};
 
 /// The minimum size for compression. Smaller responses fit in one packet anyway.
 const COMPRESSED_BYTES_MIN: u64 = 1 << 10;
@@ -58,10 +54,24 @@ pub(super) async fn run_to_completion(
     request: ServiceRequest,
     next: Next<BoxBody>,
 ) -> Result<ServiceResponse, Error> {
-    let handler = actix_web::rt::spawn(next.call(request));
-    handler
-        .await
-        .map_err(|error| HttpError::from(ApiError::internal(error)))?
+    // The handler stays in the connection's task for as long as possible, because that task times out a stalled body.
+    let mut handler = SpawnOnDrop(Some(Box::pin(next.call(request))));
+    let future = handler.0.as_mut().expect("the handler was just stored");
+    let response = future.await;
+    handler.0 = None;
+    response
+}
+
+/// Holds an unfinished future, and moves it to its own task when dropped.
+struct SpawnOnDrop<F: Future + 'static>(Option<Pin<Box<F>>>);
+
+impl<F: Future + 'static> Drop for SpawnOnDrop<F> {
+    fn drop(&mut self) {
+        // A future that has panicked must not be polled again.
+        if let Some(future) = self.0.take().filter(|_| !thread::panicking()) {
+            actix_web::rt::spawn(future);
+        }
+    }
 }
 
 /// Compresses a buffered text response. This is safe from BREACH: a foreign page cannot add the `Authorization` header
