@@ -102,10 +102,14 @@ fn smoke_test(binary: &Path, folder: &Path, address: &str) -> anyhow::Result<()>
     let script_path = page.split('"').find(|part| part.ends_with(".js"));
     let script = script_path.context("the dashboard page refers to no script")?;
     let app = http::send(address, &format!("GET {script}"), &[], "")?;
-    ensure!(
-        app.contains("/api/v2/query"),
-        "the dashboard script does not call the query API"
-    );
+    // The first script imports the other modules by relative paths.
+    let strings = app.split(['"', '`']).filter(|text| text.ends_with(".js"));
+    let mut calls_query_api = app.contains("/api/v2/query");
+    for module in strings.filter_map(|text| text.strip_prefix("./")) {
+        let code = http::send(address, &format!("GET /assets/{module}"), &[], "")?;
+        calls_query_api |= code.contains("/api/v2/query");
+    }
+    ensure!(calls_query_api, "no dashboard script calls the query API");
     let tracker = http::send(address, "GET /js/ringtail.js", &[], "")?;
     ensure!(
         tracker.contains("/api/event"),

@@ -103,6 +103,17 @@ describe("an account", () => {
     await close();
   });
 
+  test("a page that finishes loading does not close the account menu", async () => {
+    const { page, close } = await open("slow@shop.test", "/-/account");
+    const overview = new Promise((resolve) => page.route("**/api/v1/overview*", resolve));
+    await page.goto(node.url);
+    await press(page, "Account menu");
+    await (await overview).continue();
+    await page.getByRole("main").getByRole("textbox").first().waitFor();
+    assert.ok(await page.getByRole("navigation", { name: "Account menu" }).isVisible());
+    await close();
+  });
+
   test("the name and the language are saved", async () => {
     const { page, api, close } = await open("profile@shop.test", "/");
     await chooseFromMenu(page, "Account");

@@ -36,8 +36,9 @@ export function Field(props: TextProps & Attributes<JSX.InputHTMLAttributes<HTML
   const [own, attributes] = splitProps(props, ["label", "hint", "value", "onInput", "type"]);
   const [isRevealed, setRevealed] = createSignal(false);
   let input!: HTMLInputElement;
-  // Browsers apply `autofocus` only once for each page load.
-  onMount(() => attributes.autofocus && input.focus());
+  // Browsers apply `autofocus` only once for each page load. Taking the focus would close a menu that was opened while the
+  // page was loading. A menu that led to this page has closed by the time of the microtask.
+  if (attributes.autofocus) onMount(() => queueMicrotask(() => document.querySelector(".popup") || input.focus()));
   return (
     <Control label={own.label} hint={own.hint}>
       {(link) => (
