@@ -35,6 +35,8 @@ pub struct Event {
     pub properties: Vec<(Text, Text)>,
     /// Revenue of this event.
     pub revenue: Option<Revenue>,
+    /// The encoded [`EventExtras`](crate::EventExtras), which require feature level 7.
+    pub extras: Option<Text>,
     /// Maximum scroll depth in percent, for engagement events.
     pub scroll_depth: Option<u8>,
     /// Engaged time, for engagement events.
@@ -59,8 +61,24 @@ impl EventFlags {
     /// start.
     pub const LEVEL_5: u32 = 4;
     /// All nodes of the ring had feature level 7 when the event arrived, so every replica ignores trailing slashes and
-    /// surrounding spaces when it matches goals.
+    /// surrounding spaces when it matches goals, reads the extras and links visitors to users.
     pub const LEVEL_7: u32 = 8;
+    /// The visitor id was chosen by the sender or derived from the user id, so it stays the same across days.
+    pub const LASTING_VISITOR: u32 = 16;
+    /// The sender named a user but not a device, so the event joins a visit of any visitor linked to that user.
+    pub const FOLLOWS_USER: u32 = 32;
+
+    /// See [`Self::LASTING_VISITOR`]. The flag has no effect before level 7.
+    #[must_use]
+    pub const fn has_lasting_visitor(self) -> bool {
+        self.is_level_7() && self.0 & Self::LASTING_VISITOR != 0
+    }
+
+    /// See [`Self::FOLLOWS_USER`]. The flag has no effect before level 7.
+    #[must_use]
+    pub const fn follows_user(self) -> bool {
+        self.is_level_7() && self.0 & Self::FOLLOWS_USER != 0
+    }
 
     /// Returns true if the event prevents its visit from counting as a bounce.
     #[must_use]
@@ -143,7 +161,7 @@ pub struct Acquisition {
 }
 
 /// The revenue of one event.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Revenue {
     /// Millionths of the currency unit.
     pub amount_micros: i64,

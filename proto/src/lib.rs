@@ -6,6 +6,8 @@ mod drop_reason;
 mod durability;
 mod error_kind;
 mod event;
+mod exchange_rate;
+mod extras;
 mod ids;
 mod import_period;
 mod page_name;
@@ -24,6 +26,8 @@ pub use drop_reason::DropReason;
 pub use durability::Durability;
 pub use error_kind::ErrorKind;
 pub use event::{Acquisition, ClientInfo, CurrencyCode, Event, EventFlags, Geo, Revenue};
+pub use exchange_rate::{ExchangeRate, RateTable};
+pub use extras::{EventExtras, EventItem, EventRate, EventRole};
 pub use ids::{
     EventId, Generation, GroupId, HourStart, LogIndex, NodeId, SiteGeneration, SiteId, Slot,
     UnixMillis, VisitorId,

@@ -30,6 +30,19 @@ pub enum SiteRow {
     ChangeRecord(LogIndex, u32),
     /// The imported log lines counted in one import period (by its start) for one UTC hour of the log.
     Lines(HourStart, HourStart),
+    /// The orders and refunds of one UTC hour.
+    Sales(HourStart),
+    /// The times of one order and of its refunds, by the hash of the order id.
+    Order(u64),
+    /// The visitors of one user, by the hash of the user id.
+    Person(u64),
+    /// Imported totals of one date (by its start in UTC). The number distinguishes the rows of a date.
+    ImportedTotals(HourStart, u64),
+}
+
+impl SiteRow {
+    /// The key that sorts after all others.
+    pub const LAST: Self = Self::ImportedTotals(HourStart(i64::MAX), u64::MAX);
 }
 
 /// An update or deletion of one row.

@@ -44,6 +44,7 @@ fn event(number: u128, page: &str) -> Event {
             amount_micros: 12_500_000,
             currency: CurrencyCode::parse(b"eur").unwrap(),
         }),
+        extras: None,
         scroll_depth: Some(0),
         engaged_ms: 1_500,
         flags: EventFlags(EventFlags::NOT_INTERACTIVE),

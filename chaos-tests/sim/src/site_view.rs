@@ -34,6 +34,7 @@ impl<'a> SimSiteView<'a> {
         Ok(Self {
             site,
             info: SiteInfo {
+                currency: None,
                 id,
                 domain: site.domain.clone(),
                 timezone: site.timezone.to_owned(),

@@ -160,6 +160,7 @@ fn events(batch: &WorkloadBatch) -> Vec<Event> {
         id: EventId(event.id.as_u128()),
         visitor: VisitorId(0x9E37_79B9_7F4A_7C15_u64.wrapping_mul(u64::from(event.visitor) + 1)),
         visitor_previous: None,
+        extras: None,
         user_id: None,
         name: match event.name {
             PlannedEventName::Pageview => "pageview".into(),

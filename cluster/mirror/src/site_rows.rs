@@ -17,7 +17,8 @@ const LAST: HourStart = HourStart(i64::MAX);
 const HOT: (SiteRow, SiteRow) = (SiteRow::Hot(u8::MIN), SiteRow::Hot(u8::MAX));
 const HOURS: (SiteRow, SiteRow) = (SiteRow::Rows(FIRST), SiteRow::HourRollup(LAST));
 const IDS: (SiteRow, SiteRow) = (SiteRow::Ids(FIRST, LogIndex(0)), SiteRow::IdFilter(LAST));
-const LINES: (SiteRow, SiteRow) = (SiteRow::Lines(FIRST, FIRST), SiteRow::Lines(LAST, LAST));
+/// Imported lines, sales, orders, people and imported totals.
+const OTHERS: (SiteRow, SiteRow) = (SiteRow::Lines(FIRST, FIRST), SiteRow::LAST);
 
 /// A row and its value, or `None` if the row was removed.
 pub(crate) type RowUpdate = (SiteRow, Option<Bytes>);
@@ -43,7 +44,7 @@ impl SiteRows {
     /// Selects all mirrored rows of a site. Day and month rollups are excluded, because they are derived from hourly
     /// rollups.
     pub(crate) fn all(reader: SiteReader) -> Self {
-        let ranges = [HOT, HOURS, IDS, LINES].into();
+        let ranges = [HOT, HOURS, IDS, OTHERS].into();
         Self {
             reader,
             changed: VecDeque::new(),

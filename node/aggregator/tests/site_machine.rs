@@ -55,6 +55,7 @@ fn batch(visitor: u64, time: i64) -> EventBatch {
         id: EventId(u128::from(visitor) << 64 | time as u128),
         visitor: VisitorId(visitor),
         visitor_previous: None,
+        extras: None,
         user_id: None,
         name: Text::from_static("pageview"),
         time: Some(UnixMillis(time)),

@@ -186,6 +186,17 @@ impl Interner {
         self.acquisition_fields(fields.map(text_bytes))
     }
 
+    /// Interns a modified copy of some details.
+    pub(crate) fn change_details(
+        &mut self,
+        id: ValueId,
+        change: impl FnOnce(&mut Details),
+    ) -> ValueId {
+        let mut details = self.values.details(id).cloned().unwrap_or_default();
+        change(&mut details);
+        self.details(details)
+    }
+
     /// Interns details whose strings are already in this dictionary. Empty details become `NO_VALUE`.
     pub(crate) fn details(&mut self, details: Details) -> ValueId {
         if details.is_empty() {

@@ -10,6 +10,7 @@ mod dimension;
 mod goal;
 mod growth;
 mod interner;
+mod ledger;
 mod money;
 mod rows;
 mod rule_file;
@@ -29,6 +30,7 @@ pub use cell::{
 };
 pub use dimension::Dimension;
 pub use goal::{Goal, GoalTrigger};
+pub use ledger::{ReportingCurrency, Sale, SaleOrigin};
 pub use money::Money;
 pub use ringtail_proto::VisitTotals;
 pub use rows::{
@@ -42,8 +44,9 @@ pub use rules::{
     RuleSetError, SettingsRules, ZoneRule,
 };
 pub use scan::{
-    Field, Filter, Matcher, Measure, ReadHours, Scan, ScanError, ScanLimits, ScanQuery, ScanResult,
-    ScanRow, Shard, SiteVisits, StoredHoursKey, VisitBlock,
+    Field, Filter, HistoryField, ItemField, Matcher, Measure, People, PeopleSource, ReadHours,
+    Scan, ScanError, ScanLimits, ScanQuery, ScanResult, ScanRow, Shard, SiteVisits, StoredHoursKey,
+    UserCount, VisitBlock, VitalSamples,
 };
 pub use settings::AppliedSettings;
 pub use state::{

@@ -227,6 +227,7 @@ impl StepContext<'_, '_> {
             acquisition,
             properties,
             revenue: hit.revenue,
+            extras: None,
             scroll_depth: hit.scroll_depth,
             engaged_ms: hit.engaged_ms,
             flags: EventFlags(if hit.is_interactive {

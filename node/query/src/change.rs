@@ -17,6 +17,7 @@ pub(crate) fn change(
     }
     let number = |value: &MetricValue| match metric {
         Metric::TotalRevenue if value.money().is_empty() => Some(0.0),
+        Metric::Sales(metric) if metric.is_sum_of_money() && value.money().is_empty() => Some(0.0),
         _ => value.number(),
     };
     let (Some(before), Some(after)) = (number(before), number(after)) else {

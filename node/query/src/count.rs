@@ -7,6 +7,7 @@ use ringtail_proto::Text;
 
 use crate::{
     cells::CellReader,
+    count_sales::SalesCounter,
     count_visits::{ScanOutcome, VisitCounter},
     error::QueryError,
     groups::GroupVisitors,
@@ -76,14 +77,33 @@ pub(crate) struct SpanResult {
 }
 
 impl SpanResult {
-    /// Counts a span from the sums if they give an exact result, and from visits otherwise.
+    /// Computes all metrics of a span.
     pub(crate) fn new(
         plan: &QueryPlan,
         span: &Span,
         cells: &CellReader<'_>,
         visits: &VisitCounter<'_>,
     ) -> Result<Self, QueryError> {
+        let mut result = Self::traffic(plan, span, cells, visits)?;
+        if plan.has_sales() {
+            SalesCounter { visits, plan, span }.add_to(&mut result)?;
+        }
+        Ok(result)
+    }
+
+    /// Counts the visits and events of a span: from the sums if they give an exact result, and by a scan otherwise.
+    fn traffic(
+        plan: &QueryPlan,
+        span: &Span,
+        cells: &CellReader<'_>,
+        visits: &VisitCounter<'_>,
+    ) -> Result<Self, QueryError> {
         if let Some(result) = Self::from_expired(plan, span, cells)? {
+            return Ok(result);
+        }
+        if plan.metrics.iter().all(|metric| metric.is_sales_metric()) {
+            let mut result = Self::empty(plan, Denominators::default(), GroupVisitors::default());
+            result.add_missing_total(plan);
             return Ok(result);
         }
         let is_imprecise = plan
@@ -251,7 +271,7 @@ impl<'a> Labeler<'a> {
         Self { plan, goals }
     }
 
-    fn labels(&self, values: &[RowValue]) -> Vec<String> {
+    pub(crate) fn labels(&self, values: &[RowValue]) -> Vec<String> {
         let dimensions = self.plan.values.iter().zip(values);
         let labels = dimensions.map(|(dimension, value)| match (value, &dimension.field) {
             (RowValue::Remainder, _) => REMAINDER_LABEL.to_owned(),

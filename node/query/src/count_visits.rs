@@ -4,8 +4,8 @@
 use std::{ops::Range, sync::Arc};
 
 use ringtail_analytics::{
-    Field, Filter, Matcher, Measure, Precision, SEGMENT_HITS_MAX, Scan, ScanError, ScanLimits,
-    ScanQuery, ScanResult, SiteVisits,
+    Field, Filter, Matcher, Measure, People, PeopleSource, Precision, SEGMENT_HITS_MAX, Scan,
+    ScanError, ScanLimits, ScanQuery, ScanResult, SiteVisits,
 };
 use ringtail_proto::{RowReader, UnixMillis};
 use ringtail_runtime::pause_for_urgent;
@@ -49,9 +49,26 @@ pub(crate) enum ScanOutcome {
 impl VisitCounter<'_> {
     /// Counts a span, or returns the cached result if the data has not changed since the same query ran.
     pub(crate) fn count(&self, plan: &QueryPlan, span: &Span) -> Result<ScanOutcome, QueryError> {
-        let version = self.source.version(span.range.start, span.range.end);
-        let query = format!(
-            "{:?} {:?} {version:?} {:?} {:?} {:?} {:?} {:?} {:?}",
+        self.results.get_or_count(self.cache_key(plan, span), || {
+            self.count_uncached(plan, span)
+        })
+    }
+
+    /// Returns a key that identifies the query and the version of the data that it reads.
+    pub(crate) fn cache_key(&self, plan: &QueryPlan, span: &Span) -> String {
+        let (start, end) = (span.range.start, span.range.end);
+        let ledger =
+            (plan.has_sales() || plan.needs_people()).then(|| self.source.view().ledger_version());
+        let version = match ledger {
+            None => self.source.version(start, end),
+            // The visit of an order can lie on either side of the span.
+            Some(_) if plan.has_sales() => self
+                .source
+                .version(UnixMillis(i64::MIN), UnixMillis(i64::MAX)),
+            Some(_) => self.source.version(UnixMillis(i64::MIN), end),
+        };
+        format!(
+            "{:?} {:?} {version:?} {ledger:?} {:?} {:?} {:?} {:?} {:?} {:?}",
             self.site.id,
             self.site.generation,
             plan.filters.json,
@@ -60,53 +77,131 @@ impl VisitCounter<'_> {
             plan.rounding(),
             self.source.goal_conditions(),
             span.buckets,
-        );
-        self.results
-            .get_or_count(query, || self.count_uncached(plan, span))
+        )
     }
 
     fn count_uncached(&self, plan: &QueryPlan, span: &Span) -> Result<ScanOutcome, QueryError> {
         let _permit = self.lane.acquire(self.site.id, self.is_cancelled)?;
-        let range = (span.range.start, span.range.end);
-        let reader = SiteBlocks {
-            site: self.site,
-            cache: self.blocks,
-        };
-        let limits = self.lane.limits;
-        let visits = self
-            .source
-            .visits(range, self.rows, &reader, limits.visits_bytes_max)?;
-        let test_count =
-            |visits: &SiteVisits| visits.events().saturating_mul(plan.filters.conditions);
-        let Some(visits) = visits.filter(|visits| test_count(visits) <= limits.tests_max) else {
+        let range = span.range.start..span.range.end;
+        let Some(visits) = self
+            .load(plan, &[range])?
+            .and_then(|mut loaded| loaded.pop())
+        else {
             return match self.is_last_lane {
                 true => Ok(ScanOutcome::Unavailable(QueryError::TooManyEvents)),
                 false => Err(QueryError::TooManyEvents),
             };
         };
-        let (is_large, is_cancelled) = (self.is_last_lane, self.is_cancelled);
-        let between_steps = || {
-            if is_large {
-                pause_for_urgent();
-            }
-            is_cancelled()
-        };
-        let asking = SpanScan {
+        let scan = SpanScan {
             counter: self,
-            is_cancelled: &between_steps,
             plan,
             span,
             visits,
         };
-        asking.run()
+        scan.run()
+    }
+
+    /// Returns true if the query is cancelled. A large scan first pauses while small queries run.
+    pub(crate) fn poll(&self) -> bool {
+        if self.is_last_lane {
+            pause_for_urgent();
+        }
+        (self.is_cancelled)()
+    }
+
+    /// Loads the visits of each range, with their people if the plan needs them. Returns `None` if that exceeds the
+    /// lane's limits.
+    pub(crate) fn load(
+        &self,
+        plan: &QueryPlan,
+        ranges: &[Range<UnixMillis>],
+    ) -> Result<Option<Vec<SiteVisits>>, QueryError> {
+        let reader = SiteBlocks {
+            site: self.site,
+            cache: self.blocks,
+        };
+        let limits = self.lane.limits;
+        let (mut loaded, mut bytes_left) = (Vec::new(), limits.visits_bytes_max);
+        for range in ranges {
+            let Some(visits) =
+                self.source
+                    .visits((range.start, range.end), self.rows, &reader, bytes_left)?
+            else {
+                return Ok(None);
+            };
+            bytes_left = bytes_left.saturating_sub(visits.memory_bytes());
+            loaded.push(visits);
+        }
+        let events: usize = loaded.iter().map(SiteVisits::events).sum();
+        if events.saturating_mul(plan.filters.conditions) > limits.tests_max {
+            return Ok(None);
+        }
+        if plan.needs_people() {
+            let source = PeopleSource {
+                view: self.source.view(),
+                rows: self.rows,
+                hours: &reader,
+                bytes_max: limits.visits_bytes_max,
+                events_max: limits.tests_max,
+                is_cancelled: &|| self.poll(),
+            };
+            let with_history = if plan.needs_history() {
+                loaded.as_slice()
+            } else {
+                &[]
+            };
+            let people =
+                People::load(&source, with_history).map_err(|error| self.scan_error(error))?;
+            let Some(people) = people.map(Arc::new) else {
+                return Ok(None);
+            };
+            for visits in &mut loaded {
+                visits.set_people(Arc::clone(&people));
+            }
+        }
+        Ok(Some(loaded))
+    }
+
+    pub(crate) fn scan(
+        &self,
+        visits: &SiteVisits,
+        filter: Filter,
+        by: &[Field],
+        buckets: Vec<Range<UnixMillis>>,
+        measures: Vec<Measure>,
+    ) -> Result<ScanResult, QueryError> {
+        let query = ScanQuery {
+            filter,
+            group_by: by.to_vec(),
+            buckets,
+            goals: self.source.goal_conditions().to_vec(),
+            measures,
+        };
+        let LaneLimits {
+            rows_max, threads, ..
+        } = self.lane.limits;
+        let limits = ScanLimits {
+            rows_max,
+            is_cancelled: &|| self.poll(),
+        };
+        let scan = Scan::new(visits, &query);
+        let shards = map_shards(threads, |shard| scan.count(shard, &limits));
+        let merged = shards.and_then(|shards| ScanResult::merge(shards, &limits));
+        merged.map_err(|error| self.scan_error(error))
+    }
+
+    fn scan_error(&self, error: ScanError) -> QueryError {
+        match error {
+            ScanError::TooManyRows => QueryError::TooManyRows(self.lane.limits.rows_max),
+            ScanError::Cancelled => QueryError::TimedOut,
+            ScanError::Rows(error) => error.into(),
+        }
     }
 }
 
 /// The scan of one span of a plan.
 struct SpanScan<'a> {
     counter: &'a VisitCounter<'a>,
-    /// Wraps the counter's callback. In a large scan it also pauses while small queries run.
-    is_cancelled: &'a (dyn Fn() -> bool + Sync),
     plan: &'a QueryPlan,
     span: &'a Span,
     visits: SiteVisits,
@@ -115,7 +210,10 @@ struct SpanScan<'a> {
 /// Returns true for goals, properties and revenue, which select the visitors who converted rather than those who could
 /// have.
 const fn is_conversion_field(field: &Field) -> bool {
-    matches!(field, Field::Goal) || field.is_optional()
+    matches!(
+        field,
+        Field::Goal | Field::Property(_) | Field::Revenue | Field::Currency
+    )
 }
 
 impl SpanScan<'_> {
@@ -151,7 +249,7 @@ impl SpanScan<'_> {
         result.overflow_events = scan_result.unlisted_events;
         result.exceeds_exact_sums = exceeds_exact_sums(&scan_result, &range_shares);
         for row in scan_result.rows {
-            if (self.is_cancelled)() {
+            if self.counter.poll() {
                 return Err(QueryError::TimedOut);
             }
             let values = row.values.into_iter().map(RowValue::from);
@@ -160,6 +258,8 @@ impl SpanScan<'_> {
                 capped_visitors: VisitorCount::exact(row.visitors),
                 entry_visits: row.bounce_base_visits,
                 visits_with_engagement: row.engaged_time_visits,
+                users: row.users.among(row.visitors),
+                vitals: row.vitals.into_p75(),
             };
             result.add(&labeler, row.bucket, values.collect(), inputs)?;
         }
@@ -250,28 +350,8 @@ impl SpanScan<'_> {
         buckets: Vec<Range<UnixMillis>>,
         measures: Vec<Measure>,
     ) -> Result<ScanResult, QueryError> {
-        let query = ScanQuery {
-            filter,
-            group_by: by.to_vec(),
-            buckets,
-            goals: self.counter.source.goal_conditions().to_vec(),
-            measures,
-        };
-        let LaneLimits {
-            rows_max, threads, ..
-        } = self.counter.lane.limits;
-        let limits = ScanLimits {
-            rows_max,
-            is_cancelled: self.is_cancelled,
-        };
-        let scan = Scan::new(&self.visits, &query);
-        let shards = map_shards(threads, |shard| scan.count(shard, &limits));
-        match shards.and_then(|shards| ScanResult::merge(shards, &limits)) {
-            Ok(scan_result) => Ok(scan_result),
-            Err(ScanError::TooManyRows) => Err(QueryError::TooManyRows(rows_max)),
-            Err(ScanError::Cancelled) => Err(QueryError::TimedOut),
-            Err(ScanError::Rows(error)) => Err(error.into()),
-        }
+        self.counter
+            .scan(&self.visits, filter, by, buckets, measures)
     }
 }
 

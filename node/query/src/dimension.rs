@@ -1,6 +1,6 @@
 //! Query dimensions and their names in the API.
 
-use ringtail_analytics::{Dimension, Field};
+use ringtail_analytics::{Dimension, Field, HistoryField, ItemField};
 use ringtail_proto::Text;
 
 use crate::{
@@ -85,6 +85,15 @@ impl QueryDimension {
             "event:props" => Some(Field::PropertyName),
             "event:revenue" => Some(Field::Revenue),
             "event:currency" => Some(Field::Currency),
+            "event:title" => Some(Field::Title),
+            "event:search_term" => Some(Field::SearchTerm),
+            "item:id" => Some(Field::Item(ItemField::Id)),
+            "item:name" => Some(Field::Item(ItemField::Name)),
+            "item:category" => Some(Field::Item(ItemField::Category)),
+            "item:variant" => Some(Field::Item(ItemField::Variant)),
+            "visit:visitor_type" => Some(Field::History(HistoryField::VisitorType)),
+            "visit:number" => Some(Field::History(HistoryField::VisitNumber)),
+            "visit:first_source" => Some(Field::History(HistoryField::FirstSource)),
             _ => None,
         };
         if let Some(field) = without_cells {
@@ -167,6 +176,7 @@ impl ValueDimension {
         match &self.field {
             Field::Dimension(Dimension::Source | Dimension::Referrer) => "Direct / None",
             Field::Dimension(Dimension::Channel) => "Direct",
+            Field::History(_) => "(unknown)",
             field if field.is_optional() => "(none)",
             _ => "(not set)",
         }

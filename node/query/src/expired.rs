@@ -63,6 +63,12 @@ impl SpanResult {
         {
             return Ok(None);
         }
+        if plan.has_sales() {
+            let date = plan.calendar.date(UnixMillis(expired_before.0));
+            return invalid(format!(
+                "the orders before {date} were deleted under the site's retention; query from that date on, or use total_revenue"
+            ));
+        }
         let has_dimension = plan.cell_dimension().is_some();
         let start_of = if has_dimension {
             Zone::day_of

@@ -3,7 +3,10 @@
 use ringtail_analytics::{Cell, Measure, RevenueSum};
 use serde::{Serialize, Serializer};
 
-use crate::money::MoneyValue;
+use crate::{
+    money::MoneyValue,
+    sales_metric::{SalesMetric, SalesSums},
+};
 
 /// A metric that a query can request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -26,6 +29,11 @@ pub(crate) enum Metric {
     Bounces,
     VisitPageviews,
     TotalVisitDuration,
+    Users,
+    Lcp,
+    Inp,
+    Cls,
+    Sales(SalesMetric),
 }
 
 /// The value of a metric in one row.
@@ -98,6 +106,9 @@ pub(crate) struct MetricInputs<'a> {
     pub(crate) entry_visits: u64,
     /// The number of visits that the engaged time is based on.
     pub(crate) visits_with_engagement: u64,
+    pub(crate) users: u64,
+    /// The 75th percentiles of LCP and INP in milliseconds, and of CLS in thousandths.
+    pub(crate) vitals: [Option<u32>; 3],
 }
 
 impl<'a> MetricInputs<'a> {
@@ -109,6 +120,8 @@ impl<'a> MetricInputs<'a> {
             entry_visits: cell.entrances,
             // Most visits that report engaged time also report scroll depth.
             visits_with_engagement: cell.scroll_count,
+            users: 0,
+            vitals: [None; 3],
         }
     }
 }
@@ -153,6 +166,9 @@ impl Metric {
         Self::TotalVisitDuration,
     ];
 
+    /// The metrics that only a scan can compute.
+    pub(crate) const WITHOUT_SUMS: [Self; 4] = [Self::Users, Self::Lcp, Self::Inp, Self::Cls];
+
     pub(crate) const fn name(self) -> &'static str {
         match self {
             Self::VisitorCount => "visitors",
@@ -173,12 +189,25 @@ impl Metric {
             Self::Bounces => "bounces",
             Self::VisitPageviews => "visit_pageviews",
             Self::TotalVisitDuration => "total_visit_duration",
+            Self::Users => "users",
+            Self::Lcp => "lcp_p75",
+            Self::Inp => "inp_p75",
+            Self::Cls => "cls_p75",
+            Self::Sales(metric) => metric.name(),
         }
     }
 
     pub(crate) fn parse(name: &str) -> Option<Self> {
-        let mut metrics = Self::ALL.into_iter().chain(Self::NUMERATORS);
+        let mut metrics = Self::ALL
+            .into_iter()
+            .chain(Self::NUMERATORS)
+            .chain(Self::WITHOUT_SUMS)
+            .chain(SalesMetric::ALL.map(Self::Sales));
         metrics.find(|metric| metric.name() == name)
+    }
+
+    pub(crate) const fn is_sales_metric(self) -> bool {
+        matches!(self, Self::Sales(_))
     }
 
     /// Returns true for metrics over visits that start in the range. Among events, only entry pages have them.
@@ -212,6 +241,8 @@ impl Metric {
             | Self::VisitPageviews
             | Self::TotalVisitDuration => &[Measure::WholeVisits],
             Self::EngagedVisits => &[Measure::WholeVisits, Measure::EngagedVisits],
+            Self::Users => &[Measure::Users],
+            Self::Lcp | Self::Inp | Self::Cls => &[Measure::WebVitals],
             _ => &[],
         }
     }
@@ -255,6 +286,7 @@ impl Metric {
         let MetricInputs {
             cell,
             capped_visitors: visitors,
+            vitals: [lcp, inp, cls],
             ..
         } = inputs;
         let share_of = |total: VisitorCount| share(visitors.count, total.count, rounding);
@@ -287,6 +319,14 @@ impl Metric {
             Self::GroupConversionRate => share_of(denominators.group),
             Self::TotalRevenue => MetricValue::Money(total_money(cell)),
             Self::AverageRevenue => MetricValue::Money(average_money(cell)),
+            Self::Users => MetricValue::Integer(inputs.users),
+            Self::Lcp => lcp.map_or(MetricValue::Absent, |ms| MetricValue::Integer(ms.into())),
+            Self::Inp => inp.map_or(MetricValue::Absent, |ms| MetricValue::Integer(ms.into())),
+            Self::Cls => cls.map_or(MetricValue::Absent, |shift| {
+                MetricValue::Float(ratio(shift.into(), 1000))
+            }),
+            // Rows that have sales are filled in afterwards.
+            Self::Sales(metric) => metric.compute(&SalesSums::default(), None),
         }
     }
 

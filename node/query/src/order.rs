@@ -64,6 +64,7 @@ impl RowOrder<'_> {
             let ordering = match key.by {
                 OrderBy::Time => left.bucket.cmp(&right.bucket),
                 OrderBy::Value(position) => by_value(left, right, position),
+                OrderBy::Number(position) => by_number(left, right, position),
                 OrderBy::Metric(position) => self.by_metric(left, right, position),
             };
             let directed = if key.is_descending {
@@ -113,6 +114,14 @@ impl RowOrder<'_> {
 fn by_value(left: &CountedRow, right: &CountedRow, position: usize) -> Ordering {
     let labels = left.labels.get(position).cmp(&right.labels.get(position));
     labels.then_with(|| left.values.get(position).cmp(&right.values.get(position)))
+}
+
+/// Compares labels as numbers. Other labels come last.
+fn by_number(left: &CountedRow, right: &CountedRow, position: usize) -> Ordering {
+    let number = |row: &CountedRow| row.labels.get(position)?.parse::<u64>().ok();
+    number(left)
+        .unwrap_or(u64::MAX)
+        .cmp(&number(right).unwrap_or(u64::MAX))
 }
 
 fn is_remainder(row: &CountedRow) -> bool {

@@ -76,6 +76,8 @@ pub(crate) enum OrderBy {
     Time,
     /// An index into the non-time dimensions.
     Value(usize),
+    /// Like `Value`, for a dimension whose values are integers.
+    Number(usize),
     /// An index into the metrics.
     Metric(usize),
 }
@@ -91,6 +93,23 @@ impl QueryPlan {
     pub(crate) fn prefers_visits(&self) -> bool {
         let needs_visits = |value: &ValueDimension| !matches!(value.field, Field::Dimension(_));
         !self.filters.is_empty() || self.values.len() > 1 || self.values.iter().any(needs_visits)
+    }
+
+    pub(crate) fn has_sales(&self) -> bool {
+        self.metrics.iter().any(|metric| metric.is_sales_metric())
+    }
+
+    /// Returns true if a dimension or a filter depends on earlier visits.
+    pub(crate) fn needs_history(&self) -> bool {
+        self.values
+            .iter()
+            .any(|value| value.field.is_history_field())
+            || self.filters.to_filter().uses_field(Field::is_history_field)
+    }
+
+    /// Returns true if the query needs the links between visitors and users.
+    pub(crate) fn needs_people(&self) -> bool {
+        self.metrics.contains(&Metric::Users) || self.needs_history()
     }
 
     pub(crate) const fn rounding(&self) -> Rounding {
@@ -228,7 +247,9 @@ fn has_cells(values: &[ValueDimension], filters: &Filters, metrics: &[Metric]) -
 fn has_sums(metric: Metric, values: &[ValueDimension]) -> bool {
     let is_hostname = |value: &ValueDimension| value.dimension == Some(Dimension::Hostname);
     let needs_whole_visits = metric.is_entry_metric() && values.iter().any(is_hostname);
-    metric != Metric::GroupConversionRate && !needs_whole_visits
+    metric != Metric::GroupConversionRate
+        && !Metric::WITHOUT_SUMS.contains(&metric)
+        && !needs_whole_visits
 }
 
 fn parse_metrics(
@@ -329,6 +350,13 @@ fn incompatibility(
             "metric {name:?} cannot be used with event dimensions except event:page and event:hostname"
         ));
     }
+    if matches!(metric, Metric::Sales(metric) if !metric.applies_to_items())
+        && is_requested(&Field::is_item_field)
+    {
+        return Some(format!(
+            "metric {name:?} refers to whole orders; with items, use item_revenue or a has_done filter"
+        ));
+    }
     let needed = match metric {
         Metric::ScrollDepth | Metric::TimeOnPage => {
             (!is_requested(&is_page), "dimension event:page")
@@ -420,6 +448,7 @@ fn parse_order(
         let value = values.iter().position(|value| value.name == *name);
         let by = match (metric, value) {
             (Some(position), _) => OrderBy::Metric(position),
+            (None, Some(position)) if name == "visit:number" => OrderBy::Number(position),
             (None, Some(position)) => OrderBy::Value(position),
             (None, None) if dimensions.iter().any(is_time) => OrderBy::Time,
             (None, None) => {

@@ -38,6 +38,14 @@ const STALE_NOTE: &str = "no node with the site's latest events could be reached
 const OVERFLOW_NOTE: &str = "for visits with more than 1,000 events in an hour, filters and combined dimensions only see the first 1,000";
 /// Added when a result has money in several currencies.
 const CURRENCIES_NOTE: &str = "revenue in several currencies is a list with one amount per currency; amounts are never converted or summed";
+/// Added when a sales metric has an amount outside the reporting currency.
+const UNCONVERTED_NOTE: &str =
+    "amounts without an exchange rate are listed separately in their own currency";
+/// Added when a sales metric has several currencies and the site has no reporting currency.
+const NO_CURRENCY_NOTE: &str =
+    "sales are listed by currency, because the site has no reporting currency";
+/// Added when a query counts users or depends on earlier visits.
+const PEOPLE_NOTE: &str = "a visitor with neither a lasting id nor a user id counts as one user per day, and has the visitor type, visit number and first source (unknown)";
 
 /// Answers queries for all sites of a node. It is cheap to share and holds bounded caches of decoded rollups.
 pub struct ReportEngine {
@@ -346,16 +354,33 @@ impl ResponseBuilder<'_> {
         {
             notes.push(VISITORS_NOTE);
         }
-        let has_several =
-            |metric: &MetricValue| matches!(metric, MetricValue::Money(sums) if sums.len() > 1);
-        if result
+        if plan.needs_people() {
+            notes.push(PEOPLE_NOTE);
+        }
+        let values = result
             .rows
             .iter()
-            .any(|row| row.metrics.iter().any(has_several))
-        {
-            notes.push(CURRENCIES_NOTE);
+            .flat_map(|row| plan.metrics.iter().zip(&row.metrics));
+        for note in values.filter_map(|(metric, value)| self.currency_note(*metric, value)) {
+            if !notes.contains(&note) {
+                notes.push(note);
+            }
         }
         notes
+    }
+
+    fn currency_note(&self, metric: Metric, value: &MetricValue) -> Option<&'static str> {
+        let amounts = value.money();
+        match (metric, &self.site.currency) {
+            (Metric::Sales(_), Some(reporting)) => {
+                let is_converted = amounts
+                    .iter()
+                    .all(|amount| amount.currency == reporting.code.as_str());
+                (!is_converted).then_some(UNCONVERTED_NOTE)
+            }
+            (Metric::Sales(_), None) => (amounts.len() > 1).then_some(NO_CURRENCY_NOTE),
+            _ => (amounts.len() > 1).then_some(CURRENCIES_NOTE),
+        }
     }
 
     fn bounds(&self, span: &Span) -> [String; 2] {
@@ -369,7 +394,7 @@ impl ResponseBuilder<'_> {
         let order = plan.order.iter().map(|key| {
             let name = match key.by {
                 OrderBy::Time => plan.interval.map_or("time", Interval::name).to_owned(),
-                OrderBy::Value(position) => plan
+                OrderBy::Value(position) | OrderBy::Number(position) => plan
                     .values
                     .get(position)
                     .map_or_else(String::new, |value| value.name.clone()),

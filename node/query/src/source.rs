@@ -2,7 +2,7 @@
 
 use ringtail_analytics::{
     CellTable, Dimension, Goal, GoalTrigger, Minute, RangeVersion, ReadHours, RecentCell,
-    RecentTable, SiteView, SiteVisits, Zone, fold_dimension,
+    RecentTable, ReportingCurrency, SiteView, SiteVisits, Zone, fold_dimension,
 };
 use ringtail_proto::{
     Generation, HourStart, LogIndex, RowReader, SiteId, Text, UnixMillis, page_name,
@@ -13,6 +13,8 @@ use crate::{error::QueryError, replica_position::ReplicaPosition};
 /// A site's state at one log position. Hours before [`Self::hot_from`] are in rollups, and all later hours are read
 /// through this trait.
 pub trait SiteSource: Sync {
+    /// Returns the whole view, from which sales and people are read.
+    fn view(&self) -> &SiteView;
     /// Returns the first log entry with an event that is not in any rollup yet.
     fn incomplete_since(&self) -> Option<LogIndex>;
     /// Returns the number of late events that are not in any rollup yet.
@@ -136,9 +138,15 @@ pub struct SiteInfo {
     pub generation: Generation,
     /// The number of times that the site has switched generations.
     pub switches: u64,
+    /// The site's reporting currency and the exchange rates, if it has a reporting currency.
+    pub currency: Option<ReportingCurrency>,
 }
 
 impl SiteSource for SiteView {
+    fn view(&self) -> &SiteView {
+        self
+    }
+
     fn incomplete_since(&self) -> Option<LogIndex> {
         Self::incomplete_since(self)
     }

@@ -58,6 +58,7 @@ impl Queries for PeerQueryService {
         let query = AuthorizedQuery {
             request: QueryRequest::parse(&message.request).map_err(ApiError::from)?,
             site: SiteInfo {
+                currency: None,
                 id: SiteId(message.site),
                 domain: message.domain,
                 timezone: message.timezone,

@@ -213,6 +213,7 @@ impl ReportService {
             .as_ref()
             .map_or(0, |generation_set| generation_set.serving.generation);
         Ok(SiteInfo {
+            currency: None,
             id: site.id,
             domain: site.domain.to_string(),
             timezone: site.timezone.to_string(),

@@ -99,6 +99,10 @@ pub struct StoredEvent {
     /// accepted.
     #[prost(uint32, tag = "18")]
     pub dropped: u32,
+    /// An index into `EventBatch.texts` plus one, or 0 if the event has no extras. The text is a JSON
+    /// object with the order, items, title, search term and Web Vitals; see `EventExtras`.
+    #[prost(uint32, tag = "19")]
+    pub extras_plus_one: u32,
 }
 /// A custom property. The key and value are indexes into `EventBatch.texts`.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

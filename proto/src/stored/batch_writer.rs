@@ -184,6 +184,7 @@ impl BatchWriter {
                 currency: Bytes::copy_from_slice(revenue.currency.bytes()),
             }),
             user_id_plus_one: event.user_id.as_ref().map_or(0, |user| self.text(user) + 1),
+            extras_plus_one: event.extras.as_ref().map_or(0, |json| self.text(json) + 1),
             dropped: event.dropped.map_or(0, |reason| u32::from(reason.code())),
         }
     }

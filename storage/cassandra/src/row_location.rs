@@ -14,6 +14,10 @@ const HOUR_ROLLUP: &str = "page";
 pub(super) const EVENT_IDS: &str = "event ids";
 const ID_FILTER: &str = "id filter";
 const LOG_LINES: &str = "log lines";
+const SALES: &str = "sales";
+const ORDER: &str = "order";
+const PERSON: &str = "person";
+const IMPORTED_TOTALS: &str = "imported totals";
 /// The kind of the marker rows that list the days for which a site has rows.
 pub(super) const DAY: &str = "day";
 /// The kind of a group's own state. It is stored under the unused site id 0, with the group id as the generation.
@@ -78,6 +82,10 @@ impl RowLocation {
             SiteRow::IdFilter(hour) => (ID_FILTER, Some(hour), 0),
             // The import period is not the partition key, so the lines of one log are spread over its days.
             SiteRow::Lines(period, hour) => (LOG_LINES, Some(hour), period.0),
+            SiteRow::Sales(hour) => (SALES, Some(hour), 0),
+            SiteRow::Order(hash) => (ORDER, Some(spread(hash)), hash as i64),
+            SiteRow::Person(hash) => (PERSON, Some(spread(hash)), hash as i64),
+            SiteRow::ImportedTotals(date, number) => (IMPORTED_TOTALS, Some(date), number as i64),
             SiteRow::DayRollup(..) | SiteRow::MonthRollup(..) | SiteRow::ChangeRecord(..) => {
                 return None;
             }
@@ -126,6 +134,11 @@ impl RowLocation {
     }
 }
 
+/// Returns one of 64 days in 1970 for a row that is keyed by a hash, so that such rows do not fill a single partition.
+const fn spread(hash: u64) -> HourStart {
+    HourStart((1 + (hash >> 58) as i64) * DAY_MS)
+}
+
 /// Returns the site row that these columns identify.
 pub(super) fn row_from_columns(kind: &str, hour: CqlTimestamp, number: i64) -> Option<SiteRow> {
     let hour = HourStart(hour.0);
@@ -137,6 +150,10 @@ pub(super) fn row_from_columns(kind: &str, hour: CqlTimestamp, number: i64) -> O
         EVENT_IDS => SiteRow::Ids(hour, LogIndex(number as u64)),
         ID_FILTER => SiteRow::IdFilter(hour),
         LOG_LINES => SiteRow::Lines(HourStart(number), hour),
+        SALES => SiteRow::Sales(hour),
+        ORDER => SiteRow::Order(number as u64),
+        PERSON => SiteRow::Person(number as u64),
+        IMPORTED_TOTALS => SiteRow::ImportedTotals(hour, number as u64),
         _ => return None,
     })
 }
@@ -149,7 +166,7 @@ mod tests {
 
     const HOUR_MS: i64 = 3_600_000;
 
-    fn rows(hour: i64, number: u64) -> [SiteRow; 7] {
+    fn rows(hour: i64, number: u64) -> [SiteRow; 11] {
         let hour = HourStart(hour);
         [
             SiteRow::Site,
@@ -159,6 +176,10 @@ mod tests {
             SiteRow::Ids(hour, LogIndex(number)),
             SiteRow::IdFilter(hour),
             SiteRow::Lines(HourStart(number as i64), hour),
+            SiteRow::Sales(hour),
+            SiteRow::Order(number),
+            SiteRow::Person(number),
+            SiteRow::ImportedTotals(hour, number),
         ]
     }
 

@@ -24,6 +24,10 @@ const IDS: u8 = 8;
 const ID_FILTER: u8 = 9;
 const CHANGE_RECORD: u8 = 10;
 const LINES: u8 = 11;
+const SALES: u8 = 12;
+const ORDER: u8 = 13;
+const PERSON: u8 = 14;
+const IMPORTED_TOTALS: u8 = 15;
 
 /// The key of one row of a group. Keys sort by kind, then by site and generation, then by the remaining fields. The
 /// site rows of all sites in a group are therefore adjacent, and so are all rollups of one site generation.
@@ -114,6 +118,10 @@ pub(crate) const fn kind_of(row: SiteRow) -> u8 {
         SiteRow::IdFilter(..) => ID_FILTER,
         SiteRow::ChangeRecord(..) => CHANGE_RECORD,
         SiteRow::Lines(..) => LINES,
+        SiteRow::Sales(..) => SALES,
+        SiteRow::Order(..) => ORDER,
+        SiteRow::Person(..) => PERSON,
+        SiteRow::ImportedTotals(..) => IMPORTED_TOTALS,
     }
 }
 
@@ -144,6 +152,13 @@ pub(crate) const fn bounds_of(kind: u8) -> Option<(SiteRow, SiteRow)> {
             SiteRow::ChangeRecord(LogIndex(u64::MAX), u32::MAX),
         )),
         LINES => Some((SiteRow::Lines(FIRST, FIRST), SiteRow::Lines(LAST, LAST))),
+        SALES => Some((SiteRow::Sales(FIRST), SiteRow::Sales(LAST))),
+        ORDER => Some((SiteRow::Order(u64::MIN), SiteRow::Order(u64::MAX))),
+        PERSON => Some((SiteRow::Person(u64::MIN), SiteRow::Person(u64::MAX))),
+        IMPORTED_TOTALS => Some((
+            SiteRow::ImportedTotals(FIRST, u64::MIN),
+            SiteRow::ImportedTotals(LAST, u64::MAX),
+        )),
         _ => None,
     }
 }
@@ -165,7 +180,12 @@ fn put_row(bytes: &mut BytesMut, row: SiteRow) {
             put_hour(bytes, hour);
             bytes.put_u64(index.0);
         }
-        SiteRow::IdFilter(hour) => put_hour(bytes, hour),
+        SiteRow::IdFilter(hour) | SiteRow::Sales(hour) => put_hour(bytes, hour),
+        SiteRow::Order(hash) | SiteRow::Person(hash) => bytes.put_u64(hash),
+        SiteRow::ImportedTotals(date, number) => {
+            put_hour(bytes, date);
+            bytes.put_u64(number);
+        }
         SiteRow::ChangeRecord(index, number) => {
             bytes.put_u64(index.0);
             bytes.put_u32(number);
@@ -210,6 +230,10 @@ fn take_row(kind: u8, bytes: &mut &[u8]) -> Option<SiteRow> {
             bytes.try_get_u32().ok()?,
         ),
         LINES => SiteRow::Lines(take_hour(bytes)?, take_hour(bytes)?),
+        SALES => SiteRow::Sales(take_hour(bytes)?),
+        ORDER => SiteRow::Order(bytes.try_get_u64().ok()?),
+        PERSON => SiteRow::Person(bytes.try_get_u64().ok()?),
+        IMPORTED_TOTALS => SiteRow::ImportedTotals(take_hour(bytes)?, bytes.try_get_u64().ok()?),
         _ => return None,
     })
 }

@@ -3,7 +3,7 @@
 use std::ops::ControlFlow;
 
 use ringtail_checkpoint::{GroupBatch, GroupKey, GroupStore, SiteReader, StoreError};
-use ringtail_proto::{HourStart, RowReader as _, SiteGeneration, SiteRow};
+use ringtail_proto::{RowReader as _, SiteGeneration, SiteRow};
 use ringtail_runtime::spawn_blocking;
 
 use crate::{
@@ -49,8 +49,7 @@ fn remove_rows(
     let mut batch = GroupBatch::new();
     let (mut removed, mut resume_at) = (0, None);
     let reader = SiteReader::new(rows.snapshot(), site);
-    let last = SiteRow::Lines(HourStart(i64::MAX), HourStart(i64::MAX));
-    let read = reader.range(first, last, &mut |row, _| {
+    let read = reader.range(first, SiteRow::LAST, &mut |row, _| {
         if removed == BATCH_ROWS_MAX {
             resume_at = Some(row);
             return ControlFlow::Break(());

@@ -17,6 +17,7 @@ fn event(id: u128) -> Event {
         id: EventId(id),
         visitor: VisitorId(1),
         visitor_previous: None,
+        extras: None,
         user_id: None,
         name: "pageview".into(),
         time: None,

@@ -119,6 +119,7 @@ impl Pool {
             acquisition: self.acquisitions[of(self.acquisitions.len(), 0xC2B2_AE35)].clone(),
             properties: Vec::new(),
             revenue: None,
+            extras: None,
             scroll_depth: None,
             engaged_ms: 0,
             flags: EventFlags(EventFlags::LEVEL_5),

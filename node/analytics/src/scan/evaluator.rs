@@ -4,7 +4,10 @@ mod prefilter;
 
 use std::sync::Arc;
 
-use crate::rows::{event_columns::EventColumn, hour_columns::decode_id};
+use crate::{
+    rows::{event_columns::EventColumn, hour_columns::decode_id},
+    visit::hit_sum::HitKind,
+};
 
 use super::{
     block::{ENGAGEMENT, VisitBlock},
@@ -254,9 +257,16 @@ fn value_matches(
     value_ref: ValueRef,
     blocks: &[Arc<VisitBlock>],
 ) -> bool {
-    let values = value_ref.values(blocks);
-    match values.map(|values| field.value(values, value_ref.id)) {
-        Some(FieldValue::Text(text)) => matcher.matches(&text),
-        _ => false,
+    let Some(values) = value_ref.values(blocks) else {
+        return false;
+    };
+    let matches =
+        |id| matches!(field.value(values, id), FieldValue::Text(text) if matcher.matches(&text));
+    match field {
+        Field::Item(_) | Field::WholeItem => {
+            let details = values.details(value_ref.id);
+            details.is_some_and(|details| details.values_of(HitKind::ITEM).any(matches))
+        }
+        _ => matches(value_ref.id),
     }
 }

@@ -1,6 +1,6 @@
 //! The fields that filters test and reports group by.
 
-use ringtail_proto::Text;
+use ringtail_proto::{EventItem, Text};
 
 use crate::{Dimension, rows::event_columns::EventColumn};
 
@@ -23,6 +23,57 @@ pub enum Field {
     Currency,
     /// The goals that the event meets, of which there can be any number. The value is the goal's id in decimal.
     Goal,
+    /// The title of the page.
+    Title,
+    /// The text that the visitor searched the site for.
+    SearchTerm,
+    /// A field of the event's items, of which there can be any number.
+    Item(ItemField),
+    /// All fields of an item in their stored form. Scans use it to apply several conditions to the same item.
+    WholeItem,
+    /// The [mark](crate::SaleOrigin::mark) of the event that represents an order.
+    OrderMark,
+    /// A field that depends on the person's earlier visits. The scan needs [`People`](super::People) with their history.
+    History(HistoryField),
+}
+
+/// A text field of an item.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ItemField {
+    /// The shop's id of the product.
+    Id,
+    /// The name of the product.
+    Name,
+    /// The category of the product.
+    Category,
+    /// The variant of the product.
+    Variant,
+}
+
+impl ItemField {
+    pub(crate) const ALL: [Self; 4] = [Self::Id, Self::Name, Self::Category, Self::Variant];
+
+    /// Returns this field of an item.
+    #[must_use]
+    pub fn of(self, item: &EventItem) -> &str {
+        match self {
+            Self::Id => &item.id,
+            Self::Name => &item.name,
+            Self::Category => &item.category,
+            Self::Variant => &item.variant,
+        }
+    }
+}
+
+/// A field of a visit within its person's history. It is empty if the visitor has neither a lasting id nor a user.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum HistoryField {
+    /// `new` for the first visit, and `returning` for all others.
+    VisitorType,
+    /// The number of the visit, counted from 1.
+    VisitNumber,
+    /// The source of the first visit.
+    FirstSource,
 }
 
 /// An attribute group that a visit takes from its first event. Each is one dictionary entry with several fields.
@@ -72,19 +123,39 @@ impl Field {
     pub const fn is_event_field(&self) -> bool {
         match self {
             Self::Dimension(dimension) => dimension.is_event_dimension(),
-            Self::EntryHostname | Self::ExitHostname => false,
+            Self::EntryHostname | Self::ExitHostname | Self::History(_) => false,
             Self::Property(_)
             | Self::PropertyName
             | Self::Revenue
             | Self::Currency
-            | Self::Goal => true,
+            | Self::Goal
+            | Self::Title
+            | Self::SearchTerm
+            | Self::Item(_)
+            | Self::WholeItem
+            | Self::OrderMark => true,
         }
     }
 
     /// Returns whether an event can lack a value for this field.
     #[must_use]
     pub const fn is_optional(&self) -> bool {
-        matches!(self, Self::Property(_) | Self::Revenue | Self::Currency)
+        matches!(
+            self,
+            Self::Property(_) | Self::Revenue | Self::Currency | Self::Title | Self::SearchTerm
+        )
+    }
+
+    /// Returns whether the field belongs to an item.
+    #[must_use]
+    pub const fn is_item_field(&self) -> bool {
+        matches!(self, Self::Item(_))
+    }
+
+    /// Returns whether the field depends on earlier visits.
+    #[must_use]
+    pub const fn is_history_field(&self) -> bool {
+        matches!(self, Self::History(_))
     }
 
     /// Returns whether the field describes the visit's entry or exit page.
@@ -108,7 +179,14 @@ impl Field {
     /// Returns the column that determines an event's value. Visit fields and goals have none.
     pub(super) const fn column(&self) -> Option<EventColumn> {
         match self {
-            Self::Property(_) | Self::Revenue | Self::Currency => Some(EventColumn::Details),
+            Self::Property(_)
+            | Self::Revenue
+            | Self::Currency
+            | Self::Title
+            | Self::SearchTerm
+            | Self::Item(_)
+            | Self::WholeItem
+            | Self::OrderMark => Some(EventColumn::Details),
             Self::Dimension(Dimension::Page) => Some(EventColumn::Page),
             Self::Dimension(Dimension::Hostname) => Some(EventColumn::Hostname),
             Self::Dimension(Dimension::EventName) => Some(EventColumn::Name),

@@ -23,7 +23,7 @@ pub(super) const REMAINDER_NUMBER: u32 = 0;
 
 /// The distinct values of one field.
 pub(super) struct FieldValues {
-    field: Field,
+    pub(super) field: Field,
     texts: TextTable,
     cache: ValueCache<u32>,
 }
@@ -51,7 +51,10 @@ impl FieldValues {
         block: u32,
         blocks: &'a [Arc<VisitBlock>],
     ) -> Option<&'a PackedColumn> {
-        let column = self.field.column()?;
+        let column = self
+            .field
+            .column()
+            .filter(|_| !self.field.is_item_field())?;
         blocks.get(block as usize)?.column(column)
     }
 

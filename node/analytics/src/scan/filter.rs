@@ -2,7 +2,8 @@
 
 use std::{fmt, sync::Arc};
 
-use super::field::Field;
+use super::field::{Field, ItemField};
+use crate::visit::extras::item_field;
 
 /// A condition on an event of a visit. All subconditions apply to the same event, except within [`Filter::HasDone`].
 #[derive(Clone, Debug)]
@@ -55,6 +56,56 @@ impl Filter {
         (Self::All(visit_filter), Self::All(event_filter))
     }
 
+    /// Splits the filter into the conditions on single items and the rest. Both must match.
+    #[must_use]
+    pub fn split_items(&self) -> (Self, Self) {
+        let mut children = Vec::new();
+        self.conjuncts(&mut children);
+        let (items, rest) = children.into_iter().partition(Self::tests_only_items);
+        (Self::All(items), Self::All(rest))
+    }
+
+    fn tests_only_items(&self) -> bool {
+        match self {
+            Self::All(children) | Self::Any(children) => {
+                children.iter().all(Self::tests_only_items)
+            }
+            Self::Not(child) => child.tests_only_items(),
+            Self::HasDone(_) => false,
+            Self::Value(field, _) => field.is_item_field(),
+        }
+    }
+
+    /// Evaluates the first part of [`Self::split_items`] for the item with these fields.
+    #[must_use]
+    pub fn matches_item<'a>(&self, item: &dyn Fn(ItemField) -> &'a str) -> bool {
+        match self {
+            Self::All(children) => children.iter().all(|child| child.matches_item(item)),
+            Self::Any(children) => children.iter().any(|child| child.matches_item(item)),
+            Self::Not(child) => !child.matches_item(item),
+            Self::Value(Field::Item(field), matcher) => matcher.matches(item(*field)),
+            Self::HasDone(_) | Self::Value(..) => false,
+        }
+    }
+
+    /// Returns true if the filter has no conditions.
+    #[must_use]
+    pub fn is_everything(&self) -> bool {
+        matches!(self, Self::All(children) if children.is_empty())
+    }
+
+    /// Returns the filter with its conditions on single items combined into one, which an event meets if one of its
+    /// items meets them all.
+    pub(super) fn with_combined_items(&self) -> Self {
+        let (items, rest) = self.split_items();
+        if items.is_everything() {
+            return rest;
+        }
+        let matcher =
+            Matcher::new(move |text| items.matches_item(&|field| item_field(text, field)));
+        Self::All(vec![rest, Self::Value(Field::WholeItem, matcher)])
+    }
+
     fn conjuncts(&self, found: &mut Vec<Self>) {
         match self {
             Self::All(children) => children.iter().for_each(|child| child.conjuncts(found)),
@@ -84,7 +135,8 @@ impl Filter {
     }
 
     /// Returns whether the filter uses a field that satisfies `predicate`, at any depth.
-    pub(super) fn uses_field(&self, predicate: impl Fn(&Field) -> bool) -> bool {
+    #[must_use]
+    pub fn uses_field(&self, predicate: impl Fn(&Field) -> bool) -> bool {
         let mut is_used = false;
         self.for_each_field(&mut |field| is_used |= predicate(field));
         is_used

@@ -3,6 +3,7 @@
 
 mod engagement;
 mod visit_metrics;
+mod web_vitals;
 
 use std::{hint::black_box, ops::BitXor, sync::Arc};
 
@@ -18,10 +19,11 @@ use super::{
     field_values::FieldValues,
     goals::GoalMatcher,
     groups::{GroupList, Groups},
+    people::People,
     query::{Measure, ScanError, ScanLimits, ScanQuery, ScanResult},
-    refs::{EventRef, VisitRef},
+    refs::{EventRef, ValueRef, VisitRef},
     rows::RowAccumulator,
-    site_visits::row_error_for,
+    site_visits::{SiteVisits, row_error_for},
     unlisted::UnlistedEvents,
     whole_visits::SegmentRef,
 };
@@ -48,6 +50,10 @@ pub(super) struct ScanFold<'a> {
     /// Whether the filter needs them too.
     tests_entries: bool,
     with_revenue: bool,
+    with_users: bool,
+    with_vitals: bool,
+    /// Their dictionary is the last block.
+    people: Option<&'a People>,
     visit_metrics: Option<VisitMetricOptions>,
     engagement: Option<EngagementScratch>,
     /// Whether there is no filter.
@@ -64,7 +70,8 @@ pub(super) struct ScanFold<'a> {
 }
 
 impl<'a> ScanFold<'a> {
-    pub(super) fn new(query: &'a ScanQuery, blocks: &'a [Arc<VisitBlock>]) -> Self {
+    pub(super) fn new(query: &'a ScanQuery, visits: &'a SiteVisits) -> Self {
+        let blocks = &visits.blocks;
         let goals = GoalMatcher::new(&query.goals);
         let shares_groups = !query.group_by.iter().any(Field::is_event_field);
         let needs_events = !shares_groups || query.filter.needs_events();
@@ -72,13 +79,14 @@ impl<'a> ScanFold<'a> {
             Measure::Revenue,
             Measure::Engagement,
             Measure::EngagedVisits,
+            Measure::WebVitals,
         ];
-        let (visit_filter, event_filter) = query.filter.split();
+        let (visit_filter, event_filter) = query.filter.with_combined_items().split();
         Self {
             is_split: vec![None; blocks.len()],
             visit_filter: FilterEvaluator::new(&visit_filter, &goals),
             event_filter: FilterEvaluator::new(&event_filter, &goals),
-            groups: Groups::new(&query.group_by, &goals),
+            groups: Groups::new(&query.group_by, &query.filter, &goals),
             shares_groups,
             pages: FieldValues::new(Field::Dimension(Dimension::Page), &goals),
             with_pages: query.needs_entry_or_exit_pages(),
@@ -86,6 +94,9 @@ impl<'a> ScanFold<'a> {
                 || query.filter.uses_field(Field::is_exit_field),
             tests_entries: query.filter.uses_field(Field::is_entry_or_exit_field),
             with_revenue: query.has_measure(Measure::Revenue),
+            with_users: query.has_measure(Measure::Users),
+            with_vitals: query.has_measure(Measure::WebVitals),
+            people: visits.people.as_deref(),
             visit_metrics: VisitMetricOptions::for_query(query),
             engagement: query
                 .has_measure(Measure::Engagement)
@@ -192,6 +203,14 @@ impl<'a> ScanFold<'a> {
         else {
             return;
         };
+        let mut person = None;
+        if let Some(people) = self.people {
+            visit.history = ValueRef {
+                block: self.blocks.len() as u32 - 1,
+                id: people.history(first.segment),
+            };
+            person = people.user(first.segment).filter(|_| self.with_users);
+        }
         if self.tests_entries {
             visit.find_pages(segments, self.with_exits);
         }
@@ -225,7 +244,7 @@ impl<'a> ScanFold<'a> {
         if self.with_pages && !self.tests_entries {
             visit.find_pages(segments, self.with_exits);
         }
-        self.rows.begin_visit(first.segment.visitor);
+        self.rows.begin_visit(first.segment.visitor, person);
         let shared = self.shares_groups;
         let shared = shared.then(|| self.groups(&visit, &EventRef::placeholder(None)));
         let mut is_counted = match counts_segments {
@@ -240,6 +259,9 @@ impl<'a> ScanFold<'a> {
         }
         if is_counted {
             self.count_visit_metrics(&visit, segments, all_match);
+        }
+        if self.with_vitals {
+            self.collect_vitals(&visit, segments);
         }
         if self.engagement.is_some() {
             self.count_engagement(&visit, segments, shared.as_ref());

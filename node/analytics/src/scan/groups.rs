@@ -6,14 +6,19 @@ use hashbrown::HashMap;
 use ringtail_proto::Text;
 use smallvec::SmallVec;
 
-use crate::rows::columns::PackedColumn;
+use crate::{
+    rows::{columns::PackedColumn, event_columns::EventColumn},
+    visit::{extras::item_field, hit_sum::HitKind},
+};
 
 use super::{
     block::VisitBlock,
     field::{Attribute, Field},
     field_values::FieldValues,
+    filter::Filter,
     goals::GoalMatcher,
-    refs::{EventRef, VisitRef},
+    refs::{EventRef, ValueRef, VisitRef},
+    value_cache::ValueCache,
 };
 
 /// The group ids of an event. When grouping by goal, an event has one per goal that it meets, possibly none.
@@ -35,10 +40,12 @@ pub(super) struct Groups {
     /// Used only with several fields. With one field, the value's number is the group id.
     keys: Vec<GroupKey>,
     by_key: HashMap<GroupKey, u32>,
+    /// The conditions on single items with their cached results, if a field belongs to items.
+    item_filter: Option<(Filter, ValueCache<bool>)>,
 }
 
 impl Groups {
-    pub(super) fn new(fields: &[Field], goals: &GoalMatcher) -> Self {
+    pub(super) fn new(fields: &[Field], filter: &Filter, goals: &GoalMatcher) -> Self {
         let field_values = fields
             .iter()
             .map(|field| FieldValues::new(field.clone(), goals));
@@ -47,6 +54,10 @@ impl Groups {
             attribute: fields.first().and_then(Field::attribute),
             keys: Vec::new(),
             by_key: HashMap::new(),
+            item_filter: fields
+                .iter()
+                .any(Field::is_item_field)
+                .then(|| (filter.split_items().0, ValueCache::default())),
         }
     }
 
@@ -91,24 +102,58 @@ impl Groups {
             ([field_values], Some(attribute)) => {
                 single_group(field_values.number(visit.attribute(attribute), blocks))
             }
-            _ => self.for_event_slow(visit, event, goals, blocks),
+            _ if self.item_filter.is_some() => self.for_items(visit, event, goals, blocks),
+            _ => self.for_event_slow(visit, event, None, goals, blocks),
         }
     }
 
-    fn for_event_slow(
+    /// Returns the distinct groups of an event's matching items.
+    fn for_items(
         &mut self,
         visit: &VisitRef,
         event: &EventRef,
         goals: &mut GoalMatcher,
         blocks: &[Arc<VisitBlock>],
     ) -> GroupList {
+        let mut groups = GroupList::new();
+        let block = event.value(EventColumn::Details, blocks).block;
+        let details = event.details(blocks).into_iter();
+        for id in details.flat_map(|details| details.values_of(HitKind::ITEM)) {
+            let item = ValueRef { block, id };
+            let text = || item.values(blocks).map_or("", |values| values.text(id));
+            let is_match = self.item_filter.as_mut().is_some_and(|(filter, cache)| {
+                cache.get_or_insert_with(item, || {
+                    filter.matches_item(&|field| item_field(text(), field))
+                })
+            });
+            if is_match {
+                groups.extend(self.for_event_slow(visit, event, Some(item), goals, blocks));
+            }
+        }
+        groups.sort_unstable();
+        groups.dedup();
+        groups
+    }
+
+    fn for_event_slow(
+        &mut self,
+        visit: &VisitRef,
+        event: &EventRef,
+        item: Option<ValueRef>,
+        goals: &mut GoalMatcher,
+        blocks: &[Arc<VisitBlock>],
+    ) -> GroupList {
+        let mut numbers = |values: &mut FieldValues| match item {
+            Some(item) if values.field.is_item_field() => single_group(values.number(item, blocks)),
+            _ => values.for_event(visit, event, goals, blocks),
+        };
         match self.fields.as_mut_slice() {
-            [field_values] => field_values.for_event(visit, event, goals, blocks),
+            [field_values] => numbers(field_values),
             all => {
                 let mut keys: SmallVec<[GroupKey; 1]> = SmallVec::new();
                 keys.push(GroupKey::new());
                 for field_values in all {
-                    let values = field_values.for_event(visit, event, goals, blocks);
+                    let values = numbers(field_values);
                     if let ([value], [key]) = (values.as_slice(), keys.as_mut_slice()) {
                         key.push(*value);
                         continue;

@@ -7,7 +7,12 @@ use ringtail_proto::{HourStart, Text, UnixMillis};
 
 use crate::{Cell, Dimension, Goal, StateError, rows::event_columns::EventColumn, zone::HOUR_MS};
 
-use super::{block::ColumnSet, field::Field, filter::Filter};
+use super::{
+    block::ColumnSet,
+    field::Field,
+    filter::Filter,
+    measures::{UserCount, VitalSamples},
+};
 
 /// A query over a site's visits.
 #[derive(Clone, Debug)]
@@ -35,6 +40,10 @@ pub enum Measure {
     EngagedVisits,
     /// Scroll depth and engaged time.
     Engagement,
+    /// Distinct users. The scan needs [`People`](super::People).
+    Users,
+    /// The samples of the Web Vitals.
+    WebVitals,
 }
 
 /// The resource limits of a scan.
@@ -87,6 +96,10 @@ pub struct ScanRow {
     pub bounce_base_visits: u64,
     /// The number of visits that contribute to the engaged time.
     pub engaged_time_visits: u64,
+    /// The distinct users, if they were requested.
+    pub users: UserCount,
+    /// The samples of the Web Vitals, if they were requested.
+    pub vitals: VitalSamples,
 }
 
 /// The bucket and values of a row.
@@ -141,9 +154,16 @@ impl ScanQuery {
         let mut add_field = |field: &Field| {
             columns.add(match field {
                 Field::Goal => &[EventColumn::Name, EventColumn::Page],
-                Field::Property(_) | Field::PropertyName | Field::Revenue | Field::Currency => {
-                    &[EventColumn::Details]
-                }
+                Field::Property(_)
+                | Field::PropertyName
+                | Field::Revenue
+                | Field::Currency
+                | Field::Title
+                | Field::SearchTerm
+                | Field::Item(_)
+                | Field::WholeItem
+                | Field::OrderMark => &[EventColumn::Details],
+                Field::History(_) => &[],
                 Field::EntryHostname | Field::ExitHostname => {
                     &[EventColumn::Page, EventColumn::Hostname]
                 }
@@ -161,8 +181,8 @@ impl ScanQuery {
         self.filter.for_each_field(&mut add_field);
         for measure in &self.measures {
             match measure {
-                Measure::WholeVisits => {}
-                Measure::Revenue => columns.add(&[EventColumn::Details]),
+                Measure::WholeVisits | Measure::Users => {}
+                Measure::Revenue | Measure::WebVitals => columns.add(&[EventColumn::Details]),
                 Measure::EngagedVisits => columns.add(&[
                     EventColumn::Name,
                     EventColumn::Page,
@@ -217,5 +237,7 @@ impl ScanRow {
         self.visitors += other.visitors;
         self.bounce_base_visits += other.bounce_base_visits;
         self.engaged_time_visits += other.engaged_time_visits;
+        self.users.merge(&other.users);
+        self.vitals.merge(&other.vitals);
     }
 }

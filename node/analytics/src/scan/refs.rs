@@ -9,6 +9,8 @@ use crate::{
     visit::{
         applied_event::EventKind,
         details::{Detail, Details},
+        extras::item_field,
+        hit_sum::HitKind,
         views::page_hash,
     },
 };
@@ -17,6 +19,7 @@ use super::{
     block::{BlockValues, VisitBlock},
     event_set::EventSet,
     field::{Attribute, Field},
+    people::history_field,
     whole_visits::SegmentRef,
 };
 
@@ -38,6 +41,8 @@ pub(super) struct VisitRef {
     /// Set by [`Self::find_pages`].
     pub(super) entry: PageRef,
     exit: PageRef,
+    /// The visit's entry in the dictionary of [`People`](super::People), which holds its history fields.
+    pub(super) history: ValueRef,
 }
 
 #[derive(Clone, Copy)]
@@ -82,6 +87,7 @@ impl VisitRef {
             acquisition: segment.value_at(segment.segment.acquisition),
             entry: PageRef::NONE,
             exit: PageRef::NONE,
+            history: ValueRef::NONE,
         })
     }
 
@@ -231,7 +237,13 @@ impl Field {
             | Self::PropertyName
             | Self::Revenue
             | Self::Currency
-            | Self::Goal => own(EventColumn::Details),
+            | Self::Goal
+            | Self::Title
+            | Self::SearchTerm
+            | Self::Item(_)
+            | Self::WholeItem
+            | Self::OrderMark => own(EventColumn::Details),
+            Self::History(_) => visit.history,
             Self::Dimension(dimension) => match dimension {
                 Dimension::Page => event
                     .page
@@ -250,7 +262,7 @@ impl Field {
         }
     }
 
-    /// Resolves a value id to the field's value.
+    /// Resolves a value id to the field's value. For an item field, the id is that of one item.
     pub(super) fn value<'a>(&self, values: &'a BlockValues, id: ValueId) -> FieldValue<'a> {
         let text = |dimension: Dimension, id: ValueId| match id {
             REMAINDER => FieldValue::Remainder,
@@ -262,7 +274,22 @@ impl Field {
                 FieldValue::Text(text(money).into())
             })
         };
+        let extra = |kind: HitKind| {
+            let value = values
+                .details(id)
+                .and_then(|details| details.values_of(kind).next());
+            value.map_or(FieldValue::Missing, |value| {
+                text(Dimension::Property(0), value)
+            })
+        };
         match self {
+            Self::Title => extra(HitKind::TITLE),
+            Self::SearchTerm => extra(HitKind::SEARCH_TERM),
+            Self::OrderMark => extra(HitKind::ORDER),
+            Self::Item(_) | Self::WholeItem if id == REMAINDER => FieldValue::Remainder,
+            Self::Item(field) => FieldValue::Text(item_field(values.text(id), *field).into()),
+            Self::WholeItem => FieldValue::Text(values.text(id).into()),
+            Self::History(field) => FieldValue::Text(history_field(values.text(id), *field).into()),
             Self::Property(key) => {
                 let is_key = |known: ValueId| values.text(known) == key.as_str();
                 let details = values.details(id).map(|details| details.values.as_slice());

@@ -6,7 +6,11 @@ use ringtail_proto::UnixMillis;
 
 use crate::{Cell, Precision, state::id_hash::IdMap};
 
-use super::{groups::Groups, query::ScanRow};
+use super::{
+    groups::Groups,
+    measures::{UserCount, VitalSamples},
+    query::ScanRow,
+};
 
 /// The counters that every event updates. A query by page jumps between rows, so they are kept small to stay in the CPU
 /// cache.
@@ -48,6 +52,10 @@ pub(super) struct ExtraSums {
     pub(super) cell: Cell,
     pub(super) bounce_base_visits: u64,
     pub(super) engaged_time_visits: u64,
+    pub(super) vitals: VitalSamples,
+    users: UserCount,
+    /// The last visitor that was counted in `users`.
+    linked_visitor: Option<u64>,
 }
 
 impl ExtraSums {
@@ -56,6 +64,9 @@ impl ExtraSums {
             cell: Cell::new(Precision::Value),
             bounce_base_visits: 0,
             engaged_time_visits: 0,
+            vitals: VitalSamples::default(),
+            users: UserCount::default(),
+            linked_visitor: None,
         })
     }
 }
@@ -73,6 +84,8 @@ pub(super) struct RowAccumulator<'a> {
     visits: u32,
     first_visit: u32,
     visitor: Option<u64>,
+    /// The user of the current visit, if users are counted and the visitor is linked to one.
+    person: Option<u64>,
     /// The first entry is a placeholder for groups that have not been counted yet.
     counts: Vec<Counts>,
     rows: Vec<RowDetails>,
@@ -95,6 +108,7 @@ impl<'a> RowAccumulator<'a> {
             visits: 0,
             first_visit: 0,
             visitor: None,
+            person: None,
             counts: Vec::new(),
             rows: Vec::new(),
             hidden_rows: 0,
@@ -126,7 +140,8 @@ impl<'a> RowAccumulator<'a> {
     }
 
     /// Starts a new visit for the following calls to [`Self::count`]. The visits of a visitor must be consecutive.
-    pub(super) fn begin_visit(&mut self, visitor: u64) {
+    pub(super) fn begin_visit(&mut self, visitor: u64, person: Option<u64>) {
+        self.person = person;
         self.visits += 1;
         if self.visitor != Some(visitor) {
             (self.visitor, self.first_visit) = (Some(visitor), self.visits);
@@ -136,6 +151,9 @@ impl<'a> RowAccumulator<'a> {
     /// Counts events and page views of the current visit.
     #[inline]
     pub(super) fn count(&mut self, bucket: Option<u32>, group: u32, counted: (u32, u32)) {
+        if let Some(person) = self.person {
+            self.count_person(bucket, group, person);
+        }
         let bucket = bucket.unwrap_or(OUTSIDE);
         let latest = self.latest.get(group as usize).copied();
         let latest = latest.unwrap_or_default() as usize;
@@ -148,6 +166,16 @@ impl<'a> RowAccumulator<'a> {
             }
         }
         self.count_in_other_row(bucket, group, counted, is_first);
+    }
+
+    #[inline(never)]
+    fn count_person(&mut self, bucket: Option<u32>, group: u32, person: u64) {
+        let visitor = self.visitor;
+        if let Some(extra) = self.extra(bucket, group) {
+            extra.users.linked_visitors += u64::from(extra.linked_visitor != visitor);
+            extra.linked_visitor = visitor;
+            extra.users.people.insert(person);
+        }
     }
 
     /// Counts in a row other than the one in which the group was last counted.
@@ -214,6 +242,8 @@ impl<'a> RowAccumulator<'a> {
                 visitors: counts.visitors.into(),
                 bounce_base_visits: extra.bounce_base_visits,
                 engaged_time_visits: extra.engaged_time_visits,
+                users: extra.users,
+                vitals: extra.vitals,
             }
         })
     }

@@ -15,6 +15,7 @@ use crate::{
 use super::{
     block::{BlockSegment, VisitBlock},
     block_writer::BlockWriter,
+    people::People,
     stored_hours::{BlockLoader, ReadHours},
 };
 
@@ -28,6 +29,7 @@ pub struct SiteVisits {
     /// The in-memory blocks come first.
     pub(super) blocks: Vec<Arc<VisitBlock>>,
     in_memory: usize,
+    pub(super) people: Option<Arc<People>>,
     /// By visitor id, the time spans of the in-memory runs that extend into stored hours. The stored rows of these runs
     /// are out of date.
     spans_in_memory: IdMap<u64, SmallVec<[(i64, i64); 1]>>,
@@ -123,6 +125,18 @@ impl SiteVisits {
         loader.load(end, after.min(hot_from.0))?;
         visits.blocks = loader.blocks;
         Ok(loader.bytes_left.map(|_| visits))
+    }
+
+    /// Makes users and history fields available to scans of these visits.
+    pub fn set_people(&mut self, people: Arc<People>) {
+        self.blocks.push(Arc::clone(&people.dictionary));
+        self.people = Some(people);
+    }
+
+    /// Returns the approximate memory usage in bytes.
+    #[must_use]
+    pub fn memory_bytes(&self) -> usize {
+        self.blocks.iter().map(|block| block.memory_bytes()).sum()
     }
 
     /// Returns the approximate number of events.

@@ -32,6 +32,11 @@ impl<'a> BatchTables<'a> {
         row(&self.batch.texts, self.extra_texts, position)
     }
 
+    /// Like [`Self::text`], for the fields that rules never rewrite.
+    pub(crate) fn original_text(&self, position: u32) -> Option<&'a [u8]> {
+        self.batch.texts.get(position as usize).map(|text| &**text)
+    }
+
     pub(crate) fn client(&self, position: u32) -> Option<&'a Client> {
         self.batch.clients.get(position as usize)
     }

@@ -15,6 +15,7 @@ use crate::{
     Dimension,
     cell::{HourRollup, fold_dimension, fold_hour, remove_rollups_covering},
     interner::Interner,
+    ledger::Ledger,
     rows::{
         hour_rows::HitSelection,
         stored_hour::{StoredHour, StoredRuns, rows_of_run},
@@ -48,6 +49,7 @@ impl SiteState {
         self.dedup
             .checkpoint(self.leader_time, self.index, rows, &mut writes)?;
         self.lines.checkpoint(self.leader_time, rows, &mut writes)?;
+        Ledger::checkpoint(&mut self.ledger, &mut writes);
         if self.interner.bytes() >= self.rebuild_at_bytes {
             self.rebuild_dictionary();
         }

@@ -1,6 +1,6 @@
 //! A validated event with its strings, independent of a batch's tables and of a site's dictionary.
 
-use ringtail_proto::{CurrencyCode, EventFlags, stored::StoredEvent};
+use ringtail_proto::{CurrencyCode, EventExtras, EventFlags, EventRole, stored::StoredEvent};
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
@@ -10,6 +10,8 @@ use crate::{visit::derive::VISIT_HOURS_MAX, zone::HOUR_MS};
 /// A billion units of any currency.
 const REVENUE_MICROS_MAX: u64 = 1_000_000_000_000_000;
 pub(super) const ENGAGEMENT: &[u8] = b"engagement";
+/// The flag of a journaled event that is followed by its encoded extras.
+const HAS_EXTRAS: u32 = 1 << 31;
 
 /// Everything about an event that is counted. Journal rows store this type, so its fields and their order are a format.
 #[derive(Debug, Serialize, Deserialize)]
@@ -41,6 +43,13 @@ pub(super) struct EventFields<'a> {
     /// The positions of the client, the location and the acquisition in the event's batch.
     #[serde(skip)]
     pub(super) positions: [u32; 3],
+    /// Empty if there is none. Users are linked when the event is accepted, so the journal does not need the id.
+    #[serde(skip)]
+    pub(super) user_id: &'a [u8],
+    #[serde(skip)]
+    pub(super) extras: Option<Box<EventExtras>>,
+    #[serde(skip)]
+    encoded_extras: &'a [u8],
 }
 
 impl<'a> EventFields<'a> {
@@ -70,12 +79,28 @@ impl<'a> EventFields<'a> {
         let client = tables.client(event.client)?;
         let geo = tables.geo(event.place)?;
         let acquisition = tables.acquisition(event.acquisition)?;
+        // Older nodes ignore both fields, so they have no effect before level 7.
+        let position = |plus_one: u32| {
+            plus_one
+                .checked_sub(1)
+                .filter(|_| EventFlags(event.flags).is_level_7())
+        };
+        let (mut encoded_extras, mut extras) = (&[][..], None);
+        if let Some(position) = position(event.extras_plus_one) {
+            encoded_extras = tables.original_text(position)?;
+            extras = Some(Box::new(EventExtras::decode(encoded_extras)?));
+        }
+        let user_id =
+            position(event.user_id_plus_one).and_then(|position| tables.original_text(position));
         Some(Self {
             id,
             visitor: event.visitor,
             visitor_previous: event.visitor_previous,
             time_ms,
-            flags: flags.0,
+            flags: match extras {
+                Some(_) => flags.0 | HAS_EXTRAS,
+                None => flags.0 & !HAS_EXTRAS,
+            },
             scroll_plus_one: scroll_plus_one.filter(|depth| *depth <= 101)?,
             engaged_ms: event.engaged_ms,
             revenue,
@@ -104,7 +129,42 @@ impl<'a> EventFields<'a> {
             ],
             properties: properties.collect::<Option<_>>()?,
             positions: [event.client, event.place, event.acquisition],
+            user_id: user_id.unwrap_or_default(),
+            extras,
+            encoded_extras,
         })
+    }
+
+    pub(super) fn role(&self) -> EventRole {
+        let has_order_id = self
+            .extras
+            .as_ref()
+            .is_some_and(|extras| !extras.order_id.is_empty());
+        EventRole::of(
+            self.name,
+            has_order_id,
+            self.revenue.is_some(),
+            !self.user_id.is_empty(),
+        )
+    }
+
+    /// Appends the event to the bytes of a journal.
+    pub(super) fn append_to(&self, journal: Vec<u8>) -> Vec<u8> {
+        let appended = match self.extras {
+            None => postcard::to_extend(self, journal),
+            Some(_) => postcard::to_extend(&(self, self.encoded_extras), journal),
+        };
+        appended.expect("an event serializes into memory")
+    }
+
+    /// Reads the first event of a journal, and returns it with the remaining bytes.
+    pub(super) fn take_from(journal: &'a [u8]) -> postcard::Result<(Self, &'a [u8])> {
+        let (mut event, mut rest) = postcard::take_from_bytes::<Self>(journal)?;
+        if event.flags & HAS_EXTRAS != 0 {
+            (event.encoded_extras, rest) = postcard::take_from_bytes(rest)?;
+            event.extras = EventExtras::decode(event.encoded_extras).map(Box::new);
+        }
+        Ok((event, rest))
     }
 
     /// Returns the time at which the event began. Engagement is reported when it ends.

@@ -156,6 +156,10 @@ impl SiteState {
         let applied = &mut self.expiry.applied;
         applied.closed_before = applied.closed_before.max(closed_before);
         applied.expired_before = applied.expired_before.max(expired_before);
+        let deleted_before = applied.deleted_before();
+        if !hours.is_empty() {
+            self.ledger_mut().remove_before(deleted_before.0, rows)?;
+        }
         self.recent.remove_before(closed_before.0);
         self.is_checkpoint_requested = true;
         Ok(())

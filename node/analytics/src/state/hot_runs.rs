@@ -138,6 +138,16 @@ impl HotRuns {
             .get_mut(location.position)
     }
 
+    /// Returns the run that contains a visitor's event.
+    pub(crate) fn containing_mut(&mut self, visitor: u64, time_ms: i64) -> Option<&mut EventRun> {
+        let location = self.homes(visitor).into_iter().find_map(|home| {
+            let mut runs = self.bucket(home).iter();
+            let position = runs.position(|run| run.covers(&[visitor], time_ms, time_ms))?;
+            Some(RunLocation { home, position })
+        })?;
+        self.get_mut(location)
+    }
+
     /// Returns the runs that have one of these visitor ids, possibly with duplicates.
     pub(crate) fn for_visitor(&self, ids: &[u64]) -> impl Iterator<Item = &EventRun> {
         ids.iter().flat_map(move |id| {

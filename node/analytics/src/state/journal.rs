@@ -25,7 +25,7 @@ use super::{
     site_row::{decode_journal, encode_journal},
     site_state::SiteState,
 };
-use crate::rows::stored_hour::damaged;
+use crate::{ledger::Ledger, rows::stored_hour::damaged};
 
 /// A site with fewer events in its hot state is not unloaded, because one small row is cheaper than a journal.
 const UNLOAD_EVENTS_MIN: usize = 4;
@@ -97,8 +97,7 @@ impl SiteState {
         }
         journal.oldest_ms = journal.oldest_ms.min(begins_ms);
         journal.events += 1;
-        let encoded = postcard::to_extend(event, std::mem::take(&mut journal.unwritten));
-        journal.unwritten = encoded.expect("an event serializes into memory");
+        journal.unwritten = event.append_to(std::mem::take(&mut journal.unwritten));
         true
     }
 
@@ -134,7 +133,7 @@ impl SiteState {
     fn replay(&mut self, row: SiteRow, mut events: &[u8]) -> Result<(), StateError> {
         let mut positions = BatchPositions::default();
         while !events.is_empty() {
-            let decoded = postcard::take_from_bytes::<EventFields<'_>>(events).map_err(damaged);
+            let decoded = EventFields::take_from(events).map_err(damaged);
             let (event, rest) = decoded.map_err(|source| StateError::Row { row, source })?;
             let event = resolve(&event, &self.settings, &mut self.interner, &mut positions);
             self.accept(event);
@@ -159,6 +158,7 @@ impl SiteState {
         }
         let mut writes = Vec::new();
         self.write_journal(&mut writes);
+        Ledger::checkpoint(&mut self.ledger, &mut writes);
         self.dedup
             .checkpoint(self.leader_time, self.index, rows, &mut writes)?;
         writes.push(self.site_row_write());

@@ -20,6 +20,7 @@ use crate::{
     Zone,
     dedup::Dedup,
     interner::Interner,
+    ledger::Ledger,
     rows::{minute::Minutes, stored_hour::damaged},
 };
 
@@ -75,6 +76,7 @@ impl SiteState {
             false => state.restore_hot_state(SiteRow::Site, &mut body, rows)?,
         }
         state.index = body.index;
+        state.ledger = Arc::new(Ledger::stored_at(body.index));
         state.rewrite_log = RewriteLog::since(body.index);
         state.leader_time = body.leader_time;
         state.timeout_ms_max = body.timeout_ms_max;

@@ -16,6 +16,8 @@ mod kept_sources;
 mod late_merge;
 mod load;
 mod memory;
+mod orders;
+mod people;
 mod recent;
 mod repair;
 mod resolve;

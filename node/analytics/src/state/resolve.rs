@@ -134,11 +134,7 @@ pub(super) fn resolve(
                 GoalRules::Literal
             };
             for goal in settings.goals_met(&name, &page, UnixMillis(time_ms), rules) {
-                details.values.push(Detail {
-                    kind: HitKind::GOAL,
-                    key: NO_VALUE,
-                    value: interner.text(&goal.id.to_string()),
-                });
+                details.add(HitKind::GOAL, interner.text(&goal.id.to_string()));
             }
         }
         let goals = details.values.len();
@@ -158,6 +154,12 @@ pub(super) fn resolve(
                 });
             }
         }
+    }
+    if flags.has_lasting_visitor() && kind != EventKind::Engagement {
+        details.add(HitKind::LASTING, NO_VALUE);
+    }
+    if let Some(extras) = &event.extras {
+        details.add_extras(extras, kind, interner);
     }
     let meets_goal = details
         .values
@@ -191,5 +193,6 @@ pub(super) fn resolve(
         details: interner.details(details),
         is_listed: flags.is_level_5(),
         keeps_source,
+        is_join: false,
     }
 }

@@ -7,7 +7,8 @@ use std::{
 
 use bytes::Bytes;
 use ringtail_proto::{
-    DropReason, EventFlags, HourStart, LogIndex, RowReader, SiteId, Text, UnixMillis, Verdict,
+    DropReason, EventFlags, EventRole, HourStart, LogIndex, RowReader, SiteId, Text, UnixMillis,
+    Verdict,
     stored::{self, EventBatch, SiteCommand, SiteEvents},
 };
 
@@ -27,10 +28,11 @@ use super::{
     rewrite_log::RewriteLog,
 };
 use crate::{
-    AppliedSettings, RewrittenEvents, Zone,
+    AppliedSettings, RewrittenEvents, SaleOrigin, Zone,
     cell::Uniques,
     dedup::{Dedup, ImportedLines},
     interner::Interner,
+    ledger::Ledger,
     rows::minute::minute_number,
     visit::applied_event::{AppliedEvent, EventKind},
     zone::MINUTE_MS,
@@ -73,6 +75,7 @@ pub struct SiteState {
     pub(super) incomplete_since: Option<LogIndex>,
     pub(super) dedup: Dedup,
     pub(super) lines: ImportedLines,
+    pub(super) ledger: Arc<Ledger>,
     pub(super) imports: Arc<Imports>,
     pub(super) dropped: Arc<BTreeMap<u8, u64>>,
     pub(super) recent: RecentMinutes,
@@ -99,6 +102,13 @@ pub struct SiteState {
     pub(super) has_seen_level_7: bool,
 }
 
+/// The data that the events of one slice share while they are applied.
+struct SliceState {
+    positions: BatchPositions,
+    /// The events that no longer represent their orders.
+    replaced_orders: Vec<SaleOrigin>,
+}
+
 impl SiteState {
     /// Creates the state of a new site.
     #[must_use]
@@ -119,6 +129,7 @@ impl SiteState {
             incomplete_since: None,
             dedup: Dedup::default(),
             lines: ImportedLines::default(),
+            ledger: Arc::default(),
             imports: Arc::default(),
             dropped: Arc::default(),
             recent: RecentMinutes::default(),
@@ -180,12 +191,13 @@ impl SiteState {
         self.late.len()
     }
 
-    /// Returns whether a checkpoint is due now, because the late event list, the journal or the dictionary is full or an
-    /// import has finished.
+    /// Returns whether a checkpoint is due now, because the late event list, the ledger, the journal or the dictionary
+    /// is full or an import has finished.
     #[must_use]
     pub fn needs_checkpoint(&self) -> bool {
         self.is_checkpoint_requested
             || self.late.len() >= LATE_EVENTS_MAX
+            || self.ledger.needs_checkpoint()
             || self
                 .journal
                 .as_deref()
@@ -258,15 +270,19 @@ impl SiteState {
                 }
             }
         };
-        let mut positions = BatchPositions::new(tables, events.events.len());
+        let mut slice = SliceState {
+            positions: BatchPositions::new(tables, events.events.len()),
+            replaced_orders: Vec::new(),
+        };
         let mut verdicts = Vec::with_capacity(events.events.len());
         for (position, event) in events.events.iter().enumerate() {
             let verdict = match applied_up_to {
                 Some((mark, line)) if line_of(mark, position) <= line => Verdict::Duplicate,
-                mark => self.apply_event(event, tables, mark.is_some(), &mut positions, rows)?,
+                mark => self.apply_event(event, tables, mark.is_some(), &mut slice, rows)?,
             };
             verdicts.push(verdict);
         }
+        self.demote_orders(slice.replaced_orders, rows)?;
         if self.late.len() >= LATE_EVENTS_HARD_MAX {
             self.merge_late(rows)?;
             self.is_checkpoint_requested = true;
@@ -361,7 +377,7 @@ impl SiteState {
         event: &stored::StoredEvent,
         tables: BatchTables<'_>,
         is_import: bool,
-        positions: &mut BatchPositions,
+        slice: &mut SliceState,
         rows: &dyn RowReader,
     ) -> Result<Verdict, StateError> {
         if event.dropped != 0 {
@@ -399,22 +415,64 @@ impl SiteState {
         let Some(fields) = EventFields::validate(event, id, flags, tables, time_ms) else {
             return Ok(self.drop_event(DropReason::Malformed));
         };
+        let role = fields.role();
+        if let (EventRole::Refund, Some(extras)) = (role, &fields.extras) {
+            match self.add_refund(&fields, extras, rows)? {
+                Verdict::Dropped(reason) => return Ok(self.drop_event(reason)),
+                Verdict::Duplicate => return Ok(Verdict::Duplicate),
+                Verdict::Accepted | Verdict::Late => {}
+            }
+        }
         if !is_import {
             self.dedup.insert(id, self.leader_time, self.index);
         }
         if names_line {
             self.lines.insert(id, event.time_ms, self.leader_time);
         }
-        if !self.append_to_journal(&fields) {
-            self.load_hot_state(rows)?;
-            let resolved = resolve(&fields, &self.settings, &mut self.interner, positions);
-            self.accept(resolved);
+        let is_in_visit = matches!(role, EventRole::Plain | EventRole::Order);
+        if is_in_visit {
+            self.add_to_visit(&fields, role, slice, rows)?;
+        }
+        if role != EventRole::Refund && !fields.user_id.is_empty() {
+            self.link_user(&fields, rows)?;
         }
         // The verdict depends only on the leader timestamp, because the in-memory hours differ between replicas.
-        match time_ms < self.hot_window_start().0 {
+        match is_in_visit && time_ms < self.hot_window_start().0 {
             true => Ok(Verdict::Late),
             false => Ok(Verdict::Accepted),
         }
+    }
+
+    fn add_to_visit(
+        &mut self,
+        fields: &EventFields<'_>,
+        role: EventRole,
+        slice: &mut SliceState,
+        rows: &dyn RowReader,
+    ) -> Result<(), StateError> {
+        if role == EventRole::Plain && self.append_to_journal(fields) {
+            return Ok(());
+        }
+        self.load_hot_state(rows)?;
+        let mut event = resolve(
+            fields,
+            &self.settings,
+            &mut self.interner,
+            &mut slice.positions,
+        );
+        if let (EventRole::Order, Some(extras)) = (role, &fields.extras) {
+            let replaced = self.add_order(fields, extras, &mut event, rows)?;
+            slice.replaced_orders.extend(replaced);
+        }
+        self.accept(event);
+        Ok(())
+    }
+
+    /// Returns the ledger for modification by the current entry.
+    pub(super) fn ledger_mut(&mut self) -> &mut Ledger {
+        let ledger = Arc::make_mut(&mut self.ledger);
+        ledger.changed_at = self.index;
+        ledger
     }
 
     /// Returns the first hour that a checkpoint at the leader timestamp keeps in memory.
@@ -453,7 +511,11 @@ impl SiteState {
         match event.begins_ms >= hour.0 {
             true => self.add(hour, event, hot_from),
             false => {
-                for (hour, hour_event) in event.split_by_hour(zone) {
+                // A sample of the Web Vitals must count once.
+                let details = self
+                    .interner
+                    .change_details(event.details, |details| details.values.clear());
+                for (hour, hour_event) in event.split_by_hour(zone, details) {
                     self.add(hour, hour_event, hot_from);
                 }
             }
@@ -507,6 +569,9 @@ impl SiteState {
 
     /// Counts an event in the minutes of its hour, and its values against the caps.
     pub(super) fn count(&mut self, hour: HourStart, event: &AppliedEvent, is_late: bool) {
+        if event.is_join {
+            return;
+        }
         let hash = self.visitor_hash(event.visitor);
         let sums = self.hours.entry(hour).or_default();
         self.hot_events += 1;

@@ -6,12 +6,15 @@ use bytes::Bytes;
 use ringtail_proto::{HourStart, RowReader, SiteRow};
 
 use super::{error::StateError, site_state::SiteState};
-use crate::rows::stored_hour::{StoredHour, rows_of_run};
+use crate::{
+    ledger::LEDGER_ROWS,
+    rows::stored_hour::{StoredHour, rows_of_run},
+};
 
 impl SiteState {
     /// Returns a blake3 hash over the minutes and visit segments of all hours, stored or in memory, with late events
     /// merged. It uses a canonical order and strings instead of value ids. Equal sets of accepted events have equal
-    /// hashes as long as no value cap is exceeded. Expired hours are hashed by their totals.
+    /// hashes as long as no value cap is exceeded. Expired hours are hashed by their totals. The ledger is included.
     ///
     /// # Errors
     ///
@@ -35,6 +38,10 @@ impl SiteState {
                     let mut hash = blake3::Hasher::new();
                     hash.update(&hour.0.to_le_bytes()).update(&bytes);
                     hashes.push(*hash.finalize().as_bytes());
+                    continue;
+                }
+                SiteRow::Sales(_) | SiteRow::Order(_) | SiteRow::Person(_) => {
+                    hashes.push(*blake3::hash(&bytes).as_bytes());
                     continue;
                 }
                 _ => continue,
@@ -70,7 +77,7 @@ impl SiteState {
     }
 }
 
-/// Returns the totals of the expired hours and the visits of all later hours.
+/// Returns the totals of the expired hours, the visits of all later hours and the ledger.
 fn stored_hours(
     rows: &dyn RowReader,
     expired_before: HourStart,
@@ -84,6 +91,7 @@ fn stored_hours(
     rows.range(SiteRow::Rows(expired_before), SiteRow::Rows(last), &mut add)?;
     let last = SiteRow::HourRollup(expired_before);
     rows.range(SiteRow::HourRollup(first), last, &mut add)?;
+    rows.range(LEDGER_ROWS.0, LEDGER_ROWS.1, &mut add)?;
     Ok(hours)
 }
 

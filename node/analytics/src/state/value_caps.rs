@@ -71,13 +71,15 @@ impl ValueCaps {
         self.record_value(ValueTable::Acquisitions, event.acquisition);
         self.record_value(ValueTable::Texts(HitKind::HOSTNAME), event.hostname);
         self.record_value(ValueTable::Texts(HitKind::EVENT_NAME), event.name);
-        self.record_value(ValueTable::Details, event.details);
+        for_each_capped(event.details, values, |table, value| {
+            self.record_value(table, value)
+        });
         for detail in values
             .details(event.details)
             .iter()
             .flat_map(|details| &details.values)
         {
-            if detail.kind != HitKind::UNCOUNTED {
+            if detail.kind.has_cells() {
                 self.record_value(ValueTable::Texts(detail.kind), detail.value);
             }
         }
@@ -91,7 +93,9 @@ impl ValueCaps {
             self.record_value(ValueTable::Acquisitions, origin.acquisition());
         }
         for event in segment.list.events() {
-            self.record_value(ValueTable::Details, event.details);
+            for_each_capped(event.details, values, |table, value| {
+                self.record_value(table, value)
+            });
         }
         for hit in &segment.sums(values, HitSelection::All).hits {
             self.record_value(ValueTable::Texts(hit.kind), hit.value);
@@ -123,6 +127,26 @@ impl ValueCaps {
     }
 }
 
+/// Calls `each` for an event's details and their extras, as far as they are subject to a cap. Extras often make details
+/// unique, so such details count only while they have a property that folding can remove.
+#[inline]
+fn for_each_capped(id: ValueId, values: &Values, mut each: impl FnMut(ValueTable, ValueId)) {
+    let Some(details) = values.details(id) else {
+        return;
+    };
+    let (mut has_extras, mut can_fold) = (false, false);
+    for detail in &details.values {
+        has_extras |= detail.kind.is_extra();
+        can_fold |= detail.kind == HitKind::UNCOUNTED && detail.value != REMAINDER;
+        if detail.kind.is_capped_extra() {
+            each(ValueTable::Texts(detail.kind), detail.value);
+        }
+    }
+    if can_fold || !has_extras {
+        each(ValueTable::Details, id);
+    }
+}
+
 /// The number of events per value, for selected tables.
 #[derive(Debug, Default)]
 pub(crate) struct ValueWeights {
@@ -144,7 +168,7 @@ impl ValueWeights {
             weigh(ValueTable::Acquisitions, origin.acquisition(), sums.events);
         }
         for event in segment.list.events() {
-            weigh(ValueTable::Details, event.details, 1);
+            for_each_capped(event.details, values, |table, value| weigh(table, value, 1));
         }
         for hit in &sums.hits {
             weigh(ValueTable::Texts(hit.kind), hit.value, hit.events);

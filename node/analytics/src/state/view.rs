@@ -20,8 +20,9 @@ use super::{
     site_state::SiteState,
 };
 use crate::{
-    AppliedSettings, Dimension, StoredHoursKey, ValueId, Values, Zone,
+    AppliedSettings, Dimension, Sale, StoredHoursKey, ValueId, Values, Zone,
     dedup::DedupView,
+    ledger::Ledger,
     rows::{
         HitSelection, HourRows, Minute, decode_minutes, hour_rows::RemainderCounts,
         minute::Minutes, stored_hour::StoredHour,
@@ -62,6 +63,7 @@ pub struct SiteView {
     dropped: Arc<BTreeMap<u8, u64>>,
     recent: RecentMinutes,
     ids: DedupView,
+    pub(crate) ledger: Arc<Ledger>,
 }
 
 /// The visitor and time span of the visit that contains an event.
@@ -118,6 +120,7 @@ impl SiteState {
             dropped: self.dropped.clone(),
             recent: self.recent.clone(),
             ids: self.dedup.view(),
+            ledger: self.ledger.clone(),
         }
     }
 }
@@ -200,6 +203,26 @@ impl SiteView {
             stored: self.rewrite_log.last_rewrite_before(visits_end),
             in_memory: is_hot.then_some((self.index, self.is_dirty)),
         }
+    }
+
+    /// Returns a version that changes whenever an order, a refund or a link to a user may have changed.
+    #[must_use]
+    pub fn ledger_version(&self) -> LogIndex {
+        self.ledger.changed_at
+    }
+
+    /// Visits the orders and refunds in `from..to`, in no particular order, until `each` breaks.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a row cannot be read.
+    pub fn for_each_sale(
+        &self,
+        (from, to): (UnixMillis, UnixMillis),
+        rows: &dyn RowReader,
+        each: &mut dyn FnMut(&Sale) -> ControlFlow<()>,
+    ) -> Result<(), StateError> {
+        self.ledger.for_each_sale((from.0, to.0), rows, each)
     }
 
     /// Returns the cache key of a range of stored hours.

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
 use super::event_list::ListedEvent;
-use crate::{ValueId, Zone};
+use crate::{NO_VALUE, ValueId, Zone, ledger::Join};
 
 /// The kind of an event, which determines its effect on a visit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -47,12 +47,43 @@ pub(crate) struct AppliedEvent {
     /// Whether this is a sale or goal without its own source. A visit that it opens keeps the source of the visitor's
     /// previous visit.
     pub(crate) keeps_source: bool,
+    /// Whether this is a placeholder from [`Self::from_join`].
+    pub(crate) is_join: bool,
 }
 
 impl AppliedEvent {
+    /// Creates a placeholder that only adds a visitor id to the run of an accepted event. It has that event's time and
+    /// sorts after it, so it changes nothing else, whichever of the two reaches the run first.
+    pub(crate) const fn from_join(join: Join) -> Self {
+        Self {
+            time_ms: join.event.time_ms,
+            begins_ms: join.event.time_ms,
+            id: u64::MAX,
+            visitor: join.event.visitor,
+            visitor_previous: join.visitor,
+            kind: EventKind::Engagement,
+            name: NO_VALUE,
+            page: NO_VALUE,
+            hostname: NO_VALUE,
+            client: NO_VALUE,
+            geo: NO_VALUE,
+            acquisition: NO_VALUE,
+            scroll_plus_one: 0,
+            engaged_ms: 0,
+            details: NO_VALUE,
+            is_listed: false,
+            keeps_source: false,
+            is_join: true,
+        }
+    }
+
     /// Splits the event across the hours that it spans, so that events between its start and end can join it. Each hour
-    /// gets its share of the engaged time, and the last one gets the rest.
-    pub(crate) fn split_by_hour(self, zone: &Zone) -> SmallVec<[(HourStart, Self); 1]> {
+    /// gets its share of the engaged time, and the last one gets the rest. Only the last one keeps the event's details.
+    pub(crate) fn split_by_hour(
+        self,
+        zone: &Zone,
+        earlier_details: ValueId,
+    ) -> SmallVec<[(HourStart, Self); 1]> {
         let (begins, ends) = (UnixMillis(self.begins_ms), UnixMillis(self.time_ms));
         let mut events = SmallVec::new();
         for hour in zone.hours(begins, ends) {
@@ -80,6 +111,7 @@ impl AppliedEvent {
                     time_ms: end_ms - 1,
                     engaged_ms: (end_ms - begins_ms) as u32,
                     scroll_plus_one: 0,
+                    details: earlier_details,
                     ..self.clone()
                 },
             ));

@@ -1,20 +1,20 @@
-//! Optional event data: properties, goals and revenue.
+//! Optional event data: properties, goals, extras and revenue.
 
 use serde::Deserialize;
 use smallvec::SmallVec;
 
 use super::{hit_sum::HitKind, segment::Remap};
-use crate::{Money, ValueId};
+use crate::{Money, NO_VALUE, ValueId};
 
 /// The data of an event besides its name and page. Equal details within a site share one dictionary entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize)]
 pub(crate) struct Details {
-    /// The goals that the event met when it was applied, and its properties with distinct keys.
+    /// The goals that the event met when it was applied, its properties with distinct keys, and its extras.
     pub(crate) values: SmallVec<[Detail; 2]>,
     pub(crate) revenue: Option<Money>,
 }
 
-/// A property, or a goal, which has no key.
+/// A property, a goal or an extra. Only a property has a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize)]
 pub(crate) struct Detail {
     /// The dimension in which it is counted, or [`HitKind::UNCOUNTED`] for a property without a slot.
@@ -26,6 +26,26 @@ pub(crate) struct Detail {
 impl Details {
     pub(crate) fn is_empty(&self) -> bool {
         self.values.is_empty() && self.revenue.is_none()
+    }
+
+    /// Adds a value without a key.
+    pub(crate) fn add(&mut self, kind: HitKind, value: ValueId) {
+        self.values.push(Detail {
+            kind,
+            key: NO_VALUE,
+            value,
+        });
+    }
+
+    pub(crate) fn remove(&mut self, kind: HitKind) {
+        self.values.retain(|detail| detail.kind != kind);
+    }
+
+    pub(crate) fn values_of(&self, kind: HitKind) -> impl Iterator<Item = ValueId> {
+        let details = self.values.iter();
+        details
+            .filter(move |detail| detail.kind == kind)
+            .map(|detail| detail.value)
     }
 
     /// Returns a copy with translated value ids.

@@ -110,6 +110,14 @@ impl EventList {
         }
     }
 
+    /// Replaces a listed event with one that has the same time.
+    pub(crate) fn replace(&mut self, old: ListedEvent, new: ListedEvent) {
+        if let Some(event) = self.events.iter_mut().find(|event| **event == old) {
+            *event = new;
+            self.events.sort_unstable();
+        }
+    }
+
     /// Drops the events from this offset on.
     pub(crate) fn truncate_at(&mut self, until_ms: u32) {
         if until_ms < self.until_ms {

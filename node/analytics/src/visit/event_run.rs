@@ -199,6 +199,7 @@ mod tests {
                     engaged_ms,
                     details: NO_VALUE,
                     is_listed: listed > 0,
+                    is_join: false,
                 };
                 let goals = (0..goals).map(|goal| Detail {
                     kind: HitKind::GOAL,

@@ -15,6 +15,30 @@ impl HitKind {
     pub(crate) const GOAL: Self = Self(3);
     /// A property without a slot, which has no cells.
     pub(crate) const UNCOUNTED: Self = Self::property(Dimension::PROPERTY_SLOTS);
+    // The following kinds are extras. They have neither keys nor cells, so only scans read them.
+    pub(crate) const TITLE: Self = Self(64);
+    pub(crate) const SEARCH_TERM: Self = Self(65);
+    /// One product; see [`super::extras::item_text`].
+    pub(crate) const ITEM: Self = Self(66);
+    /// The mark of the event that represents an order.
+    pub(crate) const ORDER: Self = Self(67);
+    /// The event's visitor id lasts across days. This kind has no value.
+    pub(crate) const LASTING: Self = Self(68);
+    /// LCP, INP and CLS as decimal integers.
+    pub(crate) const WEB_VITALS: [Self; 3] = [Self(69), Self(70), Self(71)];
+
+    pub(crate) const fn has_cells(self) -> bool {
+        self.0 < Self::UNCOUNTED.0
+    }
+
+    pub(crate) const fn is_extra(self) -> bool {
+        self.0 >= Self::TITLE.0
+    }
+
+    /// Returns true for the extras that hold arbitrary text, which are subject to the cap on an hour's values.
+    pub(crate) const fn is_capped_extra(self) -> bool {
+        matches!(self, Self::TITLE | Self::SEARCH_TERM | Self::ITEM)
+    }
 
     pub(crate) const fn property(slot: u8) -> Self {
         Self(4 + slot)

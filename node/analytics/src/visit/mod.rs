@@ -9,6 +9,7 @@ pub(crate) mod derive;
 pub(crate) mod details;
 pub(crate) mod event_list;
 pub(crate) mod event_run;
+pub(crate) mod extras;
 pub(crate) mod hit_sum;
 pub(crate) mod origin;
 pub(crate) mod segment;

@@ -68,6 +68,9 @@ impl VisitSegment {
     pub(crate) fn add(&mut self, event: &AppliedEvent, values: &Values) {
         self.first = self.first.min(FirstEvent::from_event(event));
         self.last_ms = self.last_ms.max(event.time_ms);
+        if event.is_join {
+            return;
+        }
         if event.kind != EventKind::Engagement {
             self.origin = earlier(self.origin, Some(Origin::from_event(event)));
         }

@@ -108,7 +108,7 @@ impl EventSums {
         ];
         for (kind, value) in fixed.into_iter().chain(details) {
             self.goals = self.goals.saturating_add(u32::from(kind == HitKind::GOAL));
-            if kind == HitKind::UNCOUNTED || !selection.include(kind) {
+            if !kind.has_cells() || !selection.include(kind) {
                 continue;
             }
             let hit = self.hit_mut(kind, value);

@@ -11,6 +11,7 @@ mod input;
 mod journal;
 mod kept_sources;
 mod late;
+mod ledger;
 mod range_versions;
 mod rule_set;
 mod rules;

@@ -14,8 +14,9 @@ use bytes::Bytes;
 use jiff::{Timestamp, tz::TimeZone};
 use ringtail_analytics::{HOUR_MS, SiteState, roll_up};
 use ringtail_proto::{
-    Acquisition, ClientInfo, CurrencyCode, Event, EventFlags, EventId, Generation, Geo, LogIndex,
-    Revenue, RowReadError, RowReader, RowWrite, SiteId, SiteRow, Text, UnixMillis, VisitorId,
+    Acquisition, ClientInfo, CurrencyCode, Event, EventExtras, EventFlags, EventId, Generation,
+    Geo, LogIndex, Revenue, RowReadError, RowReader, RowWrite, SiteId, SiteRow, Text, UnixMillis,
+    VisitorId,
     stored::{
         BatchWriter, Goal, SiteCommand, SiteSettings, ZoneTransition, goal::Condition,
         site_command::Change,
@@ -33,7 +34,7 @@ pub(crate) struct TestSite {
     rows: MemoryRows,
     index: u64,
     pub(crate) is_fresh: bool,
-    info: SiteInfo,
+    pub(crate) info: SiteInfo,
     pub(crate) reports: ReportEngine,
     settings: SiteSettings,
     /// The current time for queries.
@@ -55,6 +56,8 @@ pub(crate) struct Hit {
     scroll_depth: Option<u8>,
     engaged_ms: u32,
     flags: u32,
+    user: Option<&'static str>,
+    extras: EventExtras,
 }
 
 /// Creates a page view at an RFC 3339 instant.
@@ -75,6 +78,8 @@ pub(crate) fn hit(time: &str, visitor: u64, page: &str) -> Hit {
         scroll_depth: None,
         engaged_ms: 0,
         flags: EventFlags::LEVEL_5,
+        user: None,
+        extras: EventExtras::default(),
     }
 }
 
@@ -130,12 +135,31 @@ impl Hit {
         }
     }
 
+    pub(crate) fn with_lasting_id(mut self) -> Self {
+        self.flags |= EventFlags::LEVEL_7 | EventFlags::LASTING_VISITOR;
+        self
+    }
+
+    pub(crate) fn by_user(mut self, user: &'static str) -> Self {
+        self.flags |= EventFlags::LEVEL_7;
+        self.user = Some(user);
+        self
+    }
+
+    /// Sets the extras from their stored form.
+    pub(crate) fn with_extras(mut self, extras: Value) -> Self {
+        self.flags |= EventFlags::LEVEL_7;
+        self.extras = serde_json::from_value(extras).unwrap();
+        self
+    }
+
     fn event(&self, id: u64) -> Event {
         Event {
             id: EventId(u128::from(id) + 1),
             visitor: VisitorId(self.visitor + 1_000),
             visitor_previous: None,
-            user_id: None,
+            extras: self.extras.encode(),
+            user_id: self.user.map(Text::from_static),
             name: Text::from_static(self.name),
             time: Some(self.time),
             page: Text::from(self.page.as_str()),
@@ -175,6 +199,7 @@ impl TestSite {
             index: 0,
             is_fresh: true,
             info: SiteInfo {
+                currency: None,
                 id: SiteId(7),
                 domain: "example.com".to_owned(),
                 timezone: timezone.to_owned(),
@@ -474,4 +499,10 @@ impl RowReader for MemoryRows {
     ) -> Result<(), RowReadError> {
         RowReader::range(&self.rows, from, to, visit)
     }
+}
+
+/// Returns a query for March 2026.
+pub(crate) fn in_march(metrics: &[&str], dimensions: &[&str], filters: Value) -> Value {
+    serde_json::json!({"site_id": "example.com", "date_range": ["2026-03-01", "2026-03-31"],
+        "metrics": metrics, "dimensions": dimensions, "filters": filters})
 }

@@ -75,6 +75,7 @@ impl SliceBuilder {
                 .text(TextColumn::User, &rows.user_ids, number, row)
                 .wrapping_add(1),
             dropped: rows.stored_drop(row)?,
+            extras_plus_one: 0,
         };
         self.events.push(event);
         Some(())

@@ -71,6 +71,10 @@ fn any_key() -> impl Strategy<Value = GroupKey> {
         (any::<u64>(), any::<u32>())
             .prop_map(|(index, number)| SiteRow::ChangeRecord(LogIndex(index), number)),
         (hour(), hour()).prop_map(|(period, hour)| SiteRow::Lines(period, hour)),
+        hour().prop_map(SiteRow::Sales),
+        any::<u64>().prop_map(SiteRow::Order),
+        any::<u64>().prop_map(SiteRow::Person),
+        (hour(), any::<u64>()).prop_map(|(date, number)| SiteRow::ImportedTotals(date, number)),
     ];
     prop_oneof![
         1 => proptest::collection::vec(any::<u8>(), 0..8)

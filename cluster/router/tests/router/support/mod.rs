@@ -32,6 +32,7 @@ pub(crate) fn events(ids: std::ops::Range<u128>) -> Vec<Event> {
         id: EventId(id),
         visitor: VisitorId(id as u64 % 10),
         visitor_previous: None,
+        extras: None,
         user_id: None,
         name: "pageview".into(),
         time: None,

@@ -64,6 +64,11 @@ impl SiteState {
         if step.expiry != self.expiry.applied {
             return Ok(None);
         }
+        if let Some(completion) = &step.completion
+            && !completion.ledger.is_current(&self.ledger, rows)?
+        {
+            return Ok(None);
+        }
         let (mut removed, mut store) = (HotRuns::default(), HourCache::new(rows));
         for outline in &step.removed {
             match self.find_outlined_run(outline, &mut store)? {
@@ -86,7 +91,7 @@ impl SiteState {
     }
 
     /// Returns the run that contains a visitor's event. An event that was dropped or has expired is in no run.
-    pub(super) fn find_run(
+    pub(in crate::state) fn find_run(
         &mut self,
         visitor: u64,
         time_ms: i64,
@@ -214,6 +219,7 @@ impl SiteState {
         self.lines = ImportedLines::default();
         self.dropped = Arc::new(without_drops(&self.dropped, &completion.drops));
         self.load_sales(&completion.sales, rows)?;
+        completion.ledger.apply(self.ledger_mut(), rows)?;
         let erasures = Arc::make_mut(&mut self.erasures);
         let pending = std::mem::take(&mut erasures.pending);
         erasures.completed = merged(&erasures.completed, &pending);

@@ -7,7 +7,8 @@ use std::{
 
 use bytes::Bytes;
 use ringtail_proto::{
-    HourStart, LogIndex, SiteGeneration, SiteRow, UnixMillis, Verdict,
+    EventFlags, EventRole, HourStart, LogIndex, RowReader, SiteGeneration, SiteRow, UnixMillis,
+    Verdict,
     stored::{
         EventBatch, Expiry, SiteCommand, SiteErasure, SiteEvents, StoredEvent,
         site_command::Change, site_erasure::Stage,
@@ -22,8 +23,11 @@ use super::{
 use crate::{
     AppliedSettings, CompiledRules, GenerationState, RewrittenEvents, SiteState, Values,
     dedup::ErasedIds,
+    ledger::{LedgerErasure, LedgerKeys, key_of},
     rows::minute::minute_number,
-    state::{effective_time, hot_runs::HotRuns, id_hash::IdSet},
+    state::{
+        BatchTables, effective_time, event_fields::EventFields, hot_runs::HotRuns, id_hash::IdSet,
+    },
     visit::{event_run::EventRun, hit_sum::HitKind},
     zone::MINUTE_MS,
 };
@@ -49,9 +53,10 @@ pub(super) struct Excerpt {
     minutes: BTreeSet<i64>,
     /// The number of selected events.
     pub(super) events: u64,
-    /// The visitor and time of each erased event that is counted.
+    /// The visitor and time of each erased event that is counted in a visit.
     erased: Vec<(u64, i64)>,
     pub(super) erased_ids: ErasedIds,
+    ledger_keys: LedgerKeys,
 }
 
 impl Excerpt {
@@ -72,6 +77,7 @@ impl Excerpt {
             events: 0,
             erased: Vec::new(),
             erased_ids: ErasedIds::default(),
+            ledger_keys: LedgerKeys::default(),
         };
         excerpt.use_stored_settings();
         excerpt
@@ -141,7 +147,13 @@ impl Excerpt {
         let is_counted = |verdict| matches!(verdict, Verdict::Accepted | Verdict::Late);
         for ((old, new), event) in old?.into_iter().zip(new?).zip(&events.events) {
             match (is_counted(old), is_counted(new)) {
-                (true, false) => self.record_erased(event, leader_time, events.import.is_some()),
+                (true, false) => {
+                    let role = self.record_ledger_keys(event, batch);
+                    self.record_erased(event, role, leader_time, events.import.is_some());
+                }
+                (true, true) if self.visitors.contains(&event.visitor) => {
+                    self.record_ledger_keys(event, batch);
+                }
                 (false, true) => {
                     return Err(PlanError::Unsupported(
                         "an erased event has a duplicate that is not erased",
@@ -161,10 +173,45 @@ impl Excerpt {
         Ok(())
     }
 
-    fn record_erased(&mut self, event: &StoredEvent, leader_time: UnixMillis, is_import: bool) {
+    /// Records the order and the user of a counted event, and returns its role.
+    fn record_ledger_keys(&mut self, event: &StoredEvent, batch: &EventBatch) -> EventRole {
+        let (flags, tables) = (EventFlags(event.flags), BatchTables::from_batch(batch));
+        let Some(fields) =
+            EventFields::validate(event, event.id().hash(), flags, tables, event.time_ms)
+        else {
+            return EventRole::Plain;
+        };
+        if !fields.user_id.is_empty() {
+            self.ledger_keys.people.insert(key_of(fields.user_id));
+        }
+        if let (EventRole::Order | EventRole::Refund, Some(extras)) =
+            (fields.role(), &fields.extras)
+        {
+            self.ledger_keys
+                .orders
+                .insert(key_of(extras.order_id.as_bytes()));
+        }
+        fields.role()
+    }
+
+    /// Returns the changes to the stored orders and people.
+    pub(super) fn ledger_erasure(&self, rows: &dyn RowReader) -> Result<LedgerErasure, PlanError> {
+        let replays = [&self.old, &self.new].map(|generation| &*generation.state().ledger);
+        LedgerErasure::plan(&self.ledger_keys, replays, rows)
+    }
+
+    fn record_erased(
+        &mut self,
+        event: &StoredEvent,
+        role: EventRole,
+        leader_time: UnixMillis,
+        is_import: bool,
+    ) {
         let id = event.id().hash();
-        self.erased
-            .push((event.visitor, effective_time(event, leader_time)));
+        if matches!(role, EventRole::Plain | EventRole::Order) {
+            self.erased
+                .push((event.visitor, effective_time(event, leader_time)));
+        }
         match is_import {
             true => self.erased_ids.add_line(id, event.time_ms, leader_time),
             false => self.erased_ids.add_event(id, leader_time),

@@ -138,6 +138,7 @@ impl ErasurePlanner {
             last.completion = Some(Completion {
                 sales,
                 drops: self.excerpt.erased_drops(),
+                ledger: self.excerpt.ledger_erasure(rows)?,
                 ids: self.excerpt.erased_ids,
             });
         }

@@ -10,6 +10,7 @@ use smallvec::SmallVec;
 use crate::{
     ExpiryBounds,
     dedup::ErasedIds,
+    ledger::LedgerErasure,
     rows::{
         minute::StoredMinute,
         stored_hour::{StoredRuns, pack, strip_version, unpack},
@@ -52,6 +53,7 @@ pub(super) struct Completion {
     pub(super) ids: ErasedIds,
     /// The number of erased events that were dropped, by reason.
     pub(super) drops: BTreeMap<u8, u64>,
+    pub(super) ledger: LedgerErasure,
 }
 
 /// The replacement of a minute's totals.

@@ -22,7 +22,7 @@ use super::{
 const DAY: i64 = 24 * HOUR;
 const JANE: u64 = 0x4A41_4E45_0000_0001;
 
-fn without(subject: ExclusionSubject, until: i64) -> RuleSet {
+pub fn without(subject: ExclusionSubject, until: i64) -> RuleSet {
     let until = Some(UnixMillis(until));
     RuleSet {
         exclusions: vec![Exclusion { subject, until }],
@@ -119,7 +119,7 @@ fn is_erased(site: &TestSite, rules: &RuleSet) -> bool {
 }
 
 /// Returns a copy of `base` after an erasure and a restart, and the number of events that were counted again.
-fn erase(base: &TestSite, rules: &RuleSet) -> Result<(TestSite, u64), PlanError> {
+pub fn erase(base: &TestSite, rules: &RuleSet) -> Result<(TestSite, u64), PlanError> {
     let mut site = base.clone();
     let (plan, events) = plan(&mut site, rules)?;
     send_steps(&mut site, &plan.steps);
@@ -130,7 +130,7 @@ fn erase(base: &TestSite, rules: &RuleSet) -> Result<(TestSite, u64), PlanError>
 }
 
 /// Asserts that `erased` equals a replay of its log, down to the rows of its hours.
-fn assert_equals_replay(erased: &TestSite, rules: &RuleSet) {
+pub fn assert_equals_replay(erased: &TestSite, rules: &RuleSet) {
     let mut replayed = TestSite::with_rule_set(rules);
     for entry in &erased.log {
         let body = match &entry.body {

@@ -10,9 +10,9 @@ use ringtail_analytics::{
     SiteState, fold_dimension, fold_row,
 };
 use ringtail_proto::{
-    Acquisition, ClientInfo, CurrencyCode, DropReason, Event, EventFlags, EventId, Geo, HourStart,
-    LogIndex, Revenue, RowWrite, SiteGeneration, SiteId, SiteRow, Text, UnixMillis, Verdict,
-    VisitorId,
+    Acquisition, ClientInfo, CurrencyCode, DropReason, Event, EventExtras, EventFlags, EventId,
+    Geo, HourStart, LogIndex, Revenue, RowWrite, SiteGeneration, SiteId, SiteRow, Text, UnixMillis,
+    Verdict, VisitorId,
     stored::{
         BatchWriter, ImportMark, SiteCommand, SiteSettings, partition_entry::Body, site_command,
     },
@@ -51,6 +51,9 @@ pub struct Hit {
     pub is_before_level_5: bool,
     /// Whether the event is sent as by a ring at feature level 7.
     pub is_level_7: bool,
+    /// Further [`EventFlags`].
+    pub flags: u32,
+    pub extras: EventExtras,
 }
 
 /// Creates a page view. Its id derives from its content, so equal hits are the same event.
@@ -79,6 +82,8 @@ pub fn view(visitor: u64, time: i64, page: &str) -> Hit {
         dropped: None,
         is_before_level_5: false,
         is_level_7: false,
+        flags: 0,
+        extras: EventExtras::default(),
     };
     hit.id = (u128::from(visitor) << 64) ^ (time as u128) ^ ((page.len() as u128) << 56);
     hit
@@ -188,10 +193,12 @@ impl Hit {
                 amount_micros,
                 currency: CurrencyCode::parse(currency.as_bytes()).unwrap(),
             }),
+            extras: self.extras.encode(),
             scroll_depth: self.scroll,
             engaged_ms: self.engaged_ms,
             flags: EventFlags(
-                u32::from(!self.is_interactive)
+                self.flags
+                    | u32::from(!self.is_interactive)
                     | (u32::from(self.names_line) * EventFlags::NAMES_LINE)
                     | (u32::from(!self.is_before_level_5) * EventFlags::LEVEL_5)
                     | (u32::from(self.is_level_7) * EventFlags::LEVEL_7),

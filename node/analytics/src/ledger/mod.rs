@@ -1,0 +1,186 @@
+//! The data of a site that is keyed by order or by user instead of by visit: orders, refunds and the links between
+//! visitors and users.
+
+mod erasure;
+mod order;
+mod person;
+mod sale;
+mod table;
+
+use std::{collections::BTreeMap, ops::ControlFlow, sync::Arc};
+
+use ringtail_proto::{HourStart, LogIndex, RowReader, RowWrite, SiteRow};
+
+pub(crate) use erasure::{LedgerErasure, LedgerKeys};
+pub(crate) use order::{Order, OrderEvent, SenderKind};
+pub(crate) use person::{Join, Person, Sighting, VisitorLink};
+pub use sale::{ReportingCurrency, Sale, SaleOrigin};
+use table::Table;
+
+use crate::{HOUR_MS, StateError};
+
+/// With this many changed rows, a checkpoint is due immediately.
+const UNSAVED_ROWS_MAX: usize = 100_000;
+/// The approximate memory that a changed row takes, with its share of the sales.
+const ROW_BYTES: usize = 600;
+/// The first and the last key of the ledger's rows.
+pub(crate) const LEDGER_ROWS: (SiteRow, SiteRow) = (
+    SiteRow::Sales(HourStart(i64::MIN)),
+    SiteRow::Person(u64::MAX),
+);
+
+/// The sales of one hour, by the key of their order.
+type SalesHour = BTreeMap<u64, Arc<[Sale]>>;
+
+/// The ledger's rows that have changed since the last checkpoint. Reads fall through to the store.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Ledger {
+    orders: Table<Order>,
+    /// Derived from the orders, so that a report reads a period sequentially.
+    sales: Table<SalesHour>,
+    people: Table<Person>,
+    /// No entry after this one has changed the ledger.
+    pub(crate) changed_at: LogIndex,
+}
+
+/// Returns the key of an order id or a user id.
+pub(crate) fn key_of(id: &[u8]) -> u64 {
+    xxhash_rust::xxh3::xxh3_64(id)
+}
+
+const fn sales_row(time_ms: i64) -> SiteRow {
+    SiteRow::Sales(HourStart(
+        time_ms.div_euclid(HOUR_MS).saturating_mul(HOUR_MS),
+    ))
+}
+
+impl Ledger {
+    /// Changes an order, which is empty if it is new, and updates its sales.
+    pub(crate) fn change_order<T>(
+        &mut self,
+        key: u64,
+        rows: &dyn RowReader,
+        change: impl FnOnce(&mut Order) -> T,
+    ) -> Result<T, StateError> {
+        let order = self.orders.get_mut(SiteRow::Order(key), rows)?;
+        let before = order.sales();
+        let result = change(order);
+        let after = order.sales();
+        if before == after {
+            return Ok(result);
+        }
+        for sale in &before {
+            self.sales
+                .get_mut(sales_row(sale.time.0), rows)?
+                .remove(&key);
+        }
+        let mut by_hour: BTreeMap<SiteRow, Vec<Sale>> = BTreeMap::new();
+        for sale in after {
+            by_hour
+                .entry(sales_row(sale.time.0))
+                .or_default()
+                .push(sale);
+        }
+        for (row, sales) in by_hour {
+            self.sales.get_mut(row, rows)?.insert(key, sales.into());
+        }
+        Ok(result)
+    }
+
+    /// Returns a person for modification. A new person is empty.
+    pub(crate) fn person_mut(
+        &mut self,
+        key: u64,
+        rows: &dyn RowReader,
+    ) -> Result<&mut Person, StateError> {
+        self.people.get_mut(SiteRow::Person(key), rows)
+    }
+
+    /// Visits the orders and refunds in `from_ms..to_ms`, in no particular order, until `each` breaks.
+    pub(crate) fn for_each_sale(
+        &self,
+        (from_ms, to_ms): (i64, i64),
+        rows: &dyn RowReader,
+        each: &mut dyn FnMut(&Sale) -> ControlFlow<()>,
+    ) -> Result<(), StateError> {
+        if from_ms >= to_ms {
+            return Ok(());
+        }
+        let hours = (sales_row(from_ms), sales_row(to_ms - 1));
+        self.sales.for_each(hours, rows, &mut |_, hour| {
+            let sales = hour.values().flat_map(|sales| sales.iter());
+            sales
+                .filter(|sale| (from_ms..to_ms).contains(&sale.time.0))
+                .try_for_each(&mut *each)
+        })
+    }
+
+    /// Visits all people with their keys, in no particular order, until `each` breaks.
+    pub(crate) fn for_each_person(
+        &self,
+        rows: &dyn RowReader,
+        each: &mut dyn FnMut(u64, &Person) -> ControlFlow<()>,
+    ) -> Result<(), StateError> {
+        let all = (SiteRow::Person(u64::MIN), SiteRow::Person(u64::MAX));
+        self.people
+            .for_each(all, rows, &mut |row, person| match row {
+                SiteRow::Person(key) => each(key, person),
+                _ => ControlFlow::Continue(()),
+            })
+    }
+
+    /// Removes the data of the events before a time.
+    pub(crate) fn remove_before(
+        &mut self,
+        time_ms: i64,
+        rows: &dyn RowReader,
+    ) -> Result<(), StateError> {
+        let (mut orders, mut people) = (Vec::new(), Vec::new());
+        self.for_each_sale((i64::MIN, time_ms), rows, &mut |sale| {
+            orders.push(key_of(sale.order_id.as_bytes()));
+            ControlFlow::Continue(())
+        })?;
+        self.for_each_person(rows, &mut |key, person| {
+            people.extend(person.has_data_before(time_ms).then_some(key));
+            ControlFlow::Continue(())
+        })?;
+        for key in orders {
+            self.change_order(key, rows, |order| order.remove_before(time_ms))?;
+        }
+        for key in people {
+            self.person_mut(key, rows)?.remove_before(time_ms);
+        }
+        Ok(())
+    }
+
+    fn unsaved_rows(&self) -> usize {
+        self.orders.unsaved_rows() + self.sales.unsaved_rows() + self.people.unsaved_rows()
+    }
+
+    pub(crate) fn needs_checkpoint(&self) -> bool {
+        self.unsaved_rows() >= UNSAVED_ROWS_MAX
+    }
+
+    /// Returns the approximate memory usage in bytes.
+    pub(crate) fn bytes(&self) -> usize {
+        self.unsaved_rows() * ROW_BYTES
+    }
+
+    /// Adds the writes of the changed rows, and drops those rows from memory.
+    pub(crate) fn checkpoint(ledger: &mut Arc<Self>, writes: &mut Vec<RowWrite>) {
+        if ledger.unsaved_rows() > 0 {
+            writes.extend(ledger.orders.writes());
+            writes.extend(ledger.sales.writes());
+            writes.extend(ledger.people.writes());
+            *ledger = Arc::new(Self::stored_at(ledger.changed_at));
+        }
+    }
+
+    /// Creates a ledger whose rows are all in the store.
+    pub(crate) fn stored_at(changed_at: LogIndex) -> Self {
+        Self {
+            changed_at,
+            ..Self::default()
+        }
+    }
+}

@@ -1,0 +1,40 @@
+//! The linking of visitors to users.
+
+use ringtail_proto::{EventFlags, EventRole, RowReader};
+
+use super::{error::StateError, event_fields::EventFields, site_state::SiteState};
+use crate::{
+    ledger::{Sighting, key_of},
+    visit::applied_event::AppliedEvent,
+};
+
+impl SiteState {
+    /// Links the visitor of an event to its user, and joins the visits that this connects.
+    pub(super) fn link_user(
+        &mut self,
+        event: &EventFields<'_>,
+        rows: &dyn RowReader,
+    ) -> Result<(), StateError> {
+        let flags = EventFlags(event.flags);
+        let sighting = |visitor| Sighting {
+            time_ms: event.time_ms,
+            visitor,
+            is_lasting: flags.has_lasting_visitor(),
+        };
+        let mut joins = Vec::new();
+        let person = self.ledger_mut().person_mut(key_of(event.user_id), rows)?;
+        person.link(sighting(event.visitor), &mut joins);
+        if event.visitor_previous != 0 {
+            person.link(sighting(event.visitor_previous), &mut joins);
+        }
+        if flags.follows_user() && event.role() != EventRole::Identify {
+            person.follow(sighting(event.visitor), &mut joins);
+        }
+        joins.retain(|join| join.event.time_ms >= self.expiry.applied.closed_before.0);
+        for join in joins {
+            self.load_hot_state(rows)?;
+            self.accept(AppliedEvent::from_join(join));
+        }
+        Ok(())
+    }
+}

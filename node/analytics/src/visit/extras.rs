@@ -1,0 +1,53 @@
+//! The representation of an event's extras in its details.
+
+use ringtail_proto::{EventExtras, EventItem};
+
+use super::{applied_event::EventKind, details::Details, hit_sum::HitKind};
+use crate::{ItemField, interner::Interner};
+
+/// The ASCII unit separator, which divides the fields of an item.
+const SEPARATOR: &str = "\u{1f}";
+
+impl Details {
+    /// Adds the extras that reports on visits need. Prices and quantities are in the ledger.
+    pub(crate) fn add_extras(
+        &mut self,
+        extras: &EventExtras,
+        kind: EventKind,
+        interner: &mut Interner,
+    ) {
+        let samples = [extras.lcp_ms, extras.inp_ms, extras.cls_thousandths];
+        for (kind, sample) in HitKind::WEB_VITALS.into_iter().zip(samples) {
+            if let Some(sample) = sample {
+                self.add(kind, interner.text(&sample.to_string()));
+            }
+        }
+        if kind == EventKind::Engagement {
+            return;
+        }
+        for (kind, text) in [
+            (HitKind::TITLE, &extras.title),
+            (HitKind::SEARCH_TERM, &extras.search_term),
+        ] {
+            if !text.is_empty() {
+                self.add(kind, interner.text(text));
+            }
+        }
+        for item in &extras.items {
+            self.add(HitKind::ITEM, interner.text(&item_text(item)));
+        }
+    }
+}
+
+/// Joins the text fields of an item into one dictionary value.
+pub(crate) fn item_text(item: &EventItem) -> String {
+    let fields = ItemField::ALL.map(|field| field.of(item).replace(SEPARATOR, " "));
+    fields.join(SEPARATOR)
+}
+
+/// Returns one field of the output of [`item_text`].
+pub(crate) fn item_field(text: &str, field: ItemField) -> &str {
+    text.split(SEPARATOR)
+        .nth(field as usize)
+        .unwrap_or_default()
+}

@@ -1,0 +1,272 @@
+//! Tests that orders, refunds and logins do not depend on the order of arrival, restarts or erasures.
+
+use proptest::prelude::*;
+use ringtail_analytics::{Dimension, ExclusionSubject, PlanError};
+use ringtail_proto::{
+    DropReason, EventExtras, EventFlags, EventItem, SiteRow, UnixMillis, Verdict, VisitorId,
+    stored::site_command::Change,
+};
+
+use super::{
+    arrival_order::{any_settings, arrival, arrive_at, hit, with_unique_ids},
+    erasure::{assert_equals_replay, erase, without},
+    golden,
+    support::{HOUR, Hit, MINUTE, MONDAY, TestSite, custom, settings, view},
+};
+
+fn lasting(hit: Hit) -> Hit {
+    Hit {
+        is_level_7: true,
+        flags: EventFlags::LASTING_VISITOR,
+        ..hit
+    }
+}
+
+/// Returns the hit as a server sends it that knows only the user.
+fn without_device(hit: Hit, user: u64) -> Hit {
+    let flags = EventFlags::LASTING_VISITOR | EventFlags::FOLLOWS_USER;
+    Hit {
+        is_level_7: true,
+        flags,
+        visitor: 9_000 + user,
+        previous: 0,
+        browser: String::new(),
+        ..hit.with_user_id(&format!("user {user}"))
+    }
+}
+
+fn sale(visitor: u64, time: i64, name: &str, order_id: &str) -> Hit {
+    let item = EventItem {
+        id: "pan".to_owned(),
+        price_micros: Some(12_000_000),
+        quantity: 2,
+        ..EventItem::default()
+    };
+    let extras = EventExtras {
+        order_id: order_id.to_owned(),
+        items: vec![item],
+        ..EventExtras::default()
+    };
+    Hit {
+        extras,
+        ..lasting(custom(visitor, time, name)).with_revenue(24_000_000, "USD")
+    }
+}
+
+fn shop_hit() -> impl Strategy<Value = Hit> {
+    (hit(), 0..12_u8, 0..6_u8, 0..3_u64, any::<bool>()).prop_map(
+        |(hit, kind, identity, number, trusted)| {
+            let user = format!("user {}", hit.visitor % 2);
+            let mut hit = match hit.previous {
+                0 => lasting(hit),
+                _ => Hit {
+                    is_level_7: true,
+                    ..hit
+                },
+            };
+            let extras = sale(0, 0, "", &number.to_string()).extras;
+            match kind {
+                0..=3 => hit.extras = EventExtras { trusted, ..extras },
+                4 => (hit.extras.title, hit.extras.lcp_ms) = (format!("Title {number}"), Some(900)),
+                _ => {}
+            }
+            match kind {
+                0 => hit.name = "purchase".to_owned(),
+                1 | 2 => hit.revenue = Some((hit.time % 1_000, "EUR")),
+                3 => hit.name = "refund".to_owned(),
+                5 => (hit.name, hit.user_id) = ("identify".to_owned(), Some(user.clone())),
+                _ => {}
+            }
+            match identity {
+                0 => hit.with_user_id(&user),
+                1 => without_device(hit, number % 2),
+                _ => hit,
+            }
+        },
+    )
+}
+
+fn shop_hits() -> impl Strategy<Value = Vec<Hit>> {
+    prop::collection::vec(shop_hit(), 1..40).prop_map(with_unique_ids)
+}
+
+fn ledger_rows(site: &TestSite) -> Vec<&[u8]> {
+    let rows = site.rows.iter();
+    let rows = rows.filter(|(row, _)| {
+        matches!(
+            row,
+            SiteRow::Sales(_) | SiteRow::Order(_) | SiteRow::Person(_)
+        )
+    });
+    rows.map(|(_, value)| &**value).collect()
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 96, failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn any_arrival_order_gives_the_same_state(
+        hits in shop_hits(),
+        plan in prop::collection::vec(arrival(), 40),
+        settings in any_settings(),
+    ) {
+        let mut shuffled = TestSite::with_settings(settings.clone());
+        arrive_at(&mut shuffled, &hits, &plan);
+        let mut at_once = TestSite::with_settings(settings);
+        at_once.apply(&hits);
+        prop_assert_eq!(shuffled.hash(), at_once.hash());
+    }
+
+    #[test]
+    fn a_cold_site_that_crashes_replays_to_the_same_state(
+        hits in shop_hits(),
+        plan in prop::collection::vec(arrival(), 40),
+        actions in prop::collection::vec(0..3_u8, 41),
+        settings in any_settings(),
+    ) {
+        let mut original = TestSite::with_settings(settings);
+        arrive_at(&mut original, &hits, &plan);
+        let mut replica = TestSite::new();
+        for (end, action) in (1..=original.log.len()).zip(actions) {
+            if action == 0 {
+                replica.restart();
+                (replica.index, replica.leader_time) = (replica.state().index().0, MONDAY);
+            }
+            for entry in &original.log[replica.index as usize..end] {
+                replica.apply_body(entry.leader_time.0, entry.body.clone());
+            }
+            if action == 1 {
+                replica.checkpoint_and_unload();
+            }
+        }
+        prop_assert_eq!(replica.hash(), original.hash());
+    }
+
+    #[test]
+    fn an_erasure_in_place_equals_a_replay_or_is_refused(
+        hits in prop::collection::vec(shop_hit(), 1..16).prop_map(with_unique_ids),
+        plan in prop::collection::vec(arrival(), 16),
+        settings in any_settings(),
+        is_user in any::<bool>(),
+    ) {
+        let mut site = TestSite::with_settings(settings);
+        arrive_at(&mut site, &hits, &plan);
+        let subject = match is_user {
+            true => user_with_visitors("user 1", &hits),
+            false => ExclusionSubject::visitor(VisitorId(3)),
+        };
+        let rules = without(subject, i64::MAX);
+        match erase(&site, &rules) {
+            Ok((erased, _)) => assert_equals_replay(&erased, &rules),
+            Err(error) => prop_assert!(matches!(error, PlanError::Unsupported(_))),
+        }
+    }
+}
+
+fn user_with_visitors(user: &str, hits: &[Hit]) -> ExclusionSubject {
+    let own = hits
+        .iter()
+        .filter(|hit| hit.user_id.as_deref() == Some(user));
+    let visitors = own
+        .flat_map(|hit| [hit.visitor, hit.previous])
+        .filter(|id| *id != 0);
+    ExclusionSubject::user(user, visitors.map(VisitorId))
+}
+
+/// Returns a visit from a campaign, a purchase without the visitor id, a login two days later and a refund.
+fn buyer() -> [Hit; 4] {
+    [
+        lasting(view(1, MONDAY, "/")).via("Newsletter"),
+        without_device(sale(0, MONDAY + MINUTE, "purchase", "1001"), 1),
+        lasting(custom(1, MONDAY + 48 * HOUR, "identify")).with_user_id("user 1"),
+        without_device(sale(0, MONDAY + 49 * HOUR, "refund", "1001"), 1),
+    ]
+}
+
+fn site_with(hits: &[Hit]) -> TestSite {
+    let mut site = TestSite::with_settings(settings(30));
+    for hit in hits {
+        site.apply(std::slice::from_ref(hit));
+        site.checkpoint();
+        site.restart();
+    }
+    site
+}
+
+#[test]
+fn a_late_link_joins_the_sale_to_its_visit() {
+    assert_eq!(site_with(&buyer()[..2]).total(|cell| cell.visits), 2);
+    let site = site_with(&buyer());
+    assert_eq!(site.total(|cell| cell.visits), 1);
+    let table = site.table(Dimension::Source);
+    assert!(
+        table.contains("Newsletter") && table.contains("24000000"),
+        "{table}"
+    );
+    golden::check("ledger_v1.bin", &ledger_rows(&site).concat());
+}
+
+#[test]
+fn a_buyer_is_erased_in_place_with_orders_and_links() {
+    let other = lasting(view(2, MONDAY, "/"));
+    let site = site_with(&[&[other][..], &buyer()].concat());
+    let rules = without(user_with_visitors("user 1", &buyer()), i64::MAX);
+    let (erased, _) = erase(&site, &rules).unwrap();
+    assert_equals_replay(&erased, &rules);
+    assert_eq!(
+        (ledger_rows(&site).len(), ledger_rows(&erased).len()),
+        (4, 0)
+    );
+}
+
+#[test]
+fn retention_deletes_orders_and_links() {
+    let mut site = site_with(&[&buyer()[..], &[view(2, MONDAY + 240 * HOUR, "/")]].concat());
+    let before = UnixMillis(MONDAY + 120 * HOUR);
+    while let Some(expiry) = site
+        .state()
+        .view()
+        .next_expiry(before, &[1; 32], &site.rows)
+        .unwrap()
+    {
+        site.command(Change::Expiry(expiry));
+        site.checkpoint();
+    }
+    assert!(ledger_rows(&site).is_empty());
+}
+
+#[test]
+fn a_shared_user_id_joins_no_visits() {
+    let guest = |visitor| lasting(view(visitor, MONDAY, "/")).with_user_id("user 1");
+    let mut site = TestSite::with_settings(settings(30));
+    site.apply(&(1..=100).map(guest).collect::<Vec<_>>());
+    site.apply(&[without_device(view(0, MONDAY, "/"), 1)]);
+    assert_eq!(site.total(|cell| cell.visits), 101);
+}
+
+#[test]
+fn refunds_are_limited_and_count_once_after_their_event_ids_expire() {
+    let mut site = TestSite::with_settings(settings(30));
+    let refunds: Vec<Hit> = (0..101)
+        .map(|ms| sale(1, MONDAY + ms, "refund", "1"))
+        .collect();
+    assert_eq!(
+        site.apply(&refunds)[99..],
+        [Verdict::Accepted, Verdict::Dropped(DropReason::TooLong)]
+    );
+    let repeat = Hit {
+        time: MONDAY + 1_000 * HOUR,
+        ..refunds[0].clone()
+    };
+    assert_eq!(site.apply(&[repeat]), [Verdict::Duplicate]);
+}
+
+#[test]
+fn events_from_before_level_7_have_no_ledger() {
+    let site = site_with(&buyer().map(|hit| Hit {
+        is_level_7: false,
+        ..hit
+    }));
+    assert!(ledger_rows(&site).is_empty());
+    assert_eq!(site.total(|cell| cell.events), 4);
+}

@@ -1,0 +1,277 @@
+//! Computes the sales metrics of a span from the ledger.
+//!
+//! An order and its refunds take their dimension values from the event that represents the order in a visit. A scan
+//! finds those events. Totals and reports by item alone need no scan.
+
+use std::{
+    collections::{BTreeMap, BTreeSet, HashMap},
+    ops::{ControlFlow, Range},
+    sync::Arc,
+};
+
+use ringtail_analytics::{Field, Filter, HOUR_MS, Matcher, Sale};
+use ringtail_proto::{EventItem, UnixMillis};
+
+use crate::{
+    count::{CountedRow, Labeler, RowValue, SpanResult},
+    count_visits::{ScanOutcome, VisitCounter},
+    error::QueryError,
+    groups::GroupVisitors,
+    metric::{Denominators, Metric, MetricValue},
+    plan::{QueryPlan, Span},
+    sales_metric::SalesSums,
+};
+
+/// Hours outside the span are loaded together if at most this much time lies between them.
+const GAP_MS_MAX: i64 = 6 * HOUR_MS;
+/// The cost of reading one sale, relative to one filter test of a scan.
+const SALE_COST: usize = 200;
+
+/// The values of the dimensions other than items, by the mark of the order. Grouping by goal can give an order several.
+type Attribution = HashMap<u64, Vec<Vec<RowValue>>>;
+
+/// The sales of one span of a plan.
+pub(crate) struct SalesCounter<'a> {
+    pub(crate) visits: &'a VisitCounter<'a>,
+    pub(crate) plan: &'a QueryPlan,
+    pub(crate) span: &'a Span,
+}
+
+impl SalesCounter<'_> {
+    /// Fills in the sales metrics of a result, and adds the rows that have sales but no traffic.
+    pub(crate) fn add_to(&self, result: &mut SpanResult) -> Result<(), QueryError> {
+        let currency = self.visits.site.currency.as_ref();
+        let currency = currency.map(|currency| (currency.code, currency.rates.revision()));
+        let key = format!(
+            "sales {currency:?} {}",
+            self.visits.cache_key(self.plan, self.span)
+        );
+        let count = || Ok(ScanOutcome::Counted(Arc::new(self.count()?)));
+        let sales = match self.visits.results.get_or_count(key, count)? {
+            ScanOutcome::Counted(sales) => sales,
+            ScanOutcome::Unavailable(reason) => return Err(reason),
+        };
+        result.overflow_events = result.overflow_events.max(sales.overflow_events);
+        let rows = result.rows.iter().zip(0..);
+        let known: HashMap<_, usize> = rows
+            .map(|(row, position)| ((row.bucket, row.values.clone()), position))
+            .collect();
+        for row in &sales.rows {
+            let position = known.get(&(row.bucket, row.values.clone())).copied();
+            let position = position.unwrap_or_else(|| {
+                let metrics = result.empty_metrics(self.plan, row.bucket, &row.values);
+                result.rows.push(CountedRow {
+                    metrics,
+                    ..row.clone()
+                });
+                result.rows.len() - 1
+            });
+            let values = result
+                .rows
+                .get_mut(position)
+                .into_iter()
+                .flat_map(|row| &mut row.metrics);
+            for (value, sales_value) in values.zip(&row.metrics) {
+                if *sales_value != MetricValue::Absent {
+                    value.clone_from(sales_value);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the rows with sales. Their other metrics are absent.
+    fn count(&self) -> Result<SpanResult, QueryError> {
+        let (plan, visits) = (self.plan, self.visits);
+        let _permit = visits.lane.acquire(visits.site.id, visits.is_cancelled)?;
+        let mut result = SpanResult::empty(plan, Denominators::default(), GroupVisitors::default());
+        let labeler = Labeler::new(plan, visits.source);
+        let currency = visits.site.currency.as_ref().map(|currency| currency.code);
+        for ((bucket, values), sums) in self.sums(&mut result.overflow_events)? {
+            let metrics = plan.metrics.iter().map(|metric| match metric {
+                Metric::Sales(metric) => metric.compute(&sums, currency),
+                _ => MetricValue::Absent,
+            });
+            result.rows.push(CountedRow {
+                bucket,
+                labels: labeler.labels(&values),
+                values,
+                metrics: metrics.collect(),
+            });
+        }
+        Ok(result)
+    }
+
+    fn sums(
+        &self,
+        overflow_events: &mut u64,
+    ) -> Result<HashMap<(usize, Vec<RowValue>), SalesSums>, QueryError> {
+        let (item_filter, filter) = self.plan.filters.to_filter().split_items();
+        let fields = self.plan.values.iter().map(|value| value.field.clone());
+        let fields: Vec<Field> = fields.filter(|field| !field.is_item_field()).collect();
+        // A sale whose event was not found belongs to the remainder, unless the query may have excluded that event.
+        let is_selective = !filter.is_everything()
+            || fields
+                .iter()
+                .any(|field| matches!(field, Field::Goal | Field::PropertyName));
+        let unattributed =
+            Vec::from_iter((!is_selective).then(|| vec![RowValue::Remainder; fields.len()]));
+        let needs_item = !item_filter.is_everything() || fields.len() < self.plan.values.len();
+        let attribution = match fields.is_empty() && filter.is_everything() {
+            true => Attribution::new(),
+            false => self.attribute(filter, fields, overflow_events)?,
+        };
+        let (currency, rows_max) = (
+            self.visits.site.currency.as_ref(),
+            self.visits.lane.limits.rows_max,
+        );
+        let mut sums: HashMap<_, SalesSums> = HashMap::new();
+        self.for_each_sale(&mut |bucket, sale| {
+            let groups = sale.origin.and_then(|origin| attribution.get(&origin.mark));
+            for group in groups.unwrap_or(&unattributed) {
+                let mut rows: BTreeMap<Vec<RowValue>, Vec<&EventItem>> = BTreeMap::new();
+                if needs_item {
+                    let is_match =
+                        |item: &&EventItem| item_filter.matches_item(&|field| field.of(item));
+                    for item in sale.items.iter().filter(is_match) {
+                        rows.entry(self.with_item(group, item))
+                            .or_default()
+                            .push(item);
+                    }
+                } else {
+                    rows.insert(group.clone(), sale.items.iter().collect());
+                }
+                for (values, items) in rows {
+                    sums.entry((bucket, values))
+                        .or_default()
+                        .add(sale, &items, currency);
+                }
+            }
+            match sums.len() > rows_max {
+                true => Err(QueryError::TooManyRows(rows_max)),
+                false => Ok(()),
+            }
+        })?;
+        Ok(sums)
+    }
+
+    /// Returns the values of all dimensions, given an item and the values of the other dimensions.
+    fn with_item(&self, others: &[RowValue], item: &EventItem) -> Vec<RowValue> {
+        let mut others = others.iter().cloned();
+        let values = self
+            .plan
+            .values
+            .iter()
+            .filter_map(|value| match value.field {
+                Field::Item(field) => Some(RowValue::Text(field.of(item).into())),
+                _ => others.next(),
+            });
+        values.collect()
+    }
+
+    /// Calls `each` with the bucket of every order, and of every refund if a metric needs refunds.
+    fn for_each_sale(
+        &self,
+        each: &mut dyn FnMut(usize, &Sale) -> Result<(), QueryError>,
+    ) -> Result<(), QueryError> {
+        let (visits, buckets) = (self.visits, &self.span.buckets);
+        let with_refunds = self
+            .plan
+            .metrics
+            .iter()
+            .any(|metric| matches!(metric, Metric::Sales(metric) if metric.includes_refunds()));
+        let mut budget = visits.lane.limits.tests_max;
+        let mut visit = |sale: &Sale| {
+            budget = budget
+                .checked_sub(SALE_COST)
+                .ok_or(QueryError::TooManyEvents)?;
+            if visits.poll() {
+                return Err(QueryError::TimedOut);
+            }
+            let bucket = buckets.partition_point(|bucket| bucket.end <= sale.time);
+            match buckets.get(bucket) {
+                Some(found) if found.start <= sale.time && (with_refunds || !sale.is_refund) => {
+                    each(bucket, sale)
+                }
+                _ => Ok(()),
+            }
+        };
+        let (range, mut outcome) = ((self.span.range.start, self.span.range.end), Ok(()));
+        visits
+            .source
+            .view()
+            .for_each_sale(range, visits.rows, &mut |sale| {
+                outcome = visit(sale);
+                match outcome {
+                    Ok(()) => ControlFlow::Continue(()),
+                    Err(_) => ControlFlow::Break(()),
+                }
+            })?;
+        outcome
+    }
+
+    /// Finds the events of the span's orders that match the filter.
+    fn attribute(
+        &self,
+        filter: Filter,
+        mut fields: Vec<Field>,
+        overflow_events: &mut u64,
+    ) -> Result<Attribution, QueryError> {
+        let ranges = self.origin_ranges()?;
+        let loaded = self
+            .visits
+            .load(self.plan, &ranges)?
+            .ok_or(QueryError::TooManyEvents)?;
+        let is_order = Filter::Value(Field::OrderMark, Matcher::new(|_| true));
+        let filter = Filter::All(vec![is_order, filter]);
+        fields.push(Field::OrderMark);
+        let mut attribution = Attribution::new();
+        for (visits, range) in loaded.iter().zip(ranges) {
+            let found =
+                self.visits
+                    .scan(visits, filter.clone(), &fields, vec![range], Vec::new())?;
+            *overflow_events += found.unlisted_events;
+            for mut row in found.rows {
+                if let Some(mark) = row
+                    .values
+                    .pop()
+                    .flatten()
+                    .and_then(|mark| mark.parse().ok())
+                {
+                    let values = row.values.into_iter().map(RowValue::from).collect();
+                    let groups = attribution.entry(mark).or_default();
+                    // The ranges can overlap.
+                    if !groups.contains(&values) {
+                        groups.push(values);
+                    }
+                }
+            }
+        }
+        Ok(attribution)
+    }
+
+    /// Returns ranges that contain the events of the span's orders, including earlier orders that it refunds.
+    fn origin_ranges(&self) -> Result<Vec<Range<UnixMillis>>, QueryError> {
+        let (span, zone) = (
+            self.span.range.start..self.span.range.end,
+            self.visits.source.zone(),
+        );
+        let (mut needs_span, mut hours) = (false, BTreeSet::new());
+        self.for_each_sale(&mut |_, sale| {
+            match sale.origin {
+                Some(origin) if span.contains(&origin.time) => needs_span = true,
+                origin => hours.extend(origin.map(|origin| zone.hour_of(origin.time))),
+            }
+            Ok(())
+        })?;
+        let mut ranges: Vec<Range<UnixMillis>> = Vec::new();
+        for hour in hours {
+            match ranges.last_mut() {
+                Some(last) if hour.0 - last.end.0 <= GAP_MS_MAX => last.end = zone.hour_end(hour),
+                _ => ranges.push(UnixMillis(hour.0)..zone.hour_end(hour)),
+            }
+        }
+        ranges.extend(needs_span.then_some(span));
+        Ok(ranges)
+    }
+}

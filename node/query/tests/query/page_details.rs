@@ -1,0 +1,42 @@
+//! Tests of titles, search terms and Web Vitals.
+
+use serde_json::json;
+
+use crate::site::{TestSite, hit, in_march};
+
+#[test]
+fn titles_and_search_terms_are_dimensions_but_not_properties() {
+    let mut site = TestSite::new("UTC");
+    let view = hit("2026-03-02T10:00:00Z", 1, "/");
+    site.send(&[
+        view.clone(),
+        view.with_extras(json!({"title": "Results", "search_term": "wok"})),
+    ]);
+    let table = |by: &[&str]| site.table(in_march(&["events"], by, json!([])));
+    assert_eq!(
+        table(&["event:title", "event:search_term"]),
+        "(none) | (none): 1\nResults | wok: 1\n"
+    );
+    assert_eq!(table(&["event:props"]), "");
+}
+
+#[test]
+fn each_sample_counts_once_in_the_percentiles() {
+    let mut site = TestSite::new("UTC");
+    // The engagement with the slowest sample spans two hours.
+    for (visitor, engaged_ms) in [(1, 0), (2, 0), (3, 0), (4, 120_000)] {
+        let samples = json!({"lcp_ms": visitor * 1_000, "cls_thousandths": visitor * 50});
+        site.send(&[
+            hit("2026-03-02T10:58:00Z", visitor, "/"),
+            hit("2026-03-02T11:01:00Z", visitor, "/")
+                .engaged(10, engaged_ms)
+                .with_extras(samples),
+        ]);
+    }
+    let query = in_march(
+        &["lcp_p75", "inp_p75", "cls_p75", "events"],
+        &["event:page"],
+        json!([]),
+    );
+    assert_eq!(site.table(query), "/: 3000 null 0.15 4\n");
+}
