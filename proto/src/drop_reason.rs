@@ -84,6 +84,8 @@ drop_reasons! {
     ExcludedCountry = 20, "excluded_country";
     /// The page is on one of the site's excluded hosts.
     ExcludedHost = 21, "excluded_host";
+    /// The event is an order, a refund or an `identify`, and a node of the ring cannot count those yet.
+    UpgradePending = 22, "upgrade_pending";
 }
 
 impl DropReason {

@@ -67,6 +67,15 @@ impl EventFlags {
     pub const LASTING_VISITOR: u32 = 16;
     /// The sender named a user but not a device, so the event joins a visit of any visitor linked to that user.
     pub const FOLLOWS_USER: u32 = 32;
+    /// The event was imported from a file of events. Only its id decides whether it is a duplicate, and that id is kept
+    /// for as long as the event. The flag requires level 7.
+    pub const FROM_EVENT_FILE: u32 = 64;
+
+    /// See [`Self::FROM_EVENT_FILE`].
+    #[must_use]
+    pub const fn is_from_event_file(self) -> bool {
+        self.0 & Self::FROM_EVENT_FILE != 0
+    }
 
     /// See [`Self::LASTING_VISITOR`]. The flag has no effect before level 7.
     #[must_use]
@@ -131,7 +140,7 @@ pub struct ClientInfo {
 pub struct Geo {
     /// ISO 3166-1 alpha-2.
     pub country: Text,
-    /// ISO 3166-2.
+    /// ISO 3166-2, or the name if the database has no codes.
     pub region: Text,
     /// Name of the city.
     pub city: Text,

@@ -4,6 +4,8 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
+use crate::CurrencyCode;
+
 /// The settings of a site that need no stored command. Every new setting is a field here.
 ///
 /// Field names are a stored format. Only the settings that were set explicitly are stored, so the default of a released
@@ -29,6 +31,18 @@ pub struct SiteConfig {
     pub public: bool,
     /// The origins whose pages may show the dashboard in a frame.
     pub embed_origins: Vec<String>,
+    /// Whether senders without a write key may choose their visitor ids.
+    pub client_ids: bool,
+    /// The ISO 4217 code of the reporting currency, or an empty string.
+    pub currency: String,
+}
+
+impl SiteConfig {
+    /// Returns the currency in which sales are reported, if the site has one.
+    #[must_use]
+    pub fn reporting_currency(&self) -> Option<CurrencyCode> {
+        CurrencyCode::parse(self.currency.as_bytes())
+    }
 }
 
 impl Default for SiteConfig {
@@ -43,6 +57,8 @@ impl Default for SiteConfig {
             excluded_hosts: Vec::new(),
             public: false,
             embed_origins: Vec::new(),
+            client_ids: false,
+            currency: String::new(),
         }
     }
 }
@@ -53,9 +69,15 @@ const ENTRIES_MAX: usize = 50;
 const ENTRY_BYTES_MAX: usize = 200;
 
 impl SettingsSchema for SiteConfig {
-    const LEVELS: &'static [(&'static str, u32)] = &[];
+    const LEVELS: &'static [(&'static str, u32)] = &[("client_ids", 7), ("currency", 7)];
 
     fn validate(&self) -> Result<(), InvalidSetting> {
+        if !self.currency.is_empty() && self.reporting_currency().is_none() {
+            return Err(InvalidSetting {
+                name: "currency",
+                reason: "it must be empty or a code of three letters, such as EUR".to_owned(),
+            });
+        }
         let is_pattern = |entry: &str| entry.starts_with(['/', '*']) && !entry.contains('?');
         let pattern = "a path pattern without a query, such as /admin/**";
         check_list("excluded_paths", &self.excluded_paths, is_pattern, pattern)?;

@@ -8,8 +8,12 @@ const FIXED_BYTES: usize = 160;
 /// The size of one property's tags, lengths and two table indexes.
 const PROPERTY_BYTES: usize = 32;
 
+/// The size of the tags, the length and the table index of an event's extras.
+const EXTRAS_BYTES: usize = 16;
+
 /// Returns an upper bound of the bytes that the events add to an entry. Shared attributes are counted for each event.
-pub(crate) fn estimate_bytes(events: &[Event]) -> usize {
+#[must_use]
+pub fn estimate_bytes(events: &[Event]) -> usize {
     events.iter().map(bytes_of_event).sum()
 }
 
@@ -24,6 +28,10 @@ fn bytes_of_event(event: &Event) -> usize {
         + event.page.len()
         + event.hostname.len()
         + event.user_id.as_ref().map_or(0, |user| user.len())
+        + event
+            .extras
+            .as_ref()
+            .map_or(0, |extras| extras.len() + EXTRAS_BYTES)
         + properties
         + bytes_of_client(&event.client)
         + bytes_of_place(&event.geo)

@@ -53,6 +53,27 @@ pub struct PlausibleEventBody {
     /// The language of the browser.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub l: Option<String>,
+    /// Your own id for the visitor, up to 256 bytes. Requires a write key or the site setting `client_ids`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub visitor: Option<String>,
+    /// Your own id for the user, up to 256 bytes. It links visitors to one person, who can be erased by it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub user_id: Option<String>,
+    /// The order that the event places or refunds: a number, or a string of up to 256 bytes. An order counts once.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub order_id: Option<Value>,
+    /// The products. The first 200 are kept, and invalid ones are skipped.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub items: Option<Vec<ItemInput>>,
+    /// The page title, up to 500 characters.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub title: Option<String>,
+    /// The term of a site search, up to 500 characters.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub search_term: Option<String>,
+    /// The Core Web Vitals of the page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub vitals: Option<VitalsInput>,
 }
 
 /// The revenue of an event.
@@ -63,6 +84,49 @@ pub struct RevenueInput {
     pub amount: Value,
     /// The ISO 4217 code.
     pub currency: String,
+    /// The value of one unit in the site's reporting currency, as a number or a string. It is left out if the site has
+    /// no reporting currency.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rate: Option<Value>,
+}
+
+/// A product. It needs an id or a name. Each text has up to 300 characters.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct ItemInput {
+    /// Your own id for the product, as a string or a number.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub id: Option<Value>,
+    /// The name of the product.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+    /// The category of the product.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub category: Option<String>,
+    /// The variant, such as a size or a colour.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub variant: Option<String>,
+    /// The price of one unit in the currency of the event's revenue, written like an amount.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub price: Option<Value>,
+    /// The number of units, from 1 to 1,000,000. The default is 1.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub quantity: Option<u32>,
+}
+
+/// Core Web Vitals. Send each measurement once.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct VitalsInput {
+    /// The Largest Contentful Paint, up to 600,000 milliseconds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lcp: Option<f64>,
+    /// The Interaction to Next Paint, up to 600,000 milliseconds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub inp: Option<f64>,
+    /// The Cumulative Layout Shift, up to 100.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cls: Option<f64>,
 }
 
 /// An error in Plausible's format.
@@ -94,15 +158,16 @@ pub struct EventInput {
     pub id: Option<String>,
     /// The event name, for example `pageview`.
     pub name: String,
-    /// The page URL.
-    pub url: String,
+    /// The page URL. Apps and servers may omit it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub url: Option<String>,
     /// An RFC 3339 time, or Unix seconds, milliseconds or microseconds. The default is the time of arrival.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub time: Option<Value>,
-    /// Your own id for the visitor. Requires a write key.
+    /// Your own id for the visitor, up to 256 bytes. Requires a write key or the site setting `client_ids`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub visitor: Option<String>,
-    /// Your own id for the user, by which the user can be erased.
+    /// Your own id for the user, up to 256 bytes. It links visitors to one person, who can be erased by it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub user_id: Option<String>,
     /// The URL of the referring page.
@@ -138,6 +203,21 @@ pub struct EventInput {
     /// Must be `true` if the site requires consent.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub consent: Option<bool>,
+    /// The order that the event places or refunds: a number, or a string of up to 256 bytes. An order counts once.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub order_id: Option<Value>,
+    /// The products. The first 200 are kept, and invalid ones are skipped.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub items: Option<Vec<ItemInput>>,
+    /// The page title, up to 500 characters.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub title: Option<String>,
+    /// The term of a site search, up to 500 characters.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub search_term: Option<String>,
+    /// The Core Web Vitals of the page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub vitals: Option<VitalsInput>,
 }
 
 /// The outcome of a batch. Each event is accepted, duplicate, pending or dropped.

@@ -65,6 +65,12 @@ pub struct SiteDocument {
     /// The origins whose pages may embed the dashboard.
     #[serde(default)]
     pub embed_origins: Vec<String>,
+    /// Whether events may set `visitor` without a write key.
+    #[serde(default)]
+    pub client_ids: bool,
+    /// The ISO 4217 code of the reporting currency, or an empty string.
+    #[serde(default)]
+    pub currency: String,
     /// The role of the caller's account. An operator has the role `owner`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(nullable = false))]
@@ -185,6 +191,13 @@ pub struct SitePatch {
     /// Up to 50 origins, such as `https://example.org`, whose pages may show `/DOMAIN?embed` in a frame.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub embed_origins: Option<Vec<String>>,
+    /// Lets events set `visitor` without a write key, as apps and the tracker's cookie mode do.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub client_ids: Option<bool>,
+    /// The ISO 4217 code of the currency in which all sales, including past ones, are reported. An empty string turns
+    /// conversion off.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub currency: Option<String>,
 }
 
 /// A conversion goal.

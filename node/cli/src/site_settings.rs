@@ -72,6 +72,12 @@ pub(super) struct SiteSettings {
     /// Origins whose pages may embed the dashboard, separated by commas; "" clears the list.
     #[arg(long, value_name = "ORIGINS")]
     embed_origins: Option<NameList>,
+    /// Accept visitor ids from senders without a write key, such as apps and the tracker's cookie mode.
+    #[arg(long, value_name = "true|false")]
+    client_ids: Option<bool>,
+    /// The currency in which sales are reported, such as EUR; "" turns conversion off.
+    #[arg(long, value_name = "CODE")]
+    currency: Option<String>,
 }
 
 impl SiteSettings {
@@ -106,6 +112,8 @@ impl From<SiteSettings> for SitePatch {
             excluded_hosts: flags.excluded_hosts.map(|names| names.0),
             embed_origins: flags.embed_origins.map(|names| names.0),
             public: flags.public,
+            client_ids: flags.client_ids,
+            currency: flags.currency,
         }
     }
 }
@@ -164,6 +172,8 @@ mod tests {
             "excluded_countries": ["DE"],
             "excluded_hosts": ["staging.shop.example"],
             "public": true,
+            "client_ids": true,
+            "currency": "EUR",
             "embed_origins": ["https://shop.example"],
         });
         let values = values.as_object().unwrap();

@@ -1,7 +1,9 @@
 //! The formats in which events arrive, one per file. A dialect only parses; the pipeline makes all decisions.
 
 pub(crate) mod collector;
+mod collector_extras;
 pub(crate) mod events;
+pub(crate) mod extras;
 pub(crate) mod fields;
 pub(crate) mod money;
 pub(crate) mod pixel;

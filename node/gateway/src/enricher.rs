@@ -9,7 +9,7 @@ use ringtail_runtime::Clock;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::{
-    CountRequests, GatewaySettings, Hit, Salts, SiteLookup, SiteRules,
+    CityDatabase, CountRequests, GatewaySettings, Hit, IgnoredFields, Salts, SiteLookup, SiteRules,
     agents::{Agent, Agents},
     counters::Counters,
     countries::Countries,
@@ -19,6 +19,7 @@ use crate::{
     recent_drops::RecentDrops,
     salts::{Secret, random},
     sources::Sources,
+    steps::identity::VisitorSource,
     worker_cache::{CachedPage, WorkerCache, WorkerCachePool},
 };
 
@@ -30,6 +31,7 @@ pub(crate) struct Enricher {
     pub(crate) settings: GatewaySettings,
     pub(crate) agents: Agents,
     pub(crate) countries: Countries,
+    pub(crate) cities: Option<CityDatabase>,
     pub(crate) sources: Sources,
     pub(crate) ids: EventIds,
     pub(crate) counters: Counters,
@@ -57,6 +59,7 @@ impl Enricher {
             settings,
             agents: Agents::new(seed),
             countries: Countries::new(),
+            cities: None,
             sources: Sources::new(),
             ids: EventIds::new(random()),
             counters: Counters::new(),
@@ -85,8 +88,13 @@ pub(crate) struct StepContext<'w, 'h> {
 pub(crate) enum EnrichMode<'a> {
     /// Live traffic.
     Live,
-    /// An import, hashed with its own key, and also with the previous key if a visit may have begun under it.
+    /// An access log, hashed with its own key, and also with the previous key if a visit may have begun under it.
     Import {
+        key: &'a Secret,
+        previous: Option<&'a Secret>,
+    },
+    /// A file of events. Visitor, user and order ids are hashed as in live traffic, and addresses as in an access log.
+    EventImport {
         key: &'a Secret,
         previous: Option<&'a Secret>,
     },
@@ -101,8 +109,15 @@ pub(crate) struct EventBuilder {
     pub(crate) client: Arc<ClientInfo>,
     pub(crate) place: Arc<Geo>,
     pub(crate) acquisition: Option<Arc<Acquisition>>,
+    pub(crate) visitor_source: VisitorSource,
     pub(crate) visitor: VisitorId,
     pub(crate) visitor_previous: Option<VisitorId>,
+    /// The flags that describe the visitor id.
+    pub(crate) flags: EventFlags,
+    pub(crate) extras: Option<Text>,
+    /// True if the event's amount is the value of products that were not sold.
+    pub(crate) omits_revenue: bool,
+    pub(crate) ignored_fields: IgnoredFields,
     /// The first drop reason, among the reasons for which dropped events are stored.
     pub(crate) dropped: Option<DropReason>,
 }
@@ -116,14 +131,34 @@ impl EventBuilder {
             client: enricher.unknown_client.clone(),
             place: enricher.countries.unknown(),
             acquisition: None,
+            visitor_source: VisitorSource::Address,
             visitor: VisitorId(0),
             visitor_previous: None,
+            flags: EventFlags::default(),
+            extras: None,
+            omits_revenue: false,
+            ignored_fields: IgnoredFields::default(),
             dropped: None,
         }
     }
 }
 
-impl StepContext<'_, '_> {
+impl<'w> StepContext<'w, '_> {
+    /// Returns the visitor's address. A server's own address is used only if nothing else identifies the visitor.
+    pub(crate) fn address(&self) -> Option<IpAddr> {
+        let is_unused =
+            self.hit.has_server_address && self.builder.visitor_source != VisitorSource::Address;
+        self.hit.address.filter(|_| !is_unused)
+    }
+
+    /// Like [`Self::address`], for the user agent.
+    pub(crate) fn user_agent(&self) -> &'w str {
+        match self.hit.has_server_agent && self.builder.visitor_source != VisitorSource::Address {
+            true => "",
+            false => &self.hit.user_agent,
+        }
+    }
+
     /// Returns the site's rules, which the first step has looked up.
     pub(crate) fn site(&self) -> Result<Arc<SiteRules>, DropReason> {
         self.builder.site.clone().ok_or(DropReason::UnknownSite)
@@ -145,7 +180,10 @@ impl StepContext<'_, '_> {
         let page = match cached {
             Some(cached) => cached.page.clone(),
             None => {
-                let page = Arc::new(Page::parse(url, &site, is_hash_routed)?);
+                let page = Arc::new(match url {
+                    "" => Page::absent(),
+                    url => Page::parse(url, &site, is_hash_routed)?,
+                });
                 if url.len() <= WorkerCache::KEY_BYTES_MAX {
                     let cached = CachedPage {
                         rules_id: site.instance_id,
@@ -183,7 +221,12 @@ impl StepContext<'_, '_> {
         {
             return place.clone();
         }
-        let place = self.enricher.countries.place(address);
+        let city = self
+            .enricher
+            .cities
+            .as_ref()
+            .and_then(|cities| cities.place(address));
+        let place = city.unwrap_or_else(|| self.enricher.countries.place(address));
         self.cache.places.put(hash, (address, place.clone()));
         place
     }
@@ -206,15 +249,14 @@ impl StepContext<'_, '_> {
             Some(acquisition) => acquisition,
             None => Arc::new(Acquisition::default()),
         };
+        if !hit.is_interactive {
+            self.builder.flags.0 |= EventFlags::NOT_INTERACTIVE;
+        }
         Ok(Event {
             id: hit.id.unwrap_or_else(|| self.enricher.ids.next()),
             visitor: self.builder.visitor,
             visitor_previous: self.builder.visitor_previous,
-            user_id: hit
-                .user_id
-                .as_deref()
-                .filter(|user| !user.is_empty())
-                .map(Text::from),
+            user_id: hit.user().map(Text::from),
             name,
             time: hit.time,
             page: match hit.has_page {
@@ -226,15 +268,11 @@ impl StepContext<'_, '_> {
             geo: self.builder.place,
             acquisition,
             properties,
-            revenue: hit.revenue,
-            extras: None,
+            revenue: hit.revenue.filter(|_| !self.builder.omits_revenue),
+            extras: self.builder.extras,
             scroll_depth: hit.scroll_depth,
             engaged_ms: hit.engaged_ms,
-            flags: EventFlags(if hit.is_interactive {
-                0
-            } else {
-                EventFlags::NOT_INTERACTIVE
-            }),
+            flags: self.builder.flags,
             dropped: self.builder.dropped,
         })
     }

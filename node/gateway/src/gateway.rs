@@ -8,7 +8,8 @@ use ringtail_runtime::Clock;
 use tokio::sync::{Semaphore, SemaphorePermit, watch};
 
 use crate::{
-    CountRequests, IgnoredEvents, Rate,
+    CityDatabase, CountRequests, IgnoredEvents, Rate,
+    agents::AgentKind,
     batch::EnrichedBatch,
     enricher::{EnrichMode, Enricher},
     error::CollectError,
@@ -61,6 +62,13 @@ impl Gateway {
             pending_requests,
             closing: watch::Sender::new(false),
         }
+    }
+
+    /// Locates visitors with a city database, if one is given.
+    #[must_use]
+    pub fn with_cities(mut self, cities: Option<CityDatabase>) -> Self {
+        self.enricher.cities = cities;
+        self
     }
 
     /// Closes the clients' streams. Each stream stops accepting batches, acknowledges the accepted ones and ends, so
@@ -191,7 +199,7 @@ impl Gateway {
         self.check_site_rate(&site, events)?;
         let sender = BatchSender {
             context,
-            address,
+            address: Some(address),
             supplied_address,
             is_trusted,
         };
@@ -223,6 +231,12 @@ impl Gateway {
         hit.is_trusted = self.grant(context).ok().flatten().is_some_and(may_write);
         let (client, supplied) = self.resolve_addresses(context, hit.is_trusted);
         hit.address = Some(supplied.unwrap_or(client));
+        if hit.is_trusted && hit.has_identifier() {
+            hit.has_server_address = supplied.is_none();
+            // A beacon has no field for the user agent, so servers forward the visitor's in the header.
+            hit.has_server_agent =
+                self.enricher.agents.agent(&hit.user_agent).kind == AgentKind::Program;
+        }
         match hit.is_trusted {
             true => Ok(()),
             false => self.check_address_rate(client, domains.len()),
@@ -320,11 +334,13 @@ impl Gateway {
         batch
     }
 
-    /// Enriches one event for one site. There is no batch if the event is dropped without being stored.
+    /// Enriches one event for one site. There is no batch if the event is dropped without being stored. The fields
+    /// that the site ignores are added to `ignored_fields`.
     pub(crate) fn enrich_one(
         &self,
         hit: &Hit<'_>,
         receipt: UnixMillis,
+        ignored_fields: &mut IgnoredFields,
     ) -> Result<(Option<EnrichedBatch>, Option<DropReason>), CollectError> {
         if let Some(site) = self.enricher.sites.rules(hit.domain) {
             self.check_site_rate(&site, 1)?;
@@ -337,7 +353,8 @@ impl Gateway {
             Ok(enriched) => {
                 let reason = enriched.event.dropped;
                 let mut batch = EnrichedBatch::new(enriched.site, 1);
-                batch.add(0, Ok((enriched.event, hit.ignored_fields)));
+                *ignored_fields = ignored_fields.union(enriched.ignored_fields);
+                batch.add(0, Ok((enriched.event, enriched.ignored_fields)));
                 Ok((Some(batch), reason))
             }
             Err(reason) => Ok((None, Some(reason))),
@@ -353,8 +370,10 @@ impl Gateway {
         let hit = hit.inspect_err(|event_error| self.count_dropped(event_error.reason, 1))?;
         match pipeline::enrich(&self.enricher, cache, &hit, receipt, EnrichMode::Live) {
             Ok(enriched) => {
-                self.enricher.counters.ignored_fields(hit.ignored_fields);
-                Ok((enriched.event, hit.ignored_fields))
+                self.enricher
+                    .counters
+                    .ignored_fields(enriched.ignored_fields);
+                Ok((enriched.event, enriched.ignored_fields))
             }
             Err(reason) => Err(match explain(&hit, reason) {
                 Some((field, message)) => EventError {

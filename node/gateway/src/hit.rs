@@ -2,9 +2,12 @@
 
 use std::{borrow::Cow, net::IpAddr};
 
-use ringtail_proto::{EventId, Revenue, UnixMillis};
+use ringtail_proto::{EventExtras, EventId, EventRole, Revenue, UnixMillis};
 
-use crate::{IgnoredFields, ignored_fields::OptionalField};
+use crate::{
+    IgnoredFields, dialects::fields::InvalidValue, ignored_fields::OptionalField,
+    steps::limits::CLIENT_ID_BYTES_MAX,
+};
 
 /// The exclusive limit of engaged time. 30 days on one page is not plausible.
 const ENGAGED_MS_END: u32 = 30 * 86_400_000;
@@ -19,13 +22,13 @@ pub struct Hit<'a> {
     pub id: Option<EventId>,
     /// `pageview`, `engagement` or a custom name.
     pub name: Cow<'a, str>,
-    /// The URL of the page.
+    /// The URL of the page; empty when there is none.
     pub url: Cow<'a, str>,
     /// Where the visitor came from.
     pub referrer: Cow<'a, str>,
     /// The event time supplied by the sender.
     pub time: Option<UnixMillis>,
-    /// The sender's id of the visitor; only from trusted senders.
+    /// The sender's id of the visitor. It is used only if the sender is trusted or the site accepts client ids.
     pub visitor: Option<Cow<'a, str>>,
     /// The sender's id of a known user.
     pub user_id: Option<Cow<'a, str>>,
@@ -41,6 +44,9 @@ pub struct Hit<'a> {
     pub properties: Vec<(Cow<'a, str>, Cow<'a, str>)>,
     /// The revenue of this event.
     pub revenue: Option<Revenue>,
+    /// The order, the items and the other uncommon fields. The pipeline sets `trusted` and `anonymous`, and the
+    /// currency of a rate that has none.
+    pub extras: Option<Box<EventExtras>>,
     /// Deepest scroll in percent.
     pub scroll_depth: Option<u8>,
     /// The engaged time in milliseconds.
@@ -58,9 +64,15 @@ pub struct Hit<'a> {
     /// True if the sender has a write key. An app or server may then use its own user agent without being classified as
     /// a bot.
     pub is_trusted: bool,
+    /// True if the event is part of a batch, and false for a beacon.
+    pub is_batched: bool,
+    /// True if a trusted sender supplied no address for the visitor, so that `address` is the sender's own.
+    pub has_server_address: bool,
+    /// True if a trusted sender supplied no user agent for the visitor, so that `user_agent` is the sender's own.
+    pub has_server_agent: bool,
     /// False if the address belongs to a proxy that serves people in any country.
     pub has_country: bool,
-    /// False if the URL identifies only the site and the page is unknown.
+    /// False if the page is unknown, because the URL is empty or identifies only the site.
     pub has_page: bool,
     /// The invalid fields that the dialect ignored.
     pub ignored_fields: IgnoredFields,
@@ -79,11 +91,13 @@ impl<'a> Hit<'a> {
     /// Creates a page view with only a domain and a URL.
     #[must_use]
     pub fn new(domain: &'a str, url: impl Into<Cow<'a, str>>) -> Self {
+        let url = url.into();
         Self {
             domain,
             id: None,
             name: Cow::Borrowed("pageview"),
-            url: url.into(),
+            has_page: !url.is_empty(),
+            url,
             referrer: Cow::Borrowed(""),
             time: None,
             visitor: None,
@@ -94,6 +108,7 @@ impl<'a> Hit<'a> {
             screen_width: 0,
             properties: Vec::new(),
             revenue: None,
+            extras: None,
             scroll_depth: None,
             engaged_ms: 0,
             is_interactive: true,
@@ -102,9 +117,62 @@ impl<'a> Hit<'a> {
             signals: PrivacySignals::default(),
             is_tested_for_bots: true,
             is_trusted: false,
+            is_batched: false,
+            has_server_address: false,
+            has_server_agent: false,
             has_country: true,
-            has_page: true,
             ignored_fields: IgnoredFields::default(),
+        }
+    }
+
+    /// Returns the extras, and creates them if there are none.
+    pub fn extras_mut(&mut self) -> &mut EventExtras {
+        self.extras.get_or_insert_default()
+    }
+
+    /// Returns the visitor id that the sender chose, unless it is empty.
+    pub(crate) fn client_id(&self) -> Option<&str> {
+        self.visitor.as_deref().filter(|id| !id.is_empty())
+    }
+
+    /// Returns the user id, unless it is empty.
+    pub(crate) fn user(&self) -> Option<&str> {
+        self.user_id.as_deref().filter(|id| !id.is_empty())
+    }
+
+    /// Returns the order id without surrounding spaces, or `None` if the sender gave none.
+    pub(crate) fn order_id(&self) -> Option<&str> {
+        let id = &self.extras.as_ref()?.order_id;
+        (!id.is_empty()).then(|| id.trim())
+    }
+
+    /// Returns true if the event names a visitor, a user or an order.
+    pub(crate) fn has_identifier(&self) -> bool {
+        self.visitor.is_some() || self.user_id.is_some() || self.order_id().is_some()
+    }
+
+    /// Returns the way in which the event will be counted.
+    pub(crate) fn role(&self) -> EventRole {
+        EventRole::of(
+            self.name.trim().as_bytes(),
+            self.order_id().is_some(),
+            self.revenue.is_some(),
+            self.user().is_some(),
+        )
+    }
+
+    /// Returns a visitor or user id if it is valid, and otherwise records the field as ignored.
+    pub(crate) fn id_or_ignore(
+        &mut self,
+        field: OptionalField,
+        id: Result<Cow<'a, str>, InvalidValue>,
+    ) -> Option<Cow<'a, str>> {
+        match id {
+            Ok(id) if id.len() <= CLIENT_ID_BYTES_MAX => (!id.is_empty()).then_some(id),
+            _ => {
+                self.ignored_fields.add(field);
+                None
+            }
         }
     }
 

@@ -19,11 +19,19 @@ pub(crate) enum OptionalField {
     EngagedTime,
     ScreenWidth,
     Language,
+    Visitor,
+    UserId,
+    OrderId,
+    Items,
+    Rate,
+    Title,
+    SearchTerm,
+    Vitals,
 }
 
 impl OptionalField {
     /// All fields, in bit order.
-    pub(crate) const ALL: [Self; 12] = [
+    pub(crate) const ALL: [Self; 20] = [
         Self::Url,
         Self::Domain,
         Self::Id,
@@ -36,6 +44,14 @@ impl OptionalField {
         Self::EngagedTime,
         Self::ScreenWidth,
         Self::Language,
+        Self::Visitor,
+        Self::UserId,
+        Self::OrderId,
+        Self::Items,
+        Self::Rate,
+        Self::Title,
+        Self::SearchTerm,
+        Self::Vitals,
     ];
 
     /// Returns the name used in responses and metrics, which is the same for all dialects.
@@ -53,13 +69,21 @@ impl OptionalField {
             Self::EngagedTime => "engaged_time",
             Self::ScreenWidth => "screen_width",
             Self::Language => "language",
+            Self::Visitor => "visitor",
+            Self::UserId => "user_id",
+            Self::OrderId => "order_id",
+            Self::Items => "items",
+            Self::Rate => "rate",
+            Self::Title => "title",
+            Self::SearchTerm => "search_term",
+            Self::Vitals => "vitals",
         }
     }
 }
 
 /// The set of fields of one event that were ignored.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct IgnoredFields(u16);
+pub struct IgnoredFields(u32);
 
 impl IgnoredFields {
     /// Returns true if no field was ignored.
@@ -74,12 +98,23 @@ impl IgnoredFields {
     }
 
     pub(crate) fn fields(self) -> impl Iterator<Item = OptionalField> {
-        let is_in = move |field: &OptionalField| self.0 & (1 << *field as u16) != 0;
-        OptionalField::ALL.into_iter().filter(is_in)
+        // The set is almost always empty, so the search ends at the highest bit.
+        let candidates = OptionalField::ALL
+            .into_iter()
+            .take((u32::BITS - self.0.leading_zeros()) as usize);
+        candidates.filter(move |field| self.contains(*field))
+    }
+
+    pub(crate) const fn contains(self, field: OptionalField) -> bool {
+        self.0 & (1 << field as u32) != 0
+    }
+
+    pub(crate) const fn union(self, other: Self) -> Self {
+        Self(self.0 | other.0)
     }
 
     pub(crate) const fn add(&mut self, field: OptionalField) {
-        self.0 |= 1 << field as u16;
+        self.0 |= 1 << field as u32;
     }
 
     /// Returns the parsed value, or records the field as ignored and returns the default.

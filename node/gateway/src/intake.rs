@@ -105,7 +105,8 @@ impl<'a> Intake<'a> {
         };
         for domain in domains {
             hit.domain = domain;
-            let (batch, reason) = gateway.enrich_one(&hit, receipt)?;
+            let (batch, reason) =
+                gateway.enrich_one(&hit, receipt, &mut response.ignored_fields)?;
             if let Some(reason) = reason {
                 // Report problems that the client can fix as errors.
                 if is_strict && let Some((field, message)) = explain(&hit, reason) {
@@ -122,7 +123,10 @@ impl<'a> Intake<'a> {
             batches.extend(batch);
         }
         if !batches.is_empty() {
-            gateway.enricher.counters.ignored_fields(hit.ignored_fields);
+            gateway
+                .enricher
+                .counters
+                .ignored_fields(response.ignored_fields);
         }
         Ok(Beacon { batches, response })
     }

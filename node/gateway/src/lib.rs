@@ -16,6 +16,7 @@ mod batch;
 mod batch_order;
 mod body;
 mod channel;
+mod cities;
 mod counters;
 mod countries;
 mod dialect;
@@ -29,6 +30,7 @@ mod http;
 mod ignored_events;
 mod ignored_fields;
 mod ignored_referrers;
+mod imported_names;
 mod importer;
 mod intake;
 mod page;
@@ -58,6 +60,7 @@ pub use address::{Network, TrustedProxies};
 pub use allowance::{CountRequests, MonthlyAllowance};
 pub use batch::CommittedBatch;
 pub use body::Encoding;
+pub use cities::{CityDatabase, CityDatabaseError};
 pub use dialects::collector::CollectorService;
 pub use dialects::pixel::PIXEL;
 pub use dialects::{collect_paths, configure};
@@ -67,7 +70,11 @@ pub use gateway::Gateway;
 pub use hit::{Hit, PrivacySignals};
 pub use ignored_events::IgnoredEvents;
 pub use ignored_fields::IgnoredFields;
-pub use importer::{ImportChunk, ImportOptions, Importer, LineSkipReason};
+pub use imported_names::ImportedNames;
+pub use importer::{
+    EventFileChunk, EventFileImporter, ImportChunk, ImportOptions, Importer, LineSkipReason,
+    RecordTally,
+};
 pub use page::stored_page_name;
 pub use rate::{BucketTable, Rate, RateBucket};
 pub use request_context::RequestContext;

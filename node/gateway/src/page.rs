@@ -27,6 +27,14 @@ pub(crate) struct Page {
 const NO_HOST: &str = "(none)";
 
 impl Page {
+    /// Returns the empty page of an event without a URL.
+    pub(crate) fn absent() -> Self {
+        Self {
+            hostname: Text::from_static(NO_HOST),
+            ..Self::default()
+        }
+    }
+
     /// Parses a URL.
     ///
     /// # Errors

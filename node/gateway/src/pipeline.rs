@@ -5,7 +5,7 @@ use std::sync::Arc;
 use ringtail_proto::{DropReason, Event, UnixMillis};
 
 use crate::{
-    Hit, SiteRules,
+    Hit, IgnoredFields, SiteRules,
     enricher::{EnrichMode, Enricher, EventBuilder, StepContext},
     ignored_events, steps,
     worker_cache::WorkerCache,
@@ -20,7 +20,7 @@ pub(crate) struct PipelineStep {
 /// All steps between parsing and routing.
 ///
 /// The limits come directly after the site lookup, so that no later step has to process unbounded text.
-pub(crate) const STEPS: [PipelineStep; 13] = [
+pub(crate) const STEPS: [PipelineStep; 15] = [
     PipelineStep {
         name: "site lookup",
         run: steps::site::run,
@@ -28,6 +28,10 @@ pub(crate) const STEPS: [PipelineStep; 13] = [
     PipelineStep {
         name: "limits",
         run: steps::limits::run,
+    },
+    PipelineStep {
+        name: "identity",
+        run: steps::identity::run,
     },
     PipelineStep {
         name: "url privacy",
@@ -70,6 +74,10 @@ pub(crate) const STEPS: [PipelineStep; 13] = [
         run: steps::visitor::run,
     },
     PipelineStep {
+        name: "extras",
+        run: steps::extras::run,
+    },
+    PipelineStep {
         name: "stored drops",
         run: steps::stored_drops::run,
     },
@@ -79,6 +87,8 @@ pub(crate) const STEPS: [PipelineStep; 13] = [
 pub(crate) struct EnrichedEvent {
     pub(crate) site: Arc<SiteRules>,
     pub(crate) event: Event,
+    /// The fields that the dialect or a step ignored.
+    pub(crate) ignored_fields: IgnoredFields,
 }
 
 /// Runs the pipeline. An event continues after a drop reason for which events are stored; any other reason ends
@@ -104,6 +114,7 @@ pub(crate) fn enrich(
         let site = context.site()?;
         Ok(EnrichedEvent {
             site,
+            ignored_fields: hit.ignored_fields.union(context.builder.ignored_fields),
             event: context.into_event()?,
         })
     });

@@ -36,6 +36,8 @@ pub struct SiteRulesInput {
     pub escapes_pages: bool,
     /// True while a node of the ring hashes whole IPv6 addresses. All nodes must give a visitor the same id.
     pub hashes_whole_addresses: bool,
+    /// True while a node of the ring cannot read extras or link visitors to users.
+    pub lacks_extras: bool,
     /// The site's secret key for long-lived visitor hashes.
     pub sketch_key: u64,
     /// The settings record of the site.
@@ -62,6 +64,7 @@ pub struct SiteRules {
     pub(crate) allowed_query_parameters: Vec<String>,
     pub(crate) escapes_pages: bool,
     pub(crate) hashes_whole_addresses: bool,
+    pub(crate) lacks_extras: bool,
     pub(crate) sketch_key: u64,
     /// The excluded patterns, in the stored spelling of pages.
     pub(crate) excluded_paths: Vec<String>,
@@ -105,6 +108,7 @@ impl SiteRules {
             allowed_query_parameters: input.allowed_query_parameters,
             escapes_pages: input.escapes_pages,
             hashes_whole_addresses: input.hashes_whole_addresses,
+            lacks_extras: input.lacks_extras,
             sketch_key: input.sketch_key,
             excluded_paths: input
                 .config
@@ -151,6 +155,11 @@ impl SiteRules {
     #[must_use]
     pub fn config(&self) -> &SiteConfig {
         &self.config
+    }
+
+    /// Returns true if senders without a key may choose their visitor ids.
+    pub(crate) fn accepts_client_ids(&self) -> bool {
+        self.config.client_ids && !self.lacks_extras
     }
 
     /// Returns true for the site's own hosts, excluding subdomains. The host must be in lower case.

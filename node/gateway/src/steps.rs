@@ -6,6 +6,8 @@ pub(crate) mod consent;
 pub(crate) mod country;
 pub(crate) mod excluded_paths;
 pub(crate) mod excluded_visitors;
+pub(crate) mod extras;
+pub(crate) mod identity;
 pub(crate) mod limits;
 pub(crate) mod origin;
 pub(crate) mod site;

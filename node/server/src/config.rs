@@ -79,6 +79,8 @@ documented_settings! {
         pub trusted_proxies: Vec<String>,
         /// Lets connections from `trusted_proxies` start with the PROXY protocol.
         pub proxy_protocol: bool,
+        /// An MMDB file (GeoLite2 City or DB-IP City Lite) that adds regions and cities; empty for countries only.
+        pub city_database_file: PathBuf,
         /// The number of partition groups, 1 to 256. It is fixed when the data directory is created.
         pub partitions: u32,
         /// The number of threads each for HTTP, site actors and SQL, 1 to 256.
@@ -199,6 +201,7 @@ impl Default for Config {
             zone: String::new(),
             trusted_proxies: Vec::new(),
             proxy_protocol: false,
+            city_database_file: PathBuf::new(),
             partitions: 16,
             threads: std::thread::available_parallelism().map_or(1, usize::from),
             memory_bytes_max: MemoryLimit::default_bytes(),

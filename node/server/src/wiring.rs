@@ -79,6 +79,7 @@ impl RunningNode {
         metrics: PrometheusHandle,
     ) -> Result<Self, ExitError> {
         let node_info = node_info(config, addresses);
+        let cities = gateway::open_cities(config)?;
         let archive_service = config::archive::open(config, data).await?;
         let core = CoreServices::open(config, data, archive_service.is_enabled()).await?;
         let partitions = config.partitions;
@@ -88,7 +89,7 @@ impl RunningNode {
         mirror_service.enable_prefetch(&core.raft);
         let exporters = (&archive_service, &mirror_service);
         let groups = PartitionServices::open(config, data, &core, exporters).await?;
-        let (gateway, salts) = gateway::open(config, data, &core, &groups)?;
+        let (gateway, salts) = gateway::open(config, data, &core, &groups, cities)?;
         let gate = groups.router.gate();
         let free_space: Arc<dyn FreeSpace> = Arc::new(DiskFreeSpace::new(data.path().to_owned()));
         let forecast_service = config::forecast::open(config)?;

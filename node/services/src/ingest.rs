@@ -133,6 +133,7 @@ fn rules_input(site: &Site, feature_level: u32, quota: &Quota) -> SiteRulesInput
         allowed_query_parameters: settings.allowed_query_parameters.clone(),
         escapes_pages: feature_level < LEVEL_5,
         hashes_whole_addresses: feature_level < LEVEL_7,
+        lacks_extras: feature_level < LEVEL_7,
         sketch_key: settings.sketch_key,
         config: Arc::clone(&site.config),
         is_suspended: quota.suspended,

@@ -2301,6 +2301,9 @@ pub struct ReportRequest {
     /// The W3C trace context if the request is sampled, or else empty.
     #[prost(string, tag = "11")]
     pub traceparent: ::prost::alloc::string::String,
+    /// The site's reporting currency, or empty if it has none.
+    #[prost(string, tag = "12")]
+    pub currency: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ReportReply {

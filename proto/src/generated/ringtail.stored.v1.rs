@@ -199,7 +199,7 @@ pub struct ImportMark {
 pub struct SiteCommand {
     #[prost(uint64, tag = "1")]
     pub site: u64,
-    #[prost(oneof = "site_command::Change", tags = "2, 3, 4, 5")]
+    #[prost(oneof = "site_command::Change", tags = "2, 3, 4, 5, 6, 7")]
     pub change: ::core::option::Option<site_command::Change>,
 }
 /// Nested message and enum types in `SiteCommand`.
@@ -217,7 +217,38 @@ pub mod site_command {
         /// Sent only once all nodes have feature level 7.
         #[prost(message, tag = "5")]
         Erasure(super::SiteErasure),
+        /// Sent only once all nodes have feature level 7.
+        #[prost(message, tag = "6")]
+        ImportedTotals(super::ImportedTotals),
+        /// Removes the totals of the import with this ID. Sent only once all nodes have feature level 7.
+        #[prost(uint64, tag = "7")]
+        RemoveTotals(u64),
     }
+}
+/// A part of the daily totals that another product exported. Applying it again changes nothing.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct ImportedTotals {
+    /// The ID of the import, a 56-bit hash of all its tables.
+    #[prost(uint64, tag = "1")]
+    pub import: u64,
+    /// 0 for Plausible and 1 for GA4. Where both cover a day, reports use the lower number.
+    #[prost(uint32, tag = "2")]
+    pub product: u32,
+    #[prost(message, repeated, tag = "3")]
+    pub tables: ::prost::alloc::vec::Vec<ImportedTable>,
+}
+/// The totals of one date and dimension.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ImportedTable {
+    /// The date, in days since 1970-01-01. It has no time zone.
+    #[prost(uint32, tag = "1")]
+    pub day: u32,
+    /// The code of the dimension.
+    #[prost(uint32, tag = "2")]
+    pub dimension: u32,
+    /// The encoded `DailyTotals`.
+    #[prost(bytes = "bytes", tag = "3")]
+    pub totals: ::prost::bytes::Bytes,
 }
 /// Erases people from one generation in place. Other generations ignore it.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

@@ -19,13 +19,14 @@ pub struct Event {
     /// `pageview`, `engagement` or a custom name of at most 120 characters.
     #[prost(string, tag = "2")]
     pub name: ::prost::alloc::string::String,
-    /// At most 2,000 characters.
+    /// At most 2,000 characters, or empty if the event has no page.
     #[prost(string, tag = "3")]
     pub url: ::prost::alloc::string::String,
     /// Milliseconds since the Unix epoch; 0 means now.
     #[prost(int64, tag = "4")]
     pub time_unix_ms: i64,
-    /// `visitor`, `user_agent` and `ip` are used only if the request has a write key.
+    /// `visitor`, `user_agent` and `ip` are used only if the request has a write key. A site with
+    /// `client_ids` accepts `visitor` without one.
     #[prost(string, tag = "5")]
     pub visitor: ::prost::alloc::string::String,
     #[prost(string, tag = "6")]
@@ -58,6 +59,19 @@ pub struct Event {
     /// Whether the visitor consented. With a write key, the default is true.
     #[prost(bool, optional, tag = "17")]
     pub consent: ::core::option::Option<bool>,
+    /// The order that the event places or refunds, at most 256 bytes. An order counts once.
+    #[prost(string, tag = "18")]
+    pub order_id: ::prost::alloc::string::String,
+    /// The first 200 are kept.
+    #[prost(message, repeated, tag = "19")]
+    pub items: ::prost::alloc::vec::Vec<Item>,
+    /// The page title and the term of a site search, each at most 500 characters.
+    #[prost(string, tag = "20")]
+    pub title: ::prost::alloc::string::String,
+    #[prost(string, tag = "21")]
+    pub search_term: ::prost::alloc::string::String,
+    #[prost(message, optional, tag = "22")]
+    pub vitals: ::core::option::Option<Vitals>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Revenue {
@@ -67,6 +81,39 @@ pub struct Revenue {
     /// An ISO 4217 code.
     #[prost(string, tag = "2")]
     pub currency: ::prost::alloc::string::String,
+    /// The value of one unit in the site's reporting currency, such as "1.08". Optional.
+    #[prost(string, tag = "3")]
+    pub rate: ::prost::alloc::string::String,
+}
+/// A product. It needs an ID or a name. Each text has at most 300 characters.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Item {
+    #[prost(string, tag = "1")]
+    pub id: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub name: ::prost::alloc::string::String,
+    #[prost(string, tag = "3")]
+    pub category: ::prost::alloc::string::String,
+    #[prost(string, tag = "4")]
+    pub variant: ::prost::alloc::string::String,
+    /// The price of one unit in the currency of the event's revenue, such as "12.50". Optional.
+    #[prost(string, tag = "5")]
+    pub price: ::prost::alloc::string::String,
+    /// From 1 to 1,000,000. The default is 1.
+    #[prost(uint32, optional, tag = "6")]
+    pub quantity: ::core::option::Option<u32>,
+}
+/// Core Web Vitals.
+#[derive(Clone, Copy, PartialEq, ::prost::Message)]
+pub struct Vitals {
+    /// Largest Contentful Paint and Interaction to Next Paint, each at most 600,000 milliseconds.
+    #[prost(double, optional, tag = "1")]
+    pub lcp: ::core::option::Option<f64>,
+    #[prost(double, optional, tag = "2")]
+    pub inp: ::core::option::Option<f64>,
+    /// Cumulative Layout Shift, at most 100.
+    #[prost(double, optional, tag = "3")]
+    pub cls: ::core::option::Option<f64>,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct CollectResponse {
@@ -976,7 +1023,7 @@ pub struct SubscribedEvent {
     /// `pageview`, `engagement` or a custom name.
     #[prost(string, tag = "7")]
     pub name: ::prost::alloc::string::String,
-    /// The visitor's hash, which changes daily.
+    /// The visitor's hash, which changes daily unless `lasting_visitor` is set.
     #[prost(fixed64, tag = "8")]
     pub visitor: u64,
     #[prost(string, tag = "9")]
@@ -1036,6 +1083,35 @@ pub struct SubscribedEvent {
     >,
     #[prost(message, optional, tag = "34")]
     pub revenue: ::core::option::Option<Revenue>,
+    /// The order that the event places or refunds. Every copy of an order is streamed.
+    #[prost(string, tag = "35")]
+    pub order_id: ::prost::alloc::string::String,
+    #[prost(message, repeated, tag = "36")]
+    pub items: ::prost::alloc::vec::Vec<Item>,
+    /// The currency that `revenue.rate` converts to.
+    #[prost(string, tag = "37")]
+    pub rate_currency: ::prost::alloc::string::String,
+    #[prost(string, tag = "38")]
+    pub title: ::prost::alloc::string::String,
+    #[prost(string, tag = "39")]
+    pub search_term: ::prost::alloc::string::String,
+    #[prost(message, optional, tag = "40")]
+    pub vitals: ::core::option::Option<Vitals>,
+    /// The visitor's hash of the previous day, set only within the visit timeout after midnight.
+    #[prost(fixed64, optional, tag = "41")]
+    pub visitor_previous: ::core::option::Option<u64>,
+    /// Whether the visitor's hash stays the same across days.
+    #[prost(bool, tag = "42")]
+    pub lasting_visitor: bool,
+    /// Whether the sender named only a user, so that the event joins a visit of that user.
+    #[prost(bool, tag = "43")]
+    pub follows_user: bool,
+    /// Whether the order or refund came with a write key or from an import.
+    #[prost(bool, tag = "44")]
+    pub trusted: bool,
+    /// Whether the visitor's hash was derived from the order id.
+    #[prost(bool, tag = "45")]
+    pub anonymous: bool,
 }
 /// Generated client implementations.
 pub mod subscriber_client {

@@ -17,7 +17,7 @@ use crate::{
 const SITE: &str = "/api/v1/sites/shop.test";
 
 /// Returns the rows of a report over all time, each as its dimension values followed by its metric, sorted.
-async fn rows(node: &TestNode, dimensions: &[&str], metric: &str) -> Value {
+pub(crate) async fn rows(node: &TestNode, dimensions: &[&str], metric: &str) -> Value {
     let order: Vec<[&str; 2]> = dimensions.iter().map(|name| [*name, "asc"]).collect();
     let query = json!({
         "site_id": "shop.test", "date_range": "all", "metrics": [metric], "dimensions": dimensions, "order_by": order,

@@ -297,6 +297,10 @@ async fn entry_never_exceeds_its_limits() {
     let (router, log, _) = held_router(options).await;
     let error = router.submit(SITE, events(0..11), None).unwrap_err();
     assert_eq!(error.kind(), ErrorKind::TooLarge);
+    let mut large = events(0..1);
+    large[0].extras = Some("x".repeat(RouterOptions::default().batch_bytes_max).into());
+    let error = router.submit(SITE, large, None).unwrap_err();
+    assert_eq!(error.kind(), ErrorKind::TooLarge);
     let mut submissions = vec![router.submit(SITE, events(0..1), None).unwrap()];
     log.proposed(1).await;
     for first in [1u128, 5, 9, 13] {

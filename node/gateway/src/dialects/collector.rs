@@ -20,7 +20,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming, metadata::MetadataMap};
 use tracing::{Instrument as _, Span};
 
-use super::{fields::InvalidValue, money::parse_revenue};
+use super::{collector_extras::add_extras, fields::InvalidValue, money::parse_revenue};
 use crate::{
     CollectError, CommittedBatch, Gateway, Hit, PrivacySignals, RequestContext,
     batch::InFlightBatch,
@@ -347,6 +347,7 @@ pub(crate) fn hit<'a>(
         ..Hit::new(domain, event.url.as_str())
     };
     hit.set_engagement(event.scroll_depth, Some(event.engaged_ms));
+    add_extras(event, &mut hit);
     let claims = VisitorClaims {
         visitor: some_text(&event.visitor),
         user_agent: Cow::Borrowed(event.user_agent.as_str()),

@@ -8,7 +8,10 @@ use ringtail_proto::UnixMillis;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
-use super::fields::{InvalidValue, JsonValue};
+use super::{
+    extras::JsonExtras,
+    fields::{InvalidValue, JsonValue},
+};
 use crate::{
     batch::EnrichedBatch,
     body,
@@ -98,9 +101,19 @@ pub(crate) struct BodyEvent<'a> {
     screen_width: JsonValue<'a>,
     language: JsonValue<'a>,
     consent: JsonValue<'a>,
+    order_id: JsonValue<'a>,
+    items: JsonValue<'a>,
+    title: JsonValue<'a>,
+    search_term: JsonValue<'a>,
+    vitals: JsonValue<'a>,
 }
 
 impl<'a> BodyEvent<'a> {
+    /// Removes the time, for a caller that accepts more spellings of it.
+    pub(crate) fn take_time(&mut self) -> JsonValue<'a> {
+        std::mem::take(&mut self.time)
+    }
+
     pub(crate) fn parse(json: &'a RawValue) -> Result<Self, EventError> {
         serde_json::from_str(json.get()).map_err(|error| EventError::malformed("event", error))
     }
@@ -160,6 +173,15 @@ impl<'a> BodyEvent<'a> {
             ignored_fields.value_or_ignore(OptionalField::EngagedTime, self.engaged_ms.number());
         hit.ignored_fields = ignored_fields;
         hit.set_engagement(scroll_depth, engaged_ms);
+        let extras = JsonExtras {
+            order_id: self.order_id,
+            items: self.items,
+            revenue: self.revenue,
+            title: self.title,
+            search_term: self.search_term,
+            vitals: self.vitals,
+        };
+        extras.add_to(&mut hit);
         sender.attribute(&mut hit, claims)?;
         Ok(hit)
     }
@@ -203,7 +225,7 @@ mod tests {
         let raw: &RawValue = serde_json::from_str(json).unwrap();
         let sender = BatchSender {
             context,
-            address: "192.0.2.1".parse().unwrap(),
+            address: "192.0.2.1".parse().ok(),
             supplied_address: None,
             is_trusted,
         };
@@ -211,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn visitor_agent_and_address_are_honoured_only_with_a_key() {
+    fn agent_and_address_are_honoured_only_with_a_key() {
         let context = RequestContext {
             user_agent: "Header".into(),
             ..RequestContext::default()
@@ -224,7 +246,7 @@ mod tests {
         assert_eq!(trusted.address.unwrap().to_string(), "8.8.8.8");
         assert_eq!(trusted.time, Some(UnixMillis(1_795_258_800_000)));
         let open = hit(FULL, &context, false).unwrap();
-        assert_eq!((open.visitor, open.user_agent.as_ref()), (None, "Header"));
+        assert_eq!(open.user_agent, "Header");
         assert_eq!(open.address.unwrap().to_string(), "192.0.2.1");
     }
 

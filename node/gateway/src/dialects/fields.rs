@@ -37,6 +37,19 @@ impl<'a> JsonValue<'a> {
         Self(self.0.or(other.0))
     }
 
+    /// Returns the JSON text of the value, or `None` if it is absent or null.
+    pub(crate) const fn raw(self) -> Option<&'a str> {
+        self.0
+    }
+
+    /// Returns the JSON text of the value, or the content of a string that may hold JSON. An absent value is empty.
+    pub(crate) fn nested_json(self) -> Result<Cow<'a, str>, InvalidValue> {
+        match self.0.unwrap_or_default() {
+            raw if raw.starts_with('"') => unescaped(raw),
+            raw => Ok(Cow::Borrowed(raw)),
+        }
+    }
+
     /// Returns a string, number or boolean as text. An absent value is empty.
     pub(crate) fn text(self) -> Result<Cow<'a, str>, InvalidValue> {
         let raw = self.0.unwrap_or_default();

@@ -11,7 +11,10 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use url::Url;
 
-use super::fields::{JsonValue, Properties};
+use super::{
+    extras::JsonExtras,
+    fields::{JsonValue, Properties},
+};
 use crate::{
     body,
     dialect::Dialect,
@@ -116,6 +119,14 @@ pub(crate) struct PlausibleBody<'a> {
     l: JsonValue<'a>,
     /// Ringtail extension: whether the visitor consented.
     consent: JsonValue<'a>,
+    // The remaining fields are Ringtail extensions with the same meaning as in a batch.
+    visitor: JsonValue<'a>,
+    user_id: JsonValue<'a>,
+    order_id: JsonValue<'a>,
+    items: JsonValue<'a>,
+    title: JsonValue<'a>,
+    search_term: JsonValue<'a>,
+    vitals: JsonValue<'a>,
 }
 
 impl<'a> PlausibleBody<'a> {
@@ -184,6 +195,17 @@ impl<'a> PlausibleBody<'a> {
             ignored_fields.value_or_ignore(OptionalField::EngagedTime, self.e.number());
         hit.ignored_fields = ignored_fields;
         hit.set_engagement(scroll_depth, engaged_ms);
+        hit.visitor = hit.id_or_ignore(OptionalField::Visitor, self.visitor.text());
+        hit.user_id = hit.id_or_ignore(OptionalField::UserId, self.user_id.text());
+        let extras = JsonExtras {
+            order_id: self.order_id,
+            items: self.items,
+            revenue: self.money.or(self.revenue),
+            title: self.title,
+            search_term: self.search_term,
+            vitals: self.vitals,
+        };
+        extras.add_to(&mut hit);
         Ok(hit)
     }
 

@@ -1,6 +1,6 @@
 //! Detects bots by their user agent. A missing user agent counts as a bot.
 
-use ringtail_proto::DropReason;
+use ringtail_proto::{DropReason, EventFlags};
 
 use crate::{agents::AgentKind, enricher::StepContext};
 
@@ -12,6 +12,14 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
         AgentKind::Person => Ok(()),
         // An app or server with a write key may use its own user agent.
         AgentKind::Program if context.hit.is_trusted => Ok(()),
+        // So may an app without a key that names its visitor or user, if the site accepts client ids.
+        AgentKind::Program
+            if context.builder.flags.0
+                & (EventFlags::LASTING_VISITOR | EventFlags::FOLLOWS_USER)
+                != 0 =>
+        {
+            Ok(())
+        }
         AgentKind::Program | AgentKind::Robot => Err(DropReason::Bot),
     }
 }

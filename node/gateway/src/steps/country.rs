@@ -1,11 +1,11 @@
-//! Looks up the country of the visitor's address. The address itself is last used by the visitor step.
+//! Looks up the location of the visitor's address. The address itself is last used by the visitor step.
 
 use ringtail_proto::DropReason;
 
 use crate::enricher::StepContext;
 
 pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
-    if let Some(address) = context.hit.address.filter(|_| context.hit.has_country) {
+    if let Some(address) = context.address().filter(|_| context.hit.has_country) {
         context.builder.place = context.locate(address);
     }
     Ok(())

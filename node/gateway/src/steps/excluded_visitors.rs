@@ -7,7 +7,7 @@ use crate::{enricher::StepContext, site_rules::is_within};
 pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
     let site = context.site()?;
     let config = site.config();
-    if let Some(address) = context.hit.address
+    if let Some(address) = context.address()
         && site
             .excluded_networks
             .iter()

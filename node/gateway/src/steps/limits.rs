@@ -1,12 +1,12 @@
-//! Drops events with a field that is too long or an implausible time.
+//! Drops events with a field that is too long, an invalid field that decides how they count, or an implausible time.
 
-use std::borrow::Cow;
-
-use ringtail_proto::{DropReason, UnixMillis};
+use ringtail_proto::{DropReason, EventRole, UnixMillis};
 
 use crate::{
     Hit,
     enricher::{EnrichMode, StepContext},
+    ignored_fields::OptionalField,
+    steps::extras::are_items_valid,
 };
 
 /// The maximum number of characters in the stored part of a page URL.
@@ -19,7 +19,7 @@ pub(crate) const PROPERTIES_MAX: usize = 30;
 pub(crate) const PROPERTY_KEY_CHARS_MAX: usize = 300;
 /// The maximum number of characters in a property's value.
 pub(crate) const PROPERTY_VALUE_CHARS_MAX: usize = 2_000;
-/// The maximum number of bytes in a visitor or user id that a client chose.
+/// The maximum number of bytes in a visitor, user or order id that a client chose.
 pub(crate) const CLIENT_ID_BYTES_MAX: usize = 256;
 
 /// The earliest accepted time, 1995-01-01, which is before any log worth importing.
@@ -27,9 +27,14 @@ const EARLIEST: UnixMillis = UnixMillis(788_918_400_000);
 /// The maximum time that an event may lie in the future. Clocks are off by hours or time zones, not by days.
 const AHEAD_MS_MAX: i64 = 24 * 3_600_000;
 
+/// The strings that JavaScript makes of missing values. As order ids, they would merge different orders into one.
+const PLACEHOLDER_IDS: [&str; 5] = ["", "undefined", "null", "NaN", "[object Object]"];
+const UPGRADE_PENDING: &str =
+    "cannot be counted until all nodes are upgraded; send the event again then";
+
 pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
     let hit = context.hit;
-    if hit.name.trim().is_empty() || hit.url.is_empty() {
+    if hit.name.trim().is_empty() || invalid_field(hit).is_some() {
         return Err(DropReason::Malformed);
     }
     if long_field(hit).is_some() {
@@ -49,7 +54,7 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
         Some(time) if time.0 > context.received_at.0.saturating_add(AHEAD_MS_MAX) => {
             Err(DropReason::AbsurdTime)
         }
-        None if matches!(context.mode, EnrichMode::Import { .. }) => Err(DropReason::AbsurdTime),
+        None if !matches!(context.mode, EnrichMode::Live) => Err(DropReason::AbsurdTime),
         _ => Ok(()),
     }
 }
@@ -58,8 +63,11 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
 pub(crate) fn explain(hit: &Hit<'_>, reason: DropReason) -> Option<(&'static str, String)> {
     let (field, message) = match reason {
         DropReason::Malformed if hit.name.trim().is_empty() => ("name", "is required"),
-        DropReason::Malformed if hit.url.is_empty() => ("url", "is required"),
-        DropReason::Malformed => ("url", "is not a valid page URL"),
+        DropReason::Malformed => invalid_field(hit).unwrap_or(("url", "is not a valid page URL")),
+        DropReason::UpgradePending => match hit.role() {
+            EventRole::Identify => ("user_id", UPGRADE_PENDING),
+            _ => ("order_id", UPGRADE_PENDING),
+        },
         DropReason::AbsurdTime => ("time", "is before 1995 or more than a day ahead"),
         DropReason::TooLong => {
             let page = || ("url", format!("{URL_CHARS_MAX} characters of a page"));
@@ -71,11 +79,37 @@ pub(crate) fn explain(hit: &Hit<'_>, reason: DropReason) -> Option<(&'static str
     Some((field, message.to_owned()))
 }
 
+/// Returns an invalid field without which the event would be miscounted, and a description of the problem.
+fn invalid_field(hit: &Hit<'_>) -> Option<(&'static str, &'static str)> {
+    let is_ignored = |field| hit.ignored_fields.contains(field);
+    if is_ignored(OptionalField::UserId) && hit.name.trim() == "identify" {
+        return Some(("user_id", "must be a string of at most 256 bytes"));
+    }
+    if is_ignored(OptionalField::OrderId) || PLACEHOLDER_IDS.contains(&hit.order_id()?) {
+        return Some((
+            "order_id",
+            "must be a string or a number that identifies the order",
+        ));
+    }
+    // A refund without an amount refunds its items, or else the whole order.
+    if hit.revenue.is_some() || hit.role() != EventRole::Refund {
+        return None;
+    }
+    if is_ignored(OptionalField::Revenue) {
+        return Some((
+            "revenue",
+            "must have a valid amount and currency in a refund",
+        ));
+    }
+    let has_invalid_items =
+        is_ignored(OptionalField::Items) || !are_items_valid(&hit.extras.as_ref()?.items);
+    has_invalid_items.then_some(("items", "must all be valid in a refund without an amount"))
+}
+
 /// Returns the first field that exceeds its limit, and the limit.
 fn long_field(hit: &Hit<'_>) -> Option<(&'static str, String)> {
     let characters = |max: usize| format!("{max} characters");
-    let is_long_id =
-        |id: &Option<Cow<'_, str>>| id.as_ref().is_some_and(|id| id.len() > CLIENT_ID_BYTES_MAX);
+    let is_long_id = |id: &Option<&str>| id.is_some_and(|id| id.len() > CLIENT_ID_BYTES_MAX);
     if is_longer(&hit.name, NAME_CHARS_MAX) {
         return Some(("name", characters(NAME_CHARS_MAX)));
     }
@@ -96,7 +130,11 @@ fn long_field(hit: &Hit<'_>) -> Option<(&'static str, String)> {
             ));
         }
     }
-    let ids = [("visitor", &hit.visitor), ("user_id", &hit.user_id)];
+    let ids = [
+        ("visitor", hit.client_id()),
+        ("user_id", hit.user()),
+        ("order_id", hit.order_id()),
+    ];
     let long_id = ids.into_iter().find(|(_, id)| is_long_id(id));
     long_id.map(|(field, _)| (field, format!("{CLIENT_ID_BYTES_MAX} bytes")))
 }
@@ -139,7 +177,7 @@ mod tests {
             &|hit| hit.url = format!("app://{}/", "a".repeat(2_001)).into(),
             Err(DropReason::TooLong),
         );
-        check(&|hit| hit.url = "".into(), Err(DropReason::Malformed));
+        check(&|hit| hit.url = "".into(), Ok(()));
         check(&|hit| hit.name = "n".repeat(120).into(), Ok(()));
         check(
             &|hit| hit.name = "n".repeat(121).into(),

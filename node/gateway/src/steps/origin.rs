@@ -13,7 +13,12 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
     // Local files and sandboxed frames send the origin `null`, and their URL is not on the site's hosts either.
     let is_foreign = |host: &str| !site.owns_host(host);
     let origin = context.hit.origin;
-    if is_foreign(&page.hostname) || (!origin.is_empty() && is_foreign(&host_of_origin(origin))) {
+    let is_page_allowed = match context.hit.url.is_empty() {
+        // Without a URL, a browser is judged by its origin, a server by its key and an app by the site's setting.
+        true => !origin.is_empty() || context.hit.is_trusted || site.accepts_client_ids(),
+        false => !is_foreign(&page.hostname),
+    };
+    if !is_page_allowed || (!origin.is_empty() && is_foreign(&host_of_origin(origin))) {
         return Err(DropReason::Origin);
     }
     Ok(())

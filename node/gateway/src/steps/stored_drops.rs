@@ -9,7 +9,7 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
     let Some(reason) = context.builder.dropped else {
         return Ok(());
     };
-    if matches!(context.mode, EnrichMode::Import { .. }) {
+    if !matches!(context.mode, EnrichMode::Live) {
         return Ok(());
     }
     let site = context.site()?;

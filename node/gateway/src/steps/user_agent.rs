@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use ringtail_proto::{ClientInfo, DropReason, Text, strings_equal};
+use ringtail_proto::{ClientInfo, DropReason, EventRole, Text, strings_equal};
 
 use crate::{
-    agents::{Agent, device::screen_class, truncate},
+    agents::{Agent, AgentKind, device::screen_class, truncate},
     enricher::StepContext,
     worker_cache::{CachedClient, WorkerCache},
 };
@@ -14,7 +14,11 @@ use crate::{
 const LANGUAGE_BYTES_MAX: usize = 20;
 
 pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
-    agent(context);
+    let (kind, hit) = (agent(context).kind, context.hit);
+    // A browser's copy of an order is preferred for its source, so a server's HTTP library must not look like a browser.
+    if hit.has_server_agent && kind == AgentKind::Program && hit.role() == EventRole::Order {
+        context.builder.client = Arc::clone(&context.enricher.unknown_client);
+    }
     Ok(())
 }
 
@@ -25,7 +29,7 @@ pub(super) fn agent(context: &mut StepContext<'_, '_>) -> Arc<Agent> {
         return Arc::clone(agent);
     }
     let hit = context.hit;
-    let user_agent = hit.user_agent.as_ref();
+    let user_agent = context.user_agent();
     let language = first_language(&hit.language);
     let screen = screen_class(hit.screen_width);
     let hash = context.cache_key(&[

@@ -1,6 +1,7 @@
 //! Replaces the data that could identify a visitor with a hash.
 
 use std::{
+    borrow::Cow,
     hash::Hasher,
     net::{IpAddr, Ipv6Addr},
 };
@@ -12,28 +13,35 @@ use crate::{
     SiteRules,
     enricher::{EnrichMode, StepContext},
     salts::Secret,
+    steps::identity::VisitorSource,
 };
 
 pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
     let site = context.site()?;
-    let client_id = context
-        .hit
-        .visitor
-        .as_deref()
-        .filter(|visitor| !visitor.is_empty());
+    let hit = context.hit;
+    // The prefixes keep users and orders apart from visitors with the same id. Stored visitor ids depend on them.
+    let client_id: Option<Cow<'_, str>> = match context.builder.visitor_source {
+        VisitorSource::Address => None,
+        VisitorSource::ClientId => hit.client_id().map(Cow::Borrowed),
+        VisitorSource::UserId => hit.user().map(|id| format!("\0user:{id}").into()),
+        VisitorSource::OrderId => hit.order_id().map(|id| format!("\0order:{id}").into()),
+    };
     let agent = context
         .builder
         .agent
         .as_ref()
         .map_or(0, |agent| agent.digest);
-    let address = context.hit.address;
-    match (context.mode, client_id) {
+    let address = hit.address;
+    match (context.mode, client_id.as_deref()) {
         (EnrichMode::Live, None) => {}
-        (EnrichMode::Live, Some(visitor)) => {
+        (EnrichMode::Live | EnrichMode::EventImport { .. }, Some(visitor)) => {
             context.builder.visitor = hash_client_id(site.id, site.sketch_key, visitor);
             return Ok(());
         }
-        (EnrichMode::Import { key, previous }, client_id) => {
+        (
+            EnrichMode::Import { key, previous } | EnrichMode::EventImport { key, previous },
+            client_id,
+        ) => {
             let hash_with = |key: &Secret| match client_id {
                 Some(visitor) => hash_text(key, visitor),
                 None => hash_address_and_agent(key, &site, address, agent),
@@ -57,7 +65,7 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
     Ok(())
 }
 
-/// Returns the visitor id of live events that have a client-supplied id. It is stable for as long as that id is. The
+/// Returns the visitor id of events that have a client-supplied id. It is stable for as long as that id is. The
 /// hash is keyed, so ids cannot be guessed from it without the site's key.
 #[must_use]
 pub fn hash_client_id(site: SiteId, sketch_key: u64, visitor: &str) -> VisitorId {

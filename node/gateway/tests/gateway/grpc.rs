@@ -85,6 +85,7 @@ async fn a_batch_is_counted_and_its_drops_are_named() {
         Some(Revenue {
             amount: amount.into(),
             currency: "EUR".into(),
+            rate: String::new(),
         })
     };
     let events = vec![

@@ -2,8 +2,11 @@
 
 #![allow(clippy::indexing_slicing, clippy::unwrap_used)]
 
+mod cities;
+mod extras;
 mod grpc;
 mod http;
 mod import;
 mod no_bytes_panic;
 mod support;
+mod visitors;

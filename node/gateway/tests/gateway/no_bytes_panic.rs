@@ -12,7 +12,8 @@ use ringtail_gateway::{ImportOptions, collect_paths, configure};
 
 use crate::support::{BROWSER, TestGateway};
 
-const SEEDS: [&str; 5] = [
+const SEEDS: [&str; 6] = [
+    r#"{"n":"refund","u":"https://shop.example/","order_id":1,"items":[{"id":1,"price":"$2","quantity":3}],"vitals":{"cls":0.1}}"#,
     r#"{"d":"example.com","n":"pageview","u":"https://example.com/a?q=1#x","p":{"a":"b"},"$":{"amount":"1","currency":"EUR"}}"#,
     r#"{"site":"example.com","events":[{"name":"pageview","url":"https://example.com/","time":"2026-11-21T12:00:00Z","props":{}}]}"#,
     r#"83.149.9.216 - - [17/May/2015:10:05:03 +0000] "GET /x HTTP/1.1" 200 203023 "http://a.b/" "Mozilla/5.0 \"x\" \x41""#,

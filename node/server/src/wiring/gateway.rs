@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ringtail_gateway::{Gateway, GatewaySettings, Rate, Salts};
+use ringtail_gateway::{CityDatabase, Gateway, GatewaySettings, Rate, Salts};
 use ringtail_membership::{SaltStore, data_directory::DataDirectory};
 use ringtail_services::ingest::{GatewaySalts, MetadataSites, RouterSink};
 
@@ -19,6 +19,7 @@ pub(super) fn open(
     data: &DataDirectory,
     core: &CoreServices,
     groups: &PartitionServices,
+    cities: Option<CityDatabase>,
 ) -> Result<(Arc<Gateway>, Arc<dyn SaltStore>), ExitError> {
     let clock = Arc::clone(&core.clock);
     let salts = Salts::open(&data.salts(), clock.clone()).map_err(ExitError::damaged)?;
@@ -32,8 +33,21 @@ pub(super) fn open(
         }),
         Arc::clone(&salts),
         clock,
-    );
+    )
+    .with_cities(cities);
     Ok((Arc::new(gateway), Arc::new(GatewaySalts(salts))))
+}
+
+/// Reads the city database, if one is configured.
+pub(super) fn open_cities(config: &Config) -> Result<Option<CityDatabase>, ExitError> {
+    let path = &config.city_database_file;
+    if path.as_os_str().is_empty() {
+        return Ok(None);
+    }
+    CityDatabase::open(path).map(Some).map_err(|error| {
+        let message = format!("city_database_file {}: {error}", path.display());
+        ExitError::new(ExitKind::Usage, message)
+    })
 }
 
 fn settings(config: &Config) -> Result<GatewaySettings, ExitError> {

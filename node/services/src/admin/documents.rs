@@ -48,6 +48,8 @@ pub(super) fn describe_site(view: &MetadataView, caller: &ApiCaller, site: &Site
         excluded_hosts: site.config.excluded_hosts.clone(),
         public: site.config.public,
         embed_origins: site.config.embed_origins.clone(),
+        client_ids: site.config.client_ids,
+        currency: site.config.currency.clone(),
         role: caller
             .account()
             .and_then(|account| account.role(MemberTarget::Site(site.id))),

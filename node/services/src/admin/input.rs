@@ -36,7 +36,10 @@ pub(super) fn config_patch(change: &SitePatch) -> Map<String, Value> {
         )
     };
     let host = |entry: &str| Domain::normalise(host_of(entry)).into_owned();
-    let settings: [(&str, Option<Value>); 9] = [
+    let currency = |code: &str| Value::String(code.trim().to_ascii_uppercase());
+    let settings: [(&str, Option<Value>); 11] = [
+        ("client_ids", change.client_ids.map(Value::Bool)),
+        ("currency", change.currency.as_deref().map(currency)),
         ("mask_urls", change.mask_urls.map(Value::Bool)),
         ("public", change.public.map(Value::Bool)),
         ("excluded_paths", list(&change.excluded_paths, widened)),

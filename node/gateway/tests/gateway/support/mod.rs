@@ -2,6 +2,8 @@
 
 #![allow(unreachable_pub)]
 
+mod routes;
+
 use std::sync::{
     Arc, Mutex,
     atomic::{AtomicBool, Ordering},
@@ -11,8 +13,9 @@ use ringtail_gateway::{
     EventSink, Gateway, GatewaySettings, KeyGrant, Salts, SinkError, SinkSubmission, SiteLookup,
     SiteRules, SiteRulesInput,
 };
-use ringtail_proto::{Durability, ErrorKind, Event, SiteId, UnixMillis, Verdict};
+use ringtail_proto::{Durability, ErrorKind, Event, SiteConfig, SiteId, UnixMillis, Verdict};
 use ringtail_runtime::FixedClock;
+pub use routes::{Delivery, Headers, Route};
 
 /// 2026-11-21 12:00:00 UTC.
 pub const NOW: i64 = 1_795_262_400_000;
@@ -55,7 +58,8 @@ impl TestGateway {
     }
 }
 
-/// `example.com` (1), `other.example` (2), `paused.example` (3), `strict.example` (4), `private.example` (5).
+/// `example.com` (1), `other.example` (2), `paused.example` (3), `strict.example` (4), `private.example` (5),
+/// `shop.example` (6), `older.example` (7).
 struct TestSites(Vec<Arc<SiteRules>>);
 
 impl TestSites {
@@ -80,12 +84,27 @@ impl TestSites {
             requires_consent: true,
             ..site(5, "private.example")
         };
+        let shop = SiteRulesInput {
+            checks_origin: true,
+            config: Arc::new(SiteConfig {
+                client_ids: true,
+                currency: "EUR".to_owned(),
+                ..SiteConfig::default()
+            }),
+            ..site(6, "shop.example")
+        };
+        let older = SiteRulesInput {
+            lacks_extras: true,
+            ..site(7, "older.example")
+        };
         let sites = [
             site(1, "example.com"),
             site(2, "other.example"),
             paused,
             strict,
             private,
+            shop,
+            older,
         ];
         Self(
             sites

@@ -1,0 +1,189 @@
+//! Tests that send orders and user ids over HTTP and gRPC, and read them back in reports.
+
+use reqwest::{Method, StatusCode};
+use ringtail_proto::wire::v1::{self, collector_client::CollectorClient};
+use serde_json::{Value, json};
+
+use crate::{
+    numbers::{FIREFOX, node_with_site},
+    site_settings::rows,
+    support::TestNode,
+};
+
+const SITE: &str = "/api/v1/sites/shop.test";
+
+/// Sends an event as the tracker does in cookie mode.
+async fn beacon(node: &TestNode, mut event: Value) -> StatusCode {
+    event["u"] = json!("https://shop.test/?utm_source=radio");
+    event["visitor"] = json!("cookie");
+    let request = reqwest::Client::new().post(format!("{}/api/event", node.http));
+    let request = request.header("user-agent", FIREFOX).json(&event);
+    request.send().await.unwrap().status()
+}
+
+async fn batch(node: &TestNode, events: Value) -> Value {
+    let body = json!({"site": "shop.test", "events": events});
+    node.admin(Method::POST, "/api/v1/events", body).await
+}
+
+/// Sends events over gRPC without a key, as an app does.
+async fn collect(node: &TestNode, events: Vec<v1::Event>) -> v1::CollectResponse {
+    let mut client = CollectorClient::connect(node.grpc.clone()).await.unwrap();
+    let request = v1::CollectRequest {
+        site: "shop.test".to_owned(),
+        events,
+        sequence: 0,
+    };
+    client.collect(request).await.unwrap().into_inner()
+}
+
+async fn patch_status(node: &TestNode, patch: Value) -> StatusCode {
+    let token = node.token();
+    node.send(Method::PATCH, SITE, Some(&token), patch.to_string())
+        .await
+        .0
+}
+
+/// Like [`rows`], for one dimension and an amount.
+async fn amounts(node: &TestNode, dimension: &str, metric: &str) -> Value {
+    let rows = rows(node, &[dimension], metric).await;
+    let rows = rows.as_array().unwrap().iter();
+    rows.map(|row| json!([row[0], row[1]["long"]])).collect()
+}
+
+/// Returns an order of 201 cups at €1, with a rate of $1.50.
+fn app_order(order_id: &str) -> v1::Event {
+    let cup = v1::Item {
+        name: "Cup".to_owned(),
+        price: "1".to_owned(),
+        ..v1::Item::default()
+    };
+    v1::Event {
+        name: "purchase".to_owned(),
+        visitor: "phone".to_owned(),
+        user_id: "7".to_owned(),
+        order_id: order_id.to_owned(),
+        items: vec![cup; 201],
+        revenue: Some(v1::Revenue {
+            amount: "201".to_owned(),
+            currency: "EUR".to_owned(),
+            rate: "1.5".to_owned(),
+        }),
+        ..v1::Event::default()
+    }
+}
+
+#[tokio::test]
+async fn orders_from_a_browser_a_server_and_an_app_count_once() {
+    let node = node_with_site("UTC", &[]).await;
+    assert_eq!(
+        patch_status(&node, json!({"currency": "dollar"})).await,
+        400
+    );
+    let command = "site set shop.test --client-ids true --currency usd";
+    let output = node.cli(&command.split(' ').collect::<Vec<_>>());
+    assert!(output.status.success(), "{output:?}");
+    let site = node.admin(Method::GET, SITE, Value::Null).await;
+    assert!(
+        site["client_ids"] == true && site["currency"] == "USD",
+        "{site}"
+    );
+
+    let dollars = |amount: u32| json!({"amount": amount, "currency": "USD"});
+    let items = json!([{"name": "Pan", "price": 12, "quantity": 2}]);
+    let order = json!({"n": "purchase", "order_id": 1, "$": dollars(24), "items": items});
+    for event in [
+        json!({"n": "pageview"}),
+        json!({"n": "add_to_cart", "$": dollars(24), "items": items}),
+        json!({"n": "identify", "user_id": 7}),
+        order.clone(),
+        order,
+    ] {
+        assert_eq!(beacon(&node, event).await, 202);
+    }
+    let events = json!([
+        {"name": "purchase", "order_id": "1", "user_id": "7", "revenue": dollars(24)},
+        {"name": "purchase", "order_id": "2", "user_id": "7", "revenue": dollars(10)},
+        {"name": "refund", "order_id": "1", "revenue": dollars(4)},
+    ]);
+    let receipt = batch(&node, events).await;
+    assert_eq!(receipt["accepted"], 3, "{receipt}");
+    assert_eq!(
+        rows(&node, &["visit:source"], "visits").await,
+        json!([["radio", 1]])
+    );
+    for (metric, expected) in [("total_revenue", "$34.00"), ("net_revenue", "$30.00")] {
+        assert_eq!(
+            amounts(&node, "visit:source", metric).await,
+            json!([["radio", expected]])
+        );
+    }
+
+    let response = collect(&node, vec![app_order("3"), app_order(&"4".repeat(257))]).await;
+    assert_eq!(response.left_out[0].parts, ["items"]);
+    assert_eq!(
+        response.dropped[0].error,
+        "order_id: is longer than 256 bytes"
+    );
+    assert_eq!(rows(&node, &[], "orders").await, json!([[3]]));
+    assert_eq!(rows(&node, &[], "users").await, json!([[1]]));
+    assert_eq!(
+        amounts(&node, "item:name", "item_revenue").await,
+        json!([["Cup", "$300.00"], ["Pan", "$24.00"]])
+    );
+    check_page_details(&node).await;
+}
+
+async fn check_page_details(node: &TestNode) {
+    let event = |name: &str| v1::Event {
+        name: name.to_owned(),
+        url: "/search".to_owned(),
+        visitor: "phone".to_owned(),
+        ..v1::Event::default()
+    };
+    let view = v1::Event {
+        title: "Results".to_owned(),
+        search_term: "cup".to_owned(),
+        ..event("pageview")
+    };
+    let engagement = v1::Event {
+        vitals: Some(v1::Vitals {
+            lcp: Some(1_200.0),
+            inp: Some(f64::NAN),
+            cls: None,
+        }),
+        ..event("engagement")
+    };
+    let response = collect(node, vec![view, engagement]).await;
+    assert_eq!(response.left_out[0].parts, ["vitals"]);
+    assert_eq!(
+        rows(node, &["event:title", "event:search_term"], "pageviews").await,
+        json!([["(none)", "(none)", 1], ["Results", "cup", 1]])
+    );
+    assert_eq!(
+        rows(node, &[], "lcp_p75").await[0][0].as_f64(),
+        Some(1_200.0)
+    );
+}
+
+#[tokio::test]
+async fn orders_and_their_settings_are_rejected_below_level_7() {
+    let node = node_with_site("UTC", &[("RINGTAIL_FEATURE_LEVEL_MAX", "6")]).await;
+    for patch in [json!({"client_ids": true}), json!({"currency": "USD"})] {
+        assert_eq!(patch_status(&node, patch).await, 409);
+    }
+    let order = json!({"name": "purchase", "order_id": 1});
+    let receipt = batch(&node, json!([order, {"name": "open", "title": "Home"}])).await;
+    assert_eq!(receipt["dropped_by_reason"], json!({"upgrade_pending": 1}));
+    assert_eq!(
+        receipt["left_out"],
+        json!([{"position": 1, "parts": ["title"]}])
+    );
+    assert_eq!(beacon(&node, order).await, 400);
+    let response = collect(&node, vec![app_order("1")]).await;
+    assert_eq!(response.dropped[0].reason, "upgrade_pending");
+    assert_eq!(
+        rows(&node, &["event:name"], "events").await,
+        json!([["open", 1]])
+    );
+}
