@@ -1,7 +1,8 @@
 //! The tracker: the script that a site's pages load to send beacons, embedded in the binary.
 //!
-//! It runs in the visitor's browser. It is served as `/js/ringtail.js`, and a compatible variant is served under
-//! Plausible's script names. Both post to `/api/event`. This crate does not depend on a web framework or routes.
+//! It runs in the visitor's browser. It is served as `/js/ringtail.js`, next to its optional modules, and a compatible
+//! variant is served under Plausible's script names. Both post to `/api/event`. This crate does not depend on a web
+//! framework or routes.
 //!
 //! The TypeScript source is in `web/`, where tests enforce a size budget. The output of esbuild is checked in under
 //! `dist/`, so building the server does not require Node.js.
@@ -18,6 +19,12 @@ pub const CONTENT_TYPE: &str = "text/javascript; charset=utf-8";
 
 /// The file name of the tracker script.
 pub const SCRIPT: &str = "ringtail.js";
+
+/// Returns true if the name has the form of the tracker script or one of its modules, such as `ringtail.cookie.js`.
+#[must_use]
+pub fn is_tracker_file(name: &str) -> bool {
+    name.starts_with("ringtail.") && name.rsplit('.').next() == Some("js")
+}
 
 /// The file name of the Plausible-compatible script.
 pub const PLAUSIBLE_SCRIPT: &str = "plausible.js";

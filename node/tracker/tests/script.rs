@@ -1,7 +1,7 @@
 //! Tests of the tracker properties that the server relies on.
 #![allow(clippy::unwrap_used)]
 
-use ringtail_tracker::{PLAUSIBLE_OPTIONS, PLAUSIBLE_SCRIPT, SCRIPT, Tracker};
+use ringtail_tracker::{PLAUSIBLE_OPTIONS, PLAUSIBLE_SCRIPT, SCRIPT, Tracker, is_tracker_file};
 
 #[test]
 fn scripts_post_beacons_and_have_compressed_variants() {
@@ -19,6 +19,17 @@ fn scripts_post_beacons_and_have_compressed_variants() {
 fn options_placeholder_occurs_once() {
     let text = text_of(PLAUSIBLE_SCRIPT);
     assert_eq!(text.matches(PLAUSIBLE_OPTIONS).count(), 1, "{text}");
+}
+
+#[test]
+fn only_scripts_and_modules_are_tracker_files() {
+    for name in [SCRIPT, "ringtail.full.js", "ringtail.cookie.js"] {
+        assert!(is_tracker_file(name), "{name}");
+        assert!(Tracker::get(name).is_some(), "{name}");
+    }
+    for name in [PLAUSIBLE_SCRIPT, "ringtail.js.gz", "licenses.txt"] {
+        assert!(!is_tracker_file(name), "{name}");
+    }
 }
 
 fn text_of(script: &str) -> String {

@@ -3,11 +3,12 @@
 // Nothing is stored in the browser unless a request fails. Failed events are kept in `localStorage` so that they survive navigation,
 // and are removed once they are delivered or dropped.
 
-const key = "ringtail_queue";
 const attemptsMax = 5;
 const queuedEventsMax = 20;
 /** A beacon has no timestamp, so an older event would be counted in the wrong visit. */
 const queuedMsMax = 18e5;
+/** Browsers reject `keepalive` requests beyond a total of 64 KiB. This limit leaves room for a page view. */
+const keepaliveBytesMax = 6e4;
 
 /** The request body, the number of attempts, and the time of the first attempt. */
 type QueuedEvent = [body: string, attempts: number, since: number];
@@ -24,19 +25,18 @@ let queue: QueuedEvent[] = [];
 let timer: number | undefined;
 
 /** Returns a version 4 UUID. `crypto.randomUUID` is not available on pages without HTTPS. */
-const uuid = (): string =>
+export const uuid = (): string =>
   "00000000-0000-4000-8000-000000000000".replace(/0/g, () => ((crypto.getRandomValues(new Uint8Array(1))[0] as number) & 15).toString(16));
 
 function saveQueue(): void {
   queue = queue.filter((item) => item[1] < attemptsMax && Date.now() - item[2] < queuedMsMax).slice(-queuedEventsMax);
   try {
-    if (queue[0]) localStorage[key] = JSON.stringify(queue);
-    else localStorage.removeItem(key);
+    if (queue[0]) localStorage.ringtail_queue = JSON.stringify(queue);
+    else delete localStorage.ringtail_queue;
   } catch {
     // Storage is blocked or full. The events remain queued in memory.
   }
-  const next = queue[0];
-  if (next && !timer) timer = setTimeout(resend, 1e3 * 4 ** next[1]);
+  if (queue[0] && !timer) timer = setTimeout(resend, 1e3 * 4 ** queue[0][1]);
 }
 
 function attempt(item: QueuedEvent, callback?: Callback): void {
@@ -44,7 +44,7 @@ function attempt(item: QueuedEvent, callback?: Callback): void {
   fetch(endpoint, {
     method: "POST",
     // `keepalive` lets the request outlive the page. A string body is sent as text/plain, which needs no CORS preflight.
-    keepalive: true,
+    keepalive: new Blob([item[0]]).size < keepaliveBytesMax,
     body: item[0],
   })
     .catch((error) => ({ error }))
@@ -62,11 +62,11 @@ function resend(): void {
   clearTimeout(timer);
   timer = 0;
   saveQueue();
-  for (const item of queue) attempt(item);
+  queue.map((item) => attempt(item));
 }
 
 export const deliver: Deliver = (event, callback) => {
-  const item: QueuedEvent = [JSON.stringify(Object.assign({ id: uuid() }, event)), 0, Date.now()];
+  const item: QueuedEvent = [JSON.stringify({ id: uuid(), ...event }), 0, Date.now()];
   queue.push(item);
   attempt(item, callback);
 };
@@ -83,7 +83,7 @@ export function resume(to: string): void {
   endpoint = to;
   addEventListener("online", resend);
   try {
-    queue = JSON.parse(localStorage[key]).filter((item: QueuedEvent) => item[1] < attemptsMax);
+    queue = JSON.parse(localStorage.ringtail_queue).filter((item: QueuedEvent) => item[1] < attemptsMax);
     resend();
   } catch {
     // Storage is empty, blocked or corrupt, so there is nothing to send.

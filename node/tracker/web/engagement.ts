@@ -19,21 +19,18 @@ let deepestPx = 0;
 let sentPercent = 0;
 
 function recordScroll(): void {
-  const bottomPx = scrollY + innerHeight;
-  deepestPx = Date.now() - routeChangedAt < settlingMsMax ? bottomPx : Math.max(deepestPx, bottomPx);
+  deepestPx = Math.max(Date.now() - routeChangedAt < settlingMsMax ? 0 : deepestPx, scrollY + innerHeight);
 }
 
 function scrollPercent(): number {
-  const { body, documentElement: root } = document;
   // The height is read at report time, because images and lists can make the page grow.
-  const heightPx = Math.max(root.scrollHeight, body ? body.scrollHeight : 0, 1);
+  const heightPx = Math.max(document.documentElement.scrollHeight, document.body ? document.body.scrollHeight : 0, 1);
   return Math.min(100, Math.round((deepestPx * 100) / heightPx));
 }
 
 function tick(): void {
-  const now = Date.now();
-  if (since) engagedMs += Math.min(stretchMsMax, Math.max(0, now - since));
-  since = document.hidden || !document.hasFocus() ? 0 : now;
+  if (since) engagedMs += Math.min(stretchMsMax, Math.max(0, Date.now() - since));
+  since = document.hidden || !document.hasFocus() ? 0 : Date.now();
 }
 
 /** Sends the engagement since the last report, unless it is negligible. */
@@ -41,8 +38,7 @@ function report(): void {
   tick();
   const percent = scrollPercent();
   if (!currentView || (engagedMs < engagedMsMin && percent <= sentPercent)) return;
-  // Reuse the URL and properties of the page view, but not its revenue, which must count only once.
-  deliver(Object.assign({}, currentView, { n: "engagement", sd: percent, e: Math.round(engagedMs), $: undefined }));
+  deliver({ ...currentView, n: "engagement", sd: percent, e: engagedMs });
   engagedMs = 0;
   sentPercent = percent;
 }
@@ -59,7 +55,7 @@ export function startPage(view?: object): void {
 
 export function watchEngagement(send: Deliver): void {
   deliver = send;
-  addEventListener("scroll", recordScroll, { passive: true });
+  addEventListener("scroll", recordScroll);
   addEventListener("focus", tick);
   addEventListener("blur", tick);
   addEventListener("pagehide", () => {

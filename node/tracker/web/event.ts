@@ -1,43 +1,55 @@
 // Builds events in the format of the node's Plausible-compatible endpoint.
 
-import { consentState, deliverWithConsent } from "./consent";
-import type { Outcome } from "./delivery";
 import { startPage } from "./engagement";
-import { domain, ignoreReason, isHashRouted } from "./settings";
+import { hooks, submit, whenAllowed } from "./gate";
+import type { Beacon } from "./module";
+import { ignoreReason, settings } from "./settings";
+import type { EventOptions } from "./types";
 
-export interface Options {
-  props?: Record<string, string | number | boolean>;
-  revenue?: { currency: string; amount: number | string };
-  /** False if the event must not turn a bounce into a visit. */
-  interactive?: boolean;
-  /** Overrides the page's URL. */
-  url?: string;
-  callback?: (result: Outcome & { ignored?: string }) => void;
-}
+let userId: EventOptions["user_id"];
 
-export function track(name: string, given?: Options | null): void {
-  const options = given || {};
-  const { callback } = options;
-  const ignored = consentState === "false" ? "no consent" : ignoreReason();
-  // `JSON.stringify` omits undefined fields.
+export function track(name: string, options?: EventOptions | null): void {
+  options = options || {};
+  const ignored = ignoreReason();
+  // The engagement events of a page view repeat these fields.
   const event = {
     n: name,
     // The fragment is sent only with hash routing.
-    u: options.url || (isHashRouted ? location.href : location.href.split("#")[0]),
-    d: domain,
+    u: options.url || (settings.hash != null ? location.href : location.href.split("#")[0]!),
+    d: settings.domain || location.hostname,
     r: document.referrer || undefined,
     w: screen.width,
     l: navigator.language,
-    h: isHashRouted ? 1 : undefined,
-    p: options.props,
-    $: options.revenue,
-    i: options.interactive,
+    h: settings.hash != null ? 1 : undefined,
     // A held event is sent only after consent is given.
-    consent: consentState == null ? undefined : true,
+    consent: settings.consent != null || undefined,
+    p: options.props,
+    i: options.interactive,
+    user_id: options.user_id || userId,
   };
   if (name === "pageview") startPage(ignored ? undefined : event);
   if (ignored) {
     console.info("Ringtail ignored event:", ignored);
-    if (callback) callback({ ignored });
-  } else deliverWithConsent(event, callback);
+    if (options.callback) options.callback({ ignored });
+  } else {
+    submit(
+      {
+        ...event,
+        $: options.revenue,
+        id: options.id || undefined,
+        order_id: options.order_id,
+        items: options.items,
+        title: options.title,
+        search_term: options.search_term,
+      } as Beacon,
+      options.callback,
+    );
+  }
+}
+
+/** Sets the user of later events. An empty ID is a logout, and so is 0, which WordPress and Drupal use for anonymous visitors. */
+export function setUser(command: string, id?: string | number | null): void {
+  userId = id || undefined;
+  if (id) track(command);
+  else whenAllowed(() => hooks.reset(command));
 }

@@ -1,22 +1,23 @@
-// The attributes of the <script> element. They are read once, because `currentScript` is only set during the first run.
+// The tracker's settings, which come from the <script> element or from the npm package's `init`.
 
+import type { Settings } from "./module";
 import { isLocal } from "./page";
 
-export const { dataset, src } = document.currentScript as HTMLScriptElement;
+export let settings: Settings;
 
-export const domain = dataset.domain || location.hostname;
-export const endpoint = dataset.api || new URL(src).origin + "/api/event";
-/** Whether the URL fragment also identifies a page. */
-export const isHashRouted = dataset.hash != null;
+export function configure(given: Settings): void {
+  settings = given;
+}
 
-/** Returns the reason why events from this page are ignored, or an empty string. */
-export function ignoreReason(): string {
-  if (isLocal && dataset.local == null) return "local page";
+/** Returns the reason why events from this page are ignored, if there is one. */
+export function ignoreReason(): string | undefined {
+  if (settings.consent === "false") return "no consent";
+  if (isLocal() && settings.local == null) return "local page";
   try {
     // Site owners set this flag to exclude their own visits in one browser.
     if (localStorage.ringtail_ignore) return "ringtail_ignore";
   } catch {
     // Storage is blocked, so the flag cannot be set.
   }
-  return "";
+  return undefined;
 }

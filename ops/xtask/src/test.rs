@@ -146,7 +146,10 @@ fn plan(
         };
         if selection.selects(&candidate) {
             if suite == Suite::Browser {
-                build::install_npm_packages(&workspace.root.join(&case.package))?;
+                // The browser tests also build the tracker's npm package.
+                for front_end in crate::workspace::FRONT_ENDS {
+                    build::install_npm_packages(&workspace.root.join(front_end))?;
+                }
             }
             cases.push(case);
         }

@@ -26,10 +26,10 @@ const ROBOTS: &str = "User-agent: *\nDisallow: /\n";
 /// The dashboard's icon, for clients that ignore the page's icon link.
 const ICON: &[u8] = include_bytes!("assets/favicon.ico");
 
-/// Serves the tracker or its Plausible-compatible variant.
+/// Serves the tracker, one of its modules or its Plausible-compatible variant.
 pub(super) async fn script(request: HttpRequest, name: web::Path<String>) -> HttpResponse {
     let variants = match name.as_str() {
-        ringtail_tracker::SCRIPT => AssetVariant::embedded::<Tracker>(ringtail_tracker::SCRIPT),
+        name if ringtail_tracker::is_tracker_file(name) => AssetVariant::embedded::<Tracker>(name),
         name => plausible::script(name),
     };
     let cache = format!("public, max-age={SCRIPT_AGE_SECONDS_MAX}");

@@ -5,9 +5,13 @@ import "./accessibility.test.mjs";
 import "./sign_in.test.mjs";
 import "./shop.test.mjs";
 import "./sales.test.mjs";
+import "./orders.test.mjs";
+import "./history.test.mjs";
 import "./lists.test.mjs";
 import "./visits.test.mjs";
 import "./tracker.test.mjs";
+import "./tracker_modules.test.mjs";
+import "./tracker_package.test.mjs";
 // This suite is the last user of the shared node, because it triggers a proxy warning that stays on every page.
 import "./dashboard.test.mjs";
 import "./forecast.test.mjs";

@@ -3,9 +3,12 @@
 import { webcrypto } from "node:crypto";
 import { readFileSync } from "node:fs";
 import vm from "node:vm";
+import { transformSync } from "esbuild";
+import { CookieJar } from "./cookie_jar.mjs";
 
 export const scriptUrl = (name) => new URL(`../../dist/${name}`, import.meta.url);
-const sources = Object.fromEntries(["ringtail.js", "plausible.js"].map((name) => [name, readFileSync(scriptUrl(name), "utf8")]));
+/** `vm` supports `import()` only with an experimental flag, so the fake window provides `importModule`. */
+const sourceOf = (name) => readFileSync(scriptUrl(name), "utf8").replace("import(", "importModule(");
 
 class Target {
   #listeners = new Map();
@@ -36,6 +39,8 @@ function scriptElement(data, attributes) {
  * - `serve(source)` transforms the script as the node would.
  * - `respond(body, n)` returns the status of the nth request, or an Error.
  * - `storage` is an object that can be shared between pages, or `null` if storage is blocked.
+ * - `cookies` is a `CookieJar` that can be shared between pages.
+ * - `download(url)` returns a promise that delays a module or makes it fail.
  * - `before(window)` runs before the script.
  */
 export function open(
@@ -49,6 +54,8 @@ export function open(
     storage = {},
     visible = true,
     referrer = "",
+    cookies = new CookieJar(),
+    download = () => {},
     before,
   } = {},
 ) {
@@ -57,6 +64,8 @@ export function open(
   const sent = [];
   const timers = new Map();
   const logged = [];
+  const imported = [];
+  const observers = [];
   let now = 1_700_000_000_000;
   let timerId = 0;
   let focused = true;
@@ -75,6 +84,14 @@ export function open(
     hidden: !visible,
     hasFocus: () => focused,
     referrer,
+    title: "Home",
+    baseURI: url,
+    get cookie() {
+      return cookies.read(location.hostname);
+    },
+    set cookie(line) {
+      cookies.write(location.hostname, line);
+    },
     documentElement: { scrollHeight: 4000 },
     body: { scrollHeight: 1000 },
     addEventListener: documentEvents.addEventListener,
@@ -84,6 +101,20 @@ export function open(
     location,
     Element,
     URL,
+    URLSearchParams,
+    Blob,
+    performance: { getEntriesByType: () => [] },
+    MutationObserver: class {
+      constructor(listener) {
+        this.observe = () => observers.push(listener);
+      }
+    },
+    importModule: async (from) => {
+      imported.push(from);
+      await download(from);
+      const { code } = transformSync(sourceOf(from.split("/").pop()), { format: "iife", globalName: "exported" });
+      return vm.runInContext(code + "exported", context);
+    },
     Date: { now: () => now },
     crypto: webcrypto,
     screen: { width: 1440 },
@@ -113,11 +144,11 @@ export function open(
       return storage;
     },
   };
-  if (storage) Object.defineProperty(storage, "removeItem", { value: (key) => delete storage[key], configurable: true });
+  window.history.replaceState = window.history.pushState;
   window.window = window;
   before?.(window);
   const context = vm.createContext(window);
-  const run = () => vm.runInContext(serve(sources[script]), context);
+  const run = () => vm.runInContext(serve(sourceOf(script)), context);
   run();
 
   const settle = () => new Promise((resolve) => setImmediate(resolve));
@@ -125,6 +156,12 @@ export function open(
     window,
     sent,
     logged,
+    imported,
+    cookies,
+    setTitle: (title) => {
+      document.title = title;
+      for (const listener of observers) listener();
+    },
     storage,
     settle,
     runAgain: run,
@@ -170,4 +207,11 @@ export function open(
     },
     waitingTimers: () => timers.size,
   };
+}
+
+/** Opens a page with these `data-…` attributes, and waits for the modules that are not delayed. */
+export async function load(data, { url = "https://example.com/", ...options } = {}) {
+  const page = open(url, { data: { domain: "example.com", ...data }, ...options });
+  await page.settle();
+  return page;
 }

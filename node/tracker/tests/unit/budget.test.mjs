@@ -5,7 +5,9 @@ import { gzipSync } from "node:zlib";
 import { scriptUrl } from "./browser.mjs";
 
 for (const [name, bytesMax] of [
-  ["ringtail.js", 2_048],
+  ["ringtail.js", 2_200],
+  ["ringtail.cookie.js", 2_100],
+  ["ringtail.full.js", 10_000],
   ["plausible.js", 2_800],
 ]) {
   test(`${name} fits into ${bytesMax} bytes, minified and gzipped`, () => {

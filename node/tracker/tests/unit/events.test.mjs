@@ -76,3 +76,45 @@ test("null options are accepted", () => {
   page.window.ringtail("signup", null);
   assert.equal(page.bodies("signup").length, 1);
 });
+
+test("order fields are sent once, and unknown options are not sent", () => {
+  const page = open("https://example.com/", { data: { manual: "" } });
+  const fields = { id: "a", order_id: 7, items: [{ id: "wok", price: 24 }], title: "Thanks", search_term: "wok" };
+  const revenue = { amount: 24, currency: "USD", rate: 0.9 };
+  page.window.ringtail("pageview", { ...fields, revenue, email: "ann@example.com" });
+  page.fire("pagehide");
+  const [view, { id, ...engagement }] = page.bodies();
+  const common = { u: "https://example.com/", d: "example.com", w: 1440, l: "de-DE" };
+  assert.deepEqual(view, { ...common, ...fields, n: "pageview", $: revenue });
+  assert.deepEqual(engagement, { ...common, n: "engagement", sd: 25, e: 0 });
+  assert.notEqual(id, "a");
+});
+
+test("keepalive is used only if the body fits its limit in bytes", () => {
+  const page = open("https://example.com/", { data: { manual: "" } });
+  for (const letter of ["a", "鍋"]) page.window.ringtail("purchase", { items: Array(200).fill({ name: letter.repeat(120) }) });
+  assert.deepEqual(
+    page.sent.map(({ request }) => request.keepalive),
+    [true, false],
+  );
+});
+
+test("the identified user is sent until logout, and nothing is stored", () => {
+  for (const logout of [["identify", null], ["identify", ""], ["reset"]]) {
+    const page = open("https://example.com/", { data: { manual: "" } });
+    for (const call of [["identify", "ann"], ["a"], ["b", { user_id: 7 }], logout, ["c"]]) page.window.ringtail(...call);
+    assert.deepEqual(
+      page.bodies().map((body) => `${body.n} ${body.user_id}`),
+      ["identify ann", "a ann", "b 7", "c undefined"],
+    );
+    assert.deepEqual([page.cookies.stored, page.storage], [[], {}]);
+  }
+});
+
+test("with options, identify and reset are custom events", () => {
+  const page = open("https://example.com/");
+  for (const name of ["identify", "reset"]) {
+    page.window.ringtail(name, { props: { form: "a" } });
+    assert.deepEqual(page.bodies(name)[0].p, { form: "a" });
+  }
+});

@@ -27,7 +27,8 @@ export function track(name: string, given?: EventOptions | null): void {
   let ignored = ignoreReason(name);
   const event = ignored ? null : compose(name, eventOptions);
   if (!event) ignored = ignored || "transformRequest";
-  if (name === "pageview") startPage(event || undefined);
+  // Engagement events repeat the fields of the page view, except its revenue, which must count only once.
+  if (name === "pageview") startPage(event ? { ...event, $: undefined } : undefined);
   if (event) deliver(event, eventOptions.callback as Callback);
   else {
     if (options.logging !== false) console.warn("Ignoring Event: " + ignored);

@@ -84,7 +84,7 @@ function matchesPage(rules: string): boolean {
 export function ignoreReason(event: string): string {
   const page = window as unknown as Record<string, unknown>;
   if (!options.captureOnLocalhost) {
-    if (isLocal) return "localhost";
+    if (isLocal()) return "localhost";
     // Automated browsers are ignored, unless the test sets `__plausible`.
     if ((navigator.webdriver || page._phantom || page.__nightmare || page.Cypress) && !page.__plausible) return "automation";
   }

@@ -24,6 +24,8 @@ export async function startChromium() {
       "--disable-component-update",
       "--disable-sync",
       "--host-resolver-rules=MAP *.test 127.0.0.1",
+      // The user agent of a context does not apply to the requests of a page that is unloading.
+      `--user-agent=${userAgent(131, false)}`,
     ],
   });
   return {

@@ -1,0 +1,57 @@
+// A site on the shared node, with a web server and one visitor.
+import assert from "node:assert/strict";
+import { setTimeout } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
+import { chromium, node } from "./shared.mjs";
+import { startSite } from "./site.mjs";
+
+const waitMsMax = Number(process.env.BROWSER_TIMEOUT_MS ?? 120_000);
+
+/** Creates a site that accepts visitor IDs. `content(path)` is as for `startSite`. Everything is removed when the test ends. */
+export async function openTrackedSite(test, domain, content) {
+  await node.cli("site", "add", domain, "--timezone", "UTC");
+  await node.api("PATCH", `/api/v1/sites/${domain}`, { client_ids: true });
+  const server = await startSite(domain, content);
+  const context = await chromium.visitor();
+  const errors = [];
+  context.on("weberror", (error) => errors.push(error.error().message));
+  test.after(async () => {
+    await context.close();
+    await server.stop();
+    await node.delete(`/api/v1/sites/${domain}`);
+    assert.deepEqual(errors, []);
+  });
+  const page = await context.newPage();
+
+  /** Returns the sorted rows of a report, each with its dimensions and then its metrics. */
+  const report = async (metrics, dimensions) => {
+    const { results } = await node.query({ site_id: domain, metrics, dimensions, date_range: "all" });
+    return results.map((row) => [...row.dimensions, ...row.metrics.map((metric) => metric?.value ?? metric)]).sort();
+  };
+  return {
+    url: server.url,
+    context,
+    page,
+    report,
+    /** Runs an action, and returns the next event with that name once the node has accepted it. */
+    async eventAfter(name, action) {
+      const [response] = await Promise.all([
+        page.waitForResponse((each) => each.url().endsWith("/api/event") && each.request().postDataJSON().n === name),
+        action(),
+      ]);
+      assert.equal(response.status(), 202);
+      assert.equal(response.headers()["x-plausible-dropped"] ?? "0", "0");
+      return response.request().postDataJSON();
+    },
+    expectReport: (metrics, dimensions, rows) => eventually(() => report(metrics, dimensions), rows),
+  };
+}
+
+/** Waits until `read` returns the expected value. */
+export async function eventually(read, expected) {
+  const deadline = Date.now() + waitMsMax;
+  while (!isDeepStrictEqual(await read(), expected)) {
+    if (Date.now() > deadline) assert.deepEqual(await read(), expected);
+    await setTimeout(25);
+  }
+}

@@ -1,0 +1,50 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { load } from "./browser.mjs";
+
+const wok = { item_id: "W", item_name: "Wok", item_category: "Pans", item_variant: "Red", price: 0.1, quantity: 3, index: 1 };
+const order = { transaction_id: "T", value: 24, currency: "USD", items: [wok] };
+const purchase = (changes) => ({ event: "purchase", ecommerce: { ...order, ...changes } });
+const command = (...words) => ({ ...words, length: words.length });
+const summary = (body) =>
+  [body.n, body.order_id, body.$?.amount, body.$?.currency, body.items?.length].map((part) => part ?? "-").join(" ");
+const openShop = (layer) => load({ ecommerce: "", manual: "" }, { before: (window) => (window.dataLayer = layer) });
+
+for (const [name, messages, ...expected] of [
+  ["a Tag Manager purchase is an order", [{ ecommerce: null }, purchase()], "purchase T 24 USD 1"],
+  ["a gtag purchase is an order", [command("event", "purchase", order)], "purchase T 24 USD 1"],
+  ["the value of a cart is not revenue", [{ event: "add_to_cart", ecommerce: order }], "add_to_cart - - - 1"],
+  ["data may precede its event", [{ ecommerce: order }, { event: "purchase" }], "purchase T 24 USD 1"],
+  ["null clears the data", [{ ecommerce: order }, { ecommerce: null }, { event: "view_cart" }], "view_cart - - - -"],
+  ["a missing value is the sum of the items", [purchase({ value: "" })], "purchase T 0.3 USD 1"],
+  ["a free order keeps its value", [purchase({ value: 0 })], "purchase T 0 USD 1"],
+  ["gtag sets the default currency", [command("config", "G-1", { currency: "EUR" }), purchase({ currency: null })], "purchase T 24 EUR 1"],
+  ["a currency is never guessed", [purchase({ currency: null })], "purchase T - - 1"],
+  ["a full refund needs no amount", [command("event", "refund", { transaction_id: "T" })], "refund T - - -"],
+  ["a partial refund never becomes a full one", [command("event", "refund", { transaction_id: "T", value: 1 })]],
+  ["items are limited to 200", [purchase({ items: [null, ...Array(201).fill(wok)] })], "purchase T 24 USD 200"],
+  ["other messages are ignored", [null, 7, "text", () => {}, { event: "gtm.js" }, command("set"), command("event", "login")]],
+]) {
+  test(`${name}, before and after the module loads`, async () => {
+    const page = await openShop([...messages]);
+    page.window.dataLayer.push(...messages);
+    assert.deepEqual(page.bodies().map(summary), [...expected, ...expected]);
+  });
+}
+
+test("a product view in a renamed layer has its item and is not interactive", async () => {
+  const page = await load({ ecommerce: "shopLayer" });
+  page.window.shopLayer.push({ event: "view_item", ecommerce: order });
+  const [body] = page.bodies("view_item");
+  assert.deepEqual(body.items, [{ id: "W", name: "Wok", category: "Pans", variant: "Red", price: 0.1, quantity: 3 }]);
+  assert.equal(body.i, false);
+});
+
+test("another listener receives every message unchanged, even an unreadable one", async () => {
+  const received = [];
+  const page = await openShop(Object.assign([], { push: (message) => received.push(message) && "result" }));
+  const messages = [purchase(), purchase({ value: 1n })];
+  for (const message of structuredClone(messages)) assert.equal(page.window.dataLayer.push(message), "result");
+  assert.deepEqual(received, messages);
+  assert.match(page.logged[0], /could not read/);
+});
