@@ -17,7 +17,8 @@ COLUMNS = {
         device text?, screen text?, language text?, raw_user_agent text?, country text?, region text?, city text?,
         referrer text?, source text?, channel text?, utm_source text?, utm_medium text?, utm_campaign text?,
         utm_content text?, utm_term text?, raw_referrer text?, interactive bool, flags u32, scroll_depth u32?,
-        engaged_ms u32, revenue_micros i64?, currency text?, user_id text?, props map, import_source text?, import_line u64?
+        engaged_ms u32, revenue_micros i64?, currency text?, user_id text?, props map, import_source text?, import_line u64?,
+        extras text?
     """,
     "visits": """
         site u64, hour_ms i64, log_index u64, generation u32, visitor u64?, first_ms i64?, last_ms i64?, events u32?,

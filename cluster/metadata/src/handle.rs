@@ -5,6 +5,7 @@ mod change_quota;
 pub(crate) mod consensus;
 pub(crate) mod leader_link;
 pub(crate) mod leader_request;
+mod load_rates;
 pub(crate) mod membership;
 pub(crate) mod metadata;
 pub(crate) mod new_ring;

@@ -82,8 +82,10 @@ pub use records::{
     cluster_record::{
         CLUSTER_RECORD_NAME_BYTES_MAX, ClusterRecord, ClusterRecordKey, ClusterRecordWrite,
     },
+    import::{ImportKind, ImportRecord},
     mailed_report::{MailedReport, Period},
     outbox::{Delivery, DeliveryState, Notice, Outbox},
+    rate_month::{RateChanges, RateMonth},
     recipients::{Muted, Notifier},
     record::{RECORD_BYTES_MAX, Record, RecordRow, SiteRecords, Stored},
     segment::{SEGMENT_FILTERS_BYTES_MAX, SEGMENT_FILTERS_DEPTH_MAX, Segment},
@@ -111,4 +113,7 @@ pub use site::{
     zone,
 };
 pub use versioned::FORMAT_VERSION;
-pub use view::{MetadataView, cluster_records::ClusterRecords, opened_link::SharedLinkRef};
+pub use view::{
+    MetadataView, cluster_records::ClusterRecords, exchange_rates::ExchangeRates,
+    opened_link::SharedLinkRef,
+};

@@ -3,10 +3,12 @@
 pub(crate) mod alert;
 pub(crate) mod annotation;
 pub(crate) mod cluster_record;
+pub(crate) mod import;
 pub(crate) mod kinds;
 pub(crate) mod mailed_report;
 pub(crate) mod outbox;
 pub(crate) mod quota;
+pub(crate) mod rate_month;
 pub(crate) mod recipients;
 pub(crate) mod record;
 pub(crate) mod segment;

@@ -2,6 +2,7 @@
 
 pub(crate) mod audit_index;
 pub(crate) mod cluster_records;
+pub(crate) mod exchange_rates;
 pub(crate) mod opened_link;
 mod quotas;
 pub(crate) mod sharded;
@@ -45,8 +46,8 @@ use crate::{
         site_retention::SiteRetention,
     },
     view::{
-        audit_index::AuditIndex, cluster_records::ClusterRecords, quotas::ParsedQuotas,
-        sharded::Sharded,
+        audit_index::AuditIndex, cluster_records::ClusterRecords, exchange_rates::ExchangeRates,
+        quotas::ParsedQuotas, sharded::Sharded,
     },
 };
 
@@ -86,6 +87,7 @@ struct Tables {
     records: Sharded<SiteId, Arc<SiteRecords>>,
     cluster_records: Arc<ClusterRecords>,
     quotas: ParsedQuotas,
+    exchange_rates: ArcSwap<ExchangeRates>,
     /// Sorted by id.
     erasures: ArcSwap<Vec<Arc<Erasure>>>,
     /// Stored separately, because counting the entries of a map locks every shard.
@@ -125,6 +127,7 @@ impl Tables {
             records: Sharded::new(),
             cluster_records: Arc::default(),
             quotas: ParsedQuotas::new(),
+            exchange_rates: ArcSwap::default(),
             erasures: ArcSwap::default(),
             site_count: AtomicUsize::new(0),
             key_count: AtomicUsize::new(0),
@@ -560,11 +563,13 @@ impl MetadataView {
 
     pub(crate) fn put_cluster_record(&self, row: ClusterRow) {
         let row = self.tables().cluster_records.put(row);
+        self.refresh_exchange_rates(&row);
         self.refresh_quotas(&row);
     }
 
     pub(crate) fn remove_cluster_record(&self, id: u64) {
         if let Some(row) = self.tables().cluster_records.remove(id) {
+            self.refresh_exchange_rates(&row);
             self.refresh_quotas(&row);
         }
     }

@@ -1,6 +1,6 @@
 //! Stored events: lookup, subscription and export.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, ops::Not};
 
 use serde::{Deserialize, Serialize};
 
@@ -211,6 +211,37 @@ pub struct EventLine {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(nullable = false))]
     pub revenue: Option<RevenueDocument>,
+    /// The order that the event places or refunds.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub order_id: String,
+    /// The products.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub items: Vec<ItemDocument>,
+    /// The title of the page.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub title: String,
+    /// The term of a site search.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub search_term: String,
+    /// The Core Web Vitals.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub vitals: Option<VitalsDocument>,
+    /// The visitor's hash of the previous day, present only within the visit timeout after midnight.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub visitor_previous: String,
+    /// Whether the visitor's hash stays the same across days.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub lasting_visitor: bool,
+    /// Whether the sender named only a user, so that the event joins a visit of that user.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub follows_user: bool,
+    /// Whether the order or refund came with a write key or from an import.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub trusted: bool,
+    /// Whether the visitor's hash was derived from the order id.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub anonymous: bool,
 }
 
 /// The revenue of a stored event.
@@ -221,4 +252,51 @@ pub struct RevenueDocument {
     pub amount: String,
     /// The ISO 4217 code.
     pub currency: String,
+    /// The sender's exchange rate: the value of one unit in `rate_currency`, as a decimal number.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub rate: String,
+    /// The site's reporting currency when the event arrived.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub rate_currency: String,
+}
+
+/// A product in a stored event.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct ItemDocument {
+    /// The shop's id of the product.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub id: String,
+    /// The name of the product.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub name: String,
+    /// The category of the product.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub category: String,
+    /// The variant, such as a size.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub variant: String,
+    /// The price of one unit as a decimal number.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub price: String,
+    /// The number of units.
+    pub quantity: u32,
+}
+
+/// The Core Web Vitals of a stored event.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct VitalsDocument {
+    /// The Largest Contentful Paint in milliseconds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub lcp: Option<u32>,
+    /// The Interaction to Next Paint in milliseconds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub inp: Option<u32>,
+    /// The Cumulative Layout Shift.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub cls: Option<f64>,
 }

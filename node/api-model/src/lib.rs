@@ -18,11 +18,13 @@ mod forecast;
 #[cfg(feature = "openapi")]
 mod generate;
 pub mod generated_file;
+mod imported_totals;
 mod imports;
 mod keys;
 mod overview;
 mod policy;
 mod quotas;
+mod rates;
 mod records;
 mod reports;
 mod reprocess;
@@ -34,8 +36,8 @@ mod teams;
 
 pub use self::{
     accounts::*, alerts::*, archive::*, collect::*, common::*, erasures::*, events::*, forecast::*,
-    imports::*, keys::*, overview::*, policy::*, quotas::*, records::*, reports::*, reprocess::*,
-    ring::*, routes::*, sites::*, status::*, teams::*,
+    imported_totals::*, imports::*, keys::*, overview::*, policy::*, quotas::*, rates::*,
+    records::*, reports::*, reprocess::*, ring::*, routes::*, sites::*, status::*, teams::*,
 };
 
 /// The OpenAPI document of the HTTP API.

@@ -87,8 +87,9 @@ routes! {
         Pixel: GET "/pixel.gif", OptionalWriteKey { query::<PixelParameters>(), content(200, GIF) }
         /// Returns the tracker script.
         ///
-        /// The name is `ringtail.js`. Plausible's names, such as `script.js`, `script.hash.revenue.js` and `pa-….js`,
-        /// return a script that behaves like Plausible's.
+        /// The name is `ringtail.js`, a module such as `ringtail.cookie.js`, or `ringtail.full.js` for all in one file.
+        /// Plausible's names, such as `script.js`, `script.hash.revenue.js` and `pa-….js`, return a script that behaves
+        /// like Plausible's.
         TrackerScript: GET "/js/{name}", Public { content(200, JAVASCRIPT) }
     }
 
@@ -183,6 +184,16 @@ routes! {
         ChangeQuota: PATCH "/api/v1/sites/{domain}/quota", AdminGlobal { body::<QuotaLimits>(), json::<QuotaDocument>(200) }
         /// Returns the events of sites in one month, for billing.
         GetUsage: GET "/api/v1/usage", AdminSite { query::<UsageParameters>(), json::<UsagePage>(200) }
+    }
+
+    "Exchange rates" {
+        /// Summarizes the exchange rates, which all sites share.
+        GetRates: GET "/api/v1/rates", AdminGlobal { json::<RatesDocument>(200) }
+        /// Adds or replaces rates from a CSV file of the European Central Bank, of at most 8 MiB. An invalid file changes
+        /// nothing, and a request is safe to repeat. The status is 409 while some node is below feature level 7.
+        LoadRates: POST "/api/v1/rates", AdminGlobal {
+            query::<RatesParameters>(), binary_body(), json::<RatesReceipt>(200)
+        }
     }
 
     "Segments and annotations" {
@@ -457,6 +468,18 @@ routes! {
         /// Finishes an import.
         FinishImport: POST "/api/v1/imports/finish", WriteSite {
             body::<ImportReference>(), json::<FinishedImport>(200)
+        }
+        /// Imports up to 4 MiB of a file of events, cut anywhere. The response names the next chunk to send.
+        ImportEvents: POST "/api/v1/imports/events", WriteSite {
+            query::<EventChunkParameters>(), binary_body(), json::<EventChunkReceipt>(200)
+        }
+        /// Lists the imports of a site.
+        ListImports: GET "/api/v1/sites/{domain}/imports", AdminSite { json::<ImportList>(200) }
+        /// Starts to undo an import. The list shows when it is undone.
+        UndoImport: DELETE "/api/v1/sites/{domain}/imports/{id}", AdminSite { json::<ImportDocument>(200) }
+        /// Imports the daily totals in a CSV or ZIP file of up to 64 MiB that Plausible or GA4 exported.
+        ImportTotals: POST "/api/v1/imports/totals", WriteSite {
+            query::<TotalsParameters>(), binary_body(), json::<TotalsReceipt>(200)
         }
     }
 

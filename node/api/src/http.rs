@@ -15,12 +15,14 @@ mod export;
 #[cfg_attr(not(feature = "forecast"), path = "http/forecasts_disabled.rs")]
 mod forecasts;
 mod health;
+mod imported_totals;
 mod imports;
 mod keys;
 mod links;
 mod middleware;
 mod query;
 mod quotas;
+mod rates;
 mod records;
 mod reprocess;
 mod ring;

@@ -10,7 +10,7 @@ use super::{
     client::{Client, LocalNode, server_address},
     dashboard, erase, event, export, forecast, goal, import, key, member,
     output::Output,
-    query, quota, record, reprocess, ring, site, status, subscribe, token, user,
+    query, quota, rates, record, reprocess, ring, site, status, subscribe, token, user,
 };
 use crate::exit::ExitError;
 
@@ -78,6 +78,8 @@ pub enum ClientCommand {
     Quota(RemoteArguments<quota::QuotaArguments>),
     /// Show the events of each site in a month.
     Usage(RemoteArguments<quota::UsageArguments>),
+    /// Load and show the exchange rates of all sites.
+    Rates(RemoteArguments<rates::RatesArguments>),
     /// Add, list, change and remove accounts.
     User(RemoteArguments<user::UserArguments>),
     /// Add, list and remove the members of a site or team.
@@ -160,6 +162,7 @@ impl ClientCommand {
             Self::Audit(command) => command.run(local, audit::run),
             Self::Quota(command) => command.run(local, quota::run),
             Self::Usage(command) => command.run(local, quota::usage),
+            Self::Rates(command) => command.run(local, rates::run),
             Self::User(command) => command.run(local, user::run),
             Self::Member(command) => command.run(local, member::run),
         }

@@ -27,6 +27,7 @@ mod output;
 mod progress;
 mod query;
 mod quota;
+mod rates;
 mod record;
 mod reprocess;
 mod ring;

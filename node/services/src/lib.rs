@@ -10,6 +10,7 @@ pub mod admin;
 pub mod archive;
 mod backfill;
 pub mod backups;
+mod decimal;
 pub mod erasure;
 mod error;
 #[cfg_attr(not(feature = "forecast"), path = "forecast/disabled.rs")]
@@ -24,6 +25,7 @@ mod overview;
 mod paging;
 mod peer_queries;
 pub mod quotas;
+pub mod rates;
 pub mod read_path;
 pub mod realtime;
 mod registry;

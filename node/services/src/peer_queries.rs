@@ -1,7 +1,7 @@
 //! The peer service for reads from this node's replicas. It never forwards a request.
 
 use ringtail_proto::{
-    EventId, Generation, ImportPeriod, SiteId, UnixMillis,
+    CurrencyCode, EventId, Generation, ImportPeriod, SiteId, UnixMillis,
     wire::peer::{
         self,
         queries_server::{Queries, QueriesServer},
@@ -58,7 +58,9 @@ impl Queries for PeerQueryService {
         let query = AuthorizedQuery {
             request: QueryRequest::parse(&message.request).map_err(ApiError::from)?,
             site: SiteInfo {
-                currency: None,
+                currency: self
+                    .reports
+                    .reporting_currency(CurrencyCode::parse(message.currency.as_bytes())),
                 id: SiteId(message.site),
                 domain: message.domain,
                 timezone: message.timezone,

@@ -31,6 +31,7 @@ use crate::{
     mirror::MirrorService,
     peer_queries::PeerQueryService,
     quotas::QuotaService,
+    rates::RateService,
     read_path::{LocalReplicas, PeerReplicas},
     realtime::RealtimeService,
     reports::ReportService,
@@ -53,6 +54,8 @@ pub struct NodeServices {
     pub setup_checks: SetupCheckService,
     /// Quotas and usage.
     pub quotas: QuotaService,
+    /// Exchange rates.
+    pub rates: RateService,
     /// Sign-in links for the dashboard.
     pub sign_in: SignInService,
     /// Report queries.
@@ -154,6 +157,13 @@ impl NodeServices {
             reports: reports.clone(),
         };
         let admin = admin(deps, &access, &reprocess);
+        let erasures = ErasureService {
+            access: access.clone(),
+            node_health: Arc::clone(&deps.node_health),
+            metadata: deps.metadata.clone().fail_fast(),
+            reprocess: reprocess.clone(),
+            mirror_service: deps.mirror.clone(),
+        };
         Self {
             deps: deps.clone(),
             accounts: AccountService::new(admin.clone(), Arc::clone(&deps.accounts)),
@@ -174,13 +184,11 @@ impl NodeServices {
                 metadata: deps.metadata.clone().fail_fast(),
                 reports: reports.clone(),
             },
-            erasures: ErasureService {
-                access: access.clone(),
-                node_health: Arc::clone(&deps.node_health),
+            rates: RateService {
                 metadata: deps.metadata.clone().fail_fast(),
-                reprocess: reprocess.clone(),
-                mirror_service: deps.mirror.clone(),
+                clock: Arc::clone(&deps.clock),
             },
+            erasures: erasures.clone(),
             reprocess,
             reports,
             realtime: RealtimeService::new(
@@ -191,7 +199,7 @@ impl NodeServices {
                 Arc::clone(&deps.clock),
             ),
             imports: ImportService::new(
-                access.clone(),
+                erasures,
                 Arc::clone(&deps.health),
                 Arc::clone(&deps.gateway),
                 deps.router.clone(),

@@ -5,10 +5,11 @@ mod forwarder;
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use bytes::Bytes;
+use ringtail_analytics::ReportingCurrency;
 use ringtail_membership::NodeLifecycle;
 use ringtail_metadata::{LEVEL_7, Metadata, Scope, Site, SiteGenerationSet};
 use ringtail_partition::PartitionError;
-use ringtail_proto::{ErrorKind, Generation, SiteGeneration, SiteId, UnixMillis};
+use ringtail_proto::{CurrencyCode, ErrorKind, Generation, SiteGeneration, SiteId, UnixMillis};
 use ringtail_query::{
     ConsistencyToken, QueryError, QueryRequest, ReadPosition, ReplicaView, SiteInfo,
 };
@@ -213,12 +214,23 @@ impl ReportService {
             .as_ref()
             .map_or(0, |generation_set| generation_set.serving.generation);
         Ok(SiteInfo {
-            currency: None,
+            currency: self.reporting_currency(site.config.reporting_currency()),
             id: site.id,
             domain: site.domain.to_string(),
             timezone: site.timezone.to_string(),
             generation: Generation(generation.unwrap_or(serving)),
             switches: switches(&generation_set),
+        })
+    }
+
+    /// Pairs a site's reporting currency with this node's exchange rates.
+    pub(crate) fn reporting_currency(
+        &self,
+        code: Option<CurrencyCode>,
+    ) -> Option<ReportingCurrency> {
+        Some(ReportingCurrency {
+            code: code?,
+            rates: self.metadata.view().exchange_rates(),
         })
     }
 
@@ -285,6 +297,7 @@ impl ReportService {
             "site_id": site.domain.to_string(),
             "metrics": ["events"],
             "date_range": "all",
+            "include": {"imports": false},
             "dimensions": ["time:day"],
         });
         let query = AuthorizedQuery {

@@ -1,9 +1,13 @@
-//! Scans the rows of `events` and `visits` group by group, from the local replica or from a node that hosts one.
+//! Scans the rows of a table group by group, from the local replica or from a node that hosts one.
 
 mod convert;
 mod events;
 pub(crate) mod exec;
+mod extras;
 pub(crate) mod remote;
+mod roles;
+mod sale_row;
+mod sales;
 mod visit_columns;
 mod visits;
 
@@ -15,9 +19,10 @@ use futures::{
     stream::{self, BoxStream},
 };
 use jiff::tz::TimeZone;
+use ringtail_analytics::SiteView;
 use ringtail_archive::{Archive, ArchiveSelection, TableKind};
 use ringtail_metadata::Site;
-use ringtail_partition::ArchiveManifest;
+use ringtail_partition::{ArchiveManifest, ViewAt};
 use ringtail_proto::{GroupId, LogIndex, SiteId, UnixMillis, stored::ArchiveObject};
 use serde::{Deserialize, Serialize};
 use tokio::{
@@ -185,6 +190,7 @@ impl Scanner {
         match scan.rowset {
             Rowset::Events => events::chunks(&group_scan),
             Rowset::Visits => visits::chunks(&group_scan),
+            Rowset::Orders | Rowset::Items => Ok(sales::chunks(&group_scan, scan.rowset)),
         }
     }
 }
@@ -192,6 +198,23 @@ impl Scanner {
 impl GroupScan {
     fn ring(&self) -> &RingAccess {
         &self.scanner.ring
+    }
+
+    /// Returns true if the scan has one of these columns.
+    fn selects(&self, names: &[&str]) -> bool {
+        self.columns
+            .iter()
+            .any(|column| names.contains(&column.name))
+    }
+
+    /// Returns the state of a site's serving generation.
+    async fn snapshot(&self, site: SiteId) -> Result<ViewAt<SiteView>> {
+        let serving = self.ring().metadata.serving(site);
+        self.ring()
+            .partitions
+            .view(serving)
+            .await
+            .map_err(unavailable)
     }
 
     fn manifest(&self) -> Result<ArchiveManifest> {
@@ -239,11 +262,23 @@ struct SelectedObjects {
 }
 
 impl SelectedObjects {
-    /// Returns a chunk for each row group, with the given columns in the archive's format.
-    fn chunks(&self, archive: &Arc<Archive>, columns: &[&'static str]) -> Chunks {
+    /// Returns a chunk for each row group, with the given columns in the archive's format. The columns `with_extras`
+    /// are read only from objects that have extras.
+    fn chunks(
+        &self,
+        archive: &Arc<Archive>,
+        columns: &[&'static str],
+        with_extras: &'static [&'static str],
+    ) -> Chunks {
         let scans = self.objects.iter().map(|object| {
             let (object, selection) = (object.clone(), self.selection.clone());
-            Arc::clone(archive).scan(self.table, object, selection, columns.to_vec())
+            let (archive, table, mut columns) = (Arc::clone(archive), self.table, columns.to_vec());
+            async move {
+                if archive.may_have_extras(table, &object).await? {
+                    columns.extend(with_extras);
+                }
+                archive.scan(table, object, selection, columns).await
+            }
         });
         let objects = stream::iter(scans.collect::<Vec<_>>()).buffered(PREFETCH_COUNT);
         let groups = objects.map_ok(|groups| {

@@ -40,8 +40,10 @@ pub(crate) use reports::report;
 /// The name of the table function that returns any report.
 pub(crate) const REPORT: &str = "report";
 /// The names of all tables and functions that contain site data.
-pub(crate) const DATA_TABLE_NAMES: [&str; 5] = ["events", "visits", "metrics", "sites", REPORT];
-/// The maximum number of sites in a scan of `visits` or `metrics`, which load each site into memory.
+pub(crate) const DATA_TABLE_NAMES: [&str; 7] = [
+    "events", "visits", "orders", "items", "metrics", "sites", REPORT,
+];
+/// The maximum number of sites in a scan of a table that loads each site into memory.
 const LOADED_SITES_MAX: usize = 10_000;
 
 /// The caller and time zone of a statement, and the scanner that it reads with.
@@ -73,7 +75,7 @@ pub(crate) fn schemas(zone: &Arc<str>) -> Vec<(&'static str, SchemaRef)> {
     tables.collect()
 }
 
-fn contents(zone: &Arc<str>) -> [(&'static str, TableContent, SchemaRef); 4] {
+fn contents(zone: &Arc<str>) -> [(&'static str, TableContent, SchemaRef); 6] {
     let rows = |rowset: Rowset| {
         let schema = columns::schema(rowset.columns(), zone);
         (rowset.name(), TableContent::Rows(rowset), schema)
@@ -87,7 +89,9 @@ fn contents(zone: &Arc<str>) -> [(&'static str, TableContent, SchemaRef); 4] {
     ]);
     [
         rows(Rowset::Events),
+        rows(Rowset::Items),
         ("metrics", TableContent::Metrics, reports::metrics_schema()),
+        rows(Rowset::Orders),
         ("sites", TableContent::Sites, Arc::new(sites)),
         rows(Rowset::Visits),
     ]
@@ -159,7 +163,7 @@ impl SiteTable {
             TableContent::Rows(rowset) => {
                 let sites = match rowset {
                     Rowset::Events => self.sites(bounds),
-                    Rowset::Visits => self.loaded_sites(bounds)?,
+                    Rowset::Visits | Rowset::Orders | Rowset::Items => self.loaded_sites(bounds)?,
                 };
                 let scan = ScanSpec {
                     rowset: *rowset,
@@ -198,7 +202,7 @@ impl SiteTable {
             return Ok(sites);
         }
         Err(SqlErrorKind::Limit.error(format!(
-            "visits and metrics can be read for at most {LOADED_SITES_MAX} sites at a time; add WHERE site IN (…)"
+            "orders, items, visits and metrics can be read for at most {LOADED_SITES_MAX} sites at a time; add WHERE site IN (…)"
         )))
     }
 }

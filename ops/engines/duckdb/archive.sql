@@ -24,7 +24,7 @@ CREATE TEMP TABLE no_events (
     source VARCHAR, channel VARCHAR, utm_source VARCHAR, utm_medium VARCHAR, utm_campaign VARCHAR,
     utm_content VARCHAR, utm_term VARCHAR, raw_referrer VARCHAR, interactive BOOLEAN, flags UINTEGER,
     scroll_depth UINTEGER, engaged_ms UINTEGER, revenue_micros BIGINT, currency VARCHAR, user_id VARCHAR,
-    props MAP(VARCHAR, VARCHAR), import_source VARCHAR, import_line UBIGINT
+    props MAP(VARCHAR, VARCHAR), import_source VARCHAR, import_line UBIGINT, extras VARCHAR
 );
 CREATE TEMP TABLE no_visits (
     site UBIGINT, hour_ms BIGINT, log_index UBIGINT, generation UINTEGER, visitor UBIGINT, first_ms BIGINT,
@@ -36,10 +36,11 @@ CREATE TEMP TABLE no_visits (
     is_engaged BOOLEAN
 );
 
--- All stored events, including duplicates and dropped events.
+-- All stored events, including duplicates and dropped events. Only some objects have the column `extras`.
 CREATE TEMP VIEW stored_events AS
 FROM query(if(getvariable('event_files') IS NULL, 'FROM no_events',
-              'FROM read_parquet(getvariable(''event_files''), hive_partitioning = false)'));
+              'FROM no_events UNION ALL BY NAME
+               FROM read_parquet(getvariable(''event_files''), hive_partitioning = false, union_by_name = true)'));
 
 -- The events that count in reports.
 CREATE TEMP VIEW events AS

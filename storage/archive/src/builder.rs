@@ -10,6 +10,7 @@ use crate::{
     change::ChangeWriter,
     error::ArchiveError,
     event::writer::EventWriter,
+    layout::ObjectLayout,
     object_path::received_date,
     object_writer::{BuiltObject, ObjectWriter},
     table::TableKind,
@@ -130,8 +131,9 @@ impl ArchiveBuilder {
         };
         let mut objects = Vec::new();
         let mut build = |table, rows| -> Result<(), ArchiveError> {
-            let mut writer = ObjectWriter::new(table, self.group, received)?;
-            writer.write(&rows)?;
+            let layout = ObjectLayout::for_rows(table, &rows);
+            let mut writer = ObjectWriter::new(layout, self.group, received)?;
+            writer.write(&layout.conform(rows)?)?;
             objects.extend(writer.finish()?);
             Ok(())
         };

@@ -30,6 +30,7 @@ mod event;
 mod footer;
 mod health;
 mod intern;
+mod layout;
 mod loaded_events;
 mod local_files;
 mod location;

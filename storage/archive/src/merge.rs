@@ -9,6 +9,7 @@ use ringtail_proto::stored::ArchiveObject;
 use crate::{
     archive::path_of,
     error::ArchiveError,
+    layout::ObjectLayout,
     object_path::ObjectPath,
     object_reader::{BatchIter, ObjectReader},
     object_writer::{BuiltObject, ObjectWriter},
@@ -49,11 +50,15 @@ pub fn merge(objects: &[(ArchiveObject, Bytes)]) -> Result<BuiltObject, ArchiveE
     if first.table == TableKind::Visits {
         mark_superseded(&mut order);
     }
+    let layout = ObjectLayout {
+        table: first.table,
+        has_extras: readers.iter().any(|reader| reader.layout().has_extras),
+    };
     let mut inputs = readers
         .iter()
-        .map(|reader| Ok(MergeInput::new(reader.all(CHUNK_ROWS_MAX)?)))
+        .map(|reader| Ok(MergeInput::new(reader.all(CHUNK_ROWS_MAX)?, layout)))
         .collect::<Result<Vec<_>, ArchiveError>>()?;
-    let mut writer = ObjectWriter::new(first.table, first.group, first.received)?;
+    let mut writer = ObjectWriter::new(layout, first.group, first.received)?;
     for chunk in order.chunks(CHUNK_ROWS_MAX) {
         writer.write(&gather(&mut inputs, chunk)?)?;
     }
@@ -117,14 +122,17 @@ fn check_compatible(paths: &[ObjectPath]) -> Result<ObjectPath, ArchiveError> {
 /// A cursor over the rows of one object.
 struct MergeInput {
     batches: BatchIter,
+    /// The layout of the merged object.
+    layout: ObjectLayout,
     /// The current batch and the number of its rows already consumed.
     current: Option<(RecordBatch, usize)>,
 }
 
 impl MergeInput {
-    const fn new(batches: BatchIter) -> Self {
+    const fn new(batches: BatchIter, layout: ObjectLayout) -> Self {
         Self {
             batches,
+            layout,
             current: None,
         }
     }
@@ -136,7 +144,7 @@ impl MergeInput {
             let (batch, used) = match self.current.take() {
                 Some(current) => current,
                 None => match self.batches.next() {
-                    Some(batch) => (batch?, 0),
+                    Some(batch) => (self.layout.conform(batch?)?, 0),
                     None => {
                         return Err(ArchiveError::Encode {
                             message: "an object has fewer rows than keys".to_owned(),

@@ -17,6 +17,7 @@ use parquet::{
 
 use crate::{
     error::ArchiveError,
+    layout::ObjectLayout,
     object_writer::{FORMAT_KEY, TABLE_KEY},
     pruning::Pruner,
     selection::ArchiveSelection,
@@ -43,7 +44,8 @@ impl ObjectReader {
             .parse_and_finish(&bytes)
             .map_err(damaged)?;
         check_file_metadata(path, table, &footer)?;
-        let options = ArrowReaderOptions::new().with_schema(table.schema());
+        let schema = ObjectLayout::of_footer(table, &footer).schema();
+        let options = ArrowReaderOptions::new().with_schema(schema);
         let metadata = ArrowReaderMetadata::try_new(Arc::new(footer), options).map_err(damaged)?;
         Ok(Self {
             path: path.to_owned(),
@@ -55,6 +57,10 @@ impl ObjectReader {
 
     pub(crate) const fn table(&self) -> TableKind {
         self.table
+    }
+
+    pub(crate) fn layout(&self) -> ObjectLayout {
+        ObjectLayout::of_footer(self.table, self.metadata())
     }
 
     pub(crate) fn metadata(&self) -> &ParquetMetaData {

@@ -16,9 +16,10 @@ use ringtail_proto::{GroupId, LogIndex, stored::ArchiveObject};
 
 use crate::{
     error::ArchiveError,
+    layout::ObjectLayout,
     object_path::ObjectPath,
     subject_index::{IndexWriter, LOCATION_KEY},
-    table::{FORMAT, SortKey, TableKind},
+    table::{EXTRAS_COLUMN, FORMAT, SortKey, TableKind},
 };
 
 /// The maximum rows per row group. A reader decodes at least one page of one column, and holds at most one row group in
@@ -97,15 +98,16 @@ struct Span {
 
 impl ObjectWriter {
     pub(crate) fn new(
-        table: TableKind,
+        layout: ObjectLayout,
         group: GroupId,
         received: Date,
     ) -> Result<Self, ArchiveError> {
+        let table = layout.table;
         // Omit the Arrow schema: text columns are dictionaries only in memory, and readers need not know that.
         let options = ArrowWriterOptions::new()
             .with_properties(properties(table)?)
             .with_skip_arrow_metadata(true);
-        let parquet = ArrowWriter::try_new_with_options(Vec::new(), table.schema(), options)
+        let parquet = ArrowWriter::try_new_with_options(Vec::new(), layout.schema(), options)
             .map_err(ArchiveError::encode)?;
         Ok(Self {
             table,
@@ -118,7 +120,7 @@ impl ObjectWriter {
         })
     }
 
-    /// Adds rows that come after all rows so far.
+    /// Adds rows that come after all rows so far. They must have the columns of the layout.
     pub(crate) fn write(&mut self, batch: &RecordBatch) -> Result<(), ArchiveError> {
         let keys = self
             .index
@@ -242,6 +244,11 @@ fn properties(table: TableKind) -> Result<WriterProperties, ArchiveError> {
             properties = properties
                 .set_column_dictionary_enabled(path.clone(), false)
                 .set_column_statistics_enabled(path.clone(), EnabledStatistics::None);
+        }
+        // The bounds of JSON texts would only enlarge the footer.
+        if name == EXTRAS_COLUMN {
+            properties =
+                properties.set_column_statistics_enabled(path.clone(), EnabledStatistics::None);
         }
         if name == "visitor" {
             properties = properties

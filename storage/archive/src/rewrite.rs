@@ -38,6 +38,8 @@ pub struct RowView<'a> {
     pub visitor_previous: Option<VisitorId>,
     /// The client's own id of a known user.
     pub user_id: Option<&'a str>,
+    /// The source name of an imported event.
+    pub import_source: Option<&'a str>,
     /// The generation of a visit row. `None` in the other tables.
     pub generation: Option<Generation>,
 }
@@ -72,7 +74,7 @@ pub fn rewrite(
     keep: &dyn Fn(&RowView<'_>) -> bool,
 ) -> Result<RewriteOutcome, ArchiveError> {
     let (path, reader) = open(object, bytes)?;
-    let mut writer = ObjectWriter::new(path.table, path.group, path.received)?;
+    let mut writer = ObjectWriter::new(reader.layout(), path.group, path.received)?;
     let (mut before, mut after) = (0, 0);
     for batch in reader.all(BATCH_ROWS_MAX)? {
         let batch = batch?;
@@ -166,12 +168,19 @@ struct FilterColumns {
     visitors: Option<UInt64Array>,
     visitors_previous: Option<UInt64Array>,
     user_ids: Option<DictionaryColumn>,
+    import_sources: Option<DictionaryColumn>,
     generations: Option<UInt32Array>,
 }
 
 impl FilterColumns {
     /// The columns that only some tables have.
-    const OPTIONAL: [&str; 4] = ["visitor", "visitor_previous", "user_id", "generation"];
+    const OPTIONAL: [&str; 5] = [
+        "visitor",
+        "visitor_previous",
+        "user_id",
+        "import_source",
+        "generation",
+    ];
 
     fn read(
         object: &ArchiveObject,
@@ -198,6 +207,7 @@ impl FilterColumns {
             visitors: u64s(batch, "visitor").cloned(),
             visitors_previous: u64s(batch, "visitor_previous").cloned(),
             user_ids: DictionaryColumn::from_batch(batch, "user_id"),
+            import_sources: DictionaryColumn::from_batch(batch, "import_source"),
             generations: u32s(batch, "generation").cloned(),
         })
     }
@@ -215,6 +225,7 @@ impl FilterColumns {
             visitor: visitor(&self.visitors),
             visitor_previous: visitor(&self.visitors_previous),
             user_id: self.user_ids.as_ref().and_then(|users| users.get(row)),
+            import_source: self.import_sources.as_ref().and_then(|it| it.get(row)),
             generation: self
                 .generations
                 .as_ref()

@@ -28,8 +28,10 @@ use crate::{
     Archive, ArchiveError, ArchiveSelection, EntryHead, TableKind,
     archive::path_of,
     event::writer::EventWriter,
+    layout::ObjectLayout,
     object_reader::{BATCH_ROWS_MAX, check_file_metadata},
     pruning::Pruner,
+    table::EXTRAS_COLUMN,
 };
 
 /// The size of the cache of scanned objects' footers.
@@ -64,7 +66,7 @@ impl Default for FooterCache {
 
 impl Archive {
     /// Returns the named columns of the row groups that may hold selected rows. The streams include other rows too,
-    /// which the caller must filter.
+    /// which the caller must filter. The column `extras` is null if the object does not have it.
     ///
     /// # Errors
     /// Fails if the object is missing or damaged, or the store stays unavailable.
@@ -86,6 +88,8 @@ impl Archive {
         let fields = footer.schema().fields().iter().enumerate();
         let projected = fields.filter(|(_, field)| columns.contains(&field.name().as_str()));
         let mask = ProjectionMask::roots(footer.parquet_schema(), projected.map(|(at, _)| at));
+        let has_extras = columns.contains(&EXTRAS_COLUMN);
+        let layout = ObjectLayout { table, has_extras };
         let groups = pruning.row_groups().into_iter().map(|group| {
             let decoder = ParquetPushDecoderBuilder::new_with_metadata(footer.clone())
                 .with_batch_size(BATCH_ROWS_MAX)
@@ -99,9 +103,25 @@ impl Archive {
                 let batch = archive.decode(&path, &mut decoder).await?;
                 Ok(batch.map(|batch| (batch, (archive, path, decoder))))
             });
-            Ok(batches.boxed())
+            Ok(batches
+                .map(move |batch: Result<_, ArchiveError>| layout.conform(batch?))
+                .boxed())
         });
         groups.collect()
+    }
+
+    /// Returns false if no row of the object has extras. Only the footer is read, which a scan then reuses.
+    ///
+    /// # Errors
+    /// Fails if the object is missing or damaged, or the store stays unavailable.
+    #[boxed]
+    pub async fn may_have_extras(
+        &self,
+        table: TableKind,
+        object: &ArchiveObject,
+    ) -> Result<bool, ArchiveError> {
+        let footer = self.footer(table, object).await?;
+        Ok(ObjectLayout::of_footer(table, footer.metadata()).has_extras)
     }
 
     pub(crate) async fn footer(
@@ -120,7 +140,8 @@ impl Archive {
         let footer = self.decode(path, &mut decoder).await?;
         let footer = footer.ok_or_else(|| ArchiveError::damaged(path, "it has no footer"))?;
         check_file_metadata(path, table, &footer)?;
-        let options = ArrowReaderOptions::new().with_schema(table.schema());
+        let schema = ObjectLayout::of_footer(table, &footer).schema();
+        let options = ArrowReaderOptions::new().with_schema(schema);
         let footer = ArrowReaderMetadata::try_new(Arc::new(footer), options).map_err(damaged)?;
         self.footers.0.insert(object.hash.clone(), footer.clone());
         Ok(footer)

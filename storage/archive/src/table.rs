@@ -11,6 +11,8 @@ use crate::event::columns::{primitive, u32s, u64s};
 
 /// The version of the layout of objects and of the archive's folders.
 pub const FORMAT: u32 = 1;
+/// The last column of `events`, which objects without extras omit.
+pub(crate) const EXTRAS_COLUMN: &str = "extras";
 
 /// One of the archive's tables. Each object holds rows of one table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -185,6 +187,10 @@ pub(crate) fn properties_type() -> DataType {
     DataType::Map(Arc::new(entries), false)
 }
 
+pub(crate) fn extras_field() -> Field {
+    optional(EXTRAS_COLUMN, text_type())
+}
+
 fn event_fields() -> Vec<Field> {
     let mut fields = vec![
         required("site", DataType::UInt64),
@@ -219,6 +225,7 @@ fn event_fields() -> Vec<Field> {
         required("props", properties_type()),
         optional("import_source", text_type()),
         optional("import_line", DataType::UInt64),
+        extras_field(),
     ]);
     fields
 }

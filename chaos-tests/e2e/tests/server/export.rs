@@ -4,10 +4,11 @@ use std::{collections::BTreeMap, process::Output};
 
 use jiff::{SignedDuration, Timestamp, tz::TimeZone};
 use reqwest::{Method, StatusCode};
+use ringtail_proto::wire::v1::SubscribeRequest;
 use serde_json::{Value, json};
 
 use crate::{
-    subscribe::wait_until_archived,
+    subscribe::{read_events, wait_until_archived},
     support::{TestNode, ring::BROWSER},
 };
 
@@ -109,6 +110,83 @@ async fn events_of_a_day_are_exported_as_csv_from_log_and_archive() {
         rows(&export(&["--range", "2020-01-01,2020-12-31"])).len(),
         0
     );
+}
+
+#[tokio::test]
+async fn orders_and_page_details_are_exported_and_streamed_from_log_and_archive() {
+    let node = node_with_site().await;
+    text(node.cli(&["site", "set", SITE, "--currency", "EUR"]));
+    let mut events = [
+        json!({
+            "name": "purchase", "order_id": "-A1", "revenue": {"amount": "25", "currency": "USD", "rate": "0.91"},
+            "items": [{"id": "m", "name": "Mug, \"big\"", "category": "Kitchen", "variant": "blue", "price": "12.5", "quantity": 2}],
+        }),
+        json!({"name": "pageview", "user_id": "ann", "title": "=Größen", "search_term": "mug"}),
+        json!({"name": "engagement", "user_id": "ann", "engaged_ms": 5, "vitals": {"lcp": 1200, "inp": 80, "cls": 0.05}}),
+    ];
+    node.admin(
+        Method::POST,
+        "/api/v1/events",
+        json!({"site": SITE, "events": events}),
+    )
+    .await;
+    events[0]["revenue"]["rate_currency"] = json!("EUR");
+    for (event, flag) in [
+        (0, "trusted"),
+        (0, "anonymous"),
+        (1, "lasting_visitor"),
+        (1, "follows_user"),
+    ] {
+        events[event][flag] = json!(true);
+    }
+    assert_details_are_exported(&node, &events);
+    wait_until_archived(std::slice::from_ref(&node), &node.token(), 3).await;
+    assert_details_are_exported(&node, &events);
+
+    let request = SubscribeRequest {
+        site: SITE.to_owned(),
+        ..SubscribeRequest::default()
+    };
+    let (streamed, _) = read_events(&node, &node.token(), request, 3).await;
+    assert_eq!(
+        (&*streamed[0].order_id, &*streamed[0].items[0].price),
+        ("-A1", "12.5")
+    );
+    assert_eq!(
+        (streamed[0].vitals, streamed[2].vitals.unwrap().cls),
+        (None, Some(0.05))
+    );
+}
+
+fn assert_details_are_exported(node: &TestNode, expected: &[Value]) {
+    let lines = text(node.cli(&["export", "--site", SITE, "--json"]));
+    let rows = rows(&text(node.cli(&["export", "--site", SITE])));
+    assert_eq!((lines.lines().count(), rows.len()), (3, 3));
+    for ((line, row), expected) in lines.lines().zip(&rows).zip(expected) {
+        let line: Value = serde_json::from_str(line).unwrap();
+        for (field, value) in expected.as_object().unwrap() {
+            assert_eq!(line[field], *value, "{field} in {line}");
+        }
+        let time: Timestamp = line["time"].as_str().unwrap().parse().unwrap();
+        assert_eq!(row["time_ms"], time.as_millisecond().to_string());
+    }
+    assert_eq!(rows[0]["items"], expected[0]["items"].to_string());
+    for (row, columns, cells) in [
+        (
+            0,
+            "order_id,rate,rate_currency,trusted,anonymous",
+            "'-A1,0.91,EUR,true,true",
+        ),
+        (
+            1,
+            "title,search_term,lasting_visitor,follows_user,anonymous",
+            "'=Größen,mug,true,true,",
+        ),
+        (2, "lcp,inp,cls,items", "1200,80,0.05,"),
+    ] {
+        let found = Vec::from_iter(columns.split(',').map(|column| &*rows[row][column]));
+        assert_eq!(found.join(","), cells);
+    }
 }
 
 #[tokio::test]

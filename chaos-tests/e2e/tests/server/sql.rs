@@ -7,6 +7,7 @@ mod limits;
 mod numbers;
 mod protocol;
 mod ring;
+mod sales;
 
 use std::time::Instant;
 

@@ -57,7 +57,7 @@ fn site_request(from: Option<From>) -> SubscribeRequest {
 }
 
 /// Reads at least `count_min` events and disconnects. Returns them with the cursor that follows them.
-async fn read_events(
+pub(crate) async fn read_events(
     node: &TestNode,
     token: &str,
     request: SubscribeRequest,

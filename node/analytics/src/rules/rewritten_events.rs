@@ -118,6 +118,10 @@ impl<'a> RewrittenEvents<'a> {
             if event.user_id_plus_one as usize > batch.texts.len() {
                 event.user_id_plus_one = 0;
             }
+            // Invalid extras make an event malformed, so their position must stay invalid.
+            if event.extras_plus_one as usize > batch.texts.len() {
+                event.extras_plus_one = u32::MAX;
+            }
         }
         EventBatch {
             texts: [batch.texts.as_slice(), &self.extra_texts].concat(),

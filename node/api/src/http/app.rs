@@ -42,6 +42,7 @@ pub fn ready_routes(
     let accounts = web::Data::new(services.accounts.clone());
     let setup_checks = web::Data::new(services.setup_checks.clone());
     let quotas = web::Data::new(services.quotas.clone());
+    let rates = web::Data::new(services.rates.clone());
     let reports = web::Data::new(services.reports.clone());
     let realtime = web::Data::new(services.realtime.clone());
     let imports = web::Data::new(services.imports.clone());
@@ -66,6 +67,7 @@ pub fn ready_routes(
             .app_data(accounts.clone())
             .app_data(setup_checks.clone())
             .app_data(quotas.clone())
+            .app_data(rates.clone())
             .app_data(reports.clone())
             .app_data(forecasting.clone())
             .app_data(realtime.clone())

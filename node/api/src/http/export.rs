@@ -20,8 +20,8 @@ use super::{
     subscribe::{NDJSON, document, error_line, event_lines},
 };
 
-/// The CSV columns. Revenue has two: the amount and the currency.
-const COLUMNS: [&str; 31] = [
+/// The CSV columns. New ones go at the end, because clients may read them by position.
+const COLUMNS: [&str; 46] = [
     "time",
     "name",
     "page",
@@ -53,6 +53,21 @@ const COLUMNS: [&str; 31] = [
     "scroll_depth",
     "engaged_ms",
     "id",
+    "order_id",
+    "items",
+    "rate",
+    "rate_currency",
+    "title",
+    "search_term",
+    "lcp",
+    "inp",
+    "cls",
+    "time_ms",
+    "visitor_previous",
+    "lasting_visitor",
+    "follows_user",
+    "trusted",
+    "anonymous",
 ];
 
 pub(super) async fn export(
@@ -113,13 +128,20 @@ fn row(event: &v1::SubscribedEvent, zone: &TimeZone) -> Vec<String> {
         // Not escaped, because a leading minus sign is part of the number.
         "revenue" => revenue.map_or_else(String::new, |revenue| revenue.amount.clone()),
         "currency" => revenue.map_or_else(String::new, |revenue| revenue.currency.clone()),
-        name => match document.get(name) {
-            None => String::new(),
-            Some(Value::String(text)) => escape_formula(text),
-            Some(value) => escape_formula(&value.to_string()),
-        },
+        "time_ms" => event.time_unix_ms.to_string(),
+        "rate" | "rate_currency" => cell_text(document.get("revenue").and_then(|it| it.get(name))),
+        "lcp" | "inp" | "cls" => cell_text(document.get("vitals").and_then(|it| it.get(name))),
+        name => cell_text(document.get(name)),
     };
     COLUMNS.into_iter().map(cell).collect()
+}
+
+fn cell_text(value: Option<&Value>) -> String {
+    match value {
+        None => String::new(),
+        Some(Value::String(text)) => escape_formula(text),
+        Some(value) => escape_formula(&value.to_string()),
+    }
 }
 
 /// Formats a local time as reports do, in a form that spreadsheets recognize.
@@ -144,6 +166,7 @@ mod tests {
             revenue: Some(v1::Revenue {
                 amount: "-5.5".to_owned(),
                 currency: "EUR".to_owned(),
+                rate: String::new(),
             }),
             time_unix_ms: 1_797_781_412_086,
             engaged_ms: 1_500,

@@ -6,14 +6,14 @@ use actix_web::{
     middleware::{DefaultHeaders, from_fn},
     web,
 };
-use ringtail_api_model::{AccessPolicy, ApiRoute};
+use ringtail_api_model::{AccessPolicy, ApiRoute, RATES_FILE_BYTES_MAX, TOTALS_FILE_BYTES_MAX};
 use ringtail_metadata::{Annotation, Segment, SharedLink};
 
 use super::{
     accounts, archive, assets, authorization::authorize, backups, erasures, events, export,
-    forecasts, health, imports, json_config, keys, links, middleware::run_to_completion, query,
-    quotas, records, reprocess, ring, session, sign_in, sites, sso, status, subscribe, teams,
-    users,
+    forecasts, health, imported_totals, imports, json_config, keys, links,
+    middleware::run_to_completion, query, quotas, rates, records, reprocess, ring, session,
+    sign_in, sites, sso, status, subscribe, teams, users,
 };
 
 /// The size limit of a request that contains a rule file.
@@ -92,9 +92,11 @@ fn register_route(config: &mut web::ServiceConfig, route: ApiRoute, mut handler:
     let resource = resource.guard(guard::Method(method)).route(handler);
     config.service(match route {
         ApiRoute::StartReprocess => resource.app_data(json_config(RULES_JSON_BYTES_MAX)),
-        ApiRoute::ImportLines => {
+        ApiRoute::ImportLines | ApiRoute::ImportEvents => {
             resource.app_data(web::PayloadConfig::new(imports::CHUNK_BYTES_MAX))
         }
+        ApiRoute::LoadRates => resource.app_data(web::PayloadConfig::new(RATES_FILE_BYTES_MAX)),
+        ApiRoute::ImportTotals => resource.app_data(web::PayloadConfig::new(TOTALS_FILE_BYTES_MAX)),
         _ => resource,
     });
 }
@@ -141,6 +143,8 @@ fn handler(route: ApiRoute) -> Option<Route> {
         ApiRoute::GetDefaultQuota | ApiRoute::GetQuota => web::to(quotas::show),
         ApiRoute::ChangeDefaultQuota | ApiRoute::ChangeQuota => web::to(quotas::change),
         ApiRoute::GetUsage => web::to(quotas::usage),
+        ApiRoute::GetRates => web::to(rates::status),
+        ApiRoute::LoadRates => web::to(rates::load),
         ApiRoute::ListGoals => web::to(sites::goals),
         ApiRoute::AddGoal => web::to(sites::add_goal),
         ApiRoute::RemoveGoal => web::to(sites::remove_goal),
@@ -210,7 +214,11 @@ fn handler(route: ApiRoute) -> Option<Route> {
         }
         ApiRoute::StartImport => web::to(imports::start),
         ApiRoute::ImportLines => web::to(imports::lines),
+        ApiRoute::ImportTotals => web::to(imported_totals::import),
         ApiRoute::FinishImport => web::to(imports::finish),
+        ApiRoute::ImportEvents => web::to(imports::events),
+        ApiRoute::ListImports => web::to(imports::list),
+        ApiRoute::UndoImport => web::to(imports::undo),
         ApiRoute::GetGenerations => web::to(reprocess::show),
         ApiRoute::StartReprocess => web::to(reprocess::begin),
         ApiRoute::DiffGenerations => web::to(reprocess::difference),

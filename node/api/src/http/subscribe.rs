@@ -3,7 +3,10 @@
 use actix_web::{HttpResponse, web};
 use bytes::Bytes;
 use futures::StreamExt as _;
-use ringtail_api_model::{ApiTime, CursorLine, EventLine, RevenueDocument, SubscribeParameters};
+use ringtail_api_model::{
+    ApiTime, CursorLine, EventLine, ItemDocument, RevenueDocument, SubscribeParameters,
+    VitalsDocument,
+};
 use ringtail_proto::wire::v1;
 use ringtail_services::{
     ApiError,
@@ -86,7 +89,7 @@ pub(super) fn document(event: &v1::SubscribedEvent) -> EventLine {
         id: hex::encode(&event.id),
         time: ApiTime(event.time_unix_ms),
         received: ApiTime(event.received_unix_ms),
-        visitor: format!("{:016x}", event.visitor),
+        visitor: hash_text(event.visitor),
         interactive: event.interactive,
         site: event.site,
         verdict: event.verdict,
@@ -119,6 +122,37 @@ pub(super) fn document(event: &v1::SubscribedEvent) -> EventLine {
         revenue: event.revenue.map(|revenue| RevenueDocument {
             amount: revenue.amount,
             currency: revenue.currency,
+            rate: revenue.rate,
+            rate_currency: event.rate_currency,
         }),
+        order_id: event.order_id,
+        items: event.items.into_iter().map(item_document).collect(),
+        title: event.title,
+        search_term: event.search_term,
+        vitals: event.vitals.map(|vitals| VitalsDocument {
+            lcp: vitals.lcp.map(|ms| ms as u32),
+            inp: vitals.inp.map(|ms| ms as u32),
+            cls: vitals.cls,
+        }),
+        visitor_previous: event.visitor_previous.map(hash_text).unwrap_or_default(),
+        lasting_visitor: event.lasting_visitor,
+        follows_user: event.follows_user,
+        trusted: event.trusted,
+        anonymous: event.anonymous,
+    }
+}
+
+fn hash_text(visitor: u64) -> String {
+    format!("{visitor:016x}")
+}
+
+fn item_document(item: v1::Item) -> ItemDocument {
+    ItemDocument {
+        id: item.id,
+        name: item.name,
+        category: item.category,
+        variant: item.variant,
+        price: item.price,
+        quantity: item.quantity.unwrap_or(1),
     }
 }

@@ -46,10 +46,12 @@ impl ReportForwarder {
             let message = format!("{FORWARDED_MAX} reports are already waiting for other nodes");
             FailoverError::Fatal(ApiError::new(ErrorKind::Overloaded, message))
         })?;
+        let currency = query.site.currency.as_ref();
         let request = peer::ReportRequest {
             site: query.site.id.0,
             domain: query.site.domain.clone(),
             timezone: query.site.timezone.clone(),
+            currency: currency.map_or_else(String::new, |currency| currency.code.to_string()),
             request: body.clone(),
             seen: Some(to_wire(query.read_position)),
             now_ms: query.now.0,

@@ -163,7 +163,6 @@ impl SubscriptionReader {
         let Some(slice) = &self.slice else { return };
         let site = slice.events().map(|events| SiteId(events.site));
         let site = site.and_then(|site| self.metadata_view.site(site));
-        let domain = site.as_ref().map_or("", |site| site.domain.as_str());
         for (offset, code) in slice.codes.iter().enumerate() {
             let position = slice.position(offset);
             let is_included = self.includes_uncounted || event::is_counted(*code);
@@ -173,7 +172,7 @@ impl SubscriptionReader {
             if batch.is_full() {
                 return;
             }
-            if let Some(event) = event::to_subscribed_event(domain, slice, offset) {
+            if let Some(event) = event::to_subscribed_event(site.as_deref(), slice, offset) {
                 batch.add(event);
             }
             self.position = position;

@@ -1,19 +1,25 @@
 //! Conversion of stored events to the format that subscribers receive.
 
 use bytes::Bytes;
+use jiff::{Timestamp, tz::TimeZone};
 use ringtail_history::StreamSlice;
+use ringtail_metadata::Site;
 use ringtail_proto::{
-    Verdict,
+    EventExtras, EventFlags, EventItem, Verdict,
     stored::{Acquisition, Client, EventBatch, Place, Revenue, StoredEvent},
     wire::v1,
 };
 
+use crate::decimal::format_decimal;
+
+const AMOUNT_DECIMALS: u32 = 6;
+const RATE_DECIMALS: u32 = 9;
 /// How far an event's time may be ahead of its receipt. Beyond that, the receipt time is used, as in reports.
 const AHEAD_MS_MAX: i64 = 60_000;
 
-/// Converts the event at `offset` in a slice, or returns `None` if there is none.
+/// Converts the event at `offset` in a slice, or returns `None` if there is none. A deleted site is `None`.
 pub(super) fn to_subscribed_event(
-    domain: &str,
+    site: Option<&Site>,
     slice: &StreamSlice,
     offset: usize,
 ) -> Option<v1::SubscribedEvent> {
@@ -25,8 +31,9 @@ pub(super) fn to_subscribed_event(
     let geo = batch.places.get(event.place as usize);
     let acquisition = batch.acquisitions.get(event.acquisition as usize);
     let user_id = event.user_id_plus_one.checked_sub(1);
+    let flags = EventFlags(event.flags);
     let mut subscribed = v1::SubscribedEvent {
-        site: domain.to_owned(),
+        site: site.map(|site| site.domain.to_string()).unwrap_or_default(),
         id: [event.id_high.to_be_bytes(), event.id_low.to_be_bytes()].concat(),
         verdict: verdict.to_owned(),
         drop_reason: drop_reason.to_owned(),
@@ -41,7 +48,9 @@ pub(super) fn to_subscribed_event(
         user_id: user_id.map(|index| text(batch, index)).unwrap_or_default(),
         page: text(batch, event.page),
         hostname: text(batch, event.hostname),
-        interactive: event.flags & ringtail_proto::EventFlags::NOT_INTERACTIVE == 0,
+        interactive: flags.is_interactive(),
+        lasting_visitor: flags.has_lasting_visitor(),
+        follows_user: flags.follows_user(),
         scroll_depth: event.scroll_depth_plus_one.checked_sub(1),
         engaged_ms: event.engaged_ms,
         props: properties(batch, event),
@@ -56,6 +65,19 @@ pub(super) fn to_subscribed_event(
     }
     if let Some(acquisition) = acquisition {
         subscribed = with_acquisition(subscribed, acquisition);
+    }
+    if let Some(extras) = extras(batch, event) {
+        subscribed = with_extras(subscribed, extras);
+    }
+    // An import needs the previous hash to continue a visit. At other times it would only link a visitor across days.
+    if let Some(site) = site.filter(|_| event.visitor_previous != 0)
+        && is_near_midnight(
+            subscribed.time_unix_ms,
+            &site.timezone,
+            site.settings.visit_timeout_minutes,
+        )
+    {
+        subscribed.visitor_previous = Some(event.visitor_previous);
     }
     Some(subscribed)
 }
@@ -134,25 +156,65 @@ fn with_acquisition(event: v1::SubscribedEvent, acquisition: &Acquisition) -> v1
     }
 }
 
-fn revenue(revenue: &Revenue) -> v1::Revenue {
-    v1::Revenue {
-        amount: amount(revenue.amount_micros),
-        currency: lossy_string(&revenue.currency),
+fn with_extras(mut event: v1::SubscribedEvent, extras: EventExtras) -> v1::SubscribedEvent {
+    if let Some((revenue, rate)) = event.revenue.as_mut().zip(extras.rate) {
+        revenue.rate = format_decimal(rate.nanos, RATE_DECIMALS);
+        event.rate_currency = rate.currency;
+    }
+    let vitals = v1::Vitals {
+        lcp: extras.lcp_ms.map(f64::from),
+        inp: extras.inp_ms.map(f64::from),
+        cls: extras.cls_thousandths.map(|shift| f64::from(shift) / 1e3),
+    };
+    v1::SubscribedEvent {
+        order_id: extras.order_id,
+        items: extras.items.into_iter().map(item).collect(),
+        title: extras.title,
+        search_term: extras.search_term,
+        vitals: (vitals != v1::Vitals::default()).then_some(vitals),
+        trusted: extras.trusted,
+        anonymous: extras.anonymous,
+        ..event
     }
 }
 
-/// Formats millionths as a decimal number without trailing zeros.
-fn amount(micros: i64) -> String {
-    let sign = if micros < 0 { "-" } else { "" };
-    let (whole, rest) = (
-        micros.unsigned_abs() / 1_000_000,
-        micros.unsigned_abs() % 1_000_000,
-    );
-    let decimals = format!("{rest:06}");
-    match decimals.trim_end_matches('0') {
-        "" => format!("{sign}{whole}"),
-        decimals => format!("{sign}{whole}.{decimals}"),
+fn extras(batch: &EventBatch, event: &StoredEvent) -> Option<EventExtras> {
+    let position = event.extras_plus_one.checked_sub(1)?;
+    EventExtras::decode(batch.texts.get(position as usize)?)
+}
+
+fn item(item: EventItem) -> v1::Item {
+    let price = item
+        .price_micros
+        .map(|micros| format_decimal(micros, AMOUNT_DECIMALS));
+    v1::Item {
+        id: item.id,
+        name: item.name,
+        category: item.category,
+        variant: item.variant,
+        price: price.unwrap_or_default(),
+        quantity: Some(item.quantity),
     }
+}
+
+fn revenue(revenue: &Revenue) -> v1::Revenue {
+    v1::Revenue {
+        amount: format_decimal(revenue.amount_micros, AMOUNT_DECIMALS),
+        currency: lossy_string(&revenue.currency),
+        rate: String::new(),
+    }
+}
+
+/// Returns true if an event at this time can continue a visit of the previous day.
+fn is_near_midnight(time_ms: i64, timezone: &str, timeout_minutes: u16) -> bool {
+    let zone = TimeZone::get(timezone).unwrap_or(TimeZone::UTC);
+    let day = |ms| {
+        Some(
+            zone.to_datetime(Timestamp::from_millisecond(ms).ok()?)
+                .date(),
+        )
+    };
+    day(time_ms) != day(time_ms.saturating_sub(i64::from(timeout_minutes) * 60_000))
 }
 
 #[cfg(test)]
@@ -160,14 +222,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn amounts_are_decimal_numbers() {
-        for (micros, expected) in [
-            (0, "0"),
-            (12_500_000, "12.5"),
-            (-1, "-0.000001"),
-            (i64::MIN, "-9223372036854.775808"),
+    fn only_the_visit_timeout_after_local_midnight_is_near_midnight() {
+        for (time, expected) in [
+            ("23:59", false),
+            ("00:00", true),
+            ("00:29", true),
+            ("00:30", false),
+            ("05:31", false),
         ] {
-            assert_eq!(amount(micros), expected);
+            let instant: Timestamp = format!("2026-03-04T{time}+05:30").parse().unwrap();
+            assert_eq!(
+                is_near_midnight(instant.as_millisecond(), "Asia/Kolkata", 30),
+                expected,
+                "{time}"
+            );
         }
     }
 }

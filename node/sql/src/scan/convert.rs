@@ -20,7 +20,7 @@ use ringtail_analytics::{DAY_MS, FoundVisit};
 use ringtail_proto::SiteId;
 use uuid::Uuid;
 
-use super::{GroupScan, visit_columns};
+use super::{GroupScan, extras, visit_columns};
 use crate::{
     error::{Result, SqlError, SqlErrorKind},
     tables::columns::{Column, ColumnSource},
@@ -119,6 +119,8 @@ impl GroupScan {
                 Arc::new(ids.collect::<StringViewArray>())
             }
             ColumnSource::Properties => Arc::new(properties(stored)),
+            ColumnSource::Extra(field) => Arc::new(extras::texts(stored, field)),
+            ColumnSource::Amount => Arc::clone(stored),
             ColumnSource::Visit(column) => visit_columns::values(column, visits),
         })
     }

@@ -11,18 +11,18 @@ use std::{
 
 use datafusion::arrow::{array::RecordBatch, buffer::BooleanBuffer};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use ringtail_analytics::CompiledRules;
+use ringtail_analytics::{CompiledRules, FirstCopies};
 use ringtail_archive::{Archive, EntryHead, TableKind, event_rows};
 use ringtail_history::{EventPosition, EventStream, StreamItem, StreamSlice, StreamSource};
 use ringtail_partition::ArchiveManifest;
-use ringtail_proto::{DropReason, LogIndex, SiteId, Verdict, stored::EventBatch};
+use ringtail_proto::{DropReason, EventFlags, LogIndex, SiteId, Verdict, stored::EventBatch};
 use tokio::time::Instant;
 
-use super::{Chunk, Chunks, GroupScan, convert};
+use super::{Chunk, Chunks, GroupScan, convert, roles};
 use crate::error::{Result, SqlErrorKind, unavailable};
 
 /// The columns that determine whether a row is included.
-const FILTER_COLUMNS: [&str; 3] = ["site", "verdict", "name"];
+const FILTER_COLUMNS: [&str; 5] = ["site", "verdict", "name", "flags", "user_id"];
 /// The number of log events per batch.
 const EVENTS_PER_BATCH: usize = 8 << 10;
 /// After this time the event stream reports its position. No events are lost when it does.
@@ -61,7 +61,11 @@ pub(super) fn chunks(scan: &Arc<GroupScan>) -> Result<Chunks> {
         None,
     )));
     let objects = scan.objects(&manifest, TableKind::Events, scan.times.0);
-    let archived = objects.chunks(&archive, &scan.archive_columns(&FILTER_COLUMNS));
+    let archived = objects.chunks(
+        &archive,
+        &scan.archive_columns(&FILTER_COLUMNS),
+        roles::order_columns(scan),
+    );
     let (scan, sites) = (Arc::clone(scan), Arc::new(unmodified_sites));
     let archived = archived.map_ok(move |chunk| {
         let (scan, sites) = (Arc::clone(&scan), Arc::clone(&sites));
@@ -118,8 +122,9 @@ async fn counted_rows(
     let is_counted = convert::mask(batch, "verdict", |it| it == "accepted" || it == "late")?;
     let is_event = convert::mask(batch, "name", |name| name != "engagement")?;
     let is_selected: BooleanBuffer = convert::site_mask(batch, |site| sites.contains(&site))?;
-    scan.convert(batch, &(&is_counted & &is_event) & &is_selected)
-        .await
+    let (batch, selected) =
+        roles::apply(scan, batch, &(&is_counted & &is_event) & &is_selected).await?;
+    scan.convert(&batch, selected).await
 }
 
 /// Reads an event stream up to the group's applied index at the start of the scan.
@@ -131,6 +136,7 @@ struct EventStreamReader {
     /// The ids of events that were dropped on arrival but are counted under the rules. They were never checked for
     /// duplicates.
     recovered: HashSet<(u64, u64)>,
+    first_copies: FirstCopies,
 }
 
 impl EventStreamReader {
@@ -146,6 +152,7 @@ impl EventStreamReader {
             sites,
             rules,
             recovered: HashSet::new(),
+            first_copies: FirstCopies::default(),
         };
         let batches = stream::try_unfold(reader, |mut reader| async {
             Ok(reader.next().await?.map(|batch| (batch, reader)))
@@ -213,6 +220,14 @@ impl EventStreamReader {
             .map(|((_, (before, code)), after)| {
                 let id = (after.id_high, after.id_low);
                 match (before.dropped, after.dropped) {
+                    (0, 0)
+                        if EventFlags(after.flags).names_line()
+                            && rules.excludes_imports()
+                            && self.first_copies.insert(after.id())
+                            && *code == Verdict::Duplicate.code() =>
+                    {
+                        Verdict::Accepted.code()
+                    }
                     (0, 0) => *code,
                     (_, 0) if original.import.is_some() || self.recovered.insert(id) => {
                         Verdict::Accepted.code()

@@ -79,7 +79,7 @@ impl ExecutionPlan for ScanExec {
         Ok(self)
     }
 
-    /// Returns rough estimates that only express that both tables are large and that there are more events than visits.
+    /// Returns rough estimates that only express that the tables are large and how their sizes compare.
     /// A join then keeps the smaller side in memory.
     fn statistics_from_inputs(
         &self,
@@ -89,6 +89,8 @@ impl ExecutionPlan for ScanExec {
         let rows_per_site = match self.scan.rowset {
             Rowset::Events => 5_000_000,
             Rowset::Visits => 1_000_000,
+            Rowset::Items => 400_000,
+            Rowset::Orders => 200_000,
         };
         let sites: usize = self.scan.sites.values().map(Vec::len).sum();
         let rows = Precision::Inexact(rows_per_site * sites.max(1));

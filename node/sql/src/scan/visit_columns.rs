@@ -4,8 +4,7 @@ use std::sync::Arc;
 
 use datafusion::arrow::array::{ArrayRef, Int64Array, StringViewArray};
 use quick_cache::{Weighter, sync::Cache};
-use ringtail_analytics::{FoundVisit, HourVisits, SiteView, VisitFinder};
-use ringtail_partition::ViewAt;
+use ringtail_analytics::{FoundVisit, HourVisits, VisitFinder};
 use ringtail_proto::{Acquisition, HourStart, SiteId, Text, UnixMillis, VisitorId};
 
 use super::{GroupScan, convert::site_runs};
@@ -56,9 +55,7 @@ impl GroupScan {
             sources.any(|it| matches!(it, ColumnSource::Visit(VisitColumn::Revenue(_))));
         let mut keys = visitors.iter().zip(times);
         for (site, rows) in site_runs(sites) {
-            let serving = self.ring().metadata.serving(site);
-            let snapshot = self.ring().partitions.view(serving).await;
-            let snapshot: ViewAt<SiteView> = snapshot.map_err(unavailable)?;
+            let snapshot = self.snapshot(site).await?;
             let mut finder = VisitFinder::new(&snapshot.view, |hour| {
                 let read = || snapshot.view.hour_visits(hour, &snapshot.reader);
                 let cache = &self.hour_visits.0;

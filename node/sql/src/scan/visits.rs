@@ -177,7 +177,9 @@ async fn read_archive(
     }
     let objects = scan.objects(&manifest, TableKind::Visits, first_hour(&scan).0);
     let mut newest = NewestIndexes::new();
-    let mut versions = objects.chunks(&archive, &VERSION_COLUMNS).try_flatten();
+    let mut versions = objects
+        .chunks(&archive, &VERSION_COLUMNS, &[])
+        .try_flatten();
     while let Some(batch) = versions.try_next().await? {
         for_each_run(&batch, |hour @ (site, generation, start), index, _| {
             let is_archived = local_hours.get(&SiteId(site)).is_some_and(|local_hours| {
@@ -195,14 +197,16 @@ async fn read_archive(
     }
     let newest = Arc::new(newest);
     let columns = scan.archive_columns(&[VERSION_COLUMNS.as_slice(), &[START_COLUMN]].concat());
-    let chunks = objects.chunks(&archive, &columns).map_ok(move |chunk| {
-        let (scan, newest) = (Arc::clone(&scan), Arc::clone(&newest));
-        let current = chunk.and_then(move |batch| {
-            let (scan, selected) = (Arc::clone(&scan), current_rows(&newest, &batch));
-            async move { scan.convert(&batch, selected?).await }
+    let chunks = objects
+        .chunks(&archive, &columns, &[])
+        .map_ok(move |chunk| {
+            let (scan, newest) = (Arc::clone(&scan), Arc::clone(&newest));
+            let current = chunk.and_then(move |batch| {
+                let (scan, selected) = (Arc::clone(&scan), current_rows(&newest, &batch));
+                async move { scan.convert(&batch, selected?).await }
+            });
+            current.boxed()
         });
-        current.boxed()
-    });
     Ok(chunks.boxed())
 }
 

@@ -1,4 +1,5 @@
-//! The columns of `events` and `visits`, and the archive columns that they are derived from.
+//! The columns of the scanned tables, and the archive columns that they are derived from. Orders and items come from
+//! the sites' state, which is first converted to columns like those of the archive.
 
 use std::sync::Arc;
 
@@ -12,6 +13,8 @@ use super::revenue::RevenueColumn;
 pub(crate) enum Rowset {
     Events,
     Visits,
+    Orders,
+    Items,
 }
 
 pub(crate) struct Column {
@@ -41,7 +44,11 @@ pub(crate) enum ColumnSource {
     Flag,
     /// Millionths of a currency unit.
     Money,
+    /// A decimal that already has the type of a sum of money.
+    Amount,
     Properties,
+    /// The JSON object of extras, of which the named text field is read.
+    Extra(&'static str),
     /// Unix milliseconds, which identify a visit together with the site and the visitor.
     Visit(VisitColumn),
 }
@@ -66,6 +73,14 @@ const fn column(name: &'static str, archive_name: &'static str, source: ColumnSo
 
 const fn text(name: &'static str) -> Column {
     column(name, name, ColumnSource::Text)
+}
+
+const fn extra(name: &'static str) -> Column {
+    column(name, "extras", ColumnSource::Extra(name))
+}
+
+const fn amount(name: &'static str) -> Column {
+    column(name, name, ColumnSource::Amount)
 }
 
 const fn visit_revenue(part: RevenueColumn) -> Column {
@@ -106,6 +121,9 @@ static EVENTS: &[Column] = with_attributes![
     column("visit_source", "time_ms", ColumnSource::Visit(VisitColumn::Source)),
     column("visit_channel", "time_ms", ColumnSource::Visit(VisitColumn::Channel)),
     column("visit_campaign", "time_ms", ColumnSource::Visit(VisitColumn::Campaign)),
+    extra("order_id"),
+    extra("title"),
+    extra("search_term"),
 ];
 
 static VISITS: &[Column] = with_attributes![
@@ -126,11 +144,54 @@ static VISITS: &[Column] = with_attributes![
     visit_revenue(RevenueColumn::ByCurrency),
 ];
 
+/// Lists the columns of `orders` or `items`, between those that identify the order and those of its visit.
+macro_rules! with_order {
+    ($($own:expr,)*) => {
+        &[
+            column("site", "site", ColumnSource::Site),
+            column("time", "time_ms", ColumnSource::Instant),
+            column("day", "time_ms", ColumnSource::Day),
+            text("order_id"),
+            column("visitor", "visitor", ColumnSource::Hash),
+            text("user_id"),
+            $($own,)*
+            column("visit_id", "origin_ms", ColumnSource::Visit(VisitColumn::Id)),
+            column("visit_source", "origin_ms", ColumnSource::Visit(VisitColumn::Source)),
+            column("visit_channel", "origin_ms", ColumnSource::Visit(VisitColumn::Channel)),
+            column("visit_campaign", "origin_ms", ColumnSource::Visit(VisitColumn::Campaign)),
+        ]
+    };
+}
+
+static ORDERS: &[Column] = with_order![
+    amount("amount"),
+    text("currency"),
+    amount("gross_revenue"),
+    amount("refunds"),
+    amount("net_revenue"),
+    text("revenue_currency"),
+    column("item_quantity", "quantity", ColumnSource::Count),
+];
+
+static ITEMS: &[Column] = with_order![
+    text("id"),
+    text("name"),
+    text("category"),
+    text("variant"),
+    column("price", "amount", ColumnSource::Amount),
+    text("currency"),
+    column("quantity", "quantity", ColumnSource::Count),
+    column("item_revenue", "gross_revenue", ColumnSource::Amount),
+    text("revenue_currency"),
+];
+
 impl Rowset {
     pub(crate) const fn name(self) -> &'static str {
         match self {
             Self::Events => "events",
             Self::Visits => "visits",
+            Self::Orders => "orders",
+            Self::Items => "items",
         }
     }
 
@@ -138,6 +199,8 @@ impl Rowset {
         match self {
             Self::Events => EVENTS,
             Self::Visits => VISITS,
+            Self::Orders => ORDERS,
+            Self::Items => ITEMS,
         }
     }
 }
@@ -155,13 +218,16 @@ pub(crate) fn schema<'a>(
     let fields = columns.into_iter().map(|column| {
         let (data_type, is_nullable) = match column.source {
             ColumnSource::Site | ColumnSource::Id => (DataType::Utf8View, false),
-            ColumnSource::Text | ColumnSource::Properties => (DataType::Utf8View, true),
+            ColumnSource::Text | ColumnSource::Properties | ColumnSource::Extra(_) => {
+                (DataType::Utf8View, true)
+            }
             ColumnSource::Instant => (instant(zone), false),
             ColumnSource::Day => (DataType::Date32, false),
             ColumnSource::Hash | ColumnSource::Count => (DataType::Int64, false),
             ColumnSource::Seconds => (DataType::Float64, false),
             ColumnSource::Flag => (DataType::Boolean, false),
             ColumnSource::Money => (DataType::Decimal128(19, 6), true),
+            ColumnSource::Amount => (RevenueColumn::Amount.data_type(), true),
             ColumnSource::Visit(VisitColumn::Id) => (DataType::Int64, true),
             ColumnSource::Visit(VisitColumn::Revenue(part)) => (part.data_type(), true),
             ColumnSource::Visit(_) => (DataType::Utf8View, true),

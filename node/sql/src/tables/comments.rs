@@ -17,6 +17,8 @@ fn comment(table: &str, column: &str) -> Option<&'static str> {
     let own = match table {
         "events" => of_events(column),
         "visits" => of_visits(column),
+        "orders" => of_orders(column),
+        "items" => of_items(column).or_else(|| of_orders(column)),
         "metrics" => of_metrics(column),
         _ => of_sites(column),
     };
@@ -34,6 +36,11 @@ fn of_events(column: &str) -> Option<&'static str> {
         "props" => "The custom properties as JSON. Read one with props ->> 'name'.",
         "user_id" => "The user id that was sent with the event.",
         "id" => "The id of the event.",
+        "order_id" => {
+            "The order id that was sent with the event. Further copies of an order have no revenue."
+        }
+        "title" => "The title of the page.",
+        "search_term" => "The term of a site search.",
         "source" | "channel" | "referrer" | "utm_source" | "utm_medium" | "utm_campaign"
         | "utm_content" | "utm_term" => {
             "The event's own value, which usually only the first event of a visit has. Group by visit_source, \
@@ -66,6 +73,45 @@ fn of_visits(column: &str) -> Option<&'static str> {
     })
 }
 
+fn of_orders(column: &str) -> Option<&'static str> {
+    Some(match column {
+        "time" => "The time of the order's earliest copy.",
+        "order_id" => "The shop's id of the order, which is unique within the site.",
+        "user_id" => "The user id that was sent with the order.",
+        "amount" => "The amount as it was sent. Sum it per currency.",
+        "currency" => "The ISO 4217 code of the currency in which the order was sent.",
+        "gross_revenue" => "The amount after conversion. Sum it per revenue_currency.",
+        "refunds" => {
+            "All refunds of the order, or NULL if one has no rate to revenue_currency. Sum it per revenue_currency."
+        }
+        "net_revenue" => "The gross_revenue minus the refunds. Sum it per revenue_currency.",
+        "revenue_currency" => {
+            "The site's reporting currency, or the order's own currency if there is no rate."
+        }
+        "item_quantity" => "The number of units in the order. May be summed.",
+        "visit_id" => return of_events(column),
+        "visit_source" => "The source of the order's visit, as in reports. NULL is direct traffic.",
+        "visit_channel" => "The channel of the order's visit, as in reports.",
+        "visit_campaign" => "The utm_campaign of the order's visit, as in reports.",
+        _ => return None,
+    })
+}
+
+fn of_items(column: &str) -> Option<&'static str> {
+    Some(match column {
+        "id" => "The shop's id of the product.",
+        "name" => "The name of the product.",
+        "category" => "The category of the product.",
+        "variant" => "The variant of the product, such as a size.",
+        "price" => "The price of one unit as it was sent. Do not sum.",
+        "quantity" => "The number of units, before refunds. May be summed.",
+        "item_revenue" => {
+            "The converted price of all units, before refunds. Sum it per revenue_currency."
+        }
+        _ => return None,
+    })
+}
+
 fn of_metrics(column: &str) -> Option<&'static str> {
     Some(match column {
         "visitors" => {
@@ -79,6 +125,15 @@ fn of_metrics(column: &str) -> Option<&'static str> {
         "views_per_visit" => "Do not sum or average. Use sum(visit_pageviews) / sum(visits).",
         "bounce_rate" => "Do not sum or average. Use 100 * sum(bounces) / sum(visits).",
         "visit_duration" => "Do not sum or average. Use sum(total_visit_duration) / sum(visits).",
+        "orders" => "The orders of the day, or NULL after the site's retention. May be summed.",
+        "item_quantity" => "The units in the orders of the day. May be summed.",
+        "gross_revenue" => {
+            "The converted amount of the day's orders. Sum it per currency. It is NULL if several currencies remain."
+        }
+        "gross_revenue_currency" => {
+            "The ISO 4217 code of gross_revenue, or several codes separated by commas."
+        }
+        "gross_revenue_by_currency" => "The gross revenue per currency as JSON.",
         "is_exact" => "False if the visitors are estimated or the replica was behind.",
         "bounces" => "The bounced visits that start on the day. May be summed.",
         "visit_pageviews" => "The page views of the visits that start on the day. May be summed.",

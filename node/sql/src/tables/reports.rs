@@ -1,5 +1,7 @@
 //! The `metrics` table and the `report` function, which return results of the report engine as rows.
 
+mod sales;
+
 use std::{fmt, sync::Arc};
 
 use datafusion::{
@@ -41,7 +43,7 @@ const METRICS: [&str; 8] = [
 ];
 /// The metrics after that column, which are the numerators of the means.
 const NUMERATORS: [&str; 3] = ["bounces", "visit_pageviews", "total_visit_duration"];
-const INTEGER_METRICS: [&str; 7] = [
+const INTEGER_METRICS: [&str; 10] = [
     "visitors",
     "visits",
     "pageviews",
@@ -49,6 +51,9 @@ const INTEGER_METRICS: [&str; 7] = [
     "engaged_visits",
     "bounces",
     "visit_pageviews",
+    "users",
+    "orders",
+    "item_quantity",
 ];
 const TOTAL_REVENUE: &str = "total_revenue";
 const MONEY_METRICS: [&str; 2] = [TOTAL_REVENUE, "average_revenue"];
@@ -70,6 +75,8 @@ pub(super) struct Report {
     site: String,
     range: Value,
     metrics: Vec<String>,
+    /// The sales metrics of the `metrics` table, whose values follow those of `metrics`.
+    daily_sales: Vec<String>,
     dimensions: Vec<String>,
     filters: Value,
 }
@@ -91,6 +98,7 @@ struct ReportMeta {
     is_exact: bool,
     is_fresh: bool,
     timezone: String,
+    expired_before: Option<String>,
 }
 
 pub(super) fn metrics_schema() -> SchemaRef {
@@ -102,7 +110,12 @@ pub(super) fn metrics_schema() -> SchemaRef {
     fields.push(exact_field());
     fields.extend(NUMERATORS.map(metric_field));
     fields.extend(RevenueColumn::ALL.map(|part| Field::new(part.name(), part.data_type(), true)));
+    fields.extend(sales::DAILY_METRICS.into_iter().flat_map(metric_fields));
     Arc::new(Schema::new(fields))
+}
+
+fn metric_fields(metric: &str) -> Vec<Field> {
+    sales::money_fields(metric).map_or_else(|| vec![metric_field(metric)], Vec::from)
 }
 
 fn metric_field(metric: &str) -> Field {
@@ -117,9 +130,15 @@ fn exact_field() -> Field {
 }
 
 /// Returns the column name of a dimension, such as `source` for `visit:source` and `day` for `time:day`.
-fn column_of(dimension: &str) -> &str {
+fn column_of(dimension: &str) -> String {
+    // The prefix keeps `item:name` apart from `event:name`.
+    if let Some(field) = dimension.strip_prefix("item:") {
+        return format!("item_{field}");
+    }
     let property = dimension.strip_prefix("event:props:");
-    property.unwrap_or_else(|| dimension.rsplit(':').next().unwrap_or(dimension))
+    property
+        .unwrap_or_else(|| dimension.rsplit(':').next().unwrap_or(dimension))
+        .to_owned()
 }
 
 /// Returns a row for each site and day with events.
@@ -136,11 +155,18 @@ pub(super) async fn metrics(
     let has_revenue = RevenueColumn::ALL.iter().any(|it| is_selected(it.name()));
     let requested = requested.chain(has_revenue.then_some(TOTAL_REVENUE));
     let metrics: Vec<String> = requested.map(str::to_owned).collect();
+    let mut daily_sales = sales::DAILY_METRICS.map(str::to_owned).to_vec();
+    daily_sales.retain(|metric| {
+        metric_fields(metric)
+            .iter()
+            .any(|it| is_selected(it.name()))
+    });
     let reports = sites.iter().filter_map(|site| {
         let report = Report {
             site: site.domain.to_string(),
             range: date_range(times, &site.timezone)?,
             metrics: metrics.clone(),
+            daily_sales: daily_sales.clone(),
             dimensions: vec!["time:day".to_owned()],
             filters: json!([]),
         };
@@ -205,26 +231,10 @@ impl Report {
         reader: TableReader,
         schema: SchemaRef,
     ) -> Result<Vec<RecordBatch>> {
-        // Paginate by dimension values, because new events change the order by metrics.
-        let order: Vec<_> = self
-            .dimensions
-            .iter()
-            .map(|it| json!([it, "asc"]))
-            .collect();
         let mut batches = Vec::new();
         for offset in (0..).step_by(PAGE_ROWS) {
-            let query = json!({
-                "site_id": self.site,
-                "date_range": self.range,
-                "metrics": self.metrics,
-                "dimensions": self.dimensions,
-                "filters": self.filters,
-                "order_by": (!order.is_empty()).then_some(&order),
-                "pagination": {"limit": PAGE_ROWS, "offset": offset},
-            });
-            let response = reader.caller.report(query.to_string().into()).await?;
-            let response: ReportResponse =
-                serde_json::from_slice(&response).map_err(|it| SqlErrorKind::Internal.error(it))?;
+            let mut response = self.page(&reader, offset).await?;
+            self.add_daily_sales(&reader, &mut response).await?;
             let rows = response.results.len();
             check_rows(offset + rows)?;
             let columns = schema
@@ -245,13 +255,39 @@ impl Report {
         Ok(batches)
     }
 
+    async fn page(&self, reader: &TableReader, offset: usize) -> Result<ReportResponse> {
+        // Paginate by dimension values, because new events change the order by metrics.
+        let order: Vec<_> = self
+            .dimensions
+            .iter()
+            .map(|it| json!([it, "asc"]))
+            .collect();
+        let query = json!({
+            "site_id": self.site,
+            "date_range": self.range,
+            "metrics": self.metrics,
+            "dimensions": self.dimensions,
+            "filters": self.filters,
+            "order_by": (!order.is_empty()).then_some(&order),
+            "pagination": {"limit": PAGE_ROWS, "offset": offset},
+        });
+        let response = reader.caller.report(query.to_string().into()).await?;
+        serde_json::from_slice(&response).map_err(|it| SqlErrorKind::Internal.error(it))
+    }
+
     fn column(
         &self,
         field: &Field,
         ReportResponse { results, meta }: &ReportResponse,
     ) -> Result<ArrayRef> {
         let (name, data_type, rows) = (field.name(), field.data_type(), results.iter());
-        if let Some(index) = self.metrics.iter().position(|metric| metric == name) {
+        let metrics = || self.metrics.iter().chain(&self.daily_sales);
+        for (index, metric) in metrics().enumerate() {
+            if let Some(part) = sales::money_part(metric, name) {
+                return Ok(part.values(rows.map(|row| amounts(row.metrics.get(index)))));
+            }
+        }
+        if let Some(index) = metrics().position(|metric| metric == name) {
             let values = rows.map(|row| row.metrics.get(index));
             let number = |value: &Value| value.get("value").unwrap_or(value).as_f64();
             return Ok(match data_type {
@@ -259,10 +295,12 @@ impl Report {
                 _ => Arc::new(values.map(|it| number(it?)).collect::<Float64Array>()),
             });
         }
-        let Some(index) = self.dimensions.iter().position(|it| column_of(it) == name) else {
+        let Some(index) = self.dimensions.iter().position(|it| column_of(it) == *name) else {
             if let Some(part) = RevenueColumn::ALL.into_iter().find(|it| it.name() == name) {
-                // The `metrics` table requests the revenue last.
-                return Ok(part.values(rows.map(|row| amounts(row.metrics.last()))));
+                let index = metrics().position(|metric| metric == TOTAL_REVENUE);
+                return Ok(part.values(
+                    rows.map(|row| amounts(index.and_then(|index| row.metrics.get(index)))),
+                ));
             }
             return Ok(match data_type {
                 DataType::Boolean => Arc::new(BooleanArray::from(vec![
@@ -318,6 +356,7 @@ impl Report {
                 json!(range)
             },
             metrics: list(metrics),
+            daily_sales: Vec::new(),
             dimensions: list(dimensions),
             filters: match filters {
                 "" => json!([]),
@@ -349,7 +388,7 @@ impl Report {
             };
             Field::new(column_of(dimension), data_type, true)
         });
-        let metrics = self.metrics.iter().map(|metric| metric_field(metric));
+        let metrics = self.metrics.iter().flat_map(|metric| metric_fields(metric));
         let fields: Vec<Field> = dimensions.chain(metrics).chain([exact_field()]).collect();
         Ok(Arc::new(Schema::new(fields)))
     }

@@ -12,7 +12,7 @@ use super::{
     columns::{DictionaryColumn, primitive, shared_texts, u32s, u64s, value_at},
     verdict,
 };
-use crate::table::{ACQUISITION_COLUMNS, CLIENT_COLUMNS, GEO_COLUMNS, TextField};
+use crate::table::{ACQUISITION_COLUMNS, CLIENT_COLUMNS, EXTRAS_COLUMN, GEO_COLUMNS, TextField};
 
 /// The columns of one batch.
 #[derive(Debug)]
@@ -37,6 +37,8 @@ pub(crate) struct EventRows {
     pub(crate) hostnames: SharedTexts,
     pub(crate) currencies: SharedTexts,
     pub(crate) user_ids: SharedTexts,
+    /// `None` if the object does not have the column.
+    pub(crate) extras: Option<SharedTexts>,
     pub(crate) clients: [SharedTexts; 8],
     pub(crate) places: [SharedTexts; 3],
     pub(crate) acquisitions: [SharedTexts; 9],
@@ -88,6 +90,7 @@ impl EventRows {
             hostnames: SharedTexts::from_batch(batch, "hostname")?,
             currencies: SharedTexts::from_batch(batch, "currency")?,
             user_ids: SharedTexts::from_batch(batch, "user_id")?,
+            extras: SharedTexts::from_batch(batch, EXTRAS_COLUMN),
             clients: shared_columns(batch, CLIENT_COLUMNS)?,
             places: shared_columns(batch, GEO_COLUMNS)?,
             acquisitions: shared_columns(batch, ACQUISITION_COLUMNS)?,

@@ -42,6 +42,7 @@ enum TextColumn {
     Page,
     Hostname,
     User,
+    Extras,
 }
 
 impl SliceBuilder {
@@ -75,7 +76,10 @@ impl SliceBuilder {
                 .text(TextColumn::User, &rows.user_ids, number, row)
                 .wrapping_add(1),
             dropped: rows.stored_drop(row)?,
-            extras_plus_one: 0,
+            extras_plus_one: rows.extras.as_ref().map_or(0, |extras| {
+                self.text(TextColumn::Extras, extras, number, row)
+                    .wrapping_add(1)
+            }),
         };
         self.events.push(event);
         Some(())

@@ -26,6 +26,8 @@ use crate::{
 const AHEAD_MS_MAX: i64 = 60_000;
 /// The verdict for events of a visitor who was erased before they arrived.
 const ERASED: u8 = Verdict::Dropped(DropReason::Erased).code();
+/// Replaces extras with an invalid index. It is not valid JSON, so a replay drops the event again.
+static INVALID_EXTRAS: Bytes = Bytes::new();
 
 /// Collects events in any order.
 #[derive(Default)]
@@ -55,6 +57,7 @@ pub(crate) struct EventWriter {
     properties: Properties,
     import_sources: Interned<Bytes>,
     import_lines: Vec<Option<u64>>,
+    extras: Interned<Bytes>,
     batch_positions: BatchPositions,
 }
 
@@ -165,6 +168,9 @@ impl EventWriter {
             .push(revenue.map(|revenue| &revenue.currency));
         let user = event.user_id_plus_one.checked_sub(1);
         self.user_ids.push(user.and_then(text));
+        let extras = event.extras_plus_one.checked_sub(1);
+        self.extras
+            .push(extras.map(|position| text(position).unwrap_or(&INVALID_EXTRAS)));
         self.properties.starts.push(self.properties.pairs.len());
         for property in &event.properties {
             let key = text(property.key).cloned();
@@ -224,6 +230,7 @@ impl EventWriter {
             self.properties.column(order)?,
             Arc::new(self.import_sources.text_column(order)),
             optional::<UInt64Type>(in_order(&self.import_lines, order)),
+            Arc::new(self.extras.text_column(order)),
         ]);
         RecordBatch::try_new(TableKind::Events.schema(), columns).map_err(ArchiveError::encode)
     }

@@ -5,6 +5,7 @@
 mod backups;
 mod common;
 mod duckdb;
+mod extras;
 mod faults;
 mod full_disk;
 mod maintenance;

@@ -19,13 +19,13 @@ use crate::common::log::{
     LogGenerator, NOON_MS, ResolvedItem, TestEntry, build_objects, items_of_site, resolve_item,
 };
 
-struct Setup {
+pub(crate) struct Setup {
     store: Arc<InMemory>,
-    archive: Arc<Archive>,
+    pub(crate) archive: Arc<Archive>,
 }
 
 impl Setup {
-    async fn new() -> Self {
+    pub(crate) async fn new() -> Self {
         let store = Arc::new(InMemory::new());
         let options = crate::common::options(StoreLocation::parse("s3://memory").unwrap());
         let archive = Archive::open_store(store.clone(), options, "ring")
@@ -37,14 +37,14 @@ impl Setup {
         }
     }
 
-    async fn put(&self, built: &[BuiltObject]) -> Vec<ArchiveObject> {
+    pub(crate) async fn put(&self, built: &[BuiltObject]) -> Vec<ArchiveObject> {
         for object in built {
             self.archive.put(object).await.unwrap();
         }
         built.iter().map(|built| built.object.clone()).collect()
     }
 
-    async fn replay(&self, objects: &[ArchiveObject], site: u64) -> Vec<ResolvedItem> {
+    pub(crate) async fn replay(&self, objects: &[ArchiveObject], site: u64) -> Vec<ResolvedItem> {
         let selection = ArchiveSelection::for_site(SiteId(site), LogIndex(0)..=LogIndex(u64::MAX));
         let mut replay = Replay::new(self.archive.clone(), objects, selection).unwrap();
         let mut items = Vec::new();
@@ -59,7 +59,10 @@ fn pair(built: &BuiltObject) -> (ArchiveObject, Bytes) {
     (built.object.clone(), built.bytes.clone())
 }
 
-fn objects_of_table(built: &[BuiltObject], table: TableKind) -> Vec<(ArchiveObject, Bytes)> {
+pub(crate) fn objects_of_table(
+    built: &[BuiltObject],
+    table: TableKind,
+) -> Vec<(ArchiveObject, Bytes)> {
     built
         .iter()
         .filter(|built| TableKind::from_stored(built.object.table) == Some(table))

@@ -20,7 +20,7 @@ def rows(connection, query):
 
 def files(archive, table):
     pattern = f"{archive}/v1/table={table}/*/*/*.parquet"
-    return f"read_parquet('{pattern}', hive_partitioning = true)"
+    return f"read_parquet('{pattern}', hive_partitioning = true, union_by_name = true)"
 
 
 def totals(connection, archive):

@@ -6,7 +6,7 @@ use jiff::{SignedDuration, Timestamp};
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
-use tokio_postgres::NoTls;
+use tokio_postgres::{Client, NoTls};
 
 use super::{
     LOCAL_ARCHIVE, TIMEOUT, add_site,
@@ -45,8 +45,7 @@ pub(super) fn import(node: &TestNode, ages: &[i64]) {
     assert!(output.status.success(), "{output:?}");
 }
 
-/// Waits until the SQL tables have `count` events and as many visits.
-pub(super) async fn wait_for_rows(node: &TestNode, token: &str, count: i64) {
+async fn connect(node: &TestNode, token: &str) -> Client {
     let address = format!(
         "postgresql://any:{}@{}/ringtail",
         token.trim(),
@@ -54,6 +53,12 @@ pub(super) async fn wait_for_rows(node: &TestNode, token: &str, count: i64) {
     );
     let (client, connection) = tokio_postgres::connect(&address, NoTls).await.unwrap();
     tokio::spawn(connection);
+    client
+}
+
+/// Waits until the SQL tables have `count` events and as many visits.
+pub(super) async fn wait_for_rows(node: &TestNode, token: &str, count: i64) {
+    let client = connect(node, token).await;
     let sql = "SELECT (SELECT count(*) FROM events) AS e, (SELECT count(*) FROM visits) AS v";
     let started_at = Instant::now();
     loop {
@@ -97,6 +102,15 @@ async fn retention_deletes_visits_and_their_totals_survive_reprocessing() {
     let (status, response) = node.send(Method::POST, path, Some(&token), body).await;
     assert_eq!(status, StatusCode::BAD_REQUEST, "{response}");
     assert!(response.to_string().contains("retention"), "{response}");
+
+    // Expired days stay in the `metrics` table, without their orders.
+    let days = "SELECT count(*), count(orders) FROM metrics";
+    let days = connect(&node, &token)
+        .await
+        .query_one(days, &[])
+        .await
+        .unwrap();
+    assert_eq!((days.get(0), days.get(1)), (5_i64, 2_i64));
 
     // A filtered forecast leaves out the expired part of its history.
     let forecast = json!({

@@ -19,7 +19,7 @@ public class FlightJdbc {
                 }
             }
             check(catalog.supportsGroupBy() && !catalog.supportsTransactions(), "features");
-            check(count(catalog.getTables(null, null, "%", null)) == 4, "tables");
+            check(count(catalog.getTables(null, null, "%", null)) == 6, "tables");
             check(count(catalog.getPrimaryKeys(null, null, "visits")) == 0, "primary keys");
             check(count(catalog.getImportedKeys(null, null, "visits")) == 0, "imported keys");
             check(count(catalog.getExportedKeys(null, null, "visits")) == 0, "exported keys");

@@ -12,7 +12,7 @@ const TOOLS: &str = env!("CARGO_TARGET_TMPDIR");
 const PGJDBC: &str = "42.7.7";
 const ARROW_JDBC: &str = "18.3.0";
 const TIMEZONE_COMMENT: &str = "The time zone that defines the site's days.";
-const TABLES: [&str; 4] = ["events", "metrics", "sites", "visits"];
+const TABLES: [&str; 6] = ["events", "items", "metrics", "orders", "sites", "visits"];
 
 /// Runs a client against the node and returns its stdout.
 fn run(node: &TestNode, client: &mut Command) -> String {

@@ -158,7 +158,7 @@ pub(super) async fn prepare_and_execute_work_as_statements(node: &TestNode) {
     assert_eq!(row.get::<_, i64>(0), 9);
     for (sql, code) in [
         ("PREPARE plain AS SELECT 2", "42P05"),
-        ("PREPARE broken AS SELECT * FROM orders", "42P01"),
+        ("PREPARE broken AS SELECT * FROM missing", "42P01"),
         ("EXECUTE broken", "26000"),
         ("EXECUTE next", "42601"),
         ("EXECUTE next (1, 2)", "42601"),
@@ -293,7 +293,7 @@ pub(super) async fn settings_and_errors_behave_as_in_postgres(node: &TestNode) {
         ("SELECT site::int FROM sites", "22P02"),
         ("SELECT (id + 70000)::smallint FROM sites", "22003"),
         ("SELECT colour FROM sites", "42703"),
-        ("SELECT * FROM orders", "42P01"),
+        ("SELECT * FROM missing", "42P01"),
         ("SELECT no_such_function(1)", "42883"),
         ("SELECT site, count(*) FROM sites", "42803"),
         ("SET TIME ZONE '+05:75'", "invalid value"),

@@ -8,7 +8,7 @@ use tokio_postgres::{Client, SimpleQueryMessage};
 use super::{
     FAST_CHECKPOINTS, command, connect, error_text,
     numbers::{ALL_TABLES, assert_matches_reports},
-    report_rows, rows, send_visits,
+    report_rows, rows, sales, send_visits,
 };
 use crate::support::{
     TestNode,
@@ -146,7 +146,7 @@ async fn node_serves_sites_that_it_does_not_hold() {
         let before = peer_scans(&nodes).await;
         assert_eq!(rows(&client, &counted).await, ["40"]);
         if peer_scans(&nodes).await > before {
-            return assert_matches_reports(
+            assert_matches_reports(
                 "at another node",
                 &nodes[3],
                 &key,
@@ -155,6 +155,8 @@ async fn node_serves_sites_that_it_does_not_hold() {
                 &ALL_TABLES,
             )
             .await;
+            sales::fill_shop(&nodes[3], &key, &site).await;
+            return sales::wait_for_sales(&client, &site).await;
         }
     }
     panic!("the fourth node holds every site");

@@ -47,6 +47,7 @@ pub struct ResolvedEvent {
     page: Option<Bytes>,
     hostname: Option<Bytes>,
     user_id: Option<Bytes>,
+    extras: Option<Bytes>,
     client: Option<Client>,
     place: Option<Place>,
     acquisition: Option<Acquisition>,
@@ -84,6 +85,7 @@ pub fn resolve_event(batch: &EventBatch, event: &StoredEvent) -> ResolvedEvent {
         page: text(event.page),
         hostname: text(event.hostname),
         user_id: event.user_id_plus_one.checked_sub(1).and_then(text),
+        extras: event.extras_plus_one.checked_sub(1).and_then(text),
         client: batch.clients.get(event.client as usize).cloned(),
         place: batch.places.get(event.place as usize).cloned(),
         acquisition: batch.acquisitions.get(event.acquisition as usize).cloned(),
@@ -100,6 +102,7 @@ pub fn resolve_event(batch: &EventBatch, event: &StoredEvent) -> ResolvedEvent {
             place: 0,
             acquisition: 0,
             user_id_plus_one: 0,
+            extras_plus_one: 0,
             properties: Vec::new(),
             ..event.clone()
         },
@@ -166,6 +169,8 @@ fn resolve_slice(
 pub struct LogGenerator {
     random: ChaCha8Rng,
     pub sites: u64,
+    /// Whether some of the next events have extras.
+    pub has_extras: bool,
     index: u64,
     leader_time_ms: i64,
 }
@@ -175,6 +180,7 @@ impl LogGenerator {
         Self {
             random: ChaCha8Rng::seed_from_u64(seed),
             sites,
+            has_extras: true,
             index: 100,
             leader_time_ms: NOON_MS,
         }
@@ -378,6 +384,10 @@ impl LogGenerator {
                 currency: "CHF".into(),
             }),
             user_id_plus_one: match self.random.random_ratio(1, 3) {
+                true => self.random.random_range(1..=texts as u32),
+                false => 0,
+            },
+            extras_plus_one: match self.has_extras && self.random.random_ratio(1, 3) {
                 true => self.random.random_range(1..=texts as u32),
                 false => 0,
             },

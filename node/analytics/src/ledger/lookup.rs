@@ -1,0 +1,70 @@
+//! Reads of single orders and hours, for readers that list orders instead of summing them.
+
+use std::collections::BTreeSet;
+
+use ringtail_proto::{EventId, HourStart, RowReader, SiteRow, UnixMillis};
+
+use super::{Sale, key_of, sales_row};
+use crate::{SiteView, StateError};
+
+impl SiteView {
+    /// Returns the UTC hours that overlap `first..=last` and may have orders or refunds.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a row cannot be read.
+    pub fn sales_hours(
+        &self,
+        (first, last): (UnixMillis, UnixMillis),
+        rows: &dyn RowReader,
+    ) -> Result<BTreeSet<HourStart>, StateError> {
+        if first > last {
+            return Ok(BTreeSet::new());
+        }
+        let keys = self
+            .ledger
+            .sales
+            .keys((sales_row(first.0), sales_row(last.0)), rows)?;
+        let hours = keys.into_iter().filter_map(|row| match row {
+            SiteRow::Sales(hour) => Some(hour),
+            _ => None,
+        });
+        Ok(hours.collect())
+    }
+
+    /// Returns the refunds of an order, regardless of their time.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a row cannot be read.
+    pub fn refunds_of(
+        &self,
+        order_id: &str,
+        rows: &dyn RowReader,
+    ) -> Result<Vec<Sale>, StateError> {
+        let row = SiteRow::Order(key_of(order_id.as_bytes()));
+        let mut sales = self.ledger.orders.get(row, rows)?.sales();
+        sales.retain(|sale| sale.is_refund);
+        Ok(sales)
+    }
+
+    /// Returns an order as merged from all its copies, or `None` if it is unknown.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a row cannot be read.
+    pub fn order(&self, order_id: &str, rows: &dyn RowReader) -> Result<Option<Sale>, StateError> {
+        let row = SiteRow::Order(key_of(order_id.as_bytes()));
+        Ok(self.ledger.orders.get(row, rows)?.placed())
+    }
+}
+
+impl Sale {
+    /// Returns true if the event with this id and time represents the order in a visit.
+    #[must_use]
+    pub fn has_origin(&self, id: EventId, time: UnixMillis) -> bool {
+        let mark = id.hash() ^ key_of(self.order_id.as_bytes());
+        self.origin
+            .is_some_and(|origin| (origin.mark, origin.time) == (mark, time))
+    }
+}
