@@ -48,8 +48,8 @@ export function track(name: string, options?: EventOptions | null): void {
 }
 
 /** Sets the user of later events. An empty ID is a logout, and so is 0, which WordPress and Drupal use for anonymous visitors. */
-export function setUser(command: string, id?: string | number | null): void {
+export function setUser(id?: string | number | null): void {
   userId = id || undefined;
-  if (id) track(command);
-  else whenAllowed(() => hooks.reset(command));
+  if (id) track("identify");
+  else whenAllowed(() => hooks.reset());
 }

@@ -34,12 +34,7 @@ export function track(name: string, options?: EventOptions): void {
 
 /** Links the visitor to a user. `null` logs out the identified user, if there is one. */
 export function identify(userId: string | number | null): void {
-  run("identify", userId);
-}
-
-/** Logs out the user. In cookie mode, this always starts a new visitor. */
-export function reset(): void {
-  run("reset");
+  run("identify", userId ?? null);
 }
 
 /** Applies the visitor's decision. A denial stops tracking and deletes the cookies. */

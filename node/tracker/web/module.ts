@@ -27,8 +27,8 @@ export type Send = (event: Beacon, callback?: Callback) => void;
 export interface Hooks {
   /** Sends an event that consent allows. */
   send: Send;
-  /** Ends the visitor's identity. `command` is "identify" or "reset" for a logout, and "consent" for a denial. */
-  reset: (command: string) => void;
+  /** Ends the visitor's identity. `command` is "consent" for a denial, and absent for a logout. */
+  reset: (command?: "consent") => void;
 }
 
 export type Call = [name: string, argument?: EventOptions | boolean | string | number | null];

@@ -16,13 +16,13 @@ export function start(given: Settings, load: LoadModule): void {
   if (before.loaded) return;
   configure(given);
 
-  // With other arguments, "consent", "identify" and "reset" are the names of custom events.
+  // With other arguments, "consent" and "identify" are the names of custom events.
   const api: Api = (name, argument) => {
     if (name === "consent" && argument === !!argument) {
       settings.consent = "" + argument;
       applyConsent();
       if (argument && viewIfMissed) viewIfMissed();
-    } else if (name === "identify" ? argument !== Object(argument) : name === "reset" && !argument) setUser(name, argument as string);
+    } else if (name === "identify" && argument !== undefined && argument !== Object(argument)) setUser(argument as string);
     else track(name, argument as EventOptions);
   };
   api.loaded = true;

@@ -38,11 +38,9 @@ test("an ignored browser gets no cookie", async () => {
 for (const [user, call, isNew] of [
   [null, ["identify", null], false],
   [null, ["identify", "ann"], false],
-  [null, ["reset"], true],
   [7, ["identify", "7"], false],
   ["ann", ["identify", "bob"], true],
   ["ann", ["identify", null], true],
-  ["ann", ["reset"], true],
 ]) {
   test(`after user ${user}, ${JSON.stringify(call)} on the next page ${isNew ? "starts a new" : "keeps the"} visitor`, async () => {
     const first = await load(cookie);

@@ -100,7 +100,10 @@ test("keepalive is used only if the body fits its limit in bytes", () => {
 });
 
 test("the identified user is sent until logout, and nothing is stored", () => {
-  for (const logout of [["identify", null], ["identify", ""], ["reset"]]) {
+  for (const logout of [
+    ["identify", null],
+    ["identify", ""],
+  ]) {
     const page = open("https://example.com/", { data: { manual: "" } });
     for (const call of [["identify", "ann"], ["a"], ["b", { user_id: 7 }], logout, ["c"]]) page.window.ringtail(...call);
     assert.deepEqual(
@@ -111,10 +114,12 @@ test("the identified user is sent until logout, and nothing is stored", () => {
   }
 });
 
-test("with options, identify and reset are custom events", () => {
+test("with options or without an argument, identify is a custom event", () => {
   const page = open("https://example.com/");
-  for (const name of ["identify", "reset"]) {
-    page.window.ringtail(name, { props: { form: "a" } });
-    assert.deepEqual(page.bodies(name)[0].p, { form: "a" });
-  }
+  page.window.ringtail("identify", { props: { form: "a" } });
+  page.window.ringtail("identify");
+  assert.deepEqual(
+    page.bodies("identify").map((body) => body.p),
+    [{ form: "a" }, undefined],
+  );
 });

@@ -38,7 +38,7 @@ export default function addVisitorIds(...[hooks, settings, api]: ModuleContext):
   hooks.reset = (command) => {
     reset(command);
     // Pages may call `identify(null)` on every load for anonymous visitors.
-    if (command === "identify" && !(linked || readIdentity())?.user) return;
+    if (!command && !(linked || readIdentity())?.user) return;
     if (command === "consent") viewers = {};
     linked = undefined;
     deleteIdentity();
