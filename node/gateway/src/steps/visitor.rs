@@ -198,6 +198,7 @@ mod tests {
         let fixture = StepFixture::new();
         let with_id = |address: &str| Hit {
             visitor: Some("user-1".into()),
+            is_trusted: true,
             ..hit(&fixture, "example.com", address)
         };
         let first = fixture.enrich(&with_id("192.0.2.1")).unwrap();
@@ -209,6 +210,7 @@ mod tests {
         );
         let elsewhere = Hit {
             visitor: Some("user-1".into()),
+            is_trusted: true,
             ..hit(&fixture, "other.example", "192.0.2.1")
         };
         assert_ne!(fixture.enrich(&elsewhere).unwrap().visitor, first.visitor);
