@@ -241,6 +241,10 @@ impl ReplayBatch {
                     let bytes = expiry.totals.iter().map(|totals| totals.rollup.len());
                     self.totals_bytes += bytes.sum::<usize>();
                 }
+                if let Some(Change::ImportedTotals(imported)) = &command.change {
+                    let bytes = imported.tables.iter().map(|table| table.totals.len());
+                    self.totals_bytes += bytes.sum::<usize>();
+                }
             }
         }
         self.slices.push(ArchivedSlice(item));

@@ -81,6 +81,12 @@ impl Goal {
         }
     }
 
+    /// Returns whether a value of imported totals, which is a page or an event name, meets the goal.
+    #[must_use]
+    pub fn matches_imported(&self, value: &str) -> bool {
+        self.matches_name(value, GoalRules::Lenient) || self.matches_page(value, GoalRules::Lenient)
+    }
+
     /// Returns whether an event with this name meets the goal. Always `false` for page goals.
     pub(crate) fn matches_name(&self, name: &str, rules: GoalRules) -> bool {
         match &self.condition {

@@ -5,6 +5,7 @@
 
 mod cell;
 mod compression;
+mod daily_totals;
 mod dedup;
 mod dimension;
 mod goal;
@@ -28,9 +29,10 @@ pub use cell::{
     Remainder, RevenueSum, RollUpError, RollupDecodeError, Uniques, fold_dimension, fold_hour,
     remove_rollups_covering, roll_up, rollup_dimensions,
 };
+pub use daily_totals::{DailyTotals, Tally, TotalsAccuracy, TotalsColumn, TotalsRow};
 pub use dimension::Dimension;
 pub use goal::{Goal, GoalTrigger};
-pub use ledger::{ReportingCurrency, Sale, SaleOrigin};
+pub use ledger::{ReportingCurrency, Sale, SaleOrigin, TOTALS_ID_BITS, TotalsCatalog};
 pub use money::Money;
 pub use ringtail_proto::VisitTotals;
 pub use rows::{
@@ -40,8 +42,8 @@ pub use rows::{
 pub use rule_file::{RuleFile, RuleFileError};
 pub use rules::{
     BotRules, ChannelRule, CompiledRules, DefaultAction, Exclusion, ExclusionFilter,
-    ExclusionSubject, GenerationState, GoalRule, PageRewrite, Pattern, RewrittenEvents, RuleSet,
-    RuleSetError, SettingsRules, ZoneRule,
+    ExclusionSubject, FirstCopies, GenerationState, GoalRule, PageRewrite, Pattern,
+    RewrittenEvents, RuleSet, RuleSetError, SettingsRules, ZoneRule,
 };
 pub use scan::{
     Field, Filter, HistoryField, ItemField, Matcher, Measure, People, PeopleSource, ReadHours,

@@ -78,8 +78,10 @@ pub struct StatsRequest {
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields, default)]
 pub struct StatsOptions {
-    /// Accepted for compatibility. Imported events are always included.
-    pub imports: bool,
+    /// `false` leaves out the daily totals imported from Plausible or GA4. Imported events always count.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub imports: Option<bool>,
     /// Adds `meta.time_labels`.
     pub time_labels: bool,
     /// Adds `meta.total_rows`.
@@ -250,8 +252,22 @@ pub struct StatsMetadata {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(nullable = false))]
     pub goals: Option<Vec<StatsGoal>>,
-    /// Whether imported events are included.
+    /// Whether imported daily totals are included. If the range has none, this repeats `include.imports`.
     pub imports_included: bool,
+    /// The first and last date of each run of days that use imported totals, also in the comparison range.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub imported_dates: Vec<[String; 2]>,
+    /// Why all imported totals in the range are left out: `unsupported_query` or `unsupported_interval`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub imports_skip_reason: Option<String>,
+    /// Explains what the imported totals in the range cannot answer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub imports_warning: Option<String>,
+    /// The metrics that the imported totals lack on some or all days.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub metrics_without_imports: Vec<String>,
     /// Hints for interpreting the numbers.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,

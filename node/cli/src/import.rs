@@ -1,16 +1,20 @@
-//! `ringtail import …`: reads files in chunks of complete lines and sends them to a node, resuming where the last
-//! import stopped.
+//! `ringtail import …`: sends files to a node in chunks, and lists and undoes the imports.
 
 mod chunks;
 mod compression;
 mod counts;
 mod encoding;
+mod events;
+mod file_window;
+mod history;
 mod last_line;
 mod log;
 mod objects;
 mod recent;
 mod retry;
 mod source_file;
+mod totals;
+mod totals_upload;
 
 use std::path::PathBuf;
 
@@ -38,6 +42,18 @@ enum Command {
     /// common, combined, JSON, W3C extended (IIS, CloudFront), load balancers or storage buckets. Files may be
     /// compressed with gzip, bzip2, xz or zstd.
     AccessLog(AccessLog),
+    /// Import events or orders of any age, counting each once. The format is detected automatically: JSON lines in the
+    /// shape of /api/v1/events, Ringtail's export, CSV of events or orders, or GA4's BigQuery export. Files may be
+    /// compressed.
+    Events(events::EventFiles),
+    /// Import daily totals from Plausible's full export, or from the visitors.csv of its dashboard.
+    Plausible(totals::TotalsArguments),
+    /// Import daily totals from CSV exports of Google Analytics 4 that have the dimension Date or Nth day.
+    Ga4(totals::TotalsArguments),
+    /// List a site's imports, newest first.
+    List(history::ListArguments),
+    /// Remove the data of an import. The file can then be imported again.
+    Undo(history::UndoArguments),
 }
 
 #[derive(Args)]
@@ -68,12 +84,26 @@ pub(super) async fn run(
     client: &Client,
     output: Output,
 ) -> Result<(), ExitError> {
-    let Command::AccessLog(arguments) = arguments.command;
+    match arguments.command {
+        Command::AccessLog(arguments) => import_logs(arguments, client, output).await,
+        Command::Events(arguments) => events::run(&arguments, client, output).await,
+        Command::Plausible(arguments) => totals::run("plausible", arguments, client, output).await,
+        Command::Ga4(arguments) => totals::run("ga4", arguments, client, output).await,
+        Command::List(arguments) => history::list(&arguments, client, output).await,
+        Command::Undo(arguments) => history::undo(&arguments, client, output).await,
+    }
+}
+
+async fn import_logs(
+    arguments: AccessLog,
+    client: &Client,
+    output: Output,
+) -> Result<(), ExitError> {
     let files = arguments.files.iter();
     let files = files
         .map(|path| SourceFile::open(path))
         .collect::<Result<Vec<_>, _>>()?;
-    let progress = progress_bar(&files);
+    let progress = progress_bar(files.iter().map(SourceFile::size).sum());
     let importer = LogImporter {
         client,
         progress: &progress,
@@ -99,8 +129,7 @@ pub(super) async fn run(
     })
 }
 
-fn progress_bar(files: &[SourceFile]) -> ProgressBar {
-    let total: Option<u64> = files.iter().map(SourceFile::size).sum();
+fn progress_bar(total: Option<u64>) -> ProgressBar {
     let bar = match total {
         Some(total) => ProgressBar::new(total),
         None => ProgressBar::new_spinner(),

@@ -50,6 +50,9 @@ pub struct QueryArguments {
     /// The number of rows to skip.
     #[arg(long, value_name = "N")]
     offset: Option<u32>,
+    /// Leave out the daily totals imported from Plausible or GA4.
+    #[arg(long, conflicts_with = "body")]
+    no_imports: bool,
     /// The complete JSON body of `POST /api/v2/query`, used instead of the other options.
     #[arg(long, value_name = "JSON", conflicts_with_all = [
         "site", "by", "filters", "segments", "compare", "order_by", "limit", "offset",
@@ -74,6 +77,7 @@ pub(super) async fn run(
     }
     let report = client.post::<StatsResponse>(path, &request).await?;
     warn_if_stale(&report.body.meta);
+    note_imports(&report.body.meta);
     output.show(&report, |StatsResponse { query, results, .. }| {
         render(&query.dimensions, &query.metrics, results)
     })
@@ -85,6 +89,19 @@ fn warn_if_stale(meta: &StatsMetadata) {
         print_note(&format!(
             "warning: the results may be stale; they are as of {as_of}"
         ));
+    }
+}
+
+fn note_imports(meta: &StatsMetadata) {
+    if let (Some([first, _]), Some([_, last])) =
+        (meta.imported_dates.first(), meta.imported_dates.last())
+    {
+        print_note(&format!(
+            "note: the results include imported totals between {first} and {last}"
+        ));
+    }
+    if let Some(warning) = &meta.imports_warning {
+        print_note(&format!("warning: {warning}"));
     }
 }
 
@@ -110,6 +127,7 @@ async fn build_request(arguments: QueryArguments, client: &Client) -> Result<Val
         filters,
         order_by: (!order_by.is_empty()).then_some(order_by),
         include: StatsOptions {
+            imports: arguments.no_imports.then_some(false),
             compare: arguments.compare.as_deref().map(DateRangeSpec::parse),
             ..StatsOptions::default()
         },

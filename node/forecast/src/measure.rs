@@ -74,7 +74,8 @@ impl Measure {
             "conversion_rate" => "group_conversion_rate",
             other => other,
         };
-        let is_money = metric.ends_with("_revenue");
+        let is_money =
+            metric.ends_with("_revenue") || matches!(metric, "refunds" | "average_order_value");
         Ok(Self {
             metric: metric.to_owned(),
             filters: filters.to_vec(),
@@ -85,8 +86,10 @@ impl Measure {
     pub(crate) fn kind(&self) -> MetricKind {
         match self.metric.as_str() {
             "visitors" | "visits" | "pageviews" | "events" | "engaged_visits" | "bounces"
-            | "visit_pageviews" => MetricKind::Count,
-            "total_revenue" => MetricKind::Amount,
+            | "visit_pageviews" | "users" | "orders" | "item_quantity" => MetricKind::Count,
+            "total_revenue" | "gross_revenue" | "net_revenue" | "refunds" | "item_revenue" => {
+                MetricKind::Amount
+            }
             "bounce_rate" | "scroll_depth" | "group_conversion_rate" => MetricKind::Percent,
             _ => MetricKind::Mean,
         }
@@ -101,6 +104,8 @@ impl Measure {
             "date_range": range,
             "dimensions": [dimension],
             "filters": self.filters,
+            // Another product counts differently, so its totals would cause false alerts.
+            "include": {"imports": false},
             "pagination": {"limit": rows_max},
         })
     }

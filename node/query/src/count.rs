@@ -1,8 +1,11 @@
 //! Computes the result rows for one span of a plan.
 
-use std::{collections::HashSet, sync::Arc};
+use std::{
+    collections::{BTreeMap, HashSet},
+    sync::Arc,
+};
 
-use ringtail_analytics::{Cell, Field, Precision};
+use ringtail_analytics::{Cell, Field, Precision, TotalsRow};
 use ringtail_proto::Text;
 
 use crate::{
@@ -11,6 +14,7 @@ use crate::{
     count_visits::{ScanOutcome, VisitCounter},
     error::QueryError,
     groups::GroupVisitors,
+    imported::{ImportCoverage, TotalsCounter, tallies},
     metric::{Denominators, MetricInputs, MetricValue, VisitorCount},
     plan::{Grain, QueryPlan, Span},
     source::{GoalInfo, SiteSource},
@@ -71,6 +75,9 @@ pub(crate) struct SpanResult {
     pub(crate) has_expired_days: bool,
     /// True if the expired visits could have given other numbers than their totals.
     pub(crate) lacks_visits: bool,
+    /// The numerators and denominators of the rows before sorting. Kept only if the site has imported totals.
+    pub(crate) tallies: Vec<TotalsRow>,
+    pub(crate) imports: ImportCoverage,
     /// The denominators that all rows share.
     denominators: Denominators,
     groups: GroupVisitors,
@@ -85,6 +92,15 @@ impl SpanResult {
         visits: &VisitCounter<'_>,
     ) -> Result<Self, QueryError> {
         let mut result = Self::traffic(plan, span, cells, visits)?;
+        if !plan.imports.is_empty() {
+            TotalsCounter {
+                plan,
+                span,
+                cells,
+                visits,
+            }
+            .add_to(&mut result)?;
+        }
         if plan.has_sales() {
             SalesCounter { visits, plan, span }.add_to(&mut result)?;
         }
@@ -161,7 +177,7 @@ impl SpanResult {
             .map(String::len);
         // Each value is stored twice: raw and as a label.
         let rows = self.rows.len() * 2 * size_of::<CountedRow>() + 2 * texts.sum::<usize>();
-        size_of::<Self>() + rows + self.groups.memory_bytes()
+        size_of::<Self>() + rows + self.groups.memory_bytes() + size_of_val(self.tallies.as_slice())
     }
 
     pub(crate) fn empty(
@@ -178,6 +194,8 @@ impl SpanResult {
             is_empty_total: false,
             has_expired_days: false,
             lacks_visits: false,
+            tallies: Vec::new(),
+            imports: ImportCoverage::default(),
             denominators,
             groups,
         }
@@ -192,6 +210,9 @@ impl SpanResult {
     ) -> Result<(), QueryError> {
         if self.rows.len() == ROWS_MAX {
             return Err(QueryError::TooManyRows(ROWS_MAX));
+        }
+        if !labeler.plan.imports.is_empty() {
+            self.tallies.push(tallies(inputs));
         }
         let denominators = &self.denominators_of(bucket, &values);
         let metrics = labeler.plan.metrics.iter();
@@ -251,7 +272,23 @@ impl SpanResult {
         }
     }
 
-    fn denominators_of(&self, bucket: usize, values: &[RowValue]) -> Denominators {
+    /// Adds imported visitors to the denominators: those that the filters select, and all of each bucket.
+    pub(crate) fn add_denominators(&mut self, selected: u64, by_bucket: &BTreeMap<usize, u64>) {
+        let add = |sum: &mut u64, visitors| *sum = sum.saturating_add(visitors);
+        add(&mut self.denominators.range.count, selected);
+        for (&bucket, &visitors) in by_bucket {
+            add(&mut self.denominators.converting.count, visitors);
+            add(
+                self.groups
+                    .visitors
+                    .entry((bucket, Vec::new()))
+                    .or_default(),
+                visitors,
+            );
+        }
+    }
+
+    pub(crate) fn denominators_of(&self, bucket: usize, values: &[RowValue]) -> Denominators {
         Denominators {
             group: self.groups.get(bucket, values),
             ..self.denominators

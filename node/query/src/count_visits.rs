@@ -54,27 +54,26 @@ impl VisitCounter<'_> {
         })
     }
 
-    /// Returns a key that identifies the query and the version of the data that it reads.
+    /// Returns a key that identifies the query and the version of the data that a scan of the span reads.
     pub(crate) fn cache_key(&self, plan: &QueryPlan, span: &Span) -> String {
-        let (start, end) = (span.range.start, span.range.end);
-        let ledger =
-            (plan.has_sales() || plan.needs_people()).then(|| self.source.view().ledger_version());
-        let version = match ledger {
-            None => self.source.version(start, end),
-            // The visit of an order can lie on either side of the span.
-            Some(_) if plan.has_sales() => self
-                .source
-                .version(UnixMillis(i64::MIN), UnixMillis(i64::MAX)),
-            Some(_) => self.source.version(UnixMillis(i64::MIN), end),
+        let ledger = plan
+            .needs_people()
+            .then(|| self.source.view().ledger_version());
+        let start = if plan.needs_history() {
+            UnixMillis(i64::MIN)
+        } else {
+            span.range.start
         };
+        let version = self.source.version(start, span.range.end);
         format!(
-            "{:?} {:?} {version:?} {ledger:?} {:?} {:?} {:?} {:?} {:?} {:?}",
+            "{:?} {:?} {version:?} {ledger:?} {:?} {:?} {:?} {:?} {:?} {:?} {:?}",
             self.site.id,
             self.site.generation,
             plan.filters.json,
             plan.values,
             plan.metrics,
             plan.rounding(),
+            plan.imports.is_empty(),
             self.source.goal_conditions(),
             span.buckets,
         )

@@ -3,6 +3,11 @@
 /// One line for each country: `DE Germany`, sorted by code.
 const COUNTRIES: &str = include_str!("countries.txt");
 
+/// Returns the alpha-2 code and the English name of each country.
+pub fn countries() -> impl Iterator<Item = (&'static str, &'static str)> {
+    COUNTRIES.lines().filter_map(|line| line.split_once(' '))
+}
+
 /// Returns the name of the country with this alpha-2 code.
 pub(crate) fn country_name(code: &str) -> Option<&'static str> {
     COUNTRIES.lines().find_map(|line| {

@@ -189,34 +189,48 @@ pub(crate) fn split_version(value: &str) -> Option<(&str, &str)> {
     parts.filter(|(_, version)| version.starts_with(|first: char| first.is_ascii_digit()))
 }
 
+const NAMES: &[(&str, Dimension)] = &[
+    ("event:page", Dimension::Page),
+    ("event:hostname", Dimension::Hostname),
+    ("event:name", Dimension::EventName),
+    ("event:goal", Dimension::Goal),
+    ("visit:entry_page", Dimension::EntryPage),
+    ("visit:exit_page", Dimension::ExitPage),
+    ("visit:referrer", Dimension::Referrer),
+    ("visit:source", Dimension::Source),
+    ("visit:channel", Dimension::Channel),
+    ("visit:utm_source", Dimension::UtmSource),
+    ("visit:utm_medium", Dimension::UtmMedium),
+    ("visit:utm_campaign", Dimension::UtmCampaign),
+    ("visit:utm_content", Dimension::UtmContent),
+    ("visit:utm_term", Dimension::UtmTerm),
+    ("visit:country", Dimension::Country),
+    ("visit:country_name", Dimension::Country),
+    // Regions are stored by ISO 3166-2 code and cities by name, because the supported databases provide nothing
+    // else.
+    ("visit:region", Dimension::Region),
+    ("visit:region_name", Dimension::Region),
+    ("visit:city", Dimension::City),
+    ("visit:city_name", Dimension::City),
+    ("visit:browser", Dimension::Browser),
+    ("visit:browser_version", Dimension::BrowserVersion),
+    ("visit:os", Dimension::Os),
+    ("visit:os_version", Dimension::OsVersion),
+    ("visit:device", Dimension::Device),
+    ("visit:screen", Dimension::Screen),
+    ("visit:language", Dimension::Language),
+];
+
 fn value_dimension(name: &str) -> Option<Dimension> {
-    Some(match name {
-        "event:page" => Dimension::Page,
-        "event:hostname" => Dimension::Hostname,
-        "event:name" => Dimension::EventName,
-        "event:goal" => Dimension::Goal,
-        "visit:entry_page" => Dimension::EntryPage,
-        "visit:exit_page" => Dimension::ExitPage,
-        "visit:referrer" => Dimension::Referrer,
-        "visit:source" => Dimension::Source,
-        "visit:channel" => Dimension::Channel,
-        "visit:utm_source" => Dimension::UtmSource,
-        "visit:utm_medium" => Dimension::UtmMedium,
-        "visit:utm_campaign" => Dimension::UtmCampaign,
-        "visit:utm_content" => Dimension::UtmContent,
-        "visit:utm_term" => Dimension::UtmTerm,
-        "visit:country" | "visit:country_name" => Dimension::Country,
-        // Regions are stored by ISO 3166-2 code and cities by name, because the supported databases provide nothing
-        // else.
-        "visit:region" | "visit:region_name" => Dimension::Region,
-        "visit:city" | "visit:city_name" => Dimension::City,
-        "visit:browser" => Dimension::Browser,
-        "visit:browser_version" => Dimension::BrowserVersion,
-        "visit:os" => Dimension::Os,
-        "visit:os_version" => Dimension::OsVersion,
-        "visit:device" => Dimension::Device,
-        "visit:screen" => Dimension::Screen,
-        "visit:language" => Dimension::Language,
-        _ => return None,
-    })
+    NAMES
+        .iter()
+        .find_map(|&(known, dimension)| (known == name).then_some(dimension))
+}
+
+/// Returns the name of a dimension in queries. The site total and the properties have none.
+#[must_use]
+pub fn dimension_name(dimension: Dimension) -> Option<&'static str> {
+    NAMES
+        .iter()
+        .find_map(|&(name, known)| (known == dimension).then_some(name))
 }

@@ -1,7 +1,7 @@
 //! Validates a query and turns it into a plan that is ready to be counted.
 
 use jiff::civil::Date;
-use ringtail_analytics::{DAY_MS, Dimension, Field, RecentTable};
+use ringtail_analytics::{DAY_MS, Dimension, Field, RecentTable, TotalsCatalog};
 use ringtail_proto::UnixMillis;
 
 use crate::{
@@ -12,6 +12,7 @@ use crate::{
     error::{QueryError, invalid},
     expired,
     filter::Filters,
+    imported::date_of,
     metric::{Metric, Rounding},
     paired_buckets::PairedBuckets,
     period::{Period, PeriodContext, TimeRange, parse_date},
@@ -39,6 +40,8 @@ pub(crate) struct QueryPlan {
     pub(crate) partners: Vec<Option<usize>>,
     pub(crate) order: Vec<OrderKey>,
     pub(crate) include: Include,
+    /// Empty if the query excludes imported totals.
+    pub(crate) imports: TotalsCatalog,
     pub(crate) pagination: Pagination,
     /// The time at which the query was received.
     pub(crate) now: UnixMillis,
@@ -123,6 +126,7 @@ impl QueryPlan {
         request: &QueryRequest,
         site: &SiteInfo,
         source: &dyn SiteSource,
+        imports: TotalsCatalog,
         now: UnixMillis,
     ) -> Result<Self, QueryError> {
         let calendar = Calendar::new(source.timezone().unwrap_or(&site.timezone))?;
@@ -140,12 +144,19 @@ impl QueryPlan {
         let metrics = parse_metrics(&request.metrics, &values, check_metric)?;
 
         let period = Period::parse(&request.date_range)?;
+        let first_own = source.first_hour().map(|hour| UnixMillis(hour.0));
+        let first_imported = imports
+            .first_day()
+            .map(|day| calendar.start_of(date_of(day)));
         let context = PeriodContext {
             calendar: &calendar,
             zone: source.zone(),
             now,
             date: parse_today(request.date.as_deref())?,
-            first_hour: source.first_hour().map(|hour| UnixMillis(hour.0)),
+            first_hour: first_own
+                .into_iter()
+                .chain(first_imported.transpose()?)
+                .min(),
         };
         let range = period.resolve(&context)?;
         let interval = dimensions.iter().find_map(|dimension| match dimension {
@@ -217,6 +228,7 @@ impl QueryPlan {
             filters,
             interval,
             include: request.include.clone(),
+            imports,
             pagination: request.pagination,
             now,
         })

@@ -2,7 +2,7 @@
 
 use std::{collections::HashMap, num::NonZeroU64};
 
-use ringtail_analytics::Field;
+use ringtail_analytics::{Field, TotalsCatalog};
 use ringtail_proto::UnixMillis;
 use ringtail_runtime::{run_in_background, run_urgent};
 
@@ -16,12 +16,13 @@ use crate::{
     dimension::{Interval, QueryDimension},
     error::QueryError,
     expired::{EXPIRED_NOTE, expired_before},
+    imported::ImportsMeta,
     lane::ScanLane,
     metric::{Metric, MetricValue},
     order::sort_rows,
     plan::{OrderBy, QueryPlan, Span},
     replica_position::ReplicaPosition,
-    request::QueryRequest,
+    request::{Include, QueryRequest},
     response::{
         ApproximateMetric, ComparedRow, GoalMeta, QueryEcho, QueryResponse, RemainderMeta,
         ResponseMeta, ResultRow,
@@ -45,7 +46,7 @@ const UNCONVERTED_NOTE: &str =
 const NO_CURRENCY_NOTE: &str =
     "sales are listed by currency, because the site has no reporting currency";
 /// Added when a query counts users or depends on earlier visits.
-const PEOPLE_NOTE: &str = "a visitor with neither a lasting id nor a user id counts as one user per day, and has the visitor type, visit number and first source (unknown)";
+const PEOPLE_NOTE: &str = "visitors without a visitor id or user id count as one user per day; their visitor type, visit number and first source are unknown";
 
 /// Answers queries for all sites of a node. It is cheap to share and holds bounded caches of decoded rollups.
 pub struct ReportEngine {
@@ -97,7 +98,11 @@ impl ReportEngine {
         now: UnixMillis,
         is_cancelled: &(dyn Fn() -> bool + Sync),
     ) -> Result<QueryResponse, QueryError> {
-        let plan = QueryPlan::new(request, site, replica.source, now)?;
+        let imports = match request.include.imports {
+            Some(false) => TotalsCatalog::default(),
+            _ => TotalsCatalog::load(replica.source.view(), replica.rows)?,
+        };
+        let plan = QueryPlan::new(request, site, replica.source, imports, now)?;
         match run_urgent(|| self.execute(&plan, site, replica, false, is_cancelled)) {
             // A large query runs at low priority, so that it does not slow down ingest or small queries.
             Err(QueryError::TooManyEvents | QueryError::TooManyRows(_)) => {
@@ -282,6 +287,8 @@ impl ResponseBuilder<'_> {
         if results().any(|result| result.has_expired_days) {
             notes.push(EXPIRED_NOTE);
         }
+        let imports = ImportsMeta::new(plan, results().map(|result| &result.imports));
+        notes.extend(imports.note);
         let has_time_labels = plan.include.time_labels && plan.interval.is_some();
         ResponseMeta {
             index: self.position.index.0,
@@ -291,7 +298,10 @@ impl ResponseBuilder<'_> {
             is_fresh: self.position.is_fresh,
             session: self.consistency_token(source).to_string(),
             pending_late: source.pending_late(),
-            is_exact: approximate.is_empty() && overflow_events.is_none() && !lacks_visits,
+            is_exact: approximate.is_empty()
+                && overflow_events.is_none()
+                && !lacks_visits
+                && imports.note.is_none(),
             expired_before: expired_before(source).map(|at| plan.calendar.rfc3339(at)),
             unlisted_events: overflow_events,
             approximate,
@@ -303,7 +313,7 @@ impl ResponseBuilder<'_> {
             total_rows: None,
             remainder: self.remainder(result),
             goals: self.goals(source),
-            imports_included: plan.include.imports,
+            imports,
             notes,
         }
     }
@@ -416,7 +426,10 @@ impl ResponseBuilder<'_> {
                 .collect(),
             filters: plan.filters.json.clone(),
             order_by: order.collect(),
-            include: plan.include.clone(),
+            include: Include {
+                imports: plan.include.imports.or(Some(!plan.imports.is_empty())),
+                ..plan.include.clone()
+            },
             pagination: plan.pagination,
         }
     }

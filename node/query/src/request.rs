@@ -46,8 +46,9 @@ pub struct QueryRequest {
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Include {
-    /// Accepted for compatibility. Imported events are counted like all other events.
-    pub imports: bool,
+    /// `false` leaves out the daily totals imported from Plausible or GA4. Imported events always count.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub imports: Option<bool>,
     /// Adds `meta.time_labels`, which lists every bucket of the range, including empty ones.
     pub time_labels: bool,
     /// Adds `meta.total_rows`, the number of rows before pagination.

@@ -6,6 +6,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use crate::{
+    imported::ImportsMeta,
     metric::MetricValue,
     request::{Include, Pagination},
 };
@@ -83,8 +84,8 @@ pub(crate) struct ResponseMeta {
     /// The site's goals and their creation times.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) goals: Option<Vec<GoalMeta>>,
-    /// Imported events are counted like all other events.
-    pub(crate) imports_included: bool,
+    #[serde(flatten)]
+    pub(crate) imports: ImportsMeta,
     /// Caveats for interpreting the result.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) notes: Vec<&'static str>,

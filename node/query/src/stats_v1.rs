@@ -103,6 +103,9 @@ impl StatsV1 {
                 }
             }
         }
+        if parameter("with_imported") == Some("false") {
+            request.exclude_imports();
+        }
         request.set("metrics", json!(request.metrics));
         Ok(request)
     }
@@ -118,7 +121,7 @@ impl StatsV1 {
     pub fn convert_response(&self, response: &Value) -> Value {
         let rows = response.get("results").and_then(Value::as_array);
         let rows = rows.map(Vec::as_slice).unwrap_or_default();
-        match self.endpoint {
+        let mut converted = match self.endpoint {
             StatsV1Endpoint::RealtimeVisitors => {
                 let visitors = rows.first().and_then(|row| row.pointer("/metrics/0"));
                 visitors.cloned().unwrap_or_else(|| json!(0))
@@ -128,7 +131,20 @@ impl StatsV1 {
                 json!({"results": self.series(response.pointer("/meta/time_labels"), rows)})
             }
             StatsV1Endpoint::Breakdown => json!({"results": self.breakdown(rows)}),
+        };
+        if let Some(warning) = response.pointer("/meta/imports_warning")
+            && let Some(fields) = converted.as_object_mut()
+        {
+            fields.insert("warning".to_owned(), warning.clone());
         }
+        converted
+    }
+
+    fn exclude_imports(&mut self) {
+        let include = self.query.get("include").and_then(Value::as_object);
+        let mut include = include.cloned().unwrap_or_default();
+        include.insert("imports".to_owned(), json!(false));
+        self.set("include", include.into());
     }
 
     fn set(&mut self, name: &str, value: Value) {

@@ -1,44 +1,55 @@
-//! Import of access logs. Chunks of lines from a client become batches in the partition's log, each marked with its
-//! import position.
+//! Imports. Chunks of a file become batches in the partition's log, each marked with its import and position. This
+//! file handles access logs.
 
 mod batches;
 mod counts;
 mod cursor;
+mod event_batches;
+mod event_file;
+mod history;
 mod keys;
+mod totals;
+mod undo;
+mod upload;
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 use ringtail_access_log::ImportPosition;
 use ringtail_api_model::ImportChunkReceipt;
-use ringtail_gateway::{Gateway, ImportOptions, Importer, LogPattern};
+use ringtail_gateway::{Gateway, ImportOptions, Importer, LogPattern, SiteRules};
 use ringtail_membership::NodeLifecycle;
-use ringtail_metadata::{LEVEL_5, Scope, Site};
+use ringtail_metadata::{ImportKind, LEVEL_5, Scope, Site};
 use ringtail_proto::{
-    ErrorKind, SiteId, Verdict,
+    ErrorKind, SiteId,
     stored::{SiteCommand, site_command::Change},
 };
 use ringtail_router::{Router, Submission};
 use tokio::task::spawn_blocking;
 
-use self::batches::{ImportBatch, build_batches, end_of_lines};
+use self::{
+    batches::{ImportBatch, build_batches, end_of_lines},
+    history::ImportUpdate,
+};
 use crate::{
     access::{AccessControl, ApiCaller},
+    erasure::ErasureService,
     error::ApiError,
     ingest::mark_rules,
     quotas::SharedResource,
     read_path::{LocalReplicas, PeerReplicas},
 };
 
-pub(crate) use self::counts::ImportCounts;
+pub(crate) use self::{counts::ImportCounts, undo::undone_sources};
 
 const SOURCE_BYTES_MAX: usize = 128;
 
-/// Imports access logs.
+/// Imports files, and lists and undoes the imports.
 #[derive(Clone)]
 pub struct ImportService {
     /// Checks the permissions of callers.
     pub access: AccessControl,
+    erasures: ErasureService,
     health: Arc<NodeLifecycle>,
     gateway: Arc<Gateway>,
     router: Router,
@@ -48,6 +59,8 @@ pub struct ImportService {
 
 /// A chunk of complete lines that follows an import position.
 pub struct LogChunk {
+    /// The name of the file.
+    pub name: Option<String>,
     /// The position in the file after which the chunk begins.
     pub after: ImportPosition,
     /// The lines of the chunk.
@@ -73,7 +86,7 @@ impl LogChunk {
 
 impl ImportService {
     pub(crate) fn new(
-        access: AccessControl,
+        erasures: ErasureService,
         health: Arc<NodeLifecycle>,
         gateway: Arc<Gateway>,
         router: Router,
@@ -81,7 +94,8 @@ impl ImportService {
         peers: PeerReplicas,
     ) -> Self {
         Self {
-            access,
+            access: erasures.access.clone(),
+            erasures,
             health,
             gateway,
             router,
@@ -98,7 +112,17 @@ impl ImportService {
         source: &str,
     ) -> Result<ImportPosition, ApiError> {
         let site = self.site(caller, domain, source)?;
-        Ok(self.cursor(site.id, source).await?.position)
+        let source = &self.current_source(site.id, source)?;
+        let position = self.cursor(site.id, source).await?.position;
+        // A log that was imported below feature level 7 is listed when it is seen again, so that it can be undone.
+        if position.lines > 0 {
+            let update = ImportUpdate {
+                is_finished: true,
+                ..ImportUpdate::new(ImportKind::AccessLog, source)
+            };
+            self.ensure_listed(caller, site.id, update).await?;
+        }
+        Ok(position)
     }
 
     /// Imports a chunk, which must follow the import's current position. Returns once its events are applied.
@@ -110,6 +134,7 @@ impl ImportService {
         chunk: LogChunk,
     ) -> Result<ImportChunkReceipt, ApiError> {
         let site = self.site(caller, domain, source)?;
+        let source = &self.current_source(site.id, source)?;
         let shares = &self.access.shares;
         let _queued = shares.acquire(SharedResource::QueuedImportChunks, caller)?;
         let _permit = shares.wait_for(SharedResource::ImportChunks, caller).await;
@@ -125,10 +150,10 @@ impl ImportService {
             return Err(ApiError::new(ErrorKind::Conflict, message));
         }
         let importer = self.importer(&site, source, &chunk).await?;
-        let source = Bytes::copy_from_slice(source.as_bytes());
-        let is_dry_run = chunk.is_dry_run;
+        let mark_source = Bytes::copy_from_slice(source.as_bytes());
+        let (is_dry_run, name) = (chunk.is_dry_run, chunk.name.clone());
         let (batches, mut counts) =
-            spawn_blocking(move || build_batches(importer, &source, &chunk))
+            spawn_blocking(move || build_batches(importer, &mark_source, &chunk))
                 .await
                 .map_err(ApiError::internal)?;
         // Only the first chunk is checked: unrecognized lines later in a log do not stop the import.
@@ -138,11 +163,21 @@ impl ImportService {
             return Err(ApiError::invalid(error));
         }
         if !is_dry_run {
-            return self.submit(site.id, batches, counts).await;
+            let mut update = ImportUpdate {
+                name: name.as_deref().unwrap_or(source),
+                format: counts.form.unwrap_or_default(),
+                ..ImportUpdate::new(ImportKind::AccessLog, source)
+            };
+            batches.iter().for_each(|batch| update.cover(&batch.events));
+            self.ensure_listed(caller, site.id, update).await?;
+            let receipt = self.submit(site.id, batches, counts).await?;
+            update.added = receipt.accepted;
+            self.update_listing(caller, site.id, update).await;
+            return Ok(receipt);
         }
-        for event in batches.iter().flat_map(|batch| &batch.events) {
-            counts.count(event.dropped.map_or(Verdict::Accepted, Verdict::Dropped));
-        }
+        batches
+            .iter()
+            .for_each(|batch| counts.count_unsubmitted(&batch.events));
         Ok(counts.into())
     }
 
@@ -154,6 +189,20 @@ impl ImportService {
         source: &str,
     ) -> Result<ImportPosition, ApiError> {
         let site = self.site(caller, domain, source)?;
+        let source = &self.current_source(site.id, source)?;
+        let position = self.make_visible(&site, source).await?;
+        if position.lines > 0 {
+            let update = ImportUpdate {
+                is_finished: true,
+                ..ImportUpdate::new(ImportKind::AccessLog, source)
+            };
+            self.update_listing(caller, site.id, update).await;
+        }
+        Ok(position)
+    }
+
+    /// Merges an import's events into their hours on all replicas.
+    async fn make_visible(&self, site: &Site, source: &str) -> Result<ImportPosition, ApiError> {
         let command = SiteCommand {
             site: site.id.0,
             change: Some(Change::ImportFinished(Bytes::copy_from_slice(
@@ -196,11 +245,7 @@ impl ImportService {
         source: &str,
         chunk: &LogChunk,
     ) -> Result<Importer, ApiError> {
-        let domain = site.domain.to_string();
-        let rules = self.gateway.site(&domain).ok_or_else(|| {
-            let message = format!("site {domain} does not accept events yet");
-            ApiError::new(ErrorKind::Unavailable, message)
-        })?;
+        let rules = self.prepare(site, chunk.is_dry_run).await?;
         let options = ImportOptions {
             format: chunk.format.clone(),
             takes_all_hosts: chunk.takes_all_hosts,
@@ -209,15 +254,28 @@ impl ImportService {
         if chunk.is_dry_run {
             return Ok(self.gateway.dry_run_importer(rules, options));
         }
+        self.gateway
+            .importer(rules, source, options)
+            .map_err(ApiError::invalid)
+    }
+
+    /// Returns the site's rules. Unless this is a dry run, it checks the quota and fetches the import key.
+    async fn prepare(&self, site: &Site, is_dry_run: bool) -> Result<Arc<SiteRules>, ApiError> {
+        let domain = site.domain.to_string();
+        let rules = self.gateway.site(&domain).ok_or_else(|| {
+            let message = format!("site {domain} does not accept events yet");
+            ApiError::new(ErrorKind::Unavailable, message)
+        })?;
+        if is_dry_run {
+            return Ok(rules);
+        }
         if let Some(reason) = self.gateway.import_rejection(&rules) {
             let message =
                 format!("the quota of site {domain} does not allow more events ({reason})");
             return Err(ApiError::new(ErrorKind::Forbidden, message));
         }
         self.ensure_import_key(site.id).await?;
-        self.gateway
-            .importer(rules, source, options)
-            .map_err(ApiError::invalid)
+        Ok(rules)
     }
 
     /// Submits the batches in order and waits for all verdicts.
@@ -235,13 +293,7 @@ impl ImportService {
             .map(|batch| self.router.submit(site, batch.events, Some(batch.mark)))
             .collect::<Result<Vec<Submission>, _>>()?;
         for submission in submissions {
-            let verdicts = submission.applied().await?.verdicts().ok_or_else(|| {
-                let message = "the lines were written, but their counts are unknown; query the import's position";
-                ApiError::new(ErrorKind::InDoubt, message)
-            })?;
-            for verdict in verdicts {
-                counts.count(verdict);
-            }
+            counts.count_verdicts(submission).await?;
         }
         Ok(counts.into())
     }

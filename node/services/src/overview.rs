@@ -7,6 +7,7 @@ use ringtail_api_model::{
     StatsResponse, StatsRow, TrackingState,
 };
 use ringtail_metadata::Site;
+use ringtail_proto::ErrorKind;
 use serde_json::{Value, json};
 
 use crate::{access::ApiCaller, error::ApiError, paging::PageRequest, reports::ReportService};
@@ -73,14 +74,12 @@ impl ReportService {
     }
 
     async fn site_overview(&self, site: &Site, days: u32) -> Result<SiteOverview, ApiError> {
-        let totals = json!({
-            "metrics": ["visitors", "total_revenue"],
-            "date_range": self.last_days(site, days)?,
-            "include": {"compare": "previous_period"},
-        });
-        let totals = self.rows(site, totals).await?.pop();
-        let totals =
-            totals.ok_or_else(|| ApiError::internal("a report without dimensions has no row"))?;
+        let totals = match self.totals(site, days, "net_revenue").await {
+            Ok(totals) if matches!(totals.metrics.get(1), Some(Some(_))) => totals,
+            Err(error) if error.kind != ErrorKind::InvalidRequest => return Err(error),
+            // The site has no orders, or its retention has deleted some.
+            _ => self.totals(site, days, "total_revenue").await?,
+        };
         let range = self.last_days(site, days.max(HISTORY_DAYS))?;
         let daily =
             json!({"metrics": ["visitors"], "date_range": range, "dimensions": ["time:day"]});
@@ -121,12 +120,23 @@ impl ReportService {
         })
     }
 
+    /// Returns the visitors and a revenue metric, compared with the previous period.
+    async fn totals(&self, site: &Site, days: u32, revenue: &str) -> Result<StatsRow, ApiError> {
+        let query = json!({
+            "metrics": ["visitors", revenue],
+            "date_range": self.last_days(site, days)?,
+            "include": {"compare": "previous_period"},
+        });
+        let totals = self.rows(site, query).await?.pop();
+        totals.ok_or_else(|| ApiError::internal("a report without dimensions has no row"))
+    }
+
     /// Returns the number of counted events in a period.
     pub(crate) async fn events(&self, site: &Site, date_range: Value) -> Result<u64, ApiError> {
         let rows = self
             .rows(
                 site,
-                json!({"metrics": ["events"], "date_range": date_range}),
+                json!({"metrics": ["events"], "date_range": date_range, "include": {"imports": false}}),
             )
             .await?;
         Ok(rows.first().map_or(0, |row| count(&row.metrics)))

@@ -26,6 +26,7 @@ const SETTINGS: &str = "settings";
 const IMPORT_FINISHED: &str = "import_finished";
 const EXPIRY: &str = "expiry";
 const ERASURE: &str = "erasure";
+const TOTALS: &str = "totals";
 const OTHER: &str = "other";
 const SLICE: &str = "slice";
 
@@ -55,6 +56,7 @@ impl ChangeWriter {
             Some(Change::ImportFinished(_)) => IMPORT_FINISHED,
             Some(Change::Expiry(_)) => EXPIRY,
             Some(Change::Erasure(_)) => ERASURE,
+            Some(Change::ImportedTotals(_) | Change::RemoveTotals(_)) => TOTALS,
             None => OTHER,
         };
         let mut command = command.clone();
@@ -151,7 +153,7 @@ pub(crate) fn read(batch: &RecordBatch) -> Option<Vec<(EntryHead, ChangeRow)>> {
             let value = values.value(row);
             let change = match (kinds.get(row)?, value_at(slices, row)) {
                 (SLICE, Some(slice)) => ChangeRow::Slice(slice, SiteEvents::decode(value).ok()?),
-                (SETTINGS | IMPORT_FINISHED | EXPIRY | ERASURE | OTHER, None) => {
+                (SETTINGS | IMPORT_FINISHED | EXPIRY | ERASURE | TOTALS | OTHER, None) => {
                     ChangeRow::Command(SiteCommand::decode(value).ok()?)
                 }
                 _ => return None,

@@ -1,7 +1,9 @@
 //! The data of a site that is keyed by order or by user instead of by visit: orders, refunds and the links between
-//! visitors and users.
+//! visitors and users. It also holds the daily totals that were imported from other products.
 
 mod erasure;
+mod imported;
+mod lookup;
 mod order;
 mod person;
 mod sale;
@@ -12,22 +14,24 @@ use std::{collections::BTreeMap, ops::ControlFlow, sync::Arc};
 use ringtail_proto::{HourStart, LogIndex, RowReader, RowWrite, SiteRow};
 
 pub(crate) use erasure::{LedgerErasure, LedgerKeys};
+use imported::ImportedRows;
+pub use imported::{TOTALS_ID_BITS, TotalsCatalog};
 pub(crate) use order::{Order, OrderEvent, SenderKind};
-pub(crate) use person::{Join, Person, Sighting, VisitorLink};
+pub(crate) use person::{Join, Person, UserEvent, VisitorLink};
 pub use sale::{ReportingCurrency, Sale, SaleOrigin};
 use table::Table;
 
 use crate::{HOUR_MS, StateError};
 
-/// With this many changed rows, a checkpoint is due immediately.
-const UNSAVED_ROWS_MAX: usize = 100_000;
+/// With this much memory in changed rows, a checkpoint is due immediately.
+const UNSAVED_BYTES_MAX: usize = 64 << 20;
+/// The approximate memory that an item takes in its order and its sale.
+const ITEM_BYTES: usize = 400;
 /// The approximate memory that a changed row takes, with its share of the sales.
 const ROW_BYTES: usize = 600;
 /// The first and the last key of the ledger's rows.
-pub(crate) const LEDGER_ROWS: (SiteRow, SiteRow) = (
-    SiteRow::Sales(HourStart(i64::MIN)),
-    SiteRow::Person(u64::MAX),
-);
+pub(crate) const LEDGER_ROWS: (SiteRow, SiteRow) =
+    (SiteRow::Sales(HourStart(i64::MIN)), SiteRow::LAST);
 
 /// The sales of one hour, by the key of their order.
 type SalesHour = BTreeMap<u64, Arc<[Sale]>>;
@@ -39,6 +43,9 @@ pub(crate) struct Ledger {
     /// Derived from the orders, so that a report reads a period sequentially.
     sales: Table<SalesHour>,
     people: Table<Person>,
+    /// The number of items in the changed sales.
+    unsaved_items: usize,
+    pub(crate) imported: ImportedRows,
     /// No entry after this one has changed the ledger.
     pub(crate) changed_at: LogIndex,
 }
@@ -54,6 +61,14 @@ const fn sales_row(time_ms: i64) -> SiteRow {
     ))
 }
 
+fn sales_by_row(order: &Order) -> BTreeMap<SiteRow, Vec<Sale>> {
+    let mut rows: BTreeMap<SiteRow, Vec<Sale>> = BTreeMap::new();
+    for sale in order.sales() {
+        rows.entry(sales_row(sale.time.0)).or_default().push(sale);
+    }
+    rows
+}
+
 impl Ledger {
     /// Changes an order, which is empty if it is new, and updates its sales.
     pub(crate) fn change_order<T>(
@@ -63,26 +78,17 @@ impl Ledger {
         change: impl FnOnce(&mut Order) -> T,
     ) -> Result<T, StateError> {
         let order = self.orders.get_mut(SiteRow::Order(key), rows)?;
-        let before = order.sales();
+        let before = sales_by_row(order);
         let result = change(order);
-        let after = order.sales();
-        if before == after {
-            return Ok(result);
+        let after = sales_by_row(order);
+        for row in before.keys().filter(|row| !after.contains_key(row)) {
+            self.sales.get_mut(*row, rows)?.remove(&key);
         }
-        for sale in &before {
-            self.sales
-                .get_mut(sales_row(sale.time.0), rows)?
-                .remove(&key);
-        }
-        let mut by_hour: BTreeMap<SiteRow, Vec<Sale>> = BTreeMap::new();
-        for sale in after {
-            by_hour
-                .entry(sales_row(sale.time.0))
-                .or_default()
-                .push(sale);
-        }
-        for (row, sales) in by_hour {
-            self.sales.get_mut(row, rows)?.insert(key, sales.into());
+        for (row, sales) in after {
+            if before.get(&row) != Some(&sales) {
+                self.unsaved_items += sales.iter().map(|sale| sale.items.len()).sum::<usize>();
+                self.sales.get_mut(row, rows)?.insert(key, sales.into());
+            }
         }
         Ok(result)
     }
@@ -154,16 +160,20 @@ impl Ledger {
     }
 
     fn unsaved_rows(&self) -> usize {
-        self.orders.unsaved_rows() + self.sales.unsaved_rows() + self.people.unsaved_rows()
+        self.orders.unsaved_rows()
+            + self.sales.unsaved_rows()
+            + self.people.unsaved_rows()
+            + self.imported.unsaved_rows()
     }
 
     pub(crate) fn needs_checkpoint(&self) -> bool {
-        self.unsaved_rows() >= UNSAVED_ROWS_MAX
+        self.bytes() >= UNSAVED_BYTES_MAX
     }
 
     /// Returns the approximate memory usage in bytes.
     pub(crate) fn bytes(&self) -> usize {
-        self.unsaved_rows() * ROW_BYTES
+        let loaded = self.orders.loaded_bytes + self.sales.loaded_bytes + self.people.loaded_bytes;
+        self.unsaved_rows() * ROW_BYTES + self.unsaved_items * ITEM_BYTES + loaded
     }
 
     /// Adds the writes of the changed rows, and drops those rows from memory.
@@ -172,6 +182,7 @@ impl Ledger {
             writes.extend(ledger.orders.writes());
             writes.extend(ledger.sales.writes());
             writes.extend(ledger.people.writes());
+            writes.extend(ledger.imported.writes());
             *ledger = Arc::new(Self::stored_at(ledger.changed_at));
         }
     }

@@ -3,7 +3,7 @@
 //! A row is a version byte and postcard, which is compressed if it is large. An empty value has no row.
 
 use std::{
-    collections::{BTreeMap, btree_map::Entry},
+    collections::{BTreeMap, BTreeSet, btree_map::Entry},
     ops::ControlFlow,
     sync::Arc,
 };
@@ -21,11 +21,15 @@ const PLAIN_VERSION: u8 = 1;
 const PACKED_VERSION: u8 = 2;
 const PACKED_BYTES_MIN: usize = 2 << 10;
 const COMPRESSION_LEVEL: i32 = 1;
+/// The approximate size of a value in memory, relative to its row.
+const MEMORY_PER_ROW_BYTE: usize = 8;
 
 /// Rows whose values have the type `T`.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Table<T> {
     unsaved: BTreeMap<SiteRow, Arc<T>>,
+    /// The approximate memory that the stored values of the changed rows take.
+    pub(super) loaded_bytes: usize,
 }
 
 impl<T: Clone + Default + PartialEq + Serialize + DeserializeOwned> Table<T> {
@@ -33,7 +37,7 @@ impl<T: Clone + Default + PartialEq + Serialize + DeserializeOwned> Table<T> {
         self.unsaved
             .get(&row)
             .cloned()
-            .map_or_else(|| read(row, rows), Ok)
+            .map_or_else(|| decode_or_default(row, rows.get(row)?), Ok)
     }
 
     /// Returns a value for modification, and marks its row as changed.
@@ -44,8 +48,17 @@ impl<T: Clone + Default + PartialEq + Serialize + DeserializeOwned> Table<T> {
     ) -> Result<&mut T, StateError> {
         Ok(Arc::make_mut(match self.unsaved.entry(row) {
             Entry::Occupied(entry) => entry.into_mut(),
-            Entry::Vacant(entry) => entry.insert(read(row, rows)?),
+            Entry::Vacant(entry) => {
+                let bytes = rows.get(row)?;
+                self.loaded_bytes += bytes.as_ref().map_or(0, Bytes::len) * MEMORY_PER_ROW_BYTE;
+                entry.insert(decode_or_default(row, bytes)?)
+            }
         }))
+    }
+
+    /// Replaces a value without reading it.
+    pub(super) fn set(&mut self, row: SiteRow, value: T) {
+        self.unsaved.insert(row, Arc::new(value));
     }
 
     /// Visits the rows `from..=to`, the changed ones first, until `each` breaks.
@@ -75,6 +88,20 @@ impl<T: Clone + Default + PartialEq + Serialize + DeserializeOwned> Table<T> {
         outcome
     }
 
+    /// Returns the keys of the changed and the stored rows in `from..=to`.
+    pub(super) fn keys(
+        &self,
+        (from, to): (SiteRow, SiteRow),
+        rows: &dyn RowReader,
+    ) -> Result<BTreeSet<SiteRow>, StateError> {
+        let mut keys: BTreeSet<_> = self.unsaved.range(from..=to).map(|(row, _)| *row).collect();
+        rows.range(from, to, &mut |row, _| {
+            keys.insert(row);
+            ControlFlow::Continue(())
+        })?;
+        Ok(keys)
+    }
+
     pub(super) fn unsaved_rows(&self) -> usize {
         self.unsaved.len()
     }
@@ -87,11 +114,11 @@ impl<T: Clone + Default + PartialEq + Serialize + DeserializeOwned> Table<T> {
     }
 }
 
-fn read<T: Default + DeserializeOwned>(
+fn decode_or_default<T: Default + DeserializeOwned>(
     row: SiteRow,
-    rows: &dyn RowReader,
+    bytes: Option<Bytes>,
 ) -> Result<Arc<T>, StateError> {
-    let value = rows.get(row)?.map(|bytes| decode(row, &bytes));
+    let value = bytes.map(|bytes| decode(row, &bytes));
     Ok(Arc::new(value.transpose()?.unwrap_or_default()))
 }
 

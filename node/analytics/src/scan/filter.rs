@@ -68,7 +68,7 @@ impl Filter {
     fn tests_only_items(&self) -> bool {
         match self {
             Self::All(children) | Self::Any(children) => {
-                children.iter().all(Self::tests_only_items)
+                !children.is_empty() && children.iter().all(Self::tests_only_items)
             }
             Self::Not(child) => child.tests_only_items(),
             Self::HasDone(_) => false,
@@ -88,6 +88,31 @@ impl Filter {
         }
     }
 
+    /// Returns true if all conditions test `field`, and none is a [`Self::HasDone`].
+    #[must_use]
+    pub fn tests_only(&self, field: &Field) -> bool {
+        match self {
+            Self::All(children) | Self::Any(children) => {
+                children.iter().all(|child| child.tests_only(field))
+            }
+            Self::Not(child) => child.tests_only(field),
+            Self::HasDone(_) => false,
+            Self::Value(tested, _) => tested == field,
+        }
+    }
+
+    /// Evaluates a filter that [tests only one field](Self::tests_only) for a value of that field.
+    #[must_use]
+    pub fn matches_value(&self, value: &str) -> bool {
+        match self {
+            Self::All(children) => children.iter().all(|child| child.matches_value(value)),
+            Self::Any(children) => children.iter().any(|child| child.matches_value(value)),
+            Self::Not(child) => !child.matches_value(value),
+            Self::HasDone(_) => false,
+            Self::Value(_, matcher) => matcher.matches(value),
+        }
+    }
+
     /// Returns true if the filter has no conditions.
     #[must_use]
     pub fn is_everything(&self) -> bool {
@@ -98,12 +123,29 @@ impl Filter {
     /// items meets them all.
     pub(super) fn with_combined_items(&self) -> Self {
         let (items, rest) = self.split_items();
+        let rest = rest.with_combined_items_in_has_done();
         if items.is_everything() {
             return rest;
         }
         let matcher =
             Matcher::new(move |text| items.matches_item(&|field| item_field(text, field)));
         Self::All(vec![rest, Self::Value(Field::WholeItem, matcher)])
+    }
+
+    fn with_combined_items_in_has_done(&self) -> Self {
+        let each = |children: &[Self]| {
+            children
+                .iter()
+                .map(Self::with_combined_items_in_has_done)
+                .collect()
+        };
+        match self {
+            Self::All(children) => Self::All(each(children)),
+            Self::Any(children) => Self::Any(each(children)),
+            Self::Not(child) => Self::Not(Box::new(child.with_combined_items_in_has_done())),
+            Self::HasDone(child) => Self::HasDone(Box::new(child.with_combined_items())),
+            Self::Value(..) => self.clone(),
+        }
     }
 
     fn conjuncts(&self, found: &mut Vec<Self>) {

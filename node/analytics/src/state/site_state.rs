@@ -23,12 +23,13 @@ use super::{
     imports::{Imports, MarkVerdict},
     journal::Journal,
     kept_sources::HourVisitors,
+    orders::OrderUpdate,
     recent::RecentMinutes,
     resolve::{BatchPositions, decide_time, resolve},
     rewrite_log::RewriteLog,
 };
 use crate::{
-    AppliedSettings, RewrittenEvents, SaleOrigin, Zone,
+    AppliedSettings, RewrittenEvents, Zone,
     cell::Uniques,
     dedup::{Dedup, ImportedLines},
     interner::Interner,
@@ -105,8 +106,7 @@ pub struct SiteState {
 /// The data that the events of one slice share while they are applied.
 struct SliceState {
     positions: BatchPositions,
-    /// The events that no longer represent their orders.
-    replaced_orders: Vec<SaleOrigin>,
+    order_updates: Vec<OrderUpdate>,
 }
 
 impl SiteState {
@@ -272,17 +272,22 @@ impl SiteState {
         };
         let mut slice = SliceState {
             positions: BatchPositions::new(tables, events.events.len()),
-            replaced_orders: Vec::new(),
+            order_updates: Vec::new(),
         };
         let mut verdicts = Vec::with_capacity(events.events.len());
         for (position, event) in events.events.iter().enumerate() {
             let verdict = match applied_up_to {
-                Some((mark, line)) if line_of(mark, position) <= line => Verdict::Duplicate,
+                Some((mark, line))
+                    if line_of(mark, position) <= line
+                        && !EventFlags(event.flags).is_from_event_file() =>
+                {
+                    Verdict::Duplicate
+                }
                 mark => self.apply_event(event, tables, mark.is_some(), &mut slice, rows)?,
             };
             verdicts.push(verdict);
         }
-        self.demote_orders(slice.replaced_orders, rows)?;
+        self.update_orders(&slice.order_updates, rows)?;
         if self.late.len() >= LATE_EVENTS_HARD_MAX {
             self.merge_late(rows)?;
             self.is_checkpoint_requested = true;
@@ -290,7 +295,7 @@ impl SiteState {
         Ok(verdicts)
     }
 
-    /// Applies a change of the site's settings, the end of an import or an expiry.
+    /// Applies a change of the site's settings, the end of an import, an expiry or a change of imported totals.
     ///
     /// # Errors
     ///
@@ -314,6 +319,14 @@ impl SiteState {
                 Ok(())
             }
             Some(stored::site_command::Change::Expiry(expiry)) => self.expire(expiry, rows),
+            Some(stored::site_command::Change::ImportedTotals(totals)) => {
+                self.is_checkpoint_requested = true;
+                self.ledger_mut().imported.add(totals, rows)
+            }
+            Some(stored::site_command::Change::RemoveTotals(import)) => {
+                self.is_checkpoint_requested = true;
+                self.ledger_mut().imported.remove(*import, rows)
+            }
             // An erasure changes the rules, so the `GenerationState` applies it.
             Some(stored::site_command::Change::Erasure(_)) | None => Ok(()),
         }
@@ -394,14 +407,17 @@ impl SiteState {
             return Ok(Verdict::Duplicate);
         }
         let names_line = is_import && EventFlags(event.flags).names_line();
+        let is_closed = time_ms < self.expiry.applied.closed_before.0;
+        // A checkpoint deletes the permanent ids of closed hours, and a verdict must not depend on its timing.
         if names_line
+            && !(is_closed && EventFlags(event.flags).is_from_event_file())
             && self
                 .lines
                 .contains(id, event.time_ms, self.leader_time, rows)?
         {
             return Ok(Verdict::Duplicate);
         }
-        if time_ms < self.expiry.applied.closed_before.0 {
+        if is_closed {
             return Ok(self.drop_event(DropReason::TooLate));
         }
         let flags = EventFlags(event.flags | self.flags);
@@ -427,7 +443,7 @@ impl SiteState {
             self.dedup.insert(id, self.leader_time, self.index);
         }
         if names_line {
-            self.lines.insert(id, event.time_ms, self.leader_time);
+            self.lines.insert(id, event, self.leader_time);
         }
         let is_in_visit = matches!(role, EventRole::Plain | EventRole::Order);
         if is_in_visit {
@@ -461,8 +477,8 @@ impl SiteState {
             &mut slice.positions,
         );
         if let (EventRole::Order, Some(extras)) = (role, &fields.extras) {
-            let replaced = self.add_order(fields, extras, &mut event, rows)?;
-            slice.replaced_orders.extend(replaced);
+            let update = self.add_order(fields, extras, &mut event, rows)?;
+            slice.order_updates.extend(update);
         }
         self.accept(event);
         Ok(())

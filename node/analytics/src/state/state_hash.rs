@@ -44,6 +44,13 @@ impl SiteState {
                     hashes.push(*blake3::hash(&bytes).as_bytes());
                     continue;
                 }
+                SiteRow::ImportedTotals(date, number) => {
+                    let mut hash = blake3::Hasher::new();
+                    hash.update(&date.0.to_le_bytes())
+                        .update(&number.to_le_bytes());
+                    hashes.push(*hash.update(&bytes).finalize().as_bytes());
+                    continue;
+                }
                 _ => continue,
             };
             let stored = StoredHour::decode(&bytes).map_err(|source| StateError::Row {

@@ -12,6 +12,7 @@ mod discarded_rollups;
 mod expired_days;
 mod filters;
 mod hot_hours;
+mod imported_totals;
 mod limits;
 mod page_details;
 mod people;

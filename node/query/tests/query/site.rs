@@ -266,6 +266,28 @@ impl TestSite {
             .unwrap();
     }
 
+    /// Applies a command at the current time.
+    pub(crate) fn command(&mut self, change: Change) {
+        let command = SiteCommand {
+            site: 7,
+            change: Some(change),
+        };
+        self.index += 1;
+        self.state
+            .apply_command(LogIndex(self.index), self.now, &command, &self.rows)
+            .unwrap();
+    }
+
+    /// Writes a checkpoint and loads the state from it.
+    pub(crate) fn restart(&mut self) {
+        self.checkpoint();
+        self.state = SiteState::load(SiteId(7), &self.rows).unwrap();
+    }
+
+    pub(crate) fn state_hash(&self) -> [u8; 32] {
+        self.state.state_hash(&self.rows).unwrap()
+    }
+
     /// Applies the hits in time order, each at its own time.
     pub(crate) fn send(&mut self, hits: &[Hit]) {
         let mut hits: Vec<&Hit> = hits.iter().collect();

@@ -34,6 +34,8 @@ pub enum SharedResource {
     ImportChunks,
     /// Chunks of imports that wait or are being processed. Each holds its lines in memory.
     QueuedImportChunks,
+    /// Imports of daily totals. Each holds a whole export in memory.
+    TotalsImports,
     /// Unused sign-in links.
     SignInLinks,
     /// Unfinished erasures.
@@ -62,6 +64,7 @@ impl SharedResource {
             Self::QueuedSqlStatements => limits("running or queued statements", 4_096, 128, |it| it.sql_statements.saturating_mul(16), Overloaded),
             Self::ImportChunks => limits("import chunks", 8, 0, |it| it.import_chunks, Overloaded),
             Self::QueuedImportChunks => limits("queued import chunks", 64, 0, |it| it.import_chunks.saturating_mul(4), Overloaded),
+            Self::TotalsImports => limits("imports of totals", 2, 0, |_| 1, Overloaded),
             Self::SignInLinks => limits("unused sign-in links", 1_000, 0, |it| it.sign_in_links, RateLimited),
             Self::Erasures => limits("unfinished erasures", ERASURES_MAX, 0, |it| it.erasures, RateLimited),
         }

@@ -102,6 +102,7 @@ impl QuotaService {
             "site_id": site.domain.as_str(),
             "metrics": ["events", "pageviews"],
             "date_range": [month, month.last_of_month()],
+            "include": {"imports": false},
         });
         let report = self.reports.query_internal(site, query.to_string().into());
         let totals = serde_json::from_slice(&report.await?).map_err(ApiError::internal)?;

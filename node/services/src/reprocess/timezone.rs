@@ -201,8 +201,12 @@ impl ReprocessService {
     }
 
     async fn event_total(&self, site: &Site, range: &str) -> Result<EventTotal, ApiError> {
-        let query =
-            json!({"site_id": site.domain.to_string(), "date_range": range, "metrics": ["events"]});
+        let query = json!({
+            "site_id": site.domain.to_string(),
+            "date_range": range,
+            "metrics": ["events"],
+            "include": {"imports": false},
+        });
         let report = self
             .reports
             .query_internal(site, query.to_string().into())

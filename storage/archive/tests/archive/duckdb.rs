@@ -123,6 +123,7 @@ fn changes(log: &[TestEntry]) -> Value {
                 let kind = match command.change {
                     Some(Change::Settings(_)) => "settings",
                     Some(Change::ImportFinished(_)) => "import_finished",
+                    Some(Change::ImportedTotals(_) | Change::RemoveTotals(_)) => "totals",
                     Some(Change::Expiry(_)) => "expiry",
                     Some(Change::Erasure(_)) => "erasure",
                     None => "other",

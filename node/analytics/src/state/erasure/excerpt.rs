@@ -213,7 +213,7 @@ impl Excerpt {
                 .push((event.visitor, effective_time(event, leader_time)));
         }
         match is_import {
-            true => self.erased_ids.add_line(id, event.time_ms, leader_time),
+            true => self.erased_ids.add_line(id, event, leader_time),
             false => self.erased_ids.add_event(id, leader_time),
         }
     }
@@ -322,7 +322,7 @@ fn outline(run: &EventRun, values: &Values) -> (RunOutline, Vec<HitKind>) {
     (RunOutline::of(run), dimensions)
 }
 
-/// Returns a command without the parts that only change stored data: the totals of expired days, and the steps of
+/// Returns a command without the parts that only change stored data: expired and imported totals, and the steps of
 /// earlier erasures.
 fn without_stored_data(command: &SiteCommand) -> SiteCommand {
     let change = match &command.change {
@@ -335,6 +335,7 @@ fn without_stored_data(command: &SiteCommand) -> SiteCommand {
             stage: Some(Stage::Step(_)),
             ..
         })) => None,
+        Some(Change::ImportedTotals(_) | Change::RemoveTotals(_)) => None,
         other => other.clone(),
     };
     SiteCommand {
