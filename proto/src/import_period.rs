@@ -17,6 +17,8 @@ pub struct ImportPeriod(pub i64);
 impl ImportPeriod {
     /// The length of a period in milliseconds.
     pub const LENGTH_MS: i64 = 35 * UnixMillis::DAY;
+    /// A period in the distant future, for data that does not depend on an import key and is therefore kept.
+    pub const PERMANENT: Self = Self(1_000_000);
     const PREFIX: &str = "period-";
 
     /// Returns the period that contains `moment`.

@@ -14,6 +14,7 @@ mod history;
 mod hot_hour;
 mod idle;
 mod import;
+mod import_events;
 mod load;
 mod log;
 mod many_sites;
@@ -66,7 +67,7 @@ macro_rules! measurement {
 }
 
 /// All benchmarks, in the order in which they run.
-pub const BENCHMARKS: [Benchmark; 35] = [
+pub const BENCHMARKS: [Benchmark; 36] = [
     measurement!(idle, true),
     measurement!(beacons, true),
     measurement!(grpc_stream, true),
@@ -75,6 +76,7 @@ pub const BENCHMARKS: [Benchmark; 35] = [
     measurement!(ack_latency, true),
     measurement!(visible_latency, true),
     measurement!(import, true),
+    measurement!(import_events, true),
     measurement!(dashboard_query, true),
     measurement!(hot_hour, true),
     measurement!(many_sites, true),

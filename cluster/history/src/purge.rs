@@ -191,6 +191,7 @@ impl Archiver {
         let (mut indexed, mut selections) = (Vec::new(), Vec::new());
         for (removal, selection) in removals {
             if let RemovedRows::Matching { keys, .. } = &removal.rows
+                && !keys.is_empty()
                 && !self.archive.may_have_any(object, keys).await?
             {
                 continue;

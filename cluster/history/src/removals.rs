@@ -40,7 +40,8 @@ pub enum RemovedRows {
     All,
     /// The events and visits that match a predicate.
     Matching {
-        /// The keys by which objects are skipped. Every matching row must have one of them.
+        /// The keys by which objects are skipped. Every matching row must have one of them. Without keys, every object
+        /// of the site is scanned.
         keys: Arc<[IndexKey]>,
         /// If all of an hour's newest visit rows are removed, its older rows become current again, so the predicate
         /// must match those too.

@@ -57,3 +57,4 @@ pub use router::{Executor, GroupRoute, Router, RouterDeps};
 pub use service::{Callers, EventsService};
 pub use spool::{MergedSpools, SpoolLocation};
 pub use submission::{CommandSubmission, EntrySubmission, Submission};
+pub use weight::estimate_bytes;

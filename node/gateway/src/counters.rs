@@ -25,6 +25,7 @@ pub(crate) struct Counters {
 pub(crate) struct DialectCounters {
     pub(crate) grpc: Counter,
     pub(crate) access_log: Counter,
+    pub(crate) event_file: Counter,
 }
 
 /// Registers the counter of the events that arrive through an interface. Each HTTP dialect holds its own.
@@ -72,6 +73,7 @@ impl Counters {
             hits: DialectCounters {
                 grpc: events_counter("grpc"),
                 access_log: events_counter("access_log"),
+                event_file: events_counter("event_file"),
             },
         }
     }

@@ -1,5 +1,6 @@
 //! Turns chunks of an access log into events with their original times.
 
+mod event_file;
 mod keys;
 mod repeat_counter;
 
@@ -9,6 +10,7 @@ use ringtail_access_log::{Line, LogPattern, LogReader, ParseError};
 use ringtail_proto::{DropReason, Event, EventFlags, UnixMillis};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
+pub use self::event_file::{EventFileChunk, EventFileImporter, RecordTally};
 use self::{keys::ImportKeys, repeat_counter::RepeatCounter};
 use crate::{
     Hit, SaltsError, SiteRules,

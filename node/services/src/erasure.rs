@@ -61,6 +61,26 @@ impl ErasureService {
             .await
     }
 
+    /// Starts to remove the events of the imports whose sources have these hashes.
+    pub(crate) async fn erase_imports(
+        &self,
+        caller: &ApiCaller,
+        site: &Site,
+        sources: Vec<u64>,
+    ) -> Result<(), ApiError> {
+        let subject = ErasureSubject::Imports(sources);
+        let _permit = self.admit(caller, site.id, &subject)?;
+        self.reprocess.check_history_available(site).await?;
+        let command = MetadataCommand::Erase {
+            site: site.id,
+            subject,
+        };
+        self.metadata
+            .execute(command, &caller.actor(), AUDIT_REASON)
+            .await?;
+        Ok(())
+    }
+
     /// Checks that the site has room for another erasure. The permit covers it until it is in the metadata.
     fn admit(
         &self,
@@ -184,6 +204,9 @@ impl ErasureService {
                 ErasureSubject::Visitor(_) => ErasureKind::Visitor,
                 ErasureSubject::User(_) => ErasureKind::User,
                 ErasureSubject::Site => ErasureKind::Site,
+                ErasureSubject::Imports(_) => {
+                    return Err(ApiError::internal("an undo has no erasure document"));
+                }
             },
             asked: api_time(erasure.requested_at),
             until: (!is_site && erasure.stage != ErasureStage::Requested)
@@ -287,7 +310,8 @@ fn visitor_numbers(text: &str) -> impl Iterator<Item = u64> {
 
 impl ApiCaller {
     fn may_see(&self, erasure: &Erasure) -> bool {
-        self.require(Scope::Admin, Some(erasure.site)).is_ok()
+        // The list of imports shows the progress of an undo.
+        !erasure.undoes_import() && self.require(Scope::Admin, Some(erasure.site)).is_ok()
     }
 }
 

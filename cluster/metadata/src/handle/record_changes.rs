@@ -9,6 +9,7 @@ use crate::{
     handle::metadata::{Actor, Metadata},
     machine::command::MetadataCommand,
     records::{
+        import::ImportRecord,
         outbox::Outbox,
         recipients::Notifier,
         record::{Record, RecordRow, SiteRecords, Stored},
@@ -85,6 +86,52 @@ impl Metadata {
             })
         };
         self.change_records(site, by, why, decide).await
+    }
+
+    /// Applies `change` to the import with the kind and source of `new`, adding `new` first if there is none, and returns
+    /// its id. Only the addition is audited. In a full list, it replaces the oldest import without stored totals.
+    ///
+    /// # Errors
+    /// See [`Self::put_record`].
+    pub async fn upsert_import(
+        &self,
+        site: SiteId,
+        new: &ImportRecord,
+        change: impl Fn(&mut ImportRecord),
+        by: &Actor,
+    ) -> Result<u64, MetadataError> {
+        let made_at = self.deps.now();
+        let decide = |records: &SiteRecords| -> Result<_, MetadataError> {
+            let imports = records.all::<ImportRecord>()?;
+            let known = imports
+                .iter()
+                .find(|it| (it.record.kind, &it.record.source) == (new.kind, &new.source));
+            let mut import = known.cloned().unwrap_or_else(|| Stored {
+                id: records.next_id(),
+                made_by: by.who.clone(),
+                made_at,
+                record: new.clone(),
+            });
+            change(&mut import.record);
+            let mut rows = vec![import.to_row()];
+            if known.is_none() && imports.len() >= ImportRecord::COUNT_MAX {
+                let oldest = imports
+                    .iter()
+                    .find(|it| it.record.kind.has_events() || it.record.is_removed);
+                rows.extend(oldest.map(|it| RecordRow {
+                    value: None,
+                    ..it.to_row()
+                }));
+            }
+            let summary =
+                known.map_or_else(|| audit_summary("add", &import, site), |_| String::new());
+            Ok(RecordChange {
+                rows,
+                summary,
+                result: import.id,
+            })
+        };
+        self.change_records(site, by, "", decide).await
     }
 
     /// Removes a record and its outbox from a site.

@@ -365,6 +365,10 @@ impl MetadataCommand {
     #[must_use]
     pub const fn feature_level(&self) -> u32 {
         match self {
+            Self::Erase {
+                subject: ErasureSubject::Imports(_),
+                ..
+            } => LEVEL_7,
             Self::SetReplicationFactor { .. } => 1,
             Self::Reprocess { .. }
             | Self::PauseReprocess { .. }
@@ -613,6 +617,7 @@ impl fmt::Display for MetadataCommand {
             Self::Erase { site, subject } => match subject {
                 ErasureSubject::Visitor(_) => write!(formatter, "erase a visitor of site {site}"),
                 ErasureSubject::User(_) => write!(formatter, "erase a user of site {site}"),
+                ErasureSubject::Imports(_) => write!(formatter, "undo an import of site {site}"),
                 ErasureSubject::Site => write!(formatter, "erase site {site}"),
             },
             Self::DeleteSite { site } => write!(formatter, "delete site {site}"),

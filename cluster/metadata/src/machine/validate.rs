@@ -101,6 +101,10 @@ pub(crate) fn validate(command: &MetadataCommand) -> Result<(), MetadataError> {
         | MetadataCommand::ResolveErasure { visitors, .. } => {
             check_list_length("visitors", visitors.len(), ERASED_VISITORS_MAX)
         }
+        MetadataCommand::Erase {
+            subject: ErasureSubject::Imports(sources),
+            ..
+        } => check_list_length("imports", sources.len(), crate::records::import::IMPORTS_MAX),
         MetadataCommand::RejectErasure { reason, .. } => check_text("reason", reason, REASON_BYTES_MAX),
         MetadataCommand::BeginErasure { redacted_rules, .. } => {
             check_rules_size(&redacted_rules.rules)?;

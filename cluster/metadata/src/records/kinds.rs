@@ -5,6 +5,7 @@ use crate::{
     records::{
         alert::Alert,
         annotation::Annotation,
+        import::ImportRecord,
         mailed_report::MailedReport,
         outbox::Outbox,
         record::{Record, SiteRecords},
@@ -15,7 +16,7 @@ use crate::{
 };
 
 /// All record kinds. To add one, create a file with its type and validation, and list it here.
-pub(crate) const KINDS: [(&str, u32, Check); 7] = [
+pub(crate) const KINDS: [(&str, u32, Check); 8] = [
     kind::<Segment>(),
     kind::<Annotation>(),
     kind::<SharedLink>(),
@@ -23,6 +24,7 @@ pub(crate) const KINDS: [(&str, u32, Check); 7] = [
     kind::<MailedReport>(),
     kind::<Outbox>(),
     kind::<StoredConfig>(),
+    kind::<ImportRecord>(),
 ];
 
 const fn kind<T: Record>() -> (&'static str, u32, Check) {

@@ -25,6 +25,8 @@ pub enum ErasureSubject {
     User([u8; 16]),
     /// The whole site, which is deleted.
     Site,
+    /// Imports that are undone, identified by the hashes of their sources.
+    Imports(Vec<u64>),
 }
 
 /// The progress of an erasure.
@@ -129,6 +131,12 @@ impl Erasure {
         if let Some(change) = &mut self.in_place {
             change.hours.clear();
         }
+    }
+
+    /// Returns true if the erasure undoes an import.
+    #[must_use]
+    pub const fn undoes_import(&self) -> bool {
+        matches!(self.subject, ErasureSubject::Imports(_))
     }
 
     /// Returns true until the erasure is done or rejected.

@@ -5,7 +5,10 @@ use std::{
     ops::ControlFlow,
 };
 
-use ringtail_proto::{HourStart, ImportPeriod, LogIndex, RowReader, RowWrite, SiteRow, UnixMillis};
+use ringtail_proto::{
+    HourStart, ImportPeriod, LogIndex, RowReader, RowWrite, SiteRow, UnixMillis,
+    stored::StoredEvent,
+};
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -32,11 +35,8 @@ impl ErasedIds {
     }
 
     /// Adds a line of a log that was imported at `leader_time`.
-    pub(crate) fn add_line(&mut self, id: u64, time_ms: i64, leader_time: UnixMillis) {
-        let key = (
-            ImportPeriod::containing(leader_time),
-            imported_lines::hour_of(time_ms),
-        );
+    pub(crate) fn add_line(&mut self, id: u64, event: &StoredEvent, leader_time: UnixMillis) {
+        let key = imported_lines::key_of(event, leader_time);
         self.lines.entry(key).or_default().insert(id);
     }
 

@@ -3,7 +3,10 @@
 use std::{collections::BTreeMap, ops::ControlFlow};
 
 use bytes::{BufMut, Bytes, BytesMut};
-use ringtail_proto::{HourStart, ImportPeriod, RowReader, RowWrite, SiteRow, UnixMillis};
+use ringtail_proto::{
+    EventFlags, HourStart, ImportPeriod, RowReader, RowWrite, SiteRow, UnixMillis,
+    stored::StoredEvent,
+};
 
 use crate::{
     rows::stored_hour::{RowError, damaged, strip_version},
@@ -28,7 +31,7 @@ pub(crate) struct ImportedLines {
 }
 
 impl ImportedLines {
-    /// Returns whether the line was counted in the current or the previous period.
+    /// Returns whether the line was counted in the current or the previous period, or in any file of events.
     pub(crate) fn contains(
         &mut self,
         line: u64,
@@ -37,7 +40,7 @@ impl ImportedLines {
         rows: &dyn RowReader,
     ) -> Result<bool, StateError> {
         let (now, hour) = (ImportPeriod::containing(leader_time), hour_of(time_ms));
-        let periods = [now, now.previous()];
+        let periods = [ImportPeriod::PERMANENT, now, now.previous()];
         let is_unsaved = |period: &ImportPeriod| {
             let lines = self.unsaved.get(&(*period, hour));
             lines.is_some_and(|lines| lines.contains(&line))
@@ -64,8 +67,8 @@ impl ImportedLines {
     }
 
     /// Records a counted line.
-    pub(crate) fn insert(&mut self, line: u64, time_ms: i64, leader_time: UnixMillis) {
-        let key = (ImportPeriod::containing(leader_time), hour_of(time_ms));
+    pub(crate) fn insert(&mut self, line: u64, event: &StoredEvent, leader_time: UnixMillis) {
+        let key = key_of(event, leader_time);
         self.unsaved.entry(key).or_default().insert(line);
     }
 
@@ -80,16 +83,20 @@ impl ImportedLines {
         lines.map(|lines| lines.capacity() * 9).sum()
     }
 
-    /// Writes the new lines and removes those of expired periods.
+    /// Writes the new lines and removes those of expired periods, and the permanent ones of hours that no longer accept
+    /// events.
     pub(crate) fn checkpoint(
         &mut self,
         leader_time: UnixMillis,
+        closed_before: HourStart,
         rows: &dyn RowReader,
         writes: &mut Vec<RowWrite>,
     ) -> Result<(), StateError> {
         self.clear_cache();
+        let last_closed = closed_before.0.checked_sub(HOUR_MS).map(HourStart);
         for ((period, hour), mut lines) in std::mem::take(&mut self.unsaved) {
-            if period.is_retained(leader_time) {
+            let is_closed = period == ImportPeriod::PERMANENT && Some(hour) <= last_closed;
+            if period.is_retained(leader_time) && !is_closed {
                 lines.extend(read(period, hour, rows)?);
                 writes.push(RowWrite {
                     row: row(period, hour),
@@ -98,19 +105,37 @@ impl ImportedLines {
             }
         }
         let last = ImportPeriod::containing(leader_time).previous().previous();
+        let mut remove = |row, _| {
+            writes.push(RowWrite { row, value: None });
+            ControlFlow::Continue(())
+        };
+        let first = HourStart(i64::MIN);
         rows.range(
-            SiteRow::Lines(HourStart(i64::MIN), HourStart(i64::MIN)),
+            SiteRow::Lines(first, first),
             row(last, HourStart(i64::MAX)),
-            &mut |row, _| {
-                writes.push(RowWrite { row, value: None });
-                ControlFlow::Continue(())
-            },
+            &mut remove,
         )?;
+        if let Some(last) = last_closed {
+            let [first, last] = [first, last].map(|hour| row(ImportPeriod::PERMANENT, hour));
+            rows.range(first, last, &mut remove)?;
+        }
         Ok(())
     }
 }
 
-pub(super) const fn hour_of(time_ms: i64) -> HourStart {
+/// Returns the period and the hour under which an event's id is stored.
+pub(super) const fn key_of(
+    event: &StoredEvent,
+    leader_time: UnixMillis,
+) -> (ImportPeriod, HourStart) {
+    let period = match EventFlags(event.flags).is_from_event_file() {
+        true => ImportPeriod::PERMANENT,
+        false => ImportPeriod::containing(leader_time),
+    };
+    (period, hour_of(event.time_ms))
+}
+
+const fn hour_of(time_ms: i64) -> HourStart {
     HourStart(time_ms.div_euclid(HOUR_MS) * HOUR_MS)
 }
 

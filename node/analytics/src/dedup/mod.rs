@@ -3,7 +3,7 @@
 //!
 //! Ids are grouped by the UTC hour of the leader timestamp of the entry that first accepted them, so that whole hours
 //! can expire. An hour is retained until none of its events could be accepted again. Lines of imported logs are tracked
-//! separately, by the hour of the log line, and are retained for weeks.
+//! separately, by the hour of the log line, and are retained for weeks. The ids from files of events do not expire.
 
 mod erased_ids;
 mod hours;

@@ -106,6 +106,9 @@ impl CompiledRules {
         batch: &'a EventBatch,
         events: &'a SiteEvents,
     ) -> RewrittenEvents<'a> {
+        if self.subjects.excludes_slice(events) {
+            return RewrittenEvents::filter(batch, events, |_, _| false);
+        }
         match self.changes_events() {
             true => Rewriter::new(self, batch, events.events.len()).run(leader_time, events),
             false => RewrittenEvents::unchanged(batch, events),
@@ -149,6 +152,12 @@ impl CompiledRules {
         AppliedSettings::from_command(&self.rewrite_settings(&initial))
     }
 
+    /// Returns whether an import was undone.
+    #[must_use]
+    pub fn excludes_imports(&self) -> bool {
+        !self.subjects.imports.is_empty()
+    }
+
     /// Returns whether the rules can change any event.
     #[must_use]
     pub fn changes_events(&self) -> bool {
@@ -157,6 +166,7 @@ impl CompiledRules {
             self.channels.is_some(),
             self.pages.is_some(),
             !self.subjects.is_empty(),
+            self.excludes_imports(),
         ];
         is_any.contains(&true)
     }

@@ -9,6 +9,7 @@ mod channels;
 mod codec;
 mod compiled;
 mod error;
+mod first_copies;
 mod generation_state;
 mod pages;
 mod pattern;
@@ -21,6 +22,7 @@ mod template;
 
 pub use compiled::CompiledRules;
 pub use error::RuleSetError;
+pub use first_copies::FirstCopies;
 pub use generation_state::GenerationState;
 pub use pattern::Pattern;
 pub use rewritten_events::RewrittenEvents;

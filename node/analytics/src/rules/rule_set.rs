@@ -160,8 +160,8 @@ pub struct Exclusion {
     pub until: Option<UnixMillis>,
 }
 
-/// A person whose events are excluded. Only hashes are stored, so the rule does not retain the identifiers that it
-/// removes.
+/// A person or an import whose events are excluded. Only hashes are stored, so the rule does not retain the identifiers
+/// that it removes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ExclusionSubject {
     /// All events of a visitor, including those that carry the id as the previous day's visitor.
@@ -173,6 +173,8 @@ pub enum ExclusionSubject {
         /// Hashes of the visitors.
         visitors: Vec<u64>,
     },
+    /// All events of an import, whatever their time, by the hash of its source. It requires feature level 7.
+    Import(u64),
 }
 
 impl ExclusionSubject {
@@ -238,7 +240,7 @@ impl RuleSet {
             (ExclusionSubject::User { id: existing, .. }, ExclusionSubject::User { id, .. }) => {
                 existing == id
             }
-            _ => false,
+            (existing, subject) => existing == subject,
         });
         let Some(existing) = existing else {
             self.exclusions.push(exclusion);
@@ -258,6 +260,14 @@ impl RuleSet {
             existing.sort_unstable();
             existing.dedup();
         }
+    }
+
+    /// Returns the hashes of the sources of the undone imports.
+    pub fn excluded_imports(&self) -> impl Iterator<Item = u64> {
+        self.exclusions.iter().filter_map(|it| match it.subject {
+            ExclusionSubject::Import(source) => Some(source),
+            _ => None,
+        })
     }
 
     /// Validates every rule.

@@ -1,9 +1,9 @@
 //! Matching of events against excluded subjects.
 
-use hashbrown::HashMap;
+use hashbrown::{HashMap, HashSet};
 use ringtail_proto::{
     UnixMillis, VisitorId,
-    stored::{EventBatch, StoredEvent},
+    stored::{EventBatch, SiteEvents, StoredEvent},
     subject_hash,
 };
 
@@ -19,6 +19,7 @@ pub(super) struct ExcludedSubjects {
     users: HashMap<[u8; 16], i64>,
     /// Visitors that are excluded only for events without a user id.
     anonymous: HashMap<u64, i64>,
+    pub(super) imports: HashSet<u64>,
 }
 
 /// A compiled set of exclusions for code that reads events from rows rather than from batches.
@@ -75,6 +76,7 @@ impl ExcludedSubjects {
         let until = rule.until.map_or(i64::MAX, |until| until.0);
         match &rule.subject {
             ExclusionSubject::Visitor(visitor) => extend(&mut self.visitors, *visitor, until),
+            ExclusionSubject::Import(source) => _ = self.imports.insert(*source),
             ExclusionSubject::User { id, visitors } => {
                 extend(&mut self.users, *id, until);
                 for visitor in visitors {
@@ -84,6 +86,13 @@ impl ExcludedSubjects {
         }
     }
 
+    /// Returns true if the slice belongs to an undone import.
+    pub(super) fn excludes_slice(&self, events: &SiteEvents) -> bool {
+        let mark = events.import.as_ref();
+        mark.is_some_and(|mark| self.imports.contains(&subject_hash::import(&mark.source)))
+    }
+
+    /// Returns true if no person is excluded.
     pub(super) fn is_empty(&self) -> bool {
         self.visitors.is_empty() && self.users.is_empty()
     }

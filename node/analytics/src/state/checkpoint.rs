@@ -48,7 +48,12 @@ impl SiteState {
         self.write_expiry(rows, &mut writes)?;
         self.dedup
             .checkpoint(self.leader_time, self.index, rows, &mut writes)?;
-        self.lines.checkpoint(self.leader_time, rows, &mut writes)?;
+        self.lines.checkpoint(
+            self.leader_time,
+            self.expiry.applied.closed_before,
+            rows,
+            &mut writes,
+        )?;
         Ledger::checkpoint(&mut self.ledger, &mut writes);
         if self.interner.bytes() >= self.rebuild_at_bytes {
             self.rebuild_dictionary();

@@ -1,9 +1,10 @@
-//! The routes under `/api/v1/imports`, which start an import, add lines to it and finish it.
+//! The routes that upload, list and undo imports.
 
 use actix_web::{Error, HttpResponse, web};
 use ringtail_access_log::ImportPosition;
 use ringtail_api_model::{
-    FinishedImport, ImportChunkParameters, ImportPositionDocument, ImportReference,
+    EventChunkParameters, FinishedImport, ImportChunkParameters, ImportPositionDocument,
+    ImportReference,
 };
 use ringtail_services::{
     ApiError,
@@ -46,6 +47,7 @@ pub(super) async fn lines(
             hash,
         },
         bytes,
+        name: lines.name.clone(),
         recalled_lines: lines.recalled_lines,
         format: format.transpose().map_err(ApiError::invalid)?,
         takes_all_hosts: lines.all_hosts,
@@ -68,4 +70,31 @@ pub(super) async fn finish(
     Ok(HttpResponse::Ok().json(FinishedImport {
         line: position.lines,
     }))
+}
+
+pub(super) async fn events(
+    imports: web::Data<ImportService>,
+    caller: web::ReqData<ApiCaller>,
+    parameters: web::Query<EventChunkParameters>,
+    bytes: Result<web::Bytes, Error>,
+) -> Result<HttpResponse, HttpError> {
+    let bytes = checked_body(bytes, CHUNK_BYTES_MAX)?;
+    Ok(HttpResponse::Ok().json(imports.import_events(&caller, &parameters, bytes).await?))
+}
+
+pub(super) async fn list(
+    imports: web::Data<ImportService>,
+    caller: web::ReqData<ApiCaller>,
+    domain: web::Path<String>,
+) -> Result<HttpResponse, HttpError> {
+    Ok(HttpResponse::Ok().json(imports.list(&caller, &domain).await?))
+}
+
+pub(super) async fn undo(
+    imports: web::Data<ImportService>,
+    caller: web::ReqData<ApiCaller>,
+    path: web::Path<(String, String)>,
+) -> Result<HttpResponse, HttpError> {
+    let (domain, id) = &*path;
+    Ok(HttpResponse::Ok().json(imports.undo(&caller, domain, id).await?))
 }

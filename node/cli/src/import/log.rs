@@ -16,7 +16,7 @@ use super::{
     chunks::{Chunk, ChunkReader, PrefixMatch},
     counts::{ImportCounts, parse_counts},
     retry::RetryPolicy,
-    source_file::SourceFile,
+    source_file::{SourceFile, file_name},
 };
 use crate::exit::{ExitError, ExitKind};
 
@@ -28,6 +28,8 @@ const NAME_BYTES_MAX: usize = 90;
 /// One or more files that are read as a single log.
 pub(super) struct Log<'a> {
     name: Option<&'a str>,
+    /// The name in the list of imports, or `None` if the server has no such list.
+    label: Option<String>,
     chunks: ChunkReader,
 }
 
@@ -35,6 +37,9 @@ impl<'a> Log<'a> {
     pub(super) fn new(name: Option<&'a str>, files: Vec<SourceFile>) -> Self {
         Self {
             name,
+            label: name
+                .map(str::to_owned)
+                .or_else(|| files.first().map(|file| file_name(&file.path))),
             chunks: ChunkReader::new(files),
         }
     }
@@ -69,7 +74,10 @@ impl LogImporter<'_> {
         let mut is_changed = false;
         while let Some(chunk) = log.chunks.next()? {
             self.progress.set_position(log.chunks.bytes_read());
-            counts.add(self.send_chunk(site, &source, chunk).await?);
+            counts.add(
+                self.send_chunk(site, &source, &mut log.label, chunk)
+                    .await?,
+            );
             is_changed = true;
         }
         if log.chunks.is_last_line_unfinished() {
@@ -87,18 +95,32 @@ impl LogImporter<'_> {
         &self,
         site: &str,
         source: &str,
+        label: &mut Option<String>,
         mut chunk: Chunk,
     ) -> Result<ImportCounts, ExitError> {
         let mut counts = ImportCounts::default();
         let mut is_interrupted = false;
         while chunk.lines > 0 {
-            let path = self.chunk_path(site, source, &chunk);
+            let mut path = self.chunk_path(site, source, &chunk);
+            path.extend(
+                label
+                    .iter()
+                    .map(|label| format!("&name={}", encoded(label))),
+            );
             let body = (chunk.bytes.clone(), "application/octet-stream");
             let conflict = match self.client.try_post(&path, body).await {
                 Ok(reply) => {
                     self.retries.record_progress();
                     counts.add(parse_counts(reply.body, chunk.lines));
                     break;
+                }
+                // Older nodes reject the parameter.
+                Err(failure)
+                    if label.is_some()
+                        && failure.error.message.contains("unknown field `name`") =>
+                {
+                    *label = None;
+                    continue;
                 }
                 // Spooled lines of an earlier attempt can advance the position at any time.
                 Err(failure) if is_interrupted && failure.status == Some(StatusCode::CONFLICT) => {

@@ -17,7 +17,7 @@ pub(super) const BUFFER_BYTES: usize = 256 << 10;
 
 /// An open file that yields decompressed UTF-8.
 pub(super) struct SourceFile {
-    path: PathBuf,
+    pub(super) path: PathBuf,
     size: Option<u64>,
     reader: Box<dyn BufRead>,
     read: Arc<AtomicU64>,
@@ -143,7 +143,15 @@ impl SourceFile {
     }
 }
 
-fn cannot_read(path: &Path, error: &io::Error) -> ExitError {
+/// Returns the name under which a file is listed.
+pub(super) fn file_name(path: &Path) -> String {
+    match path.file_name().filter(|name| *name != "-") {
+        Some(name) => name.to_string_lossy().into_owned(),
+        None => "standard input".to_owned(),
+    }
+}
+
+pub(super) fn cannot_read(path: &Path, error: &io::Error) -> ExitError {
     ExitError::new(
         ExitKind::Input,
         format!("{} cannot be read: {error}", path.display()),
@@ -152,8 +160,8 @@ fn cannot_read(path: &Path, error: &io::Error) -> ExitError {
 
 /// A reader that counts bytes, for the progress bar and the compression ratio limit.
 pub(super) struct CountingReader {
-    inner: Box<dyn Read>,
-    read: Arc<AtomicU64>,
+    pub(super) inner: Box<dyn Read>,
+    pub(super) read: Arc<AtomicU64>,
 }
 
 impl Read for CountingReader {

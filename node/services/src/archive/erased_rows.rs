@@ -6,7 +6,7 @@ use ringtail_analytics::{Exclusion, ExclusionFilter, ExclusionSubject};
 use ringtail_archive::{IndexKey, RowView};
 use ringtail_history::{Removal, RemovedRows};
 use ringtail_metadata::{Erasure, ErasureStage, ErasureSubject};
-use ringtail_proto::{Generation, HourStart, SiteId, UnixMillis};
+use ringtail_proto::{Generation, HourStart, SiteId, UnixMillis, subject_hash};
 
 /// Returns the exclusions to add to the site's rules. A site deletion has none.
 pub fn exclusions(erasure: &Erasure) -> Vec<Exclusion> {
@@ -25,6 +25,15 @@ pub fn exclusions(erasure: &Erasure) -> Vec<Exclusion> {
             visitors: erasure.visitors.clone(),
         })],
         ErasureSubject::Site => Vec::new(),
+        ErasureSubject::Imports(sources) => {
+            let subjects = sources.iter().copied().map(ExclusionSubject::Import);
+            subjects
+                .map(|subject| Exclusion {
+                    subject,
+                    until: None,
+                })
+                .collect()
+        }
     }
 }
 
@@ -33,8 +42,9 @@ pub(crate) fn removal(erasure: &Erasure) -> Option<Removal> {
     if erasure.stage != ErasureStage::Clearing {
         return None;
     }
-    let rows = match erasure.subject {
+    let rows = match &erasure.subject {
         ErasureSubject::Site => RemovedRows::All,
+        ErasureSubject::Imports(sources) => imported_rows(sources.clone(), erasure.generation),
         _ => row_filter(erasure)?,
     };
     Some(Removal {
@@ -45,6 +55,20 @@ pub(crate) fn removal(erasure: &Erasure) -> Option<Removal> {
         rows,
         is_urgent: true,
     })
+}
+
+/// Selects the events of some imports, and the visits of the generations before `first`, which counted them.
+fn imported_rows(sources: Vec<u64>, first: u32) -> RemovedRows {
+    let is_removed = move |row: &RowView<'_>| match row.generation {
+        Some(generation) => generation.0 < first,
+        None => row
+            .import_source
+            .is_some_and(|source| sources.contains(&subject_hash::import(source.as_bytes()))),
+    };
+    RemovedRows::Matching {
+        keys: Arc::default(),
+        predicate: Arc::new(is_removed),
+    }
 }
 
 /// Returns a filter for the subject's rows, or `None` if the exclusions exceed their limit and therefore never applied.
@@ -84,6 +108,7 @@ pub(crate) fn index_keys(site: SiteId, exclusions: &[Exclusion]) -> Vec<IndexKey
     for exclusion in exclusions {
         match &exclusion.subject {
             ExclusionSubject::Visitor(visitor) => keys.push(IndexKey::visitor(site, *visitor)),
+            ExclusionSubject::Import(_) => {}
             ExclusionSubject::User { id, visitors } => {
                 keys.push(IndexKey::user(site, *id));
                 keys.extend(

@@ -4,7 +4,10 @@ use std::collections::BTreeMap;
 
 use ringtail_api_model::{ImportChunkReceipt, UnparsedLineDocument};
 use ringtail_gateway::LineSkipReason;
-use ringtail_proto::{DropReason, Verdict};
+use ringtail_proto::{DropReason, ErrorKind, Event, Verdict};
+use ringtail_router::Submission;
+
+use crate::error::ApiError;
 
 /// The number of a chunk's lines by outcome.
 #[derive(Debug, Default)]
@@ -33,7 +36,27 @@ impl ImportCounts {
         *self.dropped.entry(reason.name()).or_default() += 1;
     }
 
-    pub(super) fn count(&mut self, verdict: Verdict) {
+    /// Waits for the verdicts of a submission and counts them.
+    pub(super) async fn count_verdicts(&mut self, submission: Submission) -> Result<(), ApiError> {
+        let verdicts = submission.applied().await?.verdicts().ok_or_else(|| {
+            let message =
+                "the lines were written, but their counts are unknown; query the import's position";
+            ApiError::new(ErrorKind::InDoubt, message)
+        })?;
+        for verdict in verdicts {
+            self.count(verdict);
+        }
+        Ok(())
+    }
+
+    /// Counts events as if none of them were a duplicate.
+    pub(super) fn count_unsubmitted(&mut self, events: &[Event]) {
+        for event in events {
+            self.count(event.dropped.map_or(Verdict::Accepted, Verdict::Dropped));
+        }
+    }
+
+    fn count(&mut self, verdict: Verdict) {
         match verdict {
             Verdict::Accepted | Verdict::Late => self.accepted += 1,
             Verdict::Duplicate => self.duplicates += 1,

@@ -6,15 +6,16 @@ use futures::{
     StreamExt,
     stream::{self, BoxStream},
 };
+use ringtail_analytics::FirstCopies;
 use ringtail_archive::{ArchiveSelection, TableKind};
 use ringtail_history::EventPosition;
 use ringtail_metadata::Scope;
-use ringtail_proto::{ErrorKind, GroupId, LogIndex, SiteId, UnixMillis, wire::v1};
+use ringtail_proto::{ErrorKind, EventId, GroupId, LogIndex, SiteId, UnixMillis, wire::v1};
 
 use super::{
     ApiCaller, StartPosition, SubscriptionRequest, SubscriptionService, cursor::SubscriptionCursor,
 };
-use crate::error::ApiError;
+use crate::{error::ApiError, imports::undone_sources};
 
 /// A running export.
 struct EventExport {
@@ -25,6 +26,8 @@ struct EventExport {
     /// The group's position when the export started.
     end: EventPosition,
     is_finished: bool,
+    /// Set if an import was undone. The subscription then also has the uncounted events.
+    first_copies: Option<FirstCopies>,
 }
 
 impl SubscriptionService {
@@ -38,11 +41,12 @@ impl SubscriptionService {
     ) -> Result<BoxStream<'static, Result<Vec<v1::SubscribedEvent>, ApiError>>, ApiError> {
         let site = self.access.site(caller, Scope::Read, domain)?.id;
         let group = self.partitions.slots().group_of(site);
+        let includes_uncounted = !undone_sources(&self.access.metadata_view, site)?.is_empty();
         let subscribe = |from| {
             let subscription = SubscriptionRequest {
                 site: Some(domain.to_owned()),
                 from,
-                includes_uncounted: false,
+                includes_uncounted,
             };
             self.subscribe(caller, subscription).map(StreamExt::boxed)
         };
@@ -54,6 +58,7 @@ impl SubscriptionService {
             times,
             end,
             is_finished: false,
+            first_copies: includes_uncounted.then(FirstCopies::default),
         };
         let events = stream::try_unfold(export, |mut export| async {
             let events = export.next().await?;
@@ -103,8 +108,25 @@ impl EventExport {
         let (after, mut events) = next_response(&mut self.responses, self.site, self.group).await?;
         self.is_finished = after >= self.end;
         events.retain(|event| self.times.contains(&UnixMillis(event.time_unix_ms)));
+        if let Some(first_copies) = &mut self.first_copies {
+            events.retain_mut(|event| recount(event, first_copies));
+        }
         Ok(Some(events))
     }
+}
+
+/// Accepts a duplicate whose first copy is gone, and returns whether the event is counted.
+fn recount(event: &mut v1::SubscribedEvent, first_copies: &mut FirstCopies) -> bool {
+    // Imported events have a time of their own.
+    if event.time_unix_ms != event.received_unix_ms
+        && event.verdict != "dropped"
+        && let Ok(id) = event.id.as_slice().try_into()
+        && first_copies.insert(EventId(u128::from_be_bytes(id)))
+        && event.verdict == "duplicate"
+    {
+        "accepted".clone_into(&mut event.verdict);
+    }
+    matches!(&*event.verdict, "accepted" | "late")
 }
 
 /// Returns the group's position and the events from the next response of a subscription.

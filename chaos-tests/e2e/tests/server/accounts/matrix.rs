@@ -38,7 +38,7 @@ fn needed_level(route: ApiRoute) -> Option<Level> {
     };
     let at_least = match route {
         Subscribe | ExportEvents | FindEvent | ChangeSite | AddLink | ListAlerts
-        | StartReprocess | ImportLines => Level::Editor,
+        | StartReprocess | ImportLines | ImportEvents | UndoImport => Level::Editor,
         ListKeys | AddKey | RevokeKey | Erase | DeleteSite | TransferSite | AddSiteInvitation
         | AddTeamInvitation | ChangeSiteMember | ChangeTeamMember | RemoveSiteMember
         | RemoveTeamMember | RemoveTeam => Level::Owner,
@@ -75,6 +75,7 @@ fn request(route: ApiRoute, team: &str, key: &str) -> (String, Value) {
         Realtime | Subscribe | ListKeys | GetUsage => ("?site=shop.test", Value::Null),
         FindEvent => ("?site=shop.test&name=pageview", Value::Null),
         StartImport | FinishImport => ("", import),
+        ImportEvents => ("?site=shop.test&last=true", Value::Null),
         ImportLines => (lines.as_str(), Value::Null),
         AddKey => ("", json!({"site": SITE, "scope": "write"})),
         _ if route.method() == "GET" => ("", Value::Null),

@@ -2,11 +2,12 @@
 
 use bytes::Bytes;
 use ringtail_proto::{
-    DropReason, ImportPeriod, SiteRow, Verdict,
-    stored::{ImportMark, site_command::Change},
+    DropReason, EventFlags, ImportPeriod, SiteRow, Verdict,
+    stored::{Expiry, ImportMark, site_command::Change},
+    subject_hash,
 };
 
-use ringtail_analytics::IMPORT_SOURCES_MAX;
+use ringtail_analytics::{Exclusion, ExclusionSubject, IMPORT_SOURCES_MAX, RuleSet};
 
 use super::support::{HOUR, Hit, MONDAY, TestSite, settings, view};
 
@@ -233,4 +234,69 @@ fn shortest_finished_source_is_evicted_for_a_new_one() {
     site.command(Change::ImportFinished(Bytes::from_static(b"next")));
     import_lines(&mut site, "pictures", &[], MONDAY);
     assert!(has_source(&site, "pictures"));
+}
+
+#[test]
+fn ids_from_event_files_last_until_their_hour_is_closed() {
+    let mut site = TestSite::with_settings(settings(30));
+    let import = |site: &mut TestSite, id, periods| {
+        let (mut hits, mark) = lines(1, 1);
+        hits[0].id = id;
+        hits[0].flags = EventFlags::NAMES_LINE | EventFlags::FROM_EVENT_FILE;
+        site.apply_marked(
+            MONDAY + periods * ImportPeriod::LENGTH_MS,
+            &hits,
+            Some(mark),
+        )[0]
+    };
+    assert_eq!(
+        [import(&mut site, 1, 0), import(&mut site, 2, 5)],
+        [Verdict::Late; 2]
+    );
+    assert_eq!(events(&mut site), 2);
+    assert_eq!(import(&mut site, 1, 10), Verdict::Duplicate);
+    site.command(Change::Expiry(Expiry {
+        closed_before_ms: MONDAY,
+        ..Expiry::default()
+    }));
+    for _ in 0..2 {
+        assert_eq!(
+            import(&mut site, 1, 10),
+            Verdict::Dropped(DropReason::TooLate)
+        );
+        site.checkpoint();
+    }
+    assert!(
+        !site
+            .rows
+            .keys()
+            .any(|row| matches!(row, SiteRow::Lines(..)))
+    );
+}
+
+#[test]
+fn undone_import_has_the_same_state_with_or_without_its_archived_events() {
+    let mut rules = RuleSet::default();
+    let undone = ExclusionSubject::Import(subject_hash::import(b"undone"));
+    // A later erasure adds its subject to the encoded rules.
+    for subject in [undone.clone(), undone, ExclusionSubject::user("jo", [])] {
+        rules.exclude(Exclusion {
+            subject,
+            until: None,
+        });
+        rules = RuleSet::decode(&rules.encode().unwrap()).unwrap();
+    }
+    assert_eq!(rules.exclusions.len(), 2);
+    let [before_removal, after_removal] = [&[1][..], &[]].map(|ids| {
+        let mut site = TestSite::with_rule_set(&rules);
+        site.settings(settings(30));
+        import_lines(&mut site, "undone", ids, MONDAY);
+        assert_eq!(
+            import_lines(&mut site, "overlapping", &[1, 2], MONDAY),
+            [Verdict::Late; 2]
+        );
+        assert_eq!(events(&mut site), 2);
+        site.hash()
+    });
+    assert_eq!(before_removal, after_removal);
 }

@@ -72,6 +72,17 @@ impl ErasureJob {
     }
 
     async fn resolve(&self, erasure: &Erasure) -> Result<(), ErasureError> {
+        // An import has no linked visitors, and its events are excluded whenever they arrive.
+        if erasure.undoes_import() {
+            let (erasure, visitors, until) = (erasure.id, Vec::new(), erasure.until);
+            return self
+                .execute(MetadataCommand::ResolveErasure {
+                    erasure,
+                    visitors,
+                    until,
+                })
+                .await;
+        }
         if !self.is_ingestion_complete(erasure).await {
             return Ok(());
         }

@@ -100,6 +100,9 @@ impl ErasureJob {
         generations: Option<&SiteGenerationSet>,
         erasures: &[&Erasure],
     ) -> Result<(), AttemptError> {
+        if erasures.iter().any(|erasure| erasure.undoes_import()) {
+            return Err(PlanError::Unsupported("an import is undone").into());
+        }
         self.check_supported(site, generations).await?;
         let redacted = redacted_rules(generations, erasures, false).map_err(PlanError::from)?;
         let serving = SiteGeneration {

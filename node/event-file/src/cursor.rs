@@ -1,0 +1,67 @@
+//! The state that is carried from one chunk to the next.
+
+use ringtail_table::{Notation, TextEncoding};
+use serde::{Deserialize, Serialize};
+
+use crate::{json::JsonLayout, table::TableLayout};
+
+/// A position between two records, and the file's format as far as it is known.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct FileCursor {
+    pub(crate) position: FilePosition,
+    /// A hash of the options and the bytes before `position`. It also depends on the borders of the chunks.
+    pub(crate) hash: u64,
+    pub(crate) encoding: TextEncoding,
+    pub(crate) layout: FileLayout,
+    pub(crate) notation: Notation,
+    pub(crate) lookahead: Option<Lookahead>,
+}
+
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct FilePosition {
+    pub(crate) offset: u64,
+    pub(crate) line: u64,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum FileLayout {
+    Json(JsonLayout),
+    Table(TableLayout),
+}
+
+/// A search of the rest of the file for a value that settles an ambiguous one.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Lookahead {
+    pub(crate) position: FilePosition,
+    /// The line and the cause of the error if the search fails.
+    pub(crate) error: (u64, String),
+}
+
+impl FileCursor {
+    /// Returns the offset in the file at which the next chunk must start.
+    #[must_use]
+    pub fn next_offset(&self) -> u64 {
+        self.next_position().offset
+    }
+
+    /// Returns the number of bytes whose records were read, and their hash.
+    #[must_use]
+    pub const fn progress(&self) -> (u64, u64) {
+        (self.position.offset, self.hash)
+    }
+
+    /// Returns the name of the file's format.
+    #[must_use]
+    pub fn format(&self) -> &'static str {
+        match &self.layout {
+            FileLayout::Json(layout) => layout.name(),
+            FileLayout::Table(layout) => layout.name(),
+        }
+    }
+
+    pub(crate) fn next_position(&self) -> FilePosition {
+        self.lookahead
+            .as_ref()
+            .map_or(self.position, |it| it.position)
+    }
+}

@@ -1,0 +1,188 @@
+//! Converts a row to an event.
+
+use std::borrow::Cow;
+
+use ringtail_proto::{EventExtras, EventItem, EventRate};
+use ringtail_table::TableError;
+
+use super::{cells::Cells, columns::TableSchema, field::Field};
+use crate::{
+    ExportedFields, FileEvent,
+    json::values::{parse, read_items, read_properties},
+};
+
+impl<'a> Cells<'a> {
+    /// Returns the row's event without its revenue and the product in its item columns.
+    pub(super) fn event(&self) -> Result<FileEvent<'a>, TableError> {
+        let text = |field| self.text(field);
+        let mut event = FileEvent {
+            time_ms: self.event_time()?,
+            id: self.id(Field::Id)?,
+            name: self.event_name(),
+            url: text(Field::Url),
+            hostname: text(Field::Hostname),
+            referrer: text(Field::Referrer),
+            campaign: [
+                Field::UtmSource,
+                Field::UtmMedium,
+                Field::UtmCampaign,
+                Field::UtmContent,
+                Field::UtmTerm,
+            ]
+            .map(text),
+            visitor: self.id(Field::Visitor)?,
+            user_id: self.id(Field::UserId)?,
+            ip: text(Field::Ip),
+            user_agent: text(Field::UserAgent),
+            screen_width: self.number(Field::ScreenWidth, 0)?.unwrap_or(0),
+            client: [
+                Field::Browser,
+                Field::BrowserVersion,
+                Field::Os,
+                Field::OsVersion,
+                Field::Device,
+                Field::Screen,
+                Field::Language,
+            ]
+            .map(text),
+            place: [Field::Country, Field::Region, Field::City].map(text),
+            extras: self.extras()?,
+            scroll_depth: self.number(Field::ScrollDepth, 0)?,
+            engaged_ms: self.number(Field::EngagedMs, 0)?,
+            is_passive: self.flag(Field::Interactive)? == Some(false),
+            exported: self.exported()?,
+            ..FileEvent::default()
+        };
+        self.add_properties(&mut event)?;
+        // Shops give all guests the customer id 0.
+        if event.user_id == "0" && self.columns.schema == TableSchema::Orders {
+            event.user_id = Cow::default();
+        }
+        // An email address identifies a returning buyer. A visitor id is stored only as a hash, unlike a user id.
+        if event.visitor.is_empty() && event.user_id.is_empty() {
+            event.visitor = self.get(Field::Email).to_lowercase().into();
+        }
+        Ok(event)
+    }
+
+    pub(super) fn event_name(&self) -> Cow<'a, str> {
+        let (schema, name) = (self.columns.schema, self.text(Field::Name));
+        let is_named = |names: &[&str]| self.is_any(Field::Name, names);
+        if schema == TableSchema::Export {
+            return name;
+        }
+        if self.get(Field::OrderId).is_empty() {
+            let is_view = is_named(&["pageview", "page_view", "page view", "$pageview"])
+                || name.is_empty() && !self.get(Field::Url).is_empty();
+            return if is_view { "pageview".into() } else { name };
+        }
+        let is_negative = |field| {
+            self.number::<i64>(field, 6)
+                .is_ok_and(|it| it.is_some_and(i64::is_negative))
+        };
+        if is_named(&["refund", "refunded", "return", "chargeback"]) {
+            "refund".into()
+        } else if schema == TableSchema::Events && !name.is_empty() && !is_named(&["purchase"]) {
+            name
+        } else if is_negative(Field::Total) || is_negative(Field::ItemQuantity) {
+            "refund".into()
+        } else {
+            // In a table of orders, `name` can also be the buyer's name.
+            "purchase".into()
+        }
+    }
+
+    /// Returns the product in the row's item columns. It has no id and name if the row only states a price.
+    pub(super) fn item(&self) -> Result<EventItem, TableError> {
+        let thousandths = self
+            .number::<i64>(Field::ItemQuantity, 3)?
+            .map_or(1_000, i64::unsigned_abs);
+        let quantity = u32::try_from(thousandths / 1_000)
+            .ok()
+            .filter(|_| thousandths.is_multiple_of(1_000));
+        let quantity = quantity
+            .ok_or_else(|| self.invalid(Field::ItemQuantity, "is not a whole number of units"))?;
+        let line_total = self.number::<i64>(Field::LineTotal, 6)?;
+        Ok(EventItem {
+            id: self.text(Field::ItemId).into(),
+            name: self.text(Field::ItemName).into(),
+            category: self.text(Field::ItemCategory).into(),
+            variant: self.text(Field::ItemVariant).into(),
+            price_micros: self
+                .number(Field::ItemPrice, 6)?
+                .or_else(|| line_total?.checked_div(quantity.into())),
+            quantity,
+        })
+    }
+
+    fn event_time(&self) -> Result<i64, TableError> {
+        // A spreadsheet may have rounded `time_ms`, which then has an exponent.
+        if let Ok(time_ms) = self.get(Field::TimeMs).parse() {
+            return Ok(time_ms);
+        }
+        let (date, time) = (self.get(Field::Time), self.get(Field::TimeOfDay));
+        match time.find(':') {
+            _ if time.is_empty() || date.contains(':') => self.time(Field::Time, date),
+            Some(..=2) => self.time(Field::Time, &format!("{date} {time}")),
+            _ => self.time(Field::TimeOfDay, time),
+        }
+    }
+
+    fn extras(&self) -> Result<EventExtras, TableError> {
+        // Some shops export the number of items, or a description, under the same name.
+        let items = Some(self.get(Field::Items)).filter(|it| it.starts_with('['));
+        let items = items
+            .map(|json| parse(json).and_then(read_items))
+            .transpose();
+        let rate = self.number(Field::Rate, 9)?;
+        Ok(EventExtras {
+            order_id: self.id(Field::OrderId)?.into(),
+            trusted: self.flag(Field::Trusted)? == Some(true),
+            anonymous: self.flag(Field::Anonymous)? == Some(true),
+            items: items
+                .map_err(|cause| self.error(Field::Items, cause))?
+                .unwrap_or_default(),
+            rate: rate.map(|nanos| EventRate {
+                currency: self.text(Field::RateCurrency).into(),
+                nanos,
+            }),
+            title: self.text(Field::Title).into(),
+            search_term: self.text(Field::SearchTerm).into(),
+            lcp_ms: self.number(Field::Lcp, 0)?,
+            inp_ms: self.number(Field::Inp, 0)?,
+            cls_thousandths: self.number(Field::Cls, 3)?,
+        })
+    }
+
+    fn add_properties(&self, event: &mut FileEvent<'a>) -> Result<(), TableError> {
+        let json = self.get(Field::Props);
+        if !json.is_empty() {
+            event.properties =
+                read_properties(parse(json).map_err(|cause| self.error(Field::Props, cause))?);
+        }
+        for (key, column) in &self.columns.properties {
+            let value = self.row.cell(*column);
+            if !value.is_empty() {
+                event.properties.push((key.into(), value.into()));
+            }
+        }
+        Ok(())
+    }
+
+    fn exported(&self) -> Result<Option<ExportedFields<'a>>, TableError> {
+        if self.columns.schema != TableSchema::Export {
+            return Ok(None);
+        }
+        let exported = ExportedFields::new(
+            [self.get(Field::Visitor), self.get(Field::VisitorPrevious)],
+            [
+                self.flag(Field::LastingVisitor)? == Some(true),
+                self.flag(Field::FollowsUser)? == Some(true),
+            ],
+            [self.text(Field::Source), self.text(Field::Channel)],
+        );
+        exported
+            .map(Some)
+            .map_err(|cause| TableError::new(self.row.line, cause))
+    }
+}
