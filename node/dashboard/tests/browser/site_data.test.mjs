@@ -24,6 +24,7 @@ describe("the data of a site", () => {
     if (folder) await rm(folder, { recursive: true });
   });
 
+  const logButton = (name) => card(page, "Import access logs").getByRole("button", { name, exact: true });
   const button = (name) => page.getByRole("button", { name, exact: true });
   const result = () => page.getByTestId("import-result");
   const count = async (name) => Number((await result().getByRole("row", { name }).getByRole("cell").textContent()).replaceAll(",", ""));
@@ -47,7 +48,7 @@ describe("the data of a site", () => {
 
   async function run(file, action = "Import", outcome = "The import is complete.") {
     await page.getByLabel("Log files").setInputFiles(file);
-    await button(action).click();
+    await logButton(action).click();
     await page.getByText(outcome).waitFor();
   }
 
@@ -123,7 +124,7 @@ describe("the data of a site", () => {
       }),
     );
     await page.getByLabel("Log files").setInputFiles(file);
-    await button("Import").click();
+    await logButton("Import").click();
     const second = await held;
     await result().getByRole("progressbar").waitFor();
     const question = page.waitForEvent("dialog").then((dialog) => dialog.dismiss().then(() => dialog.message()));

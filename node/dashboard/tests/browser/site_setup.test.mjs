@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { chromium } from "./support/browser.mjs";
-import { copyable } from "./support/controls.mjs";
+import { copyable, flip } from "./support/controls.mjs";
 import { startSite } from "./support/site.mjs";
 import { startStaff, userAgent } from "./support/staff.mjs";
 import { checkView, hostileText } from "./support/views.mjs";
@@ -49,10 +49,23 @@ describe("the setup of a site", () => {
     await page.getByRole("group", { name: "Snippet" }).getByRole("button", { name: "Copy" }).click();
     await page.getByRole("button", { name: "Copied" }).waitFor();
     const snippet = await page.evaluate(() => navigator.clipboard.readText());
-    await visit("plain.test", snippet + (await copyable(page, "Code for a sale")), "Purchase");
+    await visit("plain.test", snippet + (await copyable(page, "Code for a sale")), "purchase");
     await works();
     await page.getByRole("link", { name: "Open the dashboard" }).click();
-    await page.getByTestId("headline-sales").filter({ hasText: "€59.90" }).waitFor();
+    await page.getByTestId("headline-net_revenue").filter({ hasText: "€59.90" }).waitFor();
+  });
+
+  test("options extend the snippet, and cookie mode gives visitors a lasting id", async () => {
+    await openSetup("cookie.test", "HTML");
+    await page.getByText("Options: returning visitors").click();
+    for (const name of ["Page titles", "Cookie mode"]) await flip(page, name);
+    await page.reload();
+    const snippet = await copyable(page, "Snippet");
+    assert.match(snippet, / data-cookie data-titles /);
+    await checkView(page, "setup-options");
+    await visit("cookie.test", "<title>Pans</title>" + snippet);
+    const query = { site_id: "cookie.test", date_range: "all", metrics: ["pageviews"], dimensions: ["visit:visitor_type", "event:title"] };
+    assert.deepEqual((await staff.node.query(query)).results[0].dimensions, ["new", "Pans"]);
   });
 
   test("the code for Tag Manager is counted when it is injected after the page has loaded", async () => {
@@ -69,18 +82,29 @@ describe("the setup of a site", () => {
 
   test("the pixel for Shopify sends an order from a sandboxed frame, and a repeated order counts once", async () => {
     await openSetup("store.test", "Shopify");
+    const variant = { price: { amount: 10 }, product: { id: "7", title: "Pan", type: "Iron" } };
     const event = {
       id: "event-1",
-      context: { document: { location: { origin: "https://store.test" } } },
-      data: { checkout: { order: { id: "1001" }, totalPrice: { amount: 24.5, currencyCode: "USD" } } },
+      context: { document: { location: { origin: "https://store.test", pathname: "/products/pan" } } },
+      data: {
+        productVariant: variant,
+        cartLine: { merchandise: variant, quantity: 2 },
+        checkout: {
+          lineItems: [{ variant, quantity: 2 }, { variant: null }],
+          order: { id: "1001" },
+          totalPrice: { amount: 24.5, currencyCode: "USD" },
+        },
+      },
     };
-    const script = `const analytics = { subscribe: (_, run) => run(${JSON.stringify(event)}) }; ${await copyable(page, "Code for a sale")}`;
+    const script = `const browser = { cookie: { get: async () => "" } };
+      const analytics = { subscribe: (_, run) => run(${JSON.stringify(event)}) }; ${await copyable(page, "Code for a sale")}`;
     const frame = `<iframe sandbox="allow-scripts" srcdoc="<script>${script.replaceAll("&", "&amp;").replaceAll('"', "&quot;")}</script>"></iframe>`;
-    await visit("store.test", frame, "Purchase");
-    await visit("store.test", frame, "Purchase");
+    await visit("store.test", frame, "purchase");
+    await visit("store.test", frame, "purchase");
     await works();
-    const { value, currency } = await staff.total("store.test", "total_revenue");
+    const { value, currency } = await staff.total("store.test", "net_revenue");
     assert.deepEqual([value, currency], [24.5, "USD"]);
+    assert.equal(await staff.total("store.test", "item_quantity"), 2);
     await checkView(page, "setup-shopify");
   });
 
@@ -96,7 +120,7 @@ describe("the setup of a site", () => {
     await visit("consent.test", `${await copyable(page, "Snippet")}<script>${await copyable(page, "Consent")}</script>`);
     await works();
 
-    await page.getByText("Send sales from your server instead").click();
+    await page.getByText("Send orders and refunds from your server").click();
     const body = /-d '(.*)'$/s.exec(await copyable(page, "Request"))[1];
     assert.equal((await staff.node.post("/api/v1/events", JSON.parse(body))).accepted, 1);
   });

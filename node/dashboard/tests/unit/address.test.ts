@@ -10,6 +10,7 @@ test.each([
   "/example.com?compare=none",
   "/example.com?metric=visitors",
   "/example.com?period=day&metric=sales&currency=USD&f=is,visit:country,DE,FR&f=contains,event:page,/shop&goal=Purchase",
+  "/example.com?metric=refunds&f=is,item:name,Pan&f=is,visit:visitor_type,new&revenue=events",
   "/",
 ])("%s survives a round trip", (path) => expect(writeAddress(read(path))).toBe(path));
 

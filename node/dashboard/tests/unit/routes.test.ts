@@ -12,14 +12,23 @@ test.each([
   [paths.team(7, "members"), { page: "team", id: 7, section: "members" }],
   [paths.account(), { page: "account", section: "" }],
   ["/a.test/", { page: "site", domain: "a.test", view: "dashboard", section: "" }],
+  [paths.report("a.test", "sales"), { page: "site", domain: "a.test", view: "sales", section: "" }],
   [paths.setup("a.test"), { page: "site", domain: "a.test", view: "setup", section: "" }],
   [paths.settings("a.test/blog", "goals"), { page: "site", domain: "a.test/blog", view: "settings", section: "goals" }],
 ])("%s is a page", (path, route) => expect(read(path)).toEqual(route));
 
-test.each(["/-", "/-/teams/x", "/-/sign-in/x", "/a.test/x", "/a.test/-/setup/x", "/api/v1/sso", "/js/ringtail.js", "/%E0%A4%A"])(
-  "%s is not a page",
-  (path) => expect(read(path).page).toBe("unknown"),
-);
+test.each([
+  "/-",
+  "/-/teams/x",
+  "/-/sign-in/x",
+  "/a.test/x",
+  "/a.test/-/setup/x",
+  "/a.test/-/sales/x",
+  "/a.test/-/dashboard",
+  "/api/v1/sso",
+  "/js/ringtail.js",
+  "/%E0%A4%A",
+])("%s is not a page", (path) => expect(read(path).page).toBe("unknown"));
 
 test("the page after signing in keeps its query but not its fragment", () =>
   expect(safeNext("/a.test?period=day#token=secret")).toBe("/a.test?period=day"));

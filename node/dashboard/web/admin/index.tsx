@@ -10,6 +10,7 @@ import { appText } from "../text/app";
 import { Show } from "../view/conditional";
 import { AuditLog } from "./audit";
 import { Quotas } from "./quotas";
+import { Rates } from "./rates";
 import { adminText as text } from "./text";
 import { Usage } from "./usage";
 import { Users } from "./users";
@@ -22,6 +23,7 @@ const pages: Record<SectionId, Component> = {
   teams: () => <TeamList scope="all" />,
   quotas: Quotas,
   usage: Usage,
+  rates: Rates,
   audit: AuditLog,
   cluster: lazyPage(async () => ({ default: (await import("../view/ring")).RingPage })),
 };

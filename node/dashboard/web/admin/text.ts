@@ -2,7 +2,28 @@ import { localized } from "../text/language";
 
 export const adminText = localized(
   {
-    sections: { users: "Users", teams: "Teams", quotas: "Quotas", usage: "Usage", audit: "Audit log", cluster: "Cluster" },
+    sections: {
+      users: "Users",
+      teams: "Teams",
+      quotas: "Quotas",
+      usage: "Usage",
+      rates: "Exchange rates",
+      audit: "Audit log",
+      cluster: "Cluster",
+    },
+    rates: {
+      hint: "These rates convert the orders of every site into its reporting currency. They are not updated automatically, so load new ones regularly.",
+      file: "CSV file",
+      fileHint: "Download eurofxref-hist.zip from the European Central Bank, extract it, and choose the CSV file.",
+      notation: "Dates and numbers",
+      load: "Load rates",
+      loaded: (added: string, changed: string, unchanged: string) => `${added} added, ${changed} changed, ${unchanged} unchanged.`,
+      stored: "Stored rates",
+      none: "No rates have been loaded.",
+      currency: "Currency",
+      period: "Period",
+      latest: "Latest, per euro",
+    },
     users: {
       search: "Search by email address",
       none: "No users yet.",
@@ -93,7 +114,29 @@ export const adminText = localized(
     },
   },
   {
-    sections: { users: "Benutzer", teams: "Teams", quotas: "Kontingente", usage: "Nutzung", audit: "Audit-Log", cluster: "Cluster" },
+    sections: {
+      users: "Benutzer",
+      teams: "Teams",
+      quotas: "Kontingente",
+      usage: "Nutzung",
+      rates: "Wechselkurse",
+      audit: "Audit-Log",
+      cluster: "Cluster",
+    },
+    rates: {
+      hint: "Diese Kurse rechnen die Bestellungen jeder Website in ihre Berichtswährung um. Sie werden nicht automatisch aktualisiert. Laden Sie daher regelmäßig neue.",
+      file: "CSV-Datei",
+      fileHint:
+        "Laden Sie eurofxref-hist.zip bei der Europäischen Zentralbank herunter, entpacken Sie das Archiv, und wählen Sie die CSV-Datei.",
+      notation: "Datum und Zahlen",
+      load: "Kurse laden",
+      loaded: (added, changed, unchanged) => `${added} hinzugefügt, ${changed} geändert, ${unchanged} unverändert.`,
+      stored: "Gespeicherte Kurse",
+      none: "Es wurden noch keine Kurse geladen.",
+      currency: "Währung",
+      period: "Zeitraum",
+      latest: "Zuletzt, je Euro",
+    },
     users: {
       search: "Nach E-Mail-Adresse suchen",
       none: "Noch keine Benutzer.",

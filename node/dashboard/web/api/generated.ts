@@ -210,6 +210,14 @@ export type CreatedKey = KeyDocument & {
   secret: string;
 };
 
+export type CurrencyRatesDocument = {
+  currency: string;
+  days: number;
+  first_day: string;
+  last_day: string;
+  rate: string;
+};
+
 export type CursorLine = {
   cursor: string;
 };
@@ -322,6 +330,18 @@ export type EventBatchReceipt = {
   pending: number;
 };
 
+export type EventChunkReceipt = {
+  accepted: number;
+  dropped: Record<string, number>;
+  duplicates: number;
+  errors: LineProblemDocument[];
+  format: string;
+  ignored_columns: string[];
+  import: string | null;
+  next: NextChunkDocument | null;
+  warnings: LineProblemDocument[];
+};
+
 export type EventDocument = {
   event: LoggedEventDocument | null;
   id: string;
@@ -337,21 +357,27 @@ export type EventInput = {
   id?: string | null;
   interactive?: boolean | null;
   ip?: string | null;
+  items?: ItemInput[] | null;
   language?: string | null;
   name: string;
+  order_id?: unknown;
   props?: Record<string, unknown> | null;
   referrer?: string | null;
   revenue?: RevenueInput | null;
   screen_width?: number | null;
   scroll_depth?: number | null;
+  search_term?: string | null;
   time?: unknown;
-  url: string;
+  title?: string | null;
+  url?: string | null;
   user_agent?: string | null;
   user_id?: string | null;
   visitor?: string | null;
+  vitals?: VitalsInput | null;
 };
 
 export type EventLine = {
+  anonymous?: boolean;
   browser?: string;
   browser_version?: string;
   channel?: string;
@@ -360,11 +386,15 @@ export type EventLine = {
   device?: string;
   drop_reason?: string;
   engaged_ms?: number;
+  follows_user?: boolean;
   hostname: string;
   id: string;
   interactive: boolean;
+  items?: ItemDocument[];
   language?: string;
+  lasting_visitor?: boolean;
   name: string;
+  order_id?: string;
   os?: string;
   os_version?: string;
   page: string;
@@ -375,9 +405,12 @@ export type EventLine = {
   revenue?: RevenueDocument;
   screen?: string;
   scroll_depth?: number;
+  search_term?: string;
   site: string;
   source?: string;
   time: ApiTime;
+  title?: string;
+  trusted?: boolean;
   user_id?: string;
   utm_campaign?: string;
   utm_content?: string;
@@ -386,6 +419,8 @@ export type EventLine = {
   utm_term?: string;
   verdict: string;
   visitor: string;
+  visitor_previous?: string;
+  vitals?: VitalsDocument;
 };
 
 export type EventVisitDocument = {
@@ -591,6 +626,23 @@ export type ImportChunkReceipt = {
   other_hosts: Record<string, number>;
 };
 
+export type ImportDocument = {
+  count: number;
+  format: string;
+  from: ApiTime | null;
+  id: string;
+  kind: ImportedFileKind;
+  name: string;
+  started: ApiTime;
+  state: ImportState;
+  to: ApiTime | null;
+  undo_error: string | null;
+};
+
+export type ImportList = {
+  imports: ImportDocument[];
+};
+
 export type ImportPositionDocument = {
   hash: string;
   line: number;
@@ -600,6 +652,10 @@ export type ImportReference = {
   site: string;
   source: string;
 };
+
+export type ImportState = "unfinished" | "finished" | "undoing" | "undone";
+
+export type ImportedFileKind = "events" | "access_log" | "plausible" | "ga4";
 
 export type IngestProblemsDocument = {
   drops_not_kept: number;
@@ -628,6 +684,24 @@ export type InvitationOffer = {
   transfer: boolean;
 };
 
+export type ItemDocument = {
+  category?: string;
+  id?: string;
+  name?: string;
+  price?: string;
+  quantity: number;
+  variant?: string;
+};
+
+export type ItemInput = {
+  category?: string | null;
+  id?: unknown;
+  name?: string | null;
+  price?: unknown;
+  quantity?: number | null;
+  variant?: string | null;
+};
+
 export type JoinTokenDocument = {
   expires: ApiTime;
   id: TextId;
@@ -654,6 +728,11 @@ export type KeyPage = {
 
 export type LatestBackup = {
   backup: BackupDocument | null;
+};
+
+export type LineProblemDocument = {
+  cause: string;
+  line: number;
 };
 
 export type LinkDocument = RecordOrigin & {
@@ -860,6 +939,11 @@ export type NewUser = {
   password?: string | null;
 };
 
+export type NextChunkDocument = {
+  cursor: string;
+  offset: number;
+};
+
 export type NextGenerationDocument = GenerationDocument & BuildDocument & {
   is_paused: boolean;
 };
@@ -942,13 +1026,20 @@ export type PlausibleEventBody = {
   hashMode?: boolean | null;
   id?: string | null;
   interactive?: boolean | null;
+  items?: ItemInput[] | null;
   l?: string | null;
   name: string;
+  order_id?: unknown;
   props?: Record<string, unknown> | null;
   referrer?: string | null;
   revenue?: RevenueInput | null;
   sd?: number | null;
+  search_term?: string | null;
+  title?: string | null;
   url: string;
+  user_id?: string | null;
+  visitor?: string | null;
+  vitals?: VitalsInput | null;
   w?: number | null;
 };
 
@@ -974,6 +1065,20 @@ export type QuotaLimits = {
   sql_statements?: number | null;
   subscriptions?: number | null;
   suspended?: boolean | null;
+};
+
+export type RatesDocument = {
+  currencies: CurrencyRatesDocument[];
+  days: number;
+  first_day: string | null;
+  last_day: string | null;
+};
+
+export type RatesReceipt = {
+  added: number;
+  changed: number;
+  table: RatesDocument;
+  unchanged: number;
 };
 
 export type RealtimeUpdate = {
@@ -1031,11 +1136,14 @@ export type ReplicaDocument = {
 export type RevenueDocument = {
   amount: string;
   currency: string;
+  rate?: string;
+  rate_currency?: string;
 };
 
 export type RevenueInput = {
   amount: unknown;
   currency: string;
+  rate?: unknown;
 };
 
 export type RingChange = {
@@ -1161,8 +1269,10 @@ export type SiteDocument = {
   allowed_query_parameters: string[];
   archive_days: number;
   check_origin: boolean;
+  client_ids?: boolean;
   counted_referrers?: string[];
   created: ApiTime;
+  currency?: string;
   domain: string;
   embed_origins?: string[];
   excluded_addresses?: string[];
@@ -1204,7 +1314,9 @@ export type SitePatch = {
   allowed_query_parameters?: string[] | null;
   archive_days?: number | null;
   check_origin?: boolean | null;
+  client_ids?: boolean | null;
   counted_referrers?: string[] | null;
+  currency?: string | null;
   domain?: string | null;
   embed_origins?: string[] | null;
   excluded_addresses?: string[] | null;
@@ -1260,11 +1372,15 @@ export type StatsMetadata = {
   expired_before?: string;
   generation: number;
   goals?: StatsGoal[];
+  imported_dates?: string[][];
   imports_included: boolean;
+  imports_skip_reason?: string;
+  imports_warning?: string;
   index: number;
   interval?: string;
   is_exact: boolean;
   is_fresh: boolean;
+  metrics_without_imports?: string[];
   notes?: string[];
   pending_late: number;
   remainder?: StatsRemainder;
@@ -1369,6 +1485,17 @@ export type TeamPage = {
 
 export type TextId = string;
 
+export type TotalsReceipt = {
+  days: number;
+  dimensions: string[];
+  from: string;
+  has_site_totals: boolean;
+  import: string | null;
+  notes: string[];
+  rows: number;
+  to: string;
+};
+
 export type TotpCode = {
   totp: string;
 };
@@ -1418,6 +1545,18 @@ export type UserPatch = {
   operator?: boolean | null;
   remove_totp?: boolean;
   sign_out?: boolean;
+};
+
+export type VitalsDocument = {
+  cls?: number;
+  inp?: number;
+  lcp?: number;
+};
+
+export type VitalsInput = {
+  cls?: number | null;
+  inp?: number | null;
+  lcp?: number | null;
 };
 
 export type WebhookBodyFormat = "json" | "discord" | "teams" | "google_chat";

@@ -8,7 +8,7 @@ import { Prompt, usePageTitle } from "../kit/layout";
 import { createLoad, Loading } from "../kit/load";
 import { readAddress, type View, writeAddress } from "../model/address";
 import type { Rights } from "../model/rights";
-import { paths, type Route, type SitePage } from "../model/routes";
+import { paths, type ReportPage, type Route, reportPages, type SitePage } from "../model/routes";
 import { appText } from "../text/app";
 import { Match, Show } from "../view/conditional";
 import { ClientProvider, useClient, useSession } from "../view/session";
@@ -25,9 +25,16 @@ export const Dashboard = lazyPage(async () => ({ default: (await import("../view
 const Settings = lazyPage(() => import("../site/settings"));
 const Setup = lazyPage(() => import("../site/setup"));
 
-/** The tabs of a site. A new report needs an entry here, a name in `SitePage`, and a `Match` in `SiteView`. */
+/** Returns the address of a report page with the current period and filters. */
+const reportPath = (domain: string, page: ReportPage): string => writeAddress({ ...readAddress(url()), domain, metric: null }, page);
+
 const tabs: { view: SitePage; label: string; path: (domain: string) => string; isAllowed: (rights: Rights) => boolean }[] = [
-  { view: "dashboard", label: appText.nav.overview, path: paths.site, isAllowed: () => true },
+  ...reportPages.map((view) => ({
+    view,
+    label: appText.nav[view],
+    path: (domain: string) => reportPath(domain, view),
+    isAllowed: () => true,
+  })),
   { view: "setup", label: appText.nav.setup, path: paths.setup, isAllowed: (rights) => rights.canRead },
   { view: "settings", label: appText.nav.settings, path: paths.settings, isAllowed: (rights) => rights.canEdit },
 ];
@@ -104,22 +111,27 @@ function SiteView(props: { route: SiteRoute; site: Site; isPublic: boolean; onSi
   const client = useClient();
   const allowed = createMemo(() => tabs.filter((tab) => tab.isAllowed(client.rights)));
   const isAllowed = (): boolean => allowed().some(({ view }) => view === props.route.view);
+  const report = (): ReportPage | undefined => reportPages.find((page) => page === props.route.view);
+  let nav!: HTMLElement;
+  // On a phone, the tabs can be wider than the screen.
+  createEffect(() => {
+    const link = nav.children[allowed().findIndex(({ view }) => view === props.route.view)];
+    if (link instanceof HTMLElement) nav.scrollLeft = link.offsetLeft - (nav.clientWidth - link.offsetWidth) / 2;
+  });
   // The period stays selected, but filters and goals belong to one site.
-  const switchTo = (domain: string): void => navigate(writeAddress({ ...readAddress(url()), domain, filters: [], goal: null }));
+  const switchTo = (domain: string): void => navigate(writeAddress({ ...readAddress(url()), domain, filters: [], goal: null }, report()));
   const bar = (
     <>
-      <SitePicker domain={props.site.domain} isHeading={props.route.view === "dashboard"} onSelect={switchTo} />
-      <Show when={allowed().length > 1}>
-        <nav class="appbar-tabs" aria-label={appText.nav.site}>
-          <For each={allowed()}>
-            {(tab) => (
-              <a href={tab.path(props.site.domain)} aria-current={tab.view === props.route.view ? "page" : undefined}>
-                {tab.label}
-              </a>
-            )}
-          </For>
-        </nav>
-      </Show>
+      <SitePicker domain={props.site.domain} isHeading={!!report()} onSelect={switchTo} />
+      <nav ref={nav} class="appbar-tabs" aria-label={appText.nav.site}>
+        <For each={allowed()}>
+          {(tab) => (
+            <a href={tab.path(props.site.domain)} aria-current={tab.view === props.route.view ? "page" : undefined}>
+              {tab.label}
+            </a>
+          )}
+        </For>
+      </nav>
       <Show when={client.isGuest}>
         <p class="appbar-note muted">{props.isPublic ? appText.public : appText.shared}</p>
       </Show>
@@ -133,9 +145,7 @@ function SiteView(props: { route: SiteRoute; site: Site; isPublic: boolean; onSi
             <Match when={!isAllowed()}>
               <NoAccess title={appText.forEditors} />
             </Match>
-            <Match when={props.route.view === "dashboard"}>
-              <Reports site={props.site} />
-            </Match>
+            <Match when={report()}>{(page) => <Reports site={props.site} page={page()} />}</Match>
             <Match when={props.route.view === "setup"}>
               <Setup site={props.site} />
             </Match>
@@ -153,13 +163,20 @@ function Embedded(props: { site: Site }) {
   return (
     <>
       <h1 class="visually-hidden">{props.site.domain}</h1>
-      <Reports site={props.site} />
+      <Reports site={props.site} page="dashboard" />
     </>
   );
 }
 
-function Reports(props: { site: Site }) {
+function Reports(props: { site: Site; page: ReportPage }) {
   const view = createMemo((): View => ({ ...readAddress(url()), domain: props.site.domain }));
-  usePageTitle(() => props.site.domain);
-  return <Dashboard site={props.site} view={view()} onView={(change) => navigate(writeAddress({ ...view(), ...change }))} />;
+  usePageTitle(() => (props.page === "dashboard" ? "" : `${appText.nav[props.page]} · `) + props.site.domain);
+  return (
+    <Dashboard
+      site={props.site}
+      page={props.page}
+      view={view()}
+      onView={(change) => navigate(writeAddress({ ...view(), ...change }, props.page))}
+    />
+  );
 }

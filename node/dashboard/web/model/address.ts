@@ -5,6 +5,7 @@ import { isDay } from "./dates";
 import { type Filter, readFilters, writeFilter } from "./filters";
 import { type MetricName, metricNames } from "./metrics";
 import { type Comparison, comparisons, type Interval, intervalNames, type Period, periods } from "./period";
+import { paths, type ReportPage } from "./routes";
 
 export interface View {
   /** `null` if the URL names no site. */
@@ -22,6 +23,8 @@ export interface View {
   filters: Filter[];
   /** The goal used for buyers and conversion rates, or `noGoal`. `null` selects all goals with revenue. */
   goal: string | null;
+  /** Whether the overview sums the revenue of all events, although the period has orders. */
+  showsEventRevenue: boolean;
 }
 
 export const noGoal = "-";
@@ -39,11 +42,12 @@ export function readAddress(url: URL): View {
     interval: oneOf(intervalNames, parameter("interval")) ?? null,
     filters: readFilters(url.searchParams.getAll("f")),
     goal: parameter("goal") || null,
+    showsEventRevenue: parameter("revenue") === "events",
   };
 }
 
 /** Returns the path and query of a view, omitting default values. */
-export function writeAddress(view: View): string {
+export function writeAddress(view: View, page: ReportPage = "dashboard"): string {
   const query = new URLSearchParams();
   const { period } = view;
   if (period?.name === "custom") {
@@ -58,9 +62,10 @@ export function writeAddress(view: View): string {
   if (view.interval) query.set("interval", view.interval);
   for (const filter of view.filters) query.append("f", writeFilter(filter));
   if (view.goal) query.set("goal", view.goal);
+  if (view.showsEventRevenue) query.set("revenue", "events");
   // These characters are valid in a query, and the URL is easier to read with them unescaped.
   const text = query.toString().replaceAll("%2C", ",").replaceAll("%3A", ":").replaceAll("%2F", "/");
-  return "/" + encodeURIComponent(view.domain ?? "") + (text && "?" + text);
+  return paths.report(view.domain ?? "", page) + (text && "?" + text);
 }
 
 function readDomain(path: string): string | null {

@@ -15,8 +15,10 @@ export const propertyKey = (dimension: string): string | null =>
 
 export const isDimension = (name: string): boolean => Object.hasOwn(text.dimensions, name) || propertyKey(name) !== null;
 
-/** Event dimensions can differ within a visit. All other dimensions are constant for the visit. */
-export const isEventDimension = (dimension: string): boolean => dimension.startsWith("event:");
+export const isItemDimension = (dimension: string): boolean => dimension.startsWith("item:");
+
+/** Event and item dimensions can differ within a visit. All other dimensions are constant for the visit. */
+export const isEventDimension = (dimension: string): boolean => dimension.startsWith("event:") || isItemDimension(dimension);
 
 export const dimensionLabel = (name: string): string => propertyKey(name) ?? text.dimensions[name as KnownDimension] ?? name;
 
@@ -25,6 +27,11 @@ export const remainder = "(other)";
 
 /** The API's value for events that lack the property. */
 export const noProperty = "(none)";
+
+/** The API's value for the history of a visitor without a lasting id. */
+export const unknownHistory = "(unknown)";
+
+const historyDimensions = ["visit:visitor_type", "visit:number", "visit:first_source"];
 
 const { unknown } = text;
 const unknownValues: Partial<Record<string, string>> = {
@@ -35,6 +42,8 @@ const unknownValues: Partial<Record<string, string>> = {
   "visit:source": unknown.source,
   "visit:referrer": unknown.source,
   "visit:country": unknown.other,
+  "visit:region": unknown.other,
+  "visit:city": unknown.other,
   "visit:language": unknown.other,
   "visit:device": unknown.other,
   "visit:browser": unknown.other,
@@ -46,6 +55,10 @@ export function valueLabel(dimension: string, value: string): string {
   if (value === "" || value === "(not set)") return unknownValues[dimension] ?? unknown.none;
   if (dimension === "visit:country") return countryName(value);
   if (dimension === "visit:language") return languageName(value);
-  const isNamedByNode = dimension === "visit:channel" || dimension === "visit:device" || dimension === "visit:source";
+  if (dimension === "visit:region")
+    return value.replace(/^([A-Z]{2})-(\w+)$/, (_, country, region) => `${region}, ${countryName(country)}`);
+  if (value === unknownHistory && historyDimensions.includes(dimension)) return unknown.other;
+  if (dimension === "visit:visitor_type" && (value === "new" || value === "returning")) return text.visitorTypes[value];
+  const isNamedByNode = ["visit:channel", "visit:device", "visit:source", "visit:first_source"].includes(dimension);
   return isNamedByNode && Object.hasOwn(text.values, value) ? text.values[value]! : value;
 }

@@ -1,7 +1,7 @@
 // Filters, and their conversion to and from the URL and the API format.
 
 import { text } from "../text";
-import { dimensionLabel, isDimension, isEventDimension, noProperty, propertyKey, valueLabel } from "./dimensions";
+import { dimensionLabel, isDimension, isEventDimension, isItemDimension, noProperty, propertyKey, valueLabel } from "./dimensions";
 
 export const operators = ["is", "is_not", "contains", "contains_not", "has_done", "has_not_done"] as const;
 export type Operator = (typeof operators)[number];
@@ -43,11 +43,15 @@ const asEventFilter = (filter: Filter): Filter => (filter.operator === "has_done
 /** Returns whether the filter applies to a single event. One event must match all such filters. */
 const isEventFilter = ({ operator, dimension }: Filter): boolean => isEventDimension(dimension) && !operator.startsWith("has_");
 
+/** Returns whether the filter selects single items instead of whole orders. */
+export const isItemFilter = (filter: Filter): boolean => isEventFilter(filter) && isItemDimension(filter.dimension);
+
 /** Removes the filter if it is set. Otherwise adds it, replacing any filter with the same dimension and operator. */
 export function toggle(filters: Filter[], filter: Filter): Filter[] {
   if (filters.some((other) => isSame(other, filter))) return filters.filter((other) => !isSame(other, filter));
+  const isCompatible = (other: Filter): boolean => other.dimension === filter.dimension || (isItemFilter(other) && isItemFilter(filter));
   // A page view and a purchase can be in the same visit but never in the same event, so a second event filter applies to the visit.
-  const isSecond = isEventFilter(filter) && filters.some((other) => isEventFilter(other) && other.dimension !== filter.dimension);
+  const isSecond = isEventFilter(filter) && filters.some((other) => isEventFilter(other) && !isCompatible(other));
   const added: Filter = isSecond ? { ...filter, operator: "has_done" } : filter;
   const hasSameKind = (other: Filter): boolean => other.dimension === added.dimension && other.operator === added.operator;
   const at = filters.findIndex(hasSameKind);
@@ -65,20 +69,32 @@ const anyEvent: ApiFilter = ["contains", "event:name", [""]];
 /**
  * Converts filters for goal and revenue queries. A purchase rarely happens on the filtered page, so it counts if its visit contains a
  * matching event. If the purchase itself has a filtered property, that value must match too, so that each product gets only its own
- * sales.
+ * sales. Item filters are kept for the same reason.
  */
 export function toVisitFilters(filters: Filter[]): ApiFilter[] {
   // A segment may contain event filters.
-  const isVisitFilter = (filter: Filter): boolean => !isEventFilter(filter) && filter.dimension !== segmentDimension;
-  const ofEvents = filters.filter((filter) => !isVisitFilter(filter));
+  const isKept = (filter: Filter): boolean => isItemFilter(filter) || (!isEventFilter(filter) && filter.dimension !== segmentDimension);
+  const ofEvents = filters.filter((filter) => !isKept(filter));
   if (ofEvents.length === 0) return filters.map(toApi);
   const properties = ofEvents.filter(({ dimension }) => propertyKey(dimension) !== null);
   return [
-    ...filters.filter(isVisitFilter).map(toApi),
+    ...filters.filter(isKept).map(toApi),
     // `has_done` requires an event condition, which a segment may lack.
     ["has_done", ["and", [...ofEvents.map(toApi), anyEvent]]],
     ...properties.map((filter): ApiFilter => ["or", [toApi(filter), ["is", filter.dimension, [noProperty]]]]),
   ];
+}
+
+/**
+ * Converts filters for a list of titles, search terms or pages. Their values arrive with different events, so only filters by page and
+ * by the list's own dimension select single events. The others select visits.
+ */
+export function toContentFilters(filters: Filter[], dimension: string): ApiFilter[] {
+  const selectsVisits = (filter: Filter): boolean =>
+    filter.dimension === segmentDimension ||
+    (isEventFilter(filter) && ![dimension, "event:page", "event:hostname"].includes(filter.dimension));
+  const [inVisit, direct] = [filters.filter(selectsVisits).map(toApi), filters.filter((filter) => !selectsVisits(filter)).map(toApi)];
+  return inVisit.length > 0 ? [...direct, ["has_done", ["and", [...inVisit, anyEvent]]]] : direct;
 }
 
 /** Replaces each segment with its filters, if the dashboard can represent them. */

@@ -8,7 +8,7 @@ import { amounts, type Money, type Value } from "./values";
 const locales = typeof navigator === "undefined" ? [] : navigator.languages;
 export const locale = locales.find((locale) => locale.startsWith(language + "-")) ?? { en: "en-GB", de: "de-DE" }[language];
 
-export type Kind = "count" | "percent" | "rate" | "seconds" | "money";
+export type Kind = "count" | "percent" | "rate" | "seconds" | "money" | "milliseconds" | "score";
 
 const compactFrom = 100_000;
 const compactAxisFrom = 10_000;
@@ -18,6 +18,8 @@ const percent = new Intl.NumberFormat(locale, { style: "percent", maximumFractio
 const finePercent = new Intl.NumberFormat(locale, { style: "percent", maximumFractionDigits: 1 });
 
 const ratePercent = new Intl.NumberFormat(locale, { style: "percent", minimumFractionDigits: 1, maximumFractionDigits: 1 });
+
+const score = new Intl.NumberFormat(locale, { minimumFractionDigits: 2, maximumFractionDigits: 3 });
 
 export const dash = "–";
 
@@ -39,7 +41,8 @@ export function formatValue(value: Value | undefined, kind: Kind = "count"): str
   if (kind === "percent") return percent.format(value / 100);
   if (kind === "rate") return (value === 0 || value === 100 ? percent : ratePercent).format(value / 100);
   if (kind === "seconds") return formatDuration(value);
-  return plain.format(value);
+  if (kind === "milliseconds") return `${plain.format(value)}\u00a0ms`;
+  return (kind === "score" ? score : plain).format(value);
 }
 
 /** Formats a forecast value with the precision of a measured one. Amounts of 100 or more have no cents. */

@@ -17,3 +17,7 @@ export const showsCents = (column: (Value | undefined)[], currency: string | nul
 
 export const formatColumnAmount = (amount: Money | undefined, hasCents: boolean): string =>
   amount ? formatMoney(amount.value, amount.currency, !hasCents, !hasCents) : dash;
+
+/** Returns the amounts that a total in `currency` leaves out. */
+export const otherAmounts = (value: Value | undefined, currency: string | null): Money[] =>
+  amounts(value).filter((amount) => amount.currency !== currency && amount.value !== 0);

@@ -1,10 +1,11 @@
 // The breakdown panels below the chart: the dimension of each tab, its columns, and its rows.
 
+import type { Texts } from "../text";
 import { isSignificant } from "./comparison";
 import { isEventDimension, propertyKey, remainder, valueLabel } from "./dimensions";
 import type { ApiFilter } from "./filters";
 import type { Kind } from "./format";
-import type { SiteFeatures } from "./metrics";
+import { metricLabel, type SiteFeatures, salesMetric } from "./metrics";
 import { numberOf, type Value } from "./values";
 
 export interface Tab {
@@ -15,7 +16,14 @@ export interface Tab {
   extraColumn?: "pageviews" | "visits" | "bounce_rate";
   /** For the list of products, the filter that selects the sales. */
   sales?: ApiFilter;
+  /** Replaces the columns that depend on the site's data. The list then counts whole visits. */
+  columns?: Column[];
+  /** Filters that apply in addition to those of the page. */
+  filters?: ApiFilter[];
 }
+
+/** Returns the tab of a dimension without the row for the visits or events that lack a value. */
+export const knownValuesTab = (dimension: string): Tab => ({ dimension, filters: [["is_not", dimension, [""]]] });
 
 export type PanelName = "sources" | "pages" | "places" | "devices" | "goals" | "products";
 
@@ -36,7 +44,7 @@ export const panels: Record<Exclude<PanelName, "goals" | "products">, Tab[]> = {
     { dimension: "visit:entry_page", extraColumn: "bounce_rate" },
     { dimension: "visit:exit_page", extraColumn: "visits" },
   ],
-  places: [{ dimension: "visit:country" }, { dimension: "visit:language" }],
+  places: [{ dimension: "visit:country" }, knownValuesTab("visit:region"), knownValuesTab("visit:city"), { dimension: "visit:language" }],
   devices: [{ dimension: "visit:device" }, { dimension: "visit:browser" }, { dimension: "visit:os" }],
 };
 
@@ -47,19 +55,22 @@ const productKeys = ["product", "products", "product_name", "productname", "item
 export const productKey = (keys: string[]): string | undefined =>
   productKeys.flatMap((name) => keys.filter((key) => key.toLowerCase() === name))[0];
 
-export type ColumnName =
-  "visitors" | "buyers" | "conversion" | "sales" | "events" | "orders" | "time_on_page" | "scroll_depth" | NonNullable<Tab["extraColumn"]>;
+export type ColumnName = Exclude<keyof Texts["panels"]["columns"], "change" | "part" | "converted">;
+
+/** A column covers all matching visitors, those who reached the goal, or the shop events with one name. Each scope is one query. */
+export const columnScopes = ["all", "goal", "view_item", "add_to_cart"] as const;
 
 export interface Column {
   name: ColumnName;
-  /** Whether the column covers all matching visitors or only those who reached the goal. */
-  scope: "all" | "goal";
+  scope: (typeof columnScopes)[number];
   /** The metric's name in the API. */
   apiName: string;
   kind: Kind;
+  /** Replaces the default heading. */
+  label?: string;
 }
 
-const columns: Record<ColumnName, Column> = {
+export const columns: Record<ColumnName, Column> = {
   visitors: { name: "visitors", scope: "all", apiName: "visitors", kind: "count" },
   buyers: { name: "buyers", scope: "goal", apiName: "visitors", kind: "count" },
   conversion: { name: "conversion", scope: "goal", apiName: "group_conversion_rate", kind: "rate" },
@@ -71,13 +82,33 @@ const columns: Record<ColumnName, Column> = {
   pageviews: { name: "pageviews", scope: "all", apiName: "pageviews", kind: "count" },
   visits: { name: "visits", scope: "all", apiName: "visits", kind: "count" },
   bounce_rate: { name: "bounce_rate", scope: "all", apiName: "bounce_rate", kind: "percent" },
+  average: { name: "average", scope: "all", apiName: "average_order_value", kind: "money" },
+  units: { name: "units", scope: "all", apiName: "item_quantity", kind: "count" },
+  viewed: { name: "viewed", scope: "view_item", apiName: "events", kind: "count" },
+  carted: { name: "carted", scope: "add_to_cart", apiName: "events", kind: "count" },
+  lcp: { name: "lcp", scope: "all", apiName: "lcp_p75", kind: "milliseconds" },
+  inp: { name: "inp", scope: "all", apiName: "inp_p75", kind: "milliseconds" },
+  cls: { name: "cls", scope: "all", apiName: "cls_p75", kind: "score" },
 };
+
+export const ordersColumn: Column = { ...columns.orders, apiName: "orders" };
+
+/** Returns the column that has the same metric and name as the sales tile. */
+export function salesColumn(features: SiteFeatures): Column {
+  const metric = salesMetric(features);
+  return { ...columns.sales, apiName: metric.apiName, label: metricLabel(metric, true) };
+}
+
+/** Returns whether a list shows the change of this column. */
+export const isComparedColumn = ({ name }: Column): boolean => name === "visitors" || name === "orders";
 
 /** In the goals list, each row has the conversion rate of its own goal. */
 const goalRateColumn: Column = { name: "conversion", scope: "all", apiName: "conversion_rate", kind: "rate" };
 
-/** Returns the columns of a tab, starting with the count whose change is shown. */
-export function columnsOf({ dimension, extraColumn, sales: salesFilter }: Tab, { hasSales, hasGoal }: SiteFeatures): Column[] {
+/** Returns the columns of a tab. */
+export function columnsOf({ dimension, extraColumn, sales: salesFilter, columns: fixed }: Tab, features: SiteFeatures): Column[] {
+  if (fixed) return fixed;
+  const { hasSales, hasGoal } = features;
   const sales: ColumnName[] = hasSales ? ["sales"] : [];
   const names = (): ColumnName[] => {
     if (salesFilter) return ["orders", "sales"];
@@ -89,7 +120,8 @@ export function columnsOf({ dimension, extraColumn, sales: salesFilter }: Tab, {
     if (!hasSales && !hasGoal) return extraColumn ? ["visitors", extraColumn] : ["visitors"];
     return ["visitors", ...(hasGoal ? (["buyers", "conversion"] as const) : []), ...sales];
   };
-  return names().map((name) => (name === "conversion" && dimension === "event:goal" ? goalRateColumn : columns[name]));
+  const overrides = { sales: salesColumn(features), ...(dimension === "event:goal" && { conversion: goalRateColumn }) };
+  return names().map((name) => ({ ...columns, ...overrides })[name]);
 }
 
 /**
@@ -107,7 +139,9 @@ export function withoutUnmeasured(all: Column[], rows: ListRow[]): Column[] {
 
 /** Returns whether a dimension has few values or translated labels. The node searches all other dimensions. */
 export const isSearchedLocally = (dimension: string): boolean =>
-  ["visit:country", "visit:language", "visit:channel", "visit:device", "event:goal"].includes(dimension);
+  ["visit:country", "visit:region", "visit:visitor_type", "visit:language", "visit:channel", "visit:device", "event:goal"].includes(
+    dimension,
+  );
 
 /** Returns the rows whose label or value contains the text, ignoring case. */
 export const matchingRows = (rows: ListRow[], search: string): ListRow[] =>
@@ -137,13 +171,13 @@ export interface Table {
   rows: ResponseRow[];
 }
 
-/** Joins two tables by dimension value in the order of `primary`. The remainder row comes last. */
-export function listRows(dimension: string, primary: Table, secondary: Table | null): ListRow[] {
-  const secondaryRows = new Map(secondary?.rows.map((row) => [row.dimensions[0] ?? "", row]));
+/** Joins tables by dimension value in the order of `primary`. The remainder row comes last. */
+export function listRows(dimension: string, primary: Table, ...secondaries: (Table | null)[]): ListRow[] {
+  const indexed = secondaries.map((table) => ({ table, rows: new Map(table?.rows.map((row) => [row.dimensions[0] ?? "", row])) }));
   const cellsOf = (table: Table | null, row: ResponseRow | undefined): [ColumnName, Value][] =>
     table?.columns.map((column, at) => [column.name, row?.metrics[at] ?? (row ? null : emptyOf(column))]) ?? [];
   const changeOf = (table: Table | null, row: ResponseRow | undefined): Pick<ListRow, "change" | "isSignificant"> | null => {
-    const at = table?.columns.findIndex((column) => column.name === "visitors" || column.name === "orders") ?? -1;
+    const at = table?.columns.findIndex(isComparedColumn) ?? -1;
     const before = numberOf(row?.comparison?.metrics[at]);
     if (!before) return null;
     return { change: row?.comparison?.change[at] ?? null, isSignificant: isSignificant(before, numberOf(row?.metrics[at]) ?? 0) };
@@ -151,12 +185,12 @@ export function listRows(dimension: string, primary: Table, secondary: Table | n
   const listed = primary.rows.map((row): ListRow => {
     const value = row.dimensions[0] ?? "";
     const isRemainder = value === remainder;
-    const other = secondaryRows.get(value);
+    const parts = [{ table: primary, row }, ...(isRemainder ? [] : indexed.map(({ table, rows }) => ({ table, row: rows.get(value) })))];
     return {
       value,
       label: isRemainder ? "" : valueLabel(dimension, value),
-      cells: Object.fromEntries([...cellsOf(primary, row), ...cellsOf(isRemainder ? null : secondary, other)]),
-      ...(changeOf(primary, row) ?? changeOf(secondary, other) ?? { change: null, isSignificant: false }),
+      cells: Object.fromEntries(parts.flatMap(({ table, row }) => cellsOf(table, row))),
+      ...(parts.map(({ table, row }) => changeOf(table, row)).find(Boolean) ?? { change: null, isSignificant: false }),
       isRemainder,
     };
   });

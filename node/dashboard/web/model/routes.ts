@@ -1,6 +1,10 @@
 // The pages of the application and their URLs.
 
-export type SitePage = "dashboard" | "setup" | "settings";
+/** The pages that share a period and filters. */
+export const reportPages = ["dashboard", "sales", "audience", "content"] as const;
+export type ReportPage = (typeof reportPages)[number];
+
+export type SitePage = ReportPage | "setup" | "settings";
 
 export type Route =
   | { page: "home" | "sign-in" | "sign-up" | "forgot-password" | "link" | "new-site" | "teams" | "unknown" }
@@ -23,6 +27,7 @@ export const paths = {
   quota: (domain: string): string => `${paths.admin("quotas")}?site=${encodeURIComponent(domain)}`,
   team: (id: number, section = ""): string => withSection(`/-/teams/${id}`, section),
   site: (domain: string): string => "/" + encodeURIComponent(domain),
+  report: (domain: string, page: ReportPage): string => paths.site(domain) + (page === "dashboard" ? "" : `/-/${page}`),
   setup: (domain: string): string => `${paths.site(domain)}/-/setup`,
   settings: (domain: string, section = ""): string => withSection(`${paths.site(domain)}/-/settings`, section),
 };
@@ -54,8 +59,9 @@ function readApplicationRoute([page, second = "", third = "", ...rest]: string[]
 
 function readSiteRoute(domain: string, [separator, view, section = "", ...rest]: string[]): Route {
   if (separator === undefined) return { page: "site", domain, view: "dashboard", section };
-  const isKnown = separator === "-" && rest.length === 0 && (view === "settings" || (view === "setup" && !section));
-  return isKnown ? { page: "site", domain, view, section } : unknown;
+  if (separator !== "-" || rest.length > 0) return unknown;
+  const known = (["sales", "audience", "content", "setup", "settings"] as const).find((name) => name === view);
+  return known && (known === "settings" || !section) ? { page: "site", domain, view: known, section } : unknown;
 }
 
 /** Returns the path and query of `next` if it is a page of this application, and `/` otherwise. */

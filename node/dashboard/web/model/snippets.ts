@@ -1,12 +1,21 @@
 // The code that merchants copy into their own sites.
 
+/** The optional features of the tracker. Each is enabled by the attribute `data-NAME`. */
+export const trackerOptions = ["cookie", "ecommerce", "titles", "search", "404", "vitals"] as const;
+export type TrackerOption = (typeof trackerOptions)[number];
+
 /** The site that a snippet reports to. */
 export interface Target {
   /** The origin that serves the tracker. */
   origin: string;
   domain: string;
   needsConsent: boolean;
+  options?: TrackerOption[];
 }
+
+/** Formats each attribute of the script that has no value. */
+const flags = ({ needsConsent, options = [] }: Target, format: (name: string) => string): string =>
+  [...(needsConsent ? ["consent"] : []), ...options].map((name) => format("data-" + name)).join("");
 
 const escapeHtml = (text: string): string => text.replace(/[&"<>]/g, (character) => `&#${character.charCodeAt(0)};`);
 
@@ -19,7 +28,7 @@ const scriptUrl = ({ origin }: Target): string => origin + "/js/ringtail.js";
 const queue = "window.ringtail = window.ringtail || function () { (ringtail.q = ringtail.q || []).push(arguments) };";
 
 export const scriptTag = (target: Target): string =>
-  `<script defer data-domain="${escapeHtml(target.domain)}"${target.needsConsent ? " data-consent" : ""} src="${scriptUrl(target)}"></script>`;
+  `<script defer data-domain="${escapeHtml(target.domain)}"${flags(target, (name) => " " + name)} src="${scriptUrl(target)}"></script>`;
 
 export const wordPress = (target: Target): string => `add_action('wp_head', function () { ?>
   ${scriptTag(target)}
@@ -32,7 +41,7 @@ export default function RootLayout({ children }) {
     <html lang="en">
       <body>
         {children}
-        <Script data-domain="${escapeHtml(target.domain)}"${target.needsConsent ? ' data-consent=""' : ""} src="${scriptUrl(target)}" />
+        <Script data-domain="${escapeHtml(target.domain)}"${flags(target, (name) => ` ${name}=""`)} src="${scriptUrl(target)}" />
       </body>
     </html>
   );
@@ -43,7 +52,7 @@ export const tagManager = (target: Target): string => `<script>
   (function () {
     var script = document.createElement("script");
     script.src = ${literal(scriptUrl(target))};
-    script.setAttribute("data-domain", ${literal(target.domain)});${target.needsConsent ? '\n    script.setAttribute("data-consent", "");' : ""}
+    script.setAttribute("data-domain", ${literal(target.domain)});${flags(target, (name) => `\n    script.setAttribute("${name}", "");`)}
     document.head.appendChild(script);
   })();
 </script>`;
@@ -53,44 +62,83 @@ ringtail("consent", true);`;
 
 export const browserSale = `<script>
   ${queue}
-  ringtail("Purchase", { revenue: { amount: 59.9, currency: "EUR" }, props: { product: "Scarf" } });
+  ringtail("purchase", {
+    order_id: "1001",
+    revenue: { amount: 59.9, currency: "EUR" },
+    items: [{ id: "scarf", name: "Scarf", category: "Clothing", price: 29.95, quantity: 2 }],
+  });
 </script>`;
 
-/** The order is marked, because the tracker would count it again when the page is reloaded. */
+export const productEvents = `${queue}
+const scarf = { id: "scarf", name: "Scarf", category: "Clothing" };
+ringtail("view_item", { items: [scarf] });
+ringtail("add_to_cart", { items: [scarf] });`;
+
 export const wooCommerceSale = `add_action('woocommerce_thankyou', function ($order_id) {
   $order = wc_get_order($order_id);
-  if (!$order || $order->has_status('failed') || $order->get_meta('_ringtail_sent')) return;
-  $order->update_meta_data('_ringtail_sent', '1');
-  $order->save();
-  $revenue = ['amount' => (float) $order->get_total(), 'currency' => $order->get_currency()]; ?>
+  if (!$order || $order->has_status('failed')) return;
+  $sale = [
+    'order_id' => (string) $order->get_order_number(),
+    'revenue' => ['amount' => (float) $order->get_total(), 'currency' => $order->get_currency()],
+    'items' => array_map(fn ($item) => [
+      'id' => (string) $item->get_product_id(),
+      'name' => $item->get_name(),
+      'category' => wc_get_product_terms($item->get_product_id(), 'product_cat', ['fields' => 'names'])[0] ?? '',
+      'price' => (float) $order->get_item_total($item, true),
+      'quantity' => $item->get_quantity(),
+    ], array_slice($order->get_items(), 0, 200)),
+  ]; ?>
   <script>
     ${queue}
-    ringtail("Purchase", { revenue: <?php echo wp_json_encode($revenue); ?> });
+    ringtail("purchase", <?php echo wp_json_encode($sale, JSON_HEX_TAG); ?>);
   </script>
 <?php });`;
 
-/** Shopify's checkout does not load the theme, so a custom pixel sends the sale. */
-export const shopifySale = (target: Target): string => `analytics.subscribe("checkout_completed", (event) => {
-  const { order, totalPrice } = event.data.checkout;
+/** Shopify's checkout does not load the theme, so a custom pixel sends the shop events. In cookie mode, it reads the tracker's id. */
+export const shopifySale = (target: Target): string => `const item = (variant, quantity) => ({
+  id: variant.product.id,
+  name: variant.product.title,
+  category: variant.product.type,
+  price: variant.price.amount,
+  quantity,
+});
+const send = async (name, event, fields, path) => {
+  const { origin, pathname } = event.context.document.location;
   fetch(${literal(target.origin + "/api/event")}, {
     method: "POST",
     keepalive: true,
     body: JSON.stringify({
       domain: ${literal(target.domain)},
-      name: "Purchase",
-      id: order?.id ?? event.id,
-      url: event.context.document.location.origin + "/checkout/thank-you",
-      revenue: { amount: totalPrice.amount, currency: totalPrice.currencyCode },${target.needsConsent ? "\n      consent: true," : ""}
+      name,
+      url: origin + (path ?? pathname),${target.needsConsent ? "\n      consent: true," : ""}
+      visitor: (await browser.cookie.get("ringtail_id")) || undefined,
+      ...fields,
     }),
   });
+};
+analytics.subscribe("product_viewed", (event) => {
+  send("view_item", event, { items: [item(event.data.productVariant, 1)] });
+});
+analytics.subscribe("product_added_to_cart", (event) => {
+  const line = event.data.cartLine;
+  if (line) send("add_to_cart", event, { items: [item(line.merchandise, line.quantity)] });
+});
+analytics.subscribe("checkout_completed", (event) => {
+  const { order, totalPrice, lineItems } = event.data.checkout;
+  const lines = lineItems.filter((line) => line.variant).slice(0, 200);
+  send("purchase", event, {
+    order_id: order?.id ?? event.id,
+    revenue: { amount: totalPrice.amount, currency: totalPrice.currencyCode },
+    items: lines.map((line) => item(line.variant, line.quantity)),
+  }, "/checkout/thank-you");
 });`;
 
 export const serverSale = ({ origin, domain, needsConsent }: Target): string => `curl ${origin}/api/v1/events \\
   -H "Authorization: Bearer YOUR_ACCESS_KEY" \\
   -d '{"site": ${literal(domain)}, "events": [{
-    "id": "1001", "name": "Purchase", "visitor": "customer-7",${needsConsent ? ' "consent": true,' : ""}
-    "url": ${literal(`https://${domain}/checkout`)},
-    "revenue": {"amount": "59.90", "currency": "EUR"}}]}'`;
+    "name": "purchase", "order_id": "1001", "user_id": "customer-7",${needsConsent ? ' "consent": true,' : ""}
+    "revenue": {"amount": "59.90", "currency": "EUR"},
+    "items": [{"id": "scarf", "name": "Scarf", "price": "29.95", "quantity": 2}]}]}'`;
 
 /** Returns the frame that embeds a dashboard. `address` is the URL of a public dashboard or of a shared link. */
 export function embedCode(address: string, domain: string): string {

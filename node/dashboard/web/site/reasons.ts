@@ -14,6 +14,7 @@ type Explanation = [title: string, remedy: string];
 const en = {
   unknown_site: ["The snippet names a site that does not exist", "Check the spelling of `data-domain`, or copy the snippet again."],
   paused: ["The site is paused", "Resume tracking in the settings."],
+  upgrade_pending: ["An upgrade is still in progress", "Send orders, refunds and sign-ins again once the operator has completed it."],
   origin: ["The page is on a host that is not allowed", "If the host is yours, add it to the allowed hosts."],
   consent: ["The visitor has not given consent", 'Add `data-consent` to the snippet, and call `ringtail("consent", true)` after consent.'],
   do_not_track: ["The browser asks not to be tracked", "Test with a browser that sends neither Do Not Track nor Global Privacy Control."],
@@ -24,7 +25,7 @@ const en = {
   ],
   malformed: ["The data could not be read", "Each event needs a name and the address of its page."],
   too_long: ["A value is too long", "Keep event names below 120 characters and page addresses below 2,000."],
-  too_late: ["The event is too old", "Send events within 72 hours, and within the retention period. Import a log for older page views."],
+  too_late: ["The event is too old", "Send events within 72 hours, and within the retention period. Import older events from a file."],
   poisoned: ["The event could not be processed", "This is an error in Ringtail. Report it to your administrator."],
   not_a_pageview: ["The request is not a page view", "Images, scripts, redirects and errors are skipped on purpose."],
   absurd_time: ["The time of the event is implausible", "Check the sender's clock and the format of the time."],
@@ -42,6 +43,11 @@ const en = {
   other_host: ["The request is for another host", "Import the log into that site, or count all hosts."],
   blank: ["The line is empty", "No action is needed."],
   comment: ["The line is a header or a comment", "No action is needed."],
+  bookkeeping: ["The event is internal to Google Analytics", "No action is needed."],
+  no_visitor: ["The event has no visitor", "Add a visitor ID or a user ID."],
+  cancelled_order: ["The order was cancelled", "No action is needed."],
+  uncounted: ["The event was not counted when it was exported", "No action is needed."],
+  cursor: ["The line marks a position in an export", "No action is needed."],
 } satisfies Record<string, Explanation>;
 
 type ReasonName = keyof typeof en;
@@ -52,6 +58,10 @@ const explanations = localized<Record<ReasonName, Explanation>>(en, {
     "Prüfen Sie die Schreibweise von `data-domain`, oder kopieren Sie den Code erneut.",
   ],
   paused: ["Die Website ist pausiert", "Setzen Sie die Erfassung in den Einstellungen fort."],
+  upgrade_pending: [
+    "Ein Upgrade läuft noch",
+    "Senden Sie Bestellungen, Erstattungen und Anmeldungen erneut, sobald der Betreiber es abgeschlossen hat.",
+  ],
   origin: ["Die Seite liegt auf einem nicht erlaubten Host", "Wenn der Host Ihnen gehört, fügen Sie ihn den erlaubten Hosts hinzu."],
   consent: [
     "Der Besucher hat nicht eingewilligt",
@@ -73,7 +83,7 @@ const explanations = localized<Record<ReasonName, Explanation>>(en, {
   too_long: ["Ein Wert ist zu lang", "Ereignisnamen dürfen 120 Zeichen lang sein, Seitenadressen 2.000."],
   too_late: [
     "Das Ereignis ist zu alt",
-    "Senden Sie Ereignisse innerhalb von 72 Stunden und der Aufbewahrungsfrist. Ältere Seitenaufrufe können Sie aus einem Log importieren.",
+    "Senden Sie Ereignisse innerhalb von 72 Stunden und der Aufbewahrungsfrist. Ältere Ereignisse können Sie aus einer Datei importieren.",
   ],
   poisoned: ["Das Ereignis konnte nicht verarbeitet werden", "Das ist ein Fehler in Ringtail. Melden Sie ihn Ihrem Administrator."],
   not_a_pageview: ["Die Anfrage ist kein Seitenaufruf", "Bilder, Skripte, Weiterleitungen und Fehler werden absichtlich übersprungen."],
@@ -95,6 +105,11 @@ const explanations = localized<Record<ReasonName, Explanation>>(en, {
   other_host: ["Die Anfrage gilt einem anderen Host", "Importieren Sie das Log in jene Website, oder zählen Sie alle Hosts."],
   blank: ["Die Zeile ist leer", "Sie müssen nichts tun."],
   comment: ["Die Zeile ist eine Kopfzeile oder ein Kommentar", "Sie müssen nichts tun."],
+  bookkeeping: ["Das Ereignis ist ein internes von Google Analytics", "Sie müssen nichts tun."],
+  no_visitor: ["Das Ereignis hat keinen Besucher", "Ergänzen Sie eine Besucher-ID oder Nutzer-ID."],
+  cancelled_order: ["Die Bestellung wurde storniert", "Sie müssen nichts tun."],
+  uncounted: ["Das Ereignis zählte schon beim Export nicht", "Sie müssen nichts tun."],
+  cursor: ["Die Zeile markiert eine Position in einem Export", "Sie müssen nichts tun."],
 });
 
 const sections: Partial<Record<ReasonName, string>> = {

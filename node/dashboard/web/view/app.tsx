@@ -8,7 +8,7 @@ import { Footer, Shell } from "../app/shell";
 import { Dashboard, SitePages } from "../app/site_pages";
 import { Prompt } from "../kit/layout";
 import { Loading } from "../kit/load";
-import { paths, type Route, readRoute, safeNext } from "../model/routes";
+import { paths, type Route, readRoute, reportPages, safeNext } from "../model/routes";
 import { appText } from "../text/app";
 import { Match, Show } from "./conditional";
 import { ClientProvider, createSession, SessionProvider, useClient } from "./session";
@@ -32,7 +32,7 @@ export function App() {
   /** The client of an account or key. A guest must sign in for every page but the dashboard. */
   const client = createMemo(() => (session.client()?.isGuest ? null : session.client()));
   // The code of the first page downloads while the session is being read.
-  if (asPage(route(), "site")?.view === "dashboard") Dashboard.preload();
+  if (reportPages.some((page) => page === asPage(route(), "site")?.view)) Dashboard.preload();
   if (route().page === "home") Home.preload();
   return (
     <SessionProvider value={session}>

@@ -6,7 +6,7 @@ import "uplot/dist/uPlot.min.css";
 import { axisRange, axisSteps } from "../model/axis";
 import { formatAxis, formatTick } from "../model/format";
 import { text } from "../text";
-import { drawAnomaly, drawBand, drawBars, drawMarkers, fillGradient } from "./chart_drawing";
+import { drawAnomaly, drawBand, drawBars, drawMarkers, fillGradient, shadeBuckets } from "./chart_drawing";
 import { type ChartData, ChartTable, ChartTip, hasComparison, isAhead } from "./chart_values";
 import { Show } from "./conditional";
 
@@ -22,6 +22,7 @@ const colourNames = [
   "card",
   "good",
   "hairline",
+  "imported",
   "line",
   "line-ahead",
   "line-compared",
@@ -117,6 +118,7 @@ export function Chart(props: ChartData & { hasBars: boolean; isStale: boolean })
       },
       hooks: {
         ready: [(self) => self === plot && hoveredAt !== undefined && self.setCursor({ left: self.valToPos(hoveredAt, "x"), top: 0 })],
+        drawClear: [(self) => shadeBuckets(self, props.imported, colour("imported"))],
         drawAxes: [(self) => (hasBars ? drawAllBars(self) : drawBand(self, bandValues("lower"), bandValues("upper"), colour("band")))],
         draw: [
           (self) => drawMarkers(self, [...props.notes.keys()], colour("muted")),

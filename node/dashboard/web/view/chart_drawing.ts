@@ -72,3 +72,12 @@ export function drawBars({ ctx, valToPos }: uPlot, values: (number | null)[], co
   }
   ctx.restore();
 }
+
+/** Fills the background of the buckets with these indexes. */
+export function shadeBuckets({ ctx, bbox, valToPos }: uPlot, indexes: number[], colour: string): void {
+  const edge = (at: number): number => Math.round(Math.min(bbox.left + bbox.width, Math.max(bbox.left, valToPos(at, "x", true))));
+  ctx.save();
+  ctx.fillStyle = colour;
+  for (const at of indexes) ctx.fillRect(edge(at - 0.5), bbox.top, edge(at + 0.5) - edge(at - 0.5), bbox.height);
+  ctx.restore();
+}

@@ -22,6 +22,8 @@ export interface ChartData {
   interval: Interval;
   /** Annotations by bucket index. */
   notes: Map<number, Annotation[]>;
+  /** The indexes of the buckets that contain imported totals. */
+  imported: number[];
   isEstimate: boolean;
 }
 
@@ -46,6 +48,11 @@ function formatBand(chart: ChartData, at: number): string {
 /** A month that was shifted by days is not a calendar month, so it is labelled with its first day. */
 const comparisonLabel = (label: string, interval: Interval): string =>
   interval === "month" && label !== startOfMonth(label) ? text.period.since(days({ from: label, to: label })) : bucket(label, interval);
+
+const remarksAt = (chart: ChartData, at: number): string[] => [
+  ...(chart.imported.includes(at) ? [text.imported.label] : []),
+  ...(chart.notes.get(at) ?? []).map((note) => note.text),
+];
 
 export function ChartTip(props: ChartData & { at: number }) {
   const isIncomplete = (): boolean => props.at === props.series.incompleteIndex;
@@ -88,7 +95,7 @@ export function ChartTip(props: ChartData & { at: number }) {
           </p>
         )}
       </Show>
-      <For each={props.notes.get(props.at)}>{(note) => <p class="tip-note">{note.text}</p>}</For>
+      <For each={remarksAt(props, props.at)}>{(remark) => <p class="tip-note">{remark}</p>}</For>
     </div>
   );
 }
@@ -102,7 +109,7 @@ export function ChartTable(props: ChartData) {
           <For each={props.series.labels}>
             {(label, at) => (
               <tr>
-                <th scope="row">{[bucket(label, props.interval), ...(props.notes.get(at()) ?? []).map((note) => note.text)].join(", ")}</th>
+                <th scope="row">{[bucket(label, props.interval), ...remarksAt(props, at())].join(", ")}</th>
                 <td>{formatPoint(props, props.series.values[at()])}</td>
                 <Show when={props.expected}>
                   <td>{formatBand(props, at()) && `${text.forecast.band} ${formatBand(props, at())}`}</td>

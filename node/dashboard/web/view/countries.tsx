@@ -2,6 +2,7 @@
 
 import { createMemo, createSignal, lazy, onCleanup, Suspense } from "solid-js";
 import { formatShort } from "../model/format";
+import { mainAmount } from "../model/money";
 import { type Column, countsMatchingEvents, panels } from "../model/panels";
 import { numberOf } from "../model/values";
 import { text } from "../text";
@@ -29,6 +30,9 @@ export function CountriesPanel(props: PanelProps) {
       tabs={panels.places}
       isWide
       ref={(card) => observer.observe(card)}
+      whenEmpty={(dimension) =>
+        (dimension === "visit:region" || dimension === "visit:city") && <p class="note muted">{text.panels.noCities}</p>
+      }
       showsFlags={isNear()}
       renderVisual={(dimension, column) =>
         dimension === country && isNear() && !isPhone ? <Countries {...props} column={column} /> : null
@@ -40,7 +44,7 @@ export function CountriesPanel(props: PanelProps) {
 function Countries(props: PanelProps & { column: Column }) {
   const report = createReport(() => {
     const { site_id, date_range } = props.context;
-    const all = filtersOf(props.context, props.column.scope, countsMatchingEvents(country, props.features));
+    const all = filtersOf(props.context, props.column.scope === "goal" ? "goal" : "all", countsMatchingEvents(country, props.features));
     return {
       site_id,
       date_range,
@@ -53,7 +57,7 @@ function Countries(props: PanelProps & { column: Column }) {
   const values = createMemo(() =>
     (report.response()?.results ?? []).map((row) => ({
       code: row.dimensions[0] ?? "",
-      value: numberOf(row.metrics[0]) ?? 0,
+      value: numberOf(mainAmount(row.metrics[0], props.currency) ?? row.metrics[0]) ?? 0,
       text: formatShort(row.metrics[0], props.column.kind),
     })),
   );

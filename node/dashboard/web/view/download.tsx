@@ -9,15 +9,23 @@ import { Progress } from "./progress";
 import { createSlow } from "./report";
 import { useClient } from "./session";
 
-export function Download(props: { queries: () => { all: Query | null; sales?: Query | null; goal: Query | null }; label: string }) {
+/** The metrics of these scopes have unique names, so their columns need no prefix. */
+const unprefixedScopes = ["sales", "orders", "items", "users"];
+
+/** Downloads the joined rows of one query for each scope. The first query determines the rows. */
+export function Download(props: { queries: () => [scope: string, query: Query | null][]; label: string }) {
   const client = useClient();
   const table = (query: Query): Promise<string> => fetchAllRows(query, (page) => client.csv(page));
   const download = async (): Promise<void> => {
-    const { all, sales, goal } = props.queries();
-    if (!all) return;
-    const [allTable, salesTable, goalTable] = await Promise.all([table(all), sales && table(sales), goal && table(goal)]);
-    const withSales = salesTable ? joinTables(allTable, salesTable) : allTable;
-    saveCsv(fileName(all), goalTable ? joinTables(withSales, goalTable, "goal_") : withSales);
+    const parts = props
+      .queries()
+      .flatMap(([scope, query]) => (query ? [{ query, prefix: unprefixedScopes.includes(scope) ? "" : scope + "_" }] : []));
+    if (!parts[0]) return;
+    const tables = await Promise.all(parts.map(({ query }) => table(query)));
+    saveCsv(
+      fileName(parts[0].query),
+      tables.reduce((joined, next, at) => joinTables(joined, next, parts[at]?.prefix)),
+    );
   };
   return (
     <Button title={text.panels.download(props.label)} download={download}>

@@ -41,6 +41,9 @@ export function FilterDialog(props: {
   });
   const groups = createMemo(() => [
     ...panelNames.map((name) => ({ label: text.panels[name], dimensions: panels[name].map((tab) => tab.dimension) })),
+    { label: text.app.nav.audience, dimensions: ["visit:visitor_type", "visit:number", "visit:first_source"] },
+    { label: text.app.nav.content, dimensions: ["event:title", "event:search_term"] },
+    { label: text.panels.products, dimensions: ["item:name", "item:category", "item:variant", "item:id"] },
     { label: text.panels.goals, dimensions: ["event:goal", "event:name"] },
     { label: text.panels.properties, dimensions: properties() },
   ]);

@@ -1,18 +1,18 @@
 // The headline metrics. Selecting one shows it in the chart.
 
-import type { Answer } from "../api/types";
 import { isLargeSample, moneyChange } from "../model/comparison";
 import type { Range } from "../model/dates";
 import { days, formatChange, formatMargin, formatShort, formatValue, type Kind, markEstimate, roundedChange } from "../model/format";
-import { type Metric, type MetricName, type MetricScope, metricLabel, positionOf } from "../model/metrics";
+import { isOrderMetric, type Metric, type MetricName, metricLabel, positionOf } from "../model/metrics";
 import { mainAmount } from "../model/money";
 import { amounts, numberOf, type Value } from "../model/values";
 import { text } from "../text";
 import { Show } from "./conditional";
+import type { Totals } from "./dashboard_state";
 import { Tabs } from "./tabs";
 
 interface TileContext {
-  responses: Record<MetricScope, Answer | null>;
+  responses: Totals;
   /** The comparison range, shown in the tooltip. */
   comparedWith: Range | null;
   /** Whether the range includes the present. If so, the comparison range was counted up to the same time. */
@@ -38,21 +38,30 @@ export function Headline(props: TileContext & { metrics: Metric[]; selected: Met
 function Tile(props: TileContext & { metric: Metric }) {
   const row = () => props.responses[props.metric.scope]?.results[0] ?? null;
   const at = (): number => positionOf(props.metric);
-  const orZero = (value: Value | undefined): Value =>
-    value ?? (props.metric.kind === "money" && props.currency ? { value: 0, currency: props.currency } : null);
-  const value = (): Value => orZero(row()?.metrics[at()]);
-  const before = (): Value => orZero(row()?.comparison?.metrics[at()]);
+  const read = (value: Value | undefined): Value => {
+    const { currency, metric } = props;
+    if (metric.kind !== "money" || !currency) return value ?? null;
+    // The tiles of orders show one currency. A notice lists the other amounts.
+    const shown = isOrderMetric(metric) ? amounts(value).find((amount) => amount.currency === currency) : value;
+    return shown ?? (metric.empty === 0 ? { value: 0, currency } : null);
+  };
+  const value = (): Value => read(row()?.metrics[at()]);
+  const before = (): Value => read(row()?.comparison?.metrics[at()]);
   // A change from zero visitors or zero sales is not meaningful, so it is not shown.
   const hadAny = (): boolean => Boolean(row()?.comparison?.metrics[0]);
   const changeValue = (): number | null => {
+    if (value() === null) return null;
     // The node has no change for amounts in several currencies.
     if (props.metric.kind === "money")
       return moneyChange(before(), value(), mainAmount(value(), props.currency)?.currency ?? props.currency);
     return before() !== null && hadAny() ? (row()?.comparison?.change[at()] ?? null) : null;
   };
-  // Sales are judged by the number of buyers, if it is known.
-  const sample = () => (props.responses[props.metric.scope === "all" ? "all" : "goal"] ?? props.responses.all)?.results[0];
-  const isMeaningful = (): boolean => isLargeSample(numberOf(sample()?.comparison?.metrics[0]) ?? 0, numberOf(sample()?.metrics[0]) ?? 0);
+  // Sales are judged by the number of orders or buyers, if it is known.
+  const isMeaningful = (): boolean => {
+    const sample = props.metric.scope === "sales" ? (props.responses.goal ?? props.responses.all)?.results[0] : row();
+    const size = (values: Value[] = []): number => numberOf(values.find((value) => typeof value === "number")) ?? 0;
+    return isLargeSample(size(sample?.comparison?.metrics), size(sample?.metrics));
+  };
   const shown = (): Value => mainAmount(value(), props.currency) ?? value();
   const otherSales = () => amounts(value()).filter((amount) => amount !== shown() && amount.value !== 0);
   const estimate = () => props.responses[props.metric.scope]?.meta.approximate?.find(({ metric }) => metric === props.metric.apiName);

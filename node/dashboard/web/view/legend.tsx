@@ -16,6 +16,7 @@ export function Legend(props: {
   isIncomplete: boolean;
   /** Whether the chart shows future buckets. */
   isAhead: boolean;
+  hasImported: boolean;
 }) {
   return (
     <p class="legend muted">
@@ -32,6 +33,11 @@ export function Legend(props: {
             <span class="swatch is-before" /> {days(before(), props.today)}
           </span>
         )}
+      </Show>
+      <Show when={props.hasImported}>
+        <span data-testid="imported">
+          <span class="swatch is-band is-imported" /> {text.imported.label}
+        </span>
       </Show>
       <Show when={props.isIncomplete}>
         <span>

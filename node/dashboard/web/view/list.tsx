@@ -1,14 +1,16 @@
 // The table of a panel. Clicking a row filters the dashboard by its value.
 
 import { createMemo, For, Index } from "solid-js";
-import { dimensionLabel } from "../model/dimensions";
+import { dimensionLabel, propertyKey } from "../model/dimensions";
 import { type Filter, filterForRow, isSame } from "../model/filters";
 import { formatChange, formatShare, formatShort, formatValue, markEstimate } from "../model/format";
-import { formatColumnAmount, mainAmount, showsCents } from "../model/money";
-import type { Column, ColumnName, ListRow } from "../model/panels";
-import { amounts, numberOf, type Value } from "../model/values";
+import { formatColumnAmount, mainAmount, otherAmounts, showsCents } from "../model/money";
+import { type Column, type ColumnName, isComparedColumn, type ListRow } from "../model/panels";
+import { numberOf, type Value } from "../model/values";
+import { ratingOf } from "../model/vitals";
 import { text } from "../text";
 import { Show } from "./conditional";
+import { RatingMark } from "./rating";
 import { ValueIcon } from "./value_icon";
 
 const { columns: names } = text.panels;
@@ -36,19 +38,17 @@ export function List(
   props: ListContext & { rows: ListRow[]; onSort: (column: ColumnName) => void; onPick: (dimension: string, value: string) => void },
 ) {
   const most = createMemo(() => Math.max(0, ...props.rows.map((row) => (row.isRemainder ? 0 : barValue(row, props)))));
-  const hasCents = createMemo(() =>
-    showsCents(
-      props.rows.map((row) => row.cells.sales),
-      props.currency,
-    ),
-  );
+  const cellsOf = (column: Column) => props.rows.map((row) => row.cells[column.name]);
+  const withCents = createMemo(() => props.columns.filter((column) => showsCents(cellsOf(column), props.currency)));
   const numbers = (): number => props.columns.length + Number(showsShare(props)) + Number(props.isCompared);
   return (
     <div class="list-frame">
       <table class="list" classList={{ "is-wide": numbers() > inlineNumbersMax || props.dimension.endsWith("page") }}>
         <thead>
           <tr>
-            <th scope="col">{props.columns[0]?.name === "orders" ? text.panels.product : dimensionLabel(props.dimension)}</th>
+            <th scope="col">
+              {props.columns[0]?.name === "orders" && propertyKey(props.dimension) ? text.panels.product : dimensionLabel(props.dimension)}
+            </th>
             <For each={props.columns}>
               {(column) => (
                 <>
@@ -75,7 +75,7 @@ export function List(
                       <span class="visually-hidden">{names.part}</span>%
                     </th>
                   </Show>
-                  <Show when={column === props.columns[0] && props.isCompared}>
+                  <Show when={isComparedColumn(column) && props.isCompared}>
                     <th scope="col" class="number is-change">
                       {names.change}
                     </th>
@@ -87,7 +87,7 @@ export function List(
         </thead>
         <tbody>
           {/* Rows are keyed by index, so that a refresh does not move the focus. */}
-          <Index each={props.rows}>{(row) => <TableRow {...props} row={row()} most={most()} hasCents={hasCents()} />}</Index>
+          <Index each={props.rows}>{(row) => <TableRow {...props} row={row()} most={most()} withCents={withCents()} />}</Index>
         </tbody>
       </table>
     </div>
@@ -99,12 +99,12 @@ const showsShare = (list: ListContext): boolean =>
   list.columns[0]?.name === "visitors" && list.columns.length + Number(list.isCompared) < 3;
 
 const columnLabel = (column: Column, hasRevenue: boolean): string =>
-  column.name === "buyers" && !hasRevenue ? names.converted : names[column.name];
+  column.name === "buyers" && !hasRevenue ? names.converted : (column.label ?? names[column.name]);
 
 const barValue = (row: ListRow, list: ListContext): number => numberOf(row.cells[list.sorted.name], list.currency) ?? 0;
 
 function TableRow(
-  props: ListContext & { row: ListRow; most: number; hasCents: boolean; onPick: (dimension: string, value: string) => void },
+  props: ListContext & { row: ListRow; most: number; withCents: Column[]; onPick: (dimension: string, value: string) => void },
 ) {
   const amount = (): number => barValue(props.row, props);
   const width = (): number => (props.row.isRemainder || amount() <= 0 ? 0 : Math.max(0.5, (amount() / props.most) * 100));
@@ -146,13 +146,17 @@ function TableRow(
                   when={column.kind === "money"}
                   fallback={markEstimate(formatShort(value(), column.kind), props.isEstimate(column) && value() != null)}
                 >
-                  <Sales value={value()} currency={props.currency} hasCents={props.hasCents} />
+                  <Sales value={value()} currency={props.currency} hasCents={props.withCents.includes(column)} />
+                </Show>
+                <Show when={ratingOf(column.name, numberOf(value()))}>{(rating) => <RatingMark rating={rating()} />}</Show>
+                <Show when={(column.name === "carted" || column.name === "orders") && "viewed" in props.row.cells}>
+                  <span class="of-views">{shareOfViews(props.row, column)}</span>
                 </Show>
               </td>
               <Show when={column.name === "visitors" && showsShare(props)}>
                 <td class="number is-part">{props.visitors === null ? "" : formatShare(numberOf(value()) ?? 0, props.visitors)}</td>
               </Show>
-              <Show when={column === props.columns[0] && props.isCompared}>
+              <Show when={isComparedColumn(column) && props.isCompared}>
                 <td class={"number is-change " + tone(props.row)}>{props.row.change === null ? "" : formatChange(props.row.change)}</td>
               </Show>
             </>
@@ -163,10 +167,16 @@ function TableRow(
   );
 }
 
+/** A product can be bought without a view. A share above 100% would be meaningless, so it is omitted. */
+function shareOfViews({ cells }: ListRow, column: Column): string {
+  const [count, views] = [numberOf(cells[column.name]) ?? 0, numberOf(cells.viewed) ?? 0];
+  return count > 0 && count <= views ? ` (${formatShare(count, views)})` : "";
+}
+
 /** Shows one amount, so that all rows have the same height. A plus sign marks sales in further currencies. */
-function Sales(props: { value: Value | undefined; currency: string | null; hasCents: boolean }) {
+export function Sales(props: { value: Value | undefined; currency: string | null; hasCents: boolean }) {
   const main = () => mainAmount(props.value, props.currency);
-  const others = () => amounts(props.value).filter((amount) => amount.currency !== main()?.currency && amount.value !== 0);
+  const others = () => otherAmounts(props.value, main()?.currency ?? null);
   return (
     <>
       {formatColumnAmount(main(), props.hasCents)}

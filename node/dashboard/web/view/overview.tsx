@@ -1,22 +1,13 @@
 // The headline metrics and the chart of the selected metric.
 
-import { type Accessor, createMemo, type JSX } from "solid-js";
+import { createMemo, type JSX } from "solid-js";
 import type { ForecastQuery } from "../api/forecast";
-import type { Annotation, Answer, Query, Row } from "../api/types";
-import type { View } from "../model/address";
+import type { Query, Row } from "../api/types";
 import { pairLabels } from "../model/comparison";
 import { type Range, wallClock } from "../model/dates";
 import { horizonOf, overlay } from "../model/forecast";
-import {
-  apiMetricNames,
-  type Metric,
-  type MetricName,
-  type MetricScope,
-  metricLabel,
-  metricsOf,
-  positionOf,
-  type SiteFeatures,
-} from "../model/metrics";
+import { importedBuckets, importGap } from "../model/imported";
+import { apiMetricNames, isOrderMetric, type Metric, type MetricName, type MetricScope, metricLabel, positionOf } from "../model/metrics";
 import { notesAt } from "../model/notes";
 import { type Interval, intervals } from "../model/period";
 import { align, bucketLabels, bucketOf, type SeriesInput } from "../model/series";
@@ -26,55 +17,38 @@ import { Chart } from "./chart";
 import { ChartOptions } from "./chart_options";
 import { hasComparison } from "./chart_values";
 import { Show } from "./conditional";
+import type { ReportProps, Totals } from "./dashboard_state";
 import { Download } from "./download";
 import { createForecast } from "./forecast";
 import { ForecastSummary } from "./forecast_summary";
 import { Headline } from "./headline";
 import { Legend } from "./legend";
 import { Progress } from "./progress";
-import { filtersOf, type QueryContext } from "./query_context";
+import { filtersOf } from "./query_context";
 import { createReport, isEstimate } from "./report";
 import { useClient } from "./session";
-import type { SiteProfile } from "./site_profile";
 
 /** With more buckets than this, bars would be too thin. */
 const barsMax = 100;
+/** The order of the columns in a download. */
+const scopeOrder: MetricScope[] = ["all", "users", "new", "returning", "sales", "orders", "items", "goal"];
 
-export function Overview(props: {
-  view: View;
-  context: QueryContext;
-  /** `null` for all time, in which case `firstDay` gives the start. */
-  range: Range | null;
-  before: Range | null;
-  totals: Record<MetricScope, Answer | null>;
-  firstDay: string | null;
-  features: SiteFeatures;
-  goals: SiteProfile["goals"];
-  notes: Annotation[];
-  currencies: string[];
-  /** The chart shows one currency at a time, because amounts in different currencies cannot be summed. */
-  currency: string | null;
-  timezone: string;
-  clock: Date;
-  today: string;
-  refreshTick: Accessor<number>;
-  isSlow: boolean;
-  onView: (change: Partial<View>) => void;
-  onPick: (dimension: string, value: string) => void;
-  /** Displayed over the chart when the period is empty. */
-  children: JSX.Element;
-}) {
+/** `children` are displayed over the chart when the period is empty. */
+export function Overview(props: ReportProps & { metrics: Metric[]; totals: Totals; children?: JSX.Element }) {
   const client = useClient();
-  const shownMetrics = createMemo(() => metricsOf(props.features));
+  const { state } = props;
+  const isFirstPage = props.page === "dashboard";
+  const shownMetrics = createMemo(() => props.metrics, [], { equals: (a, b) => JSON.stringify(a) === JSON.stringify(b) });
+  const scopes = (): MetricScope[] => scopeOrder.filter((scope) => shownMetrics().some((metric) => metric.scope === scope));
+  const allTime = (): Range | null => {
+    const from = state.total.request()?.date_range === "all" && state.total.response()?.meta.date_range?.[0].slice(0, 10);
+    return from ? { from, to: state.today() } : null;
+  };
   const metric = createMemo((): Metric => shownMetrics().find((metric) => metric.name === props.view.metric) ?? shownMetrics()[0]!);
 
-  const chartRange = createMemo(
-    (): Range | null => props.range ?? (props.firstDay ? { from: props.firstDay, to: props.today } : null),
-    null,
-    {
-      equals: (a, b) => a?.from === b?.from && a?.to === b?.to,
-    },
-  );
+  const chartRange = createMemo((): Range | null => state.range() ?? allTime(), null, {
+    equals: (a, b) => a?.from === b?.from && a?.to === b?.to,
+  });
   const choices = createMemo((): [Interval, ...Interval[]] => {
     const known = chartRange();
     return known ? intervals(known) : ["day"];
@@ -82,9 +56,9 @@ export function Overview(props: {
   const interval = createMemo((): Interval => choices().find((choice) => choice === props.view.interval) ?? choices()[0]);
 
   const seriesQuery = (date_range: Query["date_range"], scope = metric().scope): Query => {
-    const all = filtersOf(props.context, scope);
+    const all = filtersOf(state.context(), scope);
     return {
-      site_id: props.context.site_id,
+      site_id: state.context().site_id,
       date_range,
       ...(all.length > 0 && { filters: all }),
       metrics: apiMetricNames(scope, true),
@@ -92,15 +66,15 @@ export function Overview(props: {
       include: { time_labels: true },
     };
   };
-  const seriesReport = createReport(() => (chartRange() ? seriesQuery(props.context.date_range) : null), props.refreshTick);
+  const seriesReport = createReport(() => (chartRange() ? seriesQuery(state.context().date_range) : null), state.refresh.refreshTick);
   const comparisonQuery = (): Query | null => {
-    const { before, context } = props;
+    const [before, context] = [state.before(), state.context()];
     if (!before || !context.compare) return null;
     if (interval() === "hour" || interval() === "day") return seriesQuery([before.from, before.to]);
     // The weeks and months of the comparison range start on other days, so the node must count it in shifted buckets.
     return { ...seriesQuery(context.date_range), include: { compare: context.compare, empty_buckets: true } };
   };
-  const comparisonReport = createReport(comparisonQuery, props.refreshTick);
+  const comparisonReport = createReport(comparisonQuery, state.refresh.refreshTick);
 
   const series = createMemo(() => {
     const response = seriesReport.response();
@@ -111,7 +85,7 @@ export function Overview(props: {
     const earlier = comparisonReport.response();
     const earlierRequest = comparisonReport.request();
     const timeRows = (rows: Pick<Row, "dimensions" | "metrics">[]) =>
-      rows.map(({ dimensions, metrics }) => ({ dimensions, metrics: metrics.map((value) => numberOf(value, props.currency)) }));
+      rows.map(({ dimensions, metrics }) => ({ dimensions, metrics: metrics.map((value) => numberOf(value, state.currency())) }));
     const shownLabels = labels(response.meta.time_labels, request, shown, chartRange());
     const comparison = (): SeriesInput["comparison"] => {
       if (!earlier || !earlierRequest || intervalOf(earlierRequest) !== shown || !includesMetric(earlierRequest, metric())) return;
@@ -126,26 +100,35 @@ export function Overview(props: {
       return { labels: pairLabels(shownLabels, available, range, before), rows: timeRows(earlier.results) };
     };
     const lines: SeriesInput = { labels: shownLabels, rows: timeRows(response.results), comparison: comparison() };
-    return { shown, ...align(lines, shown, positionOf(metric()), metric().empty, wallClock(props.timezone, props.clock)) };
+    const range = rangeOf(request) ?? chartRange();
+    const imported =
+      range && shown !== "hour" && !response.meta.metrics_without_imports?.includes(request.metrics[positionOf(metric())]!)
+        ? importedBuckets(shownLabels, range, response.meta.imported_dates ?? [])
+        : [];
+    return {
+      shown,
+      imported,
+      ...align(lines, shown, positionOf(metric()), metric().empty, wallClock(props.site.timezone, state.refresh.clock())),
+    };
   });
 
   const forecastQuery = createMemo((): ForecastQuery | null => {
     const [range, width] = [chartRange(), interval()];
-    if (!client.has("forecast") || !range || (width !== "hour" && width !== "day")) return null;
-    const horizon = horizonOf(range, width, props.today);
+    if (!isFirstPage || !client.has("forecast") || !range || (width !== "hour" && width !== "day")) return null;
+    const horizon = horizonOf(range, width, state.today());
     if (horizon === null) return null;
     return {
-      site_id: props.context.site_id,
+      site_id: state.context().site_id,
       metric: metric().apiName,
       date_range: [range.from, range.to],
       interval: width,
-      filters: filtersOf(props.context, metric().scope),
-      currency: metric().kind === "money" ? props.currency : null,
+      filters: filtersOf(state.context(), metric().scope),
+      currency: metric().kind === "money" ? state.currency() : null,
       horizon,
     };
   });
   const forecast = createForecast(forecastQuery, () =>
-    forecastQuery()?.horizon ? bucketOf(wallClock(props.timezone, props.clock), interval()) : "",
+    forecastQuery()?.horizon ? bucketOf(wallClock(props.site.timezone, state.refresh.clock()), interval()) : "",
   );
   const overlaid = createMemo(() => {
     const [known, response] = [series(), forecast.response()];
@@ -154,23 +137,23 @@ export function Overview(props: {
   });
 
   // Sales are separate events, and many buckets have none, so a line between them would suggest a trend that does not exist.
-  const hasBars = (): boolean => metric().kind === "money" && (series()?.labels.length ?? 0) <= barsMax;
+  const hasBars = (): boolean => (metric().kind === "money" || isOrderMetric(metric())) && (series()?.labels.length ?? 0) <= barsMax;
 
   const notes = createMemo(() => {
     const range = chartRange();
-    return range ? notesAt(props.notes, series()?.labels ?? [], range, props.timezone) : new Map<number, never>();
+    return range ? notesAt(state.notes.list(), series()?.labels ?? [], range, props.site.timezone) : new Map<number, never>();
   });
 
   return (
     <section class="card overview" classList={{ "is-loading": seriesReport.isLoading(), "has-bars": hasBars() }}>
-      <Progress isSlow={props.isSlow || seriesReport.isSlow()} />
+      <Progress isSlow={state.isSlow() || seriesReport.isSlow()} />
       <Headline
         responses={props.totals}
         metrics={shownMetrics()}
-        comparedWith={props.before}
-        includesToday={(props.range?.to ?? "") >= props.today}
-        hasRevenue={props.context.hasRevenue}
-        currency={props.currency}
+        comparedWith={state.before()}
+        includesToday={(state.range()?.to ?? "") >= state.today()}
+        hasRevenue={state.context().hasRevenue}
+        currency={state.currency()}
         selected={metric().name as MetricName}
         onSelect={(metric) => props.onView({ metric })}
       />
@@ -178,22 +161,18 @@ export function Overview(props: {
         <div class="chart-tools">
           <ChartOptions
             view={props.view}
-            canCompare={props.range !== null}
-            goals={props.goals}
-            hasGoal={props.features.hasGoal}
-            currencies={props.currencies}
-            currency={props.currency}
+            canCompare={state.range() !== null}
+            goals={isFirstPage ? state.profile().goals : []}
+            hasGoal={state.features().hasGoal}
+            currencies={shownMetrics().some(({ kind }) => kind === "money") ? state.currencies() : []}
+            currency={state.currency()}
             intervals={choices()}
             interval={interval()}
             onView={props.onView}
           />
           <Download
             label={text.metrics.overTime(text.metrics.label)}
-            queries={() => ({
-              all: seriesQuery(props.context.date_range, "all"),
-              sales: props.features.hasSales ? seriesQuery(props.context.date_range, "sales") : null,
-              goal: props.features.hasGoal ? seriesQuery(props.context.date_range, "goal") : null,
-            })}
+            queries={() => scopes().map((scope) => [scope, seriesQuery(state.context().date_range, scope)])}
           />
         </div>
         <Show when={seriesReport.error()}>
@@ -209,11 +188,12 @@ export function Overview(props: {
               series={chartSeries()}
               expected={overlaid()?.expected ?? null}
               metric={metric()}
-              label={metricLabel(metric(), props.context.hasRevenue)}
-              currency={props.currency}
+              label={metricLabel(metric(), state.context().hasRevenue)}
+              currency={state.currency()}
               hasBars={hasBars()}
               interval={chartSeries().shown}
               notes={notes()}
+              imported={series()?.imported ?? []}
               isStale={seriesReport.isLoading()}
               isEstimate={isEstimate(seriesReport.response(), metric().apiNameByDimension ?? metric().apiName)}
             />
@@ -224,9 +204,10 @@ export function Overview(props: {
       <div class="chart-foot">
         <Legend
           range={chartRange()}
-          before={series() && hasComparison(series()!) ? props.before : null}
-          today={props.today}
+          before={series() && hasComparison(series()!) ? state.before() : null}
+          today={state.today()}
           error={overlaid() && !hasBars() ? (forecast.response()?.error?.relative ?? null) : null}
+          hasImported={!!series()?.imported.length}
           isIncomplete={!hasBars() && !!series()?.incompleteIndex}
           isAhead={overlaid()?.expected.forecastStart != null}
         />
@@ -237,12 +218,19 @@ export function Overview(props: {
               response={forecast.response()}
               error={forecast.error()}
               metric={metric()}
-              label={metricLabel(metric(), props.context.hasRevenue)}
-              onPick={props.onPick}
+              label={metricLabel(metric(), state.context().hasRevenue)}
+              onPick={state.panelProps.onPick}
             />
           )}
         </Show>
       </div>
+      <Show when={importGap([seriesReport.response(), ...scopes().map((scope) => props.totals[scope])])}>
+        {(gap) => (
+          <p class="panel-hint" role="status" data-testid="import-gap">
+            {text.imported[gap()]} {text.imported.reason}
+          </p>
+        )}
+      </Show>
     </section>
   );
 }

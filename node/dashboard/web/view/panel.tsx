@@ -4,7 +4,7 @@ import { createEffect, createMemo, createSignal, createUniqueId, For, type JSX, 
 import { rowsMax } from "../model/csv";
 import { dimensionLabel } from "../model/dimensions";
 import { formatShort } from "../model/format";
-import { type Column, type ColumnName, type PanelName, type Tab, withoutUnmeasured } from "../model/panels";
+import { type Column, type ColumnName, columnScopes, type PanelName, type Tab, withoutUnmeasured } from "../model/panels";
 import { text } from "../text";
 import { Show } from "./conditional";
 import { Download } from "./download";
@@ -25,7 +25,11 @@ const other = "other";
 
 export function Panel(
   props: PanelProps & {
-    name: PanelName;
+    name: string;
+    /** The title of a panel that has no `PanelName`. */
+    label?: string;
+    /** An explanation below the list. */
+    hint?: JSX.Element;
     tabs: Tab[];
     /** Whether the card takes the full width of the page. */
     isWide?: boolean;
@@ -46,6 +50,7 @@ export function Panel(
   },
 ) {
   const id = createUniqueId();
+  const label = (): string => props.label ?? text.panels[props.name as PanelName];
   const [chosen, setDimension] = createSignal(props.tabs[0]!.dimension);
   const [limit, setLimit] = createSignal(initialRows);
   const [sorted, setSorted] = createSignal<ColumnName>(props.sorted ?? "visitors");
@@ -73,6 +78,12 @@ export function Panel(
 
   const rows = createPanelRows(props, { tab, sorted, limit, search: () => search() ?? "" });
   const { shown } = rows;
+  // An empty list has no headings, so the user could not leave a sort column that has no data.
+  createEffect(
+    on(shown, () => {
+      if (rows.sortColumn().scope !== "all" && rows.isPrimaryEmpty()) setSorted(props.sorted ?? "visitors");
+    }),
+  );
   const hidden = (): number => Math.max(0, shown().total - shown().rows.length);
   const isOpen = (): boolean => limit() > initialRows;
   const measure = (): void => void setAtEnd(body.scrollTop + body.clientHeight >= body.scrollHeight - 4);
@@ -83,15 +94,15 @@ export function Panel(
       ref={(card) => props.ref?.(card)}
       class="card panel"
       classList={{ "is-loading": rows.isLoading(), "is-wide": !!props.isWide }}
-      aria-label={text.panels[props.name]}
+      aria-label={label()}
       data-testid={"panel-" + props.name}
     >
       <Progress isSlow={rows.isSlow()} />
       <header class="panel-head">
-        <Show when={hasTabs()} fallback={<h2 class="panel-title">{text.panels[props.name]}</h2>}>
+        <Show when={hasTabs()} fallback={<h2 class="panel-title">{label()}</h2>}>
           <Tabs
             class="tabs"
-            label={text.panels[props.name]}
+            label={label()}
             controls={id}
             selected={dimension()}
             onSelect={setDimension}
@@ -130,8 +141,8 @@ export function Panel(
             ref={searchButton}
             type="button"
             class="quiet"
-            aria-label={text.panels.search(text.panels[props.name])}
-            title={text.panels.search(text.panels[props.name])}
+            aria-label={text.panels.search(label())}
+            title={text.panels.search(label())}
             aria-expanded={search() !== null}
             onClick={() => setSearch(search() === null ? "" : null)}
           >
@@ -139,13 +150,13 @@ export function Panel(
           </button>
           <Download
             label={dimensionLabel(dimension())}
-            queries={() => ({ all: rows.rowsQuery("all", rowsMax), goal: rows.rowsQuery("goal", rowsMax) })}
+            queries={() => columnScopes.map((scope) => [scope, rows.rowsQuery(scope, rowsMax)])}
           />
         </div>
       </header>
       <Show when={search() !== null}>
         <SearchField
-          label={text.panels.search(text.panels[props.name])}
+          label={text.panels.search(label())}
           onSearch={setSearch}
           onClose={() => {
             setSearch(null);
@@ -217,6 +228,8 @@ export function Panel(
           </Show>
         </footer>
       </Show>
+      <Show when={shown().rows.length > 0 && props.hint}>{(hint) => <p class="panel-hint muted">{hint()}</p>}</Show>
+      <Show when={rows.importGap()}>{(gap) => <p class="panel-hint muted">{text.imported[gap()]}</p>}</Show>
     </section>
   );
 }

@@ -1,15 +1,18 @@
-// Loads the rows of a panel. They join two responses: one for all visitors, and one for visitors who reached the goal. The primary query
-// contains the sort column; the secondary query fetches the same dimension values.
+// Loads the rows of a panel. They join one response for each scope of its columns. The primary query contains the sort column, and the
+// others fetch the same dimension values.
 
 import { type Accessor, createMemo } from "solid-js";
 import type { Query } from "../api/types";
-import { noProperty, propertyKey, remainder } from "../model/dimensions";
+import { isItemDimension, noProperty, propertyKey, remainder } from "../model/dimensions";
 import type { ApiFilter } from "../model/filters";
+import { importGap } from "../model/imported";
 import {
   type Column,
   type ColumnName,
+  columnScopes,
   columnsOf,
   countsMatchingEvents,
+  isComparedColumn,
   isSearchedLocally,
   listRows,
   matchingRows,
@@ -33,12 +36,17 @@ export function createPanelRows(props: PanelProps & { tabs: Tab[] }, { tab, sort
   const dimension = (): string => tab().dimension;
   const columns = createMemo(() => columnsOf(tab(), props.features));
   const sortColumn = createMemo((): Column => columns().find((column) => column.name === sorted()) ?? columns()[0]!);
-  // The order matters: each query is evaluated immediately, and the goal query initially depends on the first report.
-  const allReport = createReport(() => queryFor("all"), props.refreshTick);
-  const goalReport = createReport(() => queryFor("goal"), props.refreshTick);
+  // Each query is evaluated immediately. The first sort column has the first scope, so the primary report exists before the others.
+  const reports: Report[] = [];
+  for (const scope of columnScopes) reports.push(createReport(() => queryFor(scope), props.refreshTick));
 
   function reportOf(scope: Column["scope"]): Report {
-    return scope === "all" ? allReport : goalReport;
+    return reports[columnScopes.indexOf(scope)]!;
+  }
+
+  function scopeFilters(scope: Column["scope"]): ApiFilter[] {
+    if (scope !== "all" && scope !== "goal") return [...props.context.visitFilters, ["is", "event:name", [scope]]];
+    return filtersOf(props.context, scope, !tab().columns && countsMatchingEvents(dimension(), props.features));
   }
 
   function primary(): Report {
@@ -61,21 +69,24 @@ export function createPanelRows(props: PanelProps & { tabs: Tab[] }, { tab, sort
     const requested = columns().filter((column) => column.scope === scope);
     if (requested.length === 0) return null;
     const all = [
-      ...filtersOf(props.context, scope, countsMatchingEvents(dimension(), props.features)),
+      ...scopeFilters(scope),
+      ...(tab().filters ?? []),
       ...(tab().sales ? [tab().sales!] : []),
       ...only,
       // Exclude the events that lack this property.
       ...(propertyKey(dimension()) === null ? [] : [["is_not", dimension(), [noProperty]] satisfies ApiFilter]),
     ];
     const isPrimary = scope === sortColumn().scope;
+    // Without a traffic metric, the node lists only the products that were sold.
+    const unlisted = scope === "all" && isItemDimension(dimension()) ? ["visitors"] : [];
     return {
       site_id,
       date_range,
       ...(all.length > 0 && { filters: all }),
       dimensions: [dimension()],
-      metrics: requested.map((column) => column.apiName),
+      metrics: [...requested.map((column) => column.apiName), ...unlisted],
       ...(isPrimary && { order_by: [[sortColumn().apiName, "desc"]] }),
-      include: { ...(isPrimary && { total_rows: true }), ...(compare && scope === "all" && { compare }) },
+      include: { ...(isPrimary && { total_rows: true }), ...(compare && requested.some(isComparedColumn) && { compare }) },
       pagination: { limit },
     };
   }
@@ -100,14 +111,14 @@ export function createPanelRows(props: PanelProps & { tabs: Tab[] }, { tab, sort
       const query = reportOf(scope).request();
       if (!query || query.dimensions?.[0] !== shownTab.dimension) return null;
       const own = all.filter((column) => column.scope === scope);
-      return {
-        columns: query.metrics.flatMap((metric) => own.find((column) => column.apiName === metric) ?? []),
-        rows: reportOf(scope).response()?.results ?? [],
-      };
+      const known = query.metrics.map((metric) => own.find((column) => column.apiName === metric));
+      // Reading stops at the first metric without a column, such as one that was just replaced.
+      const columns = known.slice(0, [...known, undefined].indexOf(undefined)) as Column[];
+      return { columns, rows: reportOf(scope).response()?.results ?? [] };
     };
     const primaryTable = table(sortColumn().scope);
-    const secondaryTable = table(sortColumn().scope === "all" ? "goal" : "all");
-    const loaded = primaryTable ? listRows(shownTab.dimension, primaryTable, secondaryTable) : [];
+    const others = columnScopes.filter((scope) => scope !== sortColumn().scope).map(table);
+    const loaded = primaryTable ? listRows(shownTab.dimension, primaryTable, ...others) : [];
     const isLocal = search() !== "" && isSearchedLocally(shownTab.dimension);
     const rows = isLocal ? matchingRows(loaded, search()) : loaded;
     const total = isLocal ? rows.length : (primary().response()?.meta.total_rows ?? 0);
@@ -118,10 +129,12 @@ export function createPanelRows(props: PanelProps & { tabs: Tab[] }, { tab, sort
     shown,
     sortColumn,
     rowsQuery,
+    importGap: () => importGap([primary(), ...reports].map((report) => report.response())),
+    isPrimaryEmpty: (): boolean => !!primary().request()?.order_by && primary().response()?.results.length === 0,
     hasResponse: (): boolean => primary().response() !== null,
     isLoading: (): boolean => primary().isLoading(),
-    isSlow: (): boolean => allReport.isSlow() || goalReport.isSlow(),
+    isSlow: (): boolean => reports.some((report) => report.isSlow()),
     isEstimate: (column: Column): boolean => isEstimate(reportOf(column.scope).response(), column.apiName),
-    error: (): string | null => primary().error() ?? allReport.error() ?? goalReport.error(),
+    error: (): string | null => primary().error() ?? reports.find((report) => report.error())?.error() ?? null,
   };
 }

@@ -3,7 +3,7 @@
 import type { Accessor } from "solid-js";
 import type { Query } from "../api/types";
 import type { ApiFilter, Filter } from "../model/filters";
-import type { MetricScope, SiteFeatures } from "../model/metrics";
+import { apiMetricNames, type MetricScope, type SiteFeatures } from "../model/metrics";
 
 /** The query parameters that all reports on the page share. */
 export interface QueryContext {
@@ -37,7 +37,22 @@ export interface PanelProps {
  * because a visitor usually reaches the goal on a different page.
  */
 export function filtersOf({ filters, visitFilters, goals }: QueryContext, scope: MetricScope, isEventLevel = scope === "all"): ApiFilter[] {
+  if (scope === "users") return filters;
+  if (scope === "new" || scope === "returning") return [...filters, ["is", "visit:visitor_type", [scope]]];
   const reached: ApiFilter = ["is", "event:goal", goals];
   if (isEventLevel) return scope === "goal" ? [...filters, ["has_done", reached]] : filters;
   return scope === "goal" ? [...visitFilters, reached] : visitFilters;
+}
+
+/** Returns the query for the totals of a scope and their comparison. */
+export function totalQuery(context: QueryContext, scope: MetricScope): Query {
+  const { site_id, date_range, compare } = context;
+  const filters = filtersOf(context, scope);
+  return {
+    site_id,
+    date_range,
+    ...(filters.length > 0 && { filters }),
+    metrics: apiMetricNames(scope, false),
+    ...(compare && { include: { compare } }),
+  };
 }

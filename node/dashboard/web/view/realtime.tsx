@@ -5,11 +5,13 @@ import type { Realtime as Update } from "../api/types";
 import { lazyPage } from "../app/lazy";
 import type { Day } from "../model/dates";
 import { formatShort, formatValue } from "../model/format";
+import { showsCents } from "../model/money";
 import { serverEvents } from "../model/server_events";
 import { amounts } from "../model/values";
 import { text } from "../text";
 import { Show } from "./conditional";
 import { Dialog } from "./dialog";
+import { Sales } from "./list";
 import { createReport } from "./report";
 import { useClient } from "./session";
 
@@ -104,17 +106,27 @@ export function RealtimeCount(props: { state: RealtimeState; domain: string; ref
   );
 }
 
-/** `currency` is the one in which zero sales are shown. */
+/** `currency` is the one in which net sales and zero sales are shown. */
 export function SalesToday(props: { domain: string; today: Day; currency: string; refreshTick: Accessor<number>; onClick: () => void }) {
   const report = createReport(
     () => ({ site_id: props.domain, date_range: [props.today, props.today], metrics: ["total_revenue"] }),
     props.refreshTick,
   );
+  const orders = createReport(
+    () => ({ site_id: props.domain, date_range: [props.today, props.today], metrics: ["net_revenue"] }),
+    props.refreshTick,
+  );
+  const net = () => orders.response()?.results[0]?.metrics[0];
   const sales = () => amounts(report.response()?.results[0]?.metrics[0]);
   return (
-    <Show when={report.response()}>
+    <Show when={report.response() && !orders.isLoading()}>
       <button type="button" title={text.realtime.showToday} data-testid="sales-today" onClick={() => props.onClick()}>
-        <strong>{formatShort(sales().length > 0 ? sales() : { value: 0, currency: props.currency })}</strong> {text.realtime.salesToday}
+        <strong>
+          <Show when={net()} fallback={formatShort(sales().length > 0 ? sales() : { value: 0, currency: props.currency })}>
+            <Sales value={net()} currency={props.currency} hasCents={showsCents([net()], props.currency)} />
+          </Show>
+        </strong>{" "}
+        {text.realtime.salesToday}
       </button>
     </Show>
   );

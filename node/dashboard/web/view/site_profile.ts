@@ -11,10 +11,13 @@ import { createReport } from "./report";
 /** The maximum number of event names or property keys to fetch. */
 const namesMax = 200;
 
+/** Events that are never offered as goals. */
+const automaticEvents = ["pageview", "engagement", "repeated_order", "404"];
+
 export interface SiteProfile {
   /** False until the site's events are known. It becomes true earlier if that request fails or is slow. */
   isSettled: boolean;
-  /** Whether the site is known to have no events. */
+  /** Whether the site is known to have neither events nor imported totals. */
   isEmpty: boolean;
   /** The day of the site's first event. */
   firstDay: string | null;
@@ -53,13 +56,14 @@ export function createSiteProfile(
     const events = (names.response()?.results ?? []).map((row) => ({ name: row.dimensions[0] ?? "", revenue: amounts(row.metrics[1]) }));
     const sales = events.filter(({ revenue }) => revenue.length > 0);
     const most = sales.flatMap(({ revenue }) => revenue).toSorted((a, b) => b.value - a.value)[0];
+    const meta = names.response()?.meta;
     return {
       isSettled: isSettled(),
-      isEmpty: names.response() !== null && events.length === 0,
-      firstDay: events.length > 0 ? (names.response()?.meta.date_range?.[0].slice(0, 10) ?? null) : null,
+      isEmpty: !!meta && events.length === 0 && !meta.imports_included && !meta.imports_warning,
+      firstDay: events.length > 0 ? (meta?.date_range?.[0].slice(0, 10) ?? null) : null,
       goals: goals().map(({ name, event }) => ({ name, hasRevenue: sales.some((sale) => sale.name === event) })),
       sales: sales.map(({ name }) => name),
-      events: events.map(({ name }) => name).filter((name) => name !== "pageview" && name !== "engagement" && !name.startsWith("(")),
+      events: events.map(({ name }) => name).filter((name) => !automaticEvents.includes(name) && !name.startsWith("(")),
       currency: most?.currency ?? null,
       propertyKeys: (properties.response()?.results ?? [])
         .map((row) => row.dimensions[0] ?? "")

@@ -48,8 +48,9 @@ const generic = new Map<string, IconName>([
   ["Windows", "window"],
   ["", "globe"],
   ["(not set)", "globe"],
+  ["(unknown)", "globe"],
 ]);
-const brandDimensions = ["visit:source", "visit:browser", "visit:os"];
+const brandDimensions = ["visit:source", "visit:first_source", "visit:browser", "visit:os"];
 
 /** Flags are shown only if `showsFlags` is set, so that a list below the fold does not download them. */
 export function ValueIcon(props: { dimension: string; value: string; showsFlags: boolean }) {

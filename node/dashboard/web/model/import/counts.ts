@@ -22,7 +22,7 @@ export const noCounts: ImportCounts = {
   first_unread: null,
 };
 
-function addRecords(a: Record<string, number>, b: Record<string, number>): Record<string, number> {
+export function addRecords(a: Record<string, number>, b: Record<string, number>): Record<string, number> {
   const sums = new Map(Object.entries(a));
   for (const [name, count] of Object.entries(b)) sums.set(name, (sums.get(name) ?? 0) + count);
   return Object.fromEntries(sums);

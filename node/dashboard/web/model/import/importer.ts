@@ -4,12 +4,7 @@ import type { ImportChunkReceipt, ImportPositionDocument } from "../../api/gener
 import { type Chunk, ChunkReader, chunkBody, firstRequest, skipTo } from "./chunks";
 import type { ImportCounts } from "./counts";
 import { hashText, sourceNames } from "./position";
-
-/** How long an import retries without making progress. This covers a restart of the server. */
-const retryMsMax = 120_000;
-const retryPauseMs = 1_000;
-/** The statuses of a busy or unavailable server. The status 0 means that there was no response. */
-const temporaryStatuses = [0, 408, 429, 502, 503, 504];
+import { Retry, statusOf } from "./retry";
 
 export interface ImportJob {
   site: string;
@@ -30,15 +25,13 @@ export interface ImportJob {
 /** Another import has continued the same log, or too many logs have the same first line. */
 export class ConflictingImport extends Error {}
 
-const statusOf = (error: unknown): number => (error as { status?: number }).status ?? -1;
-
 export async function importLog(file: Blob, job: ImportJob): Promise<void> {
   const first = await firstRequest(file);
   if (!first) return;
   for (const source of sourceNames(first, job.hasAllHosts)) {
     const reader = new ChunkReader(file, job.onRead);
     try {
-      if (await new LogImport(job, source).run(reader)) return;
+      if (await new LogImport(job, source, file instanceof File ? file.name : "").run(reader)) return;
     } finally {
       await reader.close();
     }
@@ -47,19 +40,21 @@ export async function importLog(file: Blob, job: ImportJob): Promise<void> {
 }
 
 class LogImport {
-  /** The time of the first failure since the import last made progress. */
-  private failingSince: number | null = null;
+  private readonly retry: Retry;
 
   constructor(
     private readonly job: ImportJob,
     private readonly source: string,
-  ) {}
+    private readonly name: string,
+  ) {
+    this.retry = new Retry(job);
+  }
 
   /** Returns `false` if the source name belongs to a different log. */
   async run(reader: ChunkReader): Promise<boolean> {
     const { job } = this;
     const server = await this.position();
-    this.recordProgress();
+    this.retry.recordProgress();
     const match = await reader.skip(server);
     if (match === "different") return false;
     job.onCounts({ lines: reader.position.lines, duplicates: reader.position.lines });
@@ -77,13 +72,13 @@ class LogImport {
       let conflict: unknown = null;
       try {
         const receipt = await this.job.post<ImportChunkReceipt>(this.chunkPath(chunk), chunkBody(chunk));
-        this.recordProgress();
+        this.retry.recordProgress();
         this.job.onCounts({ ...receipt, lines: chunk.lines.length });
         return;
       } catch (error) {
         // The lines of an earlier attempt can advance the position at any time.
         if (isInterrupted && statusOf(error) === 409) conflict = error;
-        else await this.waitToRetry(error);
+        else await this.retry.wait(error);
       }
       if (this.job.isDryRun) continue;
       isInterrupted = true;
@@ -91,7 +86,7 @@ class LogImport {
       if (!rest) throw new ConflictingImport();
       const lines = chunk.lines.length - rest.lines.length;
       if (lines === 0 && conflict) throw conflict;
-      if (lines > 0) this.recordProgress();
+      if (lines > 0) this.retry.recordProgress();
       this.job.onCounts({ lines, unreported: lines });
       chunk = rest;
     }
@@ -107,6 +102,7 @@ class LogImport {
       recalled_lines: String(context.length),
       all_hosts: String(hasAllHosts),
       dry_run: String(isDryRun),
+      ...(this.name && { name: this.name }),
       ...(format && { format }),
     };
     return "/api/v1/imports/lines?" + new URLSearchParams(parameters);
@@ -117,27 +113,7 @@ class LogImport {
   }
 
   /** Calls an idempotent route, retrying after temporary failures. */
-  private async call<Result>(path: string): Promise<Result> {
-    for (;;) {
-      try {
-        return await this.job.post<Result>(path, { site: this.job.site, source: this.source });
-      } catch (error) {
-        await this.waitToRetry(error);
-      }
-    }
-  }
-
-  private recordProgress(): void {
-    this.failingSince = null;
-    this.job.onRetrying(false);
-  }
-
-  /** Throws the error if it is permanent or has lasted too long. */
-  private async waitToRetry(error: unknown): Promise<void> {
-    this.job.signal.throwIfAborted();
-    this.failingSince ??= Date.now();
-    if (!temporaryStatuses.includes(statusOf(error)) || Date.now() - this.failingSince >= retryMsMax) throw error;
-    this.job.onRetrying(true);
-    await new Promise((resolve) => setTimeout(resolve, retryPauseMs));
+  private call<Result>(path: string): Promise<Result> {
+    return this.retry.repeat(() => this.job.post<Result>(path, { site: this.job.site, source: this.source }));
   }
 }

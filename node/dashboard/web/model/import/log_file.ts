@@ -53,7 +53,8 @@ export async function* readLines(file: Blob, onRead: (bytes: number) => void = (
 const startsWith = (bytes: Uint8Array, prefix: string, at = 0): boolean =>
   [...prefix].every((character, offset) => bytes[at + offset] === character.charCodeAt(0));
 
-async function* decompress(file: Blob, onRead: (bytes: number) => void): Blocks {
+/** Yields the bytes of a file, which may be compressed with gzip. */
+export async function* decompress(file: Blob, onRead: (bytes: number) => void): Blocks {
   let [read, produced] = [0, 0];
   let reader: ReadableStreamDefaultReader<Uint8Array> | undefined;
   try {

@@ -48,7 +48,7 @@ const en = {
     kinds: { event: "Event", page: "Page view" },
     targets: { event: "Event", page: "Page" },
     targetHints: {
-      event: "Enter the name that your site sends, such as `Purchase`.",
+      event: "Enter the name that your site sends, such as `purchase`.",
       page: "`/thanks` matches one page, `/order/*` matches the pages one level below, and `/shop/**` matches all levels.",
     },
     create: "Create goal",
@@ -146,7 +146,7 @@ export const recordsText = localized(en, {
     kinds: { event: "Ereignis", page: "Seitenaufruf" },
     targets: { event: "Ereignis", page: "Seite" },
     targetHints: {
-      event: "Geben Sie den Namen ein, den Ihre Website sendet, etwa `Purchase`.",
+      event: "Geben Sie den Namen ein, den Ihre Website sendet, etwa `purchase`.",
       page: "`/danke` steht für eine Seite, `/bestellung/*` für die Seiten eine Ebene darunter und `/shop/**` für alle Ebenen.",
     },
     create: "Ziel erstellen",

@@ -1,9 +1,10 @@
-// The names and the time zone of a site, and pausing it.
+// The names, the time zone and the currency of a site, and pausing it.
 
 import { createEffect, createSignal, on } from "solid-js";
 import { sitePath } from "../../api/client";
 import type { Site } from "../../api/types";
 import { FormDialog } from "../../kit/confirm";
+import { CurrencySelect } from "../../kit/currency";
 import { Field } from "../../kit/fields";
 import { Form } from "../../kit/form";
 import { Card, Notice } from "../../kit/layout";
@@ -41,6 +42,7 @@ export function General(props: SectionProps) {
         />
       </Card>
       <TimeZone {...props} />
+      <Currency {...props} />
       <Card title={text.pause.title}>
         <SwitchSetting {...props} name="paused" text={text.pause} />
       </Card>
@@ -90,6 +92,20 @@ function TimeZone(props: SectionProps) {
       <Form submit={appText.save} done={appText.saved} onSubmit={save}>
         <div class="control" data-unchanged={zone() === props.site.timezone}>
           <TimeZoneSelect label={text.zone.label} value={zone()} onChange={setZone} />
+        </div>
+      </Form>
+    </Card>
+  );
+}
+
+function Currency(props: SectionProps) {
+  const stored = (): string => props.site.currency ?? "";
+  const [currency, setCurrency] = createDraft(stored);
+  return (
+    <Card title={text.currency.title} hint={text.currency.hint}>
+      <Form submit={appText.save} done={appText.saved} onSubmit={() => props.save({ currency: currency() })}>
+        <div class="control" data-unchanged={currency() === stored()}>
+          <CurrencySelect label={text.currency.label} none={text.currency.none} value={currency()} onChange={setCurrency} />
         </div>
       </Form>
     </Card>

@@ -1,11 +1,11 @@
 // Imports access logs from the user's computer.
 
-import { createEffect, createSignal, For, onCleanup } from "solid-js";
+import { createSignal, For, onCleanup } from "solid-js";
 import { invalid } from "../../api/client";
 import type { Site } from "../../api/types";
-import { setLeaveQuestion } from "../../app/router";
-import { Control, Field, Toggle } from "../../kit/fields";
+import { Field, Toggle } from "../../kit/fields";
 import { Card, Name, Notice } from "../../kit/layout";
+import { confirmLeaving, FileField, upload } from "../../kit/upload";
 import { formatShare, formatValue } from "../../model/format";
 import { addCounts, byCount, type ImportCounts, importWarning, noCounts } from "../../model/import/counts";
 import { ConflictingImport, type ImportJob, importLog } from "../../model/import/importer";
@@ -23,7 +23,7 @@ const hostsShownMax = 10;
 
 type Phase = "running" | "done" | "stopped";
 
-export function Import(props: { site: Site }) {
+export function Import(props: { site: Site; onEnd: () => void }) {
   const client = useClient();
   const { attempt, isRunning, ErrorMessage } = createAttempt();
   const [files, setFiles] = createSignal<File[]>([]);
@@ -35,16 +35,7 @@ export function Import(props: { site: Site }) {
   const [isRetrying, setRetrying] = createSignal(false);
   let controller = new AbortController();
   onCleanup(() => controller.abort());
-  createEffect(() => {
-    if (!isRunning()) return;
-    const warn = (event: Event): void => event.preventDefault();
-    addEventListener("beforeunload", warn);
-    setLeaveQuestion(text.leave);
-    onCleanup(() => {
-      removeEventListener("beforeunload", warn);
-      setLeaveQuestion(null);
-    });
-  });
+  confirmLeaving(isRunning, text.leave);
 
   const start = async (isDryRun: boolean): Promise<void> => {
     controller = new AbortController();
@@ -59,16 +50,7 @@ export function Import(props: { site: Site }) {
       isDryRun,
       signal,
       post: async (path, body) =>
-        body instanceof Uint8Array
-          ? (
-              await client.fetch(path, {
-                method: "POST",
-                headers: { "Content-Type": "application/octet-stream" },
-                body: body as BodyInit,
-                signal,
-              })
-            ).json()
-          : client.request("POST", path, { body, signal }),
+        body instanceof Uint8Array ? upload(client, path, body as BodyInit, { signal }) : client.request("POST", path, { body, signal }),
       onRead: (bytes) => {
         // Skipping the imported lines sends no request, so reading must also stop.
         signal.throwIfAborted();
@@ -98,17 +80,7 @@ export function Import(props: { site: Site }) {
   return (
     <Card title={text.title} hint={text.hint}>
       <div class="fields">
-        <Control label={text.files} hint={text.filesHint}>
-          {(link) => (
-            <input
-              {...link}
-              type="file"
-              multiple
-              disabled={isRunning()}
-              onChange={(event) => setFiles([...(event.currentTarget.files ?? [])])}
-            />
-          )}
-        </Control>
+        <FileField label={text.files} hint={text.filesHint} multiple disabled={isRunning()} onChange={setFiles} />
         <details>
           <summary>{recordsText.moreOptions}</summary>
           <div class="fields">
@@ -131,7 +103,7 @@ export function Import(props: { site: Site }) {
             class="primary"
             disabled={files().length === 0}
             aria-busy={isRunning()}
-            onClick={() => void attempt(() => start(false))}
+            onClick={() => void attempt(() => start(false).finally(props.onEnd))}
           >
             {text.start}
           </button>

@@ -2,6 +2,8 @@
 
 import { type Accessor, createMemo } from "solid-js";
 import type { ApiFilter } from "../../model/filters";
+import type { SiteFeatures } from "../../model/metrics";
+import { createOrders } from "../../view/orders";
 import type { QueryContext } from "../../view/query_context";
 import { createRecords } from "../../view/records";
 import { createSiteProfile, featuresOf, selectGoals } from "../../view/site_profile";
@@ -13,17 +15,15 @@ export function createSettingsProfile(domain: Accessor<string>) {
   const goals = createRecords(domain, "goals");
   const profile = createSiteProfile(domain, goals.list, never, () => range, never);
   const selection = createMemo(() => selectGoals(profile(), null));
-  return {
-    goals,
-    profile,
-    features: () => featuresOf(profile(), selection()),
-    context: (filters: ApiFilter[] = [], visitFilters = filters): QueryContext => ({
-      site_id: domain(),
-      date_range: range,
-      filters,
-      visitFilters,
-      compare: undefined,
-      ...selection(),
-    }),
-  };
+  const context = (filters: ApiFilter[] = [], visitFilters = filters): QueryContext => ({
+    site_id: domain(),
+    date_range: range,
+    filters,
+    visitFilters,
+    compare: undefined,
+    ...selection(),
+  });
+  const orders = createOrders(profile, () => ({ ...context(), date_range: "28d" }), never);
+  const features = (): SiteFeatures => ({ ...featuresOf(profile(), selection()), basis: orders.exist() ? "orders" : undefined });
+  return { goals, profile, features, context };
 }

@@ -13,6 +13,7 @@ export function Tracking(props: SectionProps) {
   return (
     <>
       <Card title={text.visits}>
+        <SwitchSetting {...props} name="client_ids" text={text.clientIds} />
         <SwitchSetting {...props} name="keep_source" text={text.keepSource} />
         <Form submit={appText.save} done={appText.saved} onSubmit={() => props.save({ visit_timeout_minutes: Number(minutes()) })}>
           <Field

@@ -1,6 +1,6 @@
 // The instructions for adding the snippet and for sending a sale, for each platform.
 
-import { createUniqueId, For, Switch } from "solid-js";
+import { createUniqueId, For, type JSX, Switch } from "solid-js";
 import { CopyField } from "../../kit/copy";
 import { Card } from "../../kit/layout";
 import { paths } from "../../model/routes";
@@ -23,7 +23,12 @@ export type Platform = keyof typeof platforms;
 
 const tabs = Object.entries(platforms).map(([id, { name }]) => ({ id, label: name }));
 
-export function InstallGuide(props: { target: snippets.Target; platform: Platform; onPlatform: (platform: Platform) => void }) {
+export function InstallGuide(props: {
+  target: snippets.Target;
+  platform: Platform;
+  onPlatform: (platform: Platform) => void;
+  children: JSX.Element;
+}) {
   const id = createUniqueId();
   return (
     <Card title={text.install.title}>
@@ -42,6 +47,7 @@ export function InstallGuide(props: { target: snippets.Target; platform: Platfor
           <CopyField label={text.install.consent} value={snippets.consentCall} hint={text.install.consentHint} />
         </Show>
       </div>
+      {props.children}
     </Card>
   );
 }
@@ -67,6 +73,14 @@ export function SaleGuide(props: { target: snippets.Target; platform: Platform }
           <CopyField label={text.sale.code} value={snippets.shopifySale(props.target)} hint={text.sale.shopifyHint} />
         </Match>
       </Switch>
+      <Show when={props.platform !== "shopify"}>
+        <details>
+          <summary>{text.sale.products}</summary>
+          <div class="fields">
+            <CopyField label={text.sale.productsCode} value={snippets.productEvents} hint={text.sale.productsHint} />
+          </div>
+        </details>
+      </Show>
       <details>
         <summary>{text.sale.server}</summary>
         <div class="fields">

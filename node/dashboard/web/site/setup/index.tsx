@@ -4,25 +4,41 @@ import { createSignal } from "solid-js";
 import type { Site } from "../../api/types";
 import { Card, Notice, Page } from "../../kit/layout";
 import { paths } from "../../model/routes";
-import { isLoopback, type Target } from "../../model/snippets";
+import { isLoopback, type Target, type TrackerOption, trackerOptions } from "../../model/snippets";
+import { loadPreference, savePreference } from "../../storage";
 import { Show } from "../../view/conditional";
 import { useClient } from "../../view/session";
 import { LiveCheck } from "./check";
 import { InstallGuide, type Platform, SaleGuide } from "./guides";
+import { TrackerOptions } from "./options";
 import { setupText as text } from "./text";
 import "./setup.css";
 
 export default function Setup(props: { site: Site }) {
   const client = useClient();
   const [platform, setPlatform] = createSignal<Platform>("html");
-  const target = (): Target => ({ origin: location.origin, domain: props.site.domain, needsConsent: props.site.require_consent });
+  // The browser remembers the options, so that adding one later does not drop the others from the snippet.
+  const preference = `options.${props.site.id}` as const;
+  const [options, setOptions] = createSignal(trackerOptions.filter((name) => loadPreference(preference)?.split(",").includes(name)));
+  const choose = (chosen: TrackerOption[]): void => {
+    setOptions(chosen);
+    savePreference(preference, chosen.join());
+  };
+  const target = (): Target => ({
+    origin: location.origin,
+    domain: props.site.domain,
+    needsConsent: props.site.require_consent,
+    options: options(),
+  });
   return (
     <div class="setup" data-testid="setup">
       <Page title={text.title(props.site.domain)}>
         <Show when={isLoopback(location.hostname)}>
           <Notice tone="warning">{text.loopback(location.host)}</Notice>
         </Show>
-        <InstallGuide target={target()} platform={platform()} onPlatform={setPlatform} />
+        <InstallGuide target={target()} platform={platform()} onPlatform={setPlatform}>
+          <TrackerOptions site={props.site} selected={options()} onChange={choose} />
+        </InstallGuide>
         <LiveCheck site={props.site} />
         <SaleGuide target={target()} platform={platform()} />
         <Show when={client.canEdit}>

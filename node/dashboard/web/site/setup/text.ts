@@ -34,6 +34,23 @@ const en = {
     consent: "Consent",
     consentHint: "This site requires consent. Run this code on every page once the visitor has agreed.",
   },
+  options: {
+    title: "Options: returning visitors, search, speed and more",
+    hint: "Each option changes the snippet above. Copy it into your site again afterwards.",
+    forEditors: "An editor must first allow visitor IDs from browsers in the settings.",
+    cookie: {
+      label: "Cookie mode",
+      hint: "Recognizes returning visitors by a first-party cookie, which may require their consent. This also makes the site accept visitor IDs from browsers.",
+    },
+    ecommerce: {
+      label: "Shop events from Google Analytics",
+      hint: "Reads product views, carts and orders from your shop's `dataLayer`, so you can skip step 3.",
+    },
+    titles: { label: "Page titles", hint: "Records the title of each page." },
+    search: { label: "Search terms", hint: "Reads the parameters `q`, `s`, `search`, `query` and `keyword`." },
+    404: { label: "Pages not found", hint: "Reports pages that respond with the status 404." },
+    vitals: { label: "Core Web Vitals", hint: "Measures loading, responsiveness and layout shifts." },
+  },
   check: {
     title: "2. Visit your site",
     hint: "Open any page in your browser. The result appears here within seconds.",
@@ -61,22 +78,29 @@ const en = {
     title: "3. Track sales (optional)",
     hint: "Send an event with an amount for each order. The dashboard then shows sales for every source, country and device.",
     code: "Code for a sale",
-    browser: ["Run this code on the order confirmation page, with the amount and currency of the order."],
-    once: "Run it once for each order, because reloading the page counts the sale again. The product is optional.",
+    browser: ["Run this code on the order confirmation page, with the number, amount and products of the order."],
+    once: "Each order number counts once, even if the page is reloaded. The items are optional.",
+    products: "Track product views and carts",
+    productsCode: "Code for products",
+    productsHint: "Send the first event on a product's page, and the second when it is added to the cart.",
     wooCommerce: ["For WooCommerce, add this code next to the snippet. It sends each order once, from the order confirmation page."],
     shopify: [
       "The checkout does not use your theme. Open Settings → Customer events, and choose Add custom pixel.",
       "Paste this code, save it, and choose Connect. Under Customer privacy, require the permission for analytics.",
     ],
     shopifyHint: "Shopify runs this code in a sandbox, so the setting “Accept events only from my hosts” must stay off.",
-    server: "Send sales from your server instead",
+    server: "Send orders and refunds from your server",
     serverHint:
-      "Use the order number as `id`, so that a repeated request counts once. The request needs an access key that can send events.",
+      "An order counts once, even if the browser also sends it. To refund it, send the name `refund` with the same `order_id`, the refunded amount and a unique `id`. The request needs an access key that can send events.",
     createKey: "Create an access key",
     askForKey: "Ask an owner of the site for one.",
     request: "Request",
   },
-  history: { title: "Have older data?", hint: "Import your web server's access logs to see past visits.", open: "Import logs" },
+  history: {
+    title: "Have older data?",
+    hint: "Import orders, events, access logs, or your history from Plausible or Google Analytics.",
+    open: "Import data",
+  },
 };
 
 export const setupText = localized(en, {
@@ -112,6 +136,23 @@ export const setupText = localized(en, {
     consentHint:
       "Diese Website erfordert eine Einwilligung. Führen Sie diesen Code auf jeder Seite aus, sobald der Besucher zugestimmt hat.",
   },
+  options: {
+    title: "Optionen: wiederkehrende Besucher, Suche, Ladezeit und mehr",
+    hint: "Jede Option ändert den Code oben. Fügen Sie ihn danach erneut in Ihre Website ein.",
+    forEditors: "Ein Bearbeiter muss zuerst in den Einstellungen Besucher-IDs von Browsern erlauben.",
+    cookie: {
+      label: "Cookie-Modus",
+      hint: "Erkennt wiederkehrende Besucher an einem eigenen Cookie, das ihre Einwilligung erfordern kann. Die Website nimmt dann auch Besucher-IDs von Browsern an.",
+    },
+    ecommerce: {
+      label: "Shop-Ereignisse von Google Analytics",
+      hint: "Liest Produktaufrufe, Warenkörbe und Bestellungen aus dem `dataLayer` Ihres Shops. Schritt 3 entfällt dann.",
+    },
+    titles: { label: "Seitentitel", hint: "Erfasst den Titel jeder Seite." },
+    search: { label: "Suchbegriffe", hint: "Liest die Parameter `q`, `s`, `search`, `query` und `keyword`." },
+    404: { label: "Nicht gefundene Seiten", hint: "Meldet Seiten, die mit dem Status 404 antworten." },
+    vitals: { label: "Core Web Vitals", hint: "Misst Ladezeit, Reaktionszeit und Layoutverschiebungen." },
+  },
   check: {
     title: "2. Website besuchen",
     hint: "Öffnen Sie eine beliebige Seite in Ihrem Browser. Das Ergebnis erscheint hier nach wenigen Sekunden.",
@@ -140,8 +181,11 @@ export const setupText = localized(en, {
     title: "3. Umsatz erfassen (optional)",
     hint: "Senden Sie für jede Bestellung ein Ereignis mit Betrag. Das Dashboard zeigt dann den Umsatz je Quelle, Land und Gerät.",
     code: "Code für einen Verkauf",
-    browser: ["Führen Sie diesen Code auf der Bestellbestätigung aus, mit Betrag und Währung der Bestellung."],
-    once: "Führen Sie ihn je Bestellung einmal aus, denn beim Neuladen der Seite zählt der Verkauf erneut. Das Produkt ist optional.",
+    browser: ["Führen Sie diesen Code auf der Bestellbestätigung aus, mit Nummer, Betrag und Produkten der Bestellung."],
+    once: "Jede Bestellnummer zählt einmal, auch wenn die Seite neu geladen wird. Die Artikel sind optional.",
+    products: "Produktaufrufe und Warenkörbe erfassen",
+    productsCode: "Code für Produkte",
+    productsHint: "Senden Sie das erste Ereignis auf der Produktseite und das zweite, wenn das Produkt in den Warenkorb gelegt wird.",
     wooCommerce: ["Fügen Sie für WooCommerce zusätzlich diesen Code ein. Er sendet jede Bestellung einmal von der Bestellbestätigung."],
     shopify: [
       "Der Checkout verwendet Ihr Theme nicht. Öffnen Sie Einstellungen → Kundenereignisse, und fügen Sie ein benutzerdefiniertes Pixel hinzu.",
@@ -149,16 +193,16 @@ export const setupText = localized(en, {
     ],
     shopifyHint:
       "Shopify führt diesen Code in einer Sandbox aus. Die Einstellung „Ereignisse nur von meinen Hosts annehmen“ muss deshalb aus bleiben.",
-    server: "Verkäufe stattdessen vom Server senden",
+    server: "Bestellungen und Erstattungen vom Server senden",
     serverHint:
-      "Verwenden Sie die Bestellnummer als `id`, damit eine wiederholte Anfrage einmal zählt. Die Anfrage braucht einen Zugangsschlüssel, der Ereignisse senden darf.",
+      "Eine Bestellung zählt einmal, auch wenn der Browser sie ebenfalls sendet. Senden Sie für eine Erstattung den Namen `refund` mit derselben `order_id`, dem erstatteten Betrag und einer eindeutigen `id`. Die Anfrage braucht einen Zugangsschlüssel, der Ereignisse senden darf.",
     createKey: "Zugangsschlüssel erstellen",
     askForKey: "Bitten Sie einen Inhaber der Website darum.",
     request: "Anfrage",
   },
   history: {
     title: "Haben Sie ältere Daten?",
-    hint: "Importieren Sie die Zugriffslogs Ihres Webservers, um frühere Besuche zu sehen.",
-    open: "Logs importieren",
+    hint: "Importieren Sie Bestellungen, Ereignisse, Zugriffslogs oder Ihren Verlauf aus Plausible oder Google Analytics.",
+    open: "Daten importieren",
   },
 });

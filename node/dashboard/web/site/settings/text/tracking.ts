@@ -17,6 +17,12 @@ export const generalText = localized(
       label: "Time zone of the site",
       changing: (progress: string, zone: string) => `Past visits are being counted again (${progress}). Until then, reports use ${zone}.`,
     },
+    currency: {
+      title: "Currency",
+      hint: "Orders are converted at the rate of their day, including past ones. Amounts without a rate or an order number are shown separately.",
+      label: "Reporting currency",
+      none: "None (do not convert)",
+    },
     pause: {
       title: "Pause",
       label: "Pause tracking",
@@ -40,6 +46,12 @@ export const generalText = localized(
       label: "Zeitzone der Website",
       changing: (progress, zone) => `Frühere Besuche werden neu gezählt (${progress}). Bis dahin verwenden die Berichte ${zone}.`,
     },
+    currency: {
+      title: "Währung",
+      hint: "Bestellungen werden zum Kurs ihres Tages umgerechnet, auch frühere. Beträge ohne Kurs oder Bestellnummer erscheinen getrennt.",
+      label: "Berichtswährung",
+      none: "Keine (nicht umrechnen)",
+    },
     pause: {
       title: "Pause",
       label: "Erfassung pausieren",
@@ -51,6 +63,10 @@ export const generalText = localized(
 export const trackingText = localized(
   {
     visits: "Visits",
+    clientIds: {
+      label: "Accept visitor IDs from browsers and apps",
+      hint: "Cookie mode needs this to recognize returning visitors. Otherwise, only requests with an access key can set a visitor ID.",
+    },
     keepSource: {
       label: "Credit late sales to the previous visit",
       hint: "A sale or goal that starts a visit without a source keeps the source of the visitor's last visit, for up to 7 days.",
@@ -75,6 +91,10 @@ export const trackingText = localized(
   },
   {
     visits: "Besuche",
+    clientIds: {
+      label: "Besucher-IDs von Browsern und Apps annehmen",
+      hint: "Der Cookie-Modus braucht dies, um wiederkehrende Besucher zu erkennen. Sonst können nur Anfragen mit Zugangsschlüssel eine Besucher-ID setzen.",
+    },
     keepSource: {
       label: "Späte Verkäufe dem vorherigen Besuch zuordnen",
       hint: "Ein Verkauf oder Ziel, mit dem ein Besuch ohne Quelle beginnt, behält bis zu 7 Tage lang die Quelle des letzten Besuchs.",

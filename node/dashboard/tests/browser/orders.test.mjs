@@ -1,0 +1,199 @@
+// The sales, audience and content pages of a shop with orders, refunds and two currencies.
+import assert from "node:assert/strict";
+import { readFile } from "node:fs/promises";
+import { after, before, describe, test } from "node:test";
+import { card } from "./support/controls.mjs";
+import { cells, daysAgo, file, openReport, row, tile } from "./support/reports.mjs";
+import { chromium, node } from "./support/shared.mjs";
+import { userAgent } from "./support/staff.mjs";
+import { alert, checkView, heading, hostileName, hostileText, press } from "./support/views.mjs";
+
+describe("a shop with orders", () => {
+  const domain = "orders.test";
+  const [day, dayBefore] = [daysAgo(1), daysAgo(2)];
+  const period = `?from=${day}&to=${day}`;
+  const pan = { id: "pan", name: "Pan", category: "Iron", price: 20 };
+  const hostile = { id: "x", name: hostileName, category: "Wood", price: 10 };
+  const euros = (amount) => ({ amount, currency: "EUR" });
+  const order = (order_id, revenue, items) => ({ name: "purchase", order_id, revenue, items });
+  let merchant, page;
+
+  /** Imports the events, because a past day's events that are sent live are merged only after a delay. */
+  async function visit(visitor, date, events, site = domain) {
+    const complete = ({ path = "/", ...event }, at) => ({
+      name: "pageview",
+      visitor,
+      url: `https://${site}${path}`,
+      ip: "81.2.69.142",
+      user_agent: userAgent,
+      time: `${date}T12:${10 + at}:00Z`,
+      ...event,
+    });
+    const response = await fetch(`${node.url}/api/v1/imports/events?site=${site}&name=visit.jsonl&last=true`, {
+      method: "POST",
+      headers: { Authorization: `Bearer ${node.token}` },
+      body: events.map((event, at) => JSON.stringify(complete(event, at))).join("\n"),
+    });
+    const receipt = await response.json();
+    assert.equal(receipt.accepted, events.length, JSON.stringify(receipt));
+  }
+
+  before(async () => {
+    await node.post("/api/v1/sites", { domain });
+    const repeated = order("2", euros(50), [{ ...pan, quantity: 2 }, hostile]);
+    await visit("ada", dayBefore, [{ referrer: "https://www.bing.com/" }, order("1", euros(20), [pan])]);
+    await visit("ada", day, [
+      { referrer: "https://www.google.com/", title: hostileName, user_id: "ada" },
+      { name: "engagement", engaged_ms: 10, vitals: { lcp: 1_200, inp: 300, cls: 0.3 } },
+      { name: "view_item", items: [pan] },
+      { name: "add_to_cart", items: [pan] },
+      repeated,
+      repeated,
+    ]);
+    await visit("bob", day, [
+      { path: "/search", search_term: "wok" },
+      { name: "view_item", items: [pan, { name: "Unsold" }] },
+      { name: "404", path: "/gone", interactive: false },
+      order("3", { amount: 30, currency: "CAD" }, [{ ...hostile, price: 30 }]),
+    ]);
+    await visit("server", day, [{ name: "refund", order_id: "2", revenue: euros(10), time: `${day}T15:00:00Z` }]);
+    merchant = await chromium.merchant();
+    page = merchant.page;
+    await page.goto(`${node.url}/${domain}${period}#token=${node.token}`);
+  });
+
+  after(() => merchant?.close());
+
+  test("the overview shows net sales, and offers no automatic event as a goal", async () => {
+    await tile(page, "net_revenue", "€40.00");
+    await cells(row(page, "sources", "Organic Search"), { sales: "€40.00" });
+    await page.getByTestId("no-goal").waitFor();
+    const offered = await page.getByTestId("no-goal").getByRole("button").allInnerTexts();
+    assert.deepEqual(
+      offered,
+      ["purchase", "view_item", "add_to_cart"].map((name) => `Make “${name}” a goal`),
+    );
+    await merchant.idle();
+    assert.equal(
+      await page
+        .getByRole("main")
+        .getByText(/^Sales$|without an order number/)
+        .count(),
+      0,
+    );
+  });
+
+  test("the sales page keeps the period, and lists another currency separately", async () => {
+    await openReport(page, "Sales");
+    const expected = { orders: "2", net_revenue: "€40.00", average_order_value: "€50.00", gross_revenue: "€50.00", refunds: "€10.00" };
+    for (const [metric, text] of Object.entries(expected)) await tile(page, metric, text);
+    await page.getByRole("tab", { name: "Gross sales" }).getByText("+150%").waitFor();
+    await page.getByText("Not included: CA$30.00.").waitFor();
+    await cells(row(page, "sources", "Google"), { orders: "1", sales: "€40.00" });
+    await cells(row(page, "buyers", "Returning"), { orders: "1", average: "€50.00" });
+    await cells(row(page, "products", "Pan"), { viewed: "2", carted: "1 (50%)", orders: "1 (50%)", units: "2", sales: "€40.00" });
+    await cells(row(page, "products", "Unsold"), { viewed: "1", orders: "0" });
+    assert.equal(await row(page, "products").count(), 3);
+    await checkView(page, "sales");
+  });
+
+  test("the products can be sorted by views and downloaded", async () => {
+    await press(card(page, "Products"), "Views");
+    await row(page, "products").nth(1).getByText("Unsold").waitFor();
+    const download = page.waitForEvent("download");
+    await card(page, "Products").getByRole("button", { name: "CSV" }).click();
+    assert.match(await readFile(await (await download).path(), "utf8"), /view_item_events,add_to_cart_events\r\n.*Pan,1,2,[^\r]*,2,1\r/s);
+  });
+
+  test("a reporting currency and exchange rates give one total", async () => {
+    await page.getByRole("link", { name: "Set a reporting currency" }).click();
+    await page.getByLabel("Reporting currency").selectOption("EUR");
+    await press(card(page, "Currency"), "Save");
+    await page.getByText("Saved.").waitFor();
+    await page.goBack();
+    await page.getByText("no exchange rate to EUR").waitFor();
+    await page.getByRole("link", { name: "Load exchange rates" }).click();
+    const load = async (rate) => {
+      await page.getByLabel("CSV file").setInputFiles(file("rates.csv", `Date,CAD,\n${day},${rate},\n`));
+      await press(page, "Load rates");
+    };
+    await load("high");
+    await alert(page, /rates\.csv.*line 2/);
+    await load("1.5");
+    await page.getByRole("row", { name: /CAD.*1\.5/ }).waitFor();
+    await checkView(page, "admin-rates");
+    await page.goBack();
+    await tile(page, "net_revenue", "€60.00");
+    assert.equal(await page.getByTestId("unconverted").count(), 0);
+  });
+
+  test("a product filter counts only that product, also in the overview", async () => {
+    await row(page, "products", hostileText).click();
+    await tile(page, "item_revenue", "€30.00");
+    // This product has no views, so the list returns to its first order instead of staying empty.
+    await merchant.idle();
+    await press(card(page, "Products"), "Views");
+    await page.getByTestId("panel-products").locator("th.is-sales[aria-sort]").waitFor();
+    await cells(row(page, "sources", "Google"), { units: "1", sales: "€10.00" });
+    await openReport(page, "Overview");
+    await cells(row(page, "sources", "Organic Search"), { sales: "€10.00" });
+    await merchant.idle();
+    assert.deepEqual(await page.getByRole("alert").allInnerTexts(), []);
+    await press(page, "Clear filters");
+  });
+
+  test("the audience page shows returning visitors and their first source", async () => {
+    await openReport(page, "Audience");
+    await tile(page, "users", "2");
+    await tile(page, "returning_visitors", "1");
+    await cells(row(page, "first-source", "Bing"), { visitors: "1", sales: "€40.00" });
+    await card(page, "Regions and cities").getByText("require a city database").waitFor();
+    await checkView(page, "audience");
+    await row(page, "history", "Returning").click();
+    await tile(page, "users", "1");
+    await press(page, "Clear filters");
+  });
+
+  test("the content page shows titles, searches, missing pages and rated Web Vitals", async () => {
+    await openReport(page, "Content");
+    await cells(row(page, "titles", hostileText), { pageviews: "1" });
+    await cells(row(page, "search", "wok"), { events: "1" });
+    await cells(row(page, "missing", "/gone"), { events: "1" });
+    await row(page, "speed", "Poor").waitFor();
+    await checkView(page, "content");
+    await row(page, "titles", hostileText).click();
+    await page.getByText("No searches in this period").waitFor();
+    await page.getByRole("tab", { name: "Device" }).click();
+    await cells(row(page, "speed", "Desktop"), { lcp: "1,200 ms Good", inp: "300 ms Needs improvement", cls: "0.30 Poor" });
+  });
+
+  test("a shared link opens the sales page, in German", async () => {
+    const link = await node.post(`/api/v1/sites/${domain}/links`, { name: "Bank" });
+    const guest = await chromium.merchant({ locale: "de-DE" });
+    await guest.page.goto(`${node.url}/${domain}/-/sales${period}${new URL(link.url, node.url).hash}`);
+    await tile(guest.page, "net_revenue", "60,00 €");
+    await cells(row(guest.page, "buyers", "Wiederkehrend"), { orders: "1" });
+    await checkView(guest.page, "sales-shared-german");
+    await guest.close();
+  });
+
+  test("a site without orders or lasting ids explains how to get them", async () => {
+    await node.post("/api/v1/sites", { domain: "unnumbered.test" });
+    await visit(undefined, day, [{}, { name: "purchase", revenue: euros(7) }], "unnumbered.test");
+    await page.goto(`${node.url}/unnumbered.test/-/sales${period}`);
+    await heading(page, "No orders in this period");
+    await page.getByText("were sent without an order number").waitFor();
+    await checkView(page, "sales-empty");
+    await openReport(page, "Audience");
+    await page.getByText("turn on cookie mode").waitFor();
+    assert.equal(await page.getByTestId("headline-returning_visitors").count(), 0);
+  });
+
+  test("sales without an order number stay available after the first order", async () => {
+    await visit("eve", day, [order("1", euros(20))], "unnumbered.test");
+    await page.goto(`${node.url}/unnumbered.test${period}`);
+    await tile(page, "net_revenue", "€20.00");
+    await press(page, "Show event revenue");
+    await page.getByRole("tab", { name: "Event revenue €27.00" }).waitFor();
+  });
+});

@@ -1,0 +1,111 @@
+// The content page: page titles, search terms, missing pages and Core Web Vitals.
+
+import { createMemo, For } from "solid-js";
+import { Failure, Loading } from "../kit/load";
+import { toContentFilters } from "../model/filters";
+import { formatValue } from "../model/format";
+import { type Column, columns, knownValuesTab, type Tab } from "../model/panels";
+import { numberOf } from "../model/values";
+import { ratingOf, ratings, thresholds, type Vital } from "../model/vitals";
+import { Show } from "../view/conditional";
+import type { ReportProps } from "../view/dashboard_state";
+import { Panel } from "../view/panel";
+import { RatingMark } from "../view/rating";
+import { createReport } from "../view/report";
+import { Missing, UnlessExpired } from "./parts";
+import { reportsText } from "./text";
+
+const text = reportsText.content;
+
+const vitals = ["lcp", "inp", "cls"] as const;
+const vitalColumns = vitals.map((name): Column => ({ ...columns[name], label: text.vitals[name] }));
+const speedTabs = ["event:page", "visit:device"].map((dimension): Tab => ({ dimension, columns: [columns.pageviews, ...vitalColumns] }));
+const titleTab: Tab = { ...knownValuesTab("event:title"), columns: [columns.visitors, columns.pageviews] };
+const searchTab: Tab = { ...knownValuesTab("event:search_term"), columns: [columns.visitors, { ...columns.events, label: text.searches }] };
+const missingTab: Tab = {
+  dimension: "event:page",
+  filters: [["is", "event:name", ["404"]]],
+  columns: [columns.visitors, { ...columns.events, label: text.hits }],
+};
+
+export default function Content(props: ReportProps) {
+  const { context, filters, refresh, panelProps } = props.state;
+  const contextFor = (dimension: string) => ({ ...context(), visitFilters: toContentFilters(filters(), dimension) });
+  const speed = createReport(() => {
+    const { site_id, date_range, visitFilters, compare } = contextFor("event:page");
+    // With the comparison, this query fails for expired days whenever the lists do.
+    return {
+      site_id,
+      date_range,
+      filters: visitFilters,
+      metrics: vitalColumns.map(({ apiName }) => apiName),
+      ...(compare && { include: { compare } }),
+    };
+  }, refresh.refreshTick);
+  const values = createMemo(() => speed.response()?.results[0]?.metrics.map((value) => numberOf(value)) ?? []);
+  const list = (name: "titles" | "search" | "missing", tab: Tab) => (
+    <Panel
+      {...panelProps}
+      context={contextFor(tab.dimension)}
+      name={name}
+      label={text.names[name]}
+      tabs={[tab]}
+      isWide={name === "titles"}
+      whenEmpty={() => <Missing domain={props.site.domain} text={text.empty[name]} />}
+    />
+  );
+  return (
+    <UnlessExpired {...props} error={speed.error()}>
+      <div class="panels is-content">
+        {list("titles", titleTab)}
+        {list("search", searchTab)}
+        {list("missing", missingTab)}
+      </div>
+      <header class="report-heading">
+        <h2>{text.names.speed}</h2>
+        <p class="muted">{text.speedHint}</p>
+      </header>
+      <Show when={!speed.error()} fallback={<Failure message={speed.error() ?? ""} onRetry={refresh.now} />}>
+        <Show
+          when={values().some((value) => value !== null)}
+          fallback={
+            <div class="card">{speed.response() ? <Missing domain={props.site.domain} text={text.empty.speed} /> : <Loading />}</div>
+          }
+        >
+          <dl class="card vitals">
+            <For each={vitals}>{(name, at) => <VitalTile name={name} value={values()[at()] ?? null} />}</For>
+          </dl>
+          <div class="panels is-speed">
+            <Panel
+              {...panelProps}
+              context={contextFor("event:page")}
+              name="speed"
+              label={text.names.speed}
+              tabs={speedTabs}
+              isWide
+              hint={<For each={ratings}>{(rating) => <RatingMark rating={rating} isLabelled />}</For>}
+            />
+          </div>
+        </Show>
+      </Show>
+    </UnlessExpired>
+  );
+}
+
+function VitalTile(props: { name: Vital; value: number | null }) {
+  const format = (value: number | null): string => formatValue(value, columns[props.name].kind);
+  return (
+    <div class="tile" data-testid={"vital-" + props.name}>
+      <dt class="tile-label">{text.vitals[props.name]}</dt>
+      <dd class="tile-value">{format(props.value)}</dd>
+      <Show when={ratingOf(props.name, props.value)}>
+        {(rating) => (
+          <dd>
+            <RatingMark rating={rating()} isLabelled />
+          </dd>
+        )}
+      </Show>
+      <dd class="tile-label">{text.target(format(thresholds[props.name][0]))}</dd>
+    </div>
+  );
+}

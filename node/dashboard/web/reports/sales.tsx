@@ -1,0 +1,115 @@
+// The sales page: the totals of orders and refunds, the products, and where the buyers come from.
+
+import { createMemo, For, Switch } from "solid-js";
+import { CopyField } from "../kit/copy";
+import { Card } from "../kit/layout";
+import { Failure } from "../kit/load";
+import { metricsInScope, salesMetric } from "../model/metrics";
+import { columns, ordersColumn, salesColumn, type Tab } from "../model/panels";
+import { browserSale } from "../model/snippets";
+import { text as common } from "../text";
+import { Match, Show } from "../view/conditional";
+import type { ReportProps } from "../view/dashboard_state";
+import { Overview } from "../view/overview";
+import { Panel } from "../view/panel";
+import { Prose } from "../view/prose";
+import { useClient } from "../view/session";
+import { SetupLink, UnlessExpired } from "./parts";
+import SalesNotices from "./sales_notices";
+import { reportsText } from "./text";
+
+const text = reportsText.sales;
+
+const productColumns = [
+  columns.viewed,
+  columns.carted,
+  ordersColumn,
+  columns.units,
+  salesColumn({ hasSales: true, hasGoal: false, basis: "items" }),
+];
+const productTabs: Tab[] = [
+  { dimension: "item:name", columns: productColumns },
+  { dimension: "item:category", columns: productColumns },
+  { dimension: "item:variant", columns: productColumns, isInMenu: true },
+  { dimension: "item:id", columns: productColumns, isInMenu: true },
+];
+
+const breakdowns = [
+  { name: "sources", dimensions: ["visit:source", "visit:channel", "visit:utm_campaign"] },
+  { name: "places", dimensions: ["visit:country"] },
+  { name: "devices", dimensions: ["visit:device", "visit:browser", "visit:os"] },
+];
+
+export default function Sales(props: ReportProps) {
+  const { orders, refresh } = props.state;
+  return (
+    <UnlessExpired {...props} error={orders.error()}>
+      <Switch fallback={<NoOrders {...props} />}>
+        <Match when={orders.exist()}>
+          <OrderReports {...props} />
+        </Match>
+        <Match when={orders.error()}>{(message) => <Failure message={message()} onRetry={refresh.now} />}</Match>
+        <Match when={orders.isLoading()}>
+          <div class="card overview is-loading is-placeholder" />
+        </Match>
+      </Switch>
+    </UnlessExpired>
+  );
+}
+
+function OrderReports(props: ReportProps) {
+  const { features, totals, panelProps } = props.state;
+  const shown = createMemo(() => [ordersColumn, features().basis === "items" ? columns.units : columns.average, salesColumn(features())]);
+  const tabs = (dimensions: string[]): Tab[] => dimensions.map((dimension) => ({ dimension, columns: shown() }));
+  return (
+    <>
+      <Overview {...props} metrics={metricsInScope(salesMetric(features()).scope)} totals={totals()} />
+      <div class="report-notices">
+        <SalesNotices {...props} />
+      </div>
+      <div class="panels is-sales">
+        <Panel
+          {...panelProps}
+          name="products"
+          tabs={productTabs}
+          menu={common.panels.moreSources}
+          sorted="sales"
+          isWide
+          hint={text.productsHint}
+          whenEmpty={() => (
+            <p class="note muted">
+              <Prose text={text.noProducts} />
+            </p>
+          )}
+        />
+        <For each={breakdowns}>
+          {({ name, dimensions }) => <Panel {...panelProps} name={name} tabs={tabs(dimensions)} sorted="sales" showsFlags />}
+        </For>
+        <Panel
+          {...panelProps}
+          name="buyers"
+          label={text.buyers}
+          tabs={tabs(["visit:visitor_type", "visit:first_source"])}
+          sorted="sales"
+          hint={text.buyersHint}
+        />
+      </div>
+    </>
+  );
+}
+
+function NoOrders(props: ReportProps) {
+  const client = useClient();
+  const hasRevenue = (): boolean => props.state.currencies().length > 0;
+  return (
+    <Card
+      title={text.empty}
+      hint={<Prose text={hasRevenue() ? text.onlyEvents : text.emptyHint} />}
+      actions={<SetupLink domain={props.site.domain} />}
+    >
+      <Show when={client.rights.canRead}>
+        <CopyField label={text.code} value={browserSale} />
+      </Show>
+    </Card>
+  );
+}

@@ -1,0 +1,199 @@
+// The period, filters and totals that all report pages of a site share.
+
+import { createEffect, createMemo, createSignal, on } from "solid-js";
+import type { Answer, Query, Site } from "../api/types";
+import { defaultPeriod, type View } from "../model/address";
+import { type Range, todayIn } from "../model/dates";
+import { expandSegments, filterForRow, isItemFilter, toApi, toggle, toVisitFilters } from "../model/filters";
+import { apiMetricNames, type MetricScope, type SiteFeatures, salesMetric } from "../model/metrics";
+import { comparisonQuery, comparisonRange, latestRange, type Period, resolvePeriod } from "../model/period";
+import type { ReportPage } from "../model/routes";
+import { amounts, numberOf } from "../model/values";
+import { createOrders } from "./orders";
+import { type PanelProps, type QueryContext, totalQuery } from "./query_context";
+import { createRecords } from "./records";
+import { createRefresh } from "./refresh";
+import { createReport } from "./report";
+import { createSiteProfile, featuresOf, selectGoals } from "./site_profile";
+
+const latestDaysMax = 60;
+
+export interface DashboardProps {
+  site: Site;
+  page: ReportPage;
+  view: View;
+  onView: (change: Partial<View>) => void;
+}
+
+/** The properties of a report page. */
+export interface ReportProps extends DashboardProps {
+  state: ReturnType<typeof createDashboardState>;
+}
+
+export type Totals = Partial<Record<MetricScope, Answer | null>>;
+
+export function createDashboardState(props: DashboardProps) {
+  const domain = createMemo(() => props.site.domain);
+  const refresh = createRefresh({
+    isUrgent: () => site().isEmpty,
+    range: () => range(),
+    today: () => today(),
+  });
+  const { liveTick, refreshTick } = refresh;
+  const today = createMemo(() => todayIn(props.site.timezone, refresh.clock()));
+
+  // If no period is selected, a site on its first day shows today, and a site without recent visits shows its most recent ones.
+  const [fallback, setFallback] = createSignal<Range | null>(null);
+  createEffect(on(today, () => setFallback(null), { defer: true }));
+  const period = createMemo((): Period => {
+    const range = fallback();
+    if (props.view.period || !range) return props.view.period ?? defaultPeriod;
+    return range.from === today() ? { name: "day" } : { name: "custom", ...range };
+  });
+  const range = createMemo(() => resolvePeriod(period(), today()), null, { equals: sameRange });
+  const before = createMemo(() => comparisonRange(period(), range(), props.view.comparison), null, { equals: sameRange });
+
+  const goals = createRecords(domain, "goals");
+  const segments = createRecords(domain, "segments");
+  const notes = createRecords(domain, "annotations");
+  const site = createSiteProfile(domain, goals.list, liveTick, () => dateRange(range()), refreshTick);
+  const target = createMemo(() => selectGoals(site(), props.view.goal));
+  const filters = createMemo(() => expandSegments(props.view.filters, segments.list()));
+  createEffect(() => site().firstDay === today() && setFallback({ from: today(), to: today() }));
+  const context = createMemo(
+    (): QueryContext => ({
+      site_id: domain(),
+      date_range: dateRange(range()),
+      filters: props.view.filters.map(toApi),
+      visitFilters: toVisitFilters(filters()),
+      compare: comparisonQuery(period(), before(), props.view.comparison),
+      ...target(),
+    }),
+  );
+
+  const orders = createOrders(site, context, refreshTick);
+  const basis = createMemo((): SiteFeatures["basis"] => {
+    // Expired days keep only unconverted revenue, which must not look like sales in the reporting currency.
+    if (!orders.exist()) return orders.error() && props.site.currency ? "events" : undefined;
+    if (props.view.showsEventRevenue && props.page === "dashboard") return "events";
+    return filters().some(isItemFilter) ? "items" : "orders";
+  });
+  const features = createMemo(
+    (): SiteFeatures => ({ ...featuresOf(site(), target()), ...(basis() && { hasSales: true, basis: basis() }) }),
+  );
+  const salesScope = (): MetricScope => salesMetric(features()).scope;
+
+  const total = createReport(() => totalQuery(context(), "all"), refreshTick);
+  const salesReport = createReport(
+    () => (orders.isSettled() && features().hasSales ? totalQuery(context(), salesScope()) : null),
+    refreshTick,
+  );
+  const converted = createReport(
+    () => (features().hasGoal && props.page === "dashboard" ? totalQuery(context(), "goal") : null),
+    refreshTick,
+  );
+  // Just after the basis changes, the response still has the metrics of the previous one.
+  const sales = (): Answer | null =>
+    salesReport.request()?.metrics[0] === apiMetricNames(salesScope(), false)[0] ? salesReport.response() : null;
+  const visitors = (): number | null => numberOf(total.response()?.results[0]?.metrics[0]);
+  const currencies = createMemo((): string[] => amounts(sales()?.results[0]?.metrics[0]).map(({ currency }) => currency));
+  const currency = createMemo((): string | null => {
+    const preferred = [props.view.currency, props.site.currency].find((name) => name && currencies().includes(name));
+    return preferred ?? currencies()[0] ?? (props.site.currency || site().currency);
+  });
+  // Only a response to the current query counts. The previous response stays visible while the next one loads.
+  const isEmpty = createMemo((): boolean => {
+    const request = total.request();
+    const isCurrent =
+      request &&
+      JSON.stringify([request.site_id, request.date_range, request.filters ?? []]) ===
+        JSON.stringify([domain(), context().date_range, context().filters]);
+    return !!isCurrent && !visitors();
+  });
+
+  const activeDays = createReport(
+    (): Query | null =>
+      isEmpty()
+        ? {
+            site_id: domain(),
+            date_range: "all",
+            metrics: ["visitors"],
+            dimensions: ["time:day"],
+            order_by: [["time:day", "desc"]],
+            pagination: { limit: latestDaysMax },
+          }
+        : null,
+    refreshTick,
+  );
+  const lastRange = createMemo(() =>
+    latestRange(
+      activeDays
+        .response()
+        ?.results.map((row) => row.dimensions[0]?.slice(0, 10) ?? "")
+        .filter(Boolean) ?? [],
+    ),
+  );
+  createEffect(() => {
+    const found = lastRange();
+    const defaultRange = range();
+    // Filters can make a period empty even though it has visits.
+    const isOutsideRange = found && defaultRange && (found.from > defaultRange.to || found.to < defaultRange.from);
+    if (isOutsideRange && isEmpty() && !props.view.period) setFallback(found);
+  });
+
+  const addGoal = async (goal: object): Promise<void> => {
+    await goals.save(goal);
+    refresh.now();
+  };
+
+  // Getters make each panel depend only on the properties that it reads.
+  const panelProps: PanelProps = {
+    get context() {
+      return context();
+    },
+    get features() {
+      return features();
+    },
+    get visitors() {
+      return visitors();
+    },
+    get currency() {
+      return currency();
+    },
+    get filters() {
+      return props.view.filters;
+    },
+    refreshTick,
+    onPick: (dimension: string, value: string) => props.onView({ filters: toggle(props.view.filters, filterForRow(dimension, value)) }),
+  };
+
+  return {
+    refresh,
+    today,
+    period,
+    fallback,
+    range,
+    before,
+    lastRange,
+    segments,
+    notes,
+    profile: site,
+    orders,
+    features,
+    filters,
+    context,
+    total,
+    sales,
+    currencies,
+    currency,
+    isEmpty,
+    addGoal,
+    panelProps,
+    totals: (): Totals => ({ all: total.response(), [salesScope()]: sales(), goal: converted.response() }),
+    error: (): string | null => total.error() ?? salesReport.error() ?? converted.error(),
+    isSlow: (): boolean => total.isSlow() || salesReport.isSlow() || converted.isSlow(),
+  };
+}
+
+const dateRange = (range: Range | null): Query["date_range"] => (range ? [range.from, range.to] : "all");
+const sameRange = (a: Range | null, b: Range | null): boolean => a?.from === b?.from && a?.to === b?.to;
