@@ -76,6 +76,7 @@ fn request(route: ApiRoute, team: &str, key: &str) -> (String, Value) {
         FindEvent => ("?site=shop.test&name=pageview", Value::Null),
         StartImport | FinishImport => ("", import),
         ImportEvents => ("?site=shop.test&last=true", Value::Null),
+        ImportTotals => ("?site=shop.test&product=ga4&name=a", Value::Null),
         ImportLines => (lines.as_str(), Value::Null),
         AddKey => ("", json!({"site": SITE, "scope": "write"})),
         _ if route.method() == "GET" => ("", Value::Null),
