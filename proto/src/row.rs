@@ -32,7 +32,7 @@ pub enum SiteRow {
     Lines(HourStart, HourStart),
     /// The orders and refunds of one UTC hour.
     Sales(HourStart),
-    /// The times of one order and of its refunds, by the hash of the order id.
+    /// The copies and refunds of one order, by the hash of the order id.
     Order(u64),
     /// The visitors of one user, by the hash of the user id.
     Person(u64),

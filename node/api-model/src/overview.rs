@@ -46,7 +46,8 @@ pub enum TrackingState {
 pub struct OverviewFigures {
     /// The number of visitors.
     pub visitors: u64,
-    /// The revenue in each currency.
+    /// The revenue in each currency: `net_revenue` if the current period has orders or refunds, and otherwise
+    /// `total_revenue`.
     pub sales: BTreeMap<String, f64>,
 }
 

@@ -3,6 +3,7 @@
 use async_trait::async_trait;
 use jiff::{ToSpan as _, civil::Weekday};
 use ringtail_metadata::{Interval, MailedReport, Notice, Outbox, Period};
+use ringtail_proto::ErrorKind;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
@@ -138,6 +139,20 @@ impl Digest<'_> {
         Ok(self.source.run_query(query).await?.results)
     }
 
+    /// Returns the net sales of this period and the previous one. Returns `None` if this period has none, or if the
+    /// filters or the site's retention rule the metric out.
+    async fn net_sales(&self) -> Result<Option<[Option<ReportRow>; 2]>, ForecastError> {
+        let mut totals = [None, None];
+        for (total, period) in totals.iter_mut().zip([self.days, self.days.previous()]) {
+            *total = match self.rows(period, &["net_revenue"], &[], 1).await {
+                Err(error) if error.kind == ErrorKind::InvalidRequest => return Ok(None),
+                rows => rows?.pop(),
+            };
+        }
+        let has_sales = matches!(&totals, [Some(now), _] if !now.metric(0).is_null());
+        Ok(has_sales.then_some(totals))
+    }
+
     /// Returns a short summary of the visitors, and each total compared with the previous period.
     async fn totals(&self) -> Result<(String, Vec<EmailFigure>), ForecastError> {
         let now = self.rows(self.days, &TOTALS, &[], 1).await?.pop();
@@ -162,8 +177,15 @@ impl Digest<'_> {
             bounce_rate(averages(2)),
             visit_duration(averages(3)),
         ];
-        let revenue =
-            [&now, &before].map(|row| row.iter().flat_map(|row| amounts(row.metric(4))).collect());
+        let net_sales = self.net_sales().await?;
+        let (rows, column) = net_sales
+            .as_ref()
+            .map_or(([&now, &before], 4), |rows| (rows.each_ref(), 0));
+        let revenue = rows.map(|row| {
+            row.iter()
+                .flat_map(|row| amounts(row.metric(column)))
+                .collect()
+        });
         figures.extend(revenue_figures(&revenue));
         let period = match self.days.every {
             Period::Week => "week",

@@ -42,8 +42,18 @@ impl SalesCounter<'_> {
     pub(crate) fn add_to(&self, result: &mut SpanResult) -> Result<(), QueryError> {
         let currency = self.visits.site.currency.as_ref();
         let currency = currency.map(|currency| (currency.code, currency.rates.revision()));
+        let view = self.visits.source.view();
+        let ledger = view.ledger_version();
+        // The visit of an order can lie on either side of the span.
+        let needs_visits = !self.plan.filters.is_empty()
+            || self
+                .plan
+                .values
+                .iter()
+                .any(|value| !value.field.is_item_field());
+        let visits = needs_visits.then(|| view.version(UnixMillis(i64::MIN), UnixMillis(i64::MAX)));
         let key = format!(
-            "sales {currency:?} {}",
+            "sales {currency:?} {ledger:?} {visits:?} {}",
             self.visits.cache_key(self.plan, self.span)
         );
         let count = || Ok(ScanOutcome::Counted(Arc::new(self.count()?)));

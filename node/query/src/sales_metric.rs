@@ -1,4 +1,4 @@
-//! The metrics of orders and refunds. They are defined in `ops/docs/definitions.md`.
+//! The metrics of orders and refunds. They are defined in `ops/docs/orders.md`.
 
 use std::collections::BTreeMap;
 

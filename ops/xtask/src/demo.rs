@@ -1,11 +1,13 @@
-//! `cargo xtask demo`: runs a node with data from a real web server's access log.
+//! `cargo xtask demo`: runs a node with data from a real web server's access log and from a generated shop.
 
 mod figures;
+mod shop;
 
 use std::{
     net::TcpListener,
     path::Path,
     process::{Command, Stdio},
+    time::UNIX_EPOCH,
 };
 
 use anyhow::Context;
@@ -26,16 +28,16 @@ const LOG: &str = "ops/sample/access.log.gz";
 /// The first and last day of the log.
 const DAYS: [&str; 2] = ["2015-05-17", "2015-05-20"];
 
-/// Builds the binary, starts a node and imports the log. Then serves until ctrl-C, unless `once` is set.
+/// Builds the binary, starts a node and imports the data. Then serves until ctrl-C, unless `once` is set.
 pub(crate) fn demo(workspace: &Workspace, data_dir: &Path, once: bool) -> anyhow::Result<()> {
     eprintln!(
-        "[1/4] Building the node. The first build takes a few minutes; cargo shows the progress."
+        "[1/5] Building the node. The first build takes a few minutes; cargo shows the progress."
     );
     let binary = build::small_binary(workspace)?;
     // From here on ctrl-C is caught, so that the node can drain.
     let interrupts = Interrupts::listen()?;
     eprintln!(
-        "[2/4] Starting the node with its data in {}/",
+        "[2/5] Starting the node with its data in {}/",
         data_dir.display()
     );
     let mut start = command(&workspace.root, &binary, &[]);
@@ -100,13 +102,14 @@ struct Demo<'a> {
 
 impl Demo<'_> {
     fn show(&self) -> anyhow::Result<()> {
-        eprintln!("[3/4] Importing {LOG}: four days of {SITE}");
+        eprintln!("[3/5] Importing {LOG}: four days of {SITE}");
         if !figures::mentions(&self.run_cli(&["site", "list"])?, SITE) {
             self.run_cli(&["site", "add", SITE, "--timezone", "UTC"])?;
         }
         let counts = self.run_cli(&["import", "access-log", "--site", SITE, LOG])?;
         eprintln!("      {}", figures::import_summary(&counts));
-        eprintln!("[4/4] Querying the results, as the dashboard does");
+        self.import_shop()?;
+        eprintln!("[5/5] Querying the results, as the dashboard does");
         let query = serde_json::json!({
             "site_id": SITE,
             "date_range": DAYS,
@@ -115,18 +118,62 @@ impl Demo<'_> {
         let response = self.run_cli(&["query", "--body", &query.to_string()])?;
         println!("\n{SITE}, {} to {}\n", DAYS[0], DAYS[1]);
         print!("{}", figures::report(&response)?);
-        let link = self.run_cli(&["dashboard", "--site", SITE])?;
+        let link = self.run_cli(&["dashboard", "--site", shop::DOMAIN])?;
         let url = link.get("url").and_then(Value::as_str);
         let binary = self.binary.strip_prefix(&self.workspace.root);
         let binary = binary.unwrap_or(self.binary);
-        // Open the dashboard on the days of the log, which are far in the past.
-        let days = format!("?from={}&to={}#", DAYS[0], DAYS[1]);
+        let url = url.context("the dashboard link has no URL")?;
+        let (base, _) = url
+            .split_once(shop::DOMAIN)
+            .context("the dashboard link names no site")?;
+        let [from, to] = DAYS;
         println!(
-            "\nThis link signs you in to the dashboard. It works once, within five minutes:\n\n  {}\n\nRun `{} dashboard` to get a new link.",
-            url.context("the dashboard link has no URL")?
-                .replacen('#', &days, 1),
-            binary.display()
+            "\nThis link signs you in and opens the generated shop. It works once, within five minutes:\n\n  {url}\n"
         );
+        println!("The real access log is then at {base}{SITE}?from={from}&to={to}");
+        println!("Run `{} dashboard` to get a new link.", binary.display());
+        Ok(())
+    }
+
+    fn import_shop(&self) -> anyhow::Result<()> {
+        let domain = shop::DOMAIN;
+        eprintln!(
+            "[4/5] Importing {} days of {domain}, whose visits and orders are generated",
+            shop::DAYS
+        );
+        if !figures::mentions(&self.run_cli(&["site", "list"])?, domain) {
+            self.run_cli(&["site", "add", domain, "--timezone", "UTC"])?;
+            self.run_cli(&["site", "set", domain, "--currency", "USD"])?;
+            self.run_cli(&[
+                "goal", "add", "--site", domain, "Purchase", "--event", "purchase",
+            ])?;
+        }
+        let file = self.workspace.target.join("generated-shop.jsonl");
+        std::fs::write(&file, shop::events(UNIX_EPOCH.elapsed()?.as_secs()))?;
+        self.run_cli(&[
+            "import",
+            "events",
+            "--site",
+            domain,
+            &file.to_string_lossy(),
+        ])?;
+        let totals = self.run_cli(&[
+            "query",
+            "--site",
+            domain,
+            "--range",
+            "all",
+            "--metrics",
+            "orders,net_revenue",
+        ])?;
+        let orders = totals.pointer("/results/0/metrics/0");
+        let sales = totals
+            .pointer("/results/0/metrics/1/long")
+            .and_then(Value::as_str);
+        let (orders, sales) = orders
+            .zip(sales)
+            .with_context(|| format!("the shop has no sales: {totals}"))?;
+        eprintln!("      {orders} orders with net sales of {sales}");
         Ok(())
     }
 

@@ -97,6 +97,9 @@ impl Load {
                 "url": format!("https://{site}/page/{}", number % 17),
                 "user_agent": BROWSER,
                 "visitor": format!("visitor {}", number % 2_003),
+                "user_id": number.is_multiple_of(50).then(|| format!("user {}", number % 7)),
+                "order_id": number.is_multiple_of(50).then_some(number % 3_000),
+                "revenue": number.is_multiple_of(50).then(|| json!({"amount": 24, "currency": "USD"})),
             })
         });
         json!({"site": site, "events": events.collect::<Vec<_>>()}).to_string()

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use futures::TryStreamExt as _;
 use ringtail_cassandra::{Mirror, MirrorError, MirroredRow};
 use ringtail_checkpoint::{CheckpointStore as _, EmbeddedOptions, EmbeddedStore, GroupKey};
-use ringtail_proto::{GroupId, HourStart, SiteGeneration, SiteId, SiteRow};
+use ringtail_proto::{GroupId, SiteGeneration, SiteId, SiteRow};
 
 use crate::fixture::{MirrorFixture, TIMEOUT};
 
@@ -63,7 +63,14 @@ fn compare(ours: &Rows, theirs: &Rows) -> Result<(), String> {
 fn is_deterministic(key: &GroupKey) -> bool {
     matches!(
         key,
-        GroupKey::Site(_, SiteRow::Rows(_) | SiteRow::HourRollup(_))
+        GroupKey::Site(
+            _,
+            SiteRow::Rows(_)
+                | SiteRow::HourRollup(_)
+                | SiteRow::Sales(_)
+                | SiteRow::Order(_)
+                | SiteRow::Person(_)
+        )
     )
 }
 
@@ -73,7 +80,7 @@ fn stored_rows(data: &Path) -> Rows {
     for group in (1..=16).map(GroupId) {
         let snapshot = store.group(group).unwrap().snapshot();
         let first = GroupKey::Group(Bytes::new());
-        let last = GroupKey::Site(SiteGeneration::MAX, SiteRow::IdFilter(HourStart(i64::MAX)));
+        let last = GroupKey::Site(SiteGeneration::MAX, SiteRow::LAST);
         let read = snapshot.range(&first, &last, &mut |key, value| {
             if is_deterministic(&key) {
                 rows.insert(key.encode(), value);

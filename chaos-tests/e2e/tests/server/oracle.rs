@@ -5,6 +5,7 @@
 mod conversions;
 mod fields;
 mod filters;
+mod orders;
 mod queries;
 mod shop;
 
@@ -30,6 +31,7 @@ use crate::support::{
     ring::{POLL_INTERVAL, TIMEOUT, ring_of_three_with, wait_for_ring},
 };
 use fields::OracleSite;
+use orders::OrdersOracle;
 use queries::OracleQuery;
 use shop::GOALS;
 
@@ -81,6 +83,7 @@ async fn compare(divisor: usize) {
     }
     let shop = create_shop(&nodes, &mut random).await;
     let sample = import_sample(&nodes[0]).await;
+    let orders = OrdersOracle::create(&nodes, &mut random).await;
     for site in [SHOP, SAMPLE] {
         add_goals(&nodes[0], site, &GOALS[EARLY_GOALS..]).await;
     }
@@ -107,20 +110,23 @@ async fn compare(divisor: usize) {
     // Each stage runs a quarter of the queries, a different one in each run.
     let quarters: Vec<_> = all.chunks(all.len().div_ceil(4)).collect();
     check("a node", &nodes[0], &token, quarters[0]).await;
+    orders.check(&nodes[0], &token).await;
     check("another node", &nodes[1], &token, quarters[1]).await;
 
     let data = nodes.remove(2).kill();
     nodes.push(TestNode::start_with(data, &[], LOCAL_ARCHIVE));
     wait_until_merged(&nodes[2], &token).await;
     check("a node that was killed", &nodes[2], &token, quarters[2]).await;
+    orders.check(&nodes[2], &token).await;
 
-    for site in [SHOP, SAMPLE] {
+    for site in [SHOP, SAMPLE, orders::SITE] {
         for step in [&["reprocess"][..], &["reprocess", "switch"]] {
             let output = nodes[0].cli(&[step, &["--site", site]].concat());
             assert!(output.status.success(), "{output:?}");
         }
     }
     check("a reprocessed site", &nodes[0], &token, quarters[3]).await;
+    orders.check(&nodes[0], &token).await;
 }
 
 /// Creates a site with goals and several days of events, in a time zone where the current hour is [`LAST_HOUR`].
@@ -407,7 +413,13 @@ fn is_equal(metric: &str, found: &Value, expected: &Value) -> bool {
         (found.unwrap_or(0.0) - expected.as_f64().unwrap_or(0.0)).abs() <= distance
     };
     match metric {
-        "total_revenue" | "average_revenue" => {
+        "total_revenue"
+        | "average_revenue"
+        | "gross_revenue"
+        | "net_revenue"
+        | "refunds"
+        | "average_order_value"
+        | "item_revenue" => {
             let amounts = match found {
                 Value::Array(amounts) => amounts.as_slice(),
                 Value::Null => &[],

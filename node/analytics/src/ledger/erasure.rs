@@ -40,8 +40,8 @@ impl LedgerErasure {
                 stored.orders.get(row, rows)?,
                 without.orders.get(row, &no_rows)?,
             );
-            let moves = after.origin().is_some() && after.origin() != before.origin();
-            if moves || before != with.orders.get(row, &no_rows)? {
+            let changes_visit = after.placed().is_some() && after.placed() != before.placed();
+            if changes_visit || before != with.orders.get(row, &no_rows)? {
                 return Err(PlanError::Unsupported(
                     "an order has a copy or a refund from another visitor",
                 ));

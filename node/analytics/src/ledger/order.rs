@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Sale, SaleOrigin};
 
-/// The maximum number of refunds of one order.
+/// The maximum number of refunds of one order. Trusted refunds and others are counted separately.
 const REFUNDS_MAX: usize = 100;
 
 /// An order and its refunds. Either may be missing.
@@ -17,7 +17,7 @@ pub(crate) struct Order {
     id: String,
     /// The copies that rank first for some part, sorted by time.
     copies: Vec<OrderEvent>,
-    /// The number of copies received. It shows an erasure whether it has seen them all.
+    /// The number of copies received. An erasure compares it with the number of replayed copies.
     received: u64,
     /// Sorted by time.
     refunds: Vec<OrderEvent>,
@@ -41,7 +41,7 @@ pub(crate) struct OrderEvent {
 /// How much a sender knows about the buyer's visit, from most to least.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) enum SenderKind {
-    /// The event has a browser's user agent, or came without a key.
+    /// The event has a browser's user agent, or came without a write key.
     Browser,
     /// A server named the visitor or the user.
     Server,
@@ -61,14 +61,12 @@ impl OrderEvent {
 
 impl Order {
     /// Returns the event that represents the order in a visit. All other copies count as repeats.
-    pub(crate) fn origin(&self) -> Option<SaleOrigin> {
+    fn origin(&self) -> Option<SaleOrigin> {
         self.best_for_visit().map(OrderEvent::origin)
     }
 
     fn best_for_visit(&self) -> Option<&OrderEvent> {
-        self.copies
-            .iter()
-            .min_by_key(|copy| (copy.amount.is_none(), copy.sender))
+        self.copies.iter().min_by_key(|copy| copy.sender)
     }
 
     /// Returns the earliest copy that has a part, preferring trusted senders.
@@ -103,7 +101,8 @@ impl Order {
         if self.refunds.iter().any(|known| known.mark == refund.mark) {
             return Verdict::Duplicate;
         }
-        if self.refunds.len() >= REFUNDS_MAX {
+        let is_alike = |known: &&OrderEvent| known.is_trusted == refund.is_trusted;
+        if self.refunds.iter().filter(is_alike).count() >= REFUNDS_MAX {
             return Verdict::Dropped(DropReason::TooLong);
         }
         id.clone_into(&mut self.id);
@@ -119,6 +118,10 @@ impl Order {
             .first()
             .is_some_and(|first| first.time_ms < time_ms)
         {
+            // The refunds keep the amounts and rates that they took from the order.
+            for (sale, refund) in self.sales().into_iter().zip(&mut self.refunds) {
+                (refund.amount, refund.rate) = (sale.amount, sale.rate);
+            }
             (self.copies, self.received) = (Vec::new(), 0);
         }
         self.refunds.retain(|refund| refund.time_ms >= time_ms);
@@ -127,20 +130,18 @@ impl Order {
         }
     }
 
-    /// Returns the order and its refunds in the form that reports read.
+    /// Returns the refunds and then the order, in the form that reports read.
     pub(super) fn sales(&self) -> Vec<Sale> {
         let order = self.placed();
         let mut remaining = order.as_ref().and_then(|order| order.amount);
         let mut sales = Vec::new();
         for refund in &self.refunds {
-            let amount = refunded_amount(refund, order.as_ref(), remaining);
-            if let Some((rest, amount)) = remaining.as_mut().zip(amount)
+            let mut amount = refunded_amount(refund, order.as_ref(), remaining);
+            if let Some((rest, amount)) = remaining.as_mut().zip(amount.as_mut())
                 && rest.currency == amount.currency
             {
-                rest.amount_micros = rest
-                    .amount_micros
-                    .saturating_sub(amount.amount_micros)
-                    .max(0);
+                amount.amount_micros = amount.amount_micros.min(rest.amount_micros).max(0);
+                rest.amount_micros -= amount.amount_micros;
             }
             // The order's rate applies, so that a full refund cancels the order in the reporting currency too.
             let currency = amount.map(|amount| amount.currency);
@@ -165,7 +166,8 @@ impl Order {
         sales
     }
 
-    fn placed(&self) -> Option<Sale> {
+    /// Returns the order without its refunds, or `None` if only refunds have arrived.
+    pub(crate) fn placed(&self) -> Option<Sale> {
         let time = UnixMillis(self.copies.first()?.time_ms);
         let [priced, itemized, identified] = self.best_for_content();
         let amount = priced.and_then(|copy| copy.amount);
@@ -205,15 +207,26 @@ fn refunded_amount(
         return remaining;
     }
     let order = order?;
-    let amount_micros = refund.items.iter().try_fold(0_i64, |sum, item| {
-        let is_same = |bought: &&EventItem| !item.id.is_empty() && bought.id == item.id;
-        let price = item
-            .price_micros
-            .or_else(|| order.items.iter().find(is_same)?.price_micros)?;
-        sum.checked_add(price.checked_abs()?.checked_mul(item.quantity.into())?)
+    let sum = refund.items.iter().try_fold(0_i64, |sum, item| {
+        let price = item.price_micros.or_else(|| paid_price(item, order))?;
+        sum.checked_add(price.checked_mul(item.quantity.into())?)
     })?;
     Some(Revenue {
-        amount_micros,
+        amount_micros: sum.checked_abs()?,
         currency: order.item_currency?,
     })
+}
+
+/// Returns the price of the order's item with the same id, or else the same name. The same variant is preferred.
+fn paid_price(item: &EventItem, order: &Sale) -> Option<i64> {
+    let same =
+        order
+            .items
+            .iter()
+            .filter(|bought| match item.id.is_empty() || bought.id.is_empty() {
+                true => !item.name.is_empty() && bought.name == item.name,
+                false => bought.id == item.id,
+            });
+    same.min_by_key(|bought| bought.variant != item.variant)?
+        .price_micros
 }

@@ -3,6 +3,8 @@
 //! Event runs merge if they share a visitor id. An event that names only its user therefore also takes the ids of the
 //! user's visitors. Its minute is remembered, so that a link that arrives later can add its id to the same run. Events
 //! that name their device take no other ids, which keeps simultaneous visits on two devices apart.
+//!
+//! Joins cannot be undone, so the result depends on the order of arrival once a user exceeds one of the limits below.
 
 use std::ops::Range;
 
@@ -14,12 +16,12 @@ use crate::{DAY_MS, zone::MINUTE_MS};
 const LINKS_MAX: usize = 1_000;
 /// The maximum number of remembered minutes. The earliest one is dropped.
 const MINUTES_MAX: usize = 2_000;
-/// A user id with more visitors at one time is shared, as `guest` would be, and joins no visits.
+/// A user id with more visitors at one time is shared, and joins no further visits.
 const ACTIVE_LINKS_MAX: usize = 64;
 /// The number of days before its first event and after its last one on which a lasting id joins visits.
-const LASTING_REACH_DAYS: (i64, i64) = (3, 30);
-/// The same for a daily hash.
-const DAILY_REACH_DAYS: (i64, i64) = (1, 1);
+const LASTING_JOIN_DAYS: (i64, i64) = (3, 30);
+/// The corresponding numbers of days for a daily hash.
+const DAILY_JOIN_DAYS: (i64, i64) = (1, 1);
 
 /// The data about one user id.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,7 +29,7 @@ pub(crate) struct Person {
     /// Sorted by visitor.
     pub(crate) links: Vec<VisitorLink>,
     /// The earliest event without a device of each minute and visitor, sorted by those two.
-    minutes: Vec<Sighting>,
+    minutes: Vec<UserEvent>,
 }
 
 /// A visitor id that occurred together with the user id.
@@ -41,7 +43,7 @@ pub(crate) struct VisitorLink {
 
 /// The time and visitor of an event with the user id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Sighting {
+pub(crate) struct UserEvent {
     pub(crate) time_ms: i64,
     pub(crate) visitor: u64,
     pub(crate) is_lasting: bool,
@@ -50,40 +52,40 @@ pub(crate) struct Sighting {
 /// A visitor id that must be added to the run of an event.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Join {
-    pub(crate) event: Sighting,
+    pub(crate) event: UserEvent,
     pub(crate) visitor: u64,
 }
 
-impl Sighting {
+impl UserEvent {
     const fn key(&self) -> (i64, u64) {
         (self.time_ms.div_euclid(MINUTE_MS), self.visitor)
     }
 }
 
 impl VisitorLink {
-    /// Returns the times of the events that the visitor joins. It consists of whole days, so it rarely changes.
-    const fn reach(&self) -> Range<i64> {
+    /// Returns the period in which events join this visitor. It consists of whole days, so it rarely changes.
+    const fn join_period(&self) -> Range<i64> {
         let (before, after) = match self.is_lasting {
-            true => LASTING_REACH_DAYS,
-            false => DAILY_REACH_DAYS,
+            true => LASTING_JOIN_DAYS,
+            false => DAILY_JOIN_DAYS,
         };
         (self.first_ms.div_euclid(DAY_MS) - before) * DAY_MS
             ..(self.last_ms.div_euclid(DAY_MS) + after + 1) * DAY_MS
     }
 
     /// Two daily hashes are never joined, because their addresses or user agents show that they are different devices.
-    fn join(&self, event: Sighting) -> Option<Join> {
+    fn join(&self, event: UserEvent) -> Option<Join> {
         let visitor = self.visitor;
         let is_joined = visitor != event.visitor
             && (self.is_lasting || event.is_lasting)
-            && self.reach().contains(&event.time_ms);
+            && self.join_period().contains(&event.time_ms);
         is_joined.then_some(Join { event, visitor })
     }
 }
 
 impl Person {
     /// Links the visitor of an event to the user, and adds the resulting joins of earlier events.
-    pub(crate) fn link(&mut self, event: Sighting, joins: &mut Vec<Join>) {
+    pub(crate) fn link(&mut self, event: UserEvent, joins: &mut Vec<Join>) {
         let mut link = VisitorLink {
             visitor: event.visitor,
             is_lasting: event.is_lasting,
@@ -105,11 +107,11 @@ impl Person {
                 None
             }
         };
-        if before.is_none_or(|before| before.reach() != link.reach())
+        if before.is_none_or(|before| before.join_period() != link.join_period())
             && !self.is_shared_at(event.time_ms)
         {
             let is_new =
-                |event: &&Sighting| before.is_none_or(|before| before.join(**event).is_none());
+                |event: &&UserEvent| before.is_none_or(|before| before.join(**event).is_none());
             let events = self.minutes.iter().filter(is_new);
             joins.extend(events.filter_map(|event| link.join(*event)));
         }
@@ -120,7 +122,7 @@ impl Person {
     }
 
     /// Records an event without a device, and adds its joins.
-    pub(crate) fn follow(&mut self, event: Sighting, joins: &mut Vec<Join>) {
+    pub(crate) fn add_event_without_device(&mut self, event: UserEvent, joins: &mut Vec<Join>) {
         let position = self
             .minutes
             .partition_point(|known| known.key() < event.key());
@@ -146,7 +148,7 @@ impl Person {
         let mut active = self
             .links
             .iter()
-            .filter(|link| link.reach().contains(&time_ms));
+            .filter(|link| link.join_period().contains(&time_ms));
         active.nth(ACTIVE_LINKS_MAX).is_some()
     }
 

@@ -52,7 +52,7 @@ pub(super) struct ScanFold<'a> {
     with_revenue: bool,
     with_users: bool,
     with_vitals: bool,
-    /// Their dictionary is the last block.
+    /// The users and visit histories. The last block is their dictionary.
     people: Option<&'a People>,
     visit_metrics: Option<VisitMetricOptions>,
     engagement: Option<EngagementScratch>,

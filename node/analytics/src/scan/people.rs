@@ -104,7 +104,7 @@ impl People {
         if bytes > source.bytes_max {
             return Ok(None);
         }
-        let (mut runs, mut persons, mut end_ms) = (HashSet::new(), IdSet::default(), i64::MIN);
+        let (mut runs, mut person_keys, mut end_ms) = (HashSet::new(), IdSet::default(), i64::MIN);
         for visits in with_history {
             source.for_each_start(
                 visits,
@@ -113,14 +113,14 @@ impl People {
                     if people.links.contains_key(&segment.visitor) || has_lasting_id(block, segment)
                     {
                         runs.insert((segment.visitor, segment.run.0));
-                        persons.insert(people.person(segment));
+                        person_keys.insert(people.person(segment));
                         end_ms = end_ms.max(time_ms + 1);
                     }
                 },
             )?;
         }
         let mut sources = TextTable::default();
-        let Some(starts) = people.find_starts(source, &persons, end_ms, &mut sources)? else {
+        let Some(starts) = people.find_starts(source, &person_keys, end_ms, &mut sources)? else {
             return Ok(None);
         };
         people.number_visits(starts, &runs, &sources);
@@ -131,7 +131,7 @@ impl People {
     fn find_starts(
         &self,
         source: &PeopleSource<'_>,
-        persons: &IdSet<u64>,
+        person_keys: &IdSet<u64>,
         end_ms: i64,
         sources: &mut TextTable,
     ) -> Result<Option<Vec<VisitStart>>, ScanError> {
@@ -157,7 +157,7 @@ impl People {
             }
             source.for_each_start(&visits, &[], |block, segment, time_ms| {
                 let person = self.person(segment);
-                if window.contains(&time_ms) && persons.contains(&person) {
+                if window.contains(&time_ms) && person_keys.contains(&person) {
                     starts.push(VisitStart {
                         person,
                         run_first_ms: segment.run.0,

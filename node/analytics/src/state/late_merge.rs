@@ -83,10 +83,10 @@ impl SiteState {
                     }
                 }
             }
-            // With only the event's own ids, every run near the widened span was already joined. Additional ids can
-            // have neighbours anywhere along the span.
+            // With only the event's own ids, every run near the widened span was already joined. Additional ids,
+            // including the one that a join adds, can have neighbours anywhere along the span.
             let (ids_now, first_now_ms, last_now_ms) = self.runs.span_with(event, timeout_ms);
-            let is_wider = ids_now.len() > event.ids().count()
+            let is_wider = (event.is_join || ids_now.len() > event.ids().count())
                 && (is_any_loaded || first_now_ms < from_ms || last_now_ms > to_ms);
             if !is_wider {
                 return Ok(());

@@ -1,7 +1,7 @@
 //! The application of orders and refunds.
 //!
-//! Every copy of an order is an event of its visit, but only one has the revenue, the items and the goals. If a better
-//! copy arrives, the earlier one is turned into a repeat, so the visits do not depend on the order of arrival.
+//! Every copy of an order is an event of its visit, but only one has the order's revenue, items and goals. A further copy
+//! can change that event or turn it into a repeat, so the visits do not depend on the order of arrival.
 
 use ringtail_proto::{EventExtras, HourStart, Revenue, RowReader, UnixMillis, Verdict};
 
@@ -9,18 +9,26 @@ use super::{
     error::StateError, event_fields::EventFields, hour_cache::HourCache, site_state::SiteState,
 };
 use crate::{
-    SaleOrigin, ValueId,
+    Money, Sale, SaleOrigin, ValueId,
     interner::Interner,
     ledger::{OrderEvent, SenderKind, key_of},
     visit::{
         applied_event::{AppliedEvent, EventKind},
         event_list::ListedEvent,
+        extras::item_text,
         hit_sum::HitKind,
     },
 };
 
 /// The name under which the further copies of an order are counted.
 const REPEAT_NAME: &str = "repeated_order";
+
+/// A change to the event that has represented an order so far.
+pub(super) struct OrderUpdate {
+    origin: SaleOrigin,
+    /// The order as it is now. If it has another origin, the event becomes a repeat.
+    order: Sale,
+}
 
 impl SiteState {
     pub(super) fn add_refund(
@@ -36,60 +44,65 @@ impl SiteState {
             })
     }
 
-    /// Adds a copy of an order to the ledger, and marks its event as either the order or a repeat. Returns the event
-    /// that represented the order until now, if this one replaces it.
+    /// Adds a copy of an order to the ledger, and marks its event as either the order or a repeat. Returns the resulting
+    /// change to an earlier copy.
     pub(super) fn add_order(
         &mut self,
         fields: &EventFields<'_>,
         extras: &EventExtras,
         event: &mut AppliedEvent,
         rows: &dyn RowReader,
-    ) -> Result<Option<SaleOrigin>, StateError> {
+    ) -> Result<Option<OrderUpdate>, StateError> {
         let (id, copy) = (&extras.order_id, order_event(fields, extras));
-        let mark = copy.mark;
         let (before, after) =
             self.ledger_mut()
                 .change_order(key_of(id.as_bytes()), rows, |order| {
-                    let before = order.origin();
+                    let before = order.placed();
                     order.add_copy(id, copy);
-                    (before, order.origin())
+                    (before, order.placed())
                 })?;
-        let interner = &mut self.interner;
-        if before == after {
-            make_repeat(event.kind, &mut event.name, &mut event.details, interner);
-            return Ok(None);
+        let order = after.expect("the order has a copy");
+        let origin = before.as_ref().and_then(|before| before.origin);
+        match origin == order.origin {
+            true => make_repeat(
+                event.kind,
+                &mut event.name,
+                &mut event.details,
+                &mut self.interner,
+            ),
+            false => event.details = with_order(event.details, &order, &mut self.interner),
         }
-        let mark = interner.text(&mark.to_string());
-        event.details =
-            interner.change_details(event.details, |details| details.add(HitKind::ORDER, mark));
-        Ok(before)
+        let is_changed = before.is_some_and(|before| before != order);
+        Ok(origin
+            .filter(|_| is_changed)
+            .map(|origin| OrderUpdate { origin, order }))
     }
 
-    /// Turns the events that no longer represent their orders into repeats.
-    pub(super) fn demote_orders(
+    /// Changes earlier copies of orders in their visits.
+    pub(super) fn update_orders(
         &mut self,
-        mut replaced: Vec<SaleOrigin>,
+        updates: &[OrderUpdate],
         rows: &dyn RowReader,
     ) -> Result<(), StateError> {
-        replaced.retain(|origin| self.demote_in_memory(*origin).is_none());
-        if replaced.is_empty() {
+        if updates.is_empty() {
             return Ok(());
         }
+        // Every replica must see the same visits, whenever its last checkpoint was.
         self.merge_late(rows)?;
         let mut store = HourCache::new(rows);
-        for origin in replaced {
+        for OrderUpdate { origin, order } in updates {
             if let Some(run) = self.find_run(origin.visitor.0, origin.time.0, &mut store)?
                 && !self.runs.covers(&run.ids, run.first_ms(), run.last_ms())
             {
                 self.runs.adopt(run);
             }
-            self.demote_in_memory(origin);
+            self.update_listed_order(*origin, order);
         }
         Ok(())
     }
 
     /// Returns `None` if no run in memory lists the event.
-    fn demote_in_memory(&mut self, origin: SaleOrigin) -> Option<()> {
+    fn update_listed_order(&mut self, origin: SaleOrigin, order: &Sale) -> Option<()> {
         let hour = self.settings.zone.hour_of(origin.time);
         let interner = &mut self.interner;
         let mark = interner.text(&origin.mark.to_string());
@@ -101,9 +114,12 @@ impl SiteState {
         };
         let old = *run.segment(hour)?.list.events().iter().find(is_origin)?;
         let (segment, mut new) = (run.segment_mut(hour)?, old);
+        let is_still_origin = order.origin == Some(origin);
         match segment.sums {
+            None if is_still_origin => new.details = with_order(new.details, order, interner),
             None => make_repeat(new.kind, &mut new.name, &mut new.details, interner),
             // The sums of a segment with too many events to list cannot be reduced, so the event keeps its revenue.
+            Some(_) if is_still_origin => {}
             Some(_) => {
                 new.details =
                     interner.change_details(new.details, |details| details.remove(HitKind::ORDER))
@@ -124,6 +140,33 @@ impl SiteState {
         }
         Some(())
     }
+}
+
+/// Returns an event's details with the amount, the items and the mark of the order that it represents.
+fn with_order(details: ValueId, order: &Sale, interner: &mut Interner) -> ValueId {
+    let items = order
+        .items
+        .iter()
+        .map(|item| (HitKind::ITEM, item_text(item)));
+    let mark = order
+        .origin
+        .map(|origin| (HitKind::ORDER, origin.mark.to_string()));
+    let values: Vec<_> = items
+        .chain(mark)
+        .map(|(kind, text)| (kind, interner.text(&text)))
+        .collect();
+    interner.change_details(details, |details| {
+        details.revenue = order.amount.map(|amount| Money {
+            currency: amount.currency,
+            amount_micros: amount.amount_micros,
+            events: 1,
+        });
+        details.remove(HitKind::ITEM);
+        details.remove(HitKind::ORDER);
+        for (kind, value) in values {
+            details.add(kind, value);
+        }
+    })
 }
 
 /// Removes the order from an event. A page view remains a page view and keeps its goals.

@@ -4,9 +4,12 @@ use ringtail_proto::{EventFlags, EventRole, RowReader};
 
 use super::{error::StateError, event_fields::EventFields, site_state::SiteState};
 use crate::{
-    ledger::{Sighting, key_of},
+    ledger::{UserEvent, key_of},
     visit::applied_event::AppliedEvent,
 };
+
+/// The user ids that senders use for visitors who are not logged in.
+const PLACEHOLDER_IDS: [&str; 6] = ["anonymous", "guest", "none", "null", "undefined", "unknown"];
 
 impl SiteState {
     /// Links the visitor of an event to its user, and joins the visits that this connects.
@@ -15,20 +18,26 @@ impl SiteState {
         event: &EventFields<'_>,
         rows: &dyn RowReader,
     ) -> Result<(), StateError> {
+        if PLACEHOLDER_IDS
+            .iter()
+            .any(|id| event.user_id.eq_ignore_ascii_case(id.as_bytes()))
+        {
+            return Ok(());
+        }
         let flags = EventFlags(event.flags);
-        let sighting = |visitor| Sighting {
+        let user_event = |visitor| UserEvent {
             time_ms: event.time_ms,
             visitor,
             is_lasting: flags.has_lasting_visitor(),
         };
         let mut joins = Vec::new();
         let person = self.ledger_mut().person_mut(key_of(event.user_id), rows)?;
-        person.link(sighting(event.visitor), &mut joins);
+        person.link(user_event(event.visitor), &mut joins);
         if event.visitor_previous != 0 {
-            person.link(sighting(event.visitor_previous), &mut joins);
+            person.link(user_event(event.visitor_previous), &mut joins);
         }
         if flags.follows_user() && event.role() != EventRole::Identify {
-            person.follow(sighting(event.visitor), &mut joins);
+            person.add_event_without_device(user_event(event.visitor), &mut joins);
         }
         joins.retain(|join| join.event.time_ms >= self.expiry.applied.closed_before.0);
         for join in joins {

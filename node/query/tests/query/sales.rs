@@ -47,7 +47,10 @@ fn an_order_has_the_source_of_the_browser_and_the_amount_of_the_server() {
             25,
             json!({"order_id": "1", "trusted": true, "anonymous": true}),
         ),
-        purchase("03-02", 1, 24, json!({"order_id": "1"})).from("Google"),
+        hit("2026-03-02T10:00:05Z", 1, "/")
+            .named("purchase")
+            .from("Google")
+            .with_extras(json!({"order_id": "1"})),
         purchase("03-20", 2, 24, json!({"order_id": "1"})),
     ] {
         site.send(&[copy]);
@@ -56,7 +59,7 @@ fn an_order_has_the_source_of_the_browser_and_the_amount_of_the_server() {
     let metrics = ["orders", "gross_revenue", "total_revenue", "events"];
     assert_eq!(
         table(&site, &metrics, &["visit:source", "event:name"], json!([])),
-        "Google | purchase: 1 $25.00 $24.00 1\nDirect / None | repeated_order: 0 null null 2\n"
+        "Google | purchase: 1 $25.00 $25.00 1\nDirect / None | repeated_order: 0 null null 2\n"
     );
 }
 
@@ -119,6 +122,17 @@ fn items_are_followed_from_view_to_purchase() {
         table(&site, &metrics, &["item:id"], not_iron),
         "spoon: $18.00 2 1 1\n"
     );
+    let wooden_pan = json!([[
+        "has_done",
+        [
+            "and",
+            [
+                ["is", "item:id", ["pan"]],
+                ["is", "item:category", ["wood"]]
+            ]
+        ]
+    ]]);
+    assert_eq!(table(&site, &["orders"], &[], wooden_pan), ": 0\n");
     let message = site.rejection(in_march(&["net_revenue"], &["item:id"], json!([])));
     assert!(message.contains("use item_revenue"), "{message}");
 }
@@ -188,14 +202,40 @@ fn orders_stay_exact_beyond_the_limits_of_an_hour_and_of_a_visit() {
 }
 
 #[test]
-fn sales_of_expired_days_are_refused() {
+fn expired_orders_are_refused_but_their_later_refunds_remain() {
     let mut site = TestSite::new("UTC");
     site.send(&[
         purchase("03-02", 1, 24, json!({"order_id": "1"})),
+        refund("03-15", json!({"order_id": "1"})),
         hit("2026-03-20T10:00:00Z", 1, "/"),
     ]);
     site.checkpoint();
     site.expire("2026-03-10T00:00:00Z");
     let message = site.rejection(in_march(&["orders"], &[], json!([])));
     assert!(message.contains("orders before 2026-03-10"), "{message}");
+    let mut query = in_march(&["refunds"], &[], json!([]));
+    query["date_range"][0] = json!("2026-03-10");
+    assert_eq!(
+        site.query(query)["results"][0]["metrics"][0]["long"],
+        "$24.00"
+    );
+}
+
+#[test]
+fn refunds_use_the_price_of_the_variant_and_never_exceed_the_order() {
+    let mut site = TestSite::new("UTC");
+    let shirt = |variant, price: Option<i64>| json!({"name": "Shirt", "variant": variant, "price_micros": price, "quantity": 1});
+    let items = [shirt("S", Some(10_000_000)), shirt("XL", Some(15_000_000))];
+    site.send(&[
+        purchase("03-02", 1, 25, json!({"order_id": "1", "items": items})),
+        refund(
+            "03-03",
+            json!({"order_id": "1", "items": [shirt("XL", None)]}),
+        ),
+        refund("03-04", json!({"order_id": "1"})).with_revenue("USD", 25_000_000),
+    ]);
+    assert_eq!(
+        table(&site, &["refunds"], &["time:day"], json!([])),
+        "2026-03-02: null\n2026-03-03: $15.00\n2026-03-04: $10.00\n"
+    );
 }

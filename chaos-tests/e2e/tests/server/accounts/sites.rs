@@ -82,6 +82,19 @@ async fn the_overview_has_the_figures_and_the_tracking_state_of_each_site() {
     let expected = json!({"domain": "active.test", "tracking": "active", "series": [1, 2],
         "current": {"visitors": 3, "sales": {"EUR": 21.0, "USD": 10.5}}, "previous": {"visitors": 1, "sales": {"EUR": 10.5}}});
     assert_eq!(sites[0], expected);
+    // A site with orders shows its net sales.
+    let events = [("purchase", 30), ("refund", 10)].map(|(name, amount)| json!({"name": name, "order_id": 1, "revenue": {"amount": amount, "currency": "EUR"}}));
+    operator
+        .post(
+            "/api/v1/events",
+            json!({"site": "waiting.test", "events": events}),
+        )
+        .await
+        .ok();
+    assert_eq!(
+        overview().await[3]["current"]["sales"],
+        json!({"EUR": 20.0})
+    );
     for query in ["days=0", "days=91", "limit=251"] {
         assert_eq!(
             owner.get(&format!("/api/v1/overview?{query}")).await.status,

@@ -47,7 +47,19 @@ async fn erased_people_and_a_deleted_site_leave_no_data_in_files() {
     }
     let [bob, carol, jane, of_other] =
         [0, 1, 2, 3].map(|person| DataSearch::new(&[&people[person].page], &[visitors[person]]));
-    for search in [&bob, &carol, &jane, &of_other] {
+    // Jane's laptop is linked to her only by a login after its order.
+    let events = json!([
+        {"name": "purchase", "visitor": "laptop", "order_id": "order-of-jane", "items": [{"name": "gift-for-jane"}]},
+        {"name": "identify", "visitor": "laptop", "user_id": JANE},
+    ]);
+    node.admin(
+        Method::POST,
+        "/api/v1/events",
+        json!({"site": SITE, "events": events}),
+    )
+    .await;
+    let order = DataSearch::new(&["order-of-jane", "gift-for-jane"], &[]);
+    for search in [&bob, &carol, &jane, &of_other, &order] {
         wait_until_stored(search, &[&node], &token).await;
     }
 
@@ -67,7 +79,7 @@ async fn erased_people_and_a_deleted_site_leave_no_data_in_files() {
         wait_for_state(&node, &token, id, &["done"]).await;
     }
     let names = DataSearch::new(&[JANE, "phone of"], &[]);
-    for search in [&bob, &carol, &jane, &names] {
+    for search in [&bob, &carol, &jane, &names, &order] {
         assert_clean(search, &node);
     }
     wait_for_expected_metrics(&node, &token, &expected).await;
@@ -102,7 +114,7 @@ async fn erased_people_and_a_deleted_site_leave_no_data_in_files() {
     // The erasure takes a minute, so test site deletion in the meantime.
     assert_site_deletion(&node, &token, &before["id"], &of_other).await;
     let report = wait_for_state(&node, &token, &again, &["done"]).await;
-    assert_eq!(report["linked_visitors"], json!(1), "{report:#}");
+    assert_eq!(report["linked_visitors"], json!(2), "{report:#}");
     for search in [&back, &bob] {
         assert_clean(search, &node);
     }

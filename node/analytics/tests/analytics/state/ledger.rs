@@ -11,7 +11,7 @@ use super::{
     arrival_order::{any_settings, arrival, arrive_at, hit, with_unique_ids},
     erasure::{assert_equals_replay, erase, without},
     golden,
-    support::{HOUR, Hit, MINUTE, MONDAY, TestSite, custom, settings, view},
+    support::{HOUR, Hit, MINUTE, MONDAY, TestSite, custom, engagement, settings, view},
 };
 
 fn lasting(hit: Hit) -> Hit {
@@ -22,7 +22,7 @@ fn lasting(hit: Hit) -> Hit {
     }
 }
 
-/// Returns the hit as a server sends it that knows only the user.
+/// Returns the hit as sent by a server that knows only the user id.
 fn without_device(hit: Hit, user: u64) -> Hit {
     let flags = EventFlags::LASTING_VISITOR | EventFlags::FOLLOWS_USER;
     Hit {
@@ -150,6 +150,8 @@ proptest! {
         is_user in any::<bool>(),
     ) {
         let mut site = TestSite::with_settings(settings);
+        // A site that loses all of its visits keeps its first hour, unlike a replay.
+        site.apply(&[view(77, MONDAY, "/")]);
         arrive_at(&mut site, &hits, &plan);
         let subject = match is_user {
             true => user_with_visitors("user 1", &hits),
@@ -269,4 +271,25 @@ fn events_from_before_level_7_have_no_ledger() {
     }));
     assert!(ledger_rows(&site).is_empty());
     assert_eq!(site.total(|cell| cell.events), 4);
+}
+
+#[test]
+fn a_placeholder_user_id_links_nothing() {
+    let site = site_with(&[lasting(view(1, MONDAY, "/")).with_user_id("Guest")]);
+    assert!(ledger_rows(&site).is_empty());
+}
+
+#[test]
+fn a_late_link_joins_visits_along_the_whole_run() {
+    let site = site_with(&[
+        lasting(view(1, MONDAY + 10 * MINUTE, "/")),
+        without_device(
+            engagement(0, MONDAY + 4 * HOUR, "/", 4 * HOUR as u32, 50),
+            1,
+        ),
+        without_device(view(0, MONDAY + 4 * HOUR, "/"), 1),
+        lasting(view(2, MONDAY + 20 * HOUR, "/")),
+        lasting(custom(1, MONDAY + 21 * HOUR, "identify")).with_user_id("user 1"),
+    ]);
+    assert_eq!(site.total(|cell| cell.visits), 2);
 }
