@@ -1,9 +1,13 @@
 //! The state that is carried from one chunk to the next.
 
+use ringtail_proto::CurrencyCode;
 use ringtail_table::{Notation, TextEncoding};
 use serde::{Deserialize, Serialize};
 
-use crate::{json::JsonLayout, table::TableLayout};
+use crate::{
+    json::JsonLayout,
+    table::{AmountScope, TableLayout},
+};
 
 /// A position between two records, and the file's format as far as it is known.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -14,6 +18,9 @@ pub struct FileCursor {
     pub(crate) encoding: TextEncoding,
     pub(crate) layout: FileLayout,
     pub(crate) notation: Notation,
+    pub(crate) amount_scope: Option<AmountScope>,
+    /// The default currency, once an amount has used it.
+    pub(crate) assumed_currency: Option<CurrencyCode>,
     pub(crate) lookahead: Option<Lookahead>,
 }
 
@@ -33,8 +40,8 @@ pub(crate) enum FileLayout {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Lookahead {
     pub(crate) position: FilePosition,
-    /// The line and the cause of the error if the search fails.
-    pub(crate) error: (u64, String),
+    /// The line and the cause of the error if the search fails. A search for the amount scope has none.
+    pub(crate) error: Option<(u64, String)>,
 }
 
 impl FileCursor {
@@ -57,6 +64,21 @@ impl FileCursor {
             FileLayout::Json(layout) => layout.name(),
             FileLayout::Table(layout) => layout.name(),
         }
+    }
+
+    /// Returns the names and values of the options with which the file was read so far, whether stated or detected.
+    #[must_use]
+    pub fn applied_options(&self) -> Vec<(&'static str, String)> {
+        let Notation {
+            date_order,
+            decimal_mark,
+        } = self.notation;
+        let options = [
+            date_order.map(|it| ("date order", format!("{it:?}").to_lowercase())),
+            decimal_mark.map(|it| ("decimal mark", format!("{it:?}").to_lowercase())),
+            self.assumed_currency.map(|it| ("currency", it.to_string())),
+        ];
+        options.into_iter().flatten().collect()
     }
 
     pub(crate) fn next_position(&self) -> FilePosition {

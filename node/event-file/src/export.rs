@@ -55,7 +55,7 @@ struct ExportLine<'a> {
     items: Vec<JsonItem<'a>>,
     title: Scalar<'a>,
     search_term: Scalar<'a>,
-    vitals: ExportedVitals<'a>,
+    vitals: ExportedSamples<'a>,
     interactive: Option<bool>,
     lasting_visitor: bool,
     follows_user: bool,
@@ -75,7 +75,7 @@ struct ExportedRevenue<'a> {
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-struct ExportedVitals<'a> {
+struct ExportedSamples<'a> {
     #[serde(borrow)]
     lcp: Scalar<'a>,
     inp: Scalar<'a>,

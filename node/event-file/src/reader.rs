@@ -9,7 +9,7 @@ use crate::{
     FileCursor, FileRecord,
     cursor::{FileLayout, FilePosition, Lookahead},
     json::JsonLayout,
-    table::{TableChunk, TableLayout},
+    table::{AmountScope, TableChunk, TableLayout},
 };
 
 /// The maximum number of rows or objects that are read from one chunk. The rest is left for the next one.
@@ -84,8 +84,14 @@ pub fn read_chunk(
         FileLayout::Json(layout) => Some(layout.read(text, options, sink)?),
         FileLayout::Table(layout) => {
             let table = TableChunk::split(&layout, text);
-            let is_settled = settle_notation(&mut cursor, &table, text)?;
-            is_settled.then(|| table.read(cursor.notation, options, sink))
+            if is_first && let Some(warning) = table.header_warning() {
+                sink(
+                    text.first_line.saturating_sub(1).max(1),
+                    FileRecord::Warning(warning.to_owned()),
+                );
+            }
+            let is_settled = resolve_ambiguities(&mut cursor, &table, text, options)?;
+            is_settled.then(|| table.read(&mut cursor, options, sink))
         }
     };
     if let Some(end) = end {
@@ -127,6 +133,8 @@ fn detect(chunk: &[u8], options: &FileOptions) -> Result<(FileCursor, Vec<String
         encoding,
         layout,
         notation: options.notation,
+        amount_scope: None,
+        assumed_currency: None,
         lookahead: None,
     };
     Ok((cursor, ignored))
@@ -134,30 +142,43 @@ fn detect(chunk: &[u8], options: &FileOptions) -> Result<(FileCursor, Vec<String
 
 /// Returns true if the chunk's records can be read now. Otherwise the cursor points to the next chunk to search for an
 /// unambiguous value, or back to the first unread record.
-fn settle_notation(
+fn resolve_ambiguities(
     cursor: &mut FileCursor,
     table: &TableChunk,
     text: ChunkText<'_>,
+    options: &FileOptions,
 ) -> Result<bool, TableError> {
-    let known = cursor.notation;
+    let known = (cursor.notation, cursor.amount_scope);
     table.observe(&mut cursor.notation);
-    let (line, cause) = match &cursor.lookahead {
-        Some(_) if cursor.notation != known => {
+    let mut needs_scope = false;
+    if cursor.amount_scope.is_none() {
+        match table.amount_scope(cursor.notation, options) {
+            Some(AmountScope::Ambiguous) => needs_scope = true,
+            scope => cursor.amount_scope = scope,
+        }
+    }
+    let error = match &cursor.lookahead {
+        Some(_) if (cursor.notation, cursor.amount_scope) != known => {
             cursor.lookahead = None;
             return Ok(false);
         }
         Some(lookahead) => lookahead.error.clone(),
         None => match table.first_ambiguity(cursor.notation) {
-            Some(error) => (error.line, error.cause),
+            Some(error) => Some((error.line, error.cause)),
+            None if needs_scope => None,
             None => return Ok(true),
         },
     };
     if text.is_end_of_file(table.end) {
-        return Err(TableError::new(line, cause));
+        if let Some((line, cause)) = error {
+            return Err(TableError::new(line, cause));
+        }
+        cursor.amount_scope = Some(AmountScope::Ambiguous);
+        return Ok(cursor.lookahead.take().is_none());
     }
     cursor.lookahead = Some(Lookahead {
-        position: position_at(cursor, text, table.end)?,
-        error: (line, cause),
+        position: position_at(cursor, text, table.lookahead_end())?,
+        error,
     });
     Ok(false)
 }

@@ -19,6 +19,8 @@ pub enum FileRecord<'a> {
     Skipped(&'static str),
     /// An invalid record, with the cause.
     Invalid(String),
+    /// A description of an omission or an assumption. It does not count as a record.
+    Warning(String),
 }
 
 /// An event with the fields of `/api/v1/events`. An empty text means that the field is absent.
@@ -50,7 +52,7 @@ pub struct FileEvent<'a> {
     pub extras: EventExtras,
     pub scroll_depth: Option<u32>,
     pub engaged_ms: Option<u32>,
-    /// Whether the event leaves its visit a bounce.
+    /// Whether the event is non-interactive.
     pub is_passive: bool,
     /// Set for an event of Ringtail's export, whose page and referrer are already in their stored form.
     pub exported: Option<ExportedFields<'a>>,

@@ -1,21 +1,31 @@
 //! Tables of events or orders.
 
+mod amount_scope;
 mod cells;
 mod columns;
 mod event;
 mod field;
+mod header_currency;
 mod orders;
+mod refunds;
+mod status;
 
+use std::cell::Cell;
+
+use ringtail_proto::CurrencyCode;
 use ringtail_table::{Header, Notation, Row, Rows, Table, TableError, preview};
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::amount_scope::AmountScope;
 use self::{
     cells::{Cells, split_currency},
     columns::{Columns, TableSchema},
     field::Field,
+    orders::RowGroup,
+    refunds::RefundReader,
 };
 use crate::{
-    FileOptions, FileRecord, export,
+    FileCursor, FileOptions, FileRecord, export,
     reader::{CHUNK_RECORDS_MAX, ChunkText, TextPosition},
     record::RecordSink,
 };
@@ -83,6 +93,7 @@ pub(crate) struct TableChunk {
     /// The position after the last row.
     pub(crate) end: TextPosition,
     is_end_of_file: bool,
+    assumed_currency: Cell<Option<CurrencyCode>>,
 }
 
 impl TableChunk {
@@ -105,6 +116,7 @@ impl TableChunk {
             errors,
             end,
             is_end_of_file: text.is_end_of_file(end),
+            assumed_currency: Cell::new(None),
         }
     }
 
@@ -146,10 +158,43 @@ impl TableChunk {
         Some(error.at(line, self.columns.name(field)))
     }
 
+    /// Returns the scope that the header or the rows show, or `None` if no order depends on it.
+    pub(crate) fn amount_scope(
+        &self,
+        notation: Notation,
+        options: &FileOptions,
+    ) -> Option<AmountScope> {
+        self.columns.amount_scope().or_else(|| {
+            let groups = self.groups(&self.rows, notation, options);
+            groups.iter().filter_map(RowGroup::amount_scope).min()
+        })
+    }
+
+    /// Returns a warning if a table of orders has no amounts.
+    pub(crate) fn header_warning(&self) -> Option<&'static str> {
+        let has_orders = matches!(
+            self.columns.schema,
+            TableSchema::Orders | TableSchema::Shopify
+        );
+        let has_amounts = [Field::Total, Field::LineTotal, Field::ItemPrice]
+            .into_iter()
+            .any(|it| self.columns.has(it));
+        (has_orders && !has_amounts).then_some("no amount column was found, so the orders have no revenue; to add it, undo the import and name the column `total`")
+    }
+
+    /// Returns the position at which a search continues, so that it sees the rows of the last order together.
+    pub(crate) fn lookahead_end(&self) -> TextPosition {
+        let unread = self
+            .rows
+            .get(self.complete_rows())
+            .filter(|row| row.offset > 0);
+        unread.map_or(self.end, |row| (row.offset, row.line))
+    }
+
     /// Reads the records that cannot continue in the next chunk, and returns the position after them.
     pub(crate) fn read(
-        self,
-        notation: Notation,
+        &self,
+        cursor: &mut FileCursor,
         options: &FileOptions,
         sink: &mut RecordSink<'_>,
     ) -> TextPosition {
@@ -157,22 +202,33 @@ impl TableChunk {
         let end = unread
             .first()
             .map_or(self.end, |row| (row.offset, row.line));
-        for error in self.errors.into_iter().filter(|error| error.line < end.1) {
-            sink(error.line, FileRecord::Invalid(error.cause));
+        for error in self.errors.iter().filter(|error| error.line < end.1) {
+            sink(error.line, FileRecord::Invalid(error.cause.clone()));
         }
-        let columns = &self.columns;
-        let rows = rows.iter().map(|row| Cells {
-            row,
-            columns,
-            notation,
-            options,
-        });
-        for group in orders::group_rows(rows) {
-            if let Err(error) = group.read(sink) {
+        let groups = self.groups(rows, cursor.notation, options);
+        let refunds = RefundReader::new(&groups);
+        for group in &groups {
+            if let Err(error) = group.read(cursor.amount_scope, &refunds, sink) {
                 sink(error.line, FileRecord::Invalid(error.cause));
             }
         }
+        cursor.assumed_currency = cursor.assumed_currency.or(self.assumed_currency.get());
         end
+    }
+
+    fn groups<'a>(
+        &'a self,
+        rows: &'a [Row],
+        notation: Notation,
+        options: &'a FileOptions,
+    ) -> Vec<RowGroup<'a>> {
+        orders::group_rows(rows.iter().map(|row| Cells {
+            row,
+            columns: &self.columns,
+            notation,
+            options,
+            assumed_currency: &self.assumed_currency,
+        }))
     }
 
     /// Returns the number of rows to read now. The rows of an order must stay together. So should those of one instant,

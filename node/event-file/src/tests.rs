@@ -1,3 +1,5 @@
+mod orders;
+
 use jiff::{Timestamp, tz::TimeZone};
 use rand::{Rng, SeedableRng, rngs::StdRng};
 
@@ -52,6 +54,7 @@ fn print(record: FileRecord<'_>) -> String {
         FileRecord::Event(event) => event,
         FileRecord::Api(text) | FileRecord::Skipped(text) => return text.to_owned(),
         FileRecord::Invalid(cause) => return cause,
+        FileRecord::Warning(cause) => return format!("warning: {cause}"),
     };
     let time = Timestamp::from_millisecond(event.time_ms)
         .unwrap()

@@ -286,10 +286,11 @@ fn subject_of(request: &NewErasure, site: &Site) -> Result<ErasureSubject, ApiEr
     let visitor = request.visitor.as_ref().filter(is_given);
     match (visitor, request.user.as_ref().filter(is_given)) {
         (Some(visitor), None) => {
-            let named = hash_client_id(site.id, site.settings.sketch_key, visitor);
+            let named = visitor_spellings(visitor)
+                .map(|id| hash_client_id(site.id, site.settings.sketch_key, &id).0);
             // A client's ID may itself look like a number, so erase all interpretations. The wrong ones match no
             // visitor.
-            let visitors = std::iter::once(named.0).chain(visitor_numbers(visitor));
+            let visitors = named.chain(visitor_numbers(visitor));
             let hashes = visitors.map(subject_hash::visitor);
             Ok(ErasureSubject::Visitor(hashes.collect()))
         }
@@ -298,6 +299,12 @@ fn subject_of(request: &NewErasure, site: &Site) -> Result<ErasureSubject, ApiEr
             "an erasure needs exactly one of `visitor` and `user`",
         )),
     }
+}
+
+/// Returns the id and, for an email address, the lower-case form that imports use.
+fn visitor_spellings(id: &str) -> impl Iterator<Item = String> {
+    let address = Some(id.to_lowercase()).filter(|it| it.contains('@') && it != id);
+    std::iter::once(id.to_owned()).chain(address)
 }
 
 /// Returns the visitor numbers that `text` could denote. The archive shows them in decimal, and JSON responses as 16
@@ -318,6 +325,12 @@ impl ApiCaller {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn email_address_is_also_erased_in_lower_case() {
+        assert!(visitor_spellings("Jo@X.test").eq(["Jo@X.test", "jo@x.test"]));
+        assert!(visitor_spellings("Jo").eq(["Jo"]));
+    }
 
     #[test]
     fn visitor_number_is_parsed_as_decimal_and_hex() {

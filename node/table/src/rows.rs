@@ -17,6 +17,8 @@ pub struct Row {
     pub line: u64,
     /// The offset of the row in the text.
     pub offset: usize,
+    /// The number of repeated headers that a [`Table`](crate::Table) has skipped before the row.
+    pub section: usize,
     text: String,
     /// The end of each cell in `text`.
     ends: Vec<usize>,
@@ -164,6 +166,7 @@ impl Iterator for Rows<'_> {
         let mut row = Row {
             line: self.line,
             offset: self.offset,
+            section: 0,
             text: String::with_capacity(self.capacity.0),
             ends: Vec::with_capacity(self.capacity.1),
         };

@@ -12,6 +12,7 @@ const COLUMNS_MAX: usize = 1_000;
 pub struct Table<'a> {
     header: Header,
     rows: Rows<'a>,
+    section: usize,
 }
 
 impl<'a> Table<'a> {
@@ -46,7 +47,11 @@ impl<'a> Table<'a> {
     /// Continues a table with a later part of its file.
     #[must_use]
     pub const fn resume(header: Header, rows: Rows<'a>) -> Self {
-        Self { header, rows }
+        Self {
+            header,
+            rows,
+            section: 0,
+        }
     }
 
     /// Returns the header.
@@ -77,13 +82,13 @@ impl<'a> Table<'a> {
                 )
             })
             .find(|header| is_header(&header.keys))?;
-        Some(Self { header, rows })
+        Some(Self::resume(header, rows))
     }
 
     fn is_data(&self, row: &Row) -> bool {
         // A comment that contains the delimiter has several cells.
         let is_sentence = row.len() != self.header.names.len() && row.cell(0).starts_with("# ");
-        !(row.is_empty() || row.is_comment() || is_sentence || self.header.is_repeated_by(row))
+        !(row.is_empty() || row.is_comment() || is_sentence)
     }
 
     fn check_width(&self, row: Row) -> Result<Row, TableError> {
@@ -105,8 +110,13 @@ impl Iterator for Table<'_> {
     fn next(&mut self) -> Option<Self::Item> {
         loop {
             match self.rows.next()? {
+                Ok(row) if self.header.is_repeated_by(&row) => self.section += 1,
                 Ok(row) if !self.is_data(&row) => {}
-                row => return Some(row.and_then(|row| self.check_width(row))),
+                Ok(mut row) => {
+                    row.section = self.section;
+                    return Some(self.check_width(row));
+                }
+                Err(error) => return Some(Err(error)),
             }
         }
     }

@@ -120,6 +120,7 @@ async fn files_of_events_are_imported_once() {
     formats::orders_count_once_however_they_are_saved(site("orders.test").await).await;
     formats::ga4_export_keeps_its_attributes(site("ga4.test").await).await;
     uploads::unreadable_files_store_nothing(site("bad.test").await).await;
+    uploads::other_options_require_an_undo(site("options.test").await);
     uploads::interrupted_upload_resumes(site("resume.test").await).await;
     uploads::compressed_input_is_read_in_chunks(site("large.test").await).await;
 }

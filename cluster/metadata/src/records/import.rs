@@ -1,5 +1,7 @@
 //! The list of a site's imports.
 
+use std::collections::BTreeMap;
+
 use ringtail_proto::UnixMillis;
 use serde::{Deserialize, Serialize};
 
@@ -50,6 +52,11 @@ pub struct ImportRecord {
     pub count: u64,
     /// The earliest and the latest time in the file.
     pub span: Option<(UnixMillis, UnixMillis)>,
+    /// A hash of the events of a finished event file, independent of their order and format.
+    pub digest: Option<u64>,
+    /// The options with which an event file was read, such as its date order.
+    #[serde(default)]
+    pub options: BTreeMap<String, String>,
     /// Whether the whole file was read.
     pub is_finished: bool,
     /// Whether its totals were removed. For events, the rules of the site's generation record that.

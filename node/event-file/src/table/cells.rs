@@ -1,6 +1,6 @@
 //! Typed access to the cells of a row.
 
-use std::{borrow::Cow, fmt::Display};
+use std::{borrow::Cow, cell::Cell, fmt::Display};
 
 use ringtail_proto::CurrencyCode;
 use ringtail_table::{Notation, Row, TableError, preview};
@@ -8,6 +8,7 @@ use ringtail_table::{Notation, Row, TableError, preview};
 use super::{
     columns::{Columns, TableSchema},
     field::Field,
+    header_currency::currency_of_sign,
 };
 use crate::{FileOptions, json::values::read_currency};
 
@@ -18,6 +19,8 @@ pub(super) struct Cells<'a> {
     pub(super) columns: &'a Columns,
     pub(super) notation: Notation,
     pub(super) options: &'a FileOptions,
+    /// Receives the default currency when an amount uses it.
+    pub(super) assumed_currency: &'a Cell<Option<CurrencyCode>>,
 }
 
 impl<'a> Cells<'a> {
@@ -100,6 +103,14 @@ impl<'a> Cells<'a> {
 
     /// Returns the currency of the row's amounts.
     pub(super) fn currency(&self) -> Result<CurrencyCode, TableError> {
+        let amount = Field::MONEY
+            .into_iter()
+            .find(|it| !self.get(*it).is_empty())
+            .unwrap_or(Field::Total);
+        // A column such as `Total (EUR)` can be converted from the currency that another column states.
+        if let Some(currency) = self.columns.currency(amount) {
+            return Ok(split_currency(self.get(amount)).1.unwrap_or(currency));
+        }
         let stated = self.get(Field::Currency);
         if stated.chars().count() > 1 {
             return read_currency(stated).map_err(|cause| self.error(Field::Currency, cause));
@@ -117,6 +128,7 @@ impl<'a> Cells<'a> {
             cells
                 .iter()
                 .flat_map(|cell| cell.chars())
+                .chain(self.columns.name(amount).chars())
                 .all(|sign| match sign {
                     '$' => code.as_str().ends_with('D'),
                     '¥' => matches!(code.as_str(), "JPY" | "CNY"),
@@ -124,8 +136,18 @@ impl<'a> Cells<'a> {
                 })
         };
         (cells.iter().find_map(|cell| split_currency(cell).1))
-            .or(self.options.currency)
-            .or(self.options.site_currency.filter(fits))
+            .or_else(|| {
+                Field::MONEY
+                    .into_iter()
+                    .find_map(|it| self.columns.currency(it))
+            })
+            .or_else(|| {
+                let default = self
+                    .options
+                    .currency
+                    .or(self.options.site_currency.filter(fits));
+                default.inspect(|it| self.assumed_currency.set(Some(*it)))
+            })
             .ok_or_else(|| {
                 TableError::new(
                     self.row.line,
@@ -159,15 +181,8 @@ pub(super) fn split_currency(cell: &str) -> (&str, Option<CurrencyCode>) {
     let is_code = |(number, code): &(&str, &str)| {
         !number.is_empty() && code.bytes().all(|it| it.is_ascii_uppercase())
     };
-    let (number, code) = leading
-        .into_iter()
-        .chain(trailing)
-        .find(is_code)
-        .unwrap_or_else(|| {
-            let sign = [('€', "EUR"), ('£', "GBP"), ('₹', "INR")]
-                .into_iter()
-                .find(|(sign, _)| cell.contains(*sign));
-            (cell, sign.map_or("", |(_, code)| code))
-        });
-    (number, CurrencyCode::parse(code.as_bytes()))
+    match leading.into_iter().chain(trailing).find(is_code) {
+        Some((number, code)) => (number, CurrencyCode::parse(code.as_bytes())),
+        None => (cell, currency_of_sign(cell)),
+    }
 }

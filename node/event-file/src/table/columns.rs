@@ -1,9 +1,13 @@
 //! Assigns meanings to the columns of a header.
 
+use ringtail_proto::CurrencyCode;
 use ringtail_table::{Header, Row};
 use serde::{Deserialize, Serialize};
 
-use super::field::{FIELDS, Field};
+use super::{
+    field::{FIELDS, Field},
+    header_currency::{currency_of_sign, find_with_code},
+};
 
 /// The prefixes of columns that hold one custom property each.
 const PROPERTY_PREFIXES: [&str; 4] = ["props.", "props:", "prop_", "properties."];
@@ -21,11 +25,7 @@ impl TableSchema {
     /// Returns `None` if the keys lack a required column.
     pub(super) fn of(keys: &[String]) -> Option<Self> {
         let has_key = |key: &str| keys.iter().any(|it| it == key);
-        let has = |field: Field| {
-            FIELDS
-                .iter()
-                .any(|(it, names)| *it == field && names.split(' ').any(has_key))
-        };
+        let has = |field: Field| field.keys().any(has_key) || find_with_code(keys, field).is_some();
         let has_event_name = ["event", "eventname", "eventtype"].into_iter().any(has_key);
         let is_sale = has(Field::OrderId)
             || has_key("id") && has(Field::Total) && !has(Field::Name) && !has(Field::Url);
@@ -54,6 +54,10 @@ pub(super) struct Columns {
     pub(super) schema: TableSchema,
     header: Header,
     positions: [Option<usize>; FIELDS.len()],
+    /// The currency that the name of each field's column states.
+    currencies: [Option<CurrencyCode>; FIELDS.len()],
+    /// The positions of all status columns.
+    pub(super) statuses: Vec<usize>,
     /// The key and the position of each custom property.
     pub(super) properties: Vec<(String, usize)>,
 }
@@ -62,7 +66,10 @@ impl Columns {
     pub(super) fn new(schema: TableSchema, header: Header) -> Self {
         let find = |keys: &str| keys.split(' ').find_map(|key| header.column(&[key]));
         let mut positions = [None; FIELDS.len()];
-        for (position, (field, keys)) in positions.iter_mut().zip(FIELDS) {
+        let mut currencies = [None; FIELDS.len()];
+        for ((position, currency), (field, keys)) in
+            positions.iter_mut().zip(&mut currencies).zip(FIELDS)
+        {
             *position = match (schema, field) {
                 (TableSchema::Shopify, Field::OrderId) => find("name"),
                 (TableSchema::Shopify, Field::Name | Field::Id | Field::Visitor) => None,
@@ -78,9 +85,20 @@ impl Columns {
                 (TableSchema::Events, Field::Total) => find(keys)
                     .filter(|it| Some(*it) != find("value") || find("currency orderid").is_some()),
                 (TableSchema::Export, _) => find(keys),
+                // In invoices, `rate` is a unit price.
+                (_, Field::Rate) if find("ratecurrency").is_none() => find("exchangerate"),
                 _ => find(keys).filter(|_| !field.is_export_only()),
             };
+            match position.and_then(|column| header.names.get(column)) {
+                Some(name) => *currency = currency_of_sign(name),
+                None => (*position, *currency) = find_with_code(&header.keys, *field).unzip(),
+            }
         }
+        let statuses = header
+            .keys
+            .iter()
+            .enumerate()
+            .filter(|(_, key)| Field::Status.keys().any(|it| it == *key));
         let properties = header
             .names
             .iter()
@@ -94,6 +112,8 @@ impl Columns {
         Self {
             schema,
             positions,
+            currencies,
+            statuses: statuses.map(|(column, _)| column).collect(),
             properties: properties.collect(),
             header,
         }
@@ -107,9 +127,31 @@ impl Columns {
         self.position(field).is_some()
     }
 
+    /// Returns true if an order can have one row per item.
+    pub(super) fn has_item_rows(&self) -> bool {
+        let fields = [
+            Field::ItemId,
+            Field::ItemName,
+            Field::ItemPrice,
+            Field::LineTotal,
+        ];
+        self.has(Field::OrderId) && fields.into_iter().any(|field| self.has(field))
+    }
+
     pub(super) fn is_used(&self, column: usize) -> bool {
         self.positions.contains(&Some(column))
+            || self.statuses.contains(&column)
             || self.properties.iter().any(|(_, it)| *it == column)
+    }
+
+    pub(super) fn currency(&self, field: Field) -> Option<CurrencyCode> {
+        *self.currencies.get(field as usize)?
+    }
+
+    pub(super) fn key(&self, field: Field) -> &str {
+        self.position(field)
+            .and_then(|column| self.header.keys.get(column))
+            .map_or("", String::as_str)
     }
 
     pub(super) fn name(&self, field: Field) -> &str {

@@ -93,17 +93,16 @@ impl<'a> Cells<'a> {
     }
 
     /// Returns the product in the row's item columns. It has no id and name if the row only states a price.
-    pub(super) fn item(&self) -> Result<EventItem, TableError> {
-        let thousandths = self
-            .number::<i64>(Field::ItemQuantity, 3)?
-            .map_or(1_000, i64::unsigned_abs);
+    /// Returns `None` if the quantity is fractional.
+    pub(super) fn item(&self) -> Result<Option<EventItem>, TableError> {
+        let thousandths = self.quantity_thousandths()?;
+        if !thousandths.is_multiple_of(1_000) {
+            return Ok(None);
+        }
         let quantity = u32::try_from(thousandths / 1_000)
-            .ok()
-            .filter(|_| thousandths.is_multiple_of(1_000));
-        let quantity = quantity
-            .ok_or_else(|| self.invalid(Field::ItemQuantity, "is not a whole number of units"))?;
+            .map_err(|_| self.invalid(Field::ItemQuantity, "is out of range"))?;
         let line_total = self.number::<i64>(Field::LineTotal, 6)?;
-        Ok(EventItem {
+        Ok(Some(EventItem {
             id: self.text(Field::ItemId).into(),
             name: self.text(Field::ItemName).into(),
             category: self.text(Field::ItemCategory).into(),
@@ -112,7 +111,26 @@ impl<'a> Cells<'a> {
                 .number(Field::ItemPrice, 6)?
                 .or_else(|| line_total?.checked_div(quantity.into())),
             quantity,
-        })
+        }))
+    }
+
+    /// Returns the line total, or the price multiplied by the quantity.
+    pub(super) fn line_amount(&self) -> Result<Option<i64>, TableError> {
+        if let Some(total) = self.number(Field::LineTotal, 6)? {
+            return Ok(Some(total));
+        }
+        let thousandths = i128::from(self.quantity_thousandths()?);
+        let price = self.number::<i128>(Field::ItemPrice, 6)?;
+        let amount = price.map(|price| i64::try_from(price * thousandths / 1_000));
+        amount
+            .transpose()
+            .map_err(|_| self.invalid(Field::ItemPrice, "is out of range"))
+    }
+
+    fn quantity_thousandths(&self) -> Result<u64, TableError> {
+        Ok(self
+            .number(Field::ItemQuantity, 3)?
+            .map_or(1_000, i64::unsigned_abs))
     }
 
     fn event_time(&self) -> Result<i64, TableError> {

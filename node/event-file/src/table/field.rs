@@ -56,9 +56,11 @@ fields! {
     Total: "ordertotal ordertotalamount grandtotal total totalprice totalamount revenue revenueamount \
         ordervalue orderamount amount value betrag",
     Currency: "currency currencycode ordercurrency revenuecurrency währung",
-    Rate: "rate exchangerate",
+    Rate: "exchangerate rate",
     RateCurrency: "ratecurrency",
-    Status: "financialstatus paymentstatus orderstatus status",
+    Status: "financialstatus paymentstatus orderstatus status poststatus fulfillmentstatus \
+        zahlungsstatus bestellstatus",
+    Cancelled: "cancelledat canceledat cancellationdate cancelled canceled storniert",
     Refunded: "refundedamount refundamount amountrefunded orderrefundamount totalrefunded refunded refunds \
         refund",
     RefundTime: "refundedat refunddate",
@@ -69,7 +71,7 @@ fields! {
     ItemVariant: "itemvariant varianttitle variant",
     ItemPrice: "lineitemprice itemprice unitprice productprice itemcost price",
     ItemQuantity: "lineitemquantity itemquantity quantity qty",
-    LineTotal: "linetotal itemtotal itemrevenue",
+    LineTotal: "linetotal lineamount lineitemtotal itemamount itemtotal itemrevenue",
     // Only Ringtail's export has the remaining fields.
     Source: "source",
     Channel: "channel",
@@ -93,6 +95,22 @@ impl Field {
     ];
     /// The fields whose values are dates.
     pub(super) const DATES: [Self; 2] = [Self::Time, Self::RefundTime];
+
+    /// The fields whose values are money, starting with the best source of an event's amount.
+    pub(super) const MONEY: [Self; 4] = [
+        Self::Total,
+        Self::LineTotal,
+        Self::ItemPrice,
+        Self::Refunded,
+    ];
+
+    /// Returns the column keys, best first.
+    pub(super) fn keys(self) -> impl Iterator<Item = &'static str> {
+        FIELDS
+            .get(self as usize)
+            .into_iter()
+            .flat_map(|(_, keys)| keys.split(' '))
+    }
 
     pub(super) fn is_export_only(self) -> bool {
         self >= Self::Source

@@ -1,34 +1,22 @@
-//! Joins the rows of an order, and derives its amount and its refund.
+//! Joins the rows of an order, and derives its amount.
 
 use std::collections::HashMap;
 
-use ringtail_proto::{EventItem, Revenue};
+use ringtail_proto::Revenue;
 use ringtail_table::TableError;
 
-use super::{cells::Cells, columns::TableSchema, field::Field};
+use super::{
+    amount_scope::{AmountScope, sum},
+    cells::Cells,
+    columns::TableSchema,
+    field::Field,
+    refunds::RefundReader,
+};
 use crate::{FileEvent, FileRecord, record::RecordSink};
-
-const UNPAID_STATUSES: [&str; 8] = [
-    "cancelled",
-    "canceled",
-    "voided",
-    "failed",
-    "expired",
-    "draft",
-    "wc-cancelled",
-    "wc-failed",
-];
-const REFUNDED_STATUSES: [&str; 2] = ["refunded", "wc-refunded"];
-const ITEM_FIELDS: [Field; 4] = [
-    Field::ItemId,
-    Field::ItemName,
-    Field::ItemPrice,
-    Field::LineTotal,
-];
 
 /// The rows of one event.
 pub(super) struct RowGroup<'a> {
-    first: Cells<'a>,
+    pub(super) first: Cells<'a>,
     /// The rows of an order's further items.
     others: Vec<Cells<'a>>,
 }
@@ -38,9 +26,9 @@ pub(super) fn group_rows<'a>(rows: impl Iterator<Item = Cells<'a>>) -> Vec<RowGr
     let (mut groups, mut latest) = (Vec::<RowGroup<'a>>::new(), HashMap::new());
     for row in rows {
         let order_id = row.get(Field::OrderId);
-        if !order_id.is_empty() && ITEM_FIELDS.iter().any(|field| row.columns.has(*field)) {
+        if !order_id.is_empty() && row.columns.has_item_rows() {
             let position = latest
-                .entry((order_id, row.event_name()))
+                .entry((row.row.section, order_id, row.event_name()))
                 .or_insert(groups.len());
             // Concatenated exports can repeat an order. Equal adjacent rows are separate items.
             let is_adjacent = *position + 1 == groups.len();
@@ -67,7 +55,12 @@ pub(super) fn group_rows<'a>(rows: impl Iterator<Item = Cells<'a>>) -> Vec<RowGr
 
 impl<'a> RowGroup<'a> {
     /// Passes on the event and its refund. An error in any row rejects both.
-    pub(super) fn read(&self, sink: &mut RecordSink<'_>) -> Result<(), TableError> {
+    pub(super) fn read(
+        &self,
+        file_scope: Option<AmountScope>,
+        refunds: &RefundReader<'a>,
+        sink: &mut RecordSink<'_>,
+    ) -> Result<(), TableError> {
         let (first, line) = (&self.first, self.first.row.line);
         let mut event = first.event()?;
         if event.name.is_empty()
@@ -81,17 +74,36 @@ impl<'a> RowGroup<'a> {
         if let Some(row) = self.others.iter().find(|row| self.has_other_status(row)) {
             return Err(row.invalid(Field::Status, "contradicts the order's first row"));
         }
-        self.add_sale(&mut event)?;
-        if event.name != "purchase" || event.extras.order_id.is_empty() {
-            sink(line, FileRecord::Event(event));
-        } else if first.is_any(Field::Status, &UNPAID_STATUSES) {
+        let has_order = !event.extras.order_id.is_empty();
+        if has_order
+            && matches!(&*event.name, "purchase" | "refund")
+            && self.rows().any(Cells::is_cancelled)
+        {
             sink(line, FileRecord::Skipped("cancelled_order"));
+            return Ok(());
+        }
+        let scope = match self.amount_scope() {
+            Some(AmountScope::Ambiguous) => file_scope.unwrap_or(AmountScope::Ambiguous),
+            scope => scope.unwrap_or(AmountScope::Order),
+        };
+        self.add_items(&mut event, sink)?;
+        self.add_revenue(&mut event, scope)?;
+        if scope == AmountScope::Ambiguous {
+            let problem = "repeats within the order and was counted once; if it is the amount of each item, undo the import \
+                           and name the column `line_total`";
+            sink(
+                line,
+                FileRecord::Warning(first.invalid(Field::Total, problem).cause),
+            );
+        }
+        if event.name != "purchase" || !has_order {
+            sink(line, FileRecord::Event(event));
         } else {
             // The id lets a later export of the same order count as a duplicate, even if its details have changed.
             if event.id.is_empty() {
                 event.id = format!("order {}", event.extras.order_id).into();
             }
-            let refund = self.refund(&event)?;
+            let refund = refunds.read(self, &event, scope)?;
             for event in [event].into_iter().chain(refund) {
                 sink(line, FileRecord::Event(event));
             }
@@ -113,9 +125,8 @@ impl<'a> RowGroup<'a> {
 
     fn has_other_status(&self, row: &Cells<'_>) -> bool {
         let meaning = |row: &Cells<'_>| {
-            let is_any = |words| row.is_any(Field::Status, words);
             (!row.get(Field::Status).is_empty())
-                .then(|| (is_any(&UNPAID_STATUSES), is_any(&REFUNDED_STATUSES)))
+                .then(|| (row.has_unpaid_status(), row.has_refunded_status()))
         };
         meaning(&self.first)
             .zip(meaning(row))
@@ -133,13 +144,33 @@ impl<'a> RowGroup<'a> {
         self.others.push(row);
     }
 
-    /// Adds the items and the revenue.
-    fn add_sale(&self, event: &mut FileEvent<'_>) -> Result<(), TableError> {
+    pub(super) fn rows(&self) -> impl Iterator<Item = &Cells<'a>> + Clone {
+        std::iter::once(&self.first).chain(&self.others)
+    }
+
+    /// Returns the values of the amount column and the amounts of the items.
+    pub(super) fn amounts(&self) -> Result<(Vec<i64>, Vec<i64>), TableError> {
         let (mut totals, mut line_amounts) = (Vec::new(), Vec::new());
-        for row in [&self.first].into_iter().chain(&self.others) {
-            let item = row.item()?;
+        for row in self.rows() {
             totals.extend(row.number::<i64>(Field::Total, 6)?);
-            line_amounts.extend(row.number(Field::LineTotal, 6)?.or_else(|| price_of(&item)));
+            line_amounts.extend(row.line_amount()?);
+        }
+        Ok((totals, line_amounts))
+    }
+
+    fn add_items(
+        &self,
+        event: &mut FileEvent<'_>,
+        sink: &mut RecordSink<'_>,
+    ) -> Result<(), TableError> {
+        for row in self.rows() {
+            let Some(item) = row.item()? else {
+                let problem =
+                    "is not a whole number, so the item is omitted; its amount still counts";
+                let warning = row.invalid(Field::ItemQuantity, problem);
+                sink(warning.line, FileRecord::Warning(warning.cause));
+                continue;
+            };
             // A negative price is a discount, which only lowers the amount.
             let is_product = !(item.id.is_empty() && item.name.is_empty())
                 && item.price_micros.is_none_or(|it| it >= 0);
@@ -147,6 +178,11 @@ impl<'a> RowGroup<'a> {
                 event.extras.items.push(item);
             }
         }
+        Ok(())
+    }
+
+    fn add_revenue(&self, event: &mut FileEvent<'_>, scope: AmountScope) -> Result<(), TableError> {
+        let (totals, mut line_amounts) = self.amounts()?;
         let amounts = match totals.as_slice() {
             [] if event.extras.order_id.is_empty() => &[],
             [] if line_amounts.is_empty() && event.name == "refund" => {
@@ -160,56 +196,15 @@ impl<'a> RowGroup<'a> {
                 ));
             }
             [] => line_amounts.as_slice(),
-            // Equal values repeat the order's total, unless they are the amounts of the items.
-            [total, rest @ ..] if rest.iter().all(|it| it == total) && totals != line_amounts => {
-                std::slice::from_ref(total)
-            }
+            [total, ..] if scope != AmountScope::Line => std::slice::from_ref(total),
             totals => totals,
         };
         if !amounts.is_empty() {
-            let amount_micros = amounts
-                .iter()
-                .fold(0_i64, |sum, it| sum.saturating_add(*it));
             event.revenue = Some(Revenue {
-                amount_micros,
+                amount_micros: sum(amounts),
                 currency: self.first.currency()?,
             });
         }
         Ok(())
     }
-
-    /// Returns the refund that an order's row states. Without a date of its own, it has the order's time.
-    fn refund(&self, order: &FileEvent<'a>) -> Result<Option<FileEvent<'a>>, TableError> {
-        let row = &self.first;
-        let is_full = row.is_any(Field::Refunded, &["true", "yes"]);
-        let is_flag = is_full || row.is_any(Field::Refunded, &["false", "no"]);
-        let revenue = match if is_flag {
-            None
-        } else {
-            row.number(Field::Refunded, 6)?
-        } {
-            None if is_full || row.is_any(Field::Status, &REFUNDED_STATUSES) => order.revenue,
-            None | Some(0) => return Ok(None),
-            Some(amount_micros) => Some(Revenue {
-                amount_micros,
-                currency: row.currency()?,
-            }),
-        };
-        let mut refund = FileEvent {
-            id: format!("refund of {}", order.id).into(),
-            name: "refund".into(),
-            time_ms: match row.get(Field::RefundTime) {
-                "" => order.time_ms,
-                time => row.time(Field::RefundTime, time)?,
-            },
-            revenue,
-            ..order.clone()
-        };
-        refund.extras.items.clear();
-        Ok(Some(refund))
-    }
-}
-
-fn price_of(item: &EventItem) -> Option<i64> {
-    Some(item.price_micros?.saturating_mul(item.quantity.into()))
 }

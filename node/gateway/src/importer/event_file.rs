@@ -1,6 +1,7 @@
 //! Turns chunks of an event file into events with their original times.
 
 mod content_ids;
+mod digest;
 mod hits;
 mod stated_fields;
 mod tally;
@@ -108,7 +109,7 @@ impl EventFileImporter {
                 &self.options,
                 &mut |line, record| match records.convert(line, record) {
                     Ok(event) => {
-                        records.tally.events += 1;
+                        records.tally.count(&event);
                         sink(event);
                     }
                     Err(rejection) => records.tally.reject(line, rejection),
@@ -128,6 +129,7 @@ impl RecordEnricher<'_> {
         match record {
             FileRecord::Skipped(reason) => Err(RecordRejection::Skipped(reason)),
             FileRecord::Invalid(cause) => Err(cause.into()),
+            FileRecord::Warning(cause) => Err(RecordRejection::Warning(cause)),
             FileRecord::Api(json) => {
                 let context = RequestContext::default();
                 self.enrich(

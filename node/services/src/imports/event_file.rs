@@ -140,6 +140,7 @@ impl ChunkImport<'_> {
             Some(chunk) => chunk,
             None => batches.outcome().await?,
         };
+        self.upload.digest = self.upload.digest.wrapping_add(chunk.tally.digest);
         self.upload.file = Some(chunk.end.cursor.clone());
         self.wait_for_verdicts(0).await?;
         // The next chunk's batches record the progress. The last chunk needs a mark of its own.
@@ -154,10 +155,16 @@ impl ChunkImport<'_> {
         check_readable(&chunk)?;
         self.upload.has_events = chunk.tally.events > 0;
         self.update.format = chunk.end.cursor.format();
+        let options = chunk.end.cursor.applied_options();
+        let update = ImportUpdate {
+            options: &options,
+            ..self.update
+        };
+        self.service.check_options(self.site.id, update)?;
         if self.upload.has_events && !self.is_dry_run {
             self.upload.import = self
                 .service
-                .ensure_listed(self.caller, self.site.id, self.update)
+                .ensure_listed(self.caller, self.site.id, update)
                 .await?;
         }
         Ok(chunk)
@@ -198,12 +205,17 @@ impl ChunkImport<'_> {
         let mut receipt = receipt(chunk, std::mem::take(&mut self.counts).into());
         self.upload.compare_prefix(&chunk.end, &mut receipt);
         let is_finished = chunk.end.is_finished && self.upload.file.is_some();
+        let options = chunk.end.cursor.applied_options();
+        let update = ImportUpdate {
+            added: receipt.accepted,
+            digest: is_finished.then_some(self.upload.digest),
+            options: &options,
+            is_finished,
+            ..self.update
+        };
+        // A later chunk can be the first that depends on an option.
+        self.service.check_options(self.site.id, update)?;
         if self.is_storing() {
-            let update = ImportUpdate {
-                added: receipt.accepted,
-                is_finished,
-                ..self.update
-            };
             self.service
                 .update_listing(self.caller, self.site.id, update)
                 .await;

@@ -1,5 +1,7 @@
 //! The list of a site's imports.
 
+use std::collections::BTreeMap;
+
 use ringtail_api_model::{ImportDocument, ImportList, ImportedFileKind};
 use ringtail_metadata::{ImportKind, ImportRecord, LEVEL_7, Scope, Stored};
 use ringtail_proto::{Event, SiteId, UnixMillis};
@@ -17,6 +19,8 @@ pub(super) struct ImportUpdate<'a> {
     /// The number of new events, or the number of all rows of a file of totals.
     pub(super) added: u64,
     pub(super) span: Option<(UnixMillis, UnixMillis)>,
+    pub(super) digest: Option<u64>,
+    pub(super) options: &'a [(&'static str, String)],
     pub(super) is_finished: bool,
 }
 
@@ -28,6 +32,8 @@ impl<'a> ImportUpdate<'a> {
             name: source,
             format: "",
             added: 0,
+            digest: None,
+            options: &[],
             span: None,
             is_finished: false,
         }
@@ -48,6 +54,13 @@ impl<'a> ImportUpdate<'a> {
             false => record.count.max(self.added),
         };
         record.span = record.span.into_iter().chain(self.span).reduce(join_spans);
+        record.digest = self.digest;
+        for (name, value) in self.options {
+            record
+                .options
+                .entry((*name).to_owned())
+                .or_insert_with(|| value.clone());
+        }
         record.is_finished = self.is_finished;
         record.is_removed = false;
     }
@@ -69,6 +82,27 @@ impl ImportService {
         Ok(self.access.metadata_view.records(site).all()?)
     }
 
+    /// Fails if the file was imported with other options, because its events would be doubled or stay unchanged.
+    pub(super) fn check_options(
+        &self,
+        site: SiteId,
+        update: ImportUpdate<'_>,
+    ) -> Result<(), ApiError> {
+        let imports = self.records(site)?;
+        let Some(earlier) = imports.iter().find(|it| it.record.source == update.source) else {
+            return Ok(());
+        };
+        for (name, value) in update.options {
+            if let Some(used) = earlier.record.options.get(*name).filter(|it| *it != value) {
+                return Err(ApiError::invalid(format!(
+                    "this file was already imported with the {name} {used}; to use {value}, undo import {} first",
+                    earlier.id
+                )));
+            }
+        }
+        Ok(())
+    }
+
     /// Adds an import to the list or updates it, and returns its id.
     pub(super) async fn record_progress(
         &self,
@@ -82,6 +116,8 @@ impl ImportService {
             name: ImportRecord::label(update.name),
             format: ImportRecord::label(update.format),
             count: 0,
+            digest: None,
+            options: BTreeMap::new(),
             span: None,
             is_finished: false,
             is_removed: false,

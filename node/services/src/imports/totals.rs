@@ -143,6 +143,8 @@ impl ImportService {
             format: "daily totals",
             added,
             span,
+            digest: None,
+            options: &[],
             is_finished,
         };
         self.record_progress(caller, site.id, update(0, false))

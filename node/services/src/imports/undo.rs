@@ -1,5 +1,5 @@
 //! Undoing an import of events is an erasure whose subject is the import's source. The site's rules exclude that source
-//! for good, so a later import of the same file gets another one.
+//! permanently, so a later import of the same file gets another one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +7,8 @@ use ringtail_access_log::default_source;
 use ringtail_analytics::RuleSet;
 use ringtail_api_model::{ImportDocument, ImportState};
 use ringtail_metadata::{
-    Erasure, ErasureLocation, ErasureStage, ErasureSubject, ImportRecord, MetadataView, Scope,
+    Erasure, ErasureLocation, ErasureStage, ErasureSubject, ImportKind, ImportRecord, MetadataView,
+    Scope,
 };
 use ringtail_proto::{ErrorKind, SiteId, subject_hash};
 
@@ -143,6 +144,10 @@ pub(crate) fn undone_sources(view: &MetadataView, site: SiteId) -> Result<BTreeS
 
 /// Returns true if a later import read the same events in another form. They would replace the undone ones.
 fn is_copy(later: &ImportRecord, original: &ImportRecord) -> bool {
+    // An order is a duplicate even if its amount differs. A log line is a duplicate only if its content is equal.
+    if original.kind == ImportKind::Events {
+        return later.digest.is_some() && later.digest == original.digest;
+    }
     later.count == 0
         && later.span.is_some()
         && (later.kind, later.span) == (original.kind, original.span)

@@ -23,6 +23,8 @@ pub(super) struct Upload {
     pub(super) file: Option<FileCursor>,
     /// Whether an earlier chunk had valid events.
     pub(super) has_events: bool,
+    /// The wrapping sum of the hashes of the events before `file`.
+    pub(super) digest: u64,
     /// The last position in an import mark. It counts events, because a line can have many.
     position: u64,
     prefix: Option<ImportedPrefix>,
@@ -118,7 +120,7 @@ impl Upload {
         } else if progress.0 < prefix.progress.0 && !end.is_finished {
             self.prefix = Some(prefix);
         } else {
-            self.file = None;
+            (self.file, self.digest) = (None, 0);
         }
     }
 }

@@ -7,7 +7,7 @@ use ringtail_history::{
     EventPosition, EventStream, HistoryError, StreamItem, StreamSlice, StreamSource,
 };
 use ringtail_metadata::MetadataView;
-use ringtail_proto::{GroupId, SiteId, wire::v1};
+use ringtail_proto::{DropReason, GroupId, SiteId, Verdict, wire::v1};
 use tokio::time::Instant;
 
 use super::{SubscriptionService, event};
@@ -165,8 +165,7 @@ impl SubscriptionReader {
         let site = site.and_then(|site| self.metadata_view.site(site));
         for (offset, code) in slice.codes.iter().enumerate() {
             let position = slice.position(offset);
-            let is_included = self.includes_uncounted || event::is_counted(*code);
-            if position <= self.position || !is_included {
+            if position <= self.position || !is_included(*code, self.includes_uncounted) {
                 continue;
             }
             if batch.is_full() {
@@ -179,5 +178,23 @@ impl SubscriptionReader {
         }
         self.position = self.position.max(slice.end());
         self.slice = None;
+    }
+}
+
+/// Returns true if events with this verdict are sent. Erased events are always omitted, as in the archive.
+fn is_included(code: u8, includes_uncounted: bool) -> bool {
+    event::is_counted(code)
+        || includes_uncounted && code != Verdict::Dropped(DropReason::Erased).code()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn erased_events_are_omitted_from_uncounted_events() {
+        let code = |reason| Verdict::Dropped(reason).code();
+        assert!(!is_included(code(DropReason::Erased), true));
+        assert!(is_included(code(DropReason::ExcludedCountry), true));
     }
 }

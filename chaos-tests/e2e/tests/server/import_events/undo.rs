@@ -123,4 +123,11 @@ async fn undone_import_is_gone_everywhere_and_can_be_imported_again() {
         [1, 1]
     );
     assert_pages(site, &["/both", "/first", "/log", "/second"]).await;
+
+    // A corrected file is not a copy, so its amounts replace the undone ones.
+    site.import("wrong.csv", "order,date,total\n1,2024-03-05,5.5");
+    site.import("corrected.csv", "order,date,total\n1,2024-03-05,7.5");
+    site.json(&["import", "undo", &listed("id")[1]]);
+    assert_eq!(listed("state")[..2], ["finished", "undone"]);
+    assert_eq!(site.report("orders gross_revenue", "").await, ["1 7.5"]);
 }

@@ -141,3 +141,24 @@ pub(super) async fn compressed_input_is_read_in_chunks(site: ImportSite<'_>) {
         ["2024-02-01 Pan 8 48", "2024-02-13 Pan 1 1"]
     );
 }
+
+pub(super) fn other_options_require_an_undo(site: ImportSite<'_>) {
+    let file = site.write("options.csv", "order,date,total\n1,01/02/2024,5");
+    let import = |order, currency| {
+        site.run(&[
+            "import",
+            "events",
+            "--date-order",
+            order,
+            "--currency",
+            currency,
+            &file,
+        ])
+    };
+    import("dmy", "EUR").unwrap();
+    for (order, currency) in [("mdy", "EUR"), ("dmy", "USD")] {
+        let error = import(order, currency).unwrap_err();
+        assert!(error.contains("undo import"), "{error}");
+    }
+    import("dmy", "EUR").unwrap();
+}

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use ringtail_proto::DropReason;
+use ringtail_proto::{DropReason, Event};
 use ringtail_table::TableError;
 
+use super::digest::event_digest;
 use crate::IgnoredFields;
 
 /// The maximum number of errors, and of warnings, that are described.
@@ -15,11 +16,13 @@ const PROBLEMS_MAX: usize = 20;
 pub struct RecordTally {
     /// The number of records that became events.
     pub events: u64,
+    /// The wrapping sum of the hashes of those events.
+    pub digest: u64,
     /// The number of the other records for each reason.
     pub skipped: BTreeMap<&'static str, u64>,
     /// The first invalid records.
     pub errors: Vec<TableError>,
-    /// The first records that lost a field.
+    /// The first records that lost a field or needed an assumption.
     pub warnings: Vec<TableError>,
 }
 
@@ -27,6 +30,8 @@ pub struct RecordTally {
 pub(super) enum RecordRejection {
     Skipped(&'static str),
     Invalid(String),
+    /// The record is a warning about another one, and is not counted.
+    Warning(String),
 }
 
 impl From<String> for RecordRejection {
@@ -51,9 +56,20 @@ impl RecordTally {
             .unwrap_or(0)
     }
 
+    pub(super) fn count(&mut self, event: &Event) {
+        self.events += 1;
+        self.digest = self.digest.wrapping_add(event_digest(event));
+    }
+
     pub(super) fn reject(&mut self, line: u64, rejection: RecordRejection) {
         let reason = match rejection {
             RecordRejection::Skipped(reason) => reason,
+            RecordRejection::Warning(cause) => {
+                if self.warnings.len() < PROBLEMS_MAX {
+                    self.warnings.push(TableError::new(line, cause));
+                }
+                return;
+            }
             RecordRejection::Invalid(cause) => {
                 if self.errors.len() < PROBLEMS_MAX {
                     self.errors.push(TableError::new(line, cause));
