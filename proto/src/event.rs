@@ -222,3 +222,21 @@ impl fmt::Display for CurrencyCode {
         formatter.write_str(self.as_str())
     }
 }
+
+/// Returns true for the user ids that senders use for visitors who are not logged in. Stored data depends on this list.
+#[must_use]
+pub fn is_placeholder_user(user_id: &[u8]) -> bool {
+    let placeholders = [
+        "[object Object]",
+        "anonymous",
+        "false",
+        "guest",
+        "none",
+        "null",
+        "undefined",
+        "unknown",
+    ];
+    placeholders
+        .iter()
+        .any(|id| user_id.eq_ignore_ascii_case(id.as_bytes()))
+}

@@ -73,7 +73,7 @@ pub struct PlausibleEventBody {
     pub search_term: Option<String>,
     /// The Core Web Vitals of the page.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub vitals: Option<VitalsInput>,
+    pub vitals: Option<PageSpeedInput>,
 }
 
 /// The revenue of an event.
@@ -117,7 +117,7 @@ pub struct ItemInput {
 /// Core Web Vitals. Send each measurement once.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
-pub struct VitalsInput {
+pub struct PageSpeedInput {
     /// The Largest Contentful Paint, up to 600,000 milliseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lcp: Option<f64>,
@@ -217,7 +217,7 @@ pub struct EventInput {
     pub search_term: Option<String>,
     /// The Core Web Vitals of the page.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub vitals: Option<VitalsInput>,
+    pub vitals: Option<PageSpeedInput>,
 }
 
 /// The outcome of a batch. Each event is accepted, duplicate, pending or dropped.

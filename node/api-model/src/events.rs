@@ -226,7 +226,7 @@ pub struct EventLine {
     /// The Core Web Vitals.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(nullable = false))]
-    pub vitals: Option<VitalsDocument>,
+    pub vitals: Option<PageSpeedDocument>,
     /// The visitor's hash of the previous day, present only within the visit timeout after midnight.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub visitor_previous: String,
@@ -286,7 +286,7 @@ pub struct ItemDocument {
 /// The Core Web Vitals of a stored event.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
-pub struct VitalsDocument {
+pub struct PageSpeedDocument {
     /// The Largest Contentful Paint in milliseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(nullable = false))]

@@ -3,7 +3,8 @@
 use std::{borrow::Cow, net::IpAddr, sync::Arc};
 
 use ringtail_proto::{
-    Acquisition, ClientInfo, DropReason, Event, EventFlags, Geo, Text, UnixMillis, VisitorId,
+    Acquisition, ClientInfo, DropReason, Event, EventFlags, EventRole, Geo, Text, UnixMillis,
+    VisitorId,
 };
 use ringtail_runtime::Clock;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -252,8 +253,13 @@ impl<'w> StepContext<'w, '_> {
         if !hit.is_interactive {
             self.builder.flags.0 |= EventFlags::NOT_INTERACTIVE;
         }
+        let mut id = hit.id.unwrap_or_else(|| self.enricher.ids.next());
+        if !hit.is_trusted && hit.extras.is_some() && hit.role() == EventRole::Order {
+            // A browser and a server may both use the order number as the event id, and the order needs both copies.
+            id.0 = !id.0;
+        }
         Ok(Event {
-            id: hit.id.unwrap_or_else(|| self.enricher.ids.next()),
+            id,
             visitor: self.builder.visitor,
             visitor_previous: self.builder.visitor_previous,
             user_id: hit.user().map(Text::from),

@@ -187,3 +187,34 @@ async fn orders_and_their_settings_are_rejected_below_level_7() {
         json!([["open", 1]])
     );
 }
+
+#[tokio::test]
+async fn the_copies_of_an_order_and_of_its_refund_complete_each_other() {
+    let node = node_with_site("UTC", &[]).await;
+    assert_eq!(patch_status(&node, json!({"currency": "USD"})).await, 200);
+    let pounds =
+        |amount: u32, rate: Option<u32>| json!({"amount": amount, "currency": "GBP", "rate": rate});
+    let events = json!([
+        {"id": 1, "name": "purchase", "order_id": 1, "user_id": "guest", "revenue": pounds(30, None)},
+        {"name": "refund", "order_id": 1, "revenue": pounds(10, None)},
+        {"name": "refund", "order_id": 1, "revenue": ""},
+    ]);
+    let receipt = batch(&node, events).await;
+    assert_eq!(receipt["dropped"].as_array().unwrap().len(), 1, "{receipt}");
+    for event in [
+        json!({"id": 1, "n": "purchase", "order_id": 1, "$": pounds(24, Some(2))}),
+        json!({"n": "refund", "order_id": 1, "$": pounds(10, None)}),
+    ] {
+        assert_eq!(beacon(&node, event).await, 202);
+    }
+    // A batch is acknowledged once it and the earlier beacons are applied.
+    batch(&node, json!([{"name": "identify", "user_id": "other"}])).await;
+    assert_eq!(
+        amounts(&node, "visit:source", "net_revenue").await,
+        json!([["radio", "$40.00"]])
+    );
+    assert_eq!(
+        rows(&node, &["visit:visitor_type"], "visits").await,
+        json!([["(unknown)", 2]])
+    );
+}

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Sale, SaleOrigin};
 
-/// The maximum number of refunds of one order. Trusted refunds and others are counted separately.
+/// The maximum number of refunds of one order.
 const REFUNDS_MAX: usize = 100;
 
 /// An order and its refunds. Either may be missing.
@@ -17,7 +17,7 @@ pub(crate) struct Order {
     id: String,
     /// The copies that rank first for some part, sorted by time.
     copies: Vec<OrderEvent>,
-    /// The number of copies received. An erasure compares it with the number of replayed copies.
+    /// The number of copies and refunds received. An erasure compares it with the number that it has replayed.
     received: u64,
     /// Sorted by time.
     refunds: Vec<OrderEvent>,
@@ -75,10 +75,11 @@ impl Order {
         copies.min_by_key(|copy| !copy.is_trusted)
     }
 
-    /// Returns the copies that supply the amount, the items and the user id.
-    fn best_for_content(&self) -> [Option<&OrderEvent>; 3] {
+    /// Returns the copies that supply the amount, the rate, the items and the user id.
+    fn best_for_content(&self) -> [Option<&OrderEvent>; 4] {
         [
             self.best_with(|copy| copy.amount.is_some()),
+            self.best_with(|copy| copy.rate.is_some()),
             self.best_with(|copy| !copy.items.is_empty()),
             self.best_with(|copy| !copy.user_id.is_empty()),
         ]
@@ -96,18 +97,28 @@ impl Order {
         self.copies = best.into_iter().cloned().collect();
     }
 
-    /// Adds a refund, unless its event id is known or the order has too many.
+    /// Adds a refund, unless its event id is known or the order has too many. Once an order has a trusted refund, all
+    /// others are taken to be copies from a browser.
     pub(crate) fn add_refund(&mut self, id: &str, refund: OrderEvent) -> Verdict {
+        if refund.is_trusted {
+            self.refunds.retain(|known| known.is_trusted);
+        }
         if self.refunds.iter().any(|known| known.mark == refund.mark) {
             return Verdict::Duplicate;
         }
-        let is_alike = |known: &&OrderEvent| known.is_trusted == refund.is_trusted;
-        if self.refunds.iter().filter(is_alike).count() >= REFUNDS_MAX {
+        if self.refunds.len() >= REFUNDS_MAX {
             return Verdict::Dropped(DropReason::TooLong);
         }
         id.clone_into(&mut self.id);
-        self.refunds.push(refund);
-        self.refunds.sort_unstable();
+        self.received += 1;
+        if self
+            .refunds
+            .iter()
+            .all(|known| known.is_trusted == refund.is_trusted)
+        {
+            self.refunds.push(refund);
+            self.refunds.sort_unstable();
+        }
         Verdict::Accepted
     }
 
@@ -135,13 +146,18 @@ impl Order {
         let order = self.placed();
         let mut remaining = order.as_ref().and_then(|order| order.amount);
         let mut sales = Vec::new();
+        // A refund in another currency, or with an unknown amount, cannot be subtracted.
+        let mut is_rest_known = true;
         for refund in &self.refunds {
-            let mut amount = refunded_amount(refund, order.as_ref(), remaining);
+            let mut amount =
+                refunded_amount(refund, order.as_ref(), remaining.filter(|_| is_rest_known));
             if let Some((rest, amount)) = remaining.as_mut().zip(amount.as_mut())
                 && rest.currency == amount.currency
             {
                 amount.amount_micros = amount.amount_micros.min(rest.amount_micros).max(0);
                 rest.amount_micros -= amount.amount_micros;
+            } else {
+                is_rest_known = false;
             }
             // The order's rate applies, so that a full refund cancels the order in the reporting currency too.
             let currency = amount.map(|amount| amount.currency);
@@ -169,8 +185,10 @@ impl Order {
     /// Returns the order without its refunds, or `None` if only refunds have arrived.
     pub(crate) fn placed(&self) -> Option<Sale> {
         let time = UnixMillis(self.copies.first()?.time_ms);
-        let [priced, itemized, identified] = self.best_for_content();
+        let [priced, rated, itemized, identified] = self.best_for_content();
         let amount = priced.and_then(|copy| copy.amount);
+        let currency = |amount: Option<Revenue>| amount.map(|amount| amount.currency);
+        let rated = rated.filter(|copy| currency(copy.amount) == currency(amount));
         let item_amount = itemized.and_then(|copy| copy.amount).or(amount);
         Some(Sale {
             order_id: self.id.clone(),
@@ -182,8 +200,8 @@ impl Order {
                 .unwrap_or_default(),
             amount,
             items: itemized.map(|copy| copy.items.clone()).unwrap_or_default(),
-            item_currency: item_amount.map(|amount| amount.currency),
-            rate: priced.and_then(|copy| copy.rate.clone()),
+            item_currency: currency(item_amount),
+            rate: rated.and_then(|copy| copy.rate.clone()),
             rate_time: time,
         })
     }

@@ -1,15 +1,12 @@
 //! The linking of visitors to users.
 
-use ringtail_proto::{EventFlags, EventRole, RowReader};
+use ringtail_proto::{EventFlags, EventRole, RowReader, is_placeholder_user};
 
 use super::{error::StateError, event_fields::EventFields, site_state::SiteState};
 use crate::{
     ledger::{UserEvent, key_of},
     visit::applied_event::AppliedEvent,
 };
-
-/// The user ids that senders use for visitors who are not logged in.
-const PLACEHOLDER_IDS: [&str; 6] = ["anonymous", "guest", "none", "null", "undefined", "unknown"];
 
 impl SiteState {
     /// Links the visitor of an event to its user, and joins the visits that this connects.
@@ -18,10 +15,7 @@ impl SiteState {
         event: &EventFields<'_>,
         rows: &dyn RowReader,
     ) -> Result<(), StateError> {
-        if PLACEHOLDER_IDS
-            .iter()
-            .any(|id| event.user_id.eq_ignore_ascii_case(id.as_bytes()))
-        {
+        if is_placeholder_user(event.user_id) {
             return Ok(());
         }
         let flags = EventFlags(event.flags);

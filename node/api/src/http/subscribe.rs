@@ -4,8 +4,8 @@ use actix_web::{HttpResponse, web};
 use bytes::Bytes;
 use futures::StreamExt as _;
 use ringtail_api_model::{
-    ApiTime, CursorLine, EventLine, ItemDocument, RevenueDocument, SubscribeParameters,
-    VitalsDocument,
+    ApiTime, CursorLine, EventLine, ItemDocument, PageSpeedDocument, RevenueDocument,
+    SubscribeParameters,
 };
 use ringtail_proto::wire::v1;
 use ringtail_services::{
@@ -129,7 +129,7 @@ pub(super) fn document(event: &v1::SubscribedEvent) -> EventLine {
         items: event.items.into_iter().map(item_document).collect(),
         title: event.title,
         search_term: event.search_term,
-        vitals: event.vitals.map(|vitals| VitalsDocument {
+        vitals: event.vitals.map(|vitals| PageSpeedDocument {
             lcp: vitals.lcp.map(|ms| ms as u32),
             inp: vitals.inp.map(|ms| ms as u32),
             cls: vitals.cls,

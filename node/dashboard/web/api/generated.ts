@@ -373,7 +373,7 @@ export type EventInput = {
   user_agent?: string | null;
   user_id?: string | null;
   visitor?: string | null;
-  vitals?: VitalsInput | null;
+  vitals?: PageSpeedInput | null;
 };
 
 export type EventLine = {
@@ -420,7 +420,7 @@ export type EventLine = {
   verdict: string;
   visitor: string;
   visitor_previous?: string;
-  vitals?: VitalsDocument;
+  vitals?: PageSpeedDocument;
 };
 
 export type EventVisitDocument = {
@@ -1004,6 +1004,18 @@ export type OverviewPage = {
   sites: SiteOverview[];
 };
 
+export type PageSpeedDocument = {
+  cls?: number;
+  inp?: number;
+  lcp?: number;
+};
+
+export type PageSpeedInput = {
+  cls?: number | null;
+  inp?: number | null;
+  lcp?: number | null;
+};
+
 export type PasswordChange = {
   new_password: string;
   password?: string | null;
@@ -1039,7 +1051,7 @@ export type PlausibleEventBody = {
   url: string;
   user_id?: string | null;
   visitor?: string | null;
-  vitals?: VitalsInput | null;
+  vitals?: PageSpeedInput | null;
   w?: number | null;
 };
 
@@ -1545,18 +1557,6 @@ export type UserPatch = {
   operator?: boolean | null;
   remove_totp?: boolean;
   sign_out?: boolean;
-};
-
-export type VitalsDocument = {
-  cls?: number;
-  inp?: number;
-  lcp?: number;
-};
-
-export type VitalsInput = {
-  cls?: number | null;
-  inp?: number | null;
-  lcp?: number | null;
 };
 
 export type WebhookBodyFormat = "json" | "discord" | "teams" | "google_chat";

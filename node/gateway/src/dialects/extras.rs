@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use ringtail_proto::{CurrencyCode, EventExtras, EventItem, EventRate};
+use ringtail_proto::{CurrencyCode, EventExtras, EventItem, EventRate, EventRole};
 use serde::{
     Deserialize, Deserializer as _,
     de::{SeqAccess, Visitor},
@@ -68,6 +68,11 @@ impl JsonExtras<'_> {
                 .into_owned(),
             ..ignored.value_or_ignore(OptionalField::Vitals, vitals)
         }));
+        // An amount that a template left empty must not turn a partial refund into a full one.
+        if hit.revenue.is_none() && self.revenue.raw().is_some() && hit.role() == EventRole::Refund
+        {
+            hit.ignored_fields.add(OptionalField::Revenue);
+        }
     }
 }
 
@@ -149,7 +154,7 @@ fn read_vitals(
 ) -> Result<EventExtras, InvalidValue> {
     #[derive(Default, Deserialize)]
     #[serde(default)]
-    struct JsonVitals<'a> {
+    struct JsonSamples<'a> {
         #[serde(borrow)]
         lcp: JsonValue<'a>,
         inp: JsonValue<'a>,
@@ -158,7 +163,7 @@ fn read_vitals(
     let Some(json) = vitals.raw() else {
         return Ok(EventExtras::default());
     };
-    let JsonVitals { lcp, inp, cls } = parse_object(json)?;
+    let JsonSamples { lcp, inp, cls } = parse_object(json)?;
     let values = [lcp, inp, cls].map(|value| {
         let number = value.text().and_then(|text| parse_float(&text));
         ignored.value_or_ignore(OptionalField::Vitals, number)

@@ -1,6 +1,6 @@
 //! Decides which field identifies the visitor. The visitor step hashes that field.
 
-use ringtail_proto::{DropReason, EventFlags, EventRole};
+use ringtail_proto::{DropReason, EventFlags, EventRole, is_placeholder_user};
 
 use crate::{
     Hit, SiteRules,
@@ -54,7 +54,10 @@ fn source(hit: &Hit<'_>, site: &SiteRules) -> VisitorSource {
         VisitorSource::ClientId
     } else if !hit.is_trusted || has_visitor_address {
         VisitorSource::Address
-    } else if hit.user().is_some() {
+    } else if hit
+        .user()
+        .is_some_and(|id| !is_placeholder_user(id.as_bytes()))
+    {
         VisitorSource::UserId
     } else if matches!(hit.role(), EventRole::Order | EventRole::Refund) {
         VisitorSource::OrderId

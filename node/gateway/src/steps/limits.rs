@@ -27,7 +27,7 @@ const EARLIEST: UnixMillis = UnixMillis(788_918_400_000);
 /// The maximum time that an event may lie in the future. Clocks are off by hours or time zones, not by days.
 const AHEAD_MS_MAX: i64 = 24 * 3_600_000;
 
-/// The strings that JavaScript makes of missing values. As order ids, they would merge different orders into one.
+/// The strings to which JavaScript converts missing values. As order ids, they would merge different orders into one.
 const PLACEHOLDER_IDS: [&str; 5] = ["", "undefined", "null", "NaN", "[object Object]"];
 const UPGRADE_PENDING: &str =
     "cannot be counted until all nodes are upgraded; send the event again then";

@@ -38,6 +38,7 @@ test("an ignored browser gets no cookie", async () => {
 for (const [user, call, isNew] of [
   [null, ["identify", null], false],
   [null, ["identify", "ann"], false],
+  ["guest", ["identify", "ann"], false],
   [7, ["identify", "7"], false],
   ["ann", ["identify", "bob"], true],
   ["ann", ["identify", null], true],

@@ -22,6 +22,9 @@ for (const [name, messages, ...expected] of [
   ["a currency is never guessed", [purchase({ currency: null })], "purchase T - - 1"],
   ["a full refund needs no amount", [command("event", "refund", { transaction_id: "T" })], "refund T - - -"],
   ["a partial refund never becomes a full one", [command("event", "refund", { transaction_id: "T", value: 1 })]],
+  ["a refund needs its order", [command("event", "refund", { transaction_id: "", value: 1, currency: "USD" })]],
+  ["an empty value is not a full refund", [command("event", "refund", { transaction_id: "T", value: "" })]],
+  ["refunded items need no price", [command("event", "refund", { transaction_id: "T", items: [{ item_id: "a" }] })], "refund T - - 1"],
   ["items are limited to 200", [purchase({ items: [null, ...Array(201).fill(wok)] })], "purchase T 24 USD 200"],
   ["other messages are ignored", [null, 7, "text", () => {}, { event: "gtm.js" }, command("set"), command("event", "login")]],
 ]) {

@@ -9,6 +9,9 @@ import { decorateNavigation } from "./cookie/navigation";
 import { deleteIdentity, type Identity, readIdentity, writeIdentity } from "./cookie/store";
 import { parseUrl, splitList } from "./support/page";
 
+/** The user ids of visitors who are not logged in. The node has the same list. */
+const placeholderUser = /^(\[object Object\]|anonymous|false|guest|none|null|undefined|unknown)$/i;
+
 export default function addVisitorIds(...[hooks, settings, api]: ModuleContext): void {
   const { send, reset } = hooks;
   const isLinked = matchDomains(settings.cookie ? splitList(`${settings.cookie},${settings.domain || ""}`) : []);
@@ -56,7 +59,7 @@ export default function addVisitorIds(...[hooks, settings, api]: ModuleContext):
 /** Returns the known identity, or a new one if there is none or it belongs to another user. */
 function identityOf(userId: Beacon["user_id"], known?: Identity): Identity {
   const visitor = known?.visitor || uuid();
-  if (!userId) return known || { visitor, user: "" };
+  if (!userId || placeholderUser.test(String(userId))) return known || { visitor, user: "" };
   const user = checksum(visitor + userId);
   return known?.user && known.user !== user ? identityOf(userId) : { visitor, user };
 }

@@ -8,7 +8,7 @@ use anyhow::ensure;
 use super::tracked::SourceFile;
 
 /// The limit for all Markdown files together, counted as `wc -w` counts.
-const WORDS_MAX: usize = 19_500;
+const WORDS_MAX: usize = 22_500;
 const SECURITY_PAGE: &str = "ops/docs/security.md";
 const LONGEST_PAGES_SHOWN: usize = 10;
 

@@ -47,7 +47,17 @@ export function toOptions(name: string, parameters: ShopParameters, defaultCurre
   options.order_id = present(parameters.transaction_id);
   const amount = present(parameters.value) ?? totalOf(items);
   const currency = parameters.currency || items[0]?.currency || defaultCurrency;
-  if (amount == null && !items[0]) return options;
+  if (name === "refund") {
+    // Without its order, a refund would count as revenue. With an empty value, it could count as a full refund.
+    if (options.order_id == null || (parameters.value === "" && !items[0])) {
+      console.warn("Ringtail ignored a refund, because its transaction_id or value is empty");
+      return undefined;
+    }
+    // A reloaded page pushes the same refund again.
+    options.id = JSON.stringify([options.order_id, amount, options.items]);
+  }
+  // The node takes the prices of refunded items from their order.
+  if (amount == null && (!items[0] || name === "refund")) return options;
   if (amount != null && currency) return { ...options, revenue: { amount, currency } };
   console.warn(`Ringtail cannot count the amount of ${name}, because it lacks a value or a currency`);
   // Without its amount, a partial refund would count as a full one.
