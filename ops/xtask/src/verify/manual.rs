@@ -93,7 +93,7 @@ mod tests {
         sources.push(SourceFile::new("ops/docs/sql.md", "more"));
         let error = check_length(&sources).unwrap_err().to_string();
         assert!(
-            error.contains("have 19501 words") && error.contains("19500 README.md"),
+            error.contains("have 22501 words") && error.contains("22500 README.md"),
             "{error}"
         );
     }
