@@ -75,17 +75,19 @@ async fn anomalies_are_found_and_explained_for_any_metric_and_segment() {
         values(&report["results"], "/metrics/0")
     );
 
-    cli(
+    let segment = cli(
         &node,
         &[
             "segment",
             "add",
+            "--json",
             "Ducks",
             "--filter",
             "visit:source is DuckDuckGo",
         ],
     );
-    let ducks = forecast_with(json!({"filters": [["is", "segment", [1]]]})).await;
+    let segment: Value = serde_json::from_str(&segment).unwrap();
+    let ducks = forecast_with(json!({"filters": [["is", "segment", [segment["id"]]]]})).await;
     assert_eq!(
         (times(&ducks["past"]).len(), times(&ducks["odd"]).len()),
         (14, 0),
