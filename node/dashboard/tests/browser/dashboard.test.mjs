@@ -43,10 +43,10 @@ describe("the dashboard", () => {
     await page.getByRole("button", { name: "Account menu" }).waitFor();
 
     await page.goto(address(`/${domain}`));
-    await page.getByRole("heading", { name: domain }).waitFor();
+    await page.getByRole("heading", { name: domain }).first().waitFor();
     assert.equal(new URL(page.url()).hash, "");
     await page.reload();
-    await page.getByRole("heading", { name: domain }).waitFor();
+    await page.getByRole("heading", { name: domain }).first().waitFor();
     await close();
   });
 
@@ -439,7 +439,7 @@ describe("the dashboard", () => {
     ]) {
       const { page, idle, close } = await chromium.merchant();
       await page.goto(`${node.url}/${domain}#token=${token}`);
-      await page.getByRole("heading", { name: domain }).waitFor();
+      await page.getByRole("heading", { name: domain }).first().waitFor();
       await idle();
       const notices = await page.getByRole("status").allInnerTexts();
       assert.deepEqual(

@@ -41,7 +41,7 @@ describe("a ring of three", () => {
       );
       assert.deepEqual(statuses, [403, 403], scope);
       await page.getByRole("link", { name: "Show my sites" }).click();
-      await page.getByRole("heading", { name: domain }).waitFor();
+      await page.getByRole("heading", { name: domain }).first().waitFor();
       await close();
     }
   });

@@ -6,7 +6,7 @@ import { domain } from "./support/sample.mjs";
 import { chromium, emptyDomain, node } from "./support/shared.mjs";
 
 describe("signing in", () => {
-  const heading = (page, name = domain) => page.getByRole("heading", { name }).waitFor();
+  const heading = (page, name = domain) => page.getByRole("heading", { name }).first().waitFor();
 
   test("a sign-in link opens its site, and the session lasts until the user signs out", async () => {
     const { url } = await node.cli("dashboard", "--site", domain);
