@@ -209,13 +209,18 @@ mod tests {
         let first = 1_795_305_600_000;
         for hour in 0..24 {
             for row in rows(first + hour * HOUR_MS, 3).into_iter().skip(2) {
-                assert_eq!(day(row), UtcDay(20_779), "{row:?}");
+                let expected = match row {
+                    SiteRow::Order(_) | SiteRow::Person(_) => UtcDay(1),
+                    _ => UtcDay(20_779),
+                };
+                assert_eq!(day(row), expected, "{row:?}");
             }
         }
         assert_eq!(day(SiteRow::Rows(HourStart(first - 1))), UtcDay(20_778));
         assert_eq!(UtcDay(20_779).start(), HourStart(first));
         assert_eq!(UtcDay(20_779).column(), CqlDate(20_779 + (1 << 31)));
         assert_eq!(day(SiteRow::Hot(1)), UtcDay::NONE);
+        assert_eq!(day(SiteRow::Order(u64::MAX)), UtcDay(64));
     }
 
     #[test]
