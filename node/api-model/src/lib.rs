@@ -8,6 +8,7 @@
 
 mod accounts;
 mod alerts;
+mod analyses;
 mod archive;
 mod collect;
 mod common;
@@ -35,9 +36,10 @@ mod status;
 mod teams;
 
 pub use self::{
-    accounts::*, alerts::*, archive::*, collect::*, common::*, erasures::*, events::*, forecast::*,
-    imported_totals::*, imports::*, keys::*, overview::*, policy::*, quotas::*, rates::*,
-    records::*, reports::*, reprocess::*, ring::*, routes::*, sites::*, status::*, teams::*,
+    accounts::*, alerts::*, analyses::*, archive::*, collect::*, common::*, erasures::*, events::*,
+    forecast::*, imported_totals::*, imports::*, keys::*, overview::*, policy::*, quotas::*,
+    rates::*, records::*, reports::*, reprocess::*, ring::*, routes::*, sites::*, status::*,
+    teams::*,
 };
 
 /// The OpenAPI document of the HTTP API.
