@@ -48,7 +48,7 @@ pub use rules::{
 pub use scan::{
     Field, Filter, HistoryField, ItemField, Matcher, Measure, People, PeopleSource, ReadHours,
     Scan, ScanError, ScanLimits, ScanQuery, ScanResult, ScanRow, Shard, SiteVisits, StoredHoursKey,
-    UserCount, VisitBlock, VitalSamples,
+    UserCount, VisitBlock, VitalSamples, analysis::*,
 };
 pub use settings::AppliedSettings;
 pub use state::{

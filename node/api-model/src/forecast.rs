@@ -161,14 +161,14 @@ pub struct AnomalyDocument {
     pub upper: f64,
     /// The anomaly as a sentence.
     pub reason: String,
-    /// Up to five explanations, best first, if `explain` selects this bucket. Empty if the difference is spread
+    /// Up to four explanations, best first, if `explain` selects this bucket. Empty if the difference is spread
     /// evenly.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(nullable = false))]
     pub rows: Option<Vec<AnomalyCauseDocument>>,
 }
 
-/// A source, page, country, device or browser that explains part of an anomaly.
+/// A segment that explains part of an anomaly.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct AnomalyCauseDocument {
@@ -176,10 +176,13 @@ pub struct AnomalyCauseDocument {
     pub dimension: String,
     /// The value of the dimension.
     pub name: String,
+    /// The segment as filters. It can be narrower than `name`, such as one channel of a source.
+    #[serde(default)]
+    pub filters: Vec<Value>,
     /// The metric for this row.
     pub value: f64,
     /// The metric in comparable earlier buckets.
     pub usual: Option<f64>,
-    /// The row's share of the difference. Rows of different dimensions overlap.
+    /// The row's share of the difference.
     pub share: f64,
 }

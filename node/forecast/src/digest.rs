@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use crate::{
     Email, EmailBlock, EmailFigure, EmailLine, ForecastError, Forecaster, Notification,
     ReportSource,
+    explain::change_blocks,
     forecaster::{ForecastQuery, with_timeout},
     format,
     grid::Grid,
@@ -84,6 +85,12 @@ impl Notification for MailedReport {
             EmailBlock::Text(format!("{summary}.")),
             EmailBlock::Figures(figures),
         ];
+        match with_timeout(change_blocks(source, &self.filters, period)).await {
+            Ok(change_blocks) => blocks.extend(change_blocks),
+            Err(error) => {
+                tracing::warn!(site = %source.site.id, %error, "cannot explain the change; sending the report without it")
+            }
+        }
         // The forecast reads months of history, so it can fail even if the period itself is small.
         match with_timeout(digest.forecast_blocks(forecaster)).await {
             Ok(forecast_blocks) => blocks.extend(forecast_blocks),

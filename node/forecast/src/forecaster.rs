@@ -378,15 +378,12 @@ impl FittedQuery {
             bucket,
             comparable: self.comparable(source, fit, index, length),
             length,
-            values: (anomaly.value, anomaly.band.expected),
         };
         let rows = causes(source, measure, &comparison).await?;
-        anomaly.reason = format!(
-            "{} {}",
-            anomaly.reason,
-            format::cause(measure, rows.first())
-        );
-        anomaly.rows = Some(rows);
+        if let Some(rows) = &rows {
+            anomaly.reason = format!("{} {}", anomaly.reason, format::causes(measure, rows));
+        }
+        anomaly.rows = Some(rows.unwrap_or_default());
         Ok(())
     }
 }

@@ -125,8 +125,10 @@ pub(crate) fn dimension(name: &str) -> &'static str {
         "visit:source" => "Source",
         "visit:entry_page" => "Entry page",
         "visit:country" => "Country",
-        "visit:device" => "Device",
-        "visit:browser" => "Browser",
+        "visit:channel" => "Channel",
+        "visit:utm_campaign" => "Campaign",
+        "visit:device" | "visit:os" => "Device",
+        "visit:browser" | "visit:browser_version" => "Browser",
         _ => "Page",
     }
 }
@@ -140,20 +142,27 @@ pub(crate) fn versus_usual(measure: &Measure, cause: &AnomalyCause) -> String {
     }
 }
 
-/// Describes the best explanation, or states that there is none. Webhooks rely on the quotation marks to find the text
-/// that a visitor chose.
-pub(crate) fn cause(measure: &Measure, best: Option<&AnomalyCause>) -> String {
-    let Some(cause) = best else {
+/// Describes each cause, or states that there is none.
+pub(crate) fn causes(measure: &Measure, causes: &[AnomalyCause]) -> String {
+    if causes.is_empty() {
         return "No single source, page, country, device or browser explains the difference."
             .to_owned();
-    };
-    format!(
-        "{} “{}” explains {:.0}% of the difference: {}.",
-        dimension(&cause.dimension),
-        cause.display_name(),
-        cause.share * 100.0,
-        versus_usual(measure, cause),
-    )
+    }
+    let sentences = causes.iter().map(|cause| {
+        format!(
+            "{} {} explains {:.0}% of the difference: {}.",
+            dimension(&cause.dimension),
+            quoted(cause.display_name()),
+            cause.share * 100.0,
+            versus_usual(measure, cause),
+        )
+    });
+    Vec::from_iter(sentences).join(" ")
+}
+
+/// Encloses text that a visitor chose in quotation marks that it cannot contain. Webhooks rely on them to find that text.
+pub(crate) fn quoted(text: &str) -> String {
+    format!("“{}”", text.replace(['“', '”'], "\""))
 }
 
 pub(crate) fn unavailable_reason(reason: UnavailableReason, grid: Grid) -> String {

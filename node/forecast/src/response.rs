@@ -66,13 +66,16 @@ pub(crate) struct Anomaly {
 pub(crate) struct AnomalyCause {
     pub(crate) dimension: String,
     pub(crate) name: String,
-    /// The name for people, if `name` is a code.
+    /// The name for people.
     #[serde(skip)]
     pub(crate) label: Option<String>,
+    /// The segment, which can be narrower than `name`.
+    #[serde(default)]
+    pub(crate) filters: Vec<serde_json::Value>,
     pub(crate) value: f64,
     /// The value in comparable earlier buckets, or `None` for the mean of a new row.
     pub(crate) usual: Option<f64>,
-    /// The share of the total difference. Rows of different dimensions overlap.
+    /// The share of the total difference.
     pub(crate) share: f64,
 }
 

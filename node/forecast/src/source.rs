@@ -8,6 +8,7 @@ use jiff::{
     civil::{Date, DateTime},
     tz::TimeZone,
 };
+use ringtail_api_model::ChangesResult;
 use ringtail_metadata::Site;
 use ringtail_proto::{ErrorKind, UnixMillis};
 use serde::Deserialize;
@@ -21,6 +22,9 @@ pub trait ReportProvider: Send + Sync + 'static {
     /// Runs the body of a `POST /api/v2/query` request and returns the JSON response. The caller has already authorized
     /// access to the site.
     async fn report(&self, site: &Site, query: Vec<u8>) -> Result<Vec<u8>, ForecastError>;
+
+    /// Like [`Self::report`], for `POST /api/v2/changes`.
+    async fn changes(&self, site: &Site, request: Vec<u8>) -> Result<Vec<u8>, ForecastError>;
 
     /// Returns the wall-clock time.
     fn now(&self) -> UnixMillis;
@@ -98,16 +102,29 @@ impl ReportSource {
     }
 
     /// Adds the site to a query and runs it.
-    pub(crate) async fn run_query(
+    pub(crate) async fn run_query(&self, query: Value) -> Result<ReportResponse, ForecastError> {
+        let report = self.reports.report(&self.site, self.body(query)).await?;
+        serde_json::from_slice(&report).map_err(ForecastError::internal)
+    }
+
+    /// Explains a difference. Returns `None` if the visits have expired, are too many, or are only on older nodes.
+    pub(crate) async fn explain_change(
         &self,
-        mut query: Value,
-    ) -> Result<ReportResponse, ForecastError> {
-        if let Some(fields) = query.as_object_mut() {
+        request: Value,
+    ) -> Result<Option<ChangesResult>, ForecastError> {
+        match self.reports.changes(&self.site, self.body(request)).await {
+            Err(error) if matches!(error.kind, ErrorKind::InvalidRequest | ErrorKind::Conflict) => {
+                Ok(None)
+            }
+            response => serde_json::from_slice(&response?).map_err(ForecastError::internal),
+        }
+    }
+
+    fn body(&self, mut request: Value) -> Vec<u8> {
+        if let Some(fields) = request.as_object_mut() {
             fields.insert("site_id".to_owned(), json!(self.site.domain.to_string()));
         }
-        let body = query.to_string().into_bytes();
-        let report = self.reports.report(&self.site, body).await?;
-        serde_json::from_slice(&report).map_err(ForecastError::internal)
+        request.to_string().into_bytes()
     }
 }
 

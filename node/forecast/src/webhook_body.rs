@@ -111,16 +111,16 @@ fn adaptive_card(text: &str, link: Option<&str>) -> Value {
     })
 }
 
-/// Makes the part of a reason that a visitor chose inert, and encloses it in `delimiter`.
+/// Makes the parts of a reason that a visitor chose inert, and encloses each in `delimiter`.
 ///
-/// [`format::cause`](crate::format::cause) writes that part, between the first and the last quotation mark. A code span
+/// [`format::quoted`](crate::format::quoted) writes those parts between quotation marks. A code span
 /// alone is not enough, because some services link bare host names even there. All characters that can form a mention,
 /// a link or the end of the span are therefore replaced by similar ones.
 fn neutralize_quote(reason: &str, delimiter: &str) -> String {
     let Some((before, rest)) = reason.split_once('“') else {
         return reason.to_owned();
     };
-    let (quote, after) = rest.rsplit_once('”').unwrap_or((rest, ""));
+    let (quote, after) = rest.split_once('”').unwrap_or((rest, ""));
     let replace = |character| match character {
         '`' => '\'',
         '\\' => '∖',
@@ -137,6 +137,7 @@ fn neutralize_quote(reason: &str, delimiter: &str) -> String {
         other => other,
     };
     let quote: String = one_line(quote).chars().map(replace).collect();
+    let after = neutralize_quote(after, delimiter);
     format!("{before}“{delimiter}{quote}{delimiter}”{after}")
 }
 
@@ -147,6 +148,14 @@ mod tests {
     use ringtail_proto::UnixMillis;
 
     use super::*;
+
+    #[test]
+    fn every_quoted_part_is_neutralized() {
+        assert_eq!(
+            neutralize_quote("“@a” fell. “<b>” rose.", "`"),
+            "“`＠a`” fell. “`‹b›`” rose."
+        );
+    }
 
     fn render(format: WebhookFormat, source: &str) -> Value {
         let record: Alert = serde_json::from_value(json!({"name": "More", "on": "spike"})).unwrap();
@@ -159,7 +168,7 @@ mod tests {
         let notice = Notice {
             id: "1".to_owned(),
             at: Timestamp::UNIX_EPOCH,
-            reason: format!("Source “{source}” explains it"),
+            reason: format!("Source {} explains it", crate::format::quoted(source)),
             content: json!({"is_firing": true, "internal": {}}),
             deliveries: Vec::new(),
         };

@@ -39,6 +39,13 @@ impl Traffic {
 
 #[async_trait]
 impl ReportProvider for Traffic {
+    async fn changes(&self, _: &Site, _: Vec<u8>) -> Result<Vec<u8>, ForecastError> {
+        Err(ForecastError::new(
+            ringtail_proto::ErrorKind::InvalidRequest,
+            "this traffic has only totals".to_owned(),
+        ))
+    }
+
     async fn report(&self, _: &Site, query: Vec<u8>) -> Result<Vec<u8>, ForecastError> {
         let query: Value = serde_json::from_slice(&query).unwrap();
         let (width, format) = match query["dimensions"][0].as_str() {

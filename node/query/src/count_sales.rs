@@ -9,7 +9,7 @@ use std::{
     sync::Arc,
 };
 
-use ringtail_analytics::{Field, Filter, HOUR_MS, Matcher, Sale};
+use ringtail_analytics::{Field, Filter, HOUR_MS, Sale};
 use ringtail_proto::{EventItem, UnixMillis};
 
 use crate::{
@@ -227,13 +227,12 @@ impl SalesCounter<'_> {
         mut fields: Vec<Field>,
         overflow_events: &mut u64,
     ) -> Result<Attribution, QueryError> {
-        let ranges = self.origin_ranges()?;
+        let ranges = self.origin_ranges(|_| {})?;
         let loaded = self
             .visits
             .load(self.plan, &ranges)?
             .ok_or(QueryError::TooManyEvents)?;
-        let is_order = Filter::Value(Field::OrderMark, Matcher::new(|_| true));
-        let filter = Filter::All(vec![is_order, filter]);
+        let filter = Filter::All(vec![Filter::orders(), filter]);
         fields.push(Field::OrderMark);
         let mut attribution = Attribution::new();
         for (visits, range) in loaded.iter().zip(ranges) {
@@ -260,14 +259,19 @@ impl SalesCounter<'_> {
         Ok(attribution)
     }
 
-    /// Returns ranges that contain the events of the span's orders, including earlier orders that it refunds.
-    fn origin_ranges(&self) -> Result<Vec<Range<UnixMillis>>, QueryError> {
+    /// Returns ranges that contain the events of the span's orders, including earlier orders that it refunds. Also calls
+    /// `each` for every sale.
+    pub(crate) fn origin_ranges(
+        &self,
+        mut each: impl FnMut(&Sale),
+    ) -> Result<Vec<Range<UnixMillis>>, QueryError> {
         let (span, zone) = (
             self.span.range.start..self.span.range.end,
             self.visits.source.zone(),
         );
         let (mut needs_span, mut hours) = (false, BTreeSet::new());
         self.for_each_sale(&mut |_, sale| {
+            each(sale);
             match sale.origin {
                 Some(origin) if span.contains(&origin.time) => needs_span = true,
                 origin => hours.extend(origin.map(|origin| zone.hour_of(origin.time))),

@@ -115,43 +115,17 @@ impl VisitCounter<'_> {
         plan: &QueryPlan,
         ranges: &[Range<UnixMillis>],
     ) -> Result<Option<Vec<SiteVisits>>, QueryError> {
-        let reader = SiteBlocks {
-            site: self.site,
-            cache: self.blocks,
+        let Some(mut loaded) = self.load_visits(ranges)? else {
+            return Ok(None);
         };
-        let limits = self.lane.limits;
-        let (mut loaded, mut bytes_left) = (Vec::new(), limits.visits_bytes_max);
-        for range in ranges {
-            let Some(visits) =
-                self.source
-                    .visits((range.start, range.end), self.rows, &reader, bytes_left)?
-            else {
-                return Ok(None);
-            };
-            bytes_left = bytes_left.saturating_sub(visits.memory_bytes());
-            loaded.push(visits);
-        }
         let events: usize = loaded.iter().map(SiteVisits::events).sum();
-        if events.saturating_mul(plan.filters.conditions) > limits.tests_max {
+        if events.saturating_mul(plan.filters.conditions) > self.lane.limits.tests_max {
             return Ok(None);
         }
         if plan.needs_people() {
-            let source = PeopleSource {
-                view: self.source.view(),
-                rows: self.rows,
-                hours: &reader,
-                bytes_max: limits.visits_bytes_max,
-                events_max: limits.tests_max,
-                is_cancelled: &|| self.poll(),
-            };
-            let with_history = if plan.needs_history() {
-                loaded.as_slice()
-            } else {
-                &[]
-            };
-            let people =
-                People::load(&source, with_history).map_err(|error| self.scan_error(error))?;
-            let Some(people) = people.map(Arc::new) else {
+            let Some(people) =
+                self.load_people(if plan.needs_history() { &loaded } else { &[] })?
+            else {
                 return Ok(None);
             };
             for visits in &mut loaded {
@@ -159,6 +133,52 @@ impl VisitCounter<'_> {
             }
         }
         Ok(Some(loaded))
+    }
+
+    pub(crate) const fn site_blocks(&self) -> SiteBlocks<'_> {
+        SiteBlocks {
+            site: self.site,
+            cache: self.blocks,
+        }
+    }
+
+    /// Loads the visits of each range. Returns `None` if they exceed the lane's memory limit.
+    pub(crate) fn load_visits(
+        &self,
+        ranges: &[Range<UnixMillis>],
+    ) -> Result<Option<Vec<SiteVisits>>, QueryError> {
+        let (mut loaded, mut bytes_left) = (Vec::new(), self.lane.limits.visits_bytes_max);
+        for range in ranges {
+            let Some(visits) = self.source.visits(
+                (range.start, range.end),
+                self.rows,
+                &self.site_blocks(),
+                bytes_left,
+            )?
+            else {
+                return Ok(None);
+            };
+            bytes_left = bytes_left.saturating_sub(visits.memory_bytes());
+            loaded.push(visits);
+        }
+        Ok(Some(loaded))
+    }
+
+    /// Loads the site's users and the histories of some visits. Returns `None` if that exceeds the lane's limits.
+    pub(crate) fn load_people(
+        &self,
+        with_history: &[SiteVisits],
+    ) -> Result<Option<Arc<People>>, QueryError> {
+        let source = PeopleSource {
+            view: self.source.view(),
+            rows: self.rows,
+            hours: &self.site_blocks(),
+            bytes_max: self.lane.limits.visits_bytes_max,
+            events_max: self.lane.limits.tests_max,
+            is_cancelled: &|| self.poll(),
+        };
+        let people = People::load(&source, with_history).map_err(|error| self.scan_error(error))?;
+        Ok(people.map(Arc::new))
     }
 
     pub(crate) fn scan(
@@ -189,9 +209,14 @@ impl VisitCounter<'_> {
         merged.map_err(|error| self.scan_error(error))
     }
 
-    fn scan_error(&self, error: ScanError) -> QueryError {
+    pub(crate) fn scan_error(&self, error: ScanError) -> QueryError {
         match error {
             ScanError::TooManyRows => QueryError::TooManyRows(self.lane.limits.rows_max),
+            ScanError::TooManyEvents => QueryError::TooManyEvents,
+            ScanError::OnlyTotals => QueryError::Invalid(
+                "some events of the period were stored only as totals; query a later period, or wait for the backfill from the \
+                 archive (`ringtail status` shows its progress)".to_owned(),
+            ),
             ScanError::Cancelled => QueryError::TimedOut,
             ScanError::Rows(error) => error.into(),
         }
@@ -208,7 +233,7 @@ struct SpanScan<'a> {
 
 /// Returns true for goals, properties and revenue, which select the visitors who converted rather than those who could
 /// have.
-const fn is_conversion_field(field: &Field) -> bool {
+pub(crate) const fn is_conversion_field(field: &Field) -> bool {
     matches!(
         field,
         Field::Goal | Field::Property(_) | Field::Revenue | Field::Currency

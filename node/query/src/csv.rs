@@ -43,6 +43,30 @@ pub fn to_csv(response: &Value) -> String {
     table(std::iter::once(header).chain(rows))
 }
 
+/// Converts rows of named cells to CSV. There is a column for each name that occurs, and for money one per currency.
+/// Text is escaped as in [`to_csv`].
+#[must_use]
+pub fn named_cells_to_csv(rows: Vec<Vec<(String, Value)>>) -> String {
+    let mut seen = BTreeSet::new();
+    let names = rows.iter().flatten().map(|(name, _)| name);
+    let names: Vec<String> = names.filter(|name| seen.insert(*name)).cloned().collect();
+    let rows: Vec<Value> = rows.into_iter().map(Value::from_iter).collect();
+    let columns = names
+        .iter()
+        .flat_map(|name| Column::for_metric(format!("/{name}"), name, &rows));
+    let columns: Vec<Column> = columns.collect();
+    let header = columns.iter().map(|column| column.name.clone()).collect();
+    let cell = |column: &Column, row: &Value| match row.pointer(&column.path) {
+        Some(Value::String(text)) => escape_formula(text),
+        Some(Value::Bool(flag)) => flag.to_string(),
+        _ => column.value(row),
+    };
+    let rows = rows
+        .iter()
+        .map(|row| columns.iter().map(|column| cell(column, row)).collect());
+    table(std::iter::once(header).chain(rows))
+}
+
 /// Formats rows of cells as CSV (RFC 4180).
 pub fn table(rows: impl Iterator<Item = Vec<String>>) -> String {
     let mut writer = csv::WriterBuilder::new()

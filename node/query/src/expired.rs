@@ -2,7 +2,7 @@
 //! dimension for each day remain of them.
 
 use ringtail_analytics::{ExpiryBounds, Zone};
-use ringtail_proto::{HourStart, SiteRow, UnixMillis};
+use ringtail_proto::{HourStart, RowReader, SiteRow, UnixMillis};
 
 use crate::{
     cells::{CellReader, day_end},
@@ -41,6 +41,25 @@ pub(crate) fn round_end(
     TimeRange { end, ..range }
 }
 
+/// Returns whether a range includes expired hours that had events.
+pub(crate) fn has_expired_data(
+    range: &TimeRange,
+    source: &dyn SiteSource,
+    rows: &dyn RowReader,
+) -> Result<bool, QueryError> {
+    let (first, end) = (
+        source.zone().hour_of(range.start),
+        range.end.0.min(source.expired_before().0),
+    );
+    Ok(first.0 < end
+        && rows
+            .first(
+                SiteRow::HourRollup(first),
+                SiteRow::HourRollup(HourStart(end - 1)),
+            )?
+            .is_some())
+}
+
 impl SpanResult {
     /// Counts a span from totals if it includes expired hours with data, and returns `None` otherwise. Fails if the
     /// totals cannot answer the query.
@@ -50,17 +69,7 @@ impl SpanResult {
         cells: &CellReader<'_>,
     ) -> Result<Option<Self>, QueryError> {
         let (zone, expired_before) = (cells.source.zone(), cells.source.expired_before());
-        let first = zone.hour_of(span.range.start);
-        let end = span.range.end.0.min(expired_before.0);
-        if first.0 >= end {
-            return Ok(None);
-        }
-        let last = SiteRow::HourRollup(HourStart(end - 1));
-        if cells
-            .rows
-            .first(SiteRow::HourRollup(first), last)?
-            .is_none()
-        {
+        if !has_expired_data(&span.range, cells.source, cells.rows)? {
             return Ok(None);
         }
         if plan.has_sales() {

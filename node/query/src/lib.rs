@@ -5,6 +5,7 @@
 //! depend on HTTP, gRPC, keys, clocks, actors or stores: the caller passes in a site's state ([`SiteSource`]), a reader
 //! for its rows, and the current time.
 
+mod analysis;
 mod buckets;
 mod cache;
 mod calendar;
@@ -47,9 +48,10 @@ mod source;
 mod stats_v1;
 mod unicode;
 
+pub use analysis::{check_funnel, parse_analysis, resolve_analysis_segments};
 pub use consistency_token::{ConsistencyToken, ReadPosition};
 pub use countries::countries;
-pub use csv::{escape_formula, table as csv_table, to_csv};
+pub use csv::{escape_formula, named_cells_to_csv, table as csv_table, to_csv};
 pub use dimension::dimension_name;
 pub use error::QueryError;
 pub use imported::day_number;

@@ -78,14 +78,15 @@ impl ValuePattern {
             }));
         }
         let matcher = TextMatcher::new(self, &self.normalized_values(dimension))?;
+        let has_aliases = is_exact && !dimension.field.is_event_field();
         let dimension = dimension.clone();
         Ok(Arc::new(move |value: &str| {
             // The label of a missing value can be selected, but it is not text to search.
             if !is_exact && value.is_empty() && dimension.is_empty_value_missing() {
                 return false;
             }
-            matcher.matches(&dimension.label(value))
-                || is_exact && dimension.aliases(value).any(|name| matcher.matches(name))
+            matcher.matches(dimension.label_text(value))
+                || has_aliases && dimension.aliases(value).any(|name| matcher.matches(name))
         }))
     }
 
@@ -183,8 +184,8 @@ fn normalize_pattern(pattern: &str) -> String {
 
 /// A compiled test on a text.
 enum TextMatcher {
-    /// The text equals one of these values.
-    Is(HashSet<String>, Case),
+    /// The text equals one of these values, which are sorted by length and then by content.
+    Is(Vec<String>, Case),
     /// The text contains one of these values.
     Contains(Vec<String>, Case),
     Matches(RegexSet, Case),
@@ -195,7 +196,11 @@ impl TextMatcher {
         let case = pattern.case;
         let values_in_case = || values.iter().map(|value| case.apply(value).into_owned());
         Ok(match pattern.comparison {
-            Comparison::Is => Self::Is(values_in_case().collect(), case),
+            Comparison::Is => {
+                let mut texts: Vec<_> = values_in_case().collect();
+                texts.sort_unstable_by(|one, other| (one.len(), one).cmp(&(other.len(), other)));
+                Self::Is(texts, case)
+            }
             Comparison::Contains => Self::Contains(values_in_case().collect(), case),
             Comparison::Matches => {
                 let patterns = RegexSetBuilder::new(values)
@@ -213,7 +218,12 @@ impl TextMatcher {
 
     fn matches(&self, text: &str) -> bool {
         match self {
-            Self::Is(texts, case) => texts.contains(&*case.apply(text)),
+            Self::Is(texts, case) => {
+                let text = case.apply(text);
+                texts
+                    .binary_search_by_key(&(text.len(), &*text), |known| (known.len(), known))
+                    .is_ok()
+            }
             Self::Contains(texts, case) => {
                 let text = case.apply(text);
                 texts

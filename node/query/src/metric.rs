@@ -206,6 +206,15 @@ impl Metric {
         metrics.find(|metric| metric.name() == name)
     }
 
+    pub(crate) const fn is_money(self) -> bool {
+        match self {
+            Self::Sales(metric) => {
+                !matches!(metric, SalesMetric::Orders | SalesMetric::ItemQuantity)
+            }
+            _ => matches!(self, Self::TotalRevenue | Self::AverageRevenue),
+        }
+    }
+
     pub(crate) const fn is_sales_metric(self) -> bool {
         matches!(self, Self::Sales(_))
     }

@@ -1,5 +1,6 @@
 //! Formatting of money in responses.
 
+use ringtail_api_model::MoneyCell;
 use ringtail_proto::CurrencyCode;
 use serde::Serialize;
 
@@ -13,7 +14,7 @@ pub(crate) struct MoneyValue {
     /// `$1.2K`
     short: String,
     /// `$1,234.50`
-    long: String,
+    pub(crate) long: String,
     /// The number of events with an amount in this currency.
     #[serde(skip)]
     pub(crate) sales: u64,
@@ -40,6 +41,17 @@ impl MoneyValue {
     /// Sets the number of events that the amount comes from.
     pub(crate) fn with_sales(self, sales: u64) -> Self {
         Self { sales, ..self }
+    }
+}
+
+impl From<MoneyValue> for MoneyCell {
+    fn from(money: MoneyValue) -> Self {
+        Self {
+            value: money.value,
+            currency: money.currency,
+            short: money.short,
+            long: money.long,
+        }
     }
 }
 
@@ -83,7 +95,7 @@ fn format_short(currency: CurrencyCode, minor: i128, decimals: u32) -> String {
     format!("{sign}{symbol}{}.{}{suffix}", tenths / 10, tenths % 10)
 }
 
-fn group_thousands(digits: String) -> String {
+pub(crate) fn group_thousands(digits: String) -> String {
     let mut grouped = String::with_capacity(digits.len() * 4 / 3);
     for (position, digit) in digits.chars().enumerate() {
         if position > 0 && (digits.len() - position).is_multiple_of(3) {

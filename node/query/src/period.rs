@@ -207,6 +207,11 @@ impl Period {
 }
 
 impl TimeRange {
+    /// Returns the range in Unix milliseconds.
+    pub(crate) const fn millis(&self) -> std::ops::Range<i64> {
+        self.start.0..self.end.0
+    }
+
     pub(crate) fn from_dates(
         calendar: &Calendar,
         first: Date,

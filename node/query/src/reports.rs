@@ -52,10 +52,12 @@ const PEOPLE_NOTE: &str = "visitors without a visitor id or user id count as one
 pub struct ReportEngine {
     /// Ranges with at most this many events are counted exactly, even without `include.exact`. The default is 500,000.
     pub exact_events_max: u64,
+    /// The approximate number of events that a thread of an analysis holds at a time. The default is 500,000.
+    pub window_events: u64,
     cache: TableCache,
     blocks: BlockCache,
     results: ResultCache,
-    fast: ScanLane,
+    pub(crate) fast: ScanLane,
     slow: ScanLane,
 }
 
@@ -66,6 +68,7 @@ impl ReportEngine {
     pub fn new(cache_bytes_max: u64) -> Self {
         Self {
             exact_events_max: 500_000,
+            window_events: 500_000,
             cache: TableCache::new(cache_bytes_max),
             blocks: BlockCache::new(cache_bytes_max),
             results: ResultCache::new(cache_bytes_max / 2),
@@ -112,6 +115,39 @@ impl ReportEngine {
         }
     }
 
+    pub(crate) const fn cell_reader<'a>(
+        &'a self,
+        site: &SiteInfo,
+        replica: ReplicaView<'a>,
+    ) -> CellReader<'a> {
+        CellReader {
+            site: site.id,
+            source: replica.source,
+            rows: replica.rows,
+            cache: &self.cache,
+        }
+    }
+
+    pub(crate) const fn visit_counter<'a>(
+        &'a self,
+        site: &'a SiteInfo,
+        replica: ReplicaView<'a>,
+        is_large: bool,
+        is_cancelled: &'a (dyn Fn() -> bool + Sync),
+    ) -> VisitCounter<'a> {
+        VisitCounter {
+            site,
+            source: replica.source,
+            rows: replica.rows,
+            blocks: &self.blocks,
+            results: &self.results,
+            lane: if is_large { &self.slow } else { &self.fast },
+            exact_events_max: self.exact_events_max,
+            is_last_lane: is_large,
+            is_cancelled,
+        }
+    }
+
     fn execute(
         &self,
         plan: &QueryPlan,
@@ -120,28 +156,8 @@ impl ReportEngine {
         is_large: bool,
         is_cancelled: &(dyn Fn() -> bool + Sync),
     ) -> Result<QueryResponse, QueryError> {
-        let ReplicaView {
-            source,
-            rows,
-            position: replica_position,
-        } = replica;
-        let cells = CellReader {
-            site: site.id,
-            source,
-            rows,
-            cache: &self.cache,
-        };
-        let visits = VisitCounter {
-            site,
-            source,
-            rows,
-            blocks: &self.blocks,
-            results: &self.results,
-            lane: if is_large { &self.slow } else { &self.fast },
-            exact_events_max: self.exact_events_max,
-            is_last_lane: is_large,
-            is_cancelled,
-        };
+        let cells = self.cell_reader(site, replica);
+        let visits = self.visit_counter(site, replica, is_large, is_cancelled);
         let mut result = SpanResult::new(plan, &plan.main, &cells, &visits)?;
         let compared = match &plan.comparison {
             Some(span) => Some((span, SpanResult::new(plan, span, &cells, &visits)?)),
@@ -157,7 +173,7 @@ impl ReportEngine {
         let response = ResponseBuilder {
             plan,
             site,
-            position: replica_position,
+            position: replica.position,
         };
         let before = compared
             .as_ref()
@@ -173,7 +189,11 @@ impl ReportEngine {
             results,
             meta: ResponseMeta {
                 total_rows: plan.include.total_rows.then_some(total_rows),
-                ..response.meta(source, &result, compared.as_ref().map(|(_, other)| other))
+                ..response.meta(
+                    replica.source,
+                    &result,
+                    compared.as_ref().map(|(_, other)| other),
+                )
             },
             query: response.echo(),
         })

@@ -10,7 +10,7 @@ use crate::{
 };
 
 /// Finds the filters of a segment by its id.
-type FindSegment<'a> = &'a dyn Fn(u64) -> Option<Vec<Value>>;
+pub(crate) type FindSegment<'a> = &'a dyn Fn(u64) -> Option<Vec<Value>>;
 
 impl QueryRequest {
     /// Replaces each `["is", "segment", [id]]` with the segment's filters, recursively. Returns true if any was
@@ -71,7 +71,7 @@ fn segment_arguments(parts: &[Value]) -> Option<&[Value]> {
 }
 
 /// Expands segment references in place and returns how many there were.
-fn resolve(filters: &mut [Value], find: FindSegment<'_>) -> Result<usize, QueryError> {
+pub(crate) fn resolve(filters: &mut [Value], find: FindSegment<'_>) -> Result<usize, QueryError> {
     let mut resolver = SegmentResolver {
         find,
         enclosing: Vec::new(),

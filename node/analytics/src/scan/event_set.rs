@@ -69,6 +69,11 @@ impl EventSet {
         self.bits >> (position % BITS) & 1 == 1
     }
 
+    /// Like [`Self::contains`], for an event of any block and word.
+    pub(super) const fn has_event(self, block: u32, position: usize) -> bool {
+        self.block == block && self.word as usize == position / BITS && self.contains(position)
+    }
+
     /// Returns the positions of the events in the block.
     pub(super) fn positions(self) -> impl Iterator<Item = usize> {
         let (first, mut bits) = (self.word as usize * BITS, self.bits);

@@ -176,6 +176,14 @@ impl Filter {
         }
     }
 
+    /// Returns the number of tests of values.
+    #[must_use]
+    pub fn conditions(&self) -> usize {
+        let mut count = 0;
+        self.for_each_field(&mut |_| count += 1);
+        count
+    }
+
     /// Returns whether the filter uses a field that satisfies `predicate`, at any depth.
     #[must_use]
     pub fn uses_field(&self, predicate: impl Fn(&Field) -> bool) -> bool {

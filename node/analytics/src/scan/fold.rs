@@ -20,7 +20,7 @@ use super::{
     goals::GoalMatcher,
     groups::{GroupList, Groups},
     people::People,
-    query::{Measure, ScanError, ScanLimits, ScanQuery, ScanResult},
+    query::{Measure, ScanError, ScanLimits, ScanQuery, ScanResult, ScanRow},
     refs::{EventRef, ValueRef, VisitRef},
     rows::RowAccumulator,
     site_visits::{SiteVisits, row_error_for},
@@ -188,6 +188,16 @@ impl<'a> ScanFold<'a> {
     /// Counts a visit. All visits of a visitor must be counted consecutively.
     pub(super) fn count(&mut self, segments: &[SegmentRef<'_>]) {
         self.count_visit(segments, false);
+    }
+
+    /// Returns the sums of one visit, without its visitor. The query must have one bucket and no groups.
+    #[inline]
+    pub(super) fn count_alone(&mut self, segments: &[SegmentRef<'_>]) -> ScanRow {
+        self.count_visit(
+            segments,
+            self.counts_all && segments.iter().all(|it| it.unlisted().is_none()),
+        );
+        self.rows.take_total()
     }
 
     /// Like [`Self::count`], for the common case of a single segment whose events all match.

@@ -28,6 +28,12 @@ impl UserCount {
 pub struct VitalSamples(pub(super) [Vec<u32>; 3]);
 
 impl VitalSamples {
+    /// Returns the samples of LCP, INP and CLS.
+    #[must_use]
+    pub const fn samples(&self) -> &[Vec<u32>; 3] {
+        &self.0
+    }
+
     /// Returns the 75th percentiles of LCP, INP and CLS: the smallest sample that three quarters do not exceed.
     #[must_use]
     pub fn into_p75(self) -> [Option<u32>; 3] {

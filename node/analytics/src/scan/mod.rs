@@ -4,6 +4,7 @@
 //! distinct visitors are counted along the way, and aggregates the events that match the [`Filter`] with one set of
 //! metric definitions.
 
+pub(crate) mod analysis;
 mod block;
 mod block_writer;
 mod evaluator;

@@ -215,6 +215,15 @@ impl People {
         nearest.map(|(_, user)| *user)
     }
 
+    /// Returns the keys of all users who were seen with a visitor id.
+    pub(super) fn users_of(&self, visitor: u64) -> impl Iterator<Item = u64> {
+        self.links
+            .get(&visitor)
+            .into_iter()
+            .flatten()
+            .map(|(_, user)| *user)
+    }
+
     fn person(&self, segment: &BlockSegment) -> u64 {
         self.user(segment).unwrap_or(segment.visitor)
     }
@@ -269,7 +278,7 @@ impl PeopleSource<'_> {
     }
 }
 
-fn has_lasting_id(block: &VisitBlock, segment: &BlockSegment) -> bool {
+pub(super) fn has_lasting_id(block: &VisitBlock, segment: &BlockSegment) -> bool {
     let ids = block.segment_values(EventColumn::Details, segment);
     let mut details = ids.filter_map(|id| block.values()?.details(id));
     details.any(|details| details.values_of(HitKind::LASTING).next().is_some())

@@ -73,6 +73,12 @@ pub enum ScanError {
     /// The result exceeds the row limit.
     #[error("the result has too many rows")]
     TooManyRows,
+    /// An analysis exceeds its memory limit.
+    #[error("the period has too many events")]
+    TooManyEvents,
+    /// An analysis needs the events of an hour that predates event lists.
+    #[error("an hour is stored only as totals")]
+    OnlyTotals,
     /// The caller went away or the scan timed out.
     #[error("the scan was cancelled")]
     Cancelled,

@@ -1,8 +1,8 @@
 //! Accumulation of a scan's result rows.
 
-use std::ops::Range;
+use std::{mem::take, ops::Range};
 
-use ringtail_proto::UnixMillis;
+use ringtail_proto::{Text, UnixMillis};
 
 use crate::{Cell, Precision, state::id_hash::IdMap};
 
@@ -58,16 +58,35 @@ pub(super) struct ExtraSums {
     linked_visitor: Option<u64>,
 }
 
-impl ExtraSums {
-    fn new() -> Box<Self> {
-        Box::new(Self {
+impl Default for ExtraSums {
+    fn default() -> Self {
+        Self {
             cell: Cell::new(Precision::Value),
             bounce_base_visits: 0,
             engaged_time_visits: 0,
             vitals: VitalSamples::default(),
             users: UserCount::default(),
             linked_visitor: None,
-        })
+        }
+    }
+}
+
+impl ExtraSums {
+    #[inline]
+    fn into_row(mut self, counts: Counts, values: Vec<Option<Text>>) -> ScanRow {
+        self.cell.events += counts.events;
+        self.cell.pageviews += counts.pageviews;
+        self.cell.visits += u64::from(counts.visits);
+        ScanRow {
+            bucket: counts.bucket as usize,
+            values,
+            cell: self.cell,
+            visitors: counts.visitors.into(),
+            bounce_base_visits: self.bounce_base_visits,
+            engaged_time_visits: self.engaged_time_visits,
+            users: self.users,
+            vitals: self.vitals,
+        }
     }
 }
 
@@ -208,7 +227,7 @@ impl<'a> RowAccumulator<'a> {
             false => self.row_index(bucket, group) as usize,
         };
         let row = self.rows.get_mut(index)?;
-        Some(row.extra.get_or_insert_with(ExtraSums::new))
+        Some(row.extra.get_or_insert_default())
     }
 
     /// Returns the index of a row, creating the row if necessary.
@@ -231,20 +250,26 @@ impl<'a> RowAccumulator<'a> {
         let rows = self.rows.into_iter().zip(self.counts);
         let rows = rows.filter(|(_, counts)| counts.bucket < NEVER);
         rows.map(|(row, counts)| {
-            let mut extra = row.extra.unwrap_or_else(ExtraSums::new);
-            extra.cell.events += counts.events;
-            extra.cell.pageviews += counts.pageviews;
-            extra.cell.visits += u64::from(counts.visits);
-            ScanRow {
-                bucket: counts.bucket as usize,
-                values: groups.values(row.group),
-                cell: extra.cell,
-                visitors: counts.visitors.into(),
-                bounce_base_visits: extra.bounce_base_visits,
-                engaged_time_visits: extra.engaged_time_visits,
-                users: extra.users,
-                vitals: extra.vitals,
-            }
+            row.extra
+                .unwrap_or_default()
+                .into_row(counts, groups.values(row.group))
         })
+    }
+
+    /// Returns and resets the only row of a query with one bucket and no groups.
+    #[inline]
+    pub(super) fn take_total(&mut self) -> ScanRow {
+        let found = self
+            .rows
+            .iter_mut()
+            .zip(&mut self.counts)
+            .find(|(_, counts)| counts.bucket == 0);
+        let (extra, counts) = found
+            .map(|(row, counts)| (row.extra.as_deref_mut(), take(counts)))
+            .unwrap_or_default();
+        extra
+            .map(take)
+            .unwrap_or_default()
+            .into_row(counts, Vec::new())
     }
 }

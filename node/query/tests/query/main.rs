@@ -1,6 +1,7 @@
 //! End-to-end report tests: each sends hits, runs a query and checks the resulting table.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
+mod analyses;
 mod bad_input;
 mod breakdowns;
 mod calendar_comparisons;
@@ -10,6 +11,7 @@ mod conservation;
 mod conversions;
 mod discarded_rollups;
 mod expired_days;
+mod explained_changes;
 mod filters;
 mod hot_hours;
 mod imported_totals;
@@ -21,6 +23,7 @@ mod properties;
 mod realtime;
 mod sales;
 mod series;
+mod shop;
 mod site;
 mod stats_v1;
 mod text_filters;

@@ -13,6 +13,7 @@ use std::{
 use bytes::Bytes;
 use jiff::{Timestamp, tz::TimeZone};
 use ringtail_analytics::{HOUR_MS, SiteState, roll_up};
+use ringtail_api_model::AnalysisKind;
 use ringtail_proto::{
     Acquisition, ClientInfo, CurrencyCode, Event, EventExtras, EventFlags, EventId, Generation,
     Geo, LogIndex, Revenue, RowReadError, RowReader, RowWrite, SiteId, SiteRow, Text, UnixMillis,
@@ -23,7 +24,7 @@ use ringtail_proto::{
     },
 };
 use ringtail_query::{
-    QueryError, QueryRequest, ReplicaPosition, ReplicaView, ReportEngine, SiteInfo,
+    QueryError, QueryRequest, ReplicaPosition, ReplicaView, ReportEngine, SiteInfo, parse_analysis,
     realtime_visitors,
 };
 use serde_json::Value;
@@ -100,6 +101,16 @@ impl Hit {
     pub(crate) fn with_device(mut self, device: &'static str, screen: &'static str) -> Self {
         self.client.device = Text::from_static(device);
         self.client.screen = Text::from_static(screen);
+        self
+    }
+
+    pub(crate) fn with_os(mut self, os: &'static str) -> Self {
+        self.client.os = Text::from_static(os);
+        self
+    }
+
+    pub(crate) fn later(mut self, seconds: u64) -> Self {
+        self.time.0 += seconds as i64 * 1_000;
         self
     }
 
@@ -414,6 +425,31 @@ impl TestSite {
             is_cancelled,
         )?;
         Ok(serde_json::to_value(response).unwrap())
+    }
+
+    pub(crate) fn try_analysis(
+        &self,
+        kind: AnalysisKind,
+        mut body: Value,
+        is_cancelled: &(dyn Fn() -> bool + Sync),
+    ) -> Result<Value, QueryError> {
+        body["site_id"] = "example.com".into();
+        if body["date_range"].is_null() {
+            body["date_range"] = serde_json::json!(["2026-03-01", "2026-03-31"]);
+        }
+        let request = parse_analysis(kind, body.to_string().as_bytes())?;
+        let replica = ReplicaView {
+            source: &self.state.view(),
+            rows: &self.rows,
+            position: self.position(),
+        };
+        self.reports
+            .analyze(&request, &self.info, replica, self.now, is_cancelled)
+    }
+
+    /// Runs an analysis, by default for March 2026.
+    pub(crate) fn analysis(&self, kind: AnalysisKind, body: Value) -> Value {
+        self.try_analysis(kind, body, &|| false).unwrap()
     }
 
     pub(crate) fn query(&self, report_query: Value) -> Value {

@@ -70,6 +70,7 @@ async fn weekly_and_monthly_reports_are_sent_once_and_match_queries() {
     for part in [
         "Visitors on Tuesday",
         "Source “forum.example” explains",
+        "visitors from “forum.example” rose",
         "  Sunday",
         "  Google",
         HOSTILE_PAGE,

@@ -1,0 +1,110 @@
+//! Grouping of the records of visits by person.
+
+use std::ops::Range;
+
+use super::{analyzer::Analyzer, visit::VisitKey, window::Window};
+use crate::{ScanError, state::id_hash::IdSet};
+
+/// People are divided among this many bins, so that each bin is sorted and folded within the CPU cache.
+const BINS: usize = 64;
+
+/// The record of a visit.
+pub(super) struct Kept<T> {
+    pub(super) person: u64,
+    pub(super) key: VisitKey,
+    pub(super) record: T,
+}
+
+/// The records of one window.
+pub(super) struct KeptVisits<T> {
+    bins: [Vec<Kept<T>>; BINS],
+    heap_bytes: usize,
+}
+
+impl<T> KeptVisits<T> {
+    pub(super) fn new() -> Self {
+        Self {
+            bins: std::array::from_fn(|_| Vec::new()),
+            heap_bytes: 0,
+        }
+    }
+
+    /// Adds a record that owns `heap_bytes` of further memory.
+    pub(super) fn push(&mut self, person: u64, key: VisitKey, record: T, heap_bytes: usize) {
+        self.heap_bytes += heap_bytes;
+        if let Some(bin) = self.bins.get_mut(person as usize % BINS) {
+            bin.push(Kept {
+                person,
+                key,
+                record,
+            });
+        }
+    }
+
+    /// Counts the records towards the memory limit.
+    pub(super) fn finish(self, analyzer: &Analyzer<'_>) -> Self {
+        let capacity: usize = self.bins.iter().map(Vec::capacity).sum();
+        analyzer.keep(capacity * size_of::<Kept<T>>() + self.heap_bytes);
+        self
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = &Kept<T>> {
+        self.bins.iter().flatten()
+    }
+}
+
+impl Analyzer<'_> {
+    /// Reads a period, and then the time from `from_ms` up to it for the people who have a record that `needs_history`.
+    /// `read` receives those people for the earlier windows.
+    pub(super) fn read_with_history<T: Send>(
+        &self,
+        period: &Range<i64>,
+        from_ms: i64,
+        needs_history: impl Fn(&T) -> bool,
+        read: impl Fn(&mut Window<'_>, Option<&IdSet<u64>>) -> Result<KeptVisits<T>, ScanError> + Sync,
+    ) -> Result<Vec<KeptVisits<T>>, ScanError> {
+        let mut windows = self.read(period, |window| read(window, None))?;
+        let earlier = from_ms.max(self.history_start())..period.start;
+        if earlier.is_empty() {
+            return Ok(windows);
+        }
+        let visits = windows.iter().flat_map(KeptVisits::iter);
+        let people: IdSet<u64> = visits
+            .filter(|visit| needs_history(&visit.record))
+            .map(|visit| visit.person)
+            .collect();
+        if !people.is_empty() {
+            windows.extend(self.read_ranges(&[earlier], |window| read(window, Some(&people)))?);
+        }
+        Ok(windows)
+    }
+
+    /// Calls `each` with the visits of every person in order, and returns one state for each bin. A visit that was read
+    /// twice occurs once.
+    pub(super) fn fold_people<T: Sync, S: Default + Send>(
+        &self,
+        windows: &[KeptVisits<T>],
+        each: impl Fn(&mut S, &[&Kept<T>]) + Sync,
+    ) -> Result<Vec<S>, ScanError> {
+        self.map(&Vec::from_iter(0..BINS), |bin| {
+            let records = windows
+                .iter()
+                .filter_map(|window| window.bins.get(*bin))
+                .flatten();
+            let mut records: Vec<_> = records.map(|visit| (visit.person, visit)).collect();
+            records.sort_unstable_by_key(|(person, _)| *person);
+            let (mut state, mut visits) = (S::default(), Vec::new());
+            for (number, person) in records.chunk_by(|one, other| one.0 == other.0).enumerate() {
+                if number % 1024 == 1023 {
+                    self.check()?;
+                }
+                visits.clear();
+                visits.extend(person.iter().map(|(_, visit)| *visit));
+                visits.sort_unstable_by_key(|visit| visit.key);
+                visits.dedup_by_key(|visit| visit.key);
+                each(&mut state, &visits);
+            }
+            Ok(state)
+        })
+    }
+}

@@ -1,0 +1,293 @@
+//! The greedy search for the causes of a change.
+
+use super::{
+    super::{analyzer::Analyzer, metric::MetricShape},
+    ChangeQuery,
+    facets::{FACETS, Segment},
+    observations::{Observations, by_visitor},
+    statistics::{Moments, Quantity, Weight, chance_of, common_growth_deviance, deviance, growth},
+};
+use crate::ScanError;
+
+/// The probability of a false finding that each quantity's tests share. It is divided equally among the facets, and among
+/// their segments by size. The true probability is lower, because the facets overlap.
+const FALSE_FINDING_CHANCE: f64 = 0.02;
+/// The deviance that chance exceeds in one of a hundred single tests.
+const SINGLE_TEST_DEVIANCE: f64 = 6.63;
+/// On a large site every segment differs significantly. A cause must also differ from the rest by this factor, and explain
+/// these fractions of the difference and of the metric.
+const EXCESS_MIN: f64 = 1.1;
+const DIFFERENCE_SHARE_MIN: f64 = 0.1;
+const METRIC_SHARE_MIN: f64 = 0.02;
+/// The factor between a segment and the rest from which a change is drastic.
+const DRASTIC_EXCESS: f64 = 3.0;
+/// The maximum number of findings about volume, and about rates.
+const ROUNDS_MAX: usize = 4;
+
+/// A segment that changed differently from the rest.
+pub(super) struct Finding<'a> {
+    pub(super) segment: &'a Segment,
+    pub(super) is_volume: bool,
+    pub(super) effect: f64,
+    score: f64,
+    /// The weights that give the segment the same change as the rest, for both periods.
+    weights: [Weight; 2],
+}
+
+pub(super) struct Outcome<'a> {
+    pub(super) findings: Vec<Finding<'a>>,
+    pub(super) is_significant: bool,
+    pub(super) volume_effect: f64,
+}
+
+/// The weighted sums of one period.
+struct PeriodSums {
+    /// The weight of all visits, which turns a sum of periods into their mean.
+    weight: Weight,
+    /// The further weight of the visits with each label.
+    weights: Vec<Weight>,
+    by_label: Vec<Moments>,
+    total: Moments,
+}
+
+pub(super) struct Search<'a> {
+    analyzer: &'a Analyzer<'a>,
+    observations: &'a Observations,
+    is_ratio: bool,
+    length_ratio: f64,
+    periods: [PeriodSums; 2],
+    /// The smallest effect that is worth naming.
+    effect_min: f64,
+    findings: Vec<Finding<'a>>,
+}
+
+impl<'a> Search<'a> {
+    pub(super) fn new(
+        analyzer: &'a Analyzer<'a>,
+        query: &ChangeQuery<'_>,
+        observations: &'a Observations,
+    ) -> Result<Self, ScanError> {
+        let mut search = Self {
+            analyzer,
+            observations,
+            is_ratio: matches!(
+                query.metric.shape,
+                MetricShape::Mean | MetricShape::VisitorShare
+            ),
+            length_ratio: query.length_ratio,
+            periods: [query.before.len(), 1].map(|periods| PeriodSums {
+                weight: Weight {
+                    volume: (periods as f64).recip(),
+                    rate: 1.0,
+                },
+                weights: vec![Weight::ONE; observations.label_count],
+                by_label: Vec::new(),
+                total: Moments::default(),
+            }),
+            effect_min: 0.0,
+            findings: Vec::new(),
+        };
+        search.sum_visits()?;
+        let [before, after] = search.totals().map(|total| search.metric(total));
+        search.effect_min = (DIFFERENCE_SHARE_MIN * (after - before).abs())
+            .max(METRIC_SHARE_MIN * before.abs().max(after.abs()));
+        Ok(search)
+    }
+
+    pub(super) fn run(mut self) -> Result<Outcome<'a>, ScanError> {
+        let variance: f64 = self
+            .totals()
+            .iter()
+            .map(|total| total.metric_variance(self.is_ratio))
+            .sum();
+        let is_significant =
+            self.difference(self.totals()).powi(2) > SINGLE_TEST_DEVIANCE * variance;
+        self.remove_causes(&[Quantity::Visitors])?;
+        let mut volume_effect = self
+            .findings
+            .iter()
+            .map(|finding| finding.effect)
+            .filter(|it| it.is_finite())
+            .sum();
+        if !self.is_ratio {
+            let [before, after] = self.totals();
+            volume_effect += match before.visitors > 0.0 {
+                true => before.value * (after.visitors / before.visitors - 1.0),
+                false => after.value - before.value,
+            };
+        }
+        self.remove_causes(&[Quantity::Purchases, Quantity::Value])?;
+        let effect_min = self.effect_min;
+        self.findings
+            .retain(|finding| finding.effect.abs() > effect_min);
+        Ok(Outcome {
+            findings: self.findings,
+            is_significant,
+            volume_effect,
+        })
+    }
+
+    /// Repeatedly finds the best segment and reweights it.
+    fn remove_causes(&mut self, quantities: &[Quantity]) -> Result<(), ScanError> {
+        for _ in 0..ROUNDS_MAX {
+            let tests = self
+                .observations
+                .segments
+                .iter()
+                .flat_map(|segment| quantities.iter().map(move |it| (segment, *it)));
+            let findings = tests.filter_map(|(segment, quantity)| self.test(segment, quantity));
+            let Some(best) = findings.max_by(|one, other| one.score.total_cmp(&other.score)) else {
+                break;
+            };
+            for (period, factor) in self.periods.iter_mut().zip(best.weights) {
+                for label in &best.segment.labels {
+                    if let Some(weight) = period.weights.get_mut(*label) {
+                        *weight = weight.times(factor);
+                    }
+                }
+            }
+            self.findings.push(best);
+            self.sum_visits()?;
+        }
+        Ok(())
+    }
+
+    /// Returns a finding if a quantity changed much and significantly more in a segment than in the rest.
+    fn test(&self, segment: &'a Segment, quantity: Quantity) -> Option<Finding<'a>> {
+        let is_volume = quantity == Quantity::Visitors;
+        if self
+            .findings
+            .iter()
+            .any(|known| std::ptr::eq(known.segment, segment) && known.is_volume == is_volume)
+        {
+            return None;
+        }
+        let [all_before, all_after] = self.totals();
+        let [before, after] = self.periods.each_ref().map(|period| {
+            let labels = segment
+                .labels
+                .iter()
+                .filter_map(|label| period.by_label.get(*label));
+            labels.fold(Moments::default(), |sum, moments| sum + *moments)
+        });
+        let (rest_before, rest_after) = (all_before - before, all_after - after);
+        let samples = |before: Moments, after: Moments| {
+            [
+                before.sample(quantity, &all_before),
+                after.sample(quantity, &all_after),
+            ]
+        };
+        let (own, rest) = (samples(before, after), samples(rest_before, rest_after));
+
+        // If a segment differs from the rest, the rest also differs from it. The cause is the one that moved more.
+        let movement = |pair| {
+            (growth(pair) / if is_volume { self.length_ratio } else { 1.0 })
+                .ln()
+                .abs()
+        };
+        let excess = growth(own) / growth(rest);
+        let stands_out = movement(own) > movement(rest) && excess.max(excess.recip()) >= EXCESS_MIN;
+        if !stands_out {
+            return None;
+        }
+
+        // The period with the excess is scaled down, which also works for a segment that appeared or vanished.
+        let weights = [excess.min(1.0), excess.recip().min(1.0)].map(|factor| match is_volume {
+            true => Weight {
+                volume: factor,
+                rate: 1.0,
+            },
+            false => Weight {
+                volume: 1.0,
+                rate: factor,
+            },
+        });
+        let adjusted = [
+            rest_before + before.weighted(weights[0]),
+            rest_after + after.weighted(weights[1]),
+        ];
+        let effect = self.difference([all_before, all_after]) - self.difference(adjusted);
+        // Visitors who add nothing to the metric are removed too, because they would lower the rates of other segments.
+        let all_visitors = all_before.visitors + all_after.visitors;
+        let removed_visitors = all_visitors - adjusted[0].visitors - adjusted[1].visitors;
+        let is_large =
+            effect.abs() > self.effect_min || removed_visitors > METRIC_SHARE_MIN * all_visitors;
+        if !is_large {
+            return None;
+        }
+
+        // Traffic and rates drift for all segments together, so the evidence is the contrast with the rest. Drift cannot
+        // explain a drastic change of a rate, so there the segment's own change counts too, which needs less data.
+        let contrast = common_growth_deviance([own, rest]);
+        let evidence = match !is_volume && excess.max(excess.recip()) >= DRASTIC_EXCESS {
+            true => contrast.max(deviance(own, 1.0)),
+            false => contrast,
+        };
+        let chance_max = FALSE_FINDING_CHANCE / FACETS.len() as f64
+            * (before.visitors + after.visitors)
+            / all_visitors;
+        let is_significant = contrast > SINGLE_TEST_DEVIANCE && chance_of(evidence) < chance_max;
+        is_significant.then_some(Finding {
+            segment,
+            is_volume,
+            effect,
+            score: contrast * segment.preference,
+            weights,
+        })
+    }
+
+    fn totals(&self) -> [Moments; 2] {
+        self.periods.each_ref().map(|period| period.total)
+    }
+
+    fn metric(&self, sums: Moments) -> f64 {
+        if self.is_ratio {
+            sums.value / sums.base
+        } else {
+            sums.value
+        }
+    }
+
+    fn difference(&self, [before, after]: [Moments; 2]) -> f64 {
+        self.metric(after) - self.metric(before)
+    }
+
+    /// Recomputes the sums with the current weights.
+    fn sum_visits(&mut self) -> Result<(), ScanError> {
+        let periods: Vec<_> = self
+            .periods
+            .iter()
+            .zip(&self.observations.periods)
+            .collect();
+        let sums = self.analyzer.map(&periods, |(period, parts)| {
+            let (mut by_label, mut total) = (
+                vec![Moments::default(); period.weights.len()],
+                Moments::default(),
+            );
+            for part in *parts {
+                self.analyzer.check()?;
+                for visits in by_visitor(part) {
+                    for (visit, moments) in visits.iter().zip(Moments::of_visitor(visits)) {
+                        let weights = visit
+                            .labels
+                            .iter()
+                            .filter_map(|label| period.weights.get(*label as usize));
+                        let moments =
+                            moments.weighted(weights.copied().fold(period.weight, Weight::times));
+                        total = total + moments;
+                        for label in visit.labels {
+                            if let Some(sum) = by_label.get_mut(label as usize) {
+                                *sum = *sum + moments;
+                            }
+                        }
+                    }
+                }
+            }
+            Ok((by_label, total))
+        })?;
+        for (period, sums) in self.periods.iter_mut().zip(sums) {
+            (period.by_label, period.total) = sums;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,395 @@
+//! Funnels: how far each person gets through a list of steps.
+
+use std::{cmp::Reverse, iter::repeat_n, ops::Range};
+
+use hashbrown::HashMap;
+use smallvec::SmallVec;
+
+use super::{
+    analyzer::{Analyzer, add_counts, bucket_of},
+    by_person::{Kept, KeptVisits},
+    funnel_attempts::{AttemptRules, FUNNEL_STEPS_MAX, FunnelEvent},
+    labels::{GroupLabeler, Grouping, Labels, NO_LABEL, StepLabeler, VisitStep},
+    matcher::EventMatcher,
+    visit::{Visit, VisitEvent, VisitKey},
+    window::Window,
+};
+use crate::{Filter, ScanError};
+
+/// A funnel to count.
+pub struct FunnelQuery<'a> {
+    /// The period that contains all steps.
+    pub period: Range<i64>,
+    /// At most [`FUNNEL_STEPS_MAX`] steps.
+    pub steps: Vec<Filter>,
+    /// The longest time from the first step to the last, or `None` if they must be in one visit.
+    pub within_ms: Option<i64>,
+    /// Whether any other event ends an attempt.
+    pub is_consecutive: bool,
+    /// Groups the attempts by their first event.
+    pub grouping: Option<Grouping<'a>>,
+    /// The start of each bucket of the trend.
+    pub bucket_starts: Vec<i64>,
+    /// The number whose visits are returned.
+    pub cell: Option<FunnelCell>,
+}
+
+/// A number in a funnel.
+#[derive(Clone, Debug)]
+pub struct FunnelCell {
+    /// The index of the step.
+    pub step: usize,
+    /// Whether only the people who got no further are meant.
+    pub is_dropped: bool,
+    /// The label of a group, or `None` for the total.
+    pub group: Option<String>,
+}
+
+/// The result of a funnel. Lists of people have one entry for each step that anybody reached.
+pub struct FunnelCounts {
+    /// One entry for each step.
+    pub steps: Vec<StepCounts>,
+    /// The people of each group, in no particular order.
+    pub groups: Vec<(String, Vec<u64>)>,
+    /// The people of each bucket.
+    pub buckets: Vec<Vec<u64>>,
+    /// The visits of the query's cell.
+    pub cell_visits: Vec<VisitKey>,
+}
+
+/// The people who reached one step.
+pub struct StepCounts {
+    /// Their number.
+    pub people: u64,
+    /// Each one's time since the previous step, in no particular order.
+    pub durations_ms: Vec<i64>,
+    /// The next steps in the visits of those who dropped out here, with their numbers of people.
+    pub went_to: Vec<(VisitStep, u64)>,
+}
+
+/// The events of a visit that can be part of an attempt or interrupt one.
+struct FunnelVisit {
+    events: SmallVec<[RecordedEvent; 2]>,
+    /// The index and a group of each event that matches the first step, in order.
+    groups: Box<[(u16, u32)]>,
+}
+
+#[derive(Clone, Copy)]
+struct RecordedEvent {
+    /// The time since the start of the visit.
+    offset_ms: u32,
+    /// The next different step of the visit, if the person's best attempt can end here.
+    next_step: u32,
+    steps: u16,
+}
+
+/// A row of the result other than the total.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+enum Row {
+    Group(u32),
+    Bucket(usize),
+}
+
+#[derive(Default)]
+struct FunnelFold {
+    people: Vec<u64>,
+    durations_ms: [Vec<i64>; FUNNEL_STEPS_MAX],
+    /// The people by the index of their last step in the funnel and their next step in the visit.
+    exits: HashMap<(usize, u32), u64>,
+    rows: HashMap<Row, Vec<u64>>,
+    cell_visits: Vec<VisitKey>,
+    /// Scratch space for one person: the events, the best attempt, and the length of each attempt in each row.
+    events: Vec<FunnelEvent>,
+    best: Vec<FunnelEvent>,
+    lengths: Vec<(Row, Reverse<usize>)>,
+}
+
+impl Analyzer<'_> {
+    /// Counts a funnel.
+    pub fn funnel(&self, query: &FunnelQuery<'_>) -> Result<FunnelCounts, ScanError> {
+        let (groups, steps) = (Labels::new(self), Labels::new(self));
+        let windows = self.read(&query.period, |window| {
+            read_window(window, query, &groups, &steps)
+        })?;
+        let only_group = query
+            .cell
+            .as_ref()
+            .and_then(|cell| Some(groups.number(cell.group.clone()?)));
+        let folds = self.fold_people(&windows, |fold: &mut FunnelFold, visits| {
+            fold.find_attempts(query, visits, only_group);
+            fold.count_attempts(query, visits);
+        })?;
+        let total = folds
+            .into_iter()
+            .reduce(FunnelFold::merge)
+            .unwrap_or_default();
+        Ok(total.finish(query, groups.into_list(), &steps.into_list()))
+    }
+}
+
+fn read_window(
+    window: &mut Window<'_>,
+    query: &FunnelQuery<'_>,
+    groups: &Labels<'_, String>,
+    steps: &Labels<'_, VisitStep>,
+) -> Result<KeptVisits<FunnelVisit>, ScanError> {
+    let mut scope = EventMatcher::for_scope(window);
+    let mut matchers: Vec<_> = query
+        .steps
+        .iter()
+        .map(|step| EventMatcher::new(window, step))
+        .collect();
+    let mut groups = query
+        .grouping
+        .as_ref()
+        .map(|grouping| GroupLabeler::new(window, grouping, groups));
+    let mut steps = StepLabeler::new(window, steps);
+    let (mut kept, mut events, mut recorded, mut found) =
+        (KeptVisits::new(), Vec::new(), Vec::new(), Vec::new());
+    window.for_each_visit(|visit| {
+        found.clear();
+        for (step, matcher) in matchers.iter_mut().enumerate() {
+            if matcher.search(visit) && (step > 0 || scope.search(visit)) {
+                found.push(step);
+            } else if step == 0 && query.within_ms.is_none() {
+                return Ok(());
+            }
+        }
+        if found.is_empty() && !query.is_consecutive {
+            return Ok(());
+        }
+        visit.list_events(&query.period, &mut events)?;
+        recorded.clear();
+        let mut start_groups = Vec::new();
+        // The steps at which the person can drop out. Only the earliest attempt counts if none gets past the first step.
+        let mut exit_steps = (1_u16 << (query.steps.len() - 1)) - 1;
+        let mut next = (0, NO_LABEL);
+        for (index, event) in events.iter().enumerate() {
+            let matched = found
+                .iter()
+                .filter(|step| matchers.get(**step).is_some_and(|it| it.matches(event)));
+            let matched = matched.fold(0_u16, |bits, step| bits | 1 << step);
+            if matched == 0 && !query.is_consecutive {
+                continue;
+            }
+            if matched & exit_steps != 0 && next.0 <= index {
+                next = next_different_step(&mut steps, visit, &events, index);
+            }
+            exit_steps &= !(matched & 1);
+            if let Some(groups) = groups.as_mut().filter(|_| matched & 1 != 0) {
+                start_groups.extend(
+                    groups
+                        .groups(visit, Some(event))
+                        .iter()
+                        .map(|group| (recorded.len() as u16, *group)),
+                );
+            }
+            let offset_ms = (event.time_ms - visit.key.start_ms) as u32;
+            recorded.push(RecordedEvent {
+                offset_ms,
+                next_step: next.1,
+                steps: matched,
+            });
+        }
+        let bytes = size_of_val(recorded.as_slice()) + size_of_val(start_groups.as_slice());
+        let record = FunnelVisit {
+            events: SmallVec::from_slice(&recorded),
+            groups: start_groups.into(),
+        };
+        kept.push(visit.person(), visit.key, record, bytes);
+        Ok(())
+    })?;
+    Ok(kept.finish(window.analyzer))
+}
+
+/// Returns the index and step of the first later event whose step differs from that of the event at `index`.
+fn next_different_step(
+    steps: &mut StepLabeler<'_>,
+    visit: &Visit<'_, '_>,
+    events: &[VisitEvent],
+    index: usize,
+) -> (usize, u32) {
+    let mut later = events
+        .iter()
+        .enumerate()
+        .skip(index)
+        .map(|(index, event)| (index, steps.step(visit, event)));
+    let own = later.next().map(|(_, step)| step);
+    later
+        .find(|(_, step)| Some(*step) != own)
+        .unwrap_or((events.len(), NO_LABEL))
+}
+
+/// Returns the groups of an event that matches the first step.
+fn groups_of<'a>(
+    visits: &[&'a Kept<FunnelVisit>],
+    event: &FunnelEvent,
+) -> impl Iterator<Item = u32> + use<'a> {
+    let (visit, index) = event.location;
+    let groups = visits
+        .get(visit as usize)
+        .map_or(&[][..], |visit| &visit.record.groups);
+    let groups = groups
+        .iter()
+        .skip(groups.partition_point(|(other, _)| *other < index));
+    groups
+        .take_while(move |(other, _)| *other == index)
+        .map(|(_, group)| *group)
+}
+
+impl FunnelFold {
+    /// Finds a person's best attempt and the lengths of all attempts, optionally within one group.
+    fn find_attempts(
+        &mut self,
+        query: &FunnelQuery<'_>,
+        visits: &[&Kept<FunnelVisit>],
+        only_group: Option<u32>,
+    ) {
+        let Self {
+            events,
+            best,
+            lengths,
+            ..
+        } = self;
+        events.clear();
+        best.clear();
+        lengths.clear();
+        for (number, visit) in (0..).zip(visits) {
+            events.extend(
+                (0..)
+                    .zip(&visit.record.events)
+                    .map(|(index, event)| FunnelEvent {
+                        time_ms: visit.key.start_ms + i64::from(event.offset_ms),
+                        steps: event.steps,
+                        location: (number, index),
+                    }),
+            );
+        }
+        let spans_visits = query.within_ms.is_some();
+        if spans_visits && visits.len() > 1 {
+            events.sort_by_key(|event| event.time_ms);
+        }
+        let rules = AttemptRules {
+            steps: query.steps.len(),
+            within_ms: query.within_ms.unwrap_or(i64::MAX),
+            is_consecutive: query.is_consecutive,
+        };
+        for events in
+            events.chunk_by(|one, other| spans_visits || one.location.0 == other.location.0)
+        {
+            rules.for_each_attempt(events, |attempt| {
+                let Some(first) = attempt.first().and_then(|index| events.get(*index)) else {
+                    return;
+                };
+                if only_group
+                    .is_some_and(|only| groups_of(visits, first).all(|group| group != only))
+                {
+                    return;
+                }
+                let length = Reverse(attempt.len());
+                if query.grouping.is_some() {
+                    lengths
+                        .extend(groups_of(visits, first).map(|group| (Row::Group(group), length)));
+                }
+                if let Some(bucket) = bucket_of(&query.bucket_starts, first.time_ms) {
+                    lengths.push((Row::Bucket(bucket), length));
+                }
+                if best.first().is_none_or(|known| {
+                    (length, first.time_ms) < (Reverse(best.len()), known.time_ms)
+                }) {
+                    best.clear();
+                    best.extend(attempt.iter().filter_map(|index| events.get(*index)));
+                }
+            });
+        }
+    }
+
+    fn count_attempts(&mut self, query: &FunnelQuery<'_>, visits: &[&Kept<FunnelVisit>]) {
+        let Some(last) = self.best.last() else { return };
+        let reached = self.best.len();
+        let visit_of = |event: &FunnelEvent| visits.get(event.location.0 as usize);
+        add_counts(&mut self.people, repeat_n(1, reached));
+        for ([earlier, later], durations) in self
+            .best
+            .array_windows()
+            .zip(self.durations_ms.iter_mut().skip(1))
+        {
+            durations.push(later.time_ms - earlier.time_ms);
+        }
+        let has_dropped = reached < query.steps.len();
+        if has_dropped
+            && let Some(event) = visit_of(last)
+                .and_then(|visit| visit.record.events.get(usize::from(last.location.1)))
+        {
+            *self
+                .exits
+                .entry((reached - 1, event.next_step))
+                .or_default() += 1;
+        }
+        self.lengths.sort_unstable();
+        self.lengths.dedup_by_key(|(row, _)| *row);
+        for (row, Reverse(length)) in &self.lengths {
+            add_counts(self.rows.entry(*row).or_default(), repeat_n(1, *length));
+        }
+        if let Some(cell) = query
+            .cell
+            .as_ref()
+            .filter(|cell| !cell.is_dropped || has_dropped && cell.step == reached - 1)
+        {
+            self.cell_visits.extend(
+                self.best
+                    .get(cell.step)
+                    .and_then(visit_of)
+                    .map(|visit| visit.key),
+            );
+        }
+    }
+
+    fn merge(mut self, other: Self) -> Self {
+        add_counts(&mut self.people, other.people.into_iter());
+        for (durations, added) in self.durations_ms.iter_mut().zip(other.durations_ms) {
+            durations.extend(added);
+        }
+        for (exit, people) in other.exits {
+            *self.exits.entry(exit).or_default() += people;
+        }
+        for (row, people) in other.rows {
+            add_counts(self.rows.entry(row).or_default(), people.into_iter());
+        }
+        self.cell_visits.extend(other.cell_visits);
+        self
+    }
+
+    fn finish(
+        mut self,
+        query: &FunnelQuery<'_>,
+        groups: Vec<String>,
+        steps: &[VisitStep],
+    ) -> FunnelCounts {
+        let counts = (0..query.steps.len())
+            .zip(self.durations_ms)
+            .map(|(index, durations_ms)| {
+                let exits = self.exits.iter().filter(|((step, _), _)| *step == index);
+                let went_to = exits.filter_map(|((_, next), people)| {
+                    Some((steps.get(*next as usize)?.clone(), *people))
+                });
+                StepCounts {
+                    people: self.people.get(index).copied().unwrap_or_default(),
+                    durations_ms,
+                    went_to: went_to.collect(),
+                }
+            });
+        let mut take = |row| self.rows.remove(&row);
+        FunnelCounts {
+            steps: counts.collect(),
+            groups: (0..)
+                .zip(groups)
+                .filter_map(|(group, label)| Some((label, take(Row::Group(group))?)))
+                .collect(),
+            buckets: (0..query.bucket_starts.len())
+                .map(|bucket| take(Row::Bucket(bucket)).unwrap_or_default())
+                .collect(),
+            cell_visits: self.cell_visits,
+        }
+    }
+}

@@ -1,0 +1,82 @@
+//! Evaluation of a filter on one visit at a time.
+
+use super::{
+    visit::{Visit, VisitEvent},
+    window::Window,
+};
+use crate::{
+    Filter,
+    scan::{
+        block::ENGAGEMENT,
+        evaluator::{FilterContext, FilterEvaluator},
+        event_set::EventSet,
+        goals::GoalMatcher,
+    },
+};
+
+/// Finds the events of a visit that match a filter.
+pub(super) struct EventMatcher {
+    evaluator: FilterEvaluator,
+    goals: GoalMatcher,
+    matches_all: bool,
+    /// The matching events of the last visit.
+    found: Vec<EventSet>,
+}
+
+impl EventMatcher {
+    pub(super) fn new(window: &mut Window<'_>, filter: &Filter) -> Self {
+        window.require_filter(filter);
+        let goals = window.goal_matcher();
+        Self {
+            evaluator: FilterEvaluator::new(&filter.with_combined_items(), &goals),
+            goals,
+            matches_all: filter.is_everything(),
+            found: Vec::new(),
+        }
+    }
+
+    /// Creates the matcher for the filter that selects the visits of the analysis.
+    pub(super) fn for_scope(window: &mut Window<'_>) -> Self {
+        let analyzer = window.analyzer;
+        Self::new(window, &analyzer.source.filter)
+    }
+
+    /// Searches a visit. Returns whether an event other than an engagement event matches.
+    #[inline]
+    pub(super) fn search(&mut self, visit: &Visit<'_, '_>) -> bool {
+        if self.matches_all {
+            return true;
+        }
+        self.found.clear();
+        self.evaluator.begin_visit();
+        let mut context = FilterContext {
+            blocks: visit.blocks(),
+            visit: &visit.attributes,
+            segments: visit.segments,
+            page: None,
+            goals: &mut self.goals,
+        };
+        for segment in visit.segments {
+            for events in segment.events() {
+                let events = self.evaluator.matching(events, &mut context);
+                if events
+                    .positions()
+                    .any(|position| segment.block.kind(position) != ENGAGEMENT)
+                {
+                    self.found.push(events);
+                }
+            }
+        }
+        !self.found.is_empty()
+    }
+
+    /// Returns whether an event of the last searched visit matches.
+    #[inline]
+    pub(super) fn matches(&self, event: &VisitEvent) -> bool {
+        self.matches_all
+            || self
+                .found
+                .iter()
+                .any(|events| events.has_event(event.block, event.position as usize))
+    }
+}

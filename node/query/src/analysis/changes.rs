@@ -1,0 +1,226 @@
+//! Explanations of the difference between two periods.
+
+use ringtail_analytics::{Cause, ChangeExplanation, ChangeQuery, PeriodFigures, TotalsCatalog};
+use ringtail_api_model::{
+    BeforeAndAfter, ChangeCause, ChangeFigures, ChangeKind, ChangesOptions, ChangesResult,
+};
+use ringtail_proto::CurrencyCode;
+use serde_json::{Value, json};
+
+use super::{
+    context::AnalysisContext,
+    request::bounded,
+    runner::Needs,
+    summary::{segment_name, summary},
+};
+use crate::{
+    QueryError, QueryRequest, count_visits::is_conversion_field, dimension_name, error::invalid,
+    metric::Metric, period::TimeRange, plan::QueryPlan,
+};
+
+const BASELINE_PERIODS_MAX: usize = 8;
+
+impl AnalysisContext<'_> {
+    pub(super) fn changes(&self, options: &ChangesOptions) -> Result<ChangesResult, QueryError> {
+        let baseline = self.baseline_reports(options)?;
+        let found = self.explain_change(options, &baseline)?;
+        let mut total = self.figures(found.total);
+        let mut causes: Vec<_> = found
+            .causes
+            .iter()
+            .map(|cause| self.describe_cause(cause))
+            .collect::<Result<_, _>>()?;
+        let mut volume_effect = found.volume_effect;
+        if matches!(self.metric(), Metric::Lcp | Metric::Inp | Metric::Cls) {
+            // The search used means. Its shares carry over to the percentiles.
+            let of_means = difference(&total);
+            total.value = self.reported_values(&baseline, &[])?;
+            let scale = Some(difference(&total) / of_means)
+                .filter(|scale| scale.is_finite() && *scale > 0.0)
+                .unwrap_or(0.0);
+            causes.retain(|_| scale > 0.0);
+            volume_effect *= scale;
+            for cause in &mut causes {
+                cause.effect *= scale;
+                cause.figures.value = self.reported_values(&baseline, &cause.filters)?;
+            }
+        }
+        let difference = difference(&total);
+        for cause in &mut causes {
+            cause.share = (difference != 0.0).then(|| rounded(cause.effect / difference));
+            cause.effect = rounded(cause.effect);
+        }
+        let result = ChangesResult {
+            summary: String::new(),
+            metric: self.metric().name().to_owned(),
+            currency: found.currency.map(|currency| currency.to_string()),
+            total,
+            is_significant: found.is_significant,
+            volume_effect: rounded(volume_effect),
+            rate_effect: rounded(difference - volume_effect),
+            causes,
+        };
+        Ok(ChangesResult {
+            summary: summary(&result, self.metric(), found.currency),
+            ..result
+        })
+    }
+
+    /// Returns the report for each period of the option `baseline`.
+    fn baseline_reports(&self, options: &ChangesOptions) -> Result<Vec<QueryRequest>, QueryError> {
+        bounded(
+            "the number of periods in baseline",
+            options.baseline.len(),
+            0..=BASELINE_PERIODS_MAX,
+        )?;
+        Ok(options
+            .baseline
+            .iter()
+            .map(|period| QueryRequest {
+                date_range: json!(period),
+                ..self.report.clone()
+            })
+            .collect())
+    }
+
+    fn explain_change(
+        &self,
+        options: &ChangesOptions,
+        baseline: &[QueryRequest],
+    ) -> Result<ChangeExplanation, QueryError> {
+        let (plan, metric) = (&self.plan, self.metric());
+        let currency = match &options.currency {
+            None => None,
+            Some(code) => match CurrencyCode::parse(code.as_bytes()) {
+                None => return invalid("currency must be an ISO 4217 code such as USD"),
+                currency => currency.filter(|_| metric.is_money()),
+            },
+        };
+        let mut before = Vec::from_iter(plan.comparison.as_ref().map(|span| span.range));
+        for report in baseline {
+            before.push(
+                QueryPlan::new(
+                    report,
+                    self.site,
+                    self.replica.source,
+                    TotalsCatalog::default(),
+                    plan.now,
+                )?
+                .main
+                .range,
+            );
+        }
+        let after = plan.main.range;
+        let elapsed_ms =
+            |range: &TimeRange| (range.end.min(plan.now).0 - range.start.0).max(1) as f64;
+        let length_ratio =
+            elapsed_ms(&after) * before.len() as f64 / before.iter().map(elapsed_ms).sum::<f64>();
+        let selects_conversions =
+            plan.filters.tests_field(&is_conversion_field) || plan.filters.has_done_goal();
+        let mut needs = Needs {
+            links_users: metric == Metric::Users,
+            ..Needs::period(&after)
+        };
+        needs.periods.extend(&before);
+        self.run_with_counter(&needs, |analyzer, counter| {
+            let query = ChangeQuery {
+                metric: metric.by_visit(),
+                currency,
+                population: selects_conversions.then(|| {
+                    plan.filters
+                        .without_conversions(&is_conversion_field, false)
+                }),
+                before: before
+                    .iter()
+                    .map(|range| self.metric_period(range, counter))
+                    .collect::<Result<_, _>>()?,
+                after: self.metric_period(&after, counter)?,
+                length_ratio,
+            };
+            analyzer
+                .explain_change(&query)
+                .map_err(|error| counter.scan_error(error))
+        })
+    }
+
+    fn describe_cause(&self, cause: &Cause) -> Result<ChangeCause, QueryError> {
+        let (mut dimensions, mut values, mut filters) = (Vec::new(), Vec::new(), Vec::new());
+        for (dimension, value) in &cause.values {
+            let name = dimension_name(*dimension).unwrap_or_default();
+            let value = (self.grouping(name)?.label)(Some(value));
+            filters.push(json!(["is", name, [value]]));
+            dimensions.push(name.to_owned());
+            values.push(value);
+        }
+        Ok(ChangeCause {
+            label: segment_name(&cause.values),
+            dimensions,
+            values,
+            filters,
+            kind: if cause.is_volume {
+                ChangeKind::Volume
+            } else {
+                ChangeKind::Rate
+            },
+            figures: self.figures(cause.figures),
+            effect: cause.effect,
+            share: None,
+        })
+    }
+
+    fn figures(&self, [before, after]: [PeriodFigures; 2]) -> ChangeFigures {
+        let pair = |number: fn(PeriodFigures) -> Option<f64>| BeforeAndAfter {
+            before: number(before).map(rounded),
+            after: number(after).map(rounded),
+        };
+        ChangeFigures {
+            value: pair(|it| it.value),
+            visitors: pair(|it| Some(it.visitors)),
+            purchases: self
+                .metric()
+                .is_revenue_sum()
+                .then(|| pair(|it| Some(it.purchases))),
+        }
+    }
+
+    /// Returns the metric under further filters, as ordinary reports show it.
+    fn reported_values(
+        &self,
+        baseline: &[QueryRequest],
+        filters: &[Value],
+    ) -> Result<BeforeAndAfter, QueryError> {
+        let total = |report: &QueryRequest| {
+            let request = QueryRequest {
+                filters: [&report.filters, filters].concat(),
+                ..report.clone()
+            };
+            self.query(&request)
+                .map(|mut response| response.results.pop())
+        };
+        let row = total(&self.report)?;
+        let mut before = Vec::from_iter(
+            row.as_ref()
+                .and_then(|row| row.comparison.as_ref()?.metrics.first()?.number()),
+        );
+        for report in baseline {
+            before.extend(total(report)?.and_then(|row| row.metrics.first()?.number()));
+        }
+        Ok(BeforeAndAfter {
+            before: (!before.is_empty()).then(|| before.iter().sum::<f64>() / before.len() as f64),
+            after: row.and_then(|row| row.metrics.first()?.number()),
+        })
+    }
+}
+
+fn difference(figures: &ChangeFigures) -> f64 {
+    figures
+        .value
+        .after
+        .zip(figures.value.before)
+        .map_or(0.0, |(after, before)| after - before)
+}
+
+/// Rounds to four decimals, without a negative zero.
+fn rounded(number: f64) -> f64 {
+    (number * 1e4).round() / 1e4 + 0.0
+}

@@ -1,0 +1,240 @@
+//! The site, periods and filters that all analyses share, and the envelope of their responses.
+
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+use ringtail_analytics::{Field, Filter, Grouping, RevenueTotals, TotalsCatalog};
+use ringtail_api_model::{
+    AnalysisInterval, AnalysisMetadata, AnalysisOptions, AnalysisRequest, MoneyCell,
+};
+use ringtail_proto::UnixMillis;
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use super::request::parse_condition;
+use crate::{
+    ConsistencyToken, GoalInfo, Include, Pagination, QueryError, QueryRequest, QueryResponse,
+    ReadPosition, ReplicaView, ReportEngine, SiteInfo,
+    buckets::{Bucket, buckets},
+    count::REMAINDER_LABEL,
+    dimension::{Interval, QueryDimension},
+    error::invalid,
+    filter::FilterParser,
+    money::MoneyValue,
+    period::TimeRange,
+    plan::QueryPlan,
+};
+
+/// One request for an analysis.
+pub(super) struct AnalysisContext<'a> {
+    pub(super) engine: &'a ReportEngine,
+    pub(super) site: &'a SiteInfo,
+    pub(super) replica: ReplicaView<'a>,
+    pub(super) is_cancelled: &'a (dyn Fn() -> bool + Sync),
+    /// The report with the same periods, filters and metric as the analysis, and its plan.
+    pub(super) report: QueryRequest,
+    pub(super) plan: QueryPlan,
+    pub(super) goals: Vec<GoalInfo>,
+    pub(super) unlisted_events: AtomicU64,
+}
+
+#[derive(Serialize)]
+struct Envelope<T> {
+    #[serde(flatten)]
+    result: T,
+    comparison: Option<T>,
+    meta: AnalysisMetadata,
+}
+
+impl<'a> AnalysisContext<'a> {
+    pub(super) fn new(
+        engine: &'a ReportEngine,
+        request: &AnalysisRequest,
+        site: &'a SiteInfo,
+        replica: ReplicaView<'a>,
+        now: UnixMillis,
+        is_cancelled: &'a (dyn Fn() -> bool + Sync),
+    ) -> Result<Self, QueryError> {
+        let report = equivalent_report(request);
+        let plan = QueryPlan::new(&report, site, replica.source, TotalsCatalog::default(), now)
+            .map_err(|error| match error {
+                QueryError::Invalid(message) if message.starts_with("include.compare") => {
+                    QueryError::Invalid(message.replacen("include.", "", 1))
+                }
+                other => other,
+            })?;
+        if plan.metrics.len() != 1 {
+            return invalid("metric must name a single metric");
+        }
+        Ok(Self {
+            engine,
+            site,
+            replica,
+            is_cancelled,
+            report,
+            plan,
+            goals: replica.source.goals(),
+            unlisted_events: AtomicU64::new(0),
+        })
+    }
+
+    /// Computes a result for the period and for the comparison period, and returns the response.
+    pub(super) fn for_both_periods<T: Serialize>(
+        &self,
+        compute: impl Fn(&TimeRange) -> Result<T, QueryError>,
+    ) -> Result<Value, QueryError> {
+        let result = compute(&self.plan.main.range)?;
+        let comparison = self
+            .plan
+            .comparison
+            .as_ref()
+            .map(|span| compute(&span.range))
+            .transpose()?;
+        Ok(self.respond(result, comparison))
+    }
+
+    pub(super) fn respond<T: Serialize>(&self, result: T, comparison: Option<T>) -> Value {
+        let (
+            plan,
+            ReplicaView {
+                source, position, ..
+            },
+        ) = (&self.plan, self.replica);
+        let bounds =
+            |range: &TimeRange| [range.start, range.end].map(|end| plan.calendar.rfc3339(end));
+        let session = ConsistencyToken {
+            site: self.site.id,
+            position: ReadPosition::new(position.index, source),
+            now: plan.now,
+            switches: self.site.switches,
+        };
+        let meta = AnalysisMetadata {
+            as_of: plan.calendar.rfc3339(position.leader_time),
+            is_fresh: position.is_fresh,
+            generation: self.site.generation.0,
+            session: session.to_string(),
+            pending_late: source.pending_late(),
+            unlisted_events: self.unlisted_events.load(Relaxed),
+            date_range: bounds(&plan.main.range),
+            comparison_date_range: plan.comparison.as_ref().map(|span| bounds(&span.range)),
+            timezone: plan.calendar.name().to_owned(),
+        };
+        json!(Envelope {
+            result,
+            comparison,
+            meta
+        })
+    }
+
+    /// Runs a report on the same state of the site.
+    pub(super) fn query(&self, request: &QueryRequest) -> Result<QueryResponse, QueryError> {
+        self.engine.query(
+            request,
+            self.site,
+            self.replica,
+            self.plan.now,
+            self.is_cancelled,
+        )
+    }
+
+    /// Parses an option that is a filter or a list of filters.
+    pub(super) fn condition(&self, name: &str, value: &Value) -> Result<Filter, QueryError> {
+        parse_condition(&mut FilterParser::new(&self.goals, &|_| None), name, value)
+    }
+
+    /// Parses the option `conversion`, which defaults to purchases.
+    pub(super) fn conversion(&self, value: Option<&Value>) -> Result<Filter, QueryError> {
+        value.map_or_else(
+            || Ok(Filter::purchases()),
+            |value| self.condition("conversion", value),
+        )
+    }
+
+    /// Parses a dimension. Its values get the same labels as in reports.
+    pub(super) fn grouping(&self, name: &str) -> Result<Grouping<'_>, QueryError> {
+        let QueryDimension::Value(dimension) = QueryDimension::parse(name, &|_| None)? else {
+            return invalid(format!(
+                "dimension {name:?} must be a dimension of visits or events"
+            ));
+        };
+        let goals = &self.goals;
+        Ok(Grouping {
+            field: dimension.field.clone(),
+            label: Box::new(move |value| match value {
+                None => REMAINDER_LABEL.to_owned(),
+                Some(id) if dimension.field == Field::Goal => GoalInfo::name_of(goals, id),
+                Some(value) => dimension.label(value),
+            }),
+        })
+    }
+
+    pub(super) fn buckets(
+        &self,
+        range: &TimeRange,
+        interval: AnalysisInterval,
+    ) -> Result<Vec<Bucket>, QueryError> {
+        buckets(
+            range,
+            interval.into(),
+            &self.plan.calendar,
+            self.replica.source.zone(),
+        )
+    }
+
+    /// Divides and formats revenue. The reporting currency comes first.
+    pub(super) fn money(&self, revenue: &RevenueTotals, divisor: u64) -> Vec<MoneyCell> {
+        let reporting = self.site.currency.as_ref().map(|currency| currency.code);
+        let mut amounts = Vec::from_iter(&revenue.0);
+        amounts.sort_by_key(|(currency, _)| Some(**currency) != reporting);
+        amounts
+            .into_iter()
+            .map(|(currency, micros)| MoneyValue::new(*currency, *micros, divisor).into())
+            .collect()
+    }
+}
+
+fn equivalent_report(AnalysisRequest { scope, options }: &AnalysisRequest) -> QueryRequest {
+    let compare = scope.compare.as_ref().map(|compare| json!(compare));
+    let (metric, compare) = match options {
+        AnalysisOptions::Changes(options) if !options.baseline.is_empty() => {
+            (&options.metric, None)
+        }
+        AnalysisOptions::Changes(options) => {
+            (&options.metric, compare.or(Some(json!("previous_period"))))
+        }
+        AnalysisOptions::Visits(options) => (&options.metric, compare),
+        _ => (&None, compare),
+    };
+    // A percentage needs a dimension, and its visits are those of its visitors.
+    let metric = metric
+        .as_deref()
+        .filter(|metric| *metric != "percentage")
+        .unwrap_or("visitors");
+    QueryRequest {
+        site_id: scope.site_id.clone(),
+        metrics: vec![metric.to_owned()],
+        date_range: json!(scope.date_range),
+        date: scope.date.clone(),
+        dimensions: Vec::new(),
+        filters: scope.filters.clone(),
+        order_by: None,
+        include: Include {
+            imports: Some(false),
+            compare,
+            ..Include::default()
+        },
+        pagination: Pagination::default(),
+        session: None,
+        generation: None,
+    }
+}
+
+impl From<AnalysisInterval> for Interval {
+    fn from(interval: AnalysisInterval) -> Self {
+        match interval {
+            AnalysisInterval::Hour => Self::Hour,
+            AnalysisInterval::Day => Self::Day,
+            AnalysisInterval::Week => Self::Week,
+            AnalysisInterval::Month => Self::Month,
+        }
+    }
+}

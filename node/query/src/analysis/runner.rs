@@ -1,0 +1,198 @@
+//! Runs an analysis in the scan lane that fits its size.
+
+use std::{
+    convert::Infallible,
+    ops::Range,
+    sync::{Arc, atomic::Ordering::Relaxed},
+};
+
+use bytes::Bytes;
+use ringtail_analytics::{
+    AnalysisSource, Analyzer, DAY_MS, Field, Filter, Grouping, HOUR_MS, People, ReadHours as _,
+    ScanError,
+};
+use ringtail_proto::{SiteRow, UnixMillis};
+use ringtail_runtime::{run_in_background, run_urgent};
+
+use super::context::AnalysisContext;
+use crate::{
+    QueryError, count_visits::VisitCounter, error::invalid, expired::has_expired_data,
+    period::TimeRange, shards::map_shards,
+};
+
+/// An analysis of more events runs in the slow lane.
+const FAST_EVENTS_MAX: u64 = 200_000;
+/// Each window also loads its neighbouring hours, so short windows waste work. Long ones can hold far more events than the
+/// average suggests.
+const WINDOW_MS_MIN: i64 = 3 * HOUR_MS;
+const WINDOW_MS_MAX: i64 = 7 * DAY_MS;
+
+/// The data that an analysis reads.
+pub(super) struct Needs<'a> {
+    pub(super) periods: Vec<TimeRange>,
+    /// How far before each period visits are read.
+    pub(super) lookback_ms: i64,
+    /// The filters other than those of the scope.
+    pub(super) filters: &'a [Filter],
+    pub(super) grouping: Option<&'a Grouping<'a>>,
+    /// Whether the visitors of one user are one person.
+    pub(super) links_users: bool,
+}
+
+impl Needs<'_> {
+    pub(super) fn period(range: &TimeRange) -> Self {
+        Self {
+            periods: vec![*range],
+            lookback_ms: 0,
+            filters: &[],
+            grouping: None,
+            links_users: true,
+        }
+    }
+}
+
+impl AnalysisContext<'_> {
+    /// Runs `work` with a permit of a lane. It runs again if it turns out to exceed the limits of the fast lane.
+    pub(super) fn run<T: Send>(
+        &self,
+        needs: &Needs<'_>,
+        work: impl Fn(&Analyzer<'_>) -> Result<T, ScanError> + Sync,
+    ) -> Result<T, QueryError> {
+        self.run_with_counter(needs, |analyzer, counter| {
+            work(analyzer).map_err(|error| counter.scan_error(error))
+        })
+    }
+
+    /// Like [`Self::run`], for work that also reads the ledger.
+    pub(super) fn run_with_counter<T: Send>(
+        &self,
+        needs: &Needs<'_>,
+        work: impl Fn(&Analyzer<'_>, &VisitCounter<'_>) -> Result<T, QueryError> + Sync,
+    ) -> Result<T, QueryError> {
+        let ranges = self.stored_ranges(needs)?;
+        let (events, window_ms) = self.measure(&ranges)?;
+        let run_in_lane = |is_large| {
+            let counter =
+                self.engine
+                    .visit_counter(self.site, self.replica, is_large, self.is_cancelled);
+            let _permit = counter.lane.acquire(self.site.id, self.is_cancelled)?;
+            let (limits, blocks) = (counter.lane.limits, counter.site_blocks());
+            // Windows are read once, so their hours are not joined.
+            let hours = |row: SiteRow, bytes: &Bytes| blocks.row(row, bytes);
+            let is_cancelled = || counter.poll();
+            let run_on_threads = |work: &(dyn Fn() + Sync)| {
+                let Ok(_) = map_shards(limits.threads, |_| {
+                    work();
+                    Ok::<_, Infallible>(())
+                });
+            };
+            let analyzer = Analyzer::new(AnalysisSource {
+                view: self.replica.source.view(),
+                rows: self.replica.rows,
+                hours: &hours,
+                people: self.people(needs, &ranges, &counter)?,
+                currency: self.site.currency.as_ref(),
+                filter: self.plan.filters.to_filter(),
+                window_ms,
+                window_bytes_max: limits.visits_bytes_max / limits.threads,
+                kept_bytes_max: limits.visits_bytes_max,
+                is_cancelled: &is_cancelled,
+                run_on_threads: &run_on_threads,
+            });
+            let result = work(&analyzer, &counter)?;
+            self.unlisted_events
+                .fetch_add(analyzer.unlisted_events(), Relaxed);
+            Ok(result)
+        };
+        let conditions = self.plan.filters.conditions
+            + needs.filters.iter().map(Filter::conditions).sum::<usize>();
+        let is_small = events <= FAST_EVENTS_MAX
+            && events as usize * conditions <= self.engine.fast.limits.tests_max;
+        match is_small.then(|| run_urgent(|| run_in_lane(false))) {
+            None | Some(Err(QueryError::TooManyEvents)) => run_in_background(|| run_in_lane(true)),
+            Some(result) => result,
+        }
+    }
+
+    /// Returns the ranges to read, without the time before the site's first visit. Fails if a period has expired.
+    fn stored_ranges(&self, needs: &Needs<'_>) -> Result<Vec<Range<UnixMillis>>, QueryError> {
+        let source = self.replica.source;
+        let first_ms = source
+            .first_hour()
+            .map_or(i64::MAX, |hour| hour.max(source.expired_before()).0);
+        let mut ranges = Vec::new();
+        for period in &needs.periods {
+            if has_expired_data(period, source, self.replica.rows)? {
+                let date = self
+                    .plan
+                    .calendar
+                    .date(UnixMillis(source.expired_before().0));
+                return invalid(format!(
+                    "the visits before {date} were deleted under the site's retention; query from that date on"
+                ));
+            }
+            let start = UnixMillis(
+                period
+                    .start
+                    .0
+                    .saturating_sub(needs.lookback_ms)
+                    .max(first_ms),
+            );
+            ranges.extend((start < period.end).then_some(start..period.end));
+        }
+        Ok(ranges)
+    }
+
+    /// Returns the approximate number of events in the ranges, and the length of a window.
+    fn measure(&self, ranges: &[Range<UnixMillis>]) -> Result<(u64, i64), QueryError> {
+        let (cells, zone) = (
+            self.engine.cell_reader(self.site, self.replica),
+            self.replica.source.zone(),
+        );
+        let (mut events, mut length_ms) = (0, 0);
+        for range in ranges {
+            // Visits are loaded by whole hours.
+            let last = UnixMillis(range.end.0 - 1)
+                .min(self.replica.position.leader_time)
+                .max(range.start);
+            let (start, end) = (
+                UnixMillis(zone.hour_of(range.start).0),
+                zone.hour_end(zone.hour_of(last)),
+            );
+            events += cells.events(start, end)?;
+            length_ms += end.0 - start.0;
+        }
+        let window_ms = match events.div_ceil(self.engine.window_events) {
+            0 | 1 => i64::MAX,
+            windows => (length_ms / windows as i64).clamp(WINDOW_MS_MIN, WINDOW_MS_MAX),
+        };
+        Ok((events, window_ms))
+    }
+
+    fn people(
+        &self,
+        needs: &Needs<'_>,
+        ranges: &[Range<UnixMillis>],
+        counter: &VisitCounter<'_>,
+    ) -> Result<Option<Arc<People>>, QueryError> {
+        let needs_history = self.plan.needs_history()
+            || needs
+                .filters
+                .iter()
+                .any(|filter| filter.uses_field(Field::is_history_field))
+            || needs
+                .grouping
+                .is_some_and(|grouping| grouping.field.is_history_field());
+        if !needs_history && !needs.links_users {
+            return Ok(None);
+        }
+        let with_history = counter
+            .load_visits(if needs_history { ranges } else { &[] })?
+            .ok_or(QueryError::TooManyEvents)?;
+        Ok(Some(
+            counter
+                .load_people(&with_history)?
+                .ok_or(QueryError::TooManyEvents)?,
+        ))
+    }
+}

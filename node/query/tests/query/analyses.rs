@@ -1,0 +1,214 @@
+//! Tests of the machinery that analyses share. The end-to-end tests compare their numbers with SQL.
+
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+
+use ringtail_api_model::AnalysisKind::{
+    self, Attribution, Changes, Experiment, Funnel, FunnelSuggestion, Journeys, Retention, Visits,
+};
+use ringtail_query::QueryError;
+use serde_json::{Value, json};
+
+use crate::{
+    shop::{SECOND_WEEK, shop},
+    site::{TestSite, hit},
+};
+
+fn pages(paths: &[&str]) -> Value {
+    paths
+        .iter()
+        .map(|path| json!(["is", "event:page", [path]]))
+        .collect()
+}
+
+fn column(rows: &Value, key: &str) -> Value {
+    rows.as_array()
+        .unwrap()
+        .iter()
+        .map(|row| row[key].clone())
+        .collect()
+}
+
+fn requests() -> [(AnalysisKind, Value); 8] {
+    [
+        (Funnel, json!({"steps": pages(&["/", "/cart", "/"]), "within_seconds": 300_000, "dimension": "visit:number"})),
+        (FunnelSuggestion, json!({})),
+        (Journeys, json!({"point": pages(&["/cart"]), "before": 3})),
+        (Retention, json!({"interval": "day", "dimension": "visit:first_source"})),
+        (Attribution, json!({"lookback_days": 5})),
+        (Changes, json!({"metric": "net_revenue"})),
+        (Experiment, json!({"property": "layout"})),
+        (Visits, json!({"metric": "net_revenue"})),
+    ]
+    .map(|(kind, mut body)| {
+        body["date_range"] = json!(SECOND_WEEK);
+        (kind, body)
+    })
+}
+
+#[test]
+fn the_length_of_windows_does_not_affect_results() {
+    let mut site = shop(5, |_| {});
+    let whole = requests().map(|(kind, body)| site.analysis(kind, body));
+    site.reports.window_events = 10;
+    for ((kind, body), expected) in requests().into_iter().zip(whole) {
+        assert_eq!(site.analysis(kind, body), expected, "{kind:?}");
+    }
+}
+
+#[test]
+fn analyses_stop_when_cancelled_over_their_limit_or_expired() {
+    let mut site = shop(6, |_| {});
+    for (kind, body) in requests() {
+        let polls = AtomicUsize::new(0);
+        let result = site.try_analysis(kind, body, &|| polls.fetch_add(1, Relaxed) >= 30);
+        assert!(matches!(result, Err(QueryError::TimedOut)), "{kind:?}");
+        assert_eq!(polls.into_inner(), 31, "{kind:?}");
+    }
+    let assert_rejected = |site: &TestSite, message: &str| {
+        for (kind, body) in requests() {
+            let error = site
+                .try_analysis(kind, body, &|| false)
+                .unwrap_err()
+                .to_string();
+            assert!(error.contains(message), "{kind:?}: {error}");
+        }
+    };
+    site.reports.limit_scans(10_000, usize::MAX);
+    assert_rejected(&site, "too many events");
+    site.expire("2026-03-10T00:00:00Z");
+    assert_rejected(&site, "before 2026-03-10 were deleted");
+}
+
+#[test]
+fn the_suggested_funnel_is_the_checkout() {
+    let suggestion = shop(7, |_| {}).analysis(FunnelSuggestion, json!({}));
+    assert_eq!(
+        suggestion["labels"],
+        json!(["page contains /products/", "/cart", "/checkout", "signup"])
+    );
+}
+
+#[test]
+fn a_site_without_events_has_empty_results() {
+    let mut site = TestSite::new("UTC");
+    site.at("2026-03-17T00:00:00Z");
+    let counts = [
+        "/steps/0/visitors",
+        "/steps",
+        "/visits",
+        "/total/people",
+        "/rows",
+        "/causes",
+        "/variants",
+        "/total_visits",
+    ];
+    for ((kind, body), pointer) in requests().into_iter().zip(counts) {
+        let response = site.analysis(kind, body);
+        assert!(
+            [json!(0), json!([])].contains(response.pointer(pointer).unwrap()),
+            "{response}"
+        );
+    }
+}
+
+#[test]
+fn simultaneous_events_have_the_same_order_however_they_arrive() {
+    for paths in [["/a", "/b"], ["/b", "/a"]] {
+        let mut site = TestSite::new("UTC");
+        site.send(&paths.map(|path| hit("2026-03-02T10:00:00Z", 1, path)));
+        for (steps, expected) in [
+            (["/a", "/b"], [1, 1]),
+            (["/b", "/a"], [1, 0]),
+            (["/a", "/a"], [1, 0]),
+        ] {
+            let funnel = site.analysis(Funnel, json!({"steps": pages(&steps)}));
+            assert_eq!(column(&funnel["steps"], "visitors"), json!(expected));
+        }
+    }
+}
+
+#[test]
+fn pages_of_visits_cover_each_visit_of_a_number_once() {
+    let site = shop(8, |_| {});
+    let filters = json!([["is", "visit:source", ["Pinterest"]]]);
+    let (mut visits, mut cursor) = (Vec::new(), Value::Null);
+    let last = loop {
+        let page = site.analysis(
+            Visits,
+            json!({"filters": filters, "metric": "bounce_rate", "limit": 7, "cursor": cursor}),
+        );
+        visits.extend(
+            page["visits"]
+                .as_array()
+                .unwrap()
+                .iter()
+                .map(|visit| visit["start"].to_string()),
+        );
+        cursor = page["next"].clone();
+        if cursor.is_null() {
+            break page;
+        }
+    };
+    assert!(visits.len() > 14 && visits.is_sorted_by(|one, other| one > other));
+    let count = |metric, filters: &Value| {
+        site.query(crate::site::in_march(&[metric], &[], filters.clone()))["results"][0]["metrics"]
+            [0]
+        .as_u64()
+        .unwrap()
+    };
+    let (all, matching, bounces) = (
+        count("visits", &json!([])),
+        count("visits", &filters),
+        count("bounces", &filters),
+    );
+    assert_eq!(visits.len() as u64, bounces);
+    assert_eq!(
+        column(&last["left_out"], "count"),
+        json!([all - matching, matching - bounces])
+    );
+}
+
+#[test]
+fn an_order_leads_to_the_visits_of_all_the_buyers_devices() {
+    let mut site = TestSite::new("UTC");
+    let purchase = |time, visitor| {
+        hit(time, visitor, "/thanks")
+            .named("purchase")
+            .with_revenue("USD", 5_000_000)
+    };
+    site.send(&[
+        hit("2026-03-02T10:00:00Z", 1, "/")
+            .with_lasting_id()
+            .by_user("ada"),
+        purchase("2026-03-05T10:00:00Z", 2)
+            .by_user("ada")
+            .with_extras(json!({"order_id": "17"})),
+        purchase("2026-03-06T10:00:00Z", 3).with("order", "18"),
+    ]);
+    let timeline = |id| site.analysis(Visits, json!({"order_id": id}));
+    assert_eq!(
+        ["17", "18", "19"].map(|id| timeline(id)["total_visits"].clone()),
+        [2, 1, 0]
+    );
+    let event = &timeline("17")["visits"][0]["events"][0];
+    assert_eq!(
+        [&event["order_id"], &event["revenue"]["long"]],
+        ["17", "$5.00"]
+    );
+}
+
+#[test]
+fn a_long_visit_is_shortened_and_its_unlisted_events_are_reported() {
+    let mut site = TestSite::new("UTC");
+    site.send(&Vec::from_iter(
+        (0..1_050).map(|second| hit("2026-03-02T10:00:00Z", 1, "/").later(second)),
+    ));
+    let list = site.analysis(Visits, json!({}));
+    assert_eq!(
+        [
+            &list["visits"][0]["more_events"],
+            &list["meta"]["unlisted_events"]
+        ],
+        [850, 50]
+    );
+}
