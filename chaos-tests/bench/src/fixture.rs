@@ -3,6 +3,7 @@
 use std::{
     collections::BTreeMap,
     net::TcpListener,
+    path::Path,
     time::{Duration, Instant},
 };
 
@@ -48,8 +49,16 @@ impl NodeFixture {
 
     /// Like `start`, with extra environment variables.
     pub(super) async fn start_with(environment: &[(&str, &str)]) -> anyhow::Result<Self> {
+        Self::start_in(Path::new("data"), environment).await
+    }
+
+    /// Like `start_with`, with a data directory. A relative path is inside the fixture's folder and is removed with it.
+    pub(super) async fn start_in(
+        data: &Path,
+        environment: &[(&str, &str)],
+    ) -> anyhow::Result<Self> {
         let folder = tempfile::tempdir_in(".")?;
-        let mut options = TestNodeOptions::new(folder.path().join("data"))?;
+        let mut options = TestNodeOptions::new(folder.path().join(data))?;
         options.environment = without_rate_limits(environment);
         let node = WorkloadNode::start(options).await?;
         Ok(Self {

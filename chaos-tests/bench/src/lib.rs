@@ -2,6 +2,7 @@
 
 mod accounts;
 mod ack_latency;
+mod analyses;
 mod apply;
 mod archive;
 mod beacons;
@@ -67,7 +68,7 @@ macro_rules! measurement {
 }
 
 /// All benchmarks, in the order in which they run.
-pub const BENCHMARKS: [Benchmark; 36] = [
+pub const BENCHMARKS: [Benchmark; 37] = [
     measurement!(idle, true),
     measurement!(beacons, true),
     measurement!(grpc_stream, true),
@@ -104,4 +105,5 @@ pub const BENCHMARKS: [Benchmark; 36] = [
     measurement!(scan, false),
     measurement!(shop, false),
     measurement!(sql, false),
+    measurement!(analyses, false),
 ];
