@@ -15,6 +15,8 @@ export default defineConfig({
     // The Content-Security-Policy does not allow inlined assets.
     assetsInlineLimit: 0,
     modulePreload: false,
+    // The modules that every page needs compress better as one file.
+    rolldownOptions: { output: { codeSplitting: { groups: [{ name: "shared", tags: ["$initial"] }] } } },
     reportCompressedSize: true,
   },
   test: {

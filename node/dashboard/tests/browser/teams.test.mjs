@@ -99,7 +99,7 @@ describe("teams", () => {
     await press(page, "Create account and accept");
     await page.getByRole("link", { name: "mailed.test" }).click();
     await heading(page, "mailed.test");
-    assert.deepEqual(await tabs(page), ["Overview", "Sales", "Audience", "Content", "Setup", "Settings"]);
+    assert.deepEqual(await tabs(page), ["Overview", "Sales", "Audience", "Content", "Explore", "Visits", "Setup", "Settings"]);
 
     await invite("Viewer", "pending@agency.test");
     await owner.page.getByRole("listitem").filter({ hasText: email }).getByText(hostileText).waitFor();
@@ -109,7 +109,7 @@ describe("teams", () => {
     await changed;
     await page.goto(`${node.url}/mailed.test/-/settings`);
     await heading(page, "This page is for editors and owners");
-    assert.deepEqual(await tabs(page), ["Overview", "Sales", "Audience", "Content"]);
+    assert.deepEqual(await tabs(page), ["Overview", "Sales", "Audience", "Content", "Explore"]);
 
     await press(owner.page, `Remove ${email}`);
     await confirm(owner.page, "Remove");

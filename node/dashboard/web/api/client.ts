@@ -2,7 +2,8 @@
 
 import { type Rights, rightsOf } from "../model/rights";
 import { text } from "../text";
-import { ConsistencyTokens } from "./consistency_tokens";
+import type { AnalysisKind, AnalysisRequest, AnalysisResponse } from "./analyses";
+import { ConsistencyTokens, type TokenRequest } from "./consistency_tokens";
 import type { Forecast, ForecastQuery } from "./forecast";
 import { hasStatus, invalid, jsonRequest, type Method, type RequestOptions, request, send, type Transport } from "./http";
 import type { Erasure, Ring, RingSnapshot, Status } from "./ring";
@@ -109,9 +110,19 @@ export class Client {
     // The page shows rates with one decimal, and rounding them twice would turn 3.846 into 3.9.
     const hasRate = query.metrics.some((metric) => metric.endsWith("conversion_rate"));
     const sent = hasRate ? { ...query, include: { ...query.include, unrounded: true } } : query;
-    const result = (await (await this.sendQuery(sent, "application/json", signal)).json()) as Answer;
+    const result = (await (await this.sendQuery("query", sent, "application/json", signal)).json()) as Answer;
     this.tokens.record(query, result);
     return result;
+  }
+
+  async analyze<Kind extends AnalysisKind>(kind: Kind, body: AnalysisRequest<Kind>, signal: AbortSignal): Promise<AnalysisResponse<Kind>> {
+    const result = (await (await this.sendQuery(kind, body, "application/json", signal)).json()) as AnalysisResponse<Kind>;
+    this.tokens.record(body, result);
+    return result;
+  }
+
+  async analysisCsv<Kind extends AnalysisKind>(kind: Kind, body: AnalysisRequest<Kind>): Promise<string> {
+    return (await this.sendQuery(kind, body, "text/csv", null)).text();
   }
 
   async forecast(query: ForecastQuery, signal: AbortSignal): Promise<Forecast> {
@@ -120,7 +131,7 @@ export class Client {
 
   /** Returns the rows of a query as CSV. */
   async csv(query: Query): Promise<string> {
-    return (await this.sendQuery(query, "text/csv", null)).text();
+    return (await this.sendQuery("query", query, "text/csv", null)).text();
   }
 
   /** Returns all events in the range as CSV. Fails if the download is incomplete. */
@@ -128,8 +139,14 @@ export class Client {
     return (await this.fetch(`${pathOf(domain, "events")}?range=${range}`, { headers: { Accept: "text/csv" } })).blob();
   }
 
-  private async sendQuery(query: Query, accept: string, signal: AbortSignal | null): Promise<Response> {
-    const post = (query: Query): Promise<Response> => this.fetch("/api/v2/query", { ...jsonRequest("POST", query, accept), signal });
+  private async sendQuery(
+    route: "query" | AnalysisKind,
+    query: TokenRequest,
+    accept: string,
+    signal: AbortSignal | null,
+  ): Promise<Response> {
+    const post = (query: TokenRequest): Promise<Response> =>
+      this.fetch("/api/v2/" + route, { ...jsonRequest("POST", query, accept), signal });
     const isBadRequest = (error: unknown): boolean => hasStatus(error, 400);
     try {
       return await post(this.tokens.withToken(query)).catch((error) => {
@@ -139,7 +156,9 @@ export class Client {
     } catch (error) {
       // A bookmarked URL can refer to a segment that has been deleted.
       const namesSegment = JSON.stringify(query.filters ?? []).includes('"segment"');
-      throw isBadRequest(error) && namesSegment ? invalid(text.segment.gone) : error;
+      throw isBadRequest(error) && namesSegment && (route === "query" || /segment/i.test(String(error)))
+        ? invalid(text.segment.gone)
+        : error;
     }
   }
 }

@@ -22,6 +22,7 @@ export type Account = View<api.SessionDocument, "name" | "scope" | "site" | "use
 export interface Kept {
   goals: Goal;
   segments: Segment;
+  funnels: api.FunnelDocument;
   annotations: Annotation;
   links: SharedLink;
   alerts: Alert;

@@ -6,9 +6,9 @@ import type { Site } from "../api/types";
 import { LinkPassword } from "../auth/link_password";
 import { Prompt, usePageTitle } from "../kit/layout";
 import { createLoad, Loading } from "../kit/load";
-import { readAddress, type View, writeAddress } from "../model/address";
+import { readAddress, readPageOptions, type View, writeAddress } from "../model/address";
 import type { Rights } from "../model/rights";
-import { paths, type ReportPage, type Route, reportPages, type SitePage } from "../model/routes";
+import { isAnalysisPage, paths, type ReportPage, type Route, reportPages, type SitePage } from "../model/routes";
 import { appText } from "../text/app";
 import { Match, Show } from "../view/conditional";
 import { ClientProvider, useClient, useSession } from "../view/session";
@@ -28,13 +28,24 @@ const Setup = lazyPage(() => import("../site/setup"));
 /** Returns the address of a report page with the current period and filters. */
 const reportPath = (domain: string, page: ReportPage): string => writeAddress({ ...readAddress(url()), domain, metric: null }, page);
 
-const tabs: { view: SitePage; label: string; path: (domain: string) => string; isAllowed: (rights: Rights) => boolean }[] = [
-  ...reportPages.map((view) => ({
-    view,
-    label: appText.nav[view],
-    path: (domain: string) => reportPath(domain, view),
-    isAllowed: () => true,
-  })),
+interface SiteTab {
+  view: SitePage;
+  label: string;
+  path: (domain: string) => string;
+  isAllowed: (rights: Rights) => boolean;
+}
+
+const reportTab = (view: ReportPage): SiteTab => ({
+  view,
+  label: appText.nav[view],
+  path: (domain) => reportPath(domain, view),
+  isAllowed: () => true,
+});
+
+const tabs: SiteTab[] = [
+  ...(["dashboard", "sales", "audience", "content"] as const).map(reportTab),
+  { ...reportTab("funnels"), label: appText.nav.explore },
+  { ...reportTab("visits"), isAllowed: (rights) => rights.canRead },
   { view: "setup", label: appText.nav.setup, path: paths.setup, isAllowed: (rights) => rights.canRead },
   { view: "settings", label: appText.nav.settings, path: paths.settings, isAllowed: (rights) => rights.canEdit },
 ];
@@ -110,23 +121,18 @@ export function SitePages(props: { route: SiteRoute }) {
 function SiteView(props: { route: SiteRoute; site: Site; isPublic: boolean; onSite: (site: Site) => void }) {
   const client = useClient();
   const allowed = createMemo(() => tabs.filter((tab) => tab.isAllowed(client.rights)));
-  const isAllowed = (): boolean => allowed().some(({ view }) => view === props.route.view);
+  const current = (): SitePage => (isAnalysisPage(props.route.view) ? "funnels" : props.route.view);
+  const isAllowed = (): boolean => allowed().some(({ view }) => view === current());
   const report = (): ReportPage | undefined => reportPages.find((page) => page === props.route.view);
-  let nav!: HTMLElement;
-  // On a phone, the tabs can be wider than the screen.
-  createEffect(() => {
-    const link = nav.children[allowed().findIndex(({ view }) => view === props.route.view)];
-    if (link instanceof HTMLElement) nav.scrollLeft = link.offsetLeft - (nav.clientWidth - link.offsetWidth) / 2;
-  });
   // The period stays selected, but filters and goals belong to one site.
   const switchTo = (domain: string): void => navigate(writeAddress({ ...readAddress(url()), domain, filters: [], goal: null }, report()));
   const bar = (
     <>
       <SitePicker domain={props.site.domain} isHeading={!!report()} onSelect={switchTo} />
-      <nav ref={nav} class="appbar-tabs" aria-label={appText.nav.site}>
+      <nav class="appbar-tabs" aria-label={appText.nav.site}>
         <For each={allowed()}>
           {(tab) => (
-            <a href={tab.path(props.site.domain)} aria-current={tab.view === props.route.view ? "page" : undefined}>
+            <a href={tab.path(props.site.domain)} aria-current={tab.view === current() ? "page" : undefined}>
               {tab.label}
             </a>
           )}
@@ -176,7 +182,9 @@ function Reports(props: { site: Site; page: ReportPage }) {
       site={props.site}
       page={props.page}
       view={view()}
-      onView={(change) => navigate(writeAddress({ ...view(), ...change }, props.page))}
+      onView={(change) =>
+        navigate(writeAddress({ ...view(), ...change }, props.page, props.page === "dashboard" ? [] : readPageOptions(url())))
+      }
     />
   );
 }

@@ -46,8 +46,13 @@ export function readAddress(url: URL): View {
   };
 }
 
+const viewParameters = ["period", "from", "to", "compare", "metric", "currency", "interval", "f", "goal", "revenue"];
+
+/** Returns the parameters that belong to one page, such as the steps of a funnel. */
+export const readPageOptions = (url: URL): [string, string][] => [...url.searchParams].filter(([name]) => !viewParameters.includes(name));
+
 /** Returns the path and query of a view, omitting default values. */
-export function writeAddress(view: View, page: ReportPage = "dashboard"): string {
+export function writeAddress(view: View, page: ReportPage = "dashboard", options: [string, string][] = []): string {
   const query = new URLSearchParams();
   const { period } = view;
   if (period?.name === "custom") {
@@ -63,9 +68,15 @@ export function writeAddress(view: View, page: ReportPage = "dashboard"): string
   for (const filter of view.filters) query.append("f", writeFilter(filter));
   if (view.goal) query.set("goal", view.goal);
   if (view.showsEventRevenue) query.set("revenue", "events");
+  for (const [name, value] of options) query.append(name, value);
+  return paths.report(view.domain ?? "", page) + writeQuery(query);
+}
+
+/** Returns the query with its question mark, or the empty string if it has no parameters. */
+export function writeQuery(query: URLSearchParams): string {
   // These characters are valid in a query, and the URL is easier to read with them unescaped.
   const text = query.toString().replaceAll("%2C", ",").replaceAll("%3A", ":").replaceAll("%2F", "/");
-  return paths.report(view.domain ?? "", page) + (text && "?" + text);
+  return text && "?" + text;
 }
 
 function readDomain(path: string): string | null {

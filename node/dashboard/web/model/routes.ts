@@ -1,7 +1,12 @@
 // The pages of the application and their URLs.
 
+/** The pages of the Explore tab. */
+export const analysisPages = ["funnels", "journeys", "retention", "attribution", "compare", "experiments"] as const;
+
+export const isAnalysisPage = (page: string): boolean => analysisPages.some((name) => name === page);
+
 /** The pages that share a period and filters. */
-export const reportPages = ["dashboard", "sales", "audience", "content"] as const;
+export const reportPages = ["dashboard", "sales", "audience", "content", ...analysisPages, "visits"] as const;
 export type ReportPage = (typeof reportPages)[number];
 
 export type SitePage = ReportPage | "setup" | "settings";
@@ -60,7 +65,7 @@ function readApplicationRoute([page, second = "", third = "", ...rest]: string[]
 function readSiteRoute(domain: string, [separator, view, section = "", ...rest]: string[]): Route {
   if (separator === undefined) return { page: "site", domain, view: "dashboard", section };
   if (separator !== "-" || rest.length > 0) return unknown;
-  const known = (["sales", "audience", "content", "setup", "settings"] as const).find((name) => name === view);
+  const known = ([...reportPages.slice(1), "setup", "settings"] as const).find((name) => name === view);
   return known && (known === "settings" || !section) ? { page: "site", domain, view: known, section } : unknown;
 }
 

@@ -3,8 +3,9 @@
 import { type Component, createMemo } from "solid-js";
 import { lazyPage } from "../app/lazy";
 import { days } from "../model/format";
-import type { ReportPage } from "../model/routes";
+import { isAnalysisPage, type ReportPage } from "../model/routes";
 import { text } from "../text";
+import { ExplainProvider } from "../visits/explain";
 import { Actions } from "./actions";
 import { AsOf } from "./as_of";
 import { Show } from "./conditional";
@@ -18,12 +19,20 @@ import { Scope } from "./scope";
 import { useClient } from "./session";
 
 const Setup = lazyPage(() => import("../site/setup"));
+const AnalysisTabs = lazyPage(() => import("../analyses/tabs"));
 
 const pages: Record<ReportPage, Component<ReportProps>> = {
   dashboard: OverviewPage,
   sales: lazyPage(() => import("../reports/sales")),
   audience: lazyPage(() => import("../reports/audience")),
   content: lazyPage(() => import("../reports/content")),
+  funnels: lazyPage(() => import("../analyses/funnels/page")),
+  journeys: lazyPage(() => import("../analyses/journeys/page")),
+  retention: lazyPage(() => import("../analyses/retention/page")),
+  attribution: lazyPage(() => import("../analyses/attribution/page")),
+  compare: lazyPage(() => import("../analyses/compare/page")),
+  experiments: lazyPage(() => import("../analyses/experiments/page")),
+  visits: lazyPage(() => import("../visits/page")),
 };
 
 export function Dashboard(props: DashboardProps) {
@@ -84,9 +93,16 @@ export function Dashboard(props: DashboardProps) {
           )}
         </Show>
 
+        <Show when={isAnalysisPage(props.page)}>
+          <AnalysisTabs {...props} />
+        </Show>
         {/* The layout depends on whether the site has sales, so it waits until that is known. */}
         <Show when={state.orders.isSettled() && pages[props.page]} keyed fallback={<div class="card overview is-loading is-placeholder" />}>
-          {(Page) => <Page {...props} state={state} />}
+          {(Page) => (
+            <ExplainProvider site={props.site} context={context()}>
+              <Page {...props} state={state} />
+            </ExplainProvider>
+          )}
         </Show>
 
         <div class="footnotes">

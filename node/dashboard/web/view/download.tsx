@@ -10,7 +10,7 @@ import { createSlow } from "./report";
 import { useClient } from "./session";
 
 /** The metrics of these scopes have unique names, so their columns need no prefix. */
-const unprefixedScopes = ["sales", "orders", "items", "users"];
+const unprefixedScopes = ["sales", "purchases", "orders", "items", "users"];
 
 /** Downloads the joined rows of one query for each scope. The first query determines the rows. */
 export function Download(props: { queries: () => [scope: string, query: Query | null][]; label: string }) {
@@ -28,10 +28,10 @@ export function Download(props: { queries: () => [scope: string, query: Query | 
     );
   };
   return (
-    <Button title={text.panels.download(props.label)} download={download}>
+    <DownloadButton title={text.panels.download(props.label)} download={download}>
       CSV
       <span class="visually-hidden">: {props.label}</span>
-    </Button>
+    </DownloadButton>
   );
 }
 
@@ -40,13 +40,13 @@ export function DownloadEvents(props: { query: Pick<Query, "site_id" | "date_ran
   const download = async (): Promise<void> =>
     saveCsv(fileName(props.query, "events"), await client.events(props.query.site_id, props.query.date_range));
   return (
-    <Button title={text.report.eventsHint} download={download}>
+    <DownloadButton title={text.report.eventsHint} download={download}>
       {text.report.events}
-    </Button>
+    </DownloadButton>
   );
 }
 
-function Button(props: { title: string; download: () => Promise<void>; children: JSX.Element }) {
+export function DownloadButton(props: { title: string; download: () => Promise<void>; children: JSX.Element }) {
   const { attempt, isRunning, ErrorMessage } = createAttempt();
   const isSlow = createSlow(isRunning);
   return (

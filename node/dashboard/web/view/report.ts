@@ -9,18 +9,21 @@ import { useClient } from "./session";
 /** A request that takes longer than this shows a progress bar. */
 const slowMsMin = 1_000;
 
-export interface Report {
-  response: Accessor<Answer | null>;
+export interface Report<Request = Query, Result = Answer> {
+  response: Accessor<Result | null>;
   /** The query that `response` belongs to. */
-  request: Accessor<Query | null>;
+  request: Accessor<Request | null>;
   error: Accessor<string | null>;
   isLoading: Accessor<boolean>;
   /** Whether the report has been loading for longer than `slowMsMin`. */
   isSlow: Accessor<boolean>;
 }
 
+type AnyRequest = Pick<Query, "site_id" | "date_range">;
+type AnyResult = { meta: Pick<Answer["meta"], "unlisted_events"> };
+
 /** All reports that are currently on the page. */
-const [reports, setReports] = createSignal<Report[]>([]);
+const [reports, setReports] = createSignal<Report<AnyRequest, AnyResult>[]>([]);
 
 /** Returns the largest number of events that any response for this range had to exclude. */
 export function unlistedEvents(range: Query["date_range"]): number {
@@ -31,7 +34,16 @@ export function unlistedEvents(range: Query["date_range"]): number {
 /** `query` returns `null` while there is nothing to fetch. `refreshTick` repeats the query without a loading state. */
 export function createReport(query: Accessor<Query | null>, refreshTick: Accessor<number>): Report {
   const client = useClient();
-  const [shown, setShown] = createSignal<{ response: Answer; request: Query } | null>(null);
+  return createRequest(query, (request, signal) => client.query(request, signal), refreshTick);
+}
+
+/** Like `createReport`, for any request about a site and period. */
+export function createRequest<Request extends AnyRequest, Result extends AnyResult>(
+  query: Accessor<Request | null>,
+  send: (request: Request, signal: AbortSignal) => Promise<Result>,
+  refreshTick: Accessor<number>,
+): Report<Request, Result> {
+  const [shown, setShown] = createSignal<{ response: Result; request: Request } | null>(null);
   const [error, setError] = createSignal<string | null>(null);
   const [isLoading, setLoading] = createSignal(false);
   // Queries are compared by content.
@@ -53,7 +65,7 @@ export function createReport(query: Accessor<Query | null>, refreshTick: Accesso
     const fetchReport = async (): Promise<void> => {
       isRunning = true;
       try {
-        const response = await client.query(request, controller.signal);
+        const response = await send(request, controller.signal);
         if (controller.signal.aborted) return;
         setShown({ response, request });
         setError(null);
@@ -71,7 +83,7 @@ export function createReport(query: Accessor<Query | null>, refreshTick: Accesso
     });
   });
 
-  const report: Report = {
+  const report: Report<Request, Result> = {
     response: () => shown()?.response ?? null,
     request: () => shown()?.request ?? null,
     error,

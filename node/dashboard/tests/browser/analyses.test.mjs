@@ -1,0 +1,208 @@
+// The pages of the Explore tab, for a shop whose numbers are known.
+import assert from "node:assert/strict";
+import { readFile } from "node:fs/promises";
+import { after, before, describe, test } from "node:test";
+import { card } from "./support/controls.mjs";
+import { daysAgo, openReport } from "./support/reports.mjs";
+import { chromium, node } from "./support/shared.mjs";
+import { userAgent } from "./support/staff.mjs";
+import { checkView, confirm, hostileName, hostileText, press } from "./support/views.mjs";
+
+const domain = "analyses.test";
+const phone = "Mozilla/5.0 (Linux; Android 10; K) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/131.0.0.0 Mobile Safari/537.36";
+const arabic = "مرحبا بالعالم";
+
+/**
+ * 40 people come from Google. The first 20 use a desktop, see one variant and open the cart, and 10 of them buy. The others use a phone and
+ * see the control. On the next day, 4 buyers return from another source and buy again.
+ */
+function eventsOf(person) {
+  const isDesktop = person < 20;
+  const visit = (age, events) =>
+    events.map(({ path = "/", ...event }, at) => ({
+      name: "pageview",
+      visitor: `person-${person}`,
+      url: `https://${domain}${path}`,
+      ip: "81.2.69.142",
+      user_agent: isDesktop ? userAgent : phone,
+      time: `${daysAgo(age)}T12:1${at}:00Z`,
+      ...event,
+    }));
+  const order = (id) => ({ name: "purchase", order_id: `${id}-${person}`, revenue: { amount: 50, currency: "EUR" } });
+  const first = [{ referrer: "https://www.google.com/", props: { variant: isDesktop ? hostileName : "control" } }];
+  if (isDesktop) first.push({ path: "/cart" }, person < 10 ? order(1) : { name: person < 17 ? hostileName : arabic });
+  const second = [{ path: "/?utm_source=" + encodeURIComponent(hostileName) }, { path: "/cart" }, order(2)];
+  return [...visit(3, first), ...(person < 4 ? visit(2, second) : [])];
+}
+
+describe("the analyses of a shop", () => {
+  let merchant, page;
+  const open = (name, on = page) => on.locator(".analysis-bar").getByRole("link", { name }).click();
+  const choose = (name, label) => page.getByRole("combobox", { name, exact: true }).selectOption({ label });
+
+  async function shows(locator, expected) {
+    await locator.first().waitFor();
+    await merchant.idle();
+    assert.deepEqual(await locator.allTextContents(), expected);
+  }
+  const numbers = (name) => page.locator("tbody tr", { hasText: name }).first().locator(".explain");
+
+  /** Opens a number and checks how many visits are behind it. */
+  async function explains(button, visits) {
+    const [response] = await Promise.all([page.waitForResponse("**/api/v2/visits"), button.click()]);
+    assert.equal((await response.json()).total_visits, visits);
+    await confirm(page, "Close");
+  }
+
+  async function csv() {
+    const [download] = await Promise.all([page.waitForEvent("download"), press(page, "CSV")]);
+    return readFile(await download.path(), "utf8");
+  }
+
+  before(async () => {
+    await node.post("/api/v1/sites", { domain });
+    await node.post(`/api/v1/sites/${domain}/goals`, { name: "Order", event: "purchase" });
+    const events = Array.from({ length: 40 }, (_, person) => eventsOf(person))
+      .flat()
+      .sort((a, b) => a.time.localeCompare(b.time));
+    const response = await fetch(`${node.url}/api/v1/imports/events?site=${domain}&name=shop.jsonl&last=true`, {
+      method: "POST",
+      headers: { Authorization: `Bearer ${node.token}` },
+      body: events.map((event) => JSON.stringify(event)).join("\n"),
+    });
+    assert.equal((await response.json()).accepted, events.length);
+    merchant = await chromium.merchant();
+    page = merchant.page;
+    await page.goto(`${node.url}/${domain}?period=7d#token=${node.token}`);
+    await openReport(page, "Explore");
+  });
+
+  after(async () => {
+    await merchant.close();
+    await node.delete(`/api/v1/sites/${domain}`);
+  });
+
+  test("the suggested funnel shows where people drop out", async () => {
+    await shows(page.locator(".funnel-count strong"), ["40", "20", "10"]);
+    await shows(page.locator(".funnel-drop li b"), ["20", "7", "3"]);
+    await shows(page.locator(".funnel-time"), Array(2).fill("1m 00s to the next step"));
+    await shows(numbers("Desktop"), ["50.0%", "20", "20", "10"]);
+    await explains(page.getByRole("button", { name: "10 dropped out" }), 10);
+    await page.getByRole("slider").fill("4");
+    await page.getByRole("slider").press("ArrowLeft");
+    assert.match(await page.getByRole("slider").getAttribute("aria-valuetext"), /Completion rate: 25\.0%/);
+    assert.match(await csv(), /\/cart,20,/);
+    await checkView(page, "funnel");
+  });
+
+  test("a funnel is edited, saved, renamed and deleted", async () => {
+    const step = (number) => page.getByRole("group", { name: `Step ${number}` });
+    await press(page, "Edit steps");
+    await press(step(3), "Remove");
+    await press(page, "Add step");
+    await step(3).getByLabel("Type").selectOption("event:name");
+    await step(3).getByLabel("Value").focus();
+    await step(3).locator(`option[value="${arabic}"]`).waitFor({ state: "attached" });
+    await step(3).getByLabel("Value").fill(hostileName);
+    await press(step(3), "Move up");
+    await choose("Time limit", "1 hour");
+    await checkView(page, "funnel-editor");
+    await confirm(page, "Apply");
+    await choose("Comparison", "No comparison");
+    await page.reload();
+    await shows(page.locator(".funnel-count strong"), ["40", "7", "0"]);
+    const stored = async () => (await node.api("GET", `/api/v1/sites/${domain}/funnels`)).funnels.map((it) => [it.name, it.within_seconds]);
+    for (const [button, name] of Object.entries({ Save: "Checkout", Rename: hostileText })) {
+      await press(page, button);
+      await page.getByLabel("Name").fill(name);
+      await confirm(page, "Save");
+      assert.deepEqual(await stored(), [[name, 3_600]]);
+    }
+    await open("Funnels");
+    await shows(page.locator(".funnel-count strong"), ["40", "7", "0"]);
+    await checkView(page, "funnel-saved");
+    await press(page, "Delete");
+    await confirm(page, "Delete");
+    assert.deepEqual(await stored(), []);
+  });
+
+  test("journeys are centred on a selected step", async () => {
+    await open("Journeys");
+    await shows(page.locator(".flow .explain"), ["44", "24", "14", "7", "3"]);
+    await checkView(page, "journeys");
+    await press(page, `Show the paths around ${arabic}`);
+    await shows(page.locator(".flow h3"), ["2 steps before", "1 step before", "Selected step"]);
+    await explains(page.locator(".flow .explain").first(), 3);
+  });
+
+  test("retention says whether buyers and visitors return", async () => {
+    await open("Retention");
+    await page.getByText("40.0% of new buyers bought again: 4 of 10.").waitFor();
+    await page.getByText("A buyer spent €70.00 on average.").waitFor();
+    await shows(numbers("Google"), ["10", "40.0%"]);
+    await explains(card(page, "Do buyers return?").getByRole("button", { name: "40.0%" }).first(), 4);
+    await checkView(page, "retention");
+    await choose("Group by", "First visit");
+    await page.getByText("10.0% of new visitors returned the next day.").waitFor();
+  });
+
+  test("the attribution models divide the repeat orders differently", async () => {
+    await open("Attribution");
+    await shows(numbers("Google"), ["€700", "€500", "€500", "€600"]);
+    await explains(numbers(hostileText).nth(1), 4);
+    await checkView(page, "attribution");
+    await choose("Look-back", "1 day");
+    await shows(numbers("Google"), Array(4).fill("€500"));
+  });
+
+  test("segments are compared side by side", async () => {
+    await open("Compare");
+    await choose("Add segment", "All visits");
+    await shows(numbers("Visitors"), ["20", "20", "40"]);
+    await shows(numbers("Conversion rate"), ["0%", "50.0%", "25.0%"]);
+    await explains(numbers("Net sales").nth(1), 14);
+    assert.match(await csv(), /goal_conversion_rate.*net_revenue[\s\S]*Desktop,20,24,.*,10,50(\.0+)?,700/);
+    await checkView(page, "compare");
+  });
+
+  test("an A/B test names its winner", async () => {
+    await open("A/B tests");
+    await shows(page.locator(".variant-rate"), ["0% 0% to 16.1%", "50.0% 29.9% to 70.1%"]);
+    await page.getByText(/<img src=x.* converts better than/).waitFor();
+    await explains(page.getByRole("button", { name: "10 converted" }), 10);
+    await checkView(page, "experiment");
+  });
+
+  test("filters apply, and invalid steps are reported", async () => {
+    await page.goto(`${node.url}/${domain}/-/funnels?f=is,visit:device,Mobile`);
+    await shows(page.locator(".funnel-count strong"), ["20", "0", "0"]);
+    await open("Attribution");
+    await page.getByText("No conversions in this period.").waitFor();
+    await page.goto(`${node.url}/${domain}/-/funnels?steps=[1,2]`);
+    await page
+      .getByRole("alert")
+      .getByText(/filter/)
+      .waitFor();
+  });
+
+  test("a shared link shows every analysis on a phone in German, but no visits", async (t) => {
+    const link = await node.post(`/api/v1/sites/${domain}/links`, { name: "Agency" });
+    const guest = await chromium.merchant({ locale: "de-DE", viewport: { width: 390, height: 844 } });
+    t.after(guest.close);
+    await guest.page.goto(`${node.url}/${domain}/-/funnels${new URL(link.url, node.url).hash}`);
+    const expected = {
+      Trichter: "10 von 40",
+      Pfade: "44 Besuche",
+      Wiederkehr: "4 von 10",
+      Attribution: "14 Conversions",
+      Vergleich: "700",
+      "A/B-Tests": "konvertiert besser",
+    };
+    for (const [name, text] of Object.entries(expected)) {
+      await open(name, guest.page);
+      await guest.page.locator(".analysis").getByText(text).first().waitFor();
+      assert.equal(await guest.page.locator(".explain, [role=alert], a[href*='/-/visits']").count(), 0, name);
+      assert.equal(await guest.page.evaluate(() => document.documentElement.scrollWidth), 390, name);
+    }
+  });
+});

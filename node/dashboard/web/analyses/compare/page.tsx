@@ -1,0 +1,168 @@
+// The comparison page: the overview's metrics for several segments, side by side and over time.
+
+import { createMemo, Index } from "solid-js";
+import { fileName } from "../../model/csv";
+import { type ApiFilter, expandSegments, readFilters, toApi, toVisitFilters } from "../../model/filters";
+import { formatShort } from "../../model/format";
+import {
+  apiMetricNames,
+  type Metric,
+  type MetricName,
+  type MetricScope,
+  metricLabel,
+  metricsOf,
+  positionOf,
+  salesMetric,
+} from "../../model/metrics";
+import { numberOf, type Value } from "../../model/values";
+import { text } from "../../text";
+import { Show } from "../../view/conditional";
+import type { ReportProps } from "../../view/dashboard_state";
+import { saveCsv } from "../../view/download";
+import { filtersOf } from "../../view/query_context";
+import { Explain } from "../../visits/explain";
+import { Choice, IntervalChoice, trendInterval } from "../controls";
+import { inSentence, rate } from "../format";
+import { Card, Change, Meter, Name, Result, Table } from "../parts";
+import { type Analysis, createAnalysis } from "../request";
+import { type Series, Trend } from "../trend";
+import { joinSegmentTables } from "./csv";
+import { SegmentPicker, segmentName, selectedSegments } from "./segments";
+import { compareText } from "./text";
+import "./compare.css";
+
+type Figures = { metrics: Value[] } | undefined;
+
+export default function ComparePage(props: ReportProps) {
+  const { state } = props;
+  const names = createMemo(() => selectedSegments().map((segment) => segmentName(segment, state.segments.list())));
+  const hasEnough = (): boolean => names().length > 1;
+  /** Each segment includes the page's filters, so that its numbers equal those of the overview with the same filters. */
+  const segmentFilters = (scope: MetricScope): ApiFilter[][] =>
+    selectedSegments().map((segment) => {
+      const all = [...props.view.filters, ...readFilters([segment])];
+      return filtersOf(
+        { ...state.context(), filters: all.map(toApi), visitFilters: toVisitFilters(expandSegments(all, state.segments.list())) },
+        scope,
+      );
+    });
+  const analyze = (scopeOf: () => MetricScope | false) =>
+    createAnalysis("segments", state, () => {
+      const scope = scopeOf();
+      return scope && hasEnough()
+        ? { filters: [], segments: segmentFilters(scope), metrics: apiMetricNames(scope, false), interval: trendInterval(props) }
+        : null;
+    });
+  const traffic = analyze(() => "all");
+  const goal = analyze(() => state.features().hasGoal && "goal");
+  const sales = analyze(() => state.features().hasSales && salesMetric(state.features()).scope);
+  const analysisOf = ({ scope }: Metric) => (scope === "all" ? traffic : scope === "goal" ? goal : sales);
+  const combined: Analysis<"segments"> = {
+    ...traffic,
+    error: () => traffic.error() ?? goal.error() ?? sales.error(),
+    isLoading: () => traffic.isLoading() || goal.isLoading() || sales.isLoading(),
+  };
+  const download = async (): Promise<void> => {
+    const [first, ofGoal, ofSales] = await Promise.all([traffic.csv(), goal.csv(), sales.csv()]);
+    saveCsv(fileName(state.context(), "segments"), joinSegmentTables(first, { goal_: ofGoal, "": ofSales }));
+  };
+
+  const metrics = createMemo(() => metricsOf(state.features()));
+  const named = (name: string | null): Metric => metrics().find((metric) => metric.name === name) ?? metrics()[0]!;
+  const charted = (): Metric => named(props.view.metric);
+  const label = (metric: Metric): string => metricLabel(metric, state.context().hasRevenue);
+  const numberIn = (figures: Figures, metric: Metric) => numberOf(figures?.metrics[positionOf(metric)], state.currency()) ?? metric.empty;
+  const segmentsOf = (metric: Metric) => analysisOf(metric).response()?.segments ?? [];
+  const explain = (metric: Metric, at: number) => ({ baseFilters: segmentFilters(metric.scope)[at], metric: metric.apiName });
+  const series = createMemo((): Series[] =>
+    segmentsOf(charted()).map(({ trend }, at) => ({
+      name: names()[at] ?? "",
+      colour: at,
+      values: trend.map((bucket) => numberIn(bucket, charted())),
+      explain: explain(charted(), at),
+    })),
+  );
+
+  const Row = (own: { metric: Metric }) => {
+    const values = createMemo(() => segmentsOf(own.metric).map((segment) => numberIn(segment, own.metric)));
+    return (
+      <tr>
+        <th scope="row">{label(own.metric)}</th>
+        <Index each={names()}>
+          {(name, at) => (
+            <td data-series={at}>
+              <strong>
+                <Explain title={`${label(own.metric)}, ${inSentence(name())}`} {...explain(own.metric, at)}>
+                  {formatShort(segmentsOf(own.metric)[at]?.metrics[positionOf(own.metric)], own.metric.kind)}
+                </Explain>
+              </strong>
+              <Change
+                kind={own.metric.kind}
+                now={values()[at]}
+                before={numberIn(analysisOf(own.metric).response()?.comparison?.segments[at], own.metric)}
+              />
+              <Meter percent={rate(values()[at] ?? 0, Math.max(0, ...values().map((value) => value ?? 0)))} />
+            </td>
+          )}
+        </Index>
+      </tr>
+    );
+  };
+  const Head = () => (
+    <>
+      <th scope="col">{text.metrics.label}</th>
+      <Index each={names()}>
+        {(name) => (
+          <th scope="col">
+            <Name>{name()}</Name>
+          </th>
+        )}
+      </Index>
+    </>
+  );
+  const trendControls = (
+    <>
+      <Choice
+        label={text.metrics.label}
+        value={charted().name}
+        values={metrics().map(({ name }) => name)}
+        name={(name) => label(named(name))}
+        onChange={(name) => props.onView({ metric: name as MetricName })}
+      />
+      <IntervalChoice {...props} />
+    </>
+  );
+  return (
+    <>
+      <Card title={compareText.title} download={hasEnough() ? download : undefined}>
+        <SegmentPicker state={state} />
+        <Show when={hasEnough()} fallback={<p class="note muted">{compareText.tooFew}</p>}>
+          <Result page={props} of={combined} empty={() => state.isEmpty() && text.panels.nothing}>
+            {() => (
+              <Table label={text.segment.menu} class="compared" head={<Head />}>
+                <Index each={metrics()}>{(metric) => <Row metric={metric()} />}</Index>
+              </Table>
+            )}
+          </Result>
+        </Show>
+      </Card>
+      <Show when={hasEnough() && !combined.error() && !state.isEmpty()}>
+        <Card title={text.metrics.overTime(label(charted()))} controls={trendControls}>
+          <Result page={props} of={analysisOf(charted())}>
+            {(shown) => (
+              <Trend
+                name={label(charted())}
+                kind={charted().kind}
+                meta={shown.result.meta}
+                currency={state.currency()}
+                labels={shown.result.segments[0]?.trend.map((bucket) => bucket.label) ?? []}
+                interval={shown.options.interval ?? "day"}
+                series={series()}
+              />
+            )}
+          </Result>
+        </Card>
+      </Show>
+    </>
+  );
+}
