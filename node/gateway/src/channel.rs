@@ -23,8 +23,22 @@ pub(crate) struct ChannelInput<'a> {
     pub(crate) is_host: bool,
 }
 
-/// Returns the name of the channel. The first matching rule wins.
+/// A built-in channel rule.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct BuiltInRule {
+    pub(crate) channel: &'static str,
+    /// The condition as an English clause.
+    pub(crate) condition: &'static str,
+}
+
+/// Returns the name of the channel.
 pub(crate) fn channel(input: ChannelInput<'_>) -> &'static str {
+    matching_rule(input).channel
+}
+
+/// Returns the first rule that matches.
+pub(crate) fn matching_rule(input: ChannelInput<'_>) -> BuiltInRule {
+    let rule = |channel, condition| BuiltInRule { channel, condition };
     let medium = input.medium.trim().to_ascii_lowercase();
     let medium = medium.as_str();
     let source = input.source.trim().to_ascii_lowercase();
@@ -40,38 +54,62 @@ pub(crate) fn channel(input: ChannelInput<'_>) -> &'static str {
         && !input.has_referrer
         || source == "(direct)" && matches!(medium, "" | "(none)" | "(not set)")
     {
-        return "Direct";
+        return rule("Direct", "there is no source, medium or referrer");
     }
     if campaign.contains("cross-network") {
-        return "Cross-network";
+        return rule("Cross-network", "the campaign contains “cross-network”");
     }
     if is_paid {
         if is_shopping {
-            return "Paid Shopping";
+            return rule(
+                "Paid Shopping",
+                "the medium is paid, and the source is a shopping site or the campaign names a shop",
+            );
         }
         match input.kind {
-            Some(SourceKind::Search) => return "Paid Search",
-            Some(SourceKind::Social) => return "Paid Social",
-            Some(SourceKind::Video) => return "Paid Video",
+            Some(SourceKind::Search) => {
+                return rule(
+                    "Paid Search",
+                    "the medium is paid and the source is a search engine",
+                );
+            }
+            Some(SourceKind::Social) => {
+                return rule(
+                    "Paid Social",
+                    "the medium is paid and the source is a social network",
+                );
+            }
+            Some(SourceKind::Video) => {
+                return rule(
+                    "Paid Video",
+                    "the medium is paid and the source is a video site",
+                );
+            }
             _ => {}
         }
     }
     if is_medium(&["display", "banner", "expandable", "interstitial", "cpm"]) {
-        return "Display";
+        return rule("Display", "the medium names display advertising");
     }
     if is_paid || (medium.is_empty() && is_kind(SourceKind::PaidNetwork)) {
-        return "Paid Other";
+        return rule(
+            "Paid Other",
+            "the medium is paid, or the source is an advertising network",
+        );
     }
     if is_email(medium)
         || (medium.is_empty() && input.kind.is_none() && !input.is_host && is_email(&source))
     {
-        return "Email";
+        return rule("Email", "the medium or source names email or a newsletter");
     }
     if is_shopping {
-        return "Organic Shopping";
+        return rule(
+            "Organic Shopping",
+            "the source is a shopping site, or the campaign names a shop",
+        );
     }
     if is_kind(SourceKind::AiAssistant) {
-        return "AI Assistants";
+        return rule("AI Assistants", "the source is an AI assistant");
     }
     if is_kind(SourceKind::Social)
         || is_medium(&[
@@ -83,40 +121,55 @@ pub(crate) fn channel(input: ChannelInput<'_>) -> &'static str {
             "social media",
         ])
     {
-        return "Organic Social";
+        return rule(
+            "Organic Social",
+            "the source is a social network, or the medium is social",
+        );
     }
     if is_kind(SourceKind::Video) || medium.contains("video") {
-        return "Organic Video";
+        return rule(
+            "Organic Video",
+            "the source is a video site, or the medium contains “video”",
+        );
     }
     if (is_kind(SourceKind::Search) && !is_non_search_medium(medium)) || medium == "organic" {
-        return "Organic Search";
+        return rule(
+            "Organic Search",
+            "the source is a search engine, or the medium is “organic”",
+        );
     }
     if (!input.is_host && is_email(&source)) || (medium.is_empty() && is_kind(SourceKind::Email)) {
-        return "Email";
+        return rule("Email", "the source is an email service or a newsletter");
     }
     if is_medium(&["affiliate", "affiliates"]) {
-        return "Affiliates";
+        return rule("Affiliates", "the medium names affiliates");
     }
     if is_medium(&["referral", "app", "link"]) {
-        return "Referral";
+        return rule("Referral", "the medium is “referral”, “app” or “link”");
     }
     if medium == "audio" {
-        return "Audio";
+        return rule("Audio", "the medium is “audio”");
     }
     if source == "sms" || medium == "sms" {
-        return "SMS";
+        return rule("SMS", "the source or medium is “sms”");
     }
     if medium.ends_with("push")
         || medium.contains("mobile")
         || medium.contains("notification")
         || source == "firebase"
     {
-        return "Mobile Push Notifications";
+        return rule(
+            "Mobile Push Notifications",
+            "the medium or source names mobile notifications",
+        );
     }
     if medium.is_empty() && (input.has_referrer || !source.is_empty()) {
-        return "Referral";
+        return rule(
+            "Referral",
+            "there is a source but no medium, and no other rule matches",
+        );
     }
-    "Unassigned"
+    rule("Unassigned", "no rule matches the source and medium")
 }
 
 /// Extends GA4's `^(.*cp.*|ppc|retargeting|paid.*)$` with other usual words for advertisements.

@@ -8,7 +8,7 @@ use ringtail_proto::{DropReason, Text, page_name};
 use unicode_normalization::UnicodeNormalization as _;
 use url::{ParseError, Url};
 
-pub(crate) use self::campaign::Campaign;
+pub(crate) use self::campaign::{Campaign, Click};
 use self::campaign::{FilteredQuery, split_campaign};
 use crate::{SiteRules, plain_url::PlainUrl, privacy::mask_segment, site_rules::without_www};
 
@@ -152,7 +152,7 @@ pub(crate) fn masked_path(path: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::campaign::{CAMPAIGN_CHARS_MAX, Click};
+    use super::campaign::CAMPAIGN_CHARS_MAX;
     use super::*;
     use crate::SiteRulesInput;
 

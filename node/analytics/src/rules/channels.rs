@@ -65,6 +65,11 @@ impl ChannelTable {
 
     /// Returns the channel of the first matching row, if any.
     pub(super) fn channel(&self, acquisition: &Acquisition) -> Option<&Bytes> {
+        self.matching_row(acquisition).map(|(_, channel)| channel)
+    }
+
+    /// Returns the position and the channel of the first matching row, if any.
+    pub(super) fn matching_row(&self, acquisition: &Acquisition) -> Option<(usize, &Bytes)> {
         let texts: [&[u8]; FIELDS] = [
             &acquisition.source,
             &acquisition.utm_medium,
@@ -78,7 +83,7 @@ impl ChannelTable {
                 found.extend(set.matches(text));
             }
         }
-        let is_match = |row: &&ChannelRow| {
+        let is_match = |row: &ChannelRow| {
             row.conditions
                 .iter()
                 .zip(&found)
@@ -87,7 +92,8 @@ impl ChannelTable {
                         || found.iter().any(|pattern| candidates.contains(pattern))
                 })
         };
-        self.rows.iter().find(is_match).map(|row| &row.channel)
+        let position = self.rows.iter().position(is_match)?;
+        Some((position, &self.rows.get(position)?.channel))
     }
 }
 

@@ -115,6 +115,17 @@ impl CompiledRules {
         }
     }
 
+    /// Returns the position and the channel of the rule that applies to an event at `time`, if any.
+    #[must_use]
+    pub fn channel_rule(
+        &self,
+        acquisition: &stored::Acquisition,
+        time: UnixMillis,
+    ) -> Option<(usize, &Bytes)> {
+        let channels = self.channels.as_ref().filter(|_| time.0 >= self.from_ms)?;
+        channels.matching_row(acquisition)
+    }
+
     /// Applies the rules to a settings command.
     #[must_use]
     pub fn rewrite_settings(&self, command: &SiteSettings) -> SiteSettings {

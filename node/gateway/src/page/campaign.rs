@@ -46,6 +46,11 @@ pub(crate) enum Click {
 }
 
 impl Click {
+    /// Returns the meaning of every known click id.
+    pub(crate) fn all() -> impl Iterator<Item = Self> {
+        CLICK_IDS.iter().map(|(_, click)| *click)
+    }
+
     /// Returns the name of the source.
     pub(crate) const fn source(self) -> &'static str {
         match self {

@@ -1,5 +1,7 @@
 //! Derives the source and the channel from the referrer and the campaign in the page URL.
 
+mod explanation;
+
 use std::sync::Arc;
 
 use ringtail_proto::{Acquisition, DropReason, Text, page_name, strings_equal};
@@ -8,7 +10,7 @@ use url::Url;
 use crate::{
     SiteRules,
     agents::truncate,
-    channel::{ChannelInput, channel},
+    channel::{BuiltInRule, ChannelInput, matching_rule},
     enricher::StepContext,
     ignored_referrers::is_ignored,
     page::{Campaign, Page, masked_path},
@@ -108,15 +110,17 @@ impl Referrer {
     }
 }
 
-fn build_acquisition(
-    sources: &Sources,
-    campaign: &Campaign,
-    referrer: Option<Referrer>,
-) -> Acquisition {
-    let host = referrer
-        .as_ref()
-        .map_or("", |referrer| referrer.host.as_str());
-    let source = resolve_source(sources, campaign, referrer.as_ref());
+/// The source and the channel of an event.
+struct Classification {
+    source: Text,
+    /// Whether the source is in the list of known sources.
+    is_listed: bool,
+    rule: BuiltInRule,
+}
+
+fn classify(sources: &Sources, campaign: &Campaign, referrer: Option<&Referrer>) -> Classification {
+    let host = referrer.map_or("", |referrer| referrer.host.as_str());
+    let source = resolve_source(sources, campaign, referrer);
     let named = campaign.named_source();
     let source_text = match (named.as_str(), &source) {
         ("", Some(source)) if host.is_empty() => source.name,
@@ -131,12 +135,24 @@ fn build_acquisition(
         has_referrer: referrer.is_some() || !campaign.link.is_empty(),
         is_host: named.is_empty(),
     };
-    let channel = resolve_channel(input, campaign, source);
     let source_name = match source {
         Some(source) => Text::from_static(source.name),
         None if named.is_empty() => Text::from(without_www(host)),
         None => named.clone(),
     };
+    Classification {
+        source: source_name,
+        is_listed: source.is_some(),
+        rule: resolve_channel(input, campaign, source),
+    }
+}
+
+fn build_acquisition(
+    sources: &Sources,
+    campaign: &Campaign,
+    referrer: Option<Referrer>,
+) -> Acquisition {
+    let Classification { source, rule, .. } = classify(sources, campaign, referrer.as_ref());
     let truncated = |text: String| Text::from(truncate(&text, REFERRER_STORED_BYTES_MAX));
     Acquisition {
         referrer: truncated(
@@ -144,8 +160,8 @@ fn build_acquisition(
                 .as_ref()
                 .map_or_else(String::new, Referrer::display_name),
         ),
-        source: source_name,
-        channel: Text::from_static(channel),
+        source,
+        channel: Text::from_static(rule.channel),
         utm_source: campaign.source.clone(),
         utm_medium: campaign.medium.clone(),
         utm_campaign: campaign.name.clone(),
@@ -171,14 +187,14 @@ fn resolve_source(
     sources.by_name(campaign.click?.source())
 }
 
-/// Returns the channel. A paid click id implies a medium, unless the campaign shows that the id was only copied along
+/// Returns the rule that gives the channel. A paid click id implies a medium, unless the campaign shows that the id was only copied along
 /// with the link.
 fn resolve_channel(
     input: ChannelInput<'_>,
     campaign: &Campaign,
     source: Option<TrafficSource>,
-) -> &'static str {
-    let tagged = channel(input);
+) -> BuiltInRule {
+    let tagged = matching_rule(input);
     let Some((click, medium)) = campaign
         .click
         .and_then(|click| Some((click, click.medium()?)))
@@ -186,14 +202,15 @@ fn resolve_channel(
         return tagged;
     };
     if input.is_host && input.medium.is_empty() {
-        return channel(ChannelInput { medium, ..input });
+        return matching_rule(ChannelInput { medium, ..input });
     }
     let is_other_network = source.is_some_and(|source| {
         source.name != click.source() && (source.name, click.source()) != ("YouTube", "Google")
     });
-    let is_vague = tagged.starts_with("Organic") || matches!(tagged, "Referral" | "Unassigned");
+    let is_vague = tagged.channel.starts_with("Organic")
+        || matches!(tagged.channel, "Referral" | "Unassigned");
     match is_vague && !is_other_network {
-        true => channel(ChannelInput { medium, ..input }),
+        true => matching_rule(ChannelInput { medium, ..input }),
         false => tagged,
     }
 }
