@@ -82,6 +82,7 @@ pub use records::{
     cluster_record::{
         CLUSTER_RECORD_NAME_BYTES_MAX, ClusterRecord, ClusterRecordKey, ClusterRecordWrite,
     },
+    funnel::SavedFunnel,
     import::{ImportKind, ImportRecord},
     mailed_report::{MailedReport, Period},
     outbox::{Delivery, DeliveryState, Notice, Outbox},

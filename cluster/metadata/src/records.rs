@@ -3,6 +3,7 @@
 pub(crate) mod alert;
 pub(crate) mod annotation;
 pub(crate) mod cluster_record;
+pub(crate) mod funnel;
 pub(crate) mod import;
 pub(crate) mod kinds;
 pub(crate) mod mailed_report;

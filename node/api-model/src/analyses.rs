@@ -7,15 +7,18 @@ mod attribution;
 mod changes;
 mod funnel;
 mod journeys;
+mod parsing;
 mod retention;
 mod segments;
+mod tables;
 mod visits;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 pub use self::{
-    attribution::*, changes::*, funnel::*, journeys::*, retention::*, segments::*, visits::*,
+    attribution::*, changes::*, funnel::*, journeys::*, retention::*, segments::*, tables::*,
+    visits::*,
 };
 use crate::DateRangeSpec;
 
@@ -104,6 +107,26 @@ macro_rules! analyses {
             pub const fn name(self) -> &'static str {
                 match self { $(Self::$kind => $name,)+ }
             }
+
+            /// Returns the kind with this [name](Self::name).
+            #[must_use]
+            pub fn from_name(name: &str) -> Option<Self> {
+                Self::ALL.iter().copied().find(|kind| kind.name() == name)
+            }
+
+            /// Converts a response of this kind to tables.
+            ///
+            /// # Errors
+            ///
+            /// Fails if the response has another type.
+            pub fn tables(self, response: &Value) -> serde_json::Result<Vec<AnalysisTable>> {
+                match self {
+                    $(Self::$kind => {
+                        let response = $response::deserialize(response)?;
+                        Ok(of_periods(&response.result, response.comparison.as_ref()))
+                    })+
+                }
+            }
         }
 
         /// The options of any analysis.
@@ -122,8 +145,11 @@ macro_rules! analyses {
             pub fn parse(kind: AnalysisKind, body: &[u8]) -> serde_json::Result<Self> {
                 match kind {
                     $(AnalysisKind::$kind => {
-                        let $request { scope, options } = serde_json::from_slice(body)?;
-                        Ok(Self { scope, options: AnalysisOptions::$kind(Box::new(options)) })
+                        let $request { scope, options } = serde_json::from_slice(body)
+                            .map_err(|error| parsing::name_field::<$options>(error, body))?;
+                        let options = AnalysisOptions::$kind(Box::new(options));
+                        parsing::check_cell(&options, body)?;
+                        Ok(Self { scope, options })
                     })+
                 }
             }

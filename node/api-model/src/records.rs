@@ -1,4 +1,4 @@
-//! Segments, annotations and shared links.
+//! Segments, saved funnels, annotations and shared links.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -55,6 +55,47 @@ pub struct SegmentDocument {
 pub struct SegmentList {
     /// The segments, oldest first.
     pub segments: Vec<SegmentDocument>,
+}
+
+/// A funnel to save.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields)]
+pub struct NewFunnel {
+    /// A name of up to 120 bytes that is unique within the site.
+    pub name: String,
+    /// 2 to 10 steps as in a funnel request, of up to 8 KiB in total.
+    pub steps: Vec<Value>,
+    /// The longest time from the first step to the last. Without it, all steps must be in one visit.
+    pub within_seconds: Option<u64>,
+    /// Allows no other events between the steps.
+    #[serde(default)]
+    pub consecutive: bool,
+}
+
+/// A saved funnel.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct FunnelDocument {
+    /// The id and author.
+    #[serde(flatten)]
+    pub origin: RecordOrigin,
+    /// The name of the funnel.
+    pub name: String,
+    /// The steps as in a funnel request.
+    pub steps: Vec<Value>,
+    /// The longest time from the first step to the last, or null if all steps must be in one visit.
+    pub within_seconds: Option<u64>,
+    /// Allows no other events between the steps.
+    pub consecutive: bool,
+}
+
+/// The saved funnels of a site.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct FunnelList {
+    /// The funnels, oldest first.
+    pub funnels: Vec<FunnelDocument>,
 }
 
 /// An annotation to store.

@@ -125,6 +125,63 @@ routes! {
         Forecast: POST "/api/v1/forecast", ViewSite { body::<ForecastRequestBody>(), json::<ForecastDocument>(200) }
     }
 
+    "Analyses" {
+        /// Counts the people who pass the steps of a funnel.
+        ///
+        /// All analyses treat origins, CSV, forwarding and limits like `POST /api/v2/query`. In their CSV, the columns
+        /// `period` and `section` tell the parts of a result apart.
+        Funnel: POST "/api/v2/funnel", ViewSite {
+            body::<FunnelRequest>(), json::<FunnelResponse>(200), content(200, CSV)
+        }
+        /// Suggests a funnel from the visits that convert.
+        SuggestFunnel: POST "/api/v2/funnel/suggestion", ViewSite {
+            body::<SuggestionRequest>(), json::<SuggestionResponse>(200), content(200, CSV)
+        }
+        /// Returns the pages and events before and after a point.
+        Journeys: POST "/api/v2/journeys", ViewSite {
+            body::<JourneysRequest>(), json::<JourneysResponse>(200), content(200, CSV)
+        }
+        /// Returns cohorts with their returns and purchases.
+        Retention: POST "/api/v2/retention", ViewSite {
+            body::<CohortsRequest>(), json::<CohortsResponse>(200), content(200, CSV)
+        }
+        /// Credits conversions to visits under four models.
+        Attribution: POST "/api/v2/attribution", ViewSite {
+            body::<AttributionRequest>(), json::<AttributionResponse>(200), content(200, CSV)
+        }
+        /// Explains the difference of a metric between two periods.
+        Changes: POST "/api/v2/changes", ViewSite {
+            body::<ChangesRequest>(), json::<ChangesResponse>(200), content(200, CSV)
+        }
+        /// Returns the metrics of several segments.
+        CompareSegments: POST "/api/v2/segments", ViewSite {
+            body::<SegmentsRequest>(), json::<SegmentsResponse>(200), content(200, CSV)
+        }
+        /// Compares the conversion rates of an A/B test.
+        Experiment: POST "/api/v2/experiment", ViewSite {
+            body::<ExperimentRequest>(), json::<ExperimentResponse>(200), content(200, CSV)
+        }
+        /// Lists individual visits with their events.
+        Visits: POST "/api/v2/visits", ReadSite {
+            body::<VisitsRequest>(), json::<VisitsResponse>(200), content(200, CSV)
+        }
+        /// Allows pages of any origin to run analyses.
+        AnalysisPreflight: OPTIONS "/api/v2/{endpoint}", Public { empty(204) }
+        /// Lists the saved funnels of a site.
+        ListFunnels: GET "/api/v1/sites/{domain}/funnels", ViewSite { json::<FunnelList>(200) }
+        /// Saves a funnel. A site holds up to 100 funnels.
+        ///
+        /// The status is 409 if the name is taken or some node is below feature level 7. If a goal or segment that the
+        /// funnel uses is removed later, the funnel is kept, and running it fails with an error that names the cause.
+        AddFunnel: POST "/api/v1/sites/{domain}/funnels", AdminSite { body::<NewFunnel>(), json::<FunnelDocument>(201) }
+        /// Replaces a saved funnel and keeps its author.
+        ReplaceFunnel: PUT "/api/v1/sites/{domain}/funnels/{id}", AdminSite {
+            body::<NewFunnel>(), json::<FunnelDocument>(200)
+        }
+        /// Removes a saved funnel.
+        RemoveFunnel: DELETE "/api/v1/sites/{domain}/funnels/{id}", AdminSite { json::<RemovedRecord>(200) }
+    }
+
     "Stored events" {
         /// Returns the outcome of one event from the last 72 hours.
         FindEvent: GET "/api/v1/events/{id}", ReadSite { query::<EventLookupParameters>(), json::<EventDocument>(200) }

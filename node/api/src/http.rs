@@ -1,6 +1,7 @@
 //! The node's HTTP API: thin handlers over the services. The beacon routes are in the gateway crate.
 
 mod accounts;
+mod analyses;
 mod app;
 mod archive;
 mod assets;

@@ -7,6 +7,7 @@
 pub mod access;
 pub mod accounts;
 pub mod admin;
+pub mod analyses;
 pub mod archive;
 mod backfill;
 pub mod backups;

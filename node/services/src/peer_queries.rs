@@ -7,7 +7,7 @@ use ringtail_proto::{
         queries_server::{Queries, QueriesServer},
     },
 };
-use ringtail_query::{QueryRequest, SiteInfo};
+use ringtail_query::SiteInfo;
 use ringtail_runtime::{
     stage_span,
     trace::{self, TraceParent},
@@ -16,12 +16,11 @@ use tonic::{Request, Response, Status};
 use tracing::Instrument as _;
 
 use crate::{
-    error::ApiError,
     imports::ImportService,
     lookup::EventLookupService,
     read_path::{Freshness, MergePolicy, from_wire},
     realtime::RealtimeService,
-    reports::{AuthorizedQuery, ReadPolicy, ReportService},
+    reports::{AuthorizedQuery, ReadPolicy, ReadRequest, ReportService},
 };
 
 /// The maximum request size. The public API has a lower limit.
@@ -56,7 +55,7 @@ impl Queries for PeerQueryService {
             },
         };
         let query = AuthorizedQuery {
-            request: QueryRequest::parse(&message.request).map_err(ApiError::from)?,
+            request: ReadRequest::decode(&message.request)?,
             site: SiteInfo {
                 currency: self
                     .reports

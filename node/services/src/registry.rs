@@ -22,6 +22,7 @@ use crate::{
     access::{AccessControl, SignInLinks, SignInService},
     accounts::{AccountOptions, AccountService},
     admin::{AdminService, SettingsPusher},
+    analyses::AnalysisService,
     archive::{ArchiveAdminService, ArchiveService},
     backfill::BackfillTracker,
     backups::{BackupService, GroupUploader, PeerBackupService},
@@ -52,6 +53,8 @@ pub struct NodeServices {
     pub accounts: AccountService,
     /// The check of a site's setup.
     pub setup_checks: SetupCheckService,
+    /// Funnels, journeys and the other analyses.
+    pub analyses: AnalysisService,
     /// Quotas and usage.
     pub quotas: QuotaService,
     /// Exchange rates.
@@ -164,15 +167,17 @@ impl NodeServices {
             reprocess: reprocess.clone(),
             mirror_service: deps.mirror.clone(),
         };
+        let setup_checks = SetupCheckService {
+            node,
+            peers: deps.peers.clone(),
+            gateway: Arc::clone(&deps.gateway),
+            reports: reports.clone(),
+        };
         Self {
             deps: deps.clone(),
             accounts: AccountService::new(admin.clone(), Arc::clone(&deps.accounts)),
-            setup_checks: SetupCheckService {
-                node,
-                peers: deps.peers.clone(),
-                gateway: Arc::clone(&deps.gateway),
-                reports: reports.clone(),
-            },
+            analyses: AnalysisService::new(setup_checks.clone()),
+            setup_checks,
             sign_in: SignInService {
                 node,
                 peers: deps.peers.clone(),

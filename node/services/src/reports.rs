@@ -1,39 +1,36 @@
-//! Execution of report queries on a local or remote replica.
+//! Execution of report queries and analyses on a local or remote replica.
 
+mod execution;
 mod forwarder;
+mod request;
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, sync::Arc};
 
 use bytes::Bytes;
 use ringtail_analytics::ReportingCurrency;
+use ringtail_api_model::AnalysisRequest;
 use ringtail_membership::NodeLifecycle;
 use ringtail_metadata::{LEVEL_7, Metadata, Scope, Site, SiteGenerationSet};
 use ringtail_partition::PartitionError;
-use ringtail_proto::{CurrencyCode, ErrorKind, Generation, SiteGeneration, SiteId, UnixMillis};
+use ringtail_proto::{CurrencyCode, ErrorKind, Generation, SiteId, UnixMillis};
 use ringtail_query::{
-    ConsistencyToken, QueryError, QueryRequest, ReadPosition, ReplicaView, SiteInfo,
+    ConsistencyToken, QueryError, QueryRequest, ReadPosition, SiteInfo, resolve_analysis_segments,
 };
 use ringtail_runtime::{
     Clock, stage_span,
     trace::{self, TraceParent},
 };
 use serde_json::{Value, json};
-use tokio::{
-    task::spawn_blocking,
-    time::{Instant, timeout_at},
-};
 use tracing::Instrument as _;
 
 use self::forwarder::ReportForwarder;
+pub(crate) use self::{execution::ReadPolicy, request::ReadRequest};
 use crate::{
     access::{AccessControl, ApiCaller},
     admin::segment_filters,
     error::ApiError,
-    read_path::{FailoverError, Freshness, LocalReplicas, LocalView, MergePolicy, PeerReplicas},
+    read_path::{Freshness, LocalReplicas, MergePolicy, PeerReplicas},
 };
-
-/// The time limit for a report, local or remote.
-const REPORT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Runs report queries.
 #[derive(Clone)]
@@ -52,37 +49,12 @@ pub struct ReportService {
 /// An authorized report query.
 #[derive(Clone)]
 pub(crate) struct AuthorizedQuery {
-    pub(crate) request: QueryRequest,
+    pub(crate) request: ReadRequest,
     pub(crate) site: SiteInfo,
     /// The position that the result must include.
     pub(crate) read_position: ReadPosition,
     /// The time that determines which day is today.
     pub(crate) now: UnixMillis,
-}
-
-/// Which replicas may serve a read, and whether they may merge late events for it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct ReadPolicy {
-    pub(crate) freshness: Freshness,
-    pub(crate) merge_policy: MergePolicy,
-}
-
-/// Returns the read policies to try, in order. A replica that has already merged late events is preferred over a merge
-/// for a single reader. A request without a consistency token needs no merge.
-fn read_policies(read_position: ReadPosition) -> Vec<ReadPolicy> {
-    let policy = |freshness, merge_policy| ReadPolicy {
-        freshness,
-        merge_policy,
-    };
-    let mut all = vec![
-        policy(Freshness::Fresh, MergePolicy::Never),
-        policy(Freshness::Fresh, MergePolicy::IfNeeded),
-        policy(Freshness::Any, MergePolicy::IfNeeded),
-    ];
-    if read_position == ReadPosition::default() {
-        all.remove(1);
-    }
-    all
 }
 
 impl ReportService {
@@ -109,19 +81,37 @@ impl ReportService {
     /// Runs a report query and returns the result as JSON. Dropping the future cancels the query, including any work on
     /// other nodes.
     pub async fn query(&self, caller: &ApiCaller, body: Bytes) -> Result<Bytes, ApiError> {
-        self.health.require_ready()?;
         let request = QueryRequest::parse(&body)?;
-        let site = match request.generation {
+        let site = self.authorize(caller, &request.site_id, request.generation)?;
+        traced(site.id, self.query_site(&site, request, body)).await
+    }
+
+    /// Returns the site if the caller may view this generation of it.
+    pub(crate) fn authorize(
+        &self,
+        caller: &ApiCaller,
+        domain: &str,
+        generation: Option<u32>,
+    ) -> Result<Arc<Site>, ApiError> {
+        self.health.require_ready()?;
+        match generation {
             // Only administrators may query a specific generation, which can differ from the serving one.
-            Some(_) => self.access.site(caller, Scope::Admin, &request.site_id)?,
-            None => self.access.viewable_site(caller, &request.site_id)?,
-        };
-        let span = stage_span!(TraceParent::sample(|| None), "query", site = site.id.0);
-        let report = self
-            .query_site(&site, request, body)
-            .instrument(span.clone())
-            .await;
-        report.inspect_err(|error| trace::record_error(&span, error.kind.name()))
+            Some(_) => self.access.site(caller, Scope::Admin, domain),
+            None => self.access.viewable_site(caller, domain),
+        }
+    }
+
+    /// Runs an analysis without authorization, and returns the result as JSON.
+    pub(crate) async fn analyze_internal(
+        &self,
+        site: &Site,
+        mut request: AnalysisRequest,
+    ) -> Result<Bytes, ApiError> {
+        self.health.require_ready()?;
+        let records = self.access.metadata_view.records(site.id);
+        resolve_analysis_segments(&mut request, &|id| segment_filters(&records, id))?;
+        let body = request::encode_analysis(&request)?;
+        self.read(site, ReadRequest::Analysis(request), body).await
     }
 
     /// Runs a report query for one of the node's own jobs, without authorization.
@@ -145,13 +135,23 @@ impl ReportService {
                 .into(),
             false => body,
         };
-        let consistency = request.session.as_deref();
-        let consistency = consistency
+        self.read(site, ReadRequest::Report(request), body).await
+    }
+
+    /// Runs a request, whose segments are resolved, at the generation and position that it asks for.
+    async fn read(
+        &self,
+        site: &Site,
+        request: ReadRequest,
+        body: Bytes,
+    ) -> Result<Bytes, ApiError> {
+        let consistency = request
+            .session()
             .map(|token| ConsistencyToken::parse(token, site.id))
             .transpose()?;
         let clock = self.clock.now();
         let switches = consistency.map_or(0, |consistency| consistency.switches);
-        let site = self.site_info(site, request.generation, switches).await?;
+        let site = self.site_info(site, request.generation(), switches).await?;
         let query = AuthorizedQuery {
             request,
             site,
@@ -160,13 +160,7 @@ impl ReportService {
                 .unwrap_or_default(),
             now: consistency.map_or(clock, |consistency| consistency.now(clock)),
         };
-        let deadline = Instant::now() + REPORT_TIMEOUT;
-        match timeout_at(deadline, self.execute(&query, &body, deadline)).await {
-            Ok(response) => response,
-            Err(_elapsed) => Err(timeout_error(&format!(
-                "the report did not finish within {REPORT_TIMEOUT:?}"
-            ))),
-        }
+        self.execute(&query, &body).await
     }
 
     /// Removes the dashboard's options that an older node would reject if the query were forwarded to it. They only
@@ -234,59 +228,6 @@ impl ReportService {
         })
     }
 
-    /// Tries each read policy, first on the local replica and then on remote ones.
-    async fn execute(
-        &self,
-        query: &AuthorizedQuery,
-        body: &Bytes,
-        deadline: Instant,
-    ) -> Result<Bytes, ApiError> {
-        let (mut first_error, mut missing) = (None, None);
-        for policy in read_policies(query.read_position) {
-            // Rows that are missing locally are missing under every policy.
-            if missing.is_none()
-                && let Some(report) = self.try_local(query, policy, &mut missing).await?
-            {
-                return Ok(report);
-            }
-            match self.forwarder.forward(query, body, policy, deadline).await {
-                Ok(report) => return Ok(report),
-                // Keep the first error, which comes from the replicas that should have responded.
-                Err(reason @ FailoverError::Exhausted(..)) => {
-                    first_error.get_or_insert(reason);
-                }
-                Err(reason @ FailoverError::TimedOut(_)) => {
-                    return Err(missing.unwrap_or_else(|| timeout_error(&reason.to_string())));
-                }
-                Err(reason) => return Err(reason.into()),
-            }
-        }
-        let first_error = missing.or(first_error.map(ApiError::from));
-        Err(first_error.unwrap_or_else(|| ApiError::internal("no read policy was tried")))
-    }
-
-    /// Runs the query on the local replica, or returns `None` if another replica should be tried. An error about
-    /// locally missing rows is stored in `missing`.
-    async fn try_local(
-        &self,
-        query: &AuthorizedQuery,
-        policy: ReadPolicy,
-        missing: &mut Option<ApiError>,
-    ) -> Result<Option<Bytes>, ApiError> {
-        let replica_view = match self.local_view(query, policy).await {
-            Err(error) if error.allows_failover() => return Ok(None),
-            replica_view => replica_view?,
-        };
-        match self.compute(replica_view, query.clone()).await {
-            Err(error) if error.kind == ErrorKind::Unavailable => {
-                *missing = Some(error);
-                Ok(None)
-            }
-            Err(error) if error.allows_failover() => Ok(None),
-            report => report.map(Some),
-        }
-    }
-
     /// Returns the number of events per day in a site's generation, from the local replica.
     pub(crate) async fn events_by_day(
         &self,
@@ -301,7 +242,7 @@ impl ReportService {
             "dimensions": ["time:day"],
         });
         let query = AuthorizedQuery {
-            request: QueryRequest::parse(request.to_string().as_bytes())?,
+            request: ReadRequest::Report(QueryRequest::parse(request.to_string().as_bytes())?),
             site: self.site_info(site, Some(generation), 0).await?,
             read_position: ReadPosition::default(),
             now: self.clock.now(),
@@ -319,68 +260,16 @@ impl ReportService {
         });
         Ok(days.collect())
     }
-
-    /// Runs the query on the local replica.
-    pub(crate) async fn report_local(
-        &self,
-        query: AuthorizedQuery,
-        policy: ReadPolicy,
-    ) -> Result<Bytes, ApiError> {
-        let replica_view = self.local_view(&query, policy).await?;
-        self.compute(replica_view, query).await
-    }
-
-    /// Returns the local replica's view of the site.
-    async fn local_view(
-        &self,
-        query: &AuthorizedQuery,
-        policy: ReadPolicy,
-    ) -> Result<LocalView, ApiError> {
-        let ReadPolicy {
-            freshness,
-            merge_policy,
-        } = policy;
-        let generation = SiteGeneration {
-            site: query.site.id,
-            generation: query.site.generation,
-        };
-        self.local
-            .view_including(generation, query.read_position, freshness, merge_policy)
-            .await
-    }
-
-    /// Computes the report on a blocking thread.
-    async fn compute(
-        &self,
-        replica_view: LocalView,
-        query: AuthorizedQuery,
-    ) -> Result<Bytes, ApiError> {
-        let engine = Arc::clone(&self.engine);
-        // Dropping this future drops `alive`, which cancels the computation.
-        let alive = Arc::new(());
-        let weak_alive = Arc::downgrade(&alive);
-        let report = spawn_blocking(move || {
-            let replica = ReplicaView {
-                source: &replica_view.at.view,
-                rows: &replica_view.at.reader,
-                position: replica_view.position(),
-            };
-            let AuthorizedQuery {
-                request, site, now, ..
-            } = &query;
-            let is_cancelled = || weak_alive.strong_count() == 0;
-            engine.query(request, site, replica, *now, &is_cancelled)
-        });
-        let response = report.await.map_err(ApiError::internal)??;
-        let json = serde_json::to_vec(&response).map_err(ApiError::internal)?;
-        Ok(json.into())
-    }
 }
 
-/// Returns the error for a report that timed out, locally or remotely.
-fn timeout_error(reason: &str) -> ApiError {
-    let message = format!("{reason}; narrow the date range or try again later");
-    ApiError::new(ErrorKind::Unavailable, message)
+/// Runs a client's query in a trace span.
+pub(crate) async fn traced(
+    site: SiteId,
+    query: impl Future<Output = Result<Bytes, ApiError>>,
+) -> Result<Bytes, ApiError> {
+    let span = stage_span!(TraceParent::sample(|| None), "query", site = site.0);
+    let report = query.instrument(span.clone()).await;
+    report.inspect_err(|error| trace::record_error(&span, error.kind.name()))
 }
 
 impl From<PartitionError> for ApiError {

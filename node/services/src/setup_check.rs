@@ -41,13 +41,23 @@ impl SetupCheckService {
         domain: &str,
     ) -> Result<SetupCheckDocument, ApiError> {
         let site = self.reports.access.site(caller, Scope::Read, domain)?;
+        let ignored = self.ignored(site.id).await;
+        let counted = self
+            .reports
+            .events(&site, json!(self.reports.last_days(&site, 2)?))
+            .await?;
+        Ok(SetupCheckDocument { counted, ignored })
+    }
+
+    /// Returns the events of a site that all nodes have recently dropped, the latest reason first.
+    pub(crate) async fn ignored(&self, site: SiteId) -> Vec<IgnoredEventsDocument> {
         let others = self
             .peers
             .nodes()
             .into_iter()
             .filter(|node| *node != self.node);
-        let remote = join_all(others.map(|node| self.ignored_on(node, site.id))).await;
-        let mut all = self.ignored_here(site.id);
+        let remote = join_all(others.map(|node| self.ignored_on(node, site))).await;
+        let mut all = self.ignored_here(site);
         all.extend(remote.into_iter().flatten().flatten());
         all.sort_by_key(|it| Reverse(it.last.0));
         let mut by_reason = BTreeMap::<String, IgnoredEventsDocument>::new();
@@ -59,11 +69,7 @@ impl SetupCheckService {
         }
         let mut ignored: Vec<_> = by_reason.into_values().collect();
         ignored.sort_by_key(|it| Reverse(it.last.0));
-        let counted = self
-            .reports
-            .events(&site, json!(self.reports.last_days(&site, 2)?))
-            .await?;
-        Ok(SetupCheckDocument { counted, ignored })
+        ignored
     }
 
     fn ignored_here(&self, site: SiteId) -> Vec<IgnoredEventsDocument> {

@@ -5,6 +5,7 @@ use crate::{
     records::{
         alert::Alert,
         annotation::Annotation,
+        funnel::SavedFunnel,
         import::ImportRecord,
         mailed_report::MailedReport,
         outbox::Outbox,
@@ -16,7 +17,7 @@ use crate::{
 };
 
 /// All record kinds. To add one, create a file with its type and validation, and list it here.
-pub(crate) const KINDS: [(&str, u32, Check); 8] = [
+pub(crate) const KINDS: [(&str, u32, Check); 9] = [
     kind::<Segment>(),
     kind::<Annotation>(),
     kind::<SharedLink>(),
@@ -25,6 +26,7 @@ pub(crate) const KINDS: [(&str, u32, Check); 8] = [
     kind::<Outbox>(),
     kind::<StoredConfig>(),
     kind::<ImportRecord>(),
+    kind::<SavedFunnel>(),
 ];
 
 const fn kind<T: Record>() -> (&'static str, u32, Check) {

@@ -32,6 +32,8 @@ pub struct ChangesResult {
     pub currency: Option<String>,
     /// The numbers of all visits.
     pub total: ChangeFigures,
+    /// The date of the site's first stored visit, if the comparison period starts before it and is thus incomplete.
+    pub visits_since: Option<String>,
     /// Whether the difference is larger than chance would explain.
     pub is_significant: bool,
     /// The part of the difference that is due to the number and mix of visitors.

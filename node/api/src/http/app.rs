@@ -44,6 +44,7 @@ pub fn ready_routes(
     let quotas = web::Data::new(services.quotas.clone());
     let rates = web::Data::new(services.rates.clone());
     let reports = web::Data::new(services.reports.clone());
+    let analyses = web::Data::new(services.analyses.clone());
     let realtime = web::Data::new(services.realtime.clone());
     let imports = web::Data::new(services.imports.clone());
     let lookup = web::Data::new(services.lookup.clone());
@@ -69,6 +70,7 @@ pub fn ready_routes(
             .app_data(quotas.clone())
             .app_data(rates.clone())
             .app_data(reports.clone())
+            .app_data(analyses.clone())
             .app_data(forecasting.clone())
             .app_data(realtime.clone())
             .app_data(imports.clone())

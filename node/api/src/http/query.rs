@@ -68,6 +68,11 @@ pub(super) async fn report(
         return Ok(json_response(report));
     }
     let report: Value = serde_json::from_slice(&report).map_err(ApiError::internal)?;
+    Ok(csv_response(&report, to_csv(&report)))
+}
+
+/// Returns the response for the CSV form of a report or an analysis.
+pub(super) fn csv_response(report: &Value, csv: String) -> HttpResponse {
     let mut response = HttpResponse::Ok();
     response.content_type(CSV);
     // CSV has no field for staleness, so report it in a header.
@@ -78,7 +83,7 @@ pub(super) async fn report(
         let warning = format!("110 ringtail \"the results may be stale; they are as of {as_of}\"");
         response.insert_header((header::WARNING, warning));
     }
-    Ok(response.body(to_csv(&report)))
+    response.body(csv)
 }
 
 /// Returns `true` if the client requests CSV. The default is JSON.

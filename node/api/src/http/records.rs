@@ -1,4 +1,4 @@
-//! The routes for segments and annotations under `/api/v1/sites/DOMAIN`, generic over the record type.
+//! The routes for segments, funnels and annotations under `/api/v1/sites/DOMAIN`, generic over the record type.
 
 use actix_web::{HttpResponse, web};
 use ringtail_api_model::RemovedRecord;

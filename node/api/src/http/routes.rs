@@ -6,12 +6,14 @@ use actix_web::{
     middleware::{DefaultHeaders, from_fn},
     web,
 };
-use ringtail_api_model::{AccessPolicy, ApiRoute, RATES_FILE_BYTES_MAX, TOTALS_FILE_BYTES_MAX};
-use ringtail_metadata::{Annotation, Segment, SharedLink};
+use ringtail_api_model::{
+    AccessPolicy, AnalysisKind, ApiRoute, RATES_FILE_BYTES_MAX, TOTALS_FILE_BYTES_MAX,
+};
+use ringtail_metadata::{Annotation, SavedFunnel, Segment, SharedLink};
 
 use super::{
-    accounts, archive, assets, authorization::authorize, backups, erasures, events, export,
-    forecasts, health, imported_totals, imports, json_config, keys, links,
+    accounts, analyses, archive, assets, authorization::authorize, backups, erasures, events,
+    export, forecasts, health, imported_totals, imports, json_config, keys, links,
     middleware::run_to_completion, query, quotas, rates, records, reprocess, ring, session,
     sign_in, sites, sso, status, subscribe, teams, users,
 };
@@ -69,10 +71,9 @@ fn register_route(config: &mut web::ServiceConfig, route: ApiRoute, mut handler:
         }));
     }
     // Widgets on other origins send a key and no cookie. They must be able to read errors too.
-    if matches!(
-        route,
-        ApiRoute::Query | ApiRoute::QueryPreflight | ApiRoute::StatsV1 | ApiRoute::StatsV1Preflight
-    ) {
+    if route.path().starts_with("/api/v2/")
+        || matches!(route, ApiRoute::StatsV1 | ApiRoute::StatsV1Preflight)
+    {
         handler = allow_any_origin(handler);
     }
     // These two parameters may contain slashes.
@@ -129,9 +130,24 @@ fn handler(route: ApiRoute) -> Option<Route> {
         | ApiRoute::RemoveEmailReport => return forecasts::handler(route),
         ApiRoute::TrackerScript => web::to(assets::script),
         ApiRoute::Query => web::to(query::report),
-        ApiRoute::QueryPreflight | ApiRoute::StatsV1Preflight => web::to(query::preflight),
+        ApiRoute::QueryPreflight | ApiRoute::StatsV1Preflight | ApiRoute::AnalysisPreflight => {
+            web::to(query::preflight)
+        }
         ApiRoute::StatsV1 => web::to(query::report_v1),
         ApiRoute::Realtime => web::to(query::current_visitors),
+        ApiRoute::Funnel => analyses::handler(AnalysisKind::Funnel),
+        ApiRoute::SuggestFunnel => analyses::handler(AnalysisKind::FunnelSuggestion),
+        ApiRoute::Journeys => analyses::handler(AnalysisKind::Journeys),
+        ApiRoute::Retention => analyses::handler(AnalysisKind::Retention),
+        ApiRoute::Attribution => analyses::handler(AnalysisKind::Attribution),
+        ApiRoute::Changes => analyses::handler(AnalysisKind::Changes),
+        ApiRoute::CompareSegments => analyses::handler(AnalysisKind::Segments),
+        ApiRoute::Experiment => analyses::handler(AnalysisKind::Experiment),
+        ApiRoute::Visits => analyses::handler(AnalysisKind::Visits),
+        ApiRoute::ListFunnels => web::to(records::list::<SavedFunnel>),
+        ApiRoute::AddFunnel => web::to(records::add::<SavedFunnel>),
+        ApiRoute::ReplaceFunnel => web::to(records::replace::<SavedFunnel>),
+        ApiRoute::RemoveFunnel => web::to(records::remove::<SavedFunnel>),
         ApiRoute::FindEvent => web::to(events::event),
         ApiRoute::Subscribe => web::to(subscribe::subscribe),
         ApiRoute::ExportEvents => web::to(export::export),

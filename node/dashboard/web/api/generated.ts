@@ -74,6 +74,59 @@ export type AlertList = {
 
 export type AlertTrigger = "drop" | "spike" | "silence";
 
+export type AnalysisCell = {
+  dropped?: boolean;
+  options: FunnelOptions;
+  report: "funnel";
+  step: number;
+  value?: string | null;
+} | {
+  depth: number;
+  options: JourneysOptions;
+  point?: JourneyPoint | null;
+  report: "journeys";
+} | {
+  cohort?: string | null;
+  offset: number;
+  options: CohortsOptions;
+  report: "retention";
+  value?: string | null;
+} | {
+  model: AttributionModel;
+  options: AttributionOptions;
+  report: "attribution";
+  value: string;
+} | {
+  converted?: boolean;
+  options: ExperimentOptions;
+  report: "experiment";
+  value: string;
+};
+
+export type AnalysisInterval = "hour" | "day" | "week" | "month";
+
+export type AnalysisMetadata = {
+  as_of: string;
+  comparison_date_range: [string, string] | null;
+  date_range: [string, string];
+  generation: number;
+  is_fresh: boolean;
+  pending_late: number;
+  session: string;
+  timezone: string;
+  unlisted_events: number;
+};
+
+export type AnalysisScope = {
+  compare?: DateRangeSpec | null;
+  date?: string | null;
+  date_range: DateRangeSpec;
+  filters?: unknown[];
+  generation?: number | null;
+  session?: string | null;
+  site_id: string;
+};
+
 export type AnnotationDocument = RecordOrigin & {
   at: string;
   link: string | null;
@@ -86,6 +139,7 @@ export type AnnotationList = {
 
 export type AnomalyCauseDocument = {
   dimension: string;
+  filters?: unknown[];
   name: string;
   share: number;
   usual: number | null;
@@ -143,6 +197,41 @@ export type ArchiveRunDocument = {
   visits: number;
 };
 
+export type AttributionCredit = {
+  conversions: number;
+  revenue: MoneyCell[];
+};
+
+export type AttributionModel = "first_touch" | "last_touch" | "last_non_direct" | "linear";
+
+export type AttributionOptions = {
+  conversion?: unknown;
+  dimension?: string | null;
+  limit?: number | null;
+  lookback_days?: number | null;
+};
+
+export type AttributionRequest = AnalysisScope & AttributionOptions;
+
+export type AttributionResponse = AttributionResult & {
+  comparison: AttributionResult | null;
+  meta: AnalysisMetadata;
+};
+
+export type AttributionResult = {
+  multi_touch_conversions: number;
+  rows: AttributionRow[];
+  total: AttributionCredit;
+};
+
+export type AttributionRow = {
+  first_touch: AttributionCredit;
+  label: string;
+  last_non_direct: AttributionCredit;
+  last_touch: AttributionCredit;
+  linear: AttributionCredit;
+};
+
 export type AuditEntryDocument = {
   at: ApiTime;
   index: number;
@@ -182,6 +271,11 @@ export type BackupDocument = {
 
 export type BackupPhase = "running" | "finished" | "failed";
 
+export type BeforeAndAfter = {
+  after: number | null;
+  before: number | null;
+};
+
 export type BucketInterval = "hour" | "day";
 
 export type BuildDocument = {
@@ -202,8 +296,92 @@ export type BundledListDocument = {
 
 export type CallerScope = "read" | "write" | "admin" | "link" | "account";
 
+export type ChangeCause = ChangeFigures & {
+  dimensions: string[];
+  effect: number;
+  filters: unknown[];
+  kind: ChangeKind;
+  label: string;
+  share: number | null;
+  values: string[];
+};
+
+export type ChangeFigures = {
+  purchases: BeforeAndAfter | null;
+  value: BeforeAndAfter;
+  visitors: BeforeAndAfter;
+};
+
+export type ChangeKind = "volume" | "rate";
+
 export type ChangedNodeDocument = RingNodeDocument & {
   warnings?: string[];
+};
+
+export type ChangesOptions = {
+  baseline?: DateRangeSpec[];
+  currency?: string | null;
+  metric?: string | null;
+};
+
+export type ChangesRequest = AnalysisScope & ChangesOptions;
+
+export type ChangesResponse = ChangesResult & {
+  comparison: ChangesResult | null;
+  meta: AnalysisMetadata;
+};
+
+export type ChangesResult = {
+  causes: ChangeCause[];
+  currency: string | null;
+  is_significant: boolean;
+  metric: string;
+  rate_effect: number;
+  summary: string;
+  total: ChangeFigures;
+  visits_since: string | null;
+  volume_effect: number;
+};
+
+export type CohortBasis = "first_visit" | "first_order";
+
+export type CohortRow = {
+  customers: number;
+  eligible: number[];
+  label: string;
+  people: number;
+  purchases: number;
+  repeat_customers: number;
+  returned: number[];
+  revenue: MoneyCell[];
+  revenue_per_customer: MoneyCell[];
+};
+
+export type CohortsOptions = {
+  cohort?: CohortBasis | null;
+  dimension?: string | null;
+  interval?: AnalysisInterval | null;
+  limit?: number | null;
+};
+
+export type CohortsRequest = AnalysisScope & CohortsOptions;
+
+export type CohortsResponse = CohortsResult & {
+  comparison: CohortsResult | null;
+  meta: AnalysisMetadata;
+};
+
+export type CohortsResult = {
+  breakdown: CohortRow[];
+  cohorts: CohortRow[];
+  total: CohortRow;
+  unidentified: number;
+};
+
+export type ComparedSegment = {
+  label: string;
+  metrics: (MetricCell | null)[];
+  trend: SegmentBucket[];
 };
 
 export type CreatedKey = KeyDocument & {
@@ -429,6 +607,34 @@ export type EventVisitDocument = {
   visitor: string;
 };
 
+export type ExperimentOptions = {
+  control?: string | null;
+  conversion?: unknown;
+  property: string;
+};
+
+export type ExperimentRequest = AnalysisScope & ExperimentOptions;
+
+export type ExperimentResponse = ExperimentResult & {
+  comparison: ExperimentResult | null;
+  meta: AnalysisMetadata;
+};
+
+export type ExperimentResult = {
+  mixed_visitors: number;
+  variants: ExperimentVariant[];
+};
+
+export type ExperimentVariant = {
+  conversions: number;
+  difference: RateInterval | null;
+  is_significant: boolean;
+  label: string;
+  rate: RateInterval;
+  revenue: MoneyCell[];
+  visitors: number;
+};
+
 export type ExplainSelection = boolean | string;
 
 export type FinishedImport = {
@@ -481,6 +687,60 @@ export type ForecastRequestBody = {
   interval?: BucketInterval;
   metric: string;
   site_id: string;
+};
+
+export type FunnelDocument = RecordOrigin & {
+  consecutive: boolean;
+  name: string;
+  steps: unknown[];
+  within_seconds: number | null;
+};
+
+export type FunnelExit = JourneyPoint & {
+  visitors: number;
+};
+
+export type FunnelList = {
+  funnels: FunnelDocument[];
+};
+
+export type FunnelOptions = {
+  consecutive?: boolean;
+  dimension?: string | null;
+  interval?: AnalysisInterval | null;
+  limit?: number | null;
+  steps: unknown[];
+  within_seconds?: number | null;
+};
+
+export type FunnelRequest = AnalysisScope & FunnelOptions;
+
+export type FunnelResponse = FunnelResult & {
+  comparison: FunnelResult | null;
+  meta: AnalysisMetadata;
+};
+
+export type FunnelResult = {
+  breakdown: FunnelRow[];
+  steps: FunnelStep[];
+  trend: FunnelRow[];
+};
+
+export type FunnelRow = {
+  label: string;
+  visitors: number[];
+};
+
+export type FunnelStep = {
+  conversion_rate: number | null;
+  dropped: number;
+  label: string;
+  left_site: number;
+  mean_seconds: number | null;
+  median_seconds: number | null;
+  step_rate: number | null;
+  visitors: number;
+  went_to: FunnelExit[];
 };
 
 export type GenerationDocument = {
@@ -709,6 +969,46 @@ export type JoinTokenDocument = {
   token: string;
 };
 
+export type JourneyLink = {
+  from: number;
+  to: number;
+  visits: number;
+};
+
+export type JourneyNode = {
+  depth: number;
+  entries: number;
+  exits: number;
+  point: JourneyPoint | null;
+  visits: number;
+};
+
+export type JourneyPoint = {
+  kind: PointKind;
+  name: string;
+};
+
+export type JourneysOptions = {
+  after?: number | null;
+  before?: number | null;
+  limit?: number | null;
+  only?: PointKind | null;
+  point?: unknown;
+};
+
+export type JourneysRequest = AnalysisScope & JourneysOptions;
+
+export type JourneysResponse = JourneysResult & {
+  comparison: JourneysResult | null;
+  meta: AnalysisMetadata;
+};
+
+export type JourneysResult = {
+  links: JourneyLink[];
+  nodes: JourneyNode[];
+  visits: number;
+};
+
 export type KeyDocument = {
   created: ApiTime;
   expires: ApiTime | null;
@@ -728,6 +1028,13 @@ export type KeyPage = {
 
 export type LatestBackup = {
   backup: BackupDocument | null;
+};
+
+export type LeftOutCount = {
+  count: number;
+  explanation: string;
+  is_events: boolean;
+  reason: string;
 };
 
 export type LineProblemDocument = {
@@ -880,6 +1187,13 @@ export type NewEmailReport = {
 export type NewErasure = {
   user?: string | null;
   visitor?: string | null;
+};
+
+export type NewFunnel = {
+  consecutive?: boolean;
+  name: string;
+  steps: unknown[];
+  within_seconds?: number | null;
 };
 
 export type NewGoal = {
@@ -1055,6 +1369,8 @@ export type PlausibleEventBody = {
   w?: number | null;
 };
 
+export type PointKind = "page" | "event";
+
 export type QuotaDocument = {
   limits: QuotaLimits;
   overrides: QuotaLimits;
@@ -1077,6 +1393,12 @@ export type QuotaLimits = {
   sql_statements?: number | null;
   subscriptions?: number | null;
   suspended?: boolean | null;
+};
+
+export type RateInterval = {
+  high: number;
+  low: number;
+  value: number;
 };
 
 export type RatesDocument = {
@@ -1220,6 +1542,11 @@ export type RoleChange = {
   role: MemberRole;
 };
 
+export type SegmentBucket = {
+  label: string;
+  metrics: (MetricCell | null)[];
+};
+
 export type SegmentDocument = RecordOrigin & {
   filters: unknown[];
   name: string;
@@ -1227,6 +1554,24 @@ export type SegmentDocument = RecordOrigin & {
 
 export type SegmentList = {
   segments: SegmentDocument[];
+};
+
+export type SegmentsOptions = {
+  interval?: AnalysisInterval | null;
+  metrics: string[];
+  segments: unknown[];
+};
+
+export type SegmentsRequest = AnalysisScope & SegmentsOptions;
+
+export type SegmentsResponse = SegmentsResult & {
+  comparison: SegmentsResult | null;
+  meta: AnalysisMetadata;
+};
+
+export type SegmentsResult = {
+  metrics: string[];
+  segments: ComparedSegment[];
 };
 
 export type SessionDocument = {
@@ -1480,6 +1825,22 @@ export type StatusDocument = {
 
 export type SubscriptionLine = EventLine | CursorLine | ErrorBody;
 
+export type SuggestedFunnel = {
+  labels: string[];
+  steps: unknown[];
+};
+
+export type SuggestionOptions = {
+  conversion?: unknown;
+};
+
+export type SuggestionRequest = AnalysisScope & SuggestionOptions;
+
+export type SuggestionResponse = SuggestedFunnel & {
+  comparison: SuggestedFunnel | null;
+  meta: AnalysisMetadata;
+};
+
 export type TeamDocument = {
   id: number;
   name: string;
@@ -1557,6 +1918,58 @@ export type UserPatch = {
   operator?: boolean | null;
   remove_totp?: boolean;
   sign_out?: boolean;
+};
+
+export type VisitDocument = {
+  channel_rule: string;
+  dimensions: Record<string, string>;
+  duration_seconds: number;
+  events: VisitEventDocument[];
+  more_events: number;
+  person: string;
+  source_rule: string;
+  start: string;
+  visitor: string;
+};
+
+export type VisitEventDocument = {
+  items: string[];
+  name: string;
+  order_id: string | null;
+  page: string;
+  props: Record<string, string>;
+  revenue: MoneyCell | null;
+  search_term: string | null;
+  status: VisitEventStatus;
+  time: string;
+};
+
+export type VisitEventStatus = "counted" | "filtered" | "other_period";
+
+export type VisitsOptions = {
+  cell?: AnalysisCell | null;
+  cursor?: string | null;
+  limit?: number | null;
+  metric?: string | null;
+  order_id?: string | null;
+  person?: string | null;
+  user_id?: string | null;
+  visitor?: string | null;
+};
+
+export type VisitsRequest = AnalysisScope & VisitsOptions;
+
+export type VisitsResponse = VisitsResult & {
+  comparison: VisitsResult | null;
+  meta: AnalysisMetadata;
+};
+
+export type VisitsResult = {
+  left_out: LeftOutCount[];
+  next: string | null;
+  total_visitors: number;
+  total_visits: number;
+  visits: VisitDocument[];
 };
 
 export type WebhookBodyFormat = "json" | "discord" | "teams" | "google_chat";

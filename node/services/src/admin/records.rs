@@ -1,12 +1,12 @@
-//! The records that users store for a site: segments, annotations and shared links.
+//! The records that users store for a site: segments, funnels, annotations and shared links.
 
-use ringtail_api_model::{ApiTime, LinkDocument, NewSharedLink, RecordOrigin};
+use ringtail_api_model::{ApiTime, FunnelOptions, LinkDocument, NewSharedLink, RecordOrigin};
 use ringtail_metadata::{
-    Annotation, GoalCondition, LEVEL_7, Record, Scope, Segment, SharedLink, SharedLinkRef, Site,
-    SiteRecords, Stored,
+    Annotation, GoalCondition, LEVEL_7, Record, SavedFunnel, Scope, Segment, SharedLink,
+    SharedLinkRef, Site, SiteRecords, Stored,
 };
 use ringtail_proto::{ErrorKind, UnixMillis};
-use ringtail_query::{GoalInfo, QueryError, check_segment};
+use ringtail_query::{GoalInfo, QueryError, check_funnel, check_segment};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -52,21 +52,45 @@ impl EditableRecord for Segment {
         site: &Site,
         records: &SiteRecords,
     ) -> Result<(), QueryError> {
-        let goals = site.settings.goals.iter().map(|goal| GoalInfo {
-            id: goal.id.0,
-            name: goal.name.clone(),
-            page: match &goal.condition {
-                GoalCondition::EventName(_) => None,
-                GoalCondition::PagePattern(pattern) => Some(pattern.clone()),
+        check_segment(
+            &self.filters,
+            &goals(site),
+            &|named| match id == Some(named) {
+                true => Some(self.filters.clone()),
+                false => segment_filters(records, named),
             },
-            since: goal.since,
-        });
-        let goals: Vec<GoalInfo> = goals.collect();
-        check_segment(&self.filters, &goals, &|named| match id == Some(named) {
-            true => Some(self.filters.clone()),
-            false => segment_filters(records, named),
-        })
+        )
     }
+}
+
+impl EditableRecord for SavedFunnel {
+    fn check_usable(
+        &self,
+        _id: Option<u64>,
+        site: &Site,
+        records: &SiteRecords,
+    ) -> Result<(), QueryError> {
+        let options = FunnelOptions {
+            steps: self.steps.clone(),
+            within_seconds: self.within_seconds,
+            consecutive: self.consecutive,
+            ..FunnelOptions::default()
+        };
+        check_funnel(&options, &goals(site), &|id| segment_filters(records, id))
+    }
+}
+
+fn goals(site: &Site) -> Vec<GoalInfo> {
+    let goals = site.settings.goals.iter().map(|goal| GoalInfo {
+        id: goal.id.0,
+        name: goal.name.clone(),
+        page: match &goal.condition {
+            GoalCondition::EventName(_) => None,
+            GoalCondition::PagePattern(pattern) => Some(pattern.clone()),
+        },
+        since: goal.since,
+    });
+    goals.collect()
 }
 
 /// Returns the filters of a segment, or `None` if it does not exist.

@@ -7,7 +7,7 @@ use ringtail_proto::{ErrorKind, wire::peer};
 use ringtail_runtime::trace::TraceParent;
 use tokio::{sync::Semaphore, time::Instant};
 
-use super::{AuthorizedQuery, ReadPolicy};
+use super::{AuthorizedQuery, ReadPolicy, request::skip_older_node};
 use crate::{
     error::ApiError,
     read_path::{FailoverError, Freshness, MergePolicy, PeerReplicas, to_wire},
@@ -65,7 +65,7 @@ impl ReportForwarder {
             .peers
             .call_replicas(query.site.id, deadline, |mut client| {
                 let request = request.clone();
-                Box::pin(async move { client.report(request).await })
+                Box::pin(async move { client.report(request).await.map_err(skip_older_node) })
             });
         Ok(call.await?.response)
     }

@@ -1,0 +1,89 @@
+//! Funnels, journeys and the other analyses. They take the read path of reports. This module authorizes them, and adds
+//! the explanations of visits that the report engine cannot give.
+
+mod drops;
+mod rules;
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use ringtail_api_model::{AnalysisKind, AnalysisOptions, VisitsResponse};
+use ringtail_gateway::hash_client_id;
+use ringtail_metadata::{Scope, Site};
+use ringtail_query::parse_analysis;
+use tokio::task::spawn_blocking;
+
+pub(crate) use self::drops::add_stored_drops;
+use self::{drops::GatewayDrops, rules::RuleExplainer};
+use crate::{
+    access::ApiCaller,
+    error::ApiError,
+    reports::{ReportService, traced},
+    setup_check::SetupCheckService,
+};
+
+/// Runs analyses for clients.
+#[derive(Clone)]
+pub struct AnalysisService {
+    reports: ReportService,
+    drops: Arc<GatewayDrops>,
+    rules: Arc<RuleExplainer>,
+}
+
+impl AnalysisService {
+    pub(crate) fn new(checks: SetupCheckService) -> Self {
+        let metadata_view = Arc::clone(&checks.reports.access.metadata_view);
+        Self {
+            reports: checks.reports.clone(),
+            rules: Arc::new(RuleExplainer::new(
+                Arc::clone(&checks.gateway),
+                metadata_view,
+            )),
+            drops: Arc::new(GatewayDrops::new(checks)),
+        }
+    }
+
+    /// Runs an analysis and returns the result as JSON. Dropping the future cancels it, including any work on other
+    /// nodes.
+    pub async fn analyze(
+        &self,
+        caller: &ApiCaller,
+        kind: AnalysisKind,
+        body: &[u8],
+    ) -> Result<Bytes, ApiError> {
+        let reports = &self.reports;
+        let mut request = parse_analysis(kind, body)?;
+        let site = reports.authorize(caller, &request.scope.site_id, request.scope.generation)?;
+        if let AnalysisOptions::Visits(options) = &mut request.options {
+            // Viewers and guests may not see individuals.
+            reports
+                .access
+                .site(caller, Scope::Read, &request.scope.site_id)?;
+            if let Some(id) = &mut options.visitor {
+                let visitor = hash_client_id(site.id, site.settings.sketch_key, id);
+                *id = format!("{:016x}", visitor.0);
+            }
+        }
+        let response = traced(site.id, reports.analyze_internal(&site, request)).await?;
+        match kind {
+            AnalysisKind::Visits => self.explain_visits(site, response).await,
+            _ => Ok(response),
+        }
+    }
+
+    async fn explain_visits(&self, site: Arc<Site>, response: Bytes) -> Result<Bytes, ApiError> {
+        let drops = self.drops.of_site(site.id).await;
+        let rules = Arc::clone(&self.rules);
+        // The response can have 20,000 events, and the site's rules may have to be compiled.
+        let explained = spawn_blocking(move || {
+            let mut response: VisitsResponse =
+                serde_json::from_slice(&response).map_err(ApiError::internal)?;
+            response.result.left_out.extend(drops);
+            rules
+                .explain(&site, &mut response)
+                .map_err(ApiError::internal)?;
+            serde_json::to_vec(&response).map_err(ApiError::internal)
+        });
+        Ok(explained.await.map_err(ApiError::internal)??.into())
+    }
+}

@@ -1,0 +1,99 @@
+//! The requests that the report engine runs, and their form between nodes.
+
+use bytes::Bytes;
+use ringtail_api_model::{AnalysisKind, AnalysisRequest};
+use ringtail_proto::ErrorKind;
+use ringtail_query::{QueryRequest, parse_analysis};
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
+use tonic::Status;
+
+use crate::error::ApiError;
+
+/// A report query or an analysis.
+#[derive(Clone)]
+pub(crate) enum ReadRequest {
+    Report(QueryRequest),
+    Analysis(AnalysisRequest),
+}
+
+/// A forwarded analysis. A report query is forwarded without a wrapper.
+#[derive(Serialize, Deserialize)]
+struct ForwardedAnalysis<'a, T> {
+    analysis: &'a str,
+    request: T,
+}
+
+impl ReadRequest {
+    /// Parses a request that another node has forwarded.
+    pub(crate) fn decode(body: &[u8]) -> Result<Self, ApiError> {
+        let Ok(forwarded) = serde_json::from_slice::<ForwardedAnalysis<'_, &RawValue>>(body) else {
+            return Ok(Self::Report(QueryRequest::parse(body)?));
+        };
+        let kind = AnalysisKind::from_name(forwarded.analysis).ok_or_else(unsupported)?;
+        Ok(Self::Analysis(parse_analysis(
+            kind,
+            forwarded.request.get().as_bytes(),
+        )?))
+    }
+
+    pub(super) fn session(&self) -> Option<&str> {
+        match self {
+            Self::Report(request) => request.session.as_deref(),
+            Self::Analysis(request) => request.scope.session.as_deref(),
+        }
+    }
+
+    pub(super) const fn generation(&self) -> Option<u32> {
+        match self {
+            Self::Report(request) => request.generation,
+            Self::Analysis(request) => request.scope.generation,
+        }
+    }
+}
+
+pub(super) fn encode_analysis(request: &AnalysisRequest) -> Result<Bytes, ApiError> {
+    let analysis = request.kind().name();
+    let json = serde_json::to_vec(&ForwardedAnalysis { analysis, request });
+    json.map(Bytes::from).map_err(ApiError::internal)
+}
+
+/// A node below feature level 7 rejects an analysis as an invalid report query. This makes that error retryable, so that
+/// the next replica is tried.
+pub(super) fn skip_older_node(status: Status) -> Status {
+    match status.message().contains("unknown field `analysis`") {
+        true => unsupported().into(),
+        false => status,
+    }
+}
+
+fn unsupported() -> ApiError {
+    ApiError::new(
+        ErrorKind::Unavailable,
+        "the node must be upgraded to run this analysis",
+    )
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use tonic::Code;
+
+    use super::*;
+
+    #[test]
+    fn node_that_only_parses_reports_is_skipped() {
+        let body = br#"{"site_id": "shop.test", "date_range": "day"}"#;
+        let request = parse_analysis(AnalysisKind::Journeys, body).unwrap();
+        let forwarded = encode_analysis(&request).unwrap();
+        let code = |body: &[u8]| {
+            let error = ApiError::from(QueryRequest::parse(body).unwrap_err());
+            skip_older_node(error.into()).code()
+        };
+        assert_eq!(code(&forwarded), Code::Unavailable);
+        assert_eq!(code(body), Code::InvalidArgument);
+        assert!(
+            matches!(ReadRequest::decode(&forwarded), Ok(ReadRequest::Analysis(decoded)) if decoded == request)
+        );
+    }
+}
