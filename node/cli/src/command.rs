@@ -6,7 +6,12 @@ use clap::{Args, Subcommand};
 use futures::future::LocalBoxFuture;
 
 use super::{
-    alert, archive, audit, backup,
+    alert,
+    analysis::{
+        commands::{self as analyses, AnalysisArguments},
+        funnel,
+    },
+    archive, audit, backup,
     client::{Client, LocalNode, server_address},
     dashboard, erase, event, export, forecast, goal, import, key, member,
     output::Output,
@@ -42,6 +47,22 @@ pub enum ClientCommand {
     Export(RemoteArguments<export::ExportArguments>),
     /// Run a report query.
     Query(RemoteArguments<query::QueryArguments>),
+    /// Run, suggest, save, list and remove funnels.
+    Funnel(RemoteArguments<funnel::FunnelArguments>),
+    /// Show the pages and events before and after a point.
+    Journeys(RemoteArguments<AnalysisArguments<analyses::JourneysArguments>>),
+    /// Show how many people return or buy again, by cohort.
+    Retention(RemoteArguments<AnalysisArguments<analyses::RetentionArguments>>),
+    /// Credit conversions and revenue to sources under four models.
+    Attribution(RemoteArguments<AnalysisArguments<analyses::AttributionArguments>>),
+    /// Explain the difference of a metric between two periods.
+    Changes(RemoteArguments<AnalysisArguments<analyses::ChangesArguments>>),
+    /// Show the metrics of several segments side by side.
+    Compare(RemoteArguments<AnalysisArguments<analyses::CompareArguments>>),
+    /// Compare the conversion rates of an A/B test.
+    Experiment(RemoteArguments<AnalysisArguments<analyses::ExperimentArguments>>),
+    /// List individual visits with their events.
+    Visits(RemoteArguments<AnalysisArguments<analyses::VisitsArguments>>),
     /// Forecast a metric and list anomalies.
     Forecast(RemoteArguments<forecast::ForecastArguments>),
     /// Show whether an event was counted or dropped.
@@ -66,7 +87,7 @@ pub enum ClientCommand {
     Backup(RemoteArguments<backup::BackupArguments>),
     /// Stream events as JSON Lines as they are counted.
     // The help sorts commands with equal order by name; `ringtail restore` goes between these two.
-    #[command(display_order = 23)]
+    #[command(display_order = 31)]
     Subscribe(RemoteArguments<subscribe::SubscribeArguments>),
     /// Rebuild a site's history with different rules.
     Reprocess(RemoteArguments<reprocess::ReprocessArguments>),
@@ -145,6 +166,14 @@ impl ClientCommand {
             Self::Import(command) => command.run(local, import::run),
             Self::Export(command) => command.run(local, export::run),
             Self::Query(command) => command.run(local, query::run),
+            Self::Funnel(command) => command.run(local, funnel::run),
+            Self::Journeys(command) => command.run(local, analyses::run),
+            Self::Retention(command) => command.run(local, analyses::run),
+            Self::Attribution(command) => command.run(local, analyses::run),
+            Self::Changes(command) => command.run(local, analyses::run),
+            Self::Compare(command) => command.run(local, analyses::run),
+            Self::Experiment(command) => command.run(local, analyses::run),
+            Self::Visits(command) => command.run(local, analyses::run),
             Self::Forecast(command) => command.run(local, forecast::run),
             Self::Event(command) => command.run(local, event::run),
             Self::Status(command) => command.run(local, status::run),

@@ -48,6 +48,14 @@ fn parse(text: &str) -> Result<Value, String> {
     }
 }
 
+/// Parses a filter for events. A path is short for `event:page is PATH`.
+pub(super) fn parse_step(text: &str) -> Result<Value, String> {
+    match text.starts_with('/') {
+        true => Ok(json!(["is", "event:page", [text]])),
+        false => parse(text),
+    }
+}
+
 fn parse_condition(text: &str) -> Result<Value, String> {
     let (dimension, rest) = first_word(text);
     let (operator, rest) = first_word(rest);

@@ -5,6 +5,7 @@
 //! cluster crates. Commands that open a node's data directory are in `node/server`.
 
 mod alert;
+mod analysis;
 mod archive;
 mod audit;
 mod backup;

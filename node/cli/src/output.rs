@@ -90,7 +90,7 @@ fn replace_chars(
 }
 
 /// Escapes all control characters, for example as `\u{1b}`, so that the text stays on one line.
-fn escape_line(text: &str) -> Cow<'_, str> {
+pub(super) fn escape_line(text: &str) -> Cow<'_, str> {
     replace_chars(text, is_terminal_control, |character| {
         character.escape_default().to_string()
     })

@@ -76,16 +76,15 @@ pub(super) async fn run(
         return client.print(request.header(ACCEPT, "text/csv")).await;
     }
     let report = client.post::<StatsResponse>(path, &request).await?;
-    warn_if_stale(&report.body.meta);
+    warn_if_stale(report.body.meta.is_fresh, &report.body.meta.as_of);
     note_imports(&report.body.meta);
     output.show(&report, |StatsResponse { query, results, .. }| {
         render(&query.dimensions, &query.metrics, results)
     })
 }
 
-fn warn_if_stale(meta: &StatsMetadata) {
-    if !meta.is_fresh {
-        let as_of = &meta.as_of;
+pub(super) fn warn_if_stale(is_fresh: bool, as_of: &str) {
+    if !is_fresh {
         print_note(&format!(
             "warning: the results may be stale; they are as of {as_of}"
         ));

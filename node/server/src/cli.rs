@@ -41,14 +41,14 @@ enum RootCommand {
     #[command(flatten)]
     Remote(ringtail_cli::ClientCommand),
     /// Create the first node of a new ring from a backup or the mirror; needs no running node.
-    #[command(display_order = 23)]
+    #[command(display_order = 31)]
     Restore(restore::RestoreArguments),
     /// Create the first node of a new ring from the surviving nodes, after a majority was lost for good.
-    #[command(display_order = 23)]
+    #[command(display_order = 31)]
     Recover(recover::RecoverArguments),
     /// Prepare ScyllaDB or Cassandra for mirroring checkpoints.
     #[cfg(feature = "mirror")]
-    #[command(display_order = 24)]
+    #[command(display_order = 32)]
     Store(store::StoreArguments),
     /// Print all settings with their meaning, effective value and origin.
     #[command(display_order = 1)]

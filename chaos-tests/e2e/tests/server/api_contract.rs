@@ -218,6 +218,14 @@ async fn described_types_match_the_responses() {
         segment,
     )
     .await;
+    let step = json!(["is", "event:goal", ["Purchase"]]);
+    let funnel = json!({"name": "Second purchase", "steps": [step, step]});
+    assert_types::<model::NewFunnel, model::FunnelDocument>(
+        &node,
+        "/api/v1/sites/shop.test/funnels",
+        funnel,
+    )
+    .await;
     let annotation = json!({"at": "2026-12-21", "text": "Sale"});
     assert_types::<model::NewAnnotation, model::AnnotationDocument>(
         &node,

@@ -3,6 +3,7 @@
 use std::{collections::BTreeSet, io::Write as _};
 
 use reqwest::{Method, StatusCode};
+use ringtail_api_model::AnalysisKind;
 use ringtail_proto::SiteId;
 use ringtail_ring::SlotTable;
 use serde_json::{Value, json};
@@ -98,6 +99,31 @@ async fn every_node_serves_every_site() {
         while current_visitors(node, &token).await != 7 {
             assert!(started_at.elapsed() < TIMEOUT, "7 visitors expected");
             sleep(POLL_INTERVAL).await;
+        }
+    }
+    assert_equal_analyses(&nodes, &token).await;
+}
+
+/// Checks that all nodes give the same results and errors, including the node that has to forward analyses.
+async fn assert_equal_analyses(nodes: &[TestNode], token: &str) {
+    for name in AnalysisKind::ALL.iter().map(|kind| kind.name()) {
+        let (path, valid) = (
+            format!("/api/v2/{name}"),
+            crate::analyses::example(name, SITE),
+        );
+        let mut invalid = valid.clone();
+        invalid["filters"] = json!([["is", "event:goal", ["Missing"]]]);
+        for (body, expected) in [(valid, StatusCode::OK), (invalid, StatusCode::BAD_REQUEST)] {
+            let mut results = BTreeSet::new();
+            for node in nodes {
+                let (status, mut result) = node
+                    .send(Method::POST, &path, Some(token), body.to_string())
+                    .await;
+                assert_eq!(status, expected, "{name}: {result}");
+                result["meta"] = Value::Null;
+                results.insert(result.to_string());
+            }
+            assert_eq!(results.len(), 1, "{name}: {results:#?}");
         }
     }
 }

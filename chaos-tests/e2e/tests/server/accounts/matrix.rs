@@ -37,8 +37,8 @@ fn needed_level(route: ApiRoute) -> Option<Level> {
         _ => return None,
     };
     let at_least = match route {
-        Subscribe | ExportEvents | FindEvent | ChangeSite | AddLink | ListAlerts
-        | StartReprocess | ImportLines | ImportEvents | UndoImport => Level::Editor,
+        Subscribe | Visits | AddFunnel | ExportEvents | FindEvent | ChangeSite | AddLink
+        | ListAlerts | StartReprocess | ImportLines | ImportEvents | UndoImport => Level::Editor,
         ListKeys | AddKey | RevokeKey | Erase | DeleteSite | TransferSite | AddSiteInvitation
         | AddTeamInvitation | ChangeSiteMember | ChangeTeamMember | RemoveSiteMember
         | RemoveTeamMember | RemoveTeam => Level::Owner,
@@ -79,6 +79,11 @@ fn request(route: ApiRoute, team: &str, key: &str) -> (String, Value) {
         ImportTotals => ("?site=shop.test&product=ga4&name=a", Value::Null),
         ImportLines => (lines.as_str(), Value::Null),
         AddKey => ("", json!({"site": SITE, "scope": "write"})),
+        Funnel | SuggestFunnel | Journeys | Retention | Attribution | Changes | CompareSegments
+        | Experiment | Visits => (
+            "",
+            crate::analyses::example(route.path().trim_start_matches("/api/v2/"), SITE),
+        ),
         _ if route.method() == "GET" => ("", Value::Null),
         _ => ("", json!({})),
     };
