@@ -373,6 +373,8 @@ fn incompatibility(
         Metric::ScrollDepth | Metric::TimeOnPage => {
             (!is_requested(&is_page), "dimension event:page")
         }
+        // A filter by amount selects the sales of a site that has no goal.
+        Metric::AverageRevenue if is_requested(&|field| *field == Field::Revenue) => (false, ""),
         Metric::ConversionRate | Metric::GroupConversionRate | Metric::AverageRevenue => {
             let has_goal = is_requested(&is_goal) || filters.has_done_goal();
             (!has_goal, "dimension event:goal")
