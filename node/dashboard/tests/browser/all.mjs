@@ -8,6 +8,7 @@ import "./sales.test.mjs";
 import "./orders.test.mjs";
 import "./history.test.mjs";
 import "./lists.test.mjs";
+import "./analyses.test.mjs";
 import "./visits.test.mjs";
 import "./tracker.test.mjs";
 import "./tracker_modules.test.mjs";
@@ -26,6 +27,8 @@ import "./teams.test.mjs";
 import "./operator.test.mjs";
 import "./home.test.mjs";
 import "./sso.test.mjs";
+import "./explanations.test.mjs";
+import "./questions.test.mjs";
 import "./guests.test.mjs";
 
 const source = readFileSync(new URL(import.meta.url), "utf8");

@@ -128,7 +128,7 @@ describe("a shop with orders", () => {
   });
 
   test("a product filter counts only that product, also in the overview", async () => {
-    await row(page, "products", hostileText).click();
+    await row(page, "products", hostileText).locator(".value").click();
     await tile(page, "item_revenue", "€30.00");
     // This product has no views, so the list returns to its first order instead of staying empty.
     await merchant.idle();
@@ -149,7 +149,7 @@ describe("a shop with orders", () => {
     await cells(row(page, "first-source", "Bing"), { visitors: "1", sales: "€40.00" });
     await card(page, "Regions and cities").getByText("require a city database").waitFor();
     await checkView(page, "audience");
-    await row(page, "history", "Returning").click();
+    await row(page, "history", "Returning").locator(".value").click();
     await tile(page, "users", "1");
     await press(page, "Clear filters");
   });
@@ -161,7 +161,7 @@ describe("a shop with orders", () => {
     await cells(row(page, "missing", "/gone"), { events: "1" });
     await row(page, "speed", "Poor").waitFor();
     await checkView(page, "content");
-    await row(page, "titles", hostileText).click();
+    await row(page, "titles", hostileText).locator(".value").click();
     await page.getByText("No searches in this period").waitFor();
     await page.getByRole("tab", { name: "Device" }).click();
     await cells(row(page, "speed", "Desktop"), { lcp: "1,200 ms Good", inp: "300 ms Needs improvement", cls: "0.30 Poor" });
@@ -180,10 +180,11 @@ describe("a shop with orders", () => {
   test("a site without orders or lasting ids explains how to get them", async () => {
     await node.post("/api/v1/sites", { domain: "unnumbered.test" });
     await visit(undefined, day, [{}, { name: "purchase", revenue: euros(7) }], "unnumbered.test");
-    await page.goto(`${node.url}/unnumbered.test/-/sales${period}`);
+    await page.goto(`${node.url}/unnumbered.test/-/sales?from=${dayBefore}&to=${dayBefore}`);
     await heading(page, "No orders in this period");
-    await page.getByText("were sent without an order number").waitFor();
     await checkView(page, "sales-empty");
+    await page.goto(`${node.url}/unnumbered.test/-/sales${period}`);
+    await page.getByText("were sent without an order number").waitFor();
     await openReport(page, "Audience");
     await page.getByText("turn on cookie mode").waitFor();
     assert.equal(await page.getByTestId("headline-returning_visitors").count(), 0);

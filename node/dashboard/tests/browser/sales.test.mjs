@@ -59,7 +59,7 @@ describe("sales", () => {
   test("filtering by a page keeps the buyers of its row and their sales", async () => {
     const { page, problems, close } = await open();
     await waitForText(cell(page, "pages", "/shoes", "buyers"), "2");
-    await row(page, "pages", "/shoes").click();
+    await row(page, "pages", "/shoes").locator(".value").click();
     await waitForText(headline(page, "visitors"), "3");
     await waitForText(headline(page, "pageviews"), "3");
     await waitForText(headline(page, "buyers"), "2");
@@ -72,7 +72,7 @@ describe("sales", () => {
 
     await page.getByTestId("panel-goals").getByLabel("Properties").selectOption({ label: "product" });
     await waitForText(cell(page, "goals", "Scarf", "sales"), "€30");
-    await row(page, "goals", "Scarf").click();
+    await row(page, "goals", "Scarf").locator(".value").click();
     await page.getByTestId("filter").filter({ hasText: "Visits with property product Scarf" }).waitFor();
     await waitForText(headline(page, "visitors"), "1");
     assert.deepEqual(problems, []);
@@ -83,7 +83,7 @@ describe("sales", () => {
     const { page, close } = await open();
     await page.getByTestId("panel-goals").getByLabel("Properties").selectOption({ label: "product" });
     await waitForText(cell(page, "goals", "Scarf", "sales"), "€60");
-    await row(page, "goals", "Scarf").click();
+    await row(page, "goals", "Scarf").locator(".value").click();
     await waitForText(headline(page, "buyers"), "2");
     await waitForText(headline(page, "sales"), "€60.00");
     await close();
@@ -214,7 +214,7 @@ describe("sales", () => {
     await asOf.getByText("As of").waitFor();
     const later = new Date(Date.now() + 5 * minuteMs);
     await page.clock.setFixedTime(later);
-    await row(page, "pages", "/shoes").click();
+    await row(page, "pages", "/shoes").locator(".value").click();
     await asOf.getByText(`As of ${later.toISOString().slice(11, 19)}, UTC`).waitFor();
     await close();
   });

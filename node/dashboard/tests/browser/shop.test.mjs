@@ -115,19 +115,19 @@ describe("a shop", () => {
   });
 
   test("clicking a device toggles its filter", async () => {
-    await row("devices", "Mobile").click();
+    await row("devices", "Mobile").locator(".value").click();
     await merchant.page.waitForURL(/f=is,visit:device,Mobile/);
     await waitForText(headline("visitors"), "2");
     await waitForText(headline("buyers"), "0");
     await row("pages", "/sizes").waitFor();
     await row("pages", "/scarf").waitFor({ state: "detached" });
-    await row("devices", "Mobile").click();
+    await row("devices", "Mobile").locator(".value").click();
     await waitForText(headline("visitors"), "5");
   });
 
   test("a source filter applies to the pages list", async () => {
     await tab("sources", "Source");
-    await row("sources", "newsletter").getByRole("button").press("Enter");
+    await row("sources", "newsletter").locator(".value").press("Enter");
     await waitForText(headline("visitors"), "2");
     await waitForText(cell("pages", "/scarf", "visitors"), "2");
     await row("pages", "/mittens").waitFor({ state: "detached" });
@@ -135,7 +135,7 @@ describe("a shop", () => {
   });
 
   test("a goal filter shows the pages that buyers viewed", async () => {
-    await row("goals", "Purchase").click();
+    await row("goals", "Purchase").locator(".value").click();
     await merchant.page.getByTestId("filter").filter({ hasText: "Visits with goal Purchase" }).waitFor();
     await waitForText(headline("visitors"), "2");
     await row("pages", "/mittens").waitFor();

@@ -4,7 +4,7 @@ import type { Query } from "../api/types";
 
 /** Returns a name such as `example.org source 2026-11-01 2026-11-30.csv`. */
 export function fileName(
-  { site_id, dimensions, date_range }: Omit<Query, "metrics">,
+  { site_id, dimensions, date_range }: Pick<Query, "site_id" | "dimensions" | "date_range">,
   subject = dimensions?.[0]?.split(":").at(-1),
 ): string {
   return (

@@ -8,9 +8,10 @@ import type { Kind } from "./format";
  *
  * - `all` and `users`: the events that match the filters. `new` and `returning` restrict them to one type of visitor.
  * - `sales`, `orders` and `items`: the events with revenue, the orders, and the ordered items of the matching visits.
+ * - `purchases`: like `sales`, but only with positive amounts.
  * - `goal`: the goal's conversions.
  */
-export type MetricScope = "all" | "users" | "new" | "returning" | "sales" | OrderScope | "goal";
+export type MetricScope = "all" | "users" | "new" | "returning" | "sales" | "purchases" | OrderScope | "goal";
 
 export type OrderScope = "orders" | "items";
 
@@ -54,6 +55,9 @@ export const metrics = [
   { name: "item_revenue", scope: "items", apiName: "item_revenue", kind: "money", isHigherBetter: true, empty: 0 },
   { name: "item_orders", scope: "items", apiName: "orders", kind: "count", isHigherBetter: true, empty: 0 },
   { name: "item_quantity", scope: "items", apiName: "item_quantity", kind: "count", isHigherBetter: true, empty: 0 },
+  { name: "purchase_revenue", scope: "purchases", apiName: "total_revenue", kind: "money", isHigherBetter: true, empty: 0 },
+  { name: "purchases", scope: "purchases", apiName: "events", kind: "count", isHigherBetter: true, empty: 0 },
+  { name: "average_revenue", scope: "purchases", apiName: "average_revenue", kind: "money", isHigherBetter: true, empty: null },
   { name: "users", scope: "users", apiName: "users", kind: "count", isHigherBetter: true, empty: 0 },
   { name: "new_visitors", scope: "new", apiName: "visitors", kind: "count", isHigherBetter: true, empty: 0 },
   { name: "returning_visitors", scope: "returning", apiName: "visitors", kind: "count", isHigherBetter: true, empty: 0 },

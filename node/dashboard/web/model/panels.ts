@@ -2,7 +2,7 @@
 
 import type { Texts } from "../text";
 import { isSignificant } from "./comparison";
-import { isEventDimension, propertyKey, remainder, valueLabel } from "./dimensions";
+import { isEventDimension, noProperty, propertyKey, remainder, valueLabel } from "./dimensions";
 import type { ApiFilter } from "./filters";
 import type { Kind } from "./format";
 import { metricLabel, type SiteFeatures, salesMetric } from "./metrics";
@@ -23,7 +23,10 @@ export interface Tab {
 }
 
 /** Returns the tab of a dimension without the row for the visits or events that lack a value. */
-export const knownValuesTab = (dimension: string): Tab => ({ dimension, filters: [["is_not", dimension, [""]]] });
+export const knownValuesTab = (dimension: string): Tab => ({
+  dimension,
+  filters: [["is_not", dimension, [isEventDimension(dimension) ? noProperty : ""]]],
+});
 
 export type PanelName = "sources" | "pages" | "places" | "devices" | "goals" | "products";
 

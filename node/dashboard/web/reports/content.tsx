@@ -2,7 +2,8 @@
 
 import { createMemo, For } from "solid-js";
 import { Failure, Loading } from "../kit/load";
-import { toContentFilters } from "../model/filters";
+import { findCustomEvent } from "../model/custom_events";
+import { type ApiFilter, toContentFilters } from "../model/filters";
 import { formatValue } from "../model/format";
 import { type Column, columns, knownValuesTab, type Tab } from "../model/panels";
 import { numberOf } from "../model/values";
@@ -12,6 +13,8 @@ import type { ReportProps } from "../view/dashboard_state";
 import { Panel } from "../view/panel";
 import { RatingMark } from "../view/rating";
 import { createReport } from "../view/report";
+import { Explain } from "../visits/explain";
+import { LoadTimes } from "./load_times";
 import { Missing, UnlessExpired } from "./parts";
 import { reportsText } from "./text";
 
@@ -29,7 +32,7 @@ const missingTab: Tab = {
 };
 
 export default function Content(props: ReportProps) {
-  const { context, filters, refresh, panelProps } = props.state;
+  const { context, filters, refresh, panelProps, profile } = props.state;
   const contextFor = (dimension: string) => ({ ...context(), visitFilters: toContentFilters(filters(), dimension) });
   const speed = createReport(() => {
     const { site_id, date_range, visitFilters, compare } = contextFor("event:page");
@@ -43,13 +46,23 @@ export default function Content(props: ReportProps) {
     };
   }, refresh.refreshTick);
   const values = createMemo(() => speed.response()?.results[0]?.metrics.map((value) => numberOf(value)) ?? []);
-  const list = (name: "titles" | "search" | "missing", tab: Tab) => (
+  const customSearch = () => findCustomEvent("search", profile());
+  const searches = createReport(() => {
+    const { site_id, date_range } = context();
+    return customSearch() && { site_id, date_range, filters: searchTab.filters ?? [], metrics: ["events"] };
+  }, refresh.refreshTick);
+  // A site's own search event is used only if the period has no search terms.
+  const shownSearchTab = (): Tab => {
+    const custom = searches.response()?.results[0]?.metrics[0] === 0 && customSearch();
+    return custom ? { ...searchTab, dimension: custom.dimension, filters: [custom.filter] } : searchTab;
+  };
+  const list = (name: "titles" | "search" | "missing", tab: () => Tab) => (
     <Panel
       {...panelProps}
-      context={contextFor(tab.dimension)}
+      context={contextFor(tab().dimension)}
       name={name}
       label={text.names[name]}
-      tabs={[tab]}
+      tabs={[tab()]}
       isWide={name === "titles"}
       whenEmpty={() => <Missing domain={props.site.domain} text={text.empty[name]} />}
     />
@@ -57,9 +70,9 @@ export default function Content(props: ReportProps) {
   return (
     <UnlessExpired {...props} error={speed.error()}>
       <div class="panels is-content">
-        {list("titles", titleTab)}
-        {list("search", searchTab)}
-        {list("missing", missingTab)}
+        {list("titles", () => titleTab)}
+        {list("search", shownSearchTab)}
+        {list("missing", () => missingTab)}
       </div>
       <header class="report-heading">
         <h2>{text.names.speed}</h2>
@@ -69,11 +82,20 @@ export default function Content(props: ReportProps) {
         <Show
           when={values().some((value) => value !== null)}
           fallback={
-            <div class="card">{speed.response() ? <Missing domain={props.site.domain} text={text.empty.speed} /> : <Loading />}</div>
+            <LoadTimes
+              {...panelProps}
+              context={contextFor("event:page")}
+              source={speed.response() && findCustomEvent("lcp", profile())}
+              fallback={
+                <div class="card">{speed.response() ? <Missing domain={props.site.domain} text={text.empty.speed} /> : <Loading />}</div>
+              }
+            />
           }
         >
           <dl class="card vitals">
-            <For each={vitals}>{(name, at) => <VitalTile name={name} value={values()[at()] ?? null} />}</For>
+            <For each={vitals}>
+              {(name, at) => <VitalTile name={name} filters={contextFor("event:page").visitFilters} value={values()[at()] ?? null} />}
+            </For>
           </dl>
           <div class="panels is-speed">
             <Panel
@@ -92,12 +114,16 @@ export default function Content(props: ReportProps) {
   );
 }
 
-function VitalTile(props: { name: Vital; value: number | null }) {
+function VitalTile(props: { name: Vital; filters: ApiFilter[]; value: number | null }) {
   const format = (value: number | null): string => formatValue(value, columns[props.name].kind);
   return (
     <div class="tile" data-testid={"vital-" + props.name}>
       <dt class="tile-label">{text.vitals[props.name]}</dt>
-      <dd class="tile-value">{format(props.value)}</dd>
+      <dd class="tile-value">
+        <Explain title={text.vitals[props.name]} baseFilters={props.filters} metric={columns[props.name].apiName}>
+          {format(props.value)}
+        </Explain>
+      </dd>
       <Show when={ratingOf(props.name, props.value)}>
         {(rating) => (
           <dd>

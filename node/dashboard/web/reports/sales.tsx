@@ -2,7 +2,7 @@
 
 import { createMemo, For, Switch } from "solid-js";
 import { CopyField } from "../kit/copy";
-import { Card } from "../kit/layout";
+import { Card, Notice } from "../kit/layout";
 import { Failure } from "../kit/load";
 import { metricsInScope, salesMetric } from "../model/metrics";
 import { columns, ordersColumn, salesColumn, type Tab } from "../model/panels";
@@ -13,6 +13,8 @@ import type { ReportProps } from "../view/dashboard_state";
 import { Overview } from "../view/overview";
 import { Panel } from "../view/panel";
 import { Prose } from "../view/prose";
+import { purchaseFilter, totalQuery } from "../view/query_context";
+import { createReport } from "../view/report";
 import { useClient } from "../view/session";
 import { SetupLink, UnlessExpired } from "./parts";
 import SalesNotices from "./sales_notices";
@@ -51,6 +53,9 @@ export default function Sales(props: ReportProps) {
         <Match when={orders.error()}>{(message) => <Failure message={message()} onRetry={refresh.now} />}</Match>
         <Match when={orders.isLoading()}>
           <div class="card overview is-loading is-placeholder" />
+        </Match>
+        <Match when={props.state.currencies().length > 0}>
+          <PurchaseReports {...props} />
         </Match>
       </Switch>
     </UnlessExpired>
@@ -98,15 +103,41 @@ function OrderReports(props: ReportProps) {
   );
 }
 
+const purchaseColumns = [
+  { ...columns.orders, label: common.metrics.purchases },
+  { ...columns.average, apiName: "average_revenue" },
+  { ...columns.sales, label: common.metrics.purchase_revenue },
+];
+
+/** The reports of a shop that sends revenue without order numbers. */
+function PurchaseReports(props: ReportProps) {
+  const { context, refresh, panelProps } = props.state;
+  const total = createReport(() => totalQuery(context(), "purchases"), refresh.refreshTick);
+  const tabs = (dimensions: string[]): Tab[] =>
+    dimensions.map((dimension) => ({ dimension, columns: purchaseColumns, filters: [purchaseFilter] }));
+  return (
+    <>
+      <Overview {...props} metrics={metricsInScope("purchases")} totals={{ purchases: total.response() }} />
+      <div class="report-notices">
+        <Notice action={<SetupLink domain={props.site.domain} />}>
+          <Prose text={text.onlyEvents} />
+        </Notice>
+      </div>
+      <div class="panels is-sales">
+        <For each={breakdowns}>
+          {({ name, dimensions }, at) => (
+            <Panel {...panelProps} name={name} tabs={tabs(dimensions)} sorted="sales" isWide={at() === 0} showsFlags />
+          )}
+        </For>
+      </div>
+    </>
+  );
+}
+
 function NoOrders(props: ReportProps) {
   const client = useClient();
-  const hasRevenue = (): boolean => props.state.currencies().length > 0;
   return (
-    <Card
-      title={text.empty}
-      hint={<Prose text={hasRevenue() ? text.onlyEvents : text.emptyHint} />}
-      actions={<SetupLink domain={props.site.domain} />}
-    >
+    <Card title={text.empty} hint={<Prose text={text.emptyHint} />} actions={<SetupLink domain={props.site.domain} />}>
       <Show when={client.rights.canRead}>
         <CopyField label={text.code} value={browserSale} />
       </Show>

@@ -2,6 +2,7 @@
 
 import { Switch } from "solid-js";
 import { Notice } from "../kit/layout";
+import { noProperty } from "../model/dimensions";
 import { formatValue, locale } from "../model/format";
 import { otherAmounts } from "../model/money";
 import { paths } from "../model/routes";
@@ -33,7 +34,7 @@ function OrderNotices(props: ReportProps) {
       site_id,
       date_range,
       metrics: ["events", "orders"],
-      filters: [["is_not", "event:currency", [""]]],
+      filters: [["is_not", "event:currency", [noProperty]]],
       include: { imports: false },
     };
   }, state.refresh.refreshTick);

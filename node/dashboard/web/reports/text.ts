@@ -10,7 +10,7 @@ const en = {
   sales: {
     empty: "No orders in this period",
     emptyHint: "Send a `purchase` event with an `order_id` and its `items` to see sales, refunds and products here.",
-    onlyEvents: "The sales in the overview were sent without an order number. Add an `order_id` and `items` to see them here.",
+    onlyEvents: "These sales were sent without an order number. Add an `order_id` and `items` to see refunds and products here.",
     code: "Code for the order confirmation page",
     productsHint:
       "Product sales are price times units, before refunds. Views and carts count the events view_item and add_to_cart. Percentages in brackets are shares of views.",
@@ -49,6 +49,8 @@ const en = {
       missing: "No missing pages were reported in this period. Detecting them is an option of the snippet.",
       speed: "No measurements in this period. Core Web Vitals are an option of the snippet.",
     },
+    customTimes: "These times come from your LCP events. The snippet's Core Web Vitals option also measures response and layout shift.",
+    tooManyTimes: "There are too many different measurements. Choose a shorter period.",
     searches: "Searches",
     hits: "Views",
     speedHint: "Three out of four measured page views were at least this good (75th percentile).",
@@ -66,7 +68,7 @@ export const reportsText = localized(en, {
     empty: "Keine Bestellungen in diesem Zeitraum",
     emptyHint: "Senden Sie ein Ereignis `purchase` mit `order_id` und `items`, um hier Umsatz, Erstattungen und Produkte zu sehen.",
     onlyEvents:
-      "Die Verkäufe in der Übersicht wurden ohne Bestellnummer gesendet. Ergänzen Sie `order_id` und `items`, um sie hier zu sehen.",
+      "Diese Verkäufe wurden ohne Bestellnummer gesendet. Ergänzen Sie `order_id` und `items`, um hier Erstattungen und Produkte zu sehen.",
     code: "Code für die Bestellbestätigung",
     productsHint:
       "Produktumsatz ist Preis mal Stückzahl, vor Erstattungen. Aufrufe und Warenkorb zählen die Ereignisse view_item und add_to_cart. Werte in Klammern sind Anteile der Aufrufe.",
@@ -106,6 +108,8 @@ export const reportsText = localized(en, {
       missing: "In diesem Zeitraum wurden keine fehlenden Seiten gemeldet. Ihre Erfassung lässt sich in der Einrichtung einschalten.",
       speed: "Keine Messwerte in diesem Zeitraum. Ihre Erfassung lässt sich in der Einrichtung einschalten.",
     },
+    customTimes: "Diese Zeiten stammen aus Ihren LCP-Ereignissen. Die Option Core Web Vitals misst auch Reaktion und Stabilität.",
+    tooManyTimes: "Es gibt zu viele verschiedene Messwerte. Wählen Sie einen kürzeren Zeitraum.",
     searches: "Suchen",
     hits: "Aufrufe",
     speedHint: "Drei von vier gemessenen Seitenaufrufen waren mindestens so gut (75. Perzentil).",

@@ -13,6 +13,12 @@ export const de: Texts = {
     alerts: "Alarme",
     leave: "Website verlassen",
   },
+  explain: {
+    of: (number) => `Besuche hinter dieser Zahl anzeigen (${number})`,
+    show: "Besuche anzeigen",
+    rowKeys: "Die rechte Pfeiltaste führt zu den Zahlen, die ihre Besuche öffnen.",
+    chartKeys: "Die Eingabetaste öffnet die Besuche hinter einem Wert.",
+  },
   forecast: {
     band: "Erwartet",
     projectedTotal: "Hochgerechnete Summe",
@@ -151,6 +157,9 @@ export const de: Texts = {
     item_revenue: "Produkt\u00adumsatz",
     item_orders: "Bestellungen",
     item_quantity: "Verkaufte Stück",
+    purchase_revenue: "Bruttoumsatz",
+    purchases: "Käufe",
+    average_revenue: "Ø Bestellwert",
     users: "Nutzer",
     new_visitors: "Neue Besucher",
     returning_visitors: "Wiederkehrende",

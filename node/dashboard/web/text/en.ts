@@ -6,6 +6,12 @@ const uncapitalised = (label: string): string => label.charAt(0).toLowerCase() +
 
 export const en = {
   actions: { menu: "More actions", share: "Share", goal: "New goal", notes: "Notes", alerts: "Alerts", leave: "Leave site" },
+  explain: {
+    of: (number: string) => `Show the visits behind this number (${number})`,
+    show: "Show visits",
+    rowKeys: "The right arrow key moves to the numbers, which open their visits.",
+    chartKeys: "Enter opens the visits behind a value.",
+  },
   forecast: {
     band: "Expected",
     projectedTotal: "Projected total",
@@ -145,6 +151,9 @@ export const en = {
     item_revenue: "Product sales",
     item_orders: "Orders",
     item_quantity: "Units sold",
+    purchase_revenue: "Gross sales",
+    purchases: "Purchases",
+    average_revenue: "Average order value",
     users: "Users",
     new_visitors: "New visitors",
     returning_visitors: "Returning visitors",

@@ -37,7 +37,7 @@ interface Hovered {
   top: number;
 }
 
-export function Chart(props: ChartData & { hasBars: boolean; isStale: boolean }) {
+export function Chart(props: ChartData & { hasBars: boolean; isStale: boolean; onExplain: ((at: number) => void) | null }) {
   let container!: HTMLDivElement;
   let plot: uPlot | undefined;
   const [hovered, setHovered] = createSignal<Hovered | null>(null);
@@ -108,7 +108,8 @@ export function Chart(props: ChartData & { hasBars: boolean; isStale: boolean })
         y: false,
         // Snap the cursor to the nearest bucket.
         move: (self, left, top) => (left < 0 ? [left, top] : [self.valToPos(self.posToIdx(left), "x"), top]),
-        drag: { x: false, y: false, setScale: false },
+        // uPlot takes the snapping for a drag, and by default stops the click after a drag.
+        drag: { x: false, y: false, setScale: false, click: () => {} },
         points: {
           size: (_, series) => (hasBars || series === upperSeries ? 0 : 9),
           width: (_, series) => (hasBars || series === upperSeries ? 0 : 2),
@@ -188,7 +189,18 @@ export function Chart(props: ChartData & { hasBars: boolean; isStale: boolean })
   });
   createEffect(on([() => props.series, () => props.metric, () => props.notes], build, { defer: true }));
 
+  const explainHovered = (): void => {
+    const at = hovered()?.at;
+    if (at !== undefined && props.series.values[at] != null && !props.isStale) props.onExplain?.(at);
+  };
+  // On a touch screen, the first tap shows a value and the second opens it.
+  let hoveredAtPress: number | undefined;
+
   const onKeyDown = (event: KeyboardEvent): void => {
+    if (event.key === "Enter") {
+      event.preventDefault();
+      explainHovered();
+    }
     const move = event.key === "ArrowRight" ? 1 : event.key === "ArrowLeft" ? -1 : 0;
     if (event.key === "Escape") plot?.setCursor({ left: -10, top: -10 });
     if (!move || !plot) return;
@@ -199,7 +211,7 @@ export function Chart(props: ChartData & { hasBars: boolean; isStale: boolean })
   };
 
   return (
-    <div class="chart" classList={{ "is-stale": props.isStale }}>
+    <div class="chart" classList={{ "is-stale": props.isStale, "can-explain": !!props.onExplain }}>
       <div
         ref={container}
         id="chart"
@@ -207,6 +219,9 @@ export function Chart(props: ChartData & { hasBars: boolean; isStale: boolean })
         role="group"
         aria-label={text.metrics.chart(props.label)}
         tabindex={0}
+        aria-description={props.onExplain ? text.explain.chartKeys : undefined}
+        onPointerDown={() => (hoveredAtPress = hovered()?.at)}
+        onClick={() => hovered()?.at === hoveredAtPress && explainHovered()}
         onKeyDown={onKeyDown}
         onBlur={() => plot?.setCursor({ left: -10, top: -10 })}
       />

@@ -3,7 +3,7 @@
 import { type JSX, onCleanup, onMount } from "solid-js";
 import { appText } from "../text/app";
 
-export function Dialog(props: { title: string; onClose: () => void; children: JSX.Element }) {
+export function Dialog(props: { title: string; isWide?: boolean; onClose: () => void; children: JSX.Element }) {
   let dialog!: HTMLDialogElement;
   onMount(() => {
     const opener = document.activeElement;
@@ -16,6 +16,7 @@ export function Dialog(props: { title: string; onClose: () => void; children: JS
     <dialog
       ref={dialog}
       class="dialog"
+      classList={{ "is-wide": !!props.isWide }}
       aria-label={props.title}
       onClose={() => props.onClose()}
       onPointerDown={(event) => event.target === dialog && dialog.close()}

@@ -20,9 +20,12 @@ interface TileContext {
   hasRevenue: boolean;
   /** The currency that the sales tile shows first. */
   currency: string | null;
+  selected: MetricName;
+  /** Opens the visits behind the selected metric. */
+  onExplain: (() => void) | null;
 }
 
-export function Headline(props: TileContext & { metrics: Metric[]; selected: MetricName; onSelect: (metric: MetricName) => void }) {
+export function Headline(props: TileContext & { metrics: Metric[]; onSelect: (metric: MetricName) => void }) {
   return (
     <Tabs
       class={"headline has-" + props.metrics.length}
@@ -41,8 +44,8 @@ function Tile(props: TileContext & { metric: Metric }) {
   const read = (value: Value | undefined): Value => {
     const { currency, metric } = props;
     if (metric.kind !== "money" || !currency) return value ?? null;
-    // The tiles of orders show one currency. A notice lists the other amounts.
-    const shown = isOrderMetric(metric) ? amounts(value).find((amount) => amount.currency === currency) : value;
+    // The tiles of orders show one currency. A notice lists the other amounts. Averages cannot be added either.
+    const shown = isOrderMetric(metric) || metric.empty === null ? amounts(value).find((amount) => amount.currency === currency) : value;
     return shown ?? (metric.empty === 0 ? { value: 0, currency } : null);
   };
   const value = (): Value => read(row()?.metrics[at()]);
@@ -71,13 +74,26 @@ function Tile(props: TileContext & { metric: Metric }) {
       formatValue(value(), props.metric.kind) + (error ? ` (${text.metrics.estimate(formatMargin(error.relative_standard_error))})` : "")
     );
   };
+  const explain = (event: MouseEvent): void => {
+    if (props.selected !== props.metric.name || !props.onExplain) return;
+    event.stopPropagation();
+    props.onExplain();
+  };
   const beforeTitle = (range: Range): string =>
     text.metrics.comparedIn(formatValue(before(), props.metric.kind), days(range)) + (props.includesToday ? text.metrics.upToNow : "");
   return (
     <span class="tile">
       <span class="tile-label">{metricLabel(props.metric, props.hasRevenue)}</span>
       <Show when={row()} fallback={<span class="tile-value skeleton" aria-hidden="true" />}>
-        <span class="tile-value" data-testid={"headline-" + props.metric.name} data-value={dataValue(value())} title={title()}>
+        {/* biome-ignore lint/a11y: a tab cannot contain a button. For the keyboard, the same action is above the chart. */}
+        <span
+          class="tile-value"
+          classList={{ "can-explain": !!props.onExplain }}
+          onClick={explain}
+          data-testid={"headline-" + props.metric.name}
+          data-value={dataValue(value())}
+          title={title()}
+        >
           {markEstimate(formatShort(shown(), props.metric.kind), estimate() !== undefined)}
         </span>
       </Show>

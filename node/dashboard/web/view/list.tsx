@@ -1,4 +1,4 @@
-// The table of a panel. Clicking a row filters the dashboard by its value.
+// The table of a panel. Clicking a row filters the dashboard by its value, and clicking a number opens its visits.
 
 import { createMemo, For, Index } from "solid-js";
 import { dimensionLabel, propertyKey } from "../model/dimensions";
@@ -9,6 +9,7 @@ import { type Column, type ColumnName, isComparedColumn, type ListRow } from "..
 import { numberOf, type Value } from "../model/values";
 import { ratingOf } from "../model/vitals";
 import { text } from "../text";
+import { Explain, type ExplainOptions, useExplain } from "../visits/explain";
 import { Show } from "./conditional";
 import { RatingMark } from "./rating";
 import { ValueIcon } from "./value_icon";
@@ -32,18 +33,25 @@ interface ListContext {
   currency: string | null;
   showsFlags: boolean;
   filters: Filter[];
+  /** Returns the filters and the metric with which a column was counted. */
+  selectionOf: (column: Column) => Pick<ExplainOptions, "baseFilters" | "metric">;
 }
 
 export function List(
   props: ListContext & { rows: ListRow[]; onSort: (column: ColumnName) => void; onPick: (dimension: string, value: string) => void },
 ) {
+  const explain = useExplain();
   const most = createMemo(() => Math.max(0, ...props.rows.map((row) => (row.isRemainder ? 0 : barValue(row, props)))));
   const cellsOf = (column: Column) => props.rows.map((row) => row.cells[column.name]);
   const withCents = createMemo(() => props.columns.filter((column) => showsCents(cellsOf(column), props.currency)));
   const numbers = (): number => props.columns.length + Number(showsShare(props)) + Number(props.isCompared);
   return (
     <div class="list-frame">
-      <table class="list" classList={{ "is-wide": numbers() > inlineNumbersMax || props.dimension.endsWith("page") }}>
+      <table
+        class="list"
+        aria-description={explain ? text.explain.rowKeys : undefined}
+        classList={{ "is-wide": numbers() > inlineNumbersMax || props.dimension.endsWith("page") }}
+      >
         <thead>
           <tr>
             <th scope="col">
@@ -112,7 +120,12 @@ function TableRow(
   const pick = (): void => void (props.row.isRemainder || props.onPick(props.dimension, props.row.value));
   return (
     // The button in the row handles the keyboard, and its click event bubbles up to the row.
-    <tr classList={{ "is-remainder": props.row.isRemainder, "is-picked": isPicked() }} data-value={props.row.value} onClick={pick}>
+    <tr
+      classList={{ "is-remainder": props.row.isRemainder, "is-picked": isPicked() }}
+      data-value={props.row.value}
+      onClick={pick}
+      onKeyDown={moveInRow}
+    >
       <th scope="row">
         <svg class="bar" viewBox="0 0 100 1" preserveAspectRatio="none" aria-hidden="true">
           <rect width={width()} height="1" />
@@ -134,6 +147,14 @@ function TableRow(
       <For each={props.columns}>
         {(column) => {
           const value = () => props.row.cells[column.name];
+          const Figure = () => (
+            <Show
+              when={column.kind === "money"}
+              fallback={markEstimate(formatShort(value(), column.kind), props.isEstimate(column) && value() != null)}
+            >
+              <Sales value={value()} currency={props.currency} hasCents={props.withCents.includes(column)} />
+            </Show>
+          );
           return (
             <>
               <td
@@ -142,11 +163,15 @@ function TableRow(
                 data-column={column.name}
                 title={formatValue(value(), column.kind)}
               >
-                <Show
-                  when={column.kind === "money"}
-                  fallback={markEstimate(formatShort(value(), column.kind), props.isEstimate(column) && value() != null)}
-                >
-                  <Sales value={value()} currency={props.currency} hasCents={props.withCents.includes(column)} />
+                <Show when={!props.row.isRemainder && value() != null} fallback={<Figure />}>
+                  <Explain
+                    {...props.selectionOf(column)}
+                    title={`${columnLabel(column, props.hasRevenue)} · ${props.row.label}`}
+                    filters={[["is", props.dimension, [props.row.value]]]}
+                    tabindex={-1}
+                  >
+                    <Figure />
+                  </Explain>
                 </Show>
                 <Show when={ratingOf(column.name, numberOf(value()))}>{(rating) => <RatingMark rating={rating()} />}</Show>
                 <Show when={(column.name === "carted" || column.name === "orders") && "viewed" in props.row.cells}>
@@ -165,6 +190,13 @@ function TableRow(
       </For>
     </tr>
   );
+}
+
+/** A row is one tab stop. The arrow keys move between its name and its numbers. */
+function moveInRow(event: KeyboardEvent & { currentTarget: HTMLElement }): void {
+  const move = event.key === "ArrowRight" ? 1 : event.key === "ArrowLeft" ? -1 : 0;
+  const buttons = [...event.currentTarget.querySelectorAll("button")];
+  if (move) buttons[buttons.indexOf(event.target as HTMLButtonElement) + move]?.focus();
 }
 
 /** A product can be bought without a view. A share above 100% would be meaningless, so it is omitted. */

@@ -1,12 +1,14 @@
-// The live view: the pages, sources and countries of the last 30 minutes.
+// The live view: the pages, sources and countries of the last 30 minutes, and the current visits.
 
 import { type Accessor, For } from "solid-js";
 import type { Query } from "../api/types";
 import { dimensionLabel, valueLabel } from "../model/dimensions";
 import { formatShort } from "../model/format";
 import { text } from "../text";
+import { VisitBrowser } from "../visits/browser";
 import { Show } from "./conditional";
 import { createReport } from "./report";
+import { useClient } from "./session";
 import { ValueIcon } from "./value_icon";
 
 const dimensions = ["event:page", "visit:source", "visit:country"];
@@ -20,6 +22,7 @@ interface LiveProps {
 const recent = (site_id: string): Query => ({ site_id, date_range: "realtime_30m", metrics: ["visitors"] });
 
 export default function Live(props: LiveProps) {
+  const client = useClient();
   const total = createReport(() => ({ ...recent(props.domain), metrics: ["visitors", "pageviews"] }), props.refreshTick);
   return (
     <div class="form" data-testid="live">
@@ -42,7 +45,12 @@ export default function Live(props: LiveProps) {
           </div>
         )}
       </Show>
-      <For each={dimensions}>{(dimension) => <TopValues {...props} dimension={dimension} />}</For>
+      <div class="live-tables">
+        <For each={dimensions}>{(dimension) => <TopValues {...props} dimension={dimension} />}</For>
+      </div>
+      <Show when={client.rights.canRead}>
+        <VisitBrowser request={{ site_id: props.domain, date_range: "realtime" }} />
+      </Show>
     </div>
   );
 }

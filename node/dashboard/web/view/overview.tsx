@@ -3,9 +3,11 @@
 import { createMemo, type JSX } from "solid-js";
 import type { ForecastQuery } from "../api/forecast";
 import type { Query, Row } from "../api/types";
+import { lazyPage } from "../app/lazy";
 import { pairLabels } from "../model/comparison";
 import { type Range, wallClock } from "../model/dates";
 import { horizonOf, overlay } from "../model/forecast";
+import { bucket } from "../model/format";
 import { importedBuckets, importGap } from "../model/imported";
 import { apiMetricNames, isOrderMetric, type Metric, type MetricName, type MetricScope, metricLabel, positionOf } from "../model/metrics";
 import { notesAt } from "../model/notes";
@@ -13,6 +15,7 @@ import { type Interval, intervals } from "../model/period";
 import { align, bucketLabels, bucketOf, type SeriesInput } from "../model/series";
 import { numberOf } from "../model/values";
 import { text } from "../text";
+import { useExplain } from "../visits/explain";
 import { Chart } from "./chart";
 import { ChartOptions } from "./chart_options";
 import { hasComparison } from "./chart_values";
@@ -22,16 +25,19 @@ import { Download } from "./download";
 import { createForecast } from "./forecast";
 import { ForecastSummary } from "./forecast_summary";
 import { Headline } from "./headline";
+import { Icon } from "./icon";
 import { Legend } from "./legend";
 import { Progress } from "./progress";
 import { filtersOf } from "./query_context";
 import { createReport, isEstimate } from "./report";
 import { useClient } from "./session";
 
+const ChangeSummary = lazyPage(() => import("../changes/summary"));
+
 /** With more buckets than this, bars would be too thin. */
 const barsMax = 100;
 /** The order of the columns in a download. */
-const scopeOrder: MetricScope[] = ["all", "users", "new", "returning", "sales", "orders", "items", "goal"];
+const scopeOrder: MetricScope[] = ["all", "users", "new", "returning", "sales", "purchases", "orders", "items", "goal"];
 
 /** `children` are displayed over the chart when the period is empty. */
 export function Overview(props: ReportProps & { metrics: Metric[]; totals: Totals; children?: JSX.Element }) {
@@ -144,7 +150,19 @@ export function Overview(props: ReportProps & { metrics: Metric[]; totals: Total
     return range ? notesAt(state.notes.list(), series()?.labels ?? [], range, props.site.timezone) : new Map<number, never>();
   });
 
-  return (
+  const explain = useExplain();
+  /** Opens the visits behind the selected metric, or behind its value in the bucket with the index `at`. */
+  const showVisits = (at?: number): void => {
+    const [label, labels] = [metricLabel(metric(), state.context().hasRevenue), series()?.labels ?? []];
+    explain?.({
+      title: at === undefined ? label : `${label} · ${bucket(labels[at] ?? "", interval())}`,
+      baseFilters: filtersOf(state.context(), metric().scope),
+      metric: metric().apiName,
+      bucket: at === undefined ? undefined : { labels, at },
+    });
+  };
+
+  const card = (
     <section class="card overview" classList={{ "is-loading": seriesReport.isLoading(), "has-bars": hasBars() }}>
       <Progress isSlow={state.isSlow() || seriesReport.isSlow()} />
       <Headline
@@ -155,6 +173,7 @@ export function Overview(props: ReportProps & { metrics: Metric[]; totals: Total
         hasRevenue={state.context().hasRevenue}
         currency={state.currency()}
         selected={metric().name as MetricName}
+        onExplain={explain && showVisits}
         onSelect={(metric) => props.onView({ metric })}
       />
       <div class="overview-body">
@@ -170,6 +189,18 @@ export function Overview(props: ReportProps & { metrics: Metric[]; totals: Total
             interval={interval()}
             onView={props.onView}
           />
+          <Show when={explain}>
+            <button
+              type="button"
+              class="quiet show-visits"
+              aria-haspopup="dialog"
+              aria-label={text.explain.show}
+              onClick={() => showVisits()}
+            >
+              <Icon name="search" />
+              <span>{text.explain.show}</span>
+            </button>
+          </Show>
           <Download
             label={text.metrics.overTime(text.metrics.label)}
             queries={() => scopes().map((scope) => [scope, seriesQuery(state.context().date_range, scope)])}
@@ -194,6 +225,7 @@ export function Overview(props: ReportProps & { metrics: Metric[]; totals: Total
               interval={chartSeries().shown}
               notes={notes()}
               imported={series()?.imported ?? []}
+              onExplain={explain && showVisits}
               isStale={seriesReport.isLoading()}
               isEstimate={isEstimate(seriesReport.response(), metric().apiNameByDimension ?? metric().apiName)}
             />
@@ -232,6 +264,16 @@ export function Overview(props: ReportProps & { metrics: Metric[]; totals: Total
         )}
       </Show>
     </section>
+  );
+  return (
+    <>
+      <Show when={state.range()}>
+        <div class="card changes">
+          <ChangeSummary state={state} metric={metric()} view={props.view} onView={props.onView} />
+        </div>
+      </Show>
+      {card}
+    </>
   );
 }
 

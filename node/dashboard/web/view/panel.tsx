@@ -200,6 +200,7 @@ export function Panel(
                 onSort={setSorted}
                 isCompared={shown().rows.some((row) => row.change !== null)}
                 hasRevenue={props.context.hasRevenue}
+                selectionOf={(column) => ({ baseFilters: rows.rowsQuery(column.scope, 1)?.filters ?? [], metric: column.apiName })}
                 isEstimate={rows.isEstimate}
                 visitors={props.visitors}
                 currency={props.currency}

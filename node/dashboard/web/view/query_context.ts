@@ -5,6 +5,9 @@ import type { Query } from "../api/types";
 import type { ApiFilter, Filter } from "../model/filters";
 import { apiMetricNames, type MetricScope, type SiteFeatures } from "../model/metrics";
 
+/** Selects the events with positive revenue. The API compares amounts as decimal text. */
+export const purchaseFilter: ApiFilter = ["matches", "event:revenue", ["^[0.]*[1-9]"]];
+
 /** The query parameters that all reports on the page share. */
 export interface QueryContext {
   site_id: string;
@@ -37,6 +40,7 @@ export interface PanelProps {
  * because a visitor usually reaches the goal on a different page.
  */
 export function filtersOf({ filters, visitFilters, goals }: QueryContext, scope: MetricScope, isEventLevel = scope === "all"): ApiFilter[] {
+  if (scope === "purchases") return [...visitFilters, purchaseFilter];
   if (scope === "users") return filters;
   if (scope === "new" || scope === "returning") return [...filters, ["is", "visit:visitor_type", [scope]]];
   const reached: ApiFilter = ["is", "event:goal", goals];

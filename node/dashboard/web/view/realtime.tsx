@@ -74,6 +74,7 @@ export function createRealtime(domain: Accessor<string>, onUpdate: () => void): 
 
 /** The count is a button that opens the live view. */
 export function RealtimeCount(props: { state: RealtimeState; domain: string; refreshTick: Accessor<number> }) {
+  const client = useClient();
   const [isOpen, setOpen] = createSignal(false);
   return (
     <>
@@ -98,7 +99,7 @@ export function RealtimeCount(props: { state: RealtimeState; domain: string; ref
         </Show>
       </button>
       <Show when={isOpen()}>
-        <Dialog title={text.realtime.live} onClose={() => setOpen(false)}>
+        <Dialog title={text.realtime.live} isWide={client.rights.canRead} onClose={() => setOpen(false)}>
           <Live domain={props.domain} refreshTick={props.refreshTick} />
         </Dialog>
       </Show>
