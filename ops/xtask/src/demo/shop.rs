@@ -1,6 +1,8 @@
-//! A generated shop for the demo: visits of returning buyers, with orders, refunds, searches and Web Vitals.
+//! A generated shop for the demo: visits of returning buyers, with orders, refunds, searches, Web Vitals and an A/B
+//! test.
 //!
-//! The events of a day depend only on its date, so a later demo imports only the new ones.
+//! The events of a day depend only on its date, so a later demo imports only the new ones. The recent changes
+//! that the dashboard explains only omit events, so they keep this property.
 
 use serde_json::{Value, json};
 
@@ -8,9 +10,13 @@ use serde_json::{Value, json};
 pub(super) const DOMAIN: &str = "generated-shop.example";
 pub(super) const DAYS: u64 = 60;
 const DAY_SECONDS: u64 = 86_400;
-const VISITS_PER_DAY: u64 = 110;
+const VISITS_PER_DAY: u64 = 150;
 /// The number of people who come back throughout the period.
 const REGULARS: u64 = 400;
+/// For this many days, Google has sent fewer visitors and most payments on iPhones have failed.
+const INCIDENT_DAYS: u64 = 7;
+/// For this many days, the search campaign has had a smaller budget.
+const SMALLER_BUDGET_DAYS: u64 = 26;
 
 /// The id, name, category and price in US dollars of each product.
 const PRODUCTS: [(&str, &str, &str, u64); 9] = [
@@ -84,7 +90,7 @@ pub(super) fn events(now: u64) -> String {
         let weekend_visits = if matches!(day % 7, 2 | 3) { 30 } else { 0 };
         for number in 0..VISITS_PER_DAY + weekend_visits + Random(day).below(20) {
             let mut visit = Visit::new(day, number);
-            visit.browse();
+            visit.browse(today - day);
             let past = visit.events.iter().filter(|(time, _)| *time < now);
             lines.extend(past.map(|(_, event)| format!("{event}\n")));
         }
@@ -155,8 +161,15 @@ impl Visit {
         }
     }
 
-    fn browse(&mut self) {
+    fn browse(&mut self, age_days: u64) {
         let (referrer, query, cart_chance) = self.random.pick(&SOURCES);
+        let is_incident = age_days < INCIDENT_DAYS;
+        let is_reduced = referrer.contains("google")
+            && (query.is_empty() && is_incident
+                || !query.is_empty() && age_days < SMALLER_BUDGET_DAYS);
+        if self.random.chance(75) && is_reduced {
+            return;
+        }
         if self.random.chance(2) {
             self.view(
                 "/products/old-kettle",
@@ -197,20 +210,27 @@ impl Visit {
             }
         }
         if !cart.is_empty() {
-            self.check_out(&cart, total);
+            self.check_out(&cart, total, is_incident);
         }
     }
 
-    fn check_out(&mut self, cart: &[Value], total: u64) {
+    fn check_out(&mut self, cart: &[Value], total: u64, is_incident: bool) {
+        let (variant, checkout_chance) = if self.person.is_multiple_of(2) {
+            ("control", 60)
+        } else {
+            ("free-shipping-banner", 94)
+        };
+        let is_failing = is_incident && self.device.1.contains("iPhone");
         for (path, title, chance) in [
-            ("/cart", "Cart", 80),
-            ("/checkout", "Checkout", 70),
-            ("/thank-you", "Thank you", 65),
+            ("/cart", "Cart", 85),
+            ("/checkout/address", "Address", checkout_chance),
+            ("/checkout/payment", "Payment", 85),
+            ("/thank-you", "Thank you", if is_failing { 4 } else { 80 }),
         ] {
             if !self.random.chance(chance) {
                 return;
             }
-            self.view(path, json!({"title": title}));
+            self.view(path, json!({"title": title, "props": {"variant": variant}}));
         }
         let (_, currency, rate) = self.country;
         let order = json!({
