@@ -2,6 +2,7 @@
 //!
 //! Set `RINGTAIL_SEED` to repeat a run.
 
+mod analyses;
 mod conversions;
 mod fields;
 mod filters;
@@ -69,18 +70,8 @@ async fn many_query_results_match_sql_over_the_raw_events() {
 
 /// Compares a random `1 / divisor` of the generated queries.
 async fn compare(divisor: usize) {
-    let seed = env::var("RINGTAIL_SEED").map(|text| text.parse::<u64>().unwrap());
-    let seed = seed.unwrap_or_else(|_| rand::random_range(0..1_000_000));
-    eprintln!("RINGTAIL_SEED={seed}");
-    let mut random = ChaCha8Rng::seed_from_u64(seed);
-
-    let (mut nodes, token) = ring_of_three_with(LOCAL_ARCHIVE).await;
-    for node in &nodes {
-        wait_for_ring(node, &token, "the newest features are enabled", |ring| {
-            ring["feature_gate"] == ring["feature_level"]
-        })
-        .await;
-    }
+    let mut random = seeded_random();
+    let (mut nodes, token) = start_ring().await;
     let shop = create_shop(&nodes, &mut random).await;
     let sample = import_sample(&nodes[0]).await;
     let orders = OrdersOracle::create(&nodes, &mut random).await;
@@ -120,13 +111,38 @@ async fn compare(divisor: usize) {
     orders.check(&nodes[2], &token).await;
 
     for site in [SHOP, SAMPLE, orders::SITE] {
-        for step in [&["reprocess"][..], &["reprocess", "switch"]] {
-            let output = nodes[0].cli(&[step, &["--site", site]].concat());
-            assert!(output.status.success(), "{output:?}");
-        }
+        reprocess(&nodes[0], site);
     }
     check("a reprocessed site", &nodes[0], &token, quarters[3]).await;
     orders.check(&nodes[0], &token).await;
+}
+
+/// Returns a generator and prints its seed.
+fn seeded_random() -> ChaCha8Rng {
+    let seed = env::var("RINGTAIL_SEED").map(|text| text.parse::<u64>().unwrap());
+    let seed = seed.unwrap_or_else(|_| rand::random_range(0..1_000_000));
+    eprintln!("RINGTAIL_SEED={seed}");
+    ChaCha8Rng::seed_from_u64(seed)
+}
+
+/// Starts three nodes with all features enabled. Returns them and the admin token.
+async fn start_ring() -> (Vec<TestNode>, String) {
+    let (nodes, token) = ring_of_three_with(LOCAL_ARCHIVE).await;
+    for node in &nodes {
+        wait_for_ring(node, &token, "the newest features are enabled", |ring| {
+            ring["feature_gate"] == ring["feature_level"]
+        })
+        .await;
+    }
+    (nodes, token)
+}
+
+/// Rebuilds a site from its archive and switches to the new generation.
+fn reprocess(node: &TestNode, site: &str) {
+    for step in [&["reprocess"][..], &["reprocess", "switch"]] {
+        let output = node.cli(&[step, &["--site", site]].concat());
+        assert!(output.status.success(), "{output:?}");
+    }
 }
 
 /// Creates a site with goals and several days of events, in a time zone where the current hour is [`LAST_HOUR`].

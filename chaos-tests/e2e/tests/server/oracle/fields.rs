@@ -169,6 +169,15 @@ fn missing_value_label(column: &str) -> &'static str {
 }
 
 impl Field {
+    pub(super) fn new(name: &str, column: &'static str, values: &[&str]) -> Self {
+        Self {
+            name: name.to_owned(),
+            column,
+            is_event_dimension: name.starts_with("event:"),
+            values: values.iter().map(|value| (*value).to_owned()).collect(),
+        }
+    }
+
     /// Returns the SQL expression for the value as reports show it. For goals it is a list per event.
     pub(super) fn sql(&self, page: PageScope) -> String {
         match (self.column, page) {

@@ -277,7 +277,7 @@ impl Shop<'_> {
     }
 }
 
-fn merged(object: &Value, added: &Value) -> Value {
+pub(super) fn merged(object: &Value, added: &Value) -> Value {
     let fields = [object, added].map(|object| object.as_object().unwrap().clone());
     fields.into_iter().flatten().collect()
 }

@@ -17,7 +17,7 @@ pub(super) struct GeneratedEvent {
 }
 
 /// User agent, browser, browser version, operating system, its version, and device.
-const AGENTS: [[&str; 6]; 5] = [
+pub(super) const AGENTS: [[&str; 6]; 5] = [
     [
         "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0",
         "Firefox",
