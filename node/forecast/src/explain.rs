@@ -50,11 +50,17 @@ pub(crate) async fn causes(
             } else {
                 1
             };
+            // The shares exceed the whole if other visits moved the other way.
+            let shares: f64 = change
+                .causes
+                .iter()
+                .filter_map(|cause| Some(cause.share?.max(0.0)))
+                .sum();
             return Ok(Some(
                 change
                     .causes
                     .into_iter()
-                    .filter_map(|cause| per_bucket(cause, buckets as f64))
+                    .filter_map(|cause| per_bucket(cause, buckets as f64, shares.max(1.0)))
                     .collect(),
             ));
         }
@@ -65,7 +71,7 @@ pub(crate) async fn causes(
 }
 
 /// Returns `None` for a segment that moved against the anomaly.
-fn per_bucket(cause: ChangeCause, buckets: f64) -> Option<AnomalyCause> {
+fn per_bucket(cause: ChangeCause, buckets: f64, all_shares: f64) -> Option<AnomalyCause> {
     let rounded = |number: f64| (number * 100.0).round() / 100.0;
     Some(AnomalyCause {
         dimension: cause.dimensions.first()?.clone(),
@@ -78,7 +84,7 @@ fn per_bucket(cause: ChangeCause, buckets: f64) -> Option<AnomalyCause> {
             .value
             .before
             .map(|usual| rounded(usual / buckets)),
-        share: rounded(cause.share.filter(|share| *share > 0.0)?.min(1.0)),
+        share: rounded(cause.share.filter(|share| *share > 0.0)? / all_shares),
     })
 }
 
@@ -109,13 +115,16 @@ pub(crate) async fn change_blocks(
             "filters": filters,
         });
         let change = source.explain_change(request).await?;
-        if let Some(change) = change.filter(|change| {
-            change
-                .total
-                .value
-                .before
-                .is_some_and(|before| before != 0.0)
-        }) {
+        if let Some(change) = change
+            .filter(|change| change.visits_since.is_none())
+            .filter(|change| {
+                change
+                    .total
+                    .value
+                    .before
+                    .is_some_and(|before| before != 0.0)
+            })
+        {
             blocks.push(EmailBlock::Text(format::one_line(&change.summary)));
             if change.currency.is_some() {
                 break;

@@ -328,7 +328,12 @@ impl<'a> FilterParser<'a> {
         let is_exact = pattern.comparison == Comparison::Is;
         let field = dimension.field;
         let has_value = || Filter::Value(field.clone(), Matcher::new(|_| true));
-        let matching = Matcher::new(move |value| predicate(value));
+        let matching = match is_exact
+            || pattern.comparison == Comparison::Contains && pattern.values.len() == 1
+        {
+            true => Matcher::new(move |value| predicate(value)),
+            false => Matcher::slow(move |value| predicate(value)),
+        };
         let matches = match field == SCREEN && is_exact {
             true => screen_or_device(matching),
             false => Filter::Value(field.clone(), matching),

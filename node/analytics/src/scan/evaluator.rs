@@ -23,16 +23,22 @@ use super::{
 pub(super) use prefilter::{PrefilterResult, SegmentMatch};
 
 /// A compiled filter that caches its results.
-pub(super) struct FilterEvaluator {
+pub(super) struct FilterEvaluator<'a> {
+    is_cancelled: &'a dyn Fn() -> bool,
     root: FilterNode,
-    tests: Vec<ValueTest>,
+    tests: Vec<ValueTest<'a>>,
     /// The cached result of each [`Filter::HasDone`] for the current visit.
     has_done_cache: Vec<Option<bool>>,
 }
 
-struct ValueTest {
+struct ValueCondition<'a> {
     field: Field,
     matcher: Matcher,
+    is_cancelled: &'a dyn Fn() -> bool,
+}
+
+struct ValueTest<'a> {
+    condition: ValueCondition<'a>,
     /// Cached results for visit attributes.
     cache: ValueCache<bool>,
     /// Cached results for event values.
@@ -60,9 +66,15 @@ pub(super) struct FilterContext<'a> {
     pub(super) goals: &'a mut GoalMatcher,
 }
 
-impl FilterEvaluator {
-    pub(super) fn new(filter: &Filter, goals: &GoalMatcher) -> Self {
+impl<'a> FilterEvaluator<'a> {
+    /// Compiles a filter. Its results are meaningless once `is_cancelled` returns `true`, so the caller must check last.
+    pub(super) fn new(
+        filter: &Filter,
+        goals: &GoalMatcher,
+        is_cancelled: &'a dyn Fn() -> bool,
+    ) -> Self {
         let mut evaluator = Self {
+            is_cancelled,
             root: FilterNode::All(Vec::new()),
             tests: Vec::new(),
             has_done_cache: Vec::new(),
@@ -103,8 +115,11 @@ impl FilterEvaluator {
             }
             Filter::Value(field, matcher) => {
                 self.tests.push(ValueTest {
-                    field: field.clone(),
-                    matcher: matcher.clone(),
+                    condition: ValueCondition {
+                        field: field.clone(),
+                        matcher: matcher.clone(),
+                        is_cancelled: self.is_cancelled,
+                    },
                     cache: ValueCache::default(),
                     bitmaps: MatchBitmaps::default(),
                 });
@@ -140,7 +155,7 @@ impl FilterEvaluator {
 
 fn matching(
     node: &FilterNode,
-    tests: &mut [ValueTest],
+    tests: &mut [ValueTest<'_>],
     has_done_cache: &mut [Option<bool>],
     events: EventSet,
     context: &mut FilterContext<'_>,
@@ -196,7 +211,7 @@ fn matching(
 /// Returns whether any event of the visit matches.
 fn has_done(
     node: &FilterNode,
-    tests: &mut [ValueTest],
+    tests: &mut [ValueTest<'_>],
     has_done_cache: &mut [Option<bool>],
     context: &mut FilterContext<'_>,
 ) -> bool {
@@ -215,18 +230,18 @@ fn has_done(
     })
 }
 
-impl ValueTest {
+impl ValueTest<'_> {
     fn matching(&mut self, events: EventSet, context: &FilterContext<'_>) -> EventSet {
-        let (field, matcher, blocks) = (&self.field, &self.matcher, context.blocks);
+        let (field, blocks) = (&self.condition.field, context.blocks);
         let is_page_overridden = context.page.is_some() && field.is_page_field();
         if let Some(column) = field.column().filter(|_| !is_page_overridden) {
             return self.matching_in_column(column, events, blocks);
         }
         let event = EventRef::placeholder(context.page);
         let value_ref = field.value_ref(context.visit, &event, blocks);
-        let is_met = self.cache.get_or_insert_with(value_ref, || {
-            value_matches(field, matcher, value_ref, blocks)
-        });
+        let is_met = self
+            .cache
+            .get_or_insert_with(value_ref, || self.condition.matches(value_ref, blocks));
         events.keep_if(is_met)
     }
 
@@ -243,7 +258,7 @@ impl ValueTest {
             let found = blocks.get(block as usize).map(|found| {
                 found.match_bitmap(column, |number| {
                     let id = decode_id(number);
-                    value_matches(&self.field, &self.matcher, ValueRef { block, id }, blocks)
+                    self.condition.matches(ValueRef { block, id }, blocks)
                 })
             });
             found.unwrap_or_default()
@@ -251,22 +266,26 @@ impl ValueTest {
     }
 }
 
-fn value_matches(
-    field: &Field,
-    matcher: &Matcher,
-    value_ref: ValueRef,
-    blocks: &[Arc<VisitBlock>],
-) -> bool {
-    let Some(values) = value_ref.values(blocks) else {
-        return false;
-    };
-    let matches =
-        |id| matches!(field.value(values, id), FieldValue::Text(text) if matcher.matches(&text));
-    match field {
-        Field::Item(_) | Field::WholeItem => {
-            let details = values.details(value_ref.id);
-            details.is_some_and(|details| details.values_of(HitKind::ITEM).any(matches))
+impl ValueCondition<'_> {
+    fn matches(&self, value_ref: ValueRef, blocks: &[Arc<VisitBlock>]) -> bool {
+        let Self {
+            field,
+            matcher,
+            is_cancelled,
+        } = self;
+        if matcher.is_slow && is_cancelled() {
+            return false;
         }
-        _ => matches(value_ref.id),
+        let Some(values) = value_ref.values(blocks) else {
+            return false;
+        };
+        let matches = |id| matches!(field.value(values, id), FieldValue::Text(text) if matcher.matches(&text));
+        match field {
+            Field::Item(_) | Field::WholeItem => {
+                let details = values.details(value_ref.id);
+                details.is_some_and(|details| details.values_of(HitKind::ITEM).any(matches))
+            }
+            _ => matches(value_ref.id),
+        }
     }
 }

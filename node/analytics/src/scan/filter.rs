@@ -22,16 +22,30 @@ pub enum Filter {
 
 /// A predicate on values, evaluated once per distinct value.
 #[derive(Clone)]
-pub struct Matcher(Arc<dyn Fn(&str) -> bool + Send + Sync>);
+pub struct Matcher {
+    matches: Arc<dyn Fn(&str) -> bool + Send + Sync>,
+    pub(super) is_slow: bool,
+}
 
 impl Matcher {
     /// Creates a matcher from a function.
     pub fn new(matches: impl Fn(&str) -> bool + Send + Sync + 'static) -> Self {
-        Self(Arc::new(matches))
+        Self {
+            matches: Arc::new(matches),
+            is_slow: false,
+        }
+    }
+
+    /// Creates a matcher that can take long for one value. Scans check for cancellation before each call.
+    pub fn slow(matches: impl Fn(&str) -> bool + Send + Sync + 'static) -> Self {
+        Self {
+            is_slow: true,
+            ..Self::new(matches)
+        }
     }
 
     pub(super) fn matches(&self, value: &str) -> bool {
-        (self.0)(value)
+        (self.matches)(value)
     }
 }
 
@@ -128,7 +142,7 @@ impl Filter {
             return rest;
         }
         let matcher =
-            Matcher::new(move |text| items.matches_item(&|field| item_field(text, field)));
+            Matcher::slow(move |text| items.matches_item(&|field| item_field(text, field)));
         Self::All(vec![rest, Self::Value(Field::WholeItem, matcher)])
     }
 

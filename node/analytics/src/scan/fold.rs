@@ -38,8 +38,8 @@ pub(super) struct ScanFold<'a> {
     is_split: Vec<Option<bool>>,
     goals: GoalMatcher,
     /// The visit-level and the event-level part of the filter.
-    visit_filter: FilterEvaluator,
-    event_filter: FilterEvaluator,
+    visit_filter: FilterEvaluator<'a>,
+    event_filter: FilterEvaluator<'a>,
     groups: Groups,
     /// Whether all events of a visit are in the same groups.
     shares_groups: bool,
@@ -70,7 +70,11 @@ pub(super) struct ScanFold<'a> {
 }
 
 impl<'a> ScanFold<'a> {
-    pub(super) fn new(query: &'a ScanQuery, visits: &'a SiteVisits) -> Self {
+    pub(super) fn new(
+        query: &'a ScanQuery,
+        visits: &'a SiteVisits,
+        is_cancelled: &'a dyn Fn() -> bool,
+    ) -> Self {
         let blocks = &visits.blocks;
         let goals = GoalMatcher::new(&query.goals);
         let shares_groups = !query.group_by.iter().any(Field::is_event_field);
@@ -84,8 +88,8 @@ impl<'a> ScanFold<'a> {
         let (visit_filter, event_filter) = query.filter.with_combined_items().split();
         Self {
             is_split: vec![None; blocks.len()],
-            visit_filter: FilterEvaluator::new(&visit_filter, &goals),
-            event_filter: FilterEvaluator::new(&event_filter, &goals),
+            visit_filter: FilterEvaluator::new(&visit_filter, &goals, is_cancelled),
+            event_filter: FilterEvaluator::new(&event_filter, &goals, is_cancelled),
             groups: Groups::new(&query.group_by, &query.filter, &goals),
             shares_groups,
             pages: FieldValues::new(Field::Dimension(Dimension::Page), &goals),
@@ -425,6 +429,7 @@ impl<'a> ScanFold<'a> {
     }
 
     pub(super) fn finish(self, limits: &ScanLimits<'_>) -> Result<ScanResult, ScanError> {
+        self.check(limits)?;
         let rows = self.rows.finish(&self.groups);
         let rows = rows
             .zip(1..)

@@ -76,7 +76,7 @@ impl<'a> Scan<'a> {
     pub fn count(&self, shard: Shard, limits: &ScanLimits<'_>) -> Result<ScanResult, ScanError> {
         let blocks = &self.visits.blocks;
         let own = self.visits.blocks_of(shard);
-        let mut fold = ScanFold::new(self.query, self.visits);
+        let mut fold = ScanFold::new(self.query, self.visits, limits.is_cancelled);
         let candidates = compute_shared(&self.candidates, &own, |index| {
             fold.check(limits)?;
             Ok(self.find_candidates(index, fold.prefilter(index)?))

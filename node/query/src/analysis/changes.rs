@@ -4,7 +4,7 @@ use ringtail_analytics::{Cause, ChangeExplanation, ChangeQuery, PeriodFigures, T
 use ringtail_api_model::{
     BeforeAndAfter, ChangeCause, ChangeFigures, ChangeKind, ChangesOptions, ChangesResult,
 };
-use ringtail_proto::CurrencyCode;
+use ringtail_proto::{CurrencyCode, UnixMillis};
 use serde_json::{Value, json};
 
 use super::{
@@ -55,6 +55,7 @@ impl AnalysisContext<'_> {
             metric: self.metric().name().to_owned(),
             currency: found.currency.map(|currency| currency.to_string()),
             total,
+            visits_since: self.visits_since(),
             is_significant: found.is_significant,
             volume_effect: rounded(volume_effect),
             rate_effect: rounded(difference - volume_effect),
@@ -64,6 +65,20 @@ impl AnalysisContext<'_> {
             summary: summary(&result, self.metric(), found.currency),
             ..result
         })
+    }
+
+    /// Returns the date of the first stored visit if it is after the first day of the comparison period.
+    fn visits_since(&self) -> Option<String> {
+        let first = self
+            .plan
+            .calendar
+            .date(UnixMillis(self.replica.source.first_hour()?.0));
+        (self
+            .plan
+            .calendar
+            .date(self.plan.comparison.as_ref()?.range.start)
+            < first)
+            .then(|| first.to_string())
     }
 
     /// Returns the report for each period of the option `baseline`.

@@ -58,7 +58,11 @@ impl<'a> AnalysisContext<'a> {
         let plan = QueryPlan::new(&report, site, replica.source, TotalsCatalog::default(), now)
             .map_err(|error| match error {
                 QueryError::Invalid(message) if message.starts_with("include.compare") => {
-                    QueryError::Invalid(message.replacen("include.", "", 1))
+                    QueryError::Invalid(
+                        message
+                            .replacen("include.compare cannot", "a comparison cannot", 1)
+                            .replacen("include.", "", 1),
+                    )
                 }
                 other => other,
             })?;

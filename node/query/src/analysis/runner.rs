@@ -186,8 +186,18 @@ impl AnalysisContext<'_> {
         if !needs_history && !needs.links_users {
             return Ok(None);
         }
+        let ranges = match (needs_history, needs.lookback_ms) {
+            (false, _) => Vec::new(),
+            // An analysis that reads the whole history tests fields only within its period.
+            (true, i64::MAX) => needs
+                .periods
+                .iter()
+                .map(|period| period.start..period.end)
+                .collect(),
+            (true, _) => ranges.to_vec(),
+        };
         let with_history = counter
-            .load_visits(if needs_history { ranges } else { &[] })?
+            .load_visits(&ranges)?
             .ok_or(QueryError::TooManyEvents)?;
         Ok(Some(
             counter

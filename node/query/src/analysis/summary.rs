@@ -51,6 +51,15 @@ pub(super) fn summary(
     else {
         return format!("{name} cannot be compared, because one of the periods has no value.");
     };
+    if let Some(date) = result
+        .visits_since
+        .as_ref()
+        .filter(|_| result.causes.is_empty())
+    {
+        return format!(
+            "{name} cannot be compared, because visits are stored only from {date} on."
+        );
+    }
     let percent = (100.0 * (after / before - 1.0)).abs().round();
     let mut total = movement(&result.total.value, &value);
     if before > 0.0 && percent >= 1.0 && !metric.is_rate() {
@@ -63,6 +72,7 @@ pub(super) fn summary(
         .collect();
     match (causes.is_empty(), result.is_significant) {
         (false, _) => format!("{name} {total}: {}.", causes.join("; ")),
+        (true, _) if before == after => format!("{name} {total}. Nothing stands out."),
         (true, true) => format!(
             "{name} {total}. Nothing stands out among sources, pages, countries or devices."
         ),

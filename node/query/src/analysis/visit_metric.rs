@@ -60,15 +60,12 @@ impl AnalysisContext<'_> {
                 .iter()
                 .filter(|item| item_filter.matches_item(&|field| field.of(item)))
                 .collect();
-            if let Some(origin) = sale
-                .origin
-                .filter(|_| item_filter.is_everything() || !items.is_empty())
-            {
+            if item_filter.is_everything() || !items.is_empty() {
                 let contribution =
                     sale_contribution(metric, sale, &items, self.site.currency.as_ref());
                 period
                     .sales
-                    .entry(origin.mark)
+                    .entry(sale.origin.map_or(0, |origin| origin.mark))
                     .or_default()
                     .extend(contribution);
             }

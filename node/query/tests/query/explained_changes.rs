@@ -65,6 +65,17 @@ fn fewer_visitors_and_failing_payments_are_separate_causes() {
 }
 
 #[test]
+fn an_ordinary_segment_explains_no_ratio_and_missing_history_is_no_growth() {
+    let site = shop(9, lose_google_and_iphone_orders);
+    assert_eq!(causes(&site, "bounce_rate"), [""; 0]);
+    let response = site.analysis(Changes, json!({"date_range": ["2026-03-02", "2026-03-15"]}));
+    assert_eq!(
+        response["summary"],
+        "Visitors cannot be compared, because visits are stored only from 2026-03-02 on."
+    );
+}
+
+#[test]
 fn a_new_source_that_bounces_changes_the_mix_and_no_rate() {
     let site = shop(2, |shopper| {
         if shopper.lcp_ms % 4 == 0 {

@@ -91,7 +91,7 @@ fn slow_funnel(patterns: usize) -> Value {
 
 #[tokio::test]
 async fn analysis_stops_when_its_client_disconnects() {
-    // The engine checks for cancellation between the hours of a period.
+    // All events are in one hour, so the analysis must stop within a block.
     let events = (0..480_u32).map(|number| {
         let mut bytes = [0; 1000];
         blake3::Hasher::new()
@@ -102,12 +102,7 @@ async fn analysis_stops_when_its_client_disconnects() {
             .iter()
             .map(|byte| ['a', 'b', '/'][usize::from(byte % 3)])
             .collect();
-        event(
-            &number.to_string(),
-            i64::from(number) * 8,
-            &format!("/a{path}"),
-            json!({}),
-        )
+        event(&number.to_string(), 1, &format!("/a{path}"), json!({}))
     });
     let node = node_with(&events.collect::<Vec<_>>()).await;
     // The checkpoint at shutdown merges the late events.

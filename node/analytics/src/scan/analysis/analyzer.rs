@@ -70,7 +70,7 @@ impl<'a> Analyzer<'a> {
     }
 
     /// Counts memory that stays in use until the analysis ends.
-    pub(super) fn keep(&self, bytes: usize) {
+    pub(super) fn track_memory(&self, bytes: usize) {
         self.kept_bytes.fetch_add(bytes, Relaxed);
     }
 

@@ -6,7 +6,7 @@ use hashbrown::HashMap;
 
 use super::{
     analyzer::Analyzer,
-    by_person::{Kept, KeptVisits},
+    by_person::{VisitRecord, WindowRecords},
     conversions::{Conversion, ConversionReader, RevenueTotals},
     labels::{GroupLabeler, Grouping, Labels},
     matcher::EventMatcher,
@@ -99,7 +99,12 @@ impl Analyzer<'_> {
             .clone()
             .map(|(model, label)| (model, labels.number(label)));
         let folds = self.fold_people(&windows, |fold: &mut AttributionFold, visits| {
+            let groups = fold.groups.len();
             for (index, visit) in visits.iter().enumerate() {
+                // One user id can have very many visits. The caller repeats the check and returns its error.
+                if index % 64 == 63 && self.check().is_err() {
+                    return;
+                }
                 for conversion in &visit.record.conversions {
                     let first = visits.partition_point(|it| {
                         it.key.start_ms < conversion.event.time_ms - query.lookback_ms
@@ -112,6 +117,7 @@ impl Analyzer<'_> {
                     );
                 }
             }
+            self.track_rows(fold.groups.len() - groups);
         })?;
         let AttributionFold { groups, counts } = folds
             .into_iter()
@@ -129,7 +135,7 @@ fn read_touches(
     query: &AttributionQuery<'_>,
     labels: &Labels<'_, String>,
     people: Option<&IdSet<u64>>,
-) -> Result<KeptVisits<Touch>, ScanError> {
+) -> Result<WindowRecords<Touch>, ScanError> {
     let is_direct = Filter::Value(
         Field::Dimension(Dimension::Source),
         Matcher::new(str::is_empty),
@@ -140,7 +146,7 @@ fn read_touches(
     );
     let mut conversions = ConversionReader::new(window, &query.conversion);
     let mut labeler = GroupLabeler::new(window, &query.grouping, labels);
-    let mut kept = KeptVisits::new();
+    let mut kept = WindowRecords::new();
     window.for_each_visit(|visit| {
         let person = visit.person();
         if people.is_none_or(|people| people.contains(&person)) {
@@ -166,7 +172,7 @@ impl AttributionFold {
     fn add(
         &mut self,
         conversion: &Conversion,
-        touches: &[&Kept<Touch>],
+        touches: &[&VisitRecord<Touch>],
         cell: Option<(TouchModel, u32)>,
     ) {
         self.counts.total.add_share(conversion, 0, 1);

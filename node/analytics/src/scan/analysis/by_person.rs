@@ -7,21 +7,23 @@ use crate::{ScanError, state::id_hash::IdSet};
 
 /// People are divided among this many bins, so that each bin is sorted and folded within the CPU cache.
 const BINS: usize = 64;
+/// The approximate memory of a row with revenue or with a count for each interval.
+const ROW_BYTES: usize = 1_500;
 
 /// The record of a visit.
-pub(super) struct Kept<T> {
+pub(super) struct VisitRecord<T> {
     pub(super) person: u64,
     pub(super) key: VisitKey,
     pub(super) record: T,
 }
 
 /// The records of one window.
-pub(super) struct KeptVisits<T> {
-    bins: [Vec<Kept<T>>; BINS],
+pub(super) struct WindowRecords<T> {
+    bins: [Vec<VisitRecord<T>>; BINS],
     heap_bytes: usize,
 }
 
-impl<T> KeptVisits<T> {
+impl<T> WindowRecords<T> {
     pub(super) fn new() -> Self {
         Self {
             bins: std::array::from_fn(|_| Vec::new()),
@@ -33,7 +35,7 @@ impl<T> KeptVisits<T> {
     pub(super) fn push(&mut self, person: u64, key: VisitKey, record: T, heap_bytes: usize) {
         self.heap_bytes += heap_bytes;
         if let Some(bin) = self.bins.get_mut(person as usize % BINS) {
-            bin.push(Kept {
+            bin.push(VisitRecord {
                 person,
                 key,
                 record,
@@ -44,11 +46,11 @@ impl<T> KeptVisits<T> {
     /// Counts the records towards the memory limit.
     pub(super) fn finish(self, analyzer: &Analyzer<'_>) -> Self {
         let capacity: usize = self.bins.iter().map(Vec::capacity).sum();
-        analyzer.keep(capacity * size_of::<Kept<T>>() + self.heap_bytes);
+        analyzer.track_memory(capacity * size_of::<VisitRecord<T>>() + self.heap_bytes);
         self
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = &Kept<T>> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = &VisitRecord<T>> {
         self.bins.iter().flatten()
     }
 }
@@ -61,14 +63,15 @@ impl Analyzer<'_> {
         period: &Range<i64>,
         from_ms: i64,
         needs_history: impl Fn(&T) -> bool,
-        read: impl Fn(&mut Window<'_>, Option<&IdSet<u64>>) -> Result<KeptVisits<T>, ScanError> + Sync,
-    ) -> Result<Vec<KeptVisits<T>>, ScanError> {
+        read: impl Fn(&mut Window<'_>, Option<&IdSet<u64>>) -> Result<WindowRecords<T>, ScanError>
+        + Sync,
+    ) -> Result<Vec<WindowRecords<T>>, ScanError> {
         let mut windows = self.read(period, |window| read(window, None))?;
         let earlier = from_ms.max(self.history_start())..period.start;
         if earlier.is_empty() {
             return Ok(windows);
         }
-        let visits = windows.iter().flat_map(KeptVisits::iter);
+        let visits = windows.iter().flat_map(WindowRecords::iter);
         let people: IdSet<u64> = visits
             .filter(|visit| needs_history(&visit.record))
             .map(|visit| visit.person)
@@ -79,12 +82,19 @@ impl Analyzer<'_> {
         Ok(windows)
     }
 
+    /// Counts new rows in the state of a bin towards the memory limit.
+    pub(super) fn track_rows(&self, rows: usize) {
+        if rows > 0 {
+            self.track_memory(rows * ROW_BYTES);
+        }
+    }
+
     /// Calls `each` with the visits of every person in order, and returns one state for each bin. A visit that was read
     /// twice occurs once.
     pub(super) fn fold_people<T: Sync, S: Default + Send>(
         &self,
-        windows: &[KeptVisits<T>],
-        each: impl Fn(&mut S, &[&Kept<T>]) + Sync,
+        windows: &[WindowRecords<T>],
+        each: impl Fn(&mut S, &[&VisitRecord<T>]) + Sync,
     ) -> Result<Vec<S>, ScanError> {
         self.map(&Vec::from_iter(0..BINS), |bin| {
             let records = windows
@@ -104,7 +114,7 @@ impl Analyzer<'_> {
                 visits.dedup_by_key(|visit| visit.key);
                 each(&mut state, &visits);
             }
-            Ok(state)
+            self.check().map(|()| state)
         })
     }
 }

@@ -14,7 +14,7 @@ use ringtail_proto::{CurrencyCode, Text};
 use self::{observations::Observations, search::Search};
 use super::{
     analyzer::Analyzer,
-    metric::{MetricPeriod, VisitMetric},
+    metric::{MetricPeriod, MetricShape, VisitMetric},
 };
 use crate::{Dimension, Filter, ScanError};
 
@@ -90,12 +90,43 @@ impl Analyzer<'_> {
                 effect: finding.effect,
             })
         });
+        let mut total = observations.figures(self, query, None)?;
+        if self.source.filter.is_everything() {
+            for (figures, periods) in total
+                .iter_mut()
+                .zip([&query.before, std::slice::from_ref(&query.after)])
+            {
+                figures.value = ledger_total(periods, query.metric.shape, observations.currency)
+                    .or(figures.value);
+            }
+        }
         Ok(ChangeExplanation {
             currency: observations.currency,
-            total: observations.figures(self, query, None)?,
+            total,
             is_significant: outcome.is_significant,
             volume_effect: outcome.volume_effect,
             causes: causes.collect::<Result<_, ScanError>>()?,
         })
     }
+}
+
+/// Returns a sales metric including the sales that have no stored visit, or `None` if there are no sales.
+fn ledger_total(
+    periods: &[MetricPeriod],
+    shape: MetricShape,
+    currency: Option<CurrencyCode>,
+) -> Option<f64> {
+    let sales = periods
+        .iter()
+        .flat_map(|period| period.sales.values().flatten());
+    let (sum, count) = sales
+        .filter(|sale| sale.currency == currency)
+        .fold((0.0, 0), |(sum, count), sale| (sum + sale.value, count + 1));
+    (count > 0).then(|| {
+        sum / if shape == MetricShape::Mean {
+            count
+        } else {
+            periods.len()
+        } as f64
+    })
 }

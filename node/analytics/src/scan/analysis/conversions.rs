@@ -138,7 +138,7 @@ pub(super) struct Conversion {
 
 /// Finds the conversions of a window's visits.
 pub(super) struct ConversionReader<'a> {
-    matcher: EventMatcher,
+    matcher: EventMatcher<'a>,
     orders: OrderReader<'a>,
     events: Vec<VisitEvent>,
 }

@@ -6,7 +6,7 @@ use hashbrown::HashMap;
 
 use super::{
     analyzer::Analyzer,
-    by_person::{Kept, KeptVisits},
+    by_person::{VisitRecord, WindowRecords},
     conversions::{Conversion, ConversionReader, RevenueTotals},
     labels::{GroupLabeler, Grouping, Labels},
     matcher::EventMatcher,
@@ -96,7 +96,7 @@ fn read_window(
     window: &mut Window<'_>,
     query: &ExperimentQuery<'_>,
     labels: &Labels<'_, String>,
-) -> Result<KeptVisits<ExperimentVisit>, ScanError> {
+) -> Result<WindowRecords<ExperimentVisit>, ScanError> {
     let has_variant = Filter::Value(
         query.variant.field.clone(),
         Matcher::new(|value| !value.is_empty()),
@@ -107,7 +107,7 @@ fn read_window(
     );
     let mut conversions = ConversionReader::new(window, &query.conversion);
     let mut variants = GroupLabeler::new(window, &query.variant, labels);
-    let (mut kept, mut events) = (KeptVisits::new(), Vec::new());
+    let (mut kept, mut events) = (WindowRecords::new(), Vec::new());
     window.for_each_visit(|visit| {
         events.clear();
         if has_variant.search(visit) && scope.search(visit) {
@@ -139,7 +139,7 @@ fn read_window(
 }
 
 impl ExperimentFold {
-    fn add_person(&mut self, visits: &[&Kept<ExperimentVisit>], cell: Option<(u32, bool)>) {
+    fn add_person(&mut self, visits: &[&VisitRecord<ExperimentVisit>], cell: Option<(u32, bool)>) {
         let exposures = || {
             visits
                 .iter()

@@ -7,7 +7,7 @@ use smallvec::SmallVec;
 
 use super::{
     analyzer::{Analyzer, add_counts, bucket_of},
-    by_person::{Kept, KeptVisits},
+    by_person::{VisitRecord, WindowRecords},
     funnel_attempts::{AttemptRules, FUNNEL_STEPS_MAX, FunnelEvent},
     labels::{GroupLabeler, Grouping, Labels, NO_LABEL, StepLabeler, VisitStep},
     matcher::EventMatcher,
@@ -132,7 +132,7 @@ fn read_window(
     query: &FunnelQuery<'_>,
     groups: &Labels<'_, String>,
     steps: &Labels<'_, VisitStep>,
-) -> Result<KeptVisits<FunnelVisit>, ScanError> {
+) -> Result<WindowRecords<FunnelVisit>, ScanError> {
     let mut scope = EventMatcher::for_scope(window);
     let mut matchers: Vec<_> = query
         .steps
@@ -145,7 +145,7 @@ fn read_window(
         .map(|grouping| GroupLabeler::new(window, grouping, groups));
     let mut steps = StepLabeler::new(window, steps);
     let (mut kept, mut events, mut recorded, mut found) =
-        (KeptVisits::new(), Vec::new(), Vec::new(), Vec::new());
+        (WindowRecords::new(), Vec::new(), Vec::new(), Vec::new());
     window.for_each_visit(|visit| {
         found.clear();
         for (step, matcher) in matchers.iter_mut().enumerate() {
@@ -222,7 +222,7 @@ fn next_different_step(
 
 /// Returns the groups of an event that matches the first step.
 fn groups_of<'a>(
-    visits: &[&'a Kept<FunnelVisit>],
+    visits: &[&'a VisitRecord<FunnelVisit>],
     event: &FunnelEvent,
 ) -> impl Iterator<Item = u32> + use<'a> {
     let (visit, index) = event.location;
@@ -242,7 +242,7 @@ impl FunnelFold {
     fn find_attempts(
         &mut self,
         query: &FunnelQuery<'_>,
-        visits: &[&Kept<FunnelVisit>],
+        visits: &[&VisitRecord<FunnelVisit>],
         only_group: Option<u32>,
     ) {
         let Self {
@@ -304,7 +304,7 @@ impl FunnelFold {
         }
     }
 
-    fn count_attempts(&mut self, query: &FunnelQuery<'_>, visits: &[&Kept<FunnelVisit>]) {
+    fn count_attempts(&mut self, query: &FunnelQuery<'_>, visits: &[&VisitRecord<FunnelVisit>]) {
         let Some(last) = self.best.last() else { return };
         let reached = self.best.len();
         let visit_of = |event: &FunnelEvent| visits.get(event.location.0 as usize);

@@ -64,7 +64,7 @@ pub struct NodeCounts {
 struct Paths {
     /// [`JourneyQuery::width`] steps for each visit, padded with [`NO_LABEL`].
     steps: Vec<u32>,
-    /// Kept only if the query has a cell.
+    /// VisitRecord only if the query has a cell.
     visits: Vec<VisitKey>,
 }
 
@@ -219,7 +219,7 @@ fn read_paths(
     })?;
     window
         .analyzer
-        .keep(size_of_val(paths.steps.as_slice()) + size_of_val(paths.visits.as_slice()));
+        .track_memory(size_of_val(paths.steps.as_slice()) + size_of_val(paths.visits.as_slice()));
     Ok(paths)
 }
 

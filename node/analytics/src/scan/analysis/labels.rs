@@ -70,7 +70,7 @@ impl<'a, L: Hash + Eq> Labels<'a, L> {
         let mut numbers = self.numbers.lock().unwrap_or_else(PoisonError::into_inner);
         let next = numbers.len() as u32;
         *numbers.entry(label).or_insert_with(|| {
-            self.analyzer.keep(LABEL_BYTES);
+            self.analyzer.track_memory(LABEL_BYTES);
             next
         })
     }

@@ -15,20 +15,24 @@ use crate::{
 };
 
 /// Finds the events of a visit that match a filter.
-pub(super) struct EventMatcher {
-    evaluator: FilterEvaluator,
+pub(super) struct EventMatcher<'a> {
+    evaluator: FilterEvaluator<'a>,
     goals: GoalMatcher,
     matches_all: bool,
     /// The matching events of the last visit.
     found: Vec<EventSet>,
 }
 
-impl EventMatcher {
-    pub(super) fn new(window: &mut Window<'_>, filter: &Filter) -> Self {
+impl<'a> EventMatcher<'a> {
+    pub(super) fn new(window: &mut Window<'a>, filter: &Filter) -> Self {
         window.require_filter(filter);
         let goals = window.goal_matcher();
         Self {
-            evaluator: FilterEvaluator::new(&filter.with_combined_items(), &goals),
+            evaluator: FilterEvaluator::new(
+                &filter.with_combined_items(),
+                &goals,
+                window.analyzer.source.is_cancelled,
+            ),
             goals,
             matches_all: filter.is_everything(),
             found: Vec::new(),
@@ -36,7 +40,7 @@ impl EventMatcher {
     }
 
     /// Creates the matcher for the filter that selects the visits of the analysis.
-    pub(super) fn for_scope(window: &mut Window<'_>) -> Self {
+    pub(super) fn for_scope(window: &mut Window<'a>) -> Self {
         let analyzer = window.analyzer;
         Self::new(window, &analyzer.source.filter)
     }

@@ -12,6 +12,9 @@ use super::{
 };
 use crate::{Filter, Measure, ScanError, ScanQuery, ScanRow, scan::fold::ScanFold};
 
+/// The approximate memory of an entry in [`MetricPeriod::sales`].
+const SALE_BYTES: usize = 150;
+
 /// The part of a metric that comes from one visit or order, in one currency.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Contribution {
@@ -57,7 +60,7 @@ pub struct VisitMetric<'a> {
 pub struct MetricPeriod {
     /// The period.
     pub range: Range<i64>,
-    /// The contributions of the period's orders and refunds, by the mark of the order.
+    /// The contributions of the period's orders and refunds, by the mark of the order, or under 0 if it is unknown.
     pub sales: HashMap<u64, Vec<Contribution>>,
     /// The ranges outside the period that contain visits of those orders.
     pub other_ranges: Vec<Range<i64>>,
@@ -86,6 +89,7 @@ impl Analyzer<'_> {
         period: &MetricPeriod,
         each: impl Fn(&mut Window<'_>) -> Result<T, ScanError> + Sync,
     ) -> Result<Vec<T>, ScanError> {
+        self.track_memory(period.sales.len() * SALE_BYTES);
         let mut windows = self.read(&period.range, &each)?;
         windows.extend(self.read_ranges(&period.other_ranges, &each)?);
         Ok(windows)
@@ -98,7 +102,7 @@ pub(super) struct MetricReader<'a> {
     period: &'a MetricPeriod,
     fold: ScanFold<'a>,
     /// Matches the orders that pass the filter, if the metric counts any.
-    orders: Option<EventMatcher>,
+    orders: Option<EventMatcher<'a>>,
     events: Vec<VisitEvent>,
     /// The contributions of the last visit.
     pub(super) contributions: Vec<Contribution>,

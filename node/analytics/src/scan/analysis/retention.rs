@@ -6,7 +6,7 @@ use hashbrown::HashMap;
 
 use super::{
     analyzer::{Analyzer, add_counts, bucket_of},
-    by_person::{Kept, KeptVisits},
+    by_person::{VisitRecord, WindowRecords},
     conversions::{Conversion, ConversionReader, RevenueTotals},
     labels::{GroupLabeler, Grouping, Labels},
     matcher::EventMatcher,
@@ -110,7 +110,9 @@ impl Analyzer<'_> {
         let mut sum = CohortFold::default();
         let mut total = CohortCounts::default();
         for fold in self.fold_people(&windows, |fold: &mut CohortFold, visits| {
-            fold.add_person(query, visits, cell_group)
+            let groups = fold.groups.len();
+            fold.add_person(query, visits, cell_group);
+            self.track_rows(fold.groups.len() - groups);
         })? {
             fold.cohorts.values().for_each(|counts| total.add(counts));
             for (sums, rows) in [
@@ -140,7 +142,7 @@ fn read_window(
     query: &CohortQuery<'_>,
     labels: &Labels<'_, String>,
     people: Option<&IdSet<u64>>,
-) -> Result<KeptVisits<CohortVisit>, ScanError> {
+) -> Result<WindowRecords<CohortVisit>, ScanError> {
     let mut scope = EventMatcher::for_scope(window);
     let mut purchases = ConversionReader::new(window, &Filter::purchases());
     let mut labeler = query
@@ -152,7 +154,7 @@ fn read_window(
             .grouping
             .as_ref()
             .is_some_and(|it| it.field.is_event_field());
-    let (mut kept, mut events) = (KeptVisits::new(), Vec::new());
+    let (mut kept, mut events) = (WindowRecords::new(), Vec::new());
     window.for_each_visit(|visit| {
         let person = visit.person();
         if people.is_some_and(|people| !people.contains(&person)) {
@@ -189,7 +191,7 @@ impl CohortFold {
     fn add_person(
         &mut self,
         query: &CohortQuery<'_>,
-        visits: &[&Kept<CohortVisit>],
+        visits: &[&VisitRecord<CohortVisit>],
         cell_group: Option<u32>,
     ) {
         self.find_activities(query, visits);
@@ -233,7 +235,7 @@ impl CohortFold {
         }
     }
 
-    fn find_activities(&mut self, query: &CohortQuery<'_>, visits: &[&Kept<CohortVisit>]) {
+    fn find_activities(&mut self, query: &CohortQuery<'_>, visits: &[&VisitRecord<CohortVisit>]) {
         self.activities.clear();
         for (index, visit) in visits.iter().enumerate() {
             if query.is_by_order {
@@ -254,7 +256,7 @@ impl CohortFold {
 
 impl CohortCounts {
     /// Sets the counts to those of one person, without any returns.
-    fn reset(&mut self, intervals: usize, visits: &[&Kept<CohortVisit>]) {
+    fn reset(&mut self, intervals: usize, visits: &[&VisitRecord<CohortVisit>]) {
         self.returned.clear();
         self.eligible.clear();
         self.eligible.extend(repeat_n(1, intervals));

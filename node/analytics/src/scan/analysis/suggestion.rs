@@ -83,7 +83,7 @@ impl Analyzer<'_> {
                 }
                 Ok(())
             })?;
-            self.keep(
+            self.track_memory(
                 paths
                     .values()
                     .map(|path| size_of_val(path.as_slice()))

@@ -205,7 +205,7 @@ impl Analyzer<'_> {
                 list.only_engagement = window.empty_visits * weight;
             }
             list.selected.sort_unstable();
-            self.keep(2 * size_of_val(list.selected.as_slice()));
+            self.track_memory(2 * size_of_val(list.selected.as_slice()));
             Ok(list)
         })?;
         let mut sum = VisitList::default();
@@ -290,7 +290,7 @@ fn field_value(visit: &Visit<'_, '_>, field: &Field) -> Option<String> {
 fn describe_event(
     visit: &Visit<'_, '_>,
     event: &VisitEvent,
-    scope: &EventMatcher,
+    scope: &EventMatcher<'_>,
     orders: &mut OrderReader<'_>,
 ) -> Result<DescribedEvent, ScanError> {
     let item_name = |item| match item_field(item, ItemField::Name) {

@@ -72,7 +72,7 @@ impl<'a> Window<'a> {
     {
         self.require_filter(&query.filter);
         self.needs.measures.extend(&query.measures);
-        ScanFold::new(query, self.visits)
+        ScanFold::new(query, self.visits, self.analyzer.source.is_cancelled)
     }
 
     pub(super) fn goal_matcher(&self) -> GoalMatcher {
@@ -130,7 +130,7 @@ impl<'a> Window<'a> {
             each(&visit)
         })?;
         self.empty_visits = empty;
-        Ok(())
+        self.analyzer.check()
     }
 
     /// Calls `each` with the segments of every visit whose run overlaps the window.

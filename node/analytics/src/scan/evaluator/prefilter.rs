@@ -12,7 +12,7 @@ use super::{
         goals::GoalMatcher,
         refs::ValueRef,
     },
-    FilterEvaluator, FilterNode, ValueTest, value_matches,
+    FilterEvaluator, FilterNode, ValueTest,
 };
 
 /// Whether the events of a segment match the filter.
@@ -69,15 +69,15 @@ impl PrefilterResult {
 
 const UNKNOWN: PrefilterResult = PrefilterResult::Uniform(SegmentMatch::Maybe);
 
-struct Prefilter<'a> {
+struct Prefilter<'a, 't> {
     block: u32,
     blocks: &'a [Arc<VisitBlock>],
     segments: &'a [BlockSegment],
-    tests: &'a mut [ValueTest],
+    tests: &'a mut [ValueTest<'t>],
     goals: &'a mut GoalMatcher,
 }
 
-impl FilterEvaluator {
+impl FilterEvaluator<'_> {
     /// Runs the prefilter on a decompressed block.
     pub(in super::super) fn prefilter(
         &mut self,
@@ -96,7 +96,7 @@ impl FilterEvaluator {
     }
 }
 
-impl Prefilter<'_> {
+impl Prefilter<'_, '_> {
     /// Finds the segments where a node can evaluate to `expected`.
     fn evaluate_node(&mut self, node: &FilterNode, expected: bool) -> PrefilterResult {
         let (block, blocks, segments) = (self.block, self.blocks, self.segments);
@@ -135,18 +135,18 @@ impl Prefilter<'_> {
     fn evaluate_test(&mut self, test: usize, expected: bool) -> Option<PrefilterResult> {
         let (block, blocks) = (self.block, self.blocks);
         let test = self.tests.get_mut(test)?;
-        if let Some(column) = test.field.column() {
+        if let Some(column) = test.condition.field.column() {
             let matching = |events| test.matching_in_column(column, events, blocks);
             // Nearly every visit has an event with another value, so a negated test would exclude little.
             return expected.then(|| segments_with_match(self.segments, block, matching));
         }
-        let attribute = test.field.attribute()?;
+        let attribute = test.condition.field.attribute()?;
         let each = self.segments.iter().map(|segment| {
             let value_ref = ValueRef {
                 block,
                 id: segment.attribute(attribute),
             };
-            let decide = || value_matches(&test.field, &test.matcher, value_ref, blocks);
+            let decide = || test.condition.matches(value_ref, blocks);
             match test.cache.get_or_insert_with(value_ref, decide) == expected {
                 true => SegmentMatch::Yes,
                 false => SegmentMatch::No,

@@ -8,7 +8,7 @@ use smallvec::SmallVec;
 use super::{
     super::{
         analyzer::Analyzer,
-        by_person::{Kept, KeptVisits},
+        by_person::{VisitRecord, WindowRecords},
         labels::Labels,
         metric::{Contribution, MetricPeriod, MetricReader, MetricShape},
     },
@@ -64,7 +64,7 @@ impl Observations {
         let currency = query.currency.or_else(|| most_common_currency(&visits));
         let mut periods = Vec::new();
         for windows in visits {
-            let observe = |all: &mut Vec<Observation>, visits: &[&Kept<ObservedVisit>]| {
+            let observe = |all: &mut Vec<Observation>, visits: &[&VisitRecord<ObservedVisit>]| {
                 add_visitor(all, visits, query.metric.shape, currency)
             };
             periods.push(analyzer.fold_people(&windows, observe)?);
@@ -137,7 +137,7 @@ fn read_period(
     query: &ChangeQuery<'_>,
     period: &MetricPeriod,
     labels: &Labels<'_, Profile>,
-) -> Result<Vec<KeptVisits<ObservedVisit>>, ScanError> {
+) -> Result<Vec<WindowRecords<ObservedVisit>>, ScanError> {
     let totals = analyzer.totals_query(
         &period.range,
         &analyzer.source.filter,
@@ -151,7 +151,7 @@ fn read_period(
         let mut reader = MetricReader::new(window, &totals, &query.metric, period);
         let mut population = population.as_ref().map(|query| window.fold(query));
         let mut profiles = ProfileLabeler::all(window);
-        let mut kept = KeptVisits::new();
+        let mut kept = WindowRecords::new();
         window.for_each_visit(|visit| {
             let is_in_population = reader.read(visit)?
                 || population
@@ -178,9 +178,9 @@ fn read_period(
     })
 }
 
-fn most_common_currency(periods: &[Vec<KeptVisits<ObservedVisit>>]) -> Option<CurrencyCode> {
+fn most_common_currency(periods: &[Vec<WindowRecords<ObservedVisit>>]) -> Option<CurrencyCode> {
     let mut counts: BTreeMap<CurrencyCode, u64> = BTreeMap::new();
-    let visits = periods.iter().flatten().flat_map(KeptVisits::iter);
+    let visits = periods.iter().flatten().flat_map(WindowRecords::iter);
     // Either all contributions of a metric have a currency, or none has.
     for currency in visits
         .flat_map(|visit| &visit.record.contributions)
@@ -196,7 +196,7 @@ fn most_common_currency(periods: &[Vec<KeptVisits<ObservedVisit>>]) -> Option<Cu
 
 fn add_visitor(
     all: &mut Vec<Observation>,
-    visits: &[&Kept<ObservedVisit>],
+    visits: &[&VisitRecord<ObservedVisit>],
     shape: MetricShape,
     currency: Option<CurrencyCode>,
 ) {
@@ -208,7 +208,7 @@ fn add_visitor(
         .iter()
         .filter(|visit| !visit.record.contributions.is_empty())
         .count() as f64;
-    for (index, Kept { record, .. }) in visits.iter().enumerate() {
+    for (index, VisitRecord { record, .. }) in visits.iter().enumerate() {
         let visitors = if record.is_in_population {
             in_population.recip()
         } else {

@@ -29,6 +29,8 @@ pub(super) struct Finding<'a> {
     pub(super) segment: &'a Segment,
     pub(super) is_volume: bool,
     pub(super) effect: f64,
+    /// False for a change of volume whose effect on a ratio may be chance, because the segment's ratio is ordinary.
+    is_reliable: bool,
     score: f64,
     /// The weights that give the segment the same change as the rest, for both periods.
     weights: [Weight; 2],
@@ -119,7 +121,7 @@ impl<'a> Search<'a> {
         self.remove_causes(&[Quantity::Purchases, Quantity::Value])?;
         let effect_min = self.effect_min;
         self.findings
-            .retain(|finding| finding.effect.abs() > effect_min);
+            .retain(|finding| finding.is_reliable && finding.effect.abs() > effect_min);
         Ok(Outcome {
             findings: self.findings,
             is_significant,
@@ -227,10 +229,15 @@ impl<'a> Search<'a> {
             * (before.visitors + after.visitors)
             / all_visitors;
         let is_significant = contrast > SINGLE_TEST_DEVIANCE && chance_of(evidence) < chance_max;
+        let rates = [before + after, rest_before + rest_after]
+            .map(|it| it.sample(Quantity::Value, &(all_before + all_after)));
         is_significant.then_some(Finding {
             segment,
             is_volume,
             effect,
+            is_reliable: !is_volume
+                || !self.is_ratio
+                || deviance(rates, 1.0) > SINGLE_TEST_DEVIANCE,
             score: contrast * segment.preference,
             weights,
         })
