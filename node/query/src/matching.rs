@@ -78,7 +78,7 @@ impl ValuePattern {
             }));
         }
         let matcher = TextMatcher::new(self, &self.normalized_values(dimension))?;
-        let has_aliases = is_exact && !dimension.field.is_event_field();
+        let has_aliases = !dimension.field.is_event_field();
         let dimension = dimension.clone();
         Ok(Arc::new(move |value: &str| {
             // The label of a missing value can be selected, but it is not text to search.
@@ -86,7 +86,9 @@ impl ValuePattern {
                 return false;
             }
             matcher.matches(dimension.label_text(value))
-                || has_aliases && dimension.aliases(value).any(|name| matcher.matches(name))
+                || is_exact
+                    && (has_aliases || value.is_empty())
+                    && dimension.aliases(value).any(|name| matcher.matches(name))
         }))
     }
 

@@ -20,13 +20,14 @@ export const differenceOf = ({ before, after }: BeforeAndAfter): number => (afte
 
 /** Returns the change of the metric, and the rest of the sentence with its causes. */
 export function compose(
-  result: Pick<ChangesResult, "total" | "causes" | "is_significant">,
+  result: Pick<ChangesResult, "total" | "causes" | "is_significant"> & Partial<Pick<ChangesResult, "visits_since">>,
   subject: Subject,
 ): [lead: string, rest: string] {
   const isContrary = (cause: ChangeCause): boolean => cause.effect * differenceOf(result.total.value) < 0;
   const list = (causes: ChangeCause[]): string => new Intl.ListFormat(locale).format(causes.map((cause) => clause(cause, subject)));
   const [along, contrary] = [list(result.causes.filter((cause) => !isContrary(cause))), list(result.causes.filter(isContrary))];
   const lead = movement(subject, result.total.value) + (along ? ":" : ".");
+  if (!along && !contrary && result.visits_since && result.is_significant) return [lead, text.incomplete];
   if (!along && !contrary) return [lead, result.is_significant ? text.even : text.noise];
   return [lead, [along && `${along}.`, contrary && `${text.however}${contrary}.`].filter(Boolean).join(" ")];
 }

@@ -40,3 +40,22 @@ fn each_sample_counts_once_in_the_percentiles() {
     );
     assert_eq!(site.table(query), "/: 3000 null 0.15 4\n");
 }
+
+#[test]
+fn an_empty_filter_value_selects_the_events_without_a_value() {
+    let mut site = TestSite::new("UTC");
+    let view = hit("2026-03-02T10:00:00Z", 1, "/");
+    site.send(&[
+        view.clone(),
+        view.clone(),
+        view.with_extras(json!({"search_term": "wok"})),
+    ]);
+    let events = |operator| {
+        site.table(in_march(
+            &["events"],
+            &[],
+            json!([[operator, "event:search_term", [""]]]),
+        ))
+    };
+    assert_eq!(["is", "is_not"].map(events), [": 2\n", ": 1\n"]);
+}
