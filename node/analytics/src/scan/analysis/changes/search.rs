@@ -21,6 +21,9 @@ const DIFFERENCE_SHARE_MIN: f64 = 0.1;
 const METRIC_SHARE_MIN: f64 = 0.02;
 /// The factor between a segment and the rest from which a change is drastic.
 const DRASTIC_EXCESS: f64 = 3.0;
+/// After a first finding the periods are known to differ. A drastic change that explains more of the difference may then be
+/// this many times as likely by chance.
+const FURTHER_CAUSE_LENIENCY: f64 = 10.0;
 /// The maximum number of findings about volume, and about rates.
 const ROUNDS_MAX: usize = 4;
 
@@ -221,14 +224,23 @@ impl<'a> Search<'a> {
         // Traffic and rates drift for all segments together, so the evidence is the contrast with the rest. Drift cannot
         // explain a drastic change of a rate, so there the segment's own change counts too, which needs less data.
         let contrast = common_growth_deviance([own, rest]);
-        let evidence = match !is_volume && excess.max(excess.recip()) >= DRASTIC_EXCESS {
-            true => contrast.max(deviance(own, 1.0)),
-            false => contrast,
+        let is_drastic = !is_volume && excess.max(excess.recip()) >= DRASTIC_EXCESS;
+        let evidence = if is_drastic {
+            contrast.max(deviance(own, 1.0))
+        } else {
+            contrast
         };
-        let chance_max = FALSE_FINDING_CHANCE / FACETS.len() as f64
-            * (before.visitors + after.visitors)
-            / all_visitors;
-        let is_significant = contrast > SINGLE_TEST_DEVIANCE && chance_of(evidence) < chance_max;
+        let is_further_cause = is_drastic
+            && !self.findings.is_empty()
+            && effect * self.difference(self.totals()) > 0.0;
+        let leniency = if is_further_cause {
+            FURTHER_CAUSE_LENIENCY
+        } else {
+            1.0
+        };
+        let size = (before.visitors + after.visitors) / all_visitors;
+        let is_significant = chance_of(contrast) < chance_of(SINGLE_TEST_DEVIANCE) * leniency
+            && chance_of(evidence) < FALSE_FINDING_CHANCE / FACETS.len() as f64 * size * leniency;
         let rates = [before + after, rest_before + rest_after]
             .map(|it| it.sample(Quantity::Value, &(all_before + all_after)));
         is_significant.then_some(Finding {
