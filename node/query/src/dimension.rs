@@ -131,16 +131,13 @@ impl QueryDimension {
 impl ValueDimension {
     /// Returns the display label of a value. The empty value gets the same label as in Plausible.
     pub(crate) fn label(&self, value: &str) -> String {
-        self.label_text(value).to_owned()
-    }
-
-    /// Like [`Self::label`], without an allocation.
-    pub(crate) fn label_text<'a>(&self, value: &'a str) -> &'a str {
-        match value {
-            "" => self.empty_label(),
-            code if self.is_country_name => country_name(code).unwrap_or(code),
-            value => value,
+        if value.is_empty() {
+            return self.empty_label().to_owned();
         }
+        if self.is_country_name {
+            return country_name(value).unwrap_or(value).to_owned();
+        }
+        value.to_owned()
     }
 
     /// Returns the names that match a value in a filter: the value itself, the country name for a code, and Plausible's

@@ -78,17 +78,26 @@ impl ValuePattern {
             }));
         }
         let matcher = TextMatcher::new(self, &self.normalized_values(dimension))?;
-        let has_aliases = !dimension.field.is_event_field();
+        // Pages and event names are by far the most numerous values, and only the empty one has another name.
+        if dimension.field.is_event_field() {
+            let matches_empty =
+                is_exact && (matcher.matches("") || matcher.matches(&dimension.label("")));
+            return Ok(Arc::new(move |value: &str| {
+                if value.is_empty() {
+                    matches_empty
+                } else {
+                    matcher.matches(value)
+                }
+            }));
+        }
         let dimension = dimension.clone();
         Ok(Arc::new(move |value: &str| {
             // The label of a missing value can be selected, but it is not text to search.
             if !is_exact && value.is_empty() && dimension.is_empty_value_missing() {
                 return false;
             }
-            matcher.matches(dimension.label_text(value))
-                || is_exact
-                    && (has_aliases || value.is_empty())
-                    && dimension.aliases(value).any(|name| matcher.matches(name))
+            matcher.matches(&dimension.label(value))
+                || is_exact && dimension.aliases(value).any(|name| matcher.matches(name))
         }))
     }
 
@@ -218,7 +227,17 @@ impl TextMatcher {
         })
     }
 
+    #[inline]
     fn matches(&self, text: &str) -> bool {
+        match self {
+            Self::Is(texts, Case::Sensitive) if texts.len() <= 2 && text.is_ascii() => {
+                texts.iter().any(|known| known == text)
+            }
+            _ => self.matches_normalized(text),
+        }
+    }
+
+    fn matches_normalized(&self, text: &str) -> bool {
         match self {
             Self::Is(texts, case) => {
                 let text = case.apply(text);

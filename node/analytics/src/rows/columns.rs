@@ -1,7 +1,10 @@
 //! Columnar storage of numbers in byte planes: first the lowest byte of every number, then the next byte, up to the
 //! width of the largest number. This compresses better than consecutive numbers.
 
-use std::ops::{BitOrAssign, Range, Shl};
+use std::{
+    ops::{BitOrAssign, Range, Shl},
+    sync::OnceLock,
+};
 
 use bytes::Bytes;
 
@@ -78,6 +81,8 @@ impl<'a> ColumnReader<'a> {
 pub(crate) struct PackedColumn {
     /// The byte planes. There is always at least one.
     planes: Bytes,
+    /// Computed on first use, because each condition on the column needs it.
+    occurring: OnceLock<Box<[u32]>>,
     len: usize,
 }
 
@@ -93,7 +98,11 @@ impl PackedColumn {
             Some(end) if end < bytes.len() => bytes.slice(1..=end),
             _ => return Err(RowError::Truncated),
         };
-        Ok(Self { planes, len })
+        Ok(Self {
+            planes,
+            len,
+            occurring: OnceLock::new(),
+        })
     }
 
     /// Packs numbers into a column.
@@ -120,59 +129,107 @@ impl PackedColumn {
     }
 
     /// Returns the numbers in a range of positions.
+    #[inline]
     pub(crate) fn numbers(&self, positions: Range<usize>) -> impl Iterator<Item = u32> {
-        // Nearly every column has one or two planes.
-        let is_wide = self.planes.len() > 2 * self.len;
-        let (low, high) = (self.plane(0, &positions), self.plane(1, &positions));
-        let numbers = positions.zip(low).enumerate();
-        numbers.map(move |(offset, (position, low))| match is_wide {
-            true => self.get(position).unwrap_or_default(),
-            false => {
-                u16::from_le_bytes([*low, high.get(offset).copied().unwrap_or_default()]).into()
-            }
+        let (planes, len): (&[u8], _) = (&self.planes, self.len);
+        (positions.start..positions.end.min(len)).map(move |position| {
+            let byte = |plane: usize| {
+                u32::from(
+                    planes
+                        .get(plane * len + position)
+                        .copied()
+                        .unwrap_or_default(),
+                ) << (8 * plane)
+            };
+            byte(0) | byte(1) | byte(2) | byte(3)
         })
+    }
+
+    /// Returns all numbers.
+    pub(crate) fn to_vec(&self) -> Vec<u32> {
+        let mut numbers = vec![0; self.len];
+        for (byte, plane) in self.planes.chunks(self.len.max(1)).enumerate() {
+            numbers
+                .iter_mut()
+                .zip(plane)
+                .for_each(|(number, plane_byte)| *number |= u32::from(*plane_byte) << (8 * byte));
+        }
+        numbers
     }
 
     /// Returns a bitmap, least significant bit first, of the positions whose number satisfies `is_match`. The predicate
     /// runs at most once per distinct number. The numbers are dictionary ids or kinds, so the lookup table is small.
     pub(crate) fn match_bitmap(&self, is_match: &dyn Fn(u32) -> bool) -> Vec<u64> {
         const BITS: usize = u64::BITS as usize;
-        const UNKNOWN: u8 = 2;
-        let largest = self.largest();
-        if self.planes.len() == self.len && largest as usize * BITS < self.len {
+        if self.planes.len() == self.len
+            && let largest = self.largest()
+            && largest as usize * BITS < self.len
+        {
             // The range is small enough to evaluate every number, whether or not it occurs.
             let matches =
                 std::array::from_fn(|number| number as u32 <= largest && is_match(number as u32));
             return byte_match_bitmap(&self.planes, &matches);
         }
-        let mut matches = vec![UNKNOWN; largest as usize + 1];
-        let bitmap = (0..self.len).step_by(BITS).map(|start| {
-            let positions = start..self.len.min(start + BITS);
-            let missing = BITS - positions.len();
-            let mut word = 0_u64;
-            self.for_each(positions, |number| {
-                let bit = matches.get_mut(number as usize).map_or(0, |matches| {
-                    if *matches == UNKNOWN {
-                        *matches = is_match(number).into();
-                    }
-                    *matches
-                });
-                word = 2 * word + u64::from(bit);
-            });
-            word.reverse_bits() >> missing
-        });
-        bitmap.collect()
+        // Testing in the order of the dictionary reads it sequentially.
+        let matching: Vec<u32> = self
+            .occurring()
+            .iter()
+            .copied()
+            .filter(|number| is_match(*number))
+            .collect();
+        if let [only] = matching.as_slice() {
+            let planes = self.planes.chunks(self.len).zip(only.to_le_bytes());
+            let bitmaps = planes.map(|(plane, expected)| bits(plane, |byte| byte == expected));
+            return bitmaps
+                .reduce(|all, plane| {
+                    all.into_iter()
+                        .zip(plane)
+                        .map(|(all, plane)| all & plane)
+                        .collect()
+                })
+                .unwrap_or_default();
+        }
+        let mut matches = vec![false; self.occurring().last().map_or(0, |last| *last as usize + 1)];
+        for number in matching {
+            matches
+                .get_mut(number as usize)
+                .into_iter()
+                .for_each(|slot| *slot = true);
+        }
+        let mut flags = vec![0; self.len];
+        if self.planes.len() == 2 * self.len {
+            let (low, high) = self.planes.split_at(self.len);
+            let numbers = low
+                .iter()
+                .zip(high)
+                .map(|(low, high)| usize::from(*low) | usize::from(*high) << 8);
+            look_up(numbers, &matches, &mut flags);
+        } else {
+            look_up(
+                self.numbers(0..self.len).map(|number| number as usize),
+                &matches,
+                &mut flags,
+            );
+        }
+        bits(&flags, |flag| flag != 0)
     }
 
-    /// Returns a table, indexed by number, of whether the number occurs in the column.
-    pub(crate) fn occurring(&self) -> Vec<bool> {
+    /// Returns the distinct numbers in ascending order.
+    pub(crate) fn occurring(&self) -> &[u32] {
+        self.occurring.get_or_init(|| self.find_occurring())
+    }
+
+    fn find_occurring(&self) -> Box<[u32]> {
         let mut found = vec![false; self.largest() as usize + 1];
         self.for_each(0..self.len, |number| {
             if let Some(occurs) = found.get_mut(number as usize) {
                 *occurs = true;
             }
         });
-        found
+        (0..)
+            .zip(found)
+            .filter_map(|(number, occurs)| occurs.then_some(number))
+            .collect()
     }
 
     /// Calls `each` for every number in a range of positions.
@@ -222,6 +279,13 @@ impl PackedColumn {
 
     pub(crate) const fn memory_bytes(&self) -> usize {
         self.planes.len()
+    }
+}
+
+/// Sets each flag to whether the corresponding number matches.
+fn look_up(numbers: impl Iterator<Item = usize>, matches: &[bool], flags: &mut [u8]) {
+    for (flag, number) in flags.iter_mut().zip(numbers) {
+        *flag = matches.get(number).copied().unwrap_or_default().into();
     }
 }
 

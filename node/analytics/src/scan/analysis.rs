@@ -11,7 +11,6 @@ mod changes;
 mod conversions;
 mod experiment;
 mod funnel;
-mod funnel_attempts;
 mod journeys;
 mod labels;
 mod matcher;
@@ -27,8 +26,7 @@ pub use attribution::{AttributionCounts, AttributionQuery, CONVERSION_PARTS, Cre
 pub use changes::{Cause, ChangeExplanation, ChangeQuery, PeriodFigures};
 pub use conversions::RevenueTotals;
 pub use experiment::{ExperimentCounts, ExperimentQuery, VariantCounts};
-pub use funnel::{FunnelCell, FunnelCounts, FunnelQuery, StepCounts};
-pub use funnel_attempts::FUNNEL_STEPS_MAX;
+pub use funnel::{FUNNEL_STEPS_MAX, FunnelCell, FunnelCounts, FunnelQuery, StepCounts};
 pub use journeys::{JourneyCounts, JourneyQuery, NodeCounts};
 pub use labels::{Grouping, VisitStep};
 pub use metric::{Contribution, MetricPeriod, MetricShape, VisitMetric};

@@ -5,6 +5,7 @@ mod prefilter;
 use std::sync::Arc;
 
 use crate::{
+    Dimension, REMAINDER,
     rows::{event_columns::EventColumn, hour_columns::decode_id},
     visit::hit_sum::HitKind,
 };
@@ -284,6 +285,12 @@ impl ValueCondition<'_> {
             Field::Item(_) | Field::WholeItem => {
                 let details = values.details(value_ref.id);
                 details.is_some_and(|details| details.values_of(HitKind::ITEM).any(matches))
+            }
+            // The most common tests skip the general lookup.
+            Field::Dimension(Dimension::Page | Dimension::EventName)
+                if value_ref.id != REMAINDER =>
+            {
+                matcher.matches(values.text(value_ref.id))
             }
             _ => matches(value_ref.id),
         }

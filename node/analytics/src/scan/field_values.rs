@@ -72,8 +72,7 @@ impl FieldValues {
     /// Numbers all values of a block in dictionary order, which reads memory sequentially.
     pub(super) fn preload(&mut self, block: u32, blocks: &[Arc<VisitBlock>]) {
         let values = self.column(block, blocks);
-        let occurs = values.map(PackedColumn::occurring).unwrap_or_default();
-        for (value, _) in (0..).zip(occurs).filter(|(_, occurs)| *occurs) {
+        for &value in values.map(PackedColumn::occurring).unwrap_or_default() {
             self.number_for_stored(block, value, blocks);
         }
     }

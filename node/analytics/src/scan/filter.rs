@@ -179,6 +179,18 @@ impl Filter {
         }
     }
 
+    /// Returns whether the filter depends on nothing but the event itself.
+    pub(super) fn tests_only_events(&self) -> bool {
+        match self {
+            Self::All(children) | Self::Any(children) => {
+                children.iter().all(Self::tests_only_events)
+            }
+            Self::Not(child) => child.tests_only_events(),
+            Self::HasDone(_) => false,
+            Self::Value(field, _) => field.column().is_some() || *field == Field::Goal,
+        }
+    }
+
     /// Calls `each` for every field that the filter uses.
     pub(super) fn for_each_field(&self, each: &mut dyn FnMut(&Field)) {
         match self {

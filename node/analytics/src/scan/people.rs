@@ -3,7 +3,7 @@
 //! Both are computed for each query, from the links and the earlier visits. Storing them in the visits would make one
 //! late event or link rewrite all of the person's later hours.
 
-use std::{ops::ControlFlow, sync::Arc};
+use std::{num::NonZeroU64, ops::ControlFlow, sync::Arc};
 
 use hashbrown::{HashMap, HashSet};
 use ringtail_proto::{HourStart, RowReader, SiteRow, UnixMillis};
@@ -29,7 +29,7 @@ use crate::{
 /// The length of the parts in which the history is read. They are aligned, so that queries share their cached blocks.
 const WINDOW_MS: i64 = 7 * DAY_MS;
 /// The approximate memory that a link takes.
-const LINK_BYTES: usize = 80;
+const LINK_BYTES: usize = 104;
 
 /// The attributed visitor and the start time of an event run.
 type RunKey = (u64, i64);
@@ -39,6 +39,8 @@ type RunKey = (u64, i64);
 pub struct People {
     /// The links of each visitor, with the key of the user.
     links: IdMap<u64, SmallVec<[(VisitorLink, u64); 1]>>,
+    /// The user of each visitor, or `None` if there are several. It is small enough for a lookup per visit.
+    only_users: IdMap<u64, Option<NonZeroU64>>,
     /// The entry in `dictionary` for each visit that has a history.
     histories: HashMap<RunKey, ValueId>,
     /// A block without visits. Each of its strings is a visit number, a space and the first source.
@@ -88,6 +90,11 @@ impl People {
             .ledger
             .for_each_person(source.rows, &mut |user, person| {
                 for link in &person.links {
+                    people
+                        .only_users
+                        .entry(link.visitor)
+                        .and_modify(|only| *only = None)
+                        .or_insert(NonZeroU64::new(user));
                     people
                         .links
                         .entry(link.visitor)
@@ -201,6 +208,9 @@ impl People {
     /// Returns the key of a visit's user. If a device has several users, it is the one whose time on the device is
     /// nearest to the visit, and the newer one in a tie.
     pub(super) fn user(&self, segment: &BlockSegment) -> Option<u64> {
+        if let Some(only) = self.only_users.get(&segment.visitor)? {
+            return Some(only.get());
+        }
         let (first_ms, last_ms) = segment.run;
         let nearest = self
             .links
@@ -213,6 +223,16 @@ impl People {
                 (distance_ms, -link.first_ms, *user)
             });
         nearest.map(|(_, user)| *user)
+    }
+
+    /// Loads the users of segments into the CPU cache. A short loop lets the loads overlap.
+    pub(super) fn prefetch(&self, segments: &[BlockSegment]) {
+        std::hint::black_box(
+            segments
+                .iter()
+                .filter(|it| self.only_users.contains_key(&it.visitor))
+                .count(),
+        );
     }
 
     /// Returns the keys of all users who were seen with a visitor id.

@@ -1,18 +1,22 @@
 //! Funnels: how far each person gets through a list of steps.
 
+mod attempts;
+mod records;
+mod step_matcher;
+
 use std::{cmp::Reverse, iter::repeat_n, ops::Range};
 
 use hashbrown::HashMap;
-use smallvec::SmallVec;
 
+pub use self::attempts::FUNNEL_STEPS_MAX;
+use self::{
+    attempts::{AttemptRules, FunnelEvent},
+    records::{BINS, FunnelRecords, RecordedVisit, read_window},
+};
 use super::{
     analyzer::{Analyzer, add_counts, bucket_of},
-    by_person::{VisitRecord, WindowRecords},
-    funnel_attempts::{AttemptRules, FUNNEL_STEPS_MAX, FunnelEvent},
-    labels::{GroupLabeler, Grouping, Labels, NO_LABEL, StepLabeler, VisitStep},
-    matcher::EventMatcher,
-    visit::{Visit, VisitEvent, VisitKey},
-    window::Window,
+    labels::{Grouping, Labels, VisitStep},
+    visit::VisitKey,
 };
 use crate::{Filter, ScanError};
 
@@ -67,22 +71,6 @@ pub struct StepCounts {
     pub went_to: Vec<(VisitStep, u64)>,
 }
 
-/// The events of a visit that can be part of an attempt or interrupt one.
-struct FunnelVisit {
-    events: SmallVec<[RecordedEvent; 2]>,
-    /// The index and a group of each event that matches the first step, in order.
-    groups: Box<[(u16, u32)]>,
-}
-
-#[derive(Clone, Copy)]
-struct RecordedEvent {
-    /// The time since the start of the visit.
-    offset_ms: u32,
-    /// The next different step of the visit, if the person's best attempt can end here.
-    next_step: u32,
-    steps: u16,
-}
-
 /// A row of the result other than the total.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 enum Row {
@@ -115,9 +103,17 @@ impl Analyzer<'_> {
             .cell
             .as_ref()
             .and_then(|cell| Some(groups.number(cell.group.clone()?)));
-        let folds = self.fold_people(&windows, |fold: &mut FunnelFold, visits| {
-            fold.find_attempts(query, visits, only_group);
-            fold.count_attempts(query, visits);
+        let folds = self.map(&Vec::from_iter(0..BINS), |bin| {
+            let records = FunnelRecords::join(windows.iter().filter_map(|bins| bins.get(*bin)));
+            let mut fold = FunnelFold::default();
+            for visits in records
+                .visits
+                .chunk_by(|one, other| one.person == other.person)
+            {
+                fold.find_attempts(query, &records, visits, only_group);
+                fold.count_attempts(query, &records, visits);
+            }
+            Ok(fold)
         })?;
         let total = folds
             .into_iter()
@@ -127,122 +123,13 @@ impl Analyzer<'_> {
     }
 }
 
-fn read_window(
-    window: &mut Window<'_>,
-    query: &FunnelQuery<'_>,
-    groups: &Labels<'_, String>,
-    steps: &Labels<'_, VisitStep>,
-) -> Result<WindowRecords<FunnelVisit>, ScanError> {
-    let mut scope = EventMatcher::for_scope(window);
-    let mut matchers: Vec<_> = query
-        .steps
-        .iter()
-        .map(|step| EventMatcher::new(window, step))
-        .collect();
-    let mut groups = query
-        .grouping
-        .as_ref()
-        .map(|grouping| GroupLabeler::new(window, grouping, groups));
-    let mut steps = StepLabeler::new(window, steps);
-    let (mut kept, mut events, mut recorded, mut found) =
-        (WindowRecords::new(), Vec::new(), Vec::new(), Vec::new());
-    window.for_each_visit(|visit| {
-        found.clear();
-        for (step, matcher) in matchers.iter_mut().enumerate() {
-            if matcher.search(visit) && (step > 0 || scope.search(visit)) {
-                found.push(step);
-            } else if step == 0 && query.within_ms.is_none() {
-                return Ok(());
-            }
-        }
-        if found.is_empty() && !query.is_consecutive {
-            return Ok(());
-        }
-        visit.list_events(&query.period, &mut events)?;
-        recorded.clear();
-        let mut start_groups = Vec::new();
-        // The steps at which the person can drop out. Only the earliest attempt counts if none gets past the first step.
-        let mut exit_steps = (1_u16 << (query.steps.len() - 1)) - 1;
-        let mut next = (0, NO_LABEL);
-        for (index, event) in events.iter().enumerate() {
-            let matched = found
-                .iter()
-                .filter(|step| matchers.get(**step).is_some_and(|it| it.matches(event)));
-            let matched = matched.fold(0_u16, |bits, step| bits | 1 << step);
-            if matched == 0 && !query.is_consecutive {
-                continue;
-            }
-            if matched & exit_steps != 0 && next.0 <= index {
-                next = next_different_step(&mut steps, visit, &events, index);
-            }
-            exit_steps &= !(matched & 1);
-            if let Some(groups) = groups.as_mut().filter(|_| matched & 1 != 0) {
-                start_groups.extend(
-                    groups
-                        .groups(visit, Some(event))
-                        .iter()
-                        .map(|group| (recorded.len() as u16, *group)),
-                );
-            }
-            let offset_ms = (event.time_ms - visit.key.start_ms) as u32;
-            recorded.push(RecordedEvent {
-                offset_ms,
-                next_step: next.1,
-                steps: matched,
-            });
-        }
-        let bytes = size_of_val(recorded.as_slice()) + size_of_val(start_groups.as_slice());
-        let record = FunnelVisit {
-            events: SmallVec::from_slice(&recorded),
-            groups: start_groups.into(),
-        };
-        kept.push(visit.person(), visit.key, record, bytes);
-        Ok(())
-    })?;
-    Ok(kept.finish(window.analyzer))
-}
-
-/// Returns the index and step of the first later event whose step differs from that of the event at `index`.
-fn next_different_step(
-    steps: &mut StepLabeler<'_>,
-    visit: &Visit<'_, '_>,
-    events: &[VisitEvent],
-    index: usize,
-) -> (usize, u32) {
-    let mut later = events
-        .iter()
-        .enumerate()
-        .skip(index)
-        .map(|(index, event)| (index, steps.step(visit, event)));
-    let own = later.next().map(|(_, step)| step);
-    later
-        .find(|(_, step)| Some(*step) != own)
-        .unwrap_or((events.len(), NO_LABEL))
-}
-
-/// Returns the groups of an event that matches the first step.
-fn groups_of<'a>(
-    visits: &[&'a VisitRecord<FunnelVisit>],
-    event: &FunnelEvent,
-) -> impl Iterator<Item = u32> + use<'a> {
-    let (visit, index) = event.location;
-    let groups = visits
-        .get(visit as usize)
-        .map_or(&[][..], |visit| &visit.record.groups);
-    let groups = groups
-        .iter()
-        .skip(groups.partition_point(|(other, _)| *other < index));
-    groups
-        .take_while(move |(other, _)| *other == index)
-        .map(|(_, group)| *group)
-}
-
 impl FunnelFold {
     /// Finds a person's best attempt and the lengths of all attempts, optionally within one group.
     fn find_attempts(
         &mut self,
         query: &FunnelQuery<'_>,
-        visits: &[&VisitRecord<FunnelVisit>],
+        records: &FunnelRecords,
+        visits: &[RecordedVisit],
         only_group: Option<u32>,
     ) {
         let Self {
@@ -255,9 +142,15 @@ impl FunnelFold {
         best.clear();
         lengths.clear();
         for (number, visit) in (0..).zip(visits) {
+            let recorded = records
+                .events
+                .get(visit.events.start as usize..)
+                .unwrap_or_default();
             events.extend(
-                (0..)
-                    .zip(&visit.record.events)
+                visit
+                    .events
+                    .clone()
+                    .zip(recorded)
                     .map(|(index, event)| FunnelEvent {
                         time_ms: visit.key.start_ms + i64::from(event.offset_ms),
                         steps: event.steps,
@@ -266,7 +159,7 @@ impl FunnelFold {
             );
         }
         let spans_visits = query.within_ms.is_some();
-        if spans_visits && visits.len() > 1 {
+        if spans_visits && visits.len() > 1 && !events.is_sorted_by_key(|event| event.time_ms) {
             events.sort_by_key(|event| event.time_ms);
         }
         let rules = AttemptRules {
@@ -281,15 +174,20 @@ impl FunnelFold {
                 let Some(first) = attempt.first().and_then(|index| events.get(*index)) else {
                     return;
                 };
-                if only_group
-                    .is_some_and(|only| groups_of(visits, first).all(|group| group != only))
-                {
+                if only_group.is_some_and(|only| {
+                    records
+                        .groups_of(first.location.1)
+                        .all(|group| group != only)
+                }) {
                     return;
                 }
                 let length = Reverse(attempt.len());
                 if query.grouping.is_some() {
-                    lengths
-                        .extend(groups_of(visits, first).map(|group| (Row::Group(group), length)));
+                    lengths.extend(
+                        records
+                            .groups_of(first.location.1)
+                            .map(|group| (Row::Group(group), length)),
+                    );
                 }
                 if let Some(bucket) = bucket_of(&query.bucket_starts, first.time_ms) {
                     lengths.push((Row::Bucket(bucket), length));
@@ -304,7 +202,12 @@ impl FunnelFold {
         }
     }
 
-    fn count_attempts(&mut self, query: &FunnelQuery<'_>, visits: &[&VisitRecord<FunnelVisit>]) {
+    fn count_attempts(
+        &mut self,
+        query: &FunnelQuery<'_>,
+        records: &FunnelRecords,
+        visits: &[RecordedVisit],
+    ) {
         let Some(last) = self.best.last() else { return };
         let reached = self.best.len();
         let visit_of = |event: &FunnelEvent| visits.get(event.location.0 as usize);
@@ -317,10 +220,7 @@ impl FunnelFold {
             durations.push(later.time_ms - earlier.time_ms);
         }
         let has_dropped = reached < query.steps.len();
-        if has_dropped
-            && let Some(event) = visit_of(last)
-                .and_then(|visit| visit.record.events.get(usize::from(last.location.1)))
-        {
+        if has_dropped && let Some(event) = records.events.get(last.location.1 as usize) {
             *self
                 .exits
                 .entry((reached - 1, event.next_step))

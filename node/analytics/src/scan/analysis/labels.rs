@@ -188,6 +188,25 @@ impl<'a> StepLabeler<'a> {
     }
 
     #[inline]
+    pub(super) fn is_same_step(
+        &mut self,
+        visit: &Visit<'_, '_>,
+        one: &VisitEvent,
+        other: &VisitEvent,
+    ) -> bool {
+        if one.block != other.block {
+            return self.step(visit, one) == self.step(visit, other);
+        }
+        let column = if one.is_pageview {
+            EventColumn::Page
+        } else {
+            EventColumn::Name
+        };
+        let value = |event: &VisitEvent| event.reference().value(column, visit.blocks());
+        one.is_pageview == other.is_pageview && value(one) == value(other)
+    }
+
+    #[inline]
     pub(super) fn step(&mut self, visit: &Visit<'_, '_>, event: &VisitEvent) -> u32 {
         let ((values, known), column, step): (_, _, fn(Text) -> VisitStep) = match event.is_pageview
         {

@@ -11,6 +11,7 @@ use crate::{
         evaluator::{FilterContext, FilterEvaluator},
         event_set::EventSet,
         goals::GoalMatcher,
+        whole_visits::SegmentRef,
     },
 };
 
@@ -19,6 +20,8 @@ pub(super) struct EventMatcher<'a> {
     evaluator: FilterEvaluator<'a>,
     goals: GoalMatcher,
     matches_all: bool,
+    /// Whether the result for an event is independent of its visit.
+    pub(super) is_by_event: bool,
     /// The matching events of the last visit.
     found: Vec<EventSet>,
 }
@@ -35,6 +38,7 @@ impl<'a> EventMatcher<'a> {
             ),
             goals,
             matches_all: filter.is_everything(),
+            is_by_event: filter.tests_only_events(),
             found: Vec::new(),
         }
     }
@@ -48,18 +52,13 @@ impl<'a> EventMatcher<'a> {
     /// Searches a visit. Returns whether an event other than an engagement event matches.
     #[inline]
     pub(super) fn search(&mut self, visit: &Visit<'_, '_>) -> bool {
-        if self.matches_all {
-            return true;
-        }
+        self.matches_all || self.find_events(visit)
+    }
+
+    fn find_events(&mut self, visit: &Visit<'_, '_>) -> bool {
         self.found.clear();
         self.evaluator.begin_visit();
-        let mut context = FilterContext {
-            blocks: visit.blocks(),
-            visit: &visit.attributes,
-            segments: visit.segments,
-            page: None,
-            goals: &mut self.goals,
-        };
+        let mut context = context(visit, &mut self.goals);
         for segment in visit.segments {
             for events in segment.events() {
                 let events = self.evaluator.matching(events, &mut context);
@@ -74,6 +73,23 @@ impl<'a> EventMatcher<'a> {
         !self.found.is_empty()
     }
 
+    /// Calls `each` with the position of every matching event in a segment's whole block, including engagement events. The
+    /// filter must be [independent of the visit](Self::is_by_event).
+    pub(super) fn for_each_in_block(
+        &mut self,
+        visit: &Visit<'_, '_>,
+        segment: &SegmentRef<'_>,
+        mut each: impl FnMut(usize),
+    ) {
+        let mut context = context(visit, &mut self.goals);
+        for events in EventSet::for_range(segment.block_index, 0..segment.block.events) {
+            self.evaluator
+                .matching(events, &mut context)
+                .positions()
+                .for_each(&mut each);
+        }
+    }
+
     /// Returns whether an event of the last searched visit matches.
     #[inline]
     pub(super) fn matches(&self, event: &VisitEvent) -> bool {
@@ -82,5 +98,15 @@ impl<'a> EventMatcher<'a> {
                 .found
                 .iter()
                 .any(|events| events.has_event(event.block, event.position as usize))
+    }
+}
+
+fn context<'a>(visit: &'a Visit<'_, '_>, goals: &'a mut GoalMatcher) -> FilterContext<'a> {
+    FilterContext {
+        blocks: visit.blocks(),
+        visit: &visit.attributes,
+        segments: visit.segments,
+        page: None,
+        goals,
     }
 }

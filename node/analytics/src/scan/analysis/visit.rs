@@ -71,6 +71,13 @@ impl<'v, 'w> Visit<'v, 'w> {
         &self.visits.blocks
     }
 
+    /// Returns the time of the last event, which may be an engagement event.
+    pub(super) fn end_ms(&self) -> i64 {
+        self.segments
+            .last()
+            .map_or(self.key.start_ms, |last| last.time_ms(last.segment.last))
+    }
+
     /// Makes the history fields available.
     pub(super) fn find_history(&mut self) {
         if let Some((people, first)) = self.visits.people.as_ref().zip(self.segments.first()) {
@@ -128,9 +135,13 @@ impl<'v, 'w> Visit<'v, 'w> {
         events.clear();
         let (mut has_ties, mut previous_ms) = (false, i64::MIN);
         for part in self.segments {
+            let Some(times) = part.block.column(EventColumn::Time) else {
+                continue;
+            };
             let kinds = (part.segment.events.0..).zip(part.block.kinds(part.segment));
-            for ((position, kind), offset_ms) in kinds.zip(part.block.times(part.segment)) {
-                let time_ms = part.time_ms(offset_ms);
+            let mut time_ms = part.time_ms(part.segment.first);
+            for ((position, kind), step_ms) in kinds.zip(times.numbers(part.segment.positions())) {
+                time_ms += i64::from(step_ms as i32);
                 if *kind != ENGAGEMENT && period.contains(&time_ms) {
                     has_ties |= time_ms == previous_ms;
                     previous_ms = time_ms;
@@ -151,6 +162,7 @@ impl<'v, 'w> Visit<'v, 'w> {
 
     /// Orders events with equal times by their content. Their stored order follows dictionary ids, which can differ
     /// between replicas.
+    #[inline(never)]
     fn order_ties(&self, events: &mut [VisitEvent]) -> Result<(), ScanError> {
         self.unpack_texts()?;
         for tied in events.chunk_by_mut(|one, other| one.time_ms == other.time_ms) {

@@ -251,10 +251,7 @@ fn describe_visits(
         described.push(DescribedVisit {
             key: visit.key,
             person: visit.person(),
-            end_ms: visit
-                .segments
-                .last()
-                .map_or(visit.key.start_ms, |last| last.time_ms(last.segment.last)),
+            end_ms: visit.end_ms(),
             values: query
                 .fields
                 .iter()

@@ -144,6 +144,9 @@ impl<'a> Window<'a> {
             block
                 .unpack(&ColumnSet::default())
                 .map_err(row_error_for(block))?;
+            if let Some(people) = &self.visits.people {
+                people.prefetch(block.segments());
+            }
             for (number, segment) in (0..).zip(block.segments()) {
                 let overlaps = segment.run.0 < self.range.end && segment.run.1 >= self.range.start;
                 if !overlaps || !self.visits.is_current(index, segment) {

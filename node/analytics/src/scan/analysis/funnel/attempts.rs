@@ -17,8 +17,8 @@ pub(super) struct FunnelEvent {
     pub(super) time_ms: i64,
     /// One bit for each step that the event matches.
     pub(super) steps: u16,
-    /// The index of the event's visit among those of the person, and the event's index in that visit's record.
-    pub(super) location: (u32, u16),
+    /// The index of the event's visit among those of the person, and the event's index in the records.
+    pub(super) location: (u32, u32),
 }
 
 impl AttemptRules {
