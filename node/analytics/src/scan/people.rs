@@ -207,10 +207,15 @@ impl People {
 
     /// Returns the key of a visit's user. If a device has several users, it is the one whose time on the device is
     /// nearest to the visit, and the newer one in a tie.
+    #[inline]
     pub(super) fn user(&self, segment: &BlockSegment) -> Option<u64> {
-        if let Some(only) = self.only_users.get(&segment.visitor)? {
-            return Some(only.get());
-        }
+        let only = self.only_users.get(&segment.visitor)?;
+        only.map(NonZeroU64::get)
+            .or_else(|| self.nearest_user(segment))
+    }
+
+    #[cold]
+    fn nearest_user(&self, segment: &BlockSegment) -> Option<u64> {
         let (first_ms, last_ms) = segment.run;
         let nearest = self
             .links
@@ -223,16 +228,6 @@ impl People {
                 (distance_ms, -link.first_ms, *user)
             });
         nearest.map(|(_, user)| *user)
-    }
-
-    /// Loads the users of segments into the CPU cache. A short loop lets the loads overlap.
-    pub(super) fn prefetch(&self, segments: &[BlockSegment]) {
-        std::hint::black_box(
-            segments
-                .iter()
-                .filter(|it| self.only_users.contains_key(&it.visitor))
-                .count(),
-        );
     }
 
     /// Returns the keys of all users who were seen with a visitor id.

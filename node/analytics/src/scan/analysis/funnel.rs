@@ -80,10 +80,11 @@ enum Row {
 
 #[derive(Default)]
 struct FunnelFold {
-    people: Vec<u64>,
+    /// The people who reached the first step. Those of the later steps each have a duration.
+    started: u64,
     durations_ms: [Vec<i64>; FUNNEL_STEPS_MAX],
-    /// The people by the index of their last step in the funnel and their next step in the visit.
-    exits: HashMap<(usize, u32), u64>,
+    /// For each step of the funnel, the next step in the visit of each person who dropped out there.
+    exits: [Vec<u32>; FUNNEL_STEPS_MAX],
     rows: HashMap<Row, Vec<u64>>,
     cell_visits: Vec<VisitKey>,
     /// Scratch space for one person: the events, the best attempt, and the length of each attempt in each row.
@@ -211,7 +212,7 @@ impl FunnelFold {
         let Some(last) = self.best.last() else { return };
         let reached = self.best.len();
         let visit_of = |event: &FunnelEvent| visits.get(event.location.0 as usize);
-        add_counts(&mut self.people, repeat_n(1, reached));
+        self.started += 1;
         for ([earlier, later], durations) in self
             .best
             .array_windows()
@@ -221,10 +222,10 @@ impl FunnelFold {
         }
         let has_dropped = reached < query.steps.len();
         if has_dropped && let Some(event) = records.events.get(last.location.1 as usize) {
-            *self
-                .exits
-                .entry((reached - 1, event.next_step))
-                .or_default() += 1;
+            self.exits
+                .get_mut(reached - 1)
+                .into_iter()
+                .for_each(|exits| exits.push(event.next_step));
         }
         self.lengths.sort_unstable();
         self.lengths.dedup_by_key(|(row, _)| *row);
@@ -246,12 +247,12 @@ impl FunnelFold {
     }
 
     fn merge(mut self, other: Self) -> Self {
-        add_counts(&mut self.people, other.people.into_iter());
+        self.started += other.started;
         for (durations, added) in self.durations_ms.iter_mut().zip(other.durations_ms) {
             durations.extend(added);
         }
-        for (exit, people) in other.exits {
-            *self.exits.entry(exit).or_default() += people;
+        for (exits, added) in self.exits.iter_mut().zip(other.exits) {
+            exits.extend(added);
         }
         for (row, people) in other.rows {
             add_counts(self.rows.entry(row).or_default(), people.into_iter());
@@ -269,12 +270,24 @@ impl FunnelFold {
         let counts = (0..query.steps.len())
             .zip(self.durations_ms)
             .map(|(index, durations_ms)| {
-                let exits = self.exits.iter().filter(|((step, _), _)| *step == index);
-                let went_to = exits.filter_map(|((_, next), people)| {
-                    Some((steps.get(*next as usize)?.clone(), *people))
-                });
+                let mut people = vec![0; steps.len()];
+                for next in self.exits.get(index).into_iter().flatten() {
+                    people
+                        .get_mut(*next as usize)
+                        .into_iter()
+                        .for_each(|count| *count += 1);
+                }
+                let went_to = steps
+                    .iter()
+                    .cloned()
+                    .zip(people)
+                    .filter(|(_, people)| *people > 0);
                 StepCounts {
-                    people: self.people.get(index).copied().unwrap_or_default(),
+                    people: if index == 0 {
+                        self.started
+                    } else {
+                        durations_ms.len() as u64
+                    },
                     durations_ms,
                     went_to: went_to.collect(),
                 }

@@ -32,6 +32,7 @@ pub(super) struct Visit<'v, 'w> {
     pub(super) key: VisitKey,
     pub(super) attributes: VisitRef,
     pub(super) segments: &'v [SegmentRef<'w>],
+    user: Option<u64>,
     visits: &'w SiteVisits,
 }
 
@@ -53,7 +54,11 @@ impl VisitEvent {
 impl<'v, 'w> Visit<'v, 'w> {
     /// Returns `None` if the segments have only engagement events.
     #[inline]
-    pub(super) fn new(visits: &'w SiteVisits, segments: &'v [SegmentRef<'w>]) -> Option<Self> {
+    pub(super) fn new(
+        visits: &'w SiteVisits,
+        segments: &'v [SegmentRef<'w>],
+        user: Option<u64>,
+    ) -> Option<Self> {
         let attributes = VisitRef::from_segments(segments)?;
         let key = VisitKey {
             start_ms: attributes.first_ms,
@@ -63,6 +68,7 @@ impl<'v, 'w> Visit<'v, 'w> {
             key,
             attributes,
             segments,
+            user,
             visits,
         })
     }
@@ -88,16 +94,9 @@ impl<'v, 'w> Visit<'v, 'w> {
         }
     }
 
-    fn user(&self) -> Option<u64> {
-        self.visits
-            .people
-            .as_ref()?
-            .user(self.segments.first()?.segment)
-    }
-
     /// Returns the key of the user, or else the visitor.
     pub(super) fn person(&self) -> u64 {
-        self.user().unwrap_or(self.key.visitor)
+        self.user.unwrap_or(self.key.visitor)
     }
 
     /// Returns whether the person can be recognized on another day. It needs the events' details.
@@ -105,7 +104,7 @@ impl<'v, 'w> Visit<'v, 'w> {
         self.segments
             .iter()
             .any(|it| has_lasting_id(it.block, it.segment))
-            || self.user().is_some()
+            || self.user.is_some()
     }
 
     /// Decompresses all columns that describe the visit's events.

@@ -6,7 +6,7 @@ use super::{analyzer::Analyzer, visit::Visit};
 use crate::{
     Field, Filter, ScanError, ScanQuery, SiteVisits,
     scan::{
-        block::ColumnSet,
+        block::{BlockSegment, ColumnSet},
         fold::ScanFold,
         goals::GoalMatcher,
         site_visits::row_error_for,
@@ -98,7 +98,7 @@ impl<'a> Window<'a> {
         }
         let mut is_unpacked = vec![false; self.visits.blocks.len()];
         let (mut seen, mut empty) = (0, 0);
-        self.assemble_visits(|segments| {
+        self.assemble_visits(|segments, user| {
             if !self.owns(segments) {
                 return Ok(());
             }
@@ -117,7 +117,7 @@ impl<'a> Window<'a> {
                 }
                 self.count_unlisted(segment)?;
             }
-            let Some(mut visit) = Visit::new(self.visits, segments) else {
+            let Some(mut visit) = Visit::new(self.visits, segments, user) else {
                 empty += 1;
                 return Ok(());
             };
@@ -133,34 +133,43 @@ impl<'a> Window<'a> {
         self.analyzer.check()
     }
 
-    /// Calls `each` with the segments of every visit whose run overlaps the window.
+    /// Calls `each` with the segments and the user of every visit whose run overlaps the window.
     fn assemble_visits(
         &self,
-        mut each: impl FnMut(&[SegmentRef<'a>]) -> Result<(), ScanError>,
+        mut each: impl FnMut(&[SegmentRef<'a>], Option<u64>) -> Result<(), ScanError>,
     ) -> Result<(), ScanError> {
-        let mut partial = Vec::new();
+        let user_of = |segment: &BlockSegment| self.visits.people.as_ref()?.user(segment);
+        let (mut partial, mut users) = (Vec::new(), Vec::new());
         for (index, block) in self.visits.blocks.iter().enumerate() {
             self.analyzer.check()?;
             block
                 .unpack(&ColumnSet::default())
                 .map_err(row_error_for(block))?;
-            if let Some(people) = &self.visits.people {
-                people.prefetch(block.segments());
-            }
-            for (number, segment) in (0..).zip(block.segments()) {
+            // A separate loop lets the memory loads of the users overlap.
+            users.clear();
+            users.extend(block.segments().iter().map(user_of));
+            for ((number, segment), user) in (0..).zip(block.segments()).zip(&users) {
                 let overlaps = segment.run.0 < self.range.end && segment.run.1 >= self.range.start;
                 if !overlaps || !self.visits.is_current(index, segment) {
                     continue;
                 }
                 match segment.has_whole_run() {
-                    true => each(SegmentRef::new(index as u32, block, number).as_slice())?,
+                    true => each(
+                        SegmentRef::new(index as u32, block, number).as_slice(),
+                        *user,
+                    )?,
                     false => partial.push(SegmentLocation::new(segment, index, number)),
                 }
             }
         }
         partial.sort_unstable();
         for locations in partial.chunk_by(|one, other| one.visitor == other.visitor) {
-            for_each_visit(&self.visits.blocks, locations, &mut each)?;
+            for_each_visit(&self.visits.blocks, locations, |segments| {
+                each(
+                    segments,
+                    segments.first().and_then(|first| user_of(first.segment)),
+                )
+            })?;
         }
         Ok(())
     }

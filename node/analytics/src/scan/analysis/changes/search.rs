@@ -176,13 +176,14 @@ impl<'a> Search<'a> {
             labels.fold(Moments::default(), |sum, moments| sum + *moments)
         });
         let (rest_before, rest_after) = (all_before - before, all_after - after);
-        let samples = |before: Moments, after: Moments| {
-            [
-                before.sample(quantity, &all_before),
-                after.sample(quantity, &all_after),
-            ]
-        };
-        let (own, rest) = (samples(before, after), samples(rest_before, rest_after));
+        let own = [
+            before.sample(quantity, &all_before),
+            after.sample(quantity, &all_after),
+        ];
+        let rest = [
+            rest_before.rest_sample(quantity, &all_before),
+            rest_after.rest_sample(quantity, &all_after),
+        ];
 
         // If a segment differs from the rest, the rest also differs from it. The cause is the one that moved more.
         let movement = |pair| {

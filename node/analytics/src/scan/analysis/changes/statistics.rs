@@ -143,6 +143,19 @@ impl Moments {
         }
     }
 
+    /// Like [`Self::sample`], for the visits outside a segment. The segment's change inflates the dispersion of the `whole`, so
+    /// that is used only if these visits have none.
+    pub(super) fn rest_sample(&self, quantity: Quantity, whole: &Self) -> Sample {
+        self.sample(
+            quantity,
+            if self.measure(quantity).0 > 0.0 {
+                self
+            } else {
+                whole
+            },
+        )
+    }
+
     /// Returns a quantity as a Poisson count. A small sample can underestimate its dispersion, so that of the `whole`
     /// period is a lower bound.
     pub(super) fn sample(&self, quantity: Quantity, whole: &Self) -> Sample {

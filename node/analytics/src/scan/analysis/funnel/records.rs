@@ -44,6 +44,14 @@ pub(super) struct RecordedEvent {
 }
 
 impl FunnelRecords {
+    fn with_capacity(visits: usize) -> Self {
+        Self {
+            visits: Vec::with_capacity(visits),
+            events: Vec::with_capacity(2 * visits),
+            groups: Vec::new(),
+        }
+    }
+
     /// Concatenates records and groups their visits by person.
     pub(super) fn join<'a>(parts: impl Iterator<Item = &'a Self> + Clone) -> Self {
         let mut all = Self::default();
@@ -125,6 +133,12 @@ pub(super) fn read_window(
     steps: &Labels<'_, VisitStep>,
 ) -> Result<Vec<FunnelRecords>, ScanError> {
     let mut matcher = StepMatcher::new(window, &query.steps);
+    let segments: usize = window
+        .visits
+        .blocks
+        .iter()
+        .map(|block| block.segment_count())
+        .sum();
     let mut recorder = Recorder {
         query,
         scope: EventMatcher::for_scope(window),
@@ -133,7 +147,9 @@ pub(super) fn read_window(
             .as_ref()
             .map(|grouping| GroupLabeler::new(window, grouping, groups)),
         labeler: StepLabeler::new(window, steps),
-        bins: vec![FunnelRecords::default(); BINS],
+        bins: (0..BINS)
+            .map(|_| FunnelRecords::with_capacity(segments / BINS))
+            .collect(),
         selected: Vec::new(),
     };
     let (mut events, mut matches) = (Vec::new(), Vec::new());
@@ -149,6 +165,10 @@ pub(super) fn read_window(
         }
         Ok(())
     })?;
+    for records in &mut recorder.bins {
+        records.visits.shrink_to_fit();
+        records.events.shrink_to_fit();
+    }
     window
         .analyzer
         .track_memory(recorder.bins.iter().map(FunnelRecords::memory_bytes).sum());
