@@ -136,11 +136,9 @@ impl ReadHours for SiteBlocks<'_> {
     /// Returns the visits of a row, cached by the hash of its content.
     fn row(&self, row: SiteRow, bytes: &Bytes) -> Result<Arc<VisitBlock>, StateError> {
         let key = (self.site.id, row, xxh3_64(bytes));
-        self.cache.rows.get_or_insert_with(&key, || {
-            let block = VisitBlock::decode(bytes);
-            let block = block.map_err(|source| StateError::Row { row, source })?;
-            Ok(Arc::new(block))
-        })
+        self.cache
+            .rows
+            .get_or_insert_with(&key, || decode_row(row, bytes))
     }
 
     /// Joins the hours only on the second request, because a single query is faster without the join.
@@ -174,4 +172,11 @@ impl ReadHours for SiteBlocks<'_> {
         let _ = guard.insert(joined.clone());
         Ok(joined)
     }
+}
+
+/// Returns the visits of a row without caching them.
+pub(crate) fn decode_row(row: SiteRow, bytes: &Bytes) -> Result<Arc<VisitBlock>, StateError> {
+    VisitBlock::decode(bytes)
+        .map(Arc::new)
+        .map_err(|source| StateError::Row { row, source })
 }

@@ -178,16 +178,7 @@ impl PackedColumn {
             .filter(|number| is_match(*number))
             .collect();
         if let [only] = matching.as_slice() {
-            let planes = self.planes.chunks(self.len).zip(only.to_le_bytes());
-            let bitmaps = planes.map(|(plane, expected)| bits(plane, |byte| byte == expected));
-            return bitmaps
-                .reduce(|all, plane| {
-                    all.into_iter()
-                        .zip(plane)
-                        .map(|(all, plane)| all & plane)
-                        .collect()
-                })
-                .unwrap_or_default();
+            return self.bitmap_of(*only);
         }
         let mut matches = vec![false; self.occurring().last().map_or(0, |last| *last as usize + 1)];
         for number in matching {
@@ -212,6 +203,22 @@ impl PackedColumn {
             );
         }
         bits(&flags, |flag| flag != 0)
+    }
+
+    /// Returns a bitmap, least significant bit first, of the positions with a number that fits the column's width.
+    pub(crate) fn bitmap_of(&self, number: u32) -> Vec<u64> {
+        let mut differences = vec![0; self.len];
+        for (plane, expected) in self
+            .planes
+            .chunks(self.len.max(1))
+            .zip(number.to_le_bytes())
+        {
+            differences
+                .iter_mut()
+                .zip(plane)
+                .for_each(|(difference, byte)| *difference |= byte ^ expected);
+        }
+        bits(&differences, |difference| difference == 0)
     }
 
     /// Returns the distinct numbers in ascending order.

@@ -11,7 +11,7 @@ pub(super) struct EventSet {
     pub(super) block: u32,
     /// The index of the 64-event word within the block.
     word: u32,
-    bits: u64,
+    pub(super) bits: u64,
 }
 
 impl EventSet {

@@ -29,7 +29,7 @@ use crate::{
 /// The length of the parts in which the history is read. They are aligned, so that queries share their cached blocks.
 const WINDOW_MS: i64 = 7 * DAY_MS;
 /// The approximate memory that a link takes.
-const LINK_BYTES: usize = 104;
+const LINK_BYTES: usize = 80;
 
 /// The attributed visitor and the start time of an event run.
 type RunKey = (u64, i64);
@@ -37,7 +37,7 @@ type RunKey = (u64, i64);
 /// The users and histories of the visits in a scan.
 #[derive(Debug, Default)]
 pub struct People {
-    /// The links of each visitor, with the key of the user.
+    /// The links of the visitors who have several users, with the key of each user.
     links: IdMap<u64, SmallVec<[(VisitorLink, u64); 1]>>,
     /// The user of each visitor, or `None` if there are several. It is small enough for a lookup per visit.
     only_users: IdMap<u64, Option<NonZeroU64>>,
@@ -83,24 +83,12 @@ impl People {
         source: &PeopleSource<'_>,
         with_history: &[SiteVisits],
     ) -> Result<Option<Self>, ScanError> {
-        let mut people = Self::default();
-        let mut bytes = 0;
+        let (mut bytes, mut links) = (0, Vec::new());
         source
             .view
             .ledger
             .for_each_person(source.rows, &mut |user, person| {
-                for link in &person.links {
-                    people
-                        .only_users
-                        .entry(link.visitor)
-                        .and_modify(|only| *only = None)
-                        .or_insert(NonZeroU64::new(user));
-                    people
-                        .links
-                        .entry(link.visitor)
-                        .or_default()
-                        .push((*link, user));
-                }
+                links.extend(person.links.iter().map(|link| (*link, user)));
                 bytes += person.links.len() * LINK_BYTES;
                 match bytes > source.bytes_max || (source.is_cancelled)() {
                     true => ControlFlow::Break(()),
@@ -111,13 +99,15 @@ impl People {
         if bytes > source.bytes_max {
             return Ok(None);
         }
+        let mut people = Self::from_links(&links);
         let (mut runs, mut person_keys, mut end_ms) = (HashSet::new(), IdSet::default(), i64::MIN);
         for visits in with_history {
             source.for_each_start(
                 visits,
                 &[EventColumn::Details],
                 |block, segment, time_ms| {
-                    if people.links.contains_key(&segment.visitor) || has_lasting_id(block, segment)
+                    if people.only_users.contains_key(&segment.visitor)
+                        || has_lasting_id(block, segment)
                     {
                         runs.insert((segment.visitor, segment.run.0));
                         person_keys.insert(people.person(segment));
@@ -132,6 +122,29 @@ impl People {
         };
         people.number_visits(starts, &runs, &sources);
         Ok(Some(people))
+    }
+
+    fn from_links(links: &[(VisitorLink, u64)]) -> Self {
+        let mut people = Self::default();
+        people.only_users.reserve(links.len());
+        for (link, user) in links {
+            people
+                .only_users
+                .entry(link.visitor)
+                .and_modify(|only| *only = None)
+                .or_insert(NonZeroU64::new(*user));
+        }
+        for (link, user) in links
+            .iter()
+            .filter(|(link, _)| people.only_users.get(&link.visitor) == Some(&None))
+        {
+            people
+                .links
+                .entry(link.visitor)
+                .or_default()
+                .push((*link, *user));
+        }
+        people
     }
 
     /// Returns the starts of these people's visits, at least up to `end_ms`, or `None` if that exceeds a limit.
@@ -232,11 +245,19 @@ impl People {
 
     /// Returns the keys of all users who were seen with a visitor id.
     pub(super) fn users_of(&self, visitor: u64) -> impl Iterator<Item = u64> {
-        self.links
+        let several = self
+            .links
             .get(&visitor)
             .into_iter()
             .flatten()
-            .map(|(_, user)| *user)
+            .map(|(_, user)| *user);
+        several.chain(
+            self.only_users
+                .get(&visitor)
+                .copied()
+                .flatten()
+                .map(NonZeroU64::get),
+        )
     }
 
     fn person(&self, segment: &BlockSegment) -> u64 {

@@ -16,12 +16,14 @@ use ringtail_runtime::{run_in_background, run_urgent};
 
 use super::context::AnalysisContext;
 use crate::{
-    QueryError, count_visits::VisitCounter, error::invalid, expired::has_expired_data,
-    period::TimeRange, shards::map_shards,
+    QueryError, cache::decode_row, count_visits::VisitCounter, error::invalid,
+    expired::has_expired_data, period::TimeRange, shards::map_shards,
 };
 
 /// An analysis of more events runs in the slow lane.
 const FAST_EVENTS_MAX: u64 = 200_000;
+/// The hours of more events do not fit into the cache, and would only displace those of other sites.
+const CACHED_EVENTS_MAX: u64 = 2_000_000;
 /// Each window also loads its neighbouring hours, so short windows waste work. Long ones can hold far more events than the
 /// average suggests.
 const WINDOW_MS_MIN: i64 = 3 * HOUR_MS;
@@ -78,7 +80,13 @@ impl AnalysisContext<'_> {
             let _permit = counter.lane.acquire(self.site.id, self.is_cancelled)?;
             let (limits, blocks) = (counter.lane.limits, counter.site_blocks());
             // Windows are read once, so their hours are not joined.
-            let hours = |row: SiteRow, bytes: &Bytes| blocks.row(row, bytes);
+            let hours = |row: SiteRow, bytes: &Bytes| {
+                if events > CACHED_EVENTS_MAX {
+                    decode_row(row, bytes)
+                } else {
+                    blocks.row(row, bytes)
+                }
+            };
             let is_cancelled = || counter.poll();
             let run_on_threads = |work: &(dyn Fn() + Sync)| {
                 let Ok(_) = map_shards(limits.threads, |_| {

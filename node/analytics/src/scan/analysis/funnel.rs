@@ -1,6 +1,7 @@
 //! Funnels: how far each person gets through a list of steps.
 
 mod attempts;
+mod recorder;
 mod records;
 mod step_matcher;
 
@@ -11,7 +12,8 @@ use hashbrown::HashMap;
 pub use self::attempts::FUNNEL_STEPS_MAX;
 use self::{
     attempts::{AttemptRules, FunnelEvent},
-    records::{BINS, FunnelRecords, RecordedVisit, read_window},
+    recorder::read_window,
+    records::{BINS, FunnelRecords, RecordedVisit},
 };
 use super::{
     analyzer::{Analyzer, add_counts, bucket_of},
@@ -105,15 +107,12 @@ impl Analyzer<'_> {
             .as_ref()
             .and_then(|cell| Some(groups.number(cell.group.clone()?)));
         let folds = self.map(&Vec::from_iter(0..BINS), |bin| {
-            let records = FunnelRecords::join(windows.iter().filter_map(|bins| bins.get(*bin)));
+            let records = FunnelRecords::concat(windows.iter().filter_map(|bins| bins.get(*bin)));
             let mut fold = FunnelFold::default();
-            for visits in records
-                .visits
-                .chunk_by(|one, other| one.person == other.person)
-            {
+            records.for_each_person(|visits| {
                 fold.find_attempts(query, &records, visits, only_group);
                 fold.count_attempts(query, &records, visits);
-            }
+            });
             Ok(fold)
         })?;
         let total = folds
@@ -145,12 +144,10 @@ impl FunnelFold {
         for (number, visit) in (0..).zip(visits) {
             let recorded = records
                 .events
-                .get(visit.events.start as usize..)
+                .get(visit.first_event as usize..)
                 .unwrap_or_default();
             events.extend(
-                visit
-                    .events
-                    .clone()
+                (visit.first_event..visit.first_event + u32::from(visit.event_count))
                     .zip(recorded)
                     .map(|(index, event)| FunnelEvent {
                         time_ms: visit.key.start_ms + i64::from(event.offset_ms),

@@ -9,6 +9,7 @@ use std::{
 
 use hashbrown::HashMap;
 use ringtail_proto::Text;
+use xxhash_rust::xxh3::xxh3_64;
 
 use super::{
     analyzer::Analyzer,
@@ -16,14 +17,15 @@ use super::{
     window::Window,
 };
 use crate::{
-    Dimension, Field, Filter,
+    Dimension, Field, Filter, REMAINDER,
     rows::event_columns::EventColumn,
     scan::{
-        field_values::FieldValues,
         goals::GoalMatcher,
         groups::{GroupList, Groups},
-        refs::EventRef,
+        refs::{EventRef, ValueRef},
+        value_cache::ValueCache,
     },
+    state::id_hash::IdMap,
 };
 
 /// A number that no label has.
@@ -170,55 +172,101 @@ impl<'a> GroupLabeler<'a> {
 /// Finds the [`VisitStep`] of events in one window.
 pub(super) struct StepLabeler<'a> {
     labels: &'a Labels<'a, VisitStep>,
-    pages: (FieldValues, Vec<u32>),
-    names: (FieldValues, Vec<u32>),
+    pages: ValueCache<u32>,
+    names: ValueCache<u32>,
+    /// The labels by a 64-bit hash of the step, which is far cheaper to look up than its text.
+    by_hash: IdMap<u64, u32>,
 }
 
 impl<'a> StepLabeler<'a> {
     pub(super) fn new(window: &mut Window<'_>, labels: &'a Labels<'a, VisitStep>) -> Self {
-        let fields = [Dimension::Page, Dimension::EventName].map(Field::Dimension);
-        window.require_fields(&fields);
-        let [pages, names] =
-            fields.map(|field| (FieldValues::new(field, &window.goal_matcher()), Vec::new()));
+        window.require_fields(&[Dimension::Page, Dimension::EventName].map(Field::Dimension));
         Self {
             labels,
-            pages,
-            names,
+            pages: ValueCache::default(),
+            names: ValueCache::default(),
+            by_hash: IdMap::default(),
         }
-    }
-
-    #[inline]
-    pub(super) fn is_same_step(
-        &mut self,
-        visit: &Visit<'_, '_>,
-        one: &VisitEvent,
-        other: &VisitEvent,
-    ) -> bool {
-        if one.block != other.block {
-            return self.step(visit, one) == self.step(visit, other);
-        }
-        let column = if one.is_pageview {
-            EventColumn::Page
-        } else {
-            EventColumn::Name
-        };
-        let value = |event: &VisitEvent| event.reference().value(column, visit.blocks());
-        one.is_pageview == other.is_pageview && value(one) == value(other)
     }
 
     #[inline]
     pub(super) fn step(&mut self, visit: &Visit<'_, '_>, event: &VisitEvent) -> u32 {
-        let ((values, known), column, step): (_, _, fn(Text) -> VisitStep) = match event.is_pageview
-        {
-            true => (&mut self.pages, EventColumn::Page, VisitStep::Page),
-            false => (&mut self.names, EventColumn::Name, VisitStep::Event),
+        let value = step_value(visit, event);
+        let cache = if event.is_pageview {
+            &mut self.pages
+        } else {
+            &mut self.names
         };
-        let local = values.number(
-            event.reference().value(column, visit.blocks()),
-            visit.blocks(),
-        );
-        self.labels.translate(known, local, || {
-            step(values.text(local).unwrap_or(Text::from_static("(other)")))
+        cache.get_or_insert_with(value, || {
+            look_up(
+                self.labels,
+                &mut self.by_hash,
+                visit,
+                value,
+                event.is_pageview,
+            )
         })
     }
+
+    /// Returns the index and step of the first of the `later` events whose step differs from that of `event`. Few events of a
+    /// block are looked up this way, so the results are not cached.
+    #[inline]
+    pub(super) fn next_different(
+        &mut self,
+        visit: &Visit<'_, '_>,
+        event: &VisitEvent,
+        mut later: impl Iterator<Item = (usize, VisitEvent)>,
+    ) -> Option<(usize, u32)> {
+        later.find_map(|(index, other)| {
+            let (own, value) = (step_value(visit, event), step_value(visit, &other));
+            let mut step = |value| {
+                look_up(
+                    self.labels,
+                    &mut self.by_hash,
+                    visit,
+                    value,
+                    other.is_pageview,
+                )
+            };
+            let is_same = (own == value
+                || own.block != value.block && step_text(visit, own) == step_text(visit, value))
+                && event.is_pageview == other.is_pageview;
+            (!is_same).then(|| (index, step(value)))
+        })
+    }
+}
+
+#[inline]
+fn step_value(visit: &Visit<'_, '_>, event: &VisitEvent) -> ValueRef {
+    let column = if event.is_pageview {
+        EventColumn::Page
+    } else {
+        EventColumn::Name
+    };
+    event.reference().value(column, visit.blocks())
+}
+
+fn step_text<'w>(visit: &Visit<'_, 'w>, value: ValueRef) -> &'w str {
+    let values = value
+        .values(visit.blocks())
+        .filter(|_| value.id != REMAINDER);
+    values.map_or("(other)", |values| values.text(value.id))
+}
+
+fn look_up(
+    labels: &Labels<'_, VisitStep>,
+    by_hash: &mut IdMap<u64, u32>,
+    visit: &Visit<'_, '_>,
+    value: ValueRef,
+    is_page: bool,
+) -> u32 {
+    let text = step_text(visit, value);
+    let step = if is_page {
+        VisitStep::Page
+    } else {
+        VisitStep::Event
+    };
+    *by_hash
+        .entry(xxh3_64(text.as_bytes()) ^ u64::from(is_page))
+        .or_insert_with(|| labels.number(step(text.into())))
 }

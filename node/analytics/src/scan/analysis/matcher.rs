@@ -20,8 +20,6 @@ pub(super) struct EventMatcher<'a> {
     evaluator: FilterEvaluator<'a>,
     goals: GoalMatcher,
     matches_all: bool,
-    /// Whether the result for an event is independent of its visit.
-    pub(super) is_by_event: bool,
     /// The matching events of the last visit.
     found: Vec<EventSet>,
 }
@@ -38,7 +36,7 @@ impl<'a> EventMatcher<'a> {
             ),
             goals,
             matches_all: filter.is_everything(),
-            is_by_event: filter.tests_only_events(),
+
             found: Vec::new(),
         }
     }
@@ -73,21 +71,18 @@ impl<'a> EventMatcher<'a> {
         !self.found.is_empty()
     }
 
-    /// Calls `each` with the position of every matching event in a segment's whole block, including engagement events. The
-    /// filter must be [independent of the visit](Self::is_by_event).
-    pub(super) fn for_each_in_block(
+    /// Returns the bitmap of the matching events in a segment's whole block, including engagement events. The filter must
+    /// [test only events](Filter::tests_only_events).
+    pub(super) fn block_bitmap(
         &mut self,
         visit: &Visit<'_, '_>,
         segment: &SegmentRef<'_>,
-        mut each: impl FnMut(usize),
-    ) {
+    ) -> Vec<u64> {
         let mut context = context(visit, &mut self.goals);
-        for events in EventSet::for_range(segment.block_index, 0..segment.block.events) {
-            self.evaluator
-                .matching(events, &mut context)
-                .positions()
-                .for_each(&mut each);
-        }
+        let words = EventSet::for_range(segment.block_index, 0..segment.block.events);
+        words
+            .map(|events| self.evaluator.matching(events, &mut context).bits)
+            .collect()
     }
 
     /// Returns whether an event of the last searched visit matches.

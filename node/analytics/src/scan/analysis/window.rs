@@ -140,7 +140,14 @@ impl<'a> Window<'a> {
     ) -> Result<(), ScanError> {
         let user_of = |segment: &BlockSegment| self.visits.people.as_ref()?.user(segment);
         let (mut partial, mut users) = (Vec::new(), Vec::new());
-        for (index, block) in self.visits.blocks.iter().enumerate() {
+        let mut blocks: Vec<_> = self.visits.blocks.iter().enumerate().collect();
+        blocks.sort_by_key(|(_, block)| block.hour);
+        let next_hours = blocks
+            .iter()
+            .skip(1)
+            .map(|(_, block)| block.hour.0)
+            .chain([i64::MAX]);
+        for (&(index, block), next_hour_ms) in blocks.iter().zip(next_hours) {
             self.analyzer.check()?;
             block
                 .unpack(&ColumnSet::default())
@@ -158,18 +165,23 @@ impl<'a> Window<'a> {
                         SegmentRef::new(index as u32, block, number).as_slice(),
                         *user,
                     )?,
-                    false => partial.push(SegmentLocation::new(segment, index, number)),
+                    false => {
+                        partial.push((segment.run.1, SegmentLocation::new(segment, index, number)))
+                    }
                 }
             }
-        }
-        partial.sort_unstable();
-        for locations in partial.chunk_by(|one, other| one.visitor == other.visitor) {
-            for_each_visit(&self.visits.blocks, locations, |segments| {
-                each(
-                    segments,
-                    segments.first().and_then(|first| user_of(first.segment)),
-                )
-            })?;
+            // A run is assembled as soon as it is complete, while its blocks are still in the CPU cache.
+            let complete = partial.extract_if(.., |(last_ms, _)| *last_ms < next_hour_ms);
+            let mut complete: Vec<_> = complete.map(|(_, location)| location).collect();
+            complete.sort_unstable();
+            for locations in complete.chunk_by(|one, other| one.visitor == other.visitor) {
+                for_each_visit(&self.visits.blocks, locations, |segments| {
+                    each(
+                        segments,
+                        segments.first().and_then(|first| user_of(first.segment)),
+                    )
+                })?;
+            }
         }
         Ok(())
     }

@@ -1,42 +1,55 @@
-//! Finds the steps of a funnel that events match. A set of steps has one bit for each step.
+//! Finds the events that match the steps of a funnel, 64 events at a time.
 
 use std::ops::Range;
 
-use super::super::{
-    matcher::EventMatcher,
-    visit::{Visit, VisitEvent},
-    window::Window,
+use super::{
+    super::{
+        matcher::EventMatcher,
+        visit::{Visit, VisitEvent},
+        window::Window,
+    },
+    FUNNEL_STEPS_MAX,
 };
 use crate::{
     Filter,
-    rows::event_columns::EventColumn,
+    rows::{columns::PackedColumn, event_columns::EventColumn},
     scan::{
         block::{ENGAGEMENT, PAGEVIEW},
         whole_visits::SegmentRef,
     },
 };
 
+/// The maximum number of events in [`StepMasks`].
+pub(super) const CHUNK_EVENTS: usize = u64::BITS as usize;
+
+/// Sets of consecutive events of a visit, with the first event in the lowest bit.
+#[derive(Clone, Copy, Default)]
+pub(super) struct StepMasks {
+    /// The events that match each step.
+    pub(super) steps: [u64; FUNNEL_STEPS_MAX],
+    /// All events except engagement events.
+    pub(super) all: u64,
+}
+
 /// Matches the events of a window's visits.
 pub(super) struct StepMatcher<'a> {
-    /// The steps that depend only on the event. They are evaluated for a whole block on its first use.
-    by_event: Vec<(u16, EventMatcher<'a>)>,
-    blocks: Vec<Option<BlockSteps>>,
-    /// The steps that must be searched in each visit.
-    by_visit: Vec<(u16, EventMatcher<'a>)>,
+    matchers: Vec<EventMatcher<'a>>,
+    /// Whether all steps depend only on the event, so that they can be evaluated for a whole block.
+    is_by_event: bool,
+    /// The block that is being read. Visits within one hour come block by block.
+    current: Option<BlockSteps>,
 }
 
 struct BlockSteps {
-    /// The steps of each event. Engagement events have none.
-    steps: Vec<u16>,
+    index: u32,
+    /// The masks of each 64 events, with the events that have the same time as their predecessor. One more entry follows.
+    words: Vec<(StepMasks, u64)>,
     /// The wrapping sum of the time column up to each event.
     elapsed_ms: Vec<u32>,
-    /// The number of events up to each one that have the same time as their predecessor or start a segment.
-    ties: Vec<u16>,
 }
 
 /// The events of a visit whose stored order is their true order. They include engagement events.
 pub(super) struct StoredEvents<'a> {
-    pub(super) steps: &'a [u16],
     elapsed_ms: &'a [u32],
     /// The sum of the time column before the first event.
     base_ms: u32,
@@ -46,64 +59,67 @@ pub(super) struct StoredEvents<'a> {
 
 impl<'a> StepMatcher<'a> {
     pub(super) fn new(window: &mut Window<'a>, steps: &[Filter]) -> Self {
-        let matchers = steps
-            .iter()
-            .enumerate()
-            .map(|(step, filter)| (1 << step, EventMatcher::new(window, filter)));
-        let (by_event, by_visit) = matchers.partition(|(_, matcher)| matcher.is_by_event);
         Self {
-            by_event,
-            blocks: window.visits.blocks.iter().map(|_| None).collect(),
-            by_visit,
+            matchers: steps
+                .iter()
+                .map(|filter| EventMatcher::new(window, filter))
+                .collect(),
+            is_by_event: steps.iter().all(Filter::tests_only_events),
+            current: None,
         }
     }
 
-    /// Prepares the other methods for a visit.
+    /// Sets the masks of a visit and returns its events without listing them. This works for most visits: those that are short,
+    /// lie within one hour of the period and have no ties.
     #[inline]
-    pub(super) fn search(&mut self, visit: &Visit<'_, '_>) {
-        for segment in visit.segments {
-            if let Some(block @ None) = self.blocks.get_mut(segment.block_index as usize) {
-                *block = Some(BlockSteps::new(&mut self.by_event, visit, segment));
-            }
-        }
-        for (_, matcher) in &mut self.by_visit {
-            matcher.search(visit);
-        }
-    }
-
-    /// Returns the steps of an event.
-    #[inline]
-    pub(super) fn steps(&self, event: &VisitEvent) -> u16 {
-        let own = self
-            .blocks
-            .get(event.block as usize)
-            .and_then(|block| block.as_ref()?.steps.get(event.position as usize));
-        let others = self
-            .by_visit
-            .iter()
-            .filter(|(_, matcher)| matcher.matches(event));
-        others.fold(own.copied().unwrap_or_default(), |all, (bit, _)| all | bit)
-    }
-
-    /// Returns the events of a visit without listing them, if it lies within one hour of the period and has no ties. That is
-    /// true of most visits.
-    #[inline]
-    pub(super) fn stored_events<'v>(
-        &'v self,
+    pub(super) fn match_stored<'v>(
+        &'v mut self,
         visit: &'v Visit<'_, '_>,
         period: &Range<i64>,
+        masks: &mut StepMasks,
     ) -> Option<StoredEvents<'v>> {
-        let ([segment], []) = (visit.segments, self.by_visit.as_slice()) else {
+        let [segment] = visit.segments else {
             return None;
         };
-        let (block, positions) = (
-            self.blocks.get(segment.block_index as usize)?.as_ref()?,
-            segment.segment.positions(),
-        );
-        let ties = block.ties.get(positions.clone())?;
+        let positions = segment.segment.positions();
         let is_in_period = period.start <= visit.key.start_ms && visit.end_ms() < period.end;
-        (is_in_period && ties.first() == ties.last()).then_some(StoredEvents {
-            steps: block.steps.get(positions.clone())?,
+        if !self.is_by_event
+            || !is_in_period
+            || !segment.segment.has_whole_run()
+            || positions.len() >= CHUNK_EVENTS
+        {
+            return None;
+        }
+        if self
+            .current
+            .as_ref()
+            .is_none_or(|block| block.index != segment.block_index)
+        {
+            self.current = Some(BlockSteps::new(&mut self.matchers, visit, segment));
+        }
+        let block = self.current.as_ref()?;
+        let [(low, low_ties), (high, high_ties)] = block
+            .words
+            .get(positions.start / CHUNK_EVENTS..)?
+            .first_chunk()?;
+        let (shift, own) = (positions.start % CHUNK_EVENTS, (1 << positions.len()) - 1);
+        let extract = |low: u64, high: u64| {
+            ((u128::from(high) << CHUNK_EVENTS | u128::from(low)) >> shift) as u64 & own
+        };
+        if extract(*low_ties, *high_ties) > 1 {
+            return None;
+        }
+        masks.all = extract(low.all, high.all);
+        for ((mask, low), high) in masks
+            .steps
+            .iter_mut()
+            .zip(&low.steps)
+            .zip(&high.steps)
+            .take(self.matchers.len())
+        {
+            *mask = extract(*low, *high);
+        }
+        Some(StoredEvents {
             base_ms: block
                 .elapsed_ms
                 .get(..positions.start)?
@@ -115,49 +131,92 @@ impl<'a> StepMatcher<'a> {
             segment,
         })
     }
+
+    /// Returns the masks of each chunk of a visit's listed events.
+    pub(super) fn match_listed(
+        &mut self,
+        visit: &Visit<'_, '_>,
+        events: &[VisitEvent],
+        chunks: &mut Vec<StepMasks>,
+    ) {
+        chunks.clear();
+        chunks.extend(events.chunks(CHUNK_EVENTS).map(|events| StepMasks {
+            all: u64::MAX >> (CHUNK_EVENTS - events.len()),
+            ..StepMasks::default()
+        }));
+        for (step, matcher) in self.matchers.iter_mut().enumerate() {
+            if matcher.search(visit) {
+                for (mask, events) in chunks
+                    .iter_mut()
+                    .filter_map(|masks| masks.steps.get_mut(step))
+                    .zip(events.chunks(CHUNK_EVENTS))
+                {
+                    *mask = events.iter().rfold(0, |mask, event| {
+                        mask << 1 | u64::from(matcher.matches(event))
+                    });
+                }
+            }
+        }
+    }
 }
 
 impl BlockSteps {
     #[inline(never)]
     fn new(
-        matchers: &mut [(u16, EventMatcher<'_>)],
+        matchers: &mut [EventMatcher<'_>],
         visit: &Visit<'_, '_>,
         segment: &SegmentRef<'_>,
     ) -> Self {
-        let (block, all) = (segment.block, 0..segment.block.events);
-        let mut steps = vec![0; all.len()];
-        for (bit, matcher) in matchers {
-            matcher.for_each_in_block(visit, segment, |position| {
-                if let Some(steps) = steps.get_mut(position) {
-                    *steps |= *bit;
+        let block = segment.block;
+        let bitmap = |column, number| {
+            block
+                .column(column)
+                .map_or_else(Vec::new, |column| column.bitmap_of(number))
+        };
+        let words = bitmap(EventColumn::Kind, ENGAGEMENT.into())
+            .into_iter()
+            .zip(bitmap(EventColumn::Time, 0))
+            .chain([(0, 0)]);
+        let mut words: Vec<_> = words
+            .map(|(engagement, ties)| {
+                (
+                    StepMasks {
+                        all: !engagement,
+                        ..StepMasks::default()
+                    },
+                    ties,
+                )
+            })
+            .collect();
+        for (step, matcher) in matchers.iter_mut().enumerate() {
+            for ((masks, _), matching) in words.iter_mut().zip(matcher.block_bitmap(visit, segment))
+            {
+                if let Some(mask) = masks.steps.get_mut(step) {
+                    *mask = matching & masks.all;
                 }
-            });
-        }
-        let kinds = block
-            .column(EventColumn::Kind)
-            .map_or(&[][..], |kinds| kinds.low_bytes(&all));
-        for (steps, kind) in steps.iter_mut().zip(kinds) {
-            *steps *= u16::from(*kind != ENGAGEMENT);
+            }
         }
         let mut elapsed_ms = block
             .column(EventColumn::Time)
-            .map_or_else(Vec::new, |times| times.to_vec());
-        let (mut sum_ms, mut tied) = (0_u32, 0_u16);
-        let ties = elapsed_ms.iter_mut().map(|step_ms| {
-            tied = tied.wrapping_add((*step_ms == 0).into());
+            .map_or_else(Vec::new, PackedColumn::to_vec);
+        let mut sum_ms = 0_u32;
+        for step_ms in &mut elapsed_ms {
             sum_ms = sum_ms.wrapping_add(*step_ms);
             *step_ms = sum_ms;
-            tied
-        });
+        }
         Self {
-            steps,
-            ties: ties.collect(),
+            index: segment.block_index,
+            words,
             elapsed_ms,
         }
     }
 }
 
 impl StoredEvents<'_> {
+    pub(super) const fn len(&self) -> usize {
+        self.kinds.len()
+    }
+
     /// Returns an event, unless it is an engagement event.
     #[inline]
     pub(super) fn get(&self, index: usize) -> Option<VisitEvent> {
