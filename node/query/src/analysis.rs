@@ -2,6 +2,7 @@
 //! the limits of a scan lane, and labels their results.
 
 mod attribution;
+mod cells;
 mod changes;
 mod context;
 mod experiment;

@@ -52,7 +52,7 @@ const PEOPLE_NOTE: &str = "visitors without a visitor id or user id count as one
 pub struct ReportEngine {
     /// Ranges with at most this many events are counted exactly, even without `include.exact`. The default is 500,000.
     pub exact_events_max: u64,
-    /// The approximate number of events that a thread of an analysis holds at a time. The default is 500,000.
+    /// The approximate number of events that a thread of an analysis holds at a time. The default is a million.
     pub window_events: u64,
     cache: TableCache,
     blocks: BlockCache,
@@ -68,7 +68,7 @@ impl ReportEngine {
     pub fn new(cache_bytes_max: u64) -> Self {
         Self {
             exact_events_max: 500_000,
-            window_events: 500_000,
+            window_events: 1_000_000,
             cache: TableCache::new(cache_bytes_max),
             blocks: BlockCache::new(cache_bytes_max),
             results: ResultCache::new(cache_bytes_max / 2),

@@ -1,6 +1,6 @@
 //! Analyses that follow visits and people through their events. They are defined in `ops/docs/analyses.md`.
 //!
-//! An analysis has two stages, and both run in parallel. It first reads the period in windows of a few hundred thousand
+//! An analysis has two stages, and both run in parallel. It first reads the period in windows of up to about a million
 //! events, and keeps a small record of each relevant visit. It then groups these records by person and folds them. Only
 //! the records stay in memory, so the period can be larger than that of a scan.
 

@@ -56,6 +56,13 @@ pub enum AnalysisCell {
         dropped: bool,
         /// The label of a row of the breakdown.
         value: Option<String>,
+        /// The index of a bucket of the trend.
+        bucket: Option<usize>,
+        /// Selects only the people who dropped out and went to this page or event. It excludes `value` and `bucket`.
+        went_to: Option<JourneyPoint>,
+        /// Like `went_to`, for those who left the site.
+        #[serde(default)]
+        left_site: bool,
     },
     /// The visits that pass a node.
     Journeys {
@@ -76,6 +83,8 @@ pub enum AnalysisCell {
         value: Option<String>,
         /// The index in `returned`.
         offset: usize,
+        /// Selects the visit of this purchase instead: 1 for `customers`, and 2 for `repeat_customers`.
+        purchase: Option<usize>,
     },
     /// The visits that a model credits.
     Attribution {

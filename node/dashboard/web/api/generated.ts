@@ -75,11 +75,14 @@ export type AlertList = {
 export type AlertTrigger = "drop" | "spike" | "silence";
 
 export type AnalysisCell = {
+  bucket?: number | null;
   dropped?: boolean;
+  left_site?: boolean;
   options: FunnelOptions;
   report: "funnel";
   step: number;
   value?: string | null;
+  went_to?: JourneyPoint | null;
 } | {
   depth: number;
   options: JourneysOptions;
@@ -89,6 +92,7 @@ export type AnalysisCell = {
   cohort?: string | null;
   offset: number;
   options: CohortsOptions;
+  purchase?: number | null;
   report: "retention";
   value?: string | null;
 } | {

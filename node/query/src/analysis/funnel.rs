@@ -30,11 +30,7 @@ impl AnalysisContext<'_> {
         range: &TimeRange,
     ) -> Result<FunnelResult, QueryError> {
         let limit = row_limit(options.limit)?;
-        let buckets = options
-            .interval
-            .map(|interval| self.buckets(range, interval))
-            .transpose()?
-            .unwrap_or_default();
+        let buckets = self.trend_buckets(options, range)?;
         let mut counts = self.count_funnel(options, range, &buckets, None)?;
         counts.groups.sort_unstable_by(|one, other| {
             (other.1.first(), &one.0).cmp(&(one.1.first(), &other.0))
@@ -59,6 +55,16 @@ impl AnalysisContext<'_> {
                 .map(row)
                 .collect(),
         })
+    }
+
+    pub(super) fn trend_buckets(
+        &self,
+        options: &FunnelOptions,
+        range: &TimeRange,
+    ) -> Result<Vec<Bucket>, QueryError> {
+        options
+            .interval
+            .map_or(Ok(Vec::new()), |interval| self.buckets(range, interval))
     }
 
     pub(super) fn count_funnel(

@@ -81,7 +81,7 @@ pub(super) fn point_of(step: &VisitStep) -> JourneyPoint {
     }
 }
 
-fn step_of(point: &JourneyPoint) -> VisitStep {
+pub(super) fn step_of(point: &JourneyPoint) -> VisitStep {
     match point.kind {
         PointKind::Page => VisitStep::Page(point.name.as_str().into()),
         PointKind::Event => VisitStep::Event(point.name.as_str().into()),

@@ -17,7 +17,7 @@ use ringtail_runtime::{run_in_background, run_urgent};
 use super::context::AnalysisContext;
 use crate::{
     QueryError, cache::decode_row, count_visits::VisitCounter, error::invalid,
-    expired::has_expired_data, period::TimeRange, shards::map_shards,
+    expired::has_expired_data, lane::THREADS_MAX, period::TimeRange, shards::map_shards,
 };
 
 /// An analysis of more events runs in the slow lane.
@@ -171,8 +171,10 @@ impl AnalysisContext<'_> {
             length_ms += end.0 - start.0;
         }
         let window_ms = match events.div_ceil(self.engine.window_events) {
-            0 | 1 => i64::MAX,
-            windows => (length_ms / windows as i64).clamp(WINDOW_MS_MIN, WINDOW_MS_MAX),
+            0 | 1 if events <= FAST_EVENTS_MAX => i64::MAX,
+            // Equal shares keep all threads busy until the end.
+            windows => (length_ms / windows.next_multiple_of(THREADS_MAX as u64) as i64)
+                .clamp(WINDOW_MS_MIN, WINDOW_MS_MAX),
         };
         Ok((events, window_ms))
     }

@@ -3,12 +3,11 @@
 use std::collections::{BTreeSet, HashSet};
 
 use ringtail_analytics::{
-    CohortCell, DescribedEvent, DescribedVisit, Field, Filter, FunnelCell, Grouping, Matcher,
-    VisitKey, VisitList, VisitListQuery, VisitSelection,
+    DescribedEvent, DescribedVisit, Field, Filter, Grouping, Matcher, VisitKey, VisitList,
+    VisitListQuery, VisitSelection,
 };
 use ringtail_api_model::{
-    AnalysisCell, LeftOutCount, VisitDocument, VisitEventDocument, VisitEventStatus, VisitsOptions,
-    VisitsResult,
+    LeftOutCount, VisitDocument, VisitEventDocument, VisitEventStatus, VisitsOptions, VisitsResult,
 };
 use ringtail_proto::UnixMillis;
 
@@ -154,80 +153,6 @@ impl AnalysisContext<'_> {
         self.run(&Needs::period(&range), |analyzer| {
             analyzer.find_person(range.millis(), &filter)
         })
-    }
-
-    fn cell_visits(
-        &self,
-        cell: &AnalysisCell,
-        range: &TimeRange,
-    ) -> Result<BTreeSet<VisitKey>, QueryError> {
-        let visits = match cell {
-            AnalysisCell::Funnel {
-                options,
-                step,
-                dropped,
-                value,
-            } => {
-                let step = bounded("step", *step, 0..=options.steps.len().saturating_sub(1))?;
-                let cell = FunnelCell {
-                    step,
-                    is_dropped: *dropped,
-                    group: value.clone(),
-                };
-                self.count_funnel(options, range, &[], Some(cell))?
-                    .cell_visits
-            }
-            AnalysisCell::Journeys {
-                options,
-                depth,
-                point,
-            } => {
-                self.count_journeys(options, range, Some((*depth, point.as_ref())))?
-                    .cell_visits
-            }
-            AnalysisCell::Retention {
-                options,
-                cohort,
-                value,
-                offset,
-            } => {
-                let buckets = self.cohort_intervals(options, range)?;
-                let cohort = cohort.as_ref().map(|label| {
-                    buckets
-                        .iter()
-                        .take_while(|bucket| bucket.label != *label)
-                        .count()
-                });
-                if cohort == Some(buckets.len()) && *range == self.plan.main.range {
-                    return invalid("cohort must be the label of a cohort in the period");
-                }
-                let cell = CohortCell {
-                    cohort,
-                    group: value.clone(),
-                    offset: *offset,
-                };
-                self.count_cohorts(options, range, &buckets, Some(cell))?
-                    .cell_visits
-            }
-            AnalysisCell::Attribution {
-                options,
-                model,
-                value,
-            } => {
-                return Ok(self
-                    .count_attribution(options, range, Some((*model, value)))?
-                    .cell_visits);
-            }
-            AnalysisCell::Experiment {
-                options,
-                value,
-                converted,
-            } => {
-                self.count_experiment(options, range, Some((value.clone(), *converted)))?
-                    .cell_visits
-            }
-        };
-        Ok(visits.into_iter().collect())
     }
 
     fn left_out(&self, list: &VisitList, unlisted: u64) -> Vec<LeftOutCount> {

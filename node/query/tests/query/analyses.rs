@@ -212,3 +212,72 @@ fn a_long_visit_is_shortened_and_its_unlisted_events_are_reported() {
         [850, 50]
     );
 }
+
+#[test]
+fn exits_trend_points_and_repeat_customers_open_into_as_many_visits() {
+    let site = shop(10, |_| {});
+    let assert_opens = |mut cell: Value, report: &str, options: &Value, expected: &Value| {
+        (cell["report"], cell["options"]) = (report.into(), options.clone());
+        assert!(expected.as_u64() > Some(0), "{cell}");
+        assert_eq!(
+            &site.analysis(Visits, json!({"cell": cell}))["total_visits"],
+            expected,
+            "{cell}"
+        );
+    };
+    let options =
+        json!({"steps": pages(&["/", "/cart"]), "interval": "day", "within_seconds": 86_400});
+    let funnel = site.analysis(Funnel, options.clone());
+    let exit = &funnel["steps"][0]["went_to"][1];
+    assert_opens(
+        json!({"step": 0, "went_to": exit}),
+        "funnel",
+        &options,
+        &exit["visitors"],
+    );
+    assert_opens(
+        json!({"step": 0, "left_site": true}),
+        "funnel",
+        &options,
+        &funnel["steps"][0]["left_site"],
+    );
+    assert_opens(
+        json!({"step": 1, "bucket": 4}),
+        "funnel",
+        &options,
+        &funnel["trend"][4]["visitors"][1],
+    );
+    let total = &site.analysis(Retention, json!({}))["total"];
+    for (purchase, count) in [(1, "customers"), (2, "repeat_customers")] {
+        assert_opens(
+            json!({"offset": 0, "purchase": purchase}),
+            "retention",
+            &json!({}),
+            &total[count],
+        );
+    }
+}
+
+#[test]
+fn steps_are_found_at_any_position_of_a_long_visit() {
+    let mut site = TestSite::new("UTC");
+    for (visitor, start) in (0..).zip([0, 30, 60, 61, 62, 63, 64, 127]) {
+        let paths = std::iter::repeat_n("/b", start).chain(["/a", "/b", "/c"]);
+        site.send(&Vec::from_iter((0..).zip(paths).map(|(second, path)| {
+            hit("2026-03-02T10:00:00Z", visitor, path).later(second)
+        })));
+    }
+    for (consecutive, within) in [
+        (false, None),
+        (true, None),
+        (false, Some(2)),
+        (true, Some(2)),
+    ] {
+        let funnel = site.analysis(Funnel, json!({"steps": pages(&["/a", "/b", "/d"]), "consecutive": consecutive, "within_seconds": within}));
+        assert_eq!(column(&funnel["steps"], "visitors"), json!([8, 8, 0]));
+        assert_eq!(
+            funnel["steps"][1]["went_to"],
+            json!([{"kind": "page", "name": "/c", "visitors": 8}])
+        );
+    }
+}

@@ -17,7 +17,7 @@ use self::{
 };
 use super::{
     analyzer::{Analyzer, add_counts, bucket_of},
-    labels::{Grouping, Labels, VisitStep},
+    labels::{Grouping, Labels, NO_LABEL, VisitStep},
     visit::VisitKey,
 };
 use crate::{Filter, ScanError};
@@ -49,6 +49,10 @@ pub struct FunnelCell {
     pub is_dropped: bool,
     /// The label of a group, or `None` for the total.
     pub group: Option<String>,
+    /// The index of a bucket, or `None` for the total.
+    pub bucket: Option<usize>,
+    /// Narrows the people of the total who dropped out to those with this next step, or to those without one.
+    pub exit: Option<Option<VisitStep>>,
 }
 
 /// The result of a funnel. Lists of people have one entry for each step that anybody reached.
@@ -106,12 +110,14 @@ impl Analyzer<'_> {
             .cell
             .as_ref()
             .and_then(|cell| Some(groups.number(cell.group.clone()?)));
+        let only_exit = query.cell.as_ref().and_then(|cell| cell.exit.clone());
+        let only_exit = only_exit.map(|step| step.map_or(NO_LABEL, |step| steps.number(step)));
         let folds = self.map(&Vec::from_iter(0..BINS), |bin| {
             let records = FunnelRecords::concat(windows.iter().filter_map(|bins| bins.get(*bin)));
             let mut fold = FunnelFold::default();
             records.for_each_person(|visits| {
                 fold.find_attempts(query, &records, visits, only_group);
-                fold.count_attempts(query, &records, visits);
+                fold.count_attempts(query, &records, visits, only_exit);
             });
             Ok(fold)
         })?;
@@ -124,7 +130,7 @@ impl Analyzer<'_> {
 }
 
 impl FunnelFold {
-    /// Finds a person's best attempt and the lengths of all attempts, optionally within one group.
+    /// Finds a person's best attempt and the lengths of all attempts, within the cell's group and bucket if there is one.
     fn find_attempts(
         &mut self,
         query: &FunnelQuery<'_>,
@@ -172,22 +178,24 @@ impl FunnelFold {
                 let Some(first) = attempt.first().and_then(|index| events.get(*index)) else {
                     return;
                 };
-                if only_group.is_some_and(|only| {
-                    records
-                        .groups_of(first.location.1)
-                        .all(|group| group != only)
-                }) {
+                let (groups, bucket) = (
+                    || records.groups_of(first.location.1),
+                    bucket_of(&query.bucket_starts, first.time_ms),
+                );
+                let is_other_bucket = query
+                    .cell
+                    .as_ref()
+                    .is_some_and(|cell| cell.bucket.is_some() && cell.bucket != bucket);
+                if is_other_bucket
+                    || only_group.is_some_and(|only| groups().all(|group| group != only))
+                {
                     return;
                 }
                 let length = Reverse(attempt.len());
                 if query.grouping.is_some() {
-                    lengths.extend(
-                        records
-                            .groups_of(first.location.1)
-                            .map(|group| (Row::Group(group), length)),
-                    );
+                    lengths.extend(groups().map(|group| (Row::Group(group), length)));
                 }
-                if let Some(bucket) = bucket_of(&query.bucket_starts, first.time_ms) {
+                if let Some(bucket) = bucket {
                     lengths.push((Row::Bucket(bucket), length));
                 }
                 if best.first().is_none_or(|known| {
@@ -205,6 +213,7 @@ impl FunnelFold {
         query: &FunnelQuery<'_>,
         records: &FunnelRecords,
         visits: &[RecordedVisit],
+        only_exit: Option<u32>,
     ) {
         let Some(last) = self.best.last() else { return };
         let reached = self.best.len();
@@ -218,11 +227,13 @@ impl FunnelFold {
             durations.push(later.time_ms - earlier.time_ms);
         }
         let has_dropped = reached < query.steps.len();
-        if has_dropped && let Some(event) = records.events.get(last.location.1 as usize) {
-            self.exits
-                .get_mut(reached - 1)
-                .into_iter()
-                .for_each(|exits| exits.push(event.next_step));
+        let exit = records
+            .events
+            .get(last.location.1 as usize)
+            .filter(|_| has_dropped)
+            .map(|event| event.next_step);
+        if let Some(exits) = self.exits.get_mut(reached - 1) {
+            exits.extend(exit);
         }
         self.lengths.sort_unstable();
         self.lengths.dedup_by_key(|(row, _)| *row);
@@ -233,6 +244,7 @@ impl FunnelFold {
             .cell
             .as_ref()
             .filter(|cell| !cell.is_dropped || has_dropped && cell.step == reached - 1)
+            && (only_exit.is_none() || only_exit == exit)
         {
             self.cell_visits.extend(
                 self.best

@@ -40,6 +40,8 @@ pub struct CohortCell {
     pub group: Option<String>,
     /// The number of intervals since the first activity.
     pub offset: usize,
+    /// The index of a purchase of each person, whose visit is returned regardless of `offset`.
+    pub purchase: Option<usize>,
 }
 
 /// The result of a retention analysis.
@@ -216,6 +218,12 @@ impl CohortFold {
             cell.cohort.is_none_or(|only| only == cohort)
                 && cell_group.is_none_or(|only| groups.contains(&only))
         });
+        if let Some(purchase) = cell.and_then(|cell| cell.purchase) {
+            let mut keys = visits
+                .iter()
+                .flat_map(|visit| repeat_n(visit.key, visit.record.purchases.len()));
+            self.cell_visits.extend(keys.nth(purchase));
+        }
         let person = &mut self.person;
         person.reset(query.bucket_starts.len() - cohort, visits);
         for (time_ms, index) in &self.activities {
@@ -223,7 +231,7 @@ impl CohortFold {
             if person.returned.len() <= offset {
                 person.returned.resize(offset, 0);
                 person.returned.push(1);
-                if cell.is_some_and(|cell| cell.offset == offset) {
+                if cell.is_some_and(|cell| cell.offset == offset && cell.purchase.is_none()) {
                     self.cell_visits
                         .extend(visits.get(*index).map(|visit| visit.key));
                 }
