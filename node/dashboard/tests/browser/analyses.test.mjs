@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { after, before, describe, test } from "node:test";
 import { card } from "./support/controls.mjs";
-import { daysAgo, openReport } from "./support/reports.mjs";
+import { importEvents, noonClock } from "./support/past_events.mjs";
+import { openReport } from "./support/reports.mjs";
 import { chromium, node } from "./support/shared.mjs";
 import { userAgent } from "./support/staff.mjs";
 import { checkView, confirm, hostileName, hostileText, press } from "./support/views.mjs";
@@ -11,6 +12,7 @@ import { checkView, confirm, hostileName, hostileText, press } from "./support/v
 const domain = "analyses.test";
 const phone = "Mozilla/5.0 (Linux; Android 10; K) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/131.0.0.0 Mobile Safari/537.36";
 const arabic = "مرحبا بالعالم";
+const { timezone, timeAt } = noonClock();
 
 /**
  * 40 people come from Google. The first 20 use a desktop, see one variant and open the cart, and 10 of them buy. The others use a phone and
@@ -19,13 +21,10 @@ const arabic = "مرحبا بالعالم";
 function eventsOf(person) {
   const isDesktop = person < 20;
   const visit = (age, events) =>
-    events.map(({ path = "/", ...event }, at) => ({
-      name: "pageview",
+    events.map((event, at) => ({
       visitor: `person-${person}`,
-      url: `https://${domain}${path}`,
-      ip: "81.2.69.142",
       user_agent: isDesktop ? userAgent : phone,
-      time: `${daysAgo(age)}T12:1${at}:00Z`,
+      time: timeAt(age, at * 60),
       ...event,
     }));
   const order = (id) => ({ name: "purchase", order_id: `${id}-${person}`, revenue: { amount: 50, currency: "EUR" } });
@@ -38,10 +37,12 @@ function eventsOf(person) {
 describe("the analyses of a shop", () => {
   let merchant, page;
   const open = (name, on = page) => on.locator(".analysis-bar").getByRole("link", { name }).click();
+  const step = (number) => page.getByRole("group", { name: `Step ${number}` });
   const choose = (name, label) => page.getByRole("combobox", { name, exact: true }).selectOption({ label });
 
   async function shows(locator, expected) {
-    await locator.first().waitFor();
+    // An idle page can still be between two requests, so this waits for the text itself.
+    for (const [at, hasText] of expected.entries()) await locator.nth(at).filter({ hasText }).waitFor();
     await merchant.idle();
     assert.deepEqual(await locator.allTextContents(), expected);
   }
@@ -60,17 +61,12 @@ describe("the analyses of a shop", () => {
   }
 
   before(async () => {
-    await node.post("/api/v1/sites", { domain });
+    await node.post("/api/v1/sites", { domain, timezone });
     await node.post(`/api/v1/sites/${domain}/goals`, { name: "Order", event: "purchase" });
     const events = Array.from({ length: 40 }, (_, person) => eventsOf(person))
       .flat()
       .sort((a, b) => a.time.localeCompare(b.time));
-    const response = await fetch(`${node.url}/api/v1/imports/events?site=${domain}&name=shop.jsonl&last=true`, {
-      method: "POST",
-      headers: { Authorization: `Bearer ${node.token}` },
-      body: events.map((event) => JSON.stringify(event)).join("\n"),
-    });
-    assert.equal((await response.json()).accepted, events.length);
+    await importEvents(node, domain, events);
     merchant = await chromium.merchant();
     page = merchant.page;
     await page.goto(`${node.url}/${domain}?period=7d#token=${node.token}`);
@@ -88,15 +84,19 @@ describe("the analyses of a shop", () => {
     await shows(page.locator(".funnel-time"), Array(2).fill("1m 00s to the next step"));
     await shows(numbers("Desktop"), ["50.0%", "20", "20", "10"]);
     await explains(page.getByRole("button", { name: "10 dropped out" }), 10);
+    for (const [at, visits] of [20, 7, 3].entries()) await explains(page.locator(".funnel-drop li .explain").nth(at), visits);
+    await explains(page.locator(".funnel-time .explain").first(), 20);
+    await page.getByRole("slider").fill("2");
+    await explains(page.locator(".trend-legend .explain"), 0);
     await page.getByRole("slider").fill("4");
     await page.getByRole("slider").press("ArrowLeft");
     assert.match(await page.getByRole("slider").getAttribute("aria-valuetext"), /Completion rate: 25\.0%/);
+    await explains(page.locator(".trend-legend .explain"), 10);
     assert.match(await csv(), /\/cart,20,/);
     await checkView(page, "funnel");
   });
 
   test("a funnel is edited, saved, renamed and deleted", async () => {
-    const step = (number) => page.getByRole("group", { name: `Step ${number}` });
     await press(page, "Edit steps");
     await press(step(3), "Remove");
     await press(page, "Add step");
@@ -126,6 +126,27 @@ describe("the analyses of a shop", () => {
     assert.deepEqual(await stored(), []);
   });
 
+  test("a step has several conditions, and keeps those that the editor cannot change", async () => {
+    const steps = [
+      ["is", "event:page", ["/", "/home"]],
+      ["is", "event:page", ["/cart"]],
+    ];
+    await page.goto(`${node.url}/${domain}/-/funnels?period=7d&compare=none&steps=${JSON.stringify(steps)}`);
+    await press(page, "Edit steps");
+    await step(1).getByText("Page is / or /home").waitFor();
+    await press(step(1), "Add condition");
+    await step(1).getByLabel("Type").selectOption("event:props:variant");
+    await step(1).getByLabel("Value").fill("control");
+    await confirm(page, "Apply");
+    await shows(page.locator(".funnel-count strong"), ["20", "0"]);
+    await press(page, "Edit steps");
+    assert.equal(await step(1).getByLabel("Value").inputValue(), "control");
+    await checkView(page, "funnel-conditions");
+    await step(1).getByLabel("Remove condition").last().click();
+    await confirm(page, "Apply");
+    assert.deepEqual(JSON.parse(new URL(page.url()).searchParams.get("steps")), steps);
+  });
+
   test("journeys are centred on a selected step", async () => {
     await open("Journeys");
     await shows(page.locator(".flow .explain"), ["44", "24", "14", "7", "3"]);
@@ -139,7 +160,9 @@ describe("the analyses of a shop", () => {
     await open("Retention");
     await page.getByText("40.0% of new buyers bought again: 4 of 10.").waitFor();
     await page.getByText("A buyer spent €70.00 on average.").waitFor();
-    await shows(numbers("Google"), ["10", "40.0%"]);
+    await shows(numbers("Google"), ["10", "40.0%", "40.0%", "€70.00"]);
+    await explains(numbers("Google").nth(2), 4);
+    await explains(numbers("Total").nth(3), 10);
     await explains(card(page, "Do buyers return?").getByRole("button", { name: "40.0%" }).first(), 4);
     await checkView(page, "retention");
     await choose("Group by", "First visit");
@@ -161,6 +184,8 @@ describe("the analyses of a shop", () => {
     await shows(numbers("Visitors"), ["20", "20", "40"]);
     await shows(numbers("Conversion rate"), ["0%", "50.0%", "25.0%"]);
     await explains(numbers("Net sales").nth(1), 14);
+    await page.getByRole("slider").fill("4");
+    await explains(page.locator(".trend-legend .explain").nth(1), 4);
     assert.match(await csv(), /goal_conversion_rate.*net_revenue[\s\S]*Desktop,20,24,.*,10,50(\.0+)?,700/);
     await checkView(page, "compare");
   });
@@ -173,7 +198,9 @@ describe("the analyses of a shop", () => {
     await checkView(page, "experiment");
   });
 
-  test("filters apply, and invalid steps are reported", async () => {
+  test("filters apply, invalid segments are ignored, and invalid steps are reported", async () => {
+    await page.goto(`${node.url}/${domain}/-/compare?segment=is,nothing,x`);
+    await shows(numbers("Visitors"), ["20", "20"]);
     await page.goto(`${node.url}/${domain}/-/funnels?f=is,visit:device,Mobile`);
     await shows(page.locator(".funnel-count strong"), ["20", "0", "0"]);
     await open("Attribution");

@@ -188,6 +188,9 @@ describe("a shop with orders", () => {
     await openReport(page, "Audience");
     await page.getByText("turn on cookie mode").waitFor();
     assert.equal(await page.getByTestId("headline-returning_visitors").count(), 0);
+    await page.goto(`${node.url}/unnumbered.test/-/retention${period}&cohort=first_visit`);
+    await page.getByText("People without a lasting ID are not included (1).").waitFor();
+    await page.getByText("No recognizable visitor").waitFor();
   });
 
   test("sales without an order number stay available after the first order", async () => {

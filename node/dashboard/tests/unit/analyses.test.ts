@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { joinSegmentTables } from "../../web/analyses/compare/csv";
 import { guessProperty, verdictOf } from "../../web/analyses/experiments/verdict";
 import { axisTicks, inSentence, ratesDiffer } from "../../web/analyses/format";
-import { readCondition, readDefinition, stepOperators, weakestStep, writeCondition } from "../../web/analyses/funnels/steps";
+import { readCondition, readDefinition, stepName, stepOperators, weakestStep, writeCondition } from "../../web/analyses/funnels/steps";
 import { labelHeight, layOut } from "../../web/analyses/journeys/layout";
 import { cohortIntervals } from "../../web/analyses/retention/cohorts";
 import { readAddress, readPageOptions, writeAddress } from "../../web/model/address";
@@ -26,8 +26,17 @@ test("the editor does not simplify steps", () => {
   expect(readCondition(["matches", "event:page", ["^/\\d"]])?.operator).toBe("matches");
 });
 
+test("a step is named after all of its conditions", () => {
+  const both = [
+    ["is", "event:name", ["Signup"]],
+    ["is", "event:page", ["/a", "/b"]],
+  ];
+  for (const step of [both, ["and", both]]) expect(stepName(step)).toBe("Signup · Page is /a or /b");
+  for (const step of [["or", both], ["and"], [], 1]) expect(stepName(step)).toBeNull();
+});
+
 test("a URL must have 2 to 10 steps", () => {
-  const read = (steps: string) => readDefinition(new URLSearchParams({ steps, within: "-1" }));
+  const read = (steps: string) => readDefinition(new URLSearchParams({ steps, within: "-1", consecutive: "0" }));
   for (const steps of ["", "{", "{}", "[[]]", JSON.stringify(Array(11).fill([]))]) expect(read(steps)).toBeNull();
   expect(read("[[],[]]")).toEqual({ steps: [[], []], within_seconds: null, consecutive: false });
 });

@@ -3,6 +3,8 @@ import type { ChangeCause } from "../../web/api/generated";
 import { compose, type Subject } from "../../web/changes/sentence";
 import { waterfall } from "../../web/changes/waterfall";
 import { findCustomEvent, loadTimes } from "../../web/model/custom_events";
+import { writeFilter } from "../../web/model/filters";
+import { causeFilters } from "../../web/model/forecast";
 import { bucketRange, revenueOf } from "../../web/model/visits";
 
 const pair = (before: number, after: number) => ({ before, after });
@@ -34,6 +36,24 @@ test.each<[number, ChangeCause[], string]>([
   [0, [], "Sales fell from €1,000 to €0. Nothing stands out: this is within normal variation."],
 ])("sales that went from 1,000 to %d are explained", (after, causes, expected) => {
   expect(compose({ total: { ...google, value: pair(1_000, after) }, causes, is_significant: false }, sales).join(" ")).toBe(expected);
+});
+
+test("a rise from a period before the first visit is reported as incomplete", () => {
+  const rest = (visits_since: string | null, is_significant: boolean) =>
+    compose({ total: { ...google, value: pair(100, 900) }, causes: [], is_significant, visits_since }, sales)[1];
+  expect(rest("2026-01-05T12:00:00Z", true)).toMatch(/^The earlier period is incomplete/);
+  expect(rest("2026-01-05T12:00:00Z", false)).toMatch(/within normal variation/);
+  expect(rest(null, true)).toMatch(/^Nothing stands out among/);
+});
+
+test("an anomaly's cause is selected by all of its filters, or else by its name", () => {
+  const cause = { dimension: "visit:os", name: "iOS" };
+  const filters = [
+    ["is", "visit:os", ["iOS"]],
+    ["is", "visit:device", ["Mobile"]],
+  ];
+  expect(causeFilters({ ...cause, filters }).map(writeFilter)).toEqual(["is,visit:os,iOS", "is,visit:device,Mobile"]);
+  expect(causeFilters(cause).map(writeFilter)).toEqual(["is,visit:os,iOS"]);
 });
 
 test("a waterfall adds the rest, and has room for negative totals", () => {

@@ -24,6 +24,6 @@ export const analysesText = localized(
     comparisonPeriod: "Vergleichszeitraum",
     limited: (count) => `Die ${count} größten Zeilen werden angezeigt. Die CSV-Datei enthält bis zu 1.000.`,
     identify:
-      "Um Personen an späteren Tagen wiederzuerkennen, aktivieren Sie den Cookie-Modus in der Einrichtung, oder senden Sie mit jeder Bestellung eine Benutzer-ID.",
+      "Um Personen an späteren Tagen wiederzuerkennen, aktivieren Sie den Cookie-Modus in der Einrichtung, oder senden Sie mit jeder Bestellung eine Nutzer-ID.",
   },
 );

@@ -1,6 +1,6 @@
 // A line chart of several series. An invisible slider selects the bucket whose values the legend shows.
 
-import { createMemo, createSignal, Index } from "solid-js";
+import { createEffect, createMemo, createSignal, Index, on } from "solid-js";
 import type { AnalysisMetadata } from "../api/generated";
 import { axisSteps } from "../model/axis";
 import { bucket, formatAxis, formatTick, formatValue, type Kind } from "../model/format";
@@ -17,7 +17,8 @@ export interface Series {
   /** The index of a series colour, or `before` for the comparison period. */
   colour: number | "before";
   values: (number | null)[];
-  explain?: Omit<ExplainOptions, "title"> | undefined;
+  /** Selects the visits behind the value with the index `at`. */
+  explain?: (at: number) => Omit<ExplainOptions, "title">;
 }
 
 export function Trend(props: {
@@ -29,8 +30,11 @@ export function Trend(props: {
   meta: AnalysisMetadata;
   currency?: string | null;
 }) {
-  const [chosen, setSelected] = createSignal<number | null>(null);
+  const [chosen, setChosen] = createSignal<number | null>(null);
   const [hovered, setHovered] = createSignal<number | null>(null);
+  // The same index is another time in another period or interval.
+  const axis = createMemo(() => props.interval + props.labels[0]);
+  createEffect(on(axis, () => setChosen(null)));
   const last = (): number => props.labels.length - 1;
   /** The index of the bucket that is still incomplete, or -1. */
   const incomplete = createMemo((): number => {
@@ -75,11 +79,7 @@ export function Trend(props: {
               <Name>{series().name}</Name>
               <strong>
                 <Show when={series().explain} fallback={valueText(series())}>
-                  <Explain
-                    {...series().explain}
-                    title={`${inSentence(series().name)}, ${time()}`}
-                    bucket={{ labels: props.labels, at: at() }}
-                  >
+                  <Explain {...series().explain?.(at())} title={`${inSentence(series().name)}, ${time()}`}>
                     {valueText(series())}
                   </Explain>
                 </Show>
@@ -117,7 +117,7 @@ export function Trend(props: {
             value={Math.min(selected(), last())}
             aria-label={text.metrics.chart(props.name)}
             aria-valuetext={[time(), ...props.series.map((series) => `${series.name}: ${valueText(series)}`)].join(", ")}
-            onInput={(event) => setSelected(event.currentTarget.valueAsNumber)}
+            onInput={(event) => setChosen(event.currentTarget.valueAsNumber)}
             onKeyDown={() => setHovered(null)}
             onPointerMove={hover}
             onPointerLeave={() => setHovered(null)}

@@ -32,7 +32,7 @@ export function compose(
   return [lead, [along && `${along}.`, contrary && `${text.however}${contrary}.`].filter(Boolean).join(" ")];
 }
 
-/** Returns the numbers that best show what happened in a segment. */
+/** Returns the numbers that best describe the change in a segment. */
 export function evidenceOf(cause: ChangeCause, subject: Subject): [Subject, BeforeAndAfter] {
   const count = (label: string): Subject => ({ label, kind: "count", currency: null });
   if (cause.kind === "volume") return [count(common.metrics.visitors), cause.visitors];

@@ -4,7 +4,7 @@ import { createMemo, createSignal, onCleanup } from "solid-js";
 import type { ChangesRequest } from "../api/generated";
 import { lazyPage } from "../app/lazy";
 import { createLoad } from "../kit/load";
-import { isSame } from "../model/filters";
+import { addFilters } from "../model/filters";
 import { type Metric, metricLabel } from "../model/metrics";
 import { comparisonRange } from "../model/period";
 import { Show } from "../view/conditional";
@@ -99,9 +99,7 @@ export default function ChangeSummary(props: {
             {...shown()}
             periods={[before(), state.range()]}
             isHigherBetter={props.metric.isHigherBetter}
-            onFilter={(added) =>
-              props.onView({ filters: [...props.view.filters.filter((filter) => !added.some((other) => isSame(filter, other))), ...added] })
-            }
+            onFilter={(added) => props.onView({ filters: addFilters(props.view.filters, added) })}
           />
         )}
       </Show>

@@ -58,6 +58,12 @@ export function toggle(filters: Filter[], filter: Filter): Filter[] {
   return at < 0 ? [...filters, added] : filters.map((other, position) => (position === at ? added : other));
 }
 
+/** Appends filters without repeating any. */
+export const addFilters = (filters: Filter[], added: Filter[]): Filter[] => [
+  ...filters.filter((filter) => !added.some((other) => isSame(filter, other))),
+  ...added,
+];
+
 export function toApi({ operator, dimension, values }: Filter): ApiFilter {
   if (dimension === segmentDimension) return ["is", "segment", values.map(Number)];
   if (operator === "has_done" || operator === "has_not_done") return [operator, ["is", dimension, values]];

@@ -1,7 +1,9 @@
 // Merges a forecast into a time series.
 
 import type { Anomaly, Band, Forecast } from "../api/forecast";
+import type { AnomalyCauseDocument } from "../api/generated";
 import { addDays, type Day, lengthDays, type Range } from "./dates";
+import { type Filter, filterForRow, fromApi } from "./filters";
 import type { Series } from "./series";
 
 /** The limits of the forecast API. */
@@ -59,3 +61,7 @@ export const largestAnomalies = (anomaly: Anomaly[], count: number): Anomaly[] =
     .toSorted((a, b) => Math.abs(b.value - b.expected) - Math.abs(a.value - a.expected))
     .slice(0, count)
     .toSorted((a, b) => a.time.localeCompare(b.time));
+
+/** Returns the filters that select the segment of an anomaly's cause. An older node sends only a dimension and a name. */
+export const causeFilters = ({ dimension, name, filters = [] }: Pick<AnomalyCauseDocument, "dimension" | "name" | "filters">): Filter[] =>
+  (filters.length > 0 && fromApi(filters)) || [filterForRow(dimension, name)];

@@ -3,7 +3,8 @@
 import { createSignal, For, Switch } from "solid-js";
 import type { Anomaly, Forecast, ForecastQuery } from "../api/forecast";
 import { dimensionLabel, valueLabel } from "../model/dimensions";
-import { largestAnomalies } from "../model/forecast";
+import type { Filter } from "../model/filters";
+import { causeFilters, largestAnomalies } from "../model/forecast";
 import { bucket, dash, formatChange, formatExpected, formatShare, formatShortBucket } from "../model/format";
 import type { Metric } from "../model/metrics";
 import { text } from "../text";
@@ -20,7 +21,7 @@ interface ForecastSummaryProps {
   metric: Metric;
   /** The display name of the metric. */
   label: string;
-  onPick: (dimension: string, value: string) => void;
+  onFilter: (filters: Filter[]) => void;
 }
 
 export function ForecastSummary(props: ForecastSummaryProps) {
@@ -63,9 +64,9 @@ export function ForecastSummary(props: ForecastSummaryProps) {
             <Explanation
               {...props}
               anomaly={anomaly()}
-              onPick={(dimension, value) => {
+              onFilter={(filters) => {
                 setOpened(null);
-                props.onPick(dimension, value);
+                props.onFilter(filters);
               }}
             />
           </Dialog>
@@ -102,8 +103,15 @@ function Explanation(props: ForecastSummaryProps & { anomaly: Anomaly }) {
                   {(row) => (
                     <tr>
                       <th scope="row">
-                        <button type="button" onClick={() => props.onPick(row.dimension, row.name)}>
-                          <span class="muted">{dimensionLabel(row.dimension)}</span> {valueLabel(row.dimension, row.name)}
+                        <button type="button" onClick={() => props.onFilter(causeFilters(row))}>
+                          <For each={causeFilters(row)}>
+                            {({ dimension, values }, at) => (
+                              <>
+                                {at() > 0 && ", "}
+                                <span class="muted">{dimensionLabel(dimension)}</span> <bdi>{valueLabel(dimension, values[0] ?? "")}</bdi>
+                              </>
+                            )}
+                          </For>
                         </button>
                       </th>
                       <td>{format(row.usual)}</td>

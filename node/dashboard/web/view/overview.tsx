@@ -6,6 +6,7 @@ import type { Query, Row } from "../api/types";
 import { lazyPage } from "../app/lazy";
 import { pairLabels } from "../model/comparison";
 import { type Range, wallClock } from "../model/dates";
+import { addFilters } from "../model/filters";
 import { horizonOf, overlay } from "../model/forecast";
 import { bucket } from "../model/format";
 import { importedBuckets, importGap } from "../model/imported";
@@ -251,7 +252,7 @@ export function Overview(props: ReportProps & { metrics: Metric[]; totals: Total
               error={forecast.error()}
               metric={metric()}
               label={metricLabel(metric(), state.context().hasRevenue)}
-              onPick={state.panelProps.onPick}
+              onFilter={(added) => props.onView({ filters: addFilters(props.view.filters, added) })}
             />
           )}
         </Show>

@@ -65,7 +65,9 @@ export default function Visits(props: ReportProps) {
 }
 
 function LookupForm(props: { initial: Lookup["key"]; onLookup: (lookup: Lookup) => void }) {
-  const [key, setKey] = createSignal(props.initial);
+  const [chosen, setKey] = createSignal<Lookup["key"]>();
+  // The default changes once the site is known to have sales.
+  const key = (): Lookup["key"] => chosen() ?? props.initial;
   let input!: HTMLInputElement;
   return (
     <form

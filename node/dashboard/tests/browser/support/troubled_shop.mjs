@@ -1,7 +1,7 @@
 // A shop with two weeks of history. In the second, Google sends a quarter of its visitors and payments on iPhones fail.
 //
 // Each week has six days with visits. A day has 20 orders in the first week and 7 in the second, and today has one. Each is for €50.
-import assert from "node:assert/strict";
+import { importEvents, noonClock } from "./past_events.mjs";
 import { userAgent } from "./staff.mjs";
 import { hostileName } from "./views.mjs";
 
@@ -58,27 +58,11 @@ function* visits() {
 }
 
 export async function addTroubledShop({ node, owner }) {
-  const now = Date.now();
-  // It is about noon in this zone, so the date cannot change during a test.
-  const hoursBehind = new Date(now).getUTCHours() - 12;
-  await owner.api("POST", "/api/v1/sites", { domain, timezone: `Etc/GMT${hoursBehind < 0 ? "" : "+"}${hoursBehind}` });
+  const { timezone, timeAt } = noonClock();
+  await owner.api("POST", "/api/v1/sites", { domain, timezone });
   await node.post(`/api/v1/sites/${domain}/goals`, { name: "Purchase", event: "purchase" });
   const lines = [...visits()].flatMap(({ visitor, age, isPhone, events }) =>
-    events.map(({ path = "/", ...event }, at) => ({
-      name: "pageview",
-      visitor,
-      url: `https://${domain}${path}`,
-      ip: "81.2.69.142",
-      user_agent: isPhone ? iPhone : userAgent,
-      time: new Date(now - (age * 24 + 1) * 3_600_000 + at * 20_000).toISOString(),
-      ...event,
-    })),
+    events.map((event, at) => ({ visitor, user_agent: isPhone ? iPhone : userAgent, time: timeAt(age, at * 20), ...event })),
   );
-  const response = await fetch(`${node.url}/api/v1/imports/events?site=${domain}&name=shop.jsonl&last=true`, {
-    method: "POST",
-    headers: { Authorization: `Bearer ${node.token}` },
-    body: lines.map((line) => JSON.stringify(line)).join("\n"),
-  });
-  const receipt = await response.json();
-  assert.equal(receipt.accepted, lines.length, JSON.stringify(receipt));
+  await importEvents(node, domain, lines);
 }

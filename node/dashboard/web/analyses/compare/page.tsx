@@ -72,14 +72,19 @@ export default function ComparePage(props: ReportProps) {
   const charted = (): Metric => named(props.view.metric);
   const label = (metric: Metric): string => metricLabel(metric, state.context().hasRevenue);
   const numberIn = (figures: Figures, metric: Metric) => numberOf(figures?.metrics[positionOf(metric)], state.currency()) ?? metric.empty;
-  const segmentsOf = (metric: Metric) => analysisOf(metric).response()?.segments ?? [];
+  /** Ignores a response for other segments, whose numbers would appear under the wrong names while the next one loads. */
+  const resultOf = (metric: Metric) => {
+    const { request, response } = analysisOf(metric);
+    return JSON.stringify(request()?.segments) === JSON.stringify(segmentFilters(metric.scope)) ? response() : null;
+  };
+  const segmentsOf = (metric: Metric) => resultOf(metric)?.segments ?? [];
   const explain = (metric: Metric, at: number) => ({ baseFilters: segmentFilters(metric.scope)[at], metric: metric.apiName });
   const series = createMemo((): Series[] =>
     segmentsOf(charted()).map(({ trend }, at) => ({
       name: names()[at] ?? "",
       colour: at,
       values: trend.map((bucket) => numberIn(bucket, charted())),
-      explain: explain(charted(), at),
+      explain: (bucket) => ({ ...explain(charted(), at), bucket: { labels: trend.map(({ label }) => label), at: bucket } }),
     })),
   );
 
@@ -99,7 +104,7 @@ export default function ComparePage(props: ReportProps) {
               <Change
                 kind={own.metric.kind}
                 now={values()[at]}
-                before={numberIn(analysisOf(own.metric).response()?.comparison?.segments[at], own.metric)}
+                before={numberIn(resultOf(own.metric)?.comparison?.segments[at], own.metric)}
               />
               <Meter percent={rate(values()[at] ?? 0, Math.max(0, ...values().map((value) => value ?? 0)))} />
             </td>

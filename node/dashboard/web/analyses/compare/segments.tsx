@@ -20,7 +20,9 @@ const presets = [allVisits, ...defaults, "is,visit:visitor_type,new", "is,visit:
 
 /** Returns the selected segments in their URL form. */
 export function selectedSegments(): string[] {
-  const listed = listOption("segment").slice(0, segmentsMax);
+  const listed = listOption("segment")
+    .filter((segment) => segment === allVisits || readFilters([segment]).length > 0)
+    .slice(0, segmentsMax);
   return listed.length > 0 ? listed : defaults;
 }
 

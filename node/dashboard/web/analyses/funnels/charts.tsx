@@ -19,7 +19,9 @@ const exitsShownMax = 3;
 
 const nameOf = ({ options, result }: Props, step: number): string => stepName(options.steps[step]) ?? result.steps[step]?.label ?? "";
 
-const cellOf = ({ options }: Props, step: number, part: { dropped?: boolean; value?: string } = {}): AnalysisCell => ({
+type FunnelCell = Extract<AnalysisCell, { report: "funnel" }>;
+
+const cellOf = ({ options }: Props, step: number, part: Partial<FunnelCell> = {}): FunnelCell => ({
   report: "funnel",
   options,
   step,
@@ -83,27 +85,13 @@ export function FunnelBars(props: Props) {
                 {(next) => (
                   <>
                     <div class="funnel-time">
-                      {next().median_seconds === null ? "" : funnelsText.median(formatDuration(next().median_seconds ?? 0))}
+                      <Show when={next().median_seconds !== null}>
+                        <Explain title={inSentence(nameOf(props, at + 1))} cell={cellOf(props, at + 1)}>
+                          {funnelsText.median(formatDuration(next().median_seconds ?? 0))}
+                        </Explain>
+                      </Show>
                     </div>
-                    <div class="funnel-drop">
-                      <Explain title={funnelsText.droppedAfter(inSentence(nameOf(props, at)))} cell={cellOf(props, at, { dropped: true })}>
-                        {funnelsText.dropped(formatValue(step().dropped), formatShare(step().dropped, step().visitors))}
-                      </Explain>
-                      <ul aria-label={funnelsText.wentTo}>
-                        <Show when={step().left_site > 0}>
-                          <li>
-                            {funnelsText.leftSite} <b>{formatValue(step().left_site)}</b>
-                          </li>
-                        </Show>
-                        <Index each={step().went_to.slice(0, exitsShownMax)}>
-                          {(exit) => (
-                            <li>
-                              → <Name>{exit().name}</Name> <b>{formatValue(exit().visitors)}</b>
-                            </li>
-                          )}
-                        </Index>
-                      </ul>
-                    </div>
+                    <DropOuts {...props} at={at} step={step()} />
                   </>
                 )}
               </Show>
@@ -117,6 +105,36 @@ export function FunnelBars(props: Props) {
         {funnelsText.medianHint}
       </p>
     </>
+  );
+}
+
+/** The people who stopped after the step with the index `at`, and where they went. */
+function DropOuts(props: Props & { at: number; step: FunnelResult["steps"][number] }) {
+  const title = (): string => funnelsText.droppedAfter(inSentence(nameOf(props, props.at)));
+  const Exit = (exit: { name: string; visitors: number; part: Partial<FunnelCell> }) => (
+    <li>
+      {exit.part.went_to && "→"} <Name>{exit.name}</Name>
+      <b>
+        <Explain title={`${title()}: ${inSentence(exit.name)}`} cell={cellOf(props, props.at, exit.part)}>
+          {formatValue(exit.visitors)}
+        </Explain>
+      </b>
+    </li>
+  );
+  return (
+    <div class="funnel-drop">
+      <Explain title={title()} cell={cellOf(props, props.at, { dropped: true })}>
+        {funnelsText.dropped(formatValue(props.step.dropped), formatShare(props.step.dropped, props.step.visitors))}
+      </Explain>
+      <ul aria-label={funnelsText.wentTo}>
+        <Show when={props.step.left_site > 0}>
+          <Exit name={funnelsText.leftSite} visitors={props.step.left_site} part={{ left_site: true }} />
+        </Show>
+        <Index each={props.step.went_to.slice(0, exitsShownMax)}>
+          {(exit) => <Exit name={exit().name} visitors={exit().visitors} part={{ went_to: { kind: exit().kind, name: exit().name } }} />}
+        </Index>
+      </ul>
+    </div>
   );
 }
 
@@ -182,7 +200,12 @@ export function FunnelTrend(props: Props) {
   const rates = (trend: FunnelRow[]) => trend.map(({ visitors }) => rate(visitors.at(-1), visitors[0]));
   const series = (): Series[] => {
     const { trend, comparison } = props.result;
-    const current: Series = { name: funnelsText.completed, colour: 0, values: rates(trend) };
+    const current: Series = {
+      name: funnelsText.completed,
+      colour: 0,
+      values: rates(trend),
+      explain: (bucket) => ({ cell: cellOf(props, props.result.steps.length - 1, { bucket }) }),
+    };
     return comparison ? [current, { name: analysesText.comparisonPeriod, colour: "before", values: rates(comparison.trend) }] : [current];
   };
   return (

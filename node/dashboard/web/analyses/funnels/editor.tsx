@@ -1,35 +1,27 @@
 // The dialog that edits the steps and rules of a funnel.
 
-import { createSignal, createUniqueId, For, type Signal } from "solid-js";
-import type { Query } from "../../api/types";
+import { createSignal, For, type Signal } from "solid-js";
 import { FormDialog } from "../../kit/confirm";
-import { dimensionLabel, isEventDimension, propertyDimension, remainder } from "../../model/dimensions";
-import { toApi } from "../../model/filters";
 import { text } from "../../text";
 import { Show } from "../../view/conditional";
 import type { ReportProps } from "../../view/dashboard_state";
 import { Cross } from "../../view/dialog";
 import { Icon } from "../../view/icon";
-import { createReport } from "../../view/report";
 import { Choice } from "../controls";
 import { formatSpan } from "../format";
 import { analysesText } from "../text";
-import { type Condition, type Definition, readCondition, stepOperators, stepsMax, stepsMin, writeCondition } from "./steps";
+import { Conditions, createDraft, type Draft, emptyFilter, writeStep } from "./conditions";
+import { type Definition, filtersOfStep, stepsMax, stepsMin } from "./steps";
 import { funnelsText } from "./text";
 
 const daySeconds = 86_400;
 /** Zero stands for one visit. */
 const limitsSeconds = [0, 600, 3_600, ...[1, 7, 30, 90].map((days) => days * daySeconds)];
-const suggestionsMax = 30;
-const operatorNames = { ...text.filter.operators, ...funnelsText.operators };
+const conditionsMax = 10;
 
-/** A step that is too complex for the editor has no condition, and keeps its original filter. */
-interface Row {
-  original: unknown;
-  condition: Signal<Condition | null>;
-}
+type Row = Signal<Draft[]>;
 
-const createRow = (original: unknown = ["is", "event:page", [""]]): Row => ({ original, condition: createSignal(readCondition(original)) });
+const createRow = (step: unknown = emptyFilter): Row => createSignal(filtersOfStep(step).map(createDraft));
 
 export function FunnelEditor(props: {
   definition: Definition | null;
@@ -48,8 +40,14 @@ export function FunnelEditor(props: {
   };
   const move = (from: number, to: number, button: HTMLButtonElement): void =>
     update(rows().with(from, rows()[to]!).with(to, rows()[from]!), to, button);
+  const setConditions = (at: number, drafts: Draft[]): void => {
+    const [, setDrafts] = rows()[at]!;
+    setDrafts(drafts);
+    const step = list.children[at]!;
+    ([...step.querySelectorAll("input")].at(-1) ?? step.querySelector("button"))?.focus();
+  };
   const apply = async (): Promise<void> => {
-    const steps = rows().map(({ original, condition: [condition] }) => (condition() ? writeCondition(condition()!) : original));
+    const steps = rows().map(([drafts]) => writeStep(drafts()));
     props.onApply({ steps, within_seconds: within() || null, consecutive: isConsecutive() });
   };
   return (
@@ -61,19 +59,21 @@ export function FunnelEditor(props: {
     >
       <div class="funnel-editor" ref={list}>
         <For each={rows()}>
-          {(row, at) => (
+          {([drafts], at) => (
             <fieldset aria-label={funnelsText.step(at() + 1)}>
               <span class="funnel-number">{at() + 1}</span>
-              <Show when={row.condition[0]()} fallback={<code>{JSON.stringify(row.original)}</code>}>
-                {(condition) => (
-                  <ConditionFields
-                    condition={condition()}
-                    state={props.state}
-                    onChange={(change) => row.condition[1]({ ...condition(), ...change })}
-                  />
-                )}
-              </Show>
+              <Conditions drafts={drafts()} state={props.state} onChange={(next) => setConditions(at(), next)} />
               <div class="funnel-order">
+                <button
+                  type="button"
+                  class="quiet"
+                  aria-label={funnelsText.addCondition}
+                  title={funnelsText.addCondition}
+                  disabled={drafts().length >= conditionsMax}
+                  onClick={() => setConditions(at(), [...drafts(), createDraft(emptyFilter)])}
+                >
+                  <Icon name="plus" />
+                </button>
                 <button
                   type="button"
                   class="quiet"
@@ -106,6 +106,9 @@ export function FunnelEditor(props: {
           )}
         </For>
       </div>
+      <Show when={rows().some(([drafts]) => drafts().length > 1)}>
+        <p class="hint muted">{funnelsText.conditionsHint}</p>
+      </Show>
       <div class="funnel-rules">
         <button
           type="button"
@@ -132,62 +135,5 @@ export function FunnelEditor(props: {
         {funnelsText.consecutive}
       </label>
     </FormDialog>
-  );
-}
-
-function ConditionFields(props: { condition: Condition; state: ReportProps["state"]; onChange: (change: Partial<Condition>) => void }) {
-  const id = createUniqueId();
-  const [isFocused, setFocused] = createSignal(false);
-  const dimensions = (): string[] => [
-    ...Object.keys(text.dimensions).filter(isEventDimension),
-    ...props.state.profile().propertyKeys.map(propertyDimension),
-  ];
-  const query = (): Query => {
-    const { site_id, date_range } = props.state.context();
-    const { dimension, value } = props.condition;
-    const filters = value ? [toApi({ operator: "contains", dimension, values: [value] })] : [];
-    return { site_id, date_range, filters, dimensions: [dimension], metrics: ["visitors"], pagination: { limit: suggestionsMax } };
-  };
-  const suggestions = createReport(
-    () => (isFocused() ? query() : null),
-    () => 0,
-  );
-  const values = (): string[] =>
-    (suggestions.response()?.results ?? []).flatMap((row) => row.dimensions).filter((value) => value !== remainder);
-  return (
-    <>
-      <Choice
-        label={funnelsText.kind}
-        isLabelHidden
-        value={props.condition.dimension}
-        values={dimensions()}
-        name={dimensionLabel}
-        onChange={(dimension) => props.onChange({ dimension, value: "" })}
-      />
-      <Choice
-        label={text.filter.condition}
-        isLabelHidden
-        value={props.condition.operator}
-        values={stepOperators}
-        name={(name) => operatorNames[name]}
-        onChange={(operator) => props.onChange({ operator })}
-      />
-      <input
-        required
-        list={id}
-        aria-label={text.filter.value}
-        placeholder={text.filter.find}
-        autocomplete="off"
-        autocapitalize="none"
-        spellcheck={false}
-        value={props.condition.value}
-        onFocus={() => setFocused(true)}
-        onBlur={() => setFocused(false)}
-        onInput={(event) => props.onChange({ value: event.currentTarget.value })}
-      />
-      <datalist id={id}>
-        <For each={values()}>{(value) => <option value={value} />}</For>
-      </datalist>
-    </>
   );
 }

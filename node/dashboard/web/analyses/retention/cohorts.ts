@@ -19,6 +19,6 @@ export function cohortIntervals(range: Range): { allowed: Interval[]; preferred:
 /** Returns the percentage that was active after `offset` intervals, among the people for whom that interval has begun. */
 export const returnRate = (row: CohortRow | undefined, offset: number): number | null => rate(row?.returned[offset], row?.eligible[offset]);
 
-/** Returns the rate that gets the strongest colour. The first interval is left out, because everybody is active in it. */
+/** Returns the rate that gets the strongest colour. The first interval is left out, because its rate is always 100%. */
 export const highestRate = (rows: CohortRow[]): number =>
   Math.max(1, ...rows.flatMap((row) => row.returned.slice(1).map((_, at) => returnRate(row, at + 1) ?? 0)));

@@ -5,7 +5,7 @@ import type { CohortRow } from "../../api/generated";
 import { dimensionLabel, valueLabel } from "../../model/dimensions";
 import { formatShort, formatTick, formatValue } from "../../model/format";
 import { Show } from "../../view/conditional";
-import { Explain, type ExplainOptions } from "../../visits/explain";
+import { Explain } from "../../visits/explain";
 import { formatRate, inSentence, rate } from "../format";
 import { Name, rowsShownMax, type Shown, Table } from "../parts";
 import { analysesText } from "../text";
@@ -25,13 +25,14 @@ export function HeatMap(props: Shown<"retention"> & { isBreakdown?: boolean }) {
 
   /** `part` selects the row in the API. The comparison period's row has none, and cannot be opened. */
   const Row = (own: { row: CohortRow; name: string; class?: string; part?: { cohort?: string; value?: string } }) => {
-    const explain = (offset: number): ExplainOptions => ({
-      title: `${inSentence(own.name)}, ${offset > 0 ? column(offset) : analysesText.people}`,
-      cell: { report: "retention", options: props.options, offset, ...own.part },
-    });
-    const Figure = (figure: { offset: number; value: string }) => (
-      <Show when={own.part && own.row.returned[figure.offset]} fallback={figure.value}>
-        <Explain {...explain(figure.offset)}>{figure.value}</Explain>
+    const Figure = (figure: { column: string; people: number | undefined; value: string; offset?: number; purchase?: number }) => (
+      <Show when={own.part && figure.people} fallback={figure.value}>
+        <Explain
+          title={`${inSentence(own.name)}, ${figure.column}`}
+          cell={{ report: "retention", options: props.options, offset: figure.offset ?? 0, purchase: figure.purchase ?? null, ...own.part }}
+        >
+          {figure.value}
+        </Explain>
       </Show>
     );
     return (
@@ -40,20 +41,39 @@ export function HeatMap(props: Shown<"retention"> & { isBreakdown?: boolean }) {
           <Name>{own.name}</Name>
         </th>
         <td>
-          <Figure offset={0} value={formatValue(own.row.people)} />
+          <Figure column={analysesText.people} people={own.row.people} value={formatValue(own.row.people)} />
         </td>
         <Index each={offsets()}>
           {(offset) => (
             <Show when={own.row.eligible[offset()]} fallback={<td />}>
               <td class="heat" style={{ "--heat": `${own.part ? rate(returnRate(own.row, offset()) ?? 0, highest()) : 0}%` }}>
-                <Figure offset={offset()} value={formatValue(returnRate(own.row, offset()), "rate")} />
+                <Figure
+                  column={column(offset())}
+                  people={own.row.returned[offset()]}
+                  offset={offset()}
+                  value={formatValue(returnRate(own.row, offset()), "rate")}
+                />
               </td>
             </Show>
           )}
         </Index>
         <Show when={hasBuyers()}>
-          <td>{formatRate(own.row.repeat_customers, own.row.customers)}</td>
-          <td>{formatShort(own.row.revenue_per_customer)}</td>
+          <td>
+            <Figure
+              column={retentionText.repeat}
+              people={own.row.repeat_customers}
+              purchase={2}
+              value={formatRate(own.row.repeat_customers, own.row.customers)}
+            />
+          </td>
+          <td>
+            <Figure
+              column={retentionText.firstPurchases}
+              people={own.row.customers}
+              purchase={1}
+              value={formatShort(own.row.revenue_per_customer)}
+            />
+          </td>
         </Show>
       </tr>
     );

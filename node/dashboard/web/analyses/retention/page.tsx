@@ -55,11 +55,14 @@ export default function RetentionPage(props: ReportProps) {
         <Result page={props} of={cohorts}>
           {(shown) => (
             <>
-              <Show when={shown.result.total.people > 0} fallback={<p class="note muted">{retentionText.empty[basis()]}</p>}>
+              <Show
+                when={shown.result.total.people > 0}
+                fallback={<p class="note muted">{retentionText.empty[shown.options.cohort ?? basis()]}</p>}
+              >
                 <Summary {...shown} />
                 <HeatMap {...shown} />
                 <p class="analysis-hint">
-                  {retentionText.hints[basis()]} {retentionText.incomplete}
+                  {retentionText.hints[shown.options.cohort ?? basis()]} {retentionText.incomplete}
                 </p>
               </Show>
               <Show when={shown.result.unidentified > 0}>

@@ -15,6 +15,7 @@ export const retentionText = localized(
     spent: (amount: string) => `A buyer spent ${amount} on average.`,
     repeat: "Bought again",
     perCustomer: "Revenue per buyer",
+    firstPurchases: "First purchase of each buyer",
     breakdown: "Who returns?",
     hints: {
       first_order:
@@ -40,6 +41,7 @@ export const retentionText = localized(
     spent: (amount) => `Ein Käufer gab im Schnitt ${amount} aus.`,
     repeat: "Erneut gekauft",
     perCustomer: "Umsatz pro Käufer",
+    firstPurchases: "Erster Kauf jedes Käufers",
     breakdown: "Wer kommt wieder?",
     hints: {
       first_order:

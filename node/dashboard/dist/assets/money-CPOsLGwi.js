@@ -1,1 +1,0 @@
-import{fn as e,xn as t}from"./index-d_d-kGIN.js";var n=100;function r(e,n){let r=t(e);return r.find(e=>e.currency===n&&e.value!==0)??r[0]}var i=(e,t)=>e.every(e=>Math.abs(r(e,t)?.value??0)<n),a=(t,n)=>t?e(t.value,t.currency,!n,!n):`–`,o=(e,n)=>t(e).filter(e=>e.currency!==n&&e.value!==0);export{i,r as n,o as r,a as t};

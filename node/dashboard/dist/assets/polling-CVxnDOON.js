@@ -1,1 +1,0 @@
-import{fr as e,ir as t}from"./index-d_d-kGIN.js";var n=2e3;function r(r,i){t(()=>{if(r.isLoading()||!i())return;let t=setInterval(()=>document.hidden||r.reload(),n);e(()=>clearInterval(t))})}export{r as t};
