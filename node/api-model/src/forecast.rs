@@ -162,7 +162,7 @@ pub struct AnomalyDocument {
     /// The anomaly as a sentence.
     pub reason: String,
     /// Up to four explanations, best first, if `explain` selects this bucket. Empty if the difference is spread
-    /// evenly.
+    /// evenly, or if `reason` says that the visits are not available.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(nullable = false))]
     pub rows: Option<Vec<AnomalyCauseDocument>>,
@@ -179,7 +179,7 @@ pub struct AnomalyCauseDocument {
     /// The segment as filters. It can be narrower than `name`, such as one channel of a source.
     #[serde(default)]
     pub filters: Vec<Value>,
-    /// The metric for this row.
+    /// The metric under those filters.
     pub value: f64,
     /// The metric in comparable earlier buckets.
     pub usual: Option<f64>,

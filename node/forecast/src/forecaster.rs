@@ -379,10 +379,19 @@ impl FittedQuery {
             comparable: self.comparable(source, fit, index, length),
             length,
         };
-        let rows = causes(source, measure, &comparison).await?;
-        if let Some(rows) = &rows {
-            anomaly.reason = format!("{} {}", anomaly.reason, format::causes(measure, rows));
-        }
+        let rows = match causes(source, measure, &comparison).await {
+            // During an upgrade, the replicas may be too old to explain anything. The forecast is still useful.
+            Err(error) if error.kind == ErrorKind::Unavailable => {
+                tracing::warn!(site = %source.site.id, %error, "cannot explain the anomaly");
+                None
+            }
+            rows => rows?,
+        };
+        let explanation = rows.as_ref().map_or_else(
+            || format::NO_VISITS.to_owned(),
+            |rows| format::causes(measure, rows),
+        );
+        anomaly.reason = format!("{} {explanation}", anomaly.reason);
         anomaly.rows = Some(rows.unwrap_or_default());
         Ok(())
     }

@@ -119,6 +119,9 @@ pub(crate) fn shift(grid: Grid, start: DateTime, change: f64) -> String {
 /// The explanation for a bucket in which the whole site had no visitors.
 pub(crate) const NO_VISITORS: &str = "The site had no visitors at all. Check that it is reachable and that the tracker is still installed.";
 
+/// The explanation for a bucket whose visits, or those of comparable buckets, cannot be read.
+pub(crate) const NO_VISITS: &str = "The visits that could explain it are not available.";
+
 /// Returns the display name of a dimension, such as `Source` for `visit:source`.
 pub(crate) fn dimension(name: &str) -> &'static str {
     match name {

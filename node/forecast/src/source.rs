@@ -107,20 +107,13 @@ impl ReportSource {
         serde_json::from_slice(&report).map_err(ForecastError::internal)
     }
 
-    /// Explains a difference. Returns `None` if the visits have expired, are too many, or cannot be reached.
+    /// Explains a difference. Returns `None` if the visits have expired or are too many.
     pub(crate) async fn explain_change(
         &self,
         request: Value,
     ) -> Result<Option<ChangesResult>, ForecastError> {
         match self.reports.changes(&self.site, self.body(request)).await {
-            Err(error)
-                if matches!(
-                    error.kind,
-                    ErrorKind::InvalidRequest | ErrorKind::Unavailable
-                ) =>
-            {
-                Ok(None)
-            }
+            Err(error) if error.kind == ErrorKind::InvalidRequest => Ok(None),
             response => serde_json::from_slice(&response?).map_err(ForecastError::internal),
         }
     }

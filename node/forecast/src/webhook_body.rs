@@ -120,7 +120,10 @@ fn neutralize_quote(reason: &str, delimiter: &str) -> String {
     let Some((before, rest)) = reason.split_once('“') else {
         return reason.to_owned();
     };
-    let (quote, after) = rest.split_once('”').unwrap_or((rest, ""));
+    // In a notice that an older version has queued, the visitor's text can itself contain a closing mark.
+    let until_next = rest.split('“').next().unwrap_or(rest);
+    let (quote, after) = rest.split_at(until_next.rfind('”').unwrap_or(rest.len()));
+    let after = after.trim_start_matches('”');
     let replace = |character| match character {
         '`' => '\'',
         '\\' => '∖',

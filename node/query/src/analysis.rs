@@ -9,6 +9,7 @@ mod experiment;
 mod filter_label;
 mod funnel;
 mod journeys;
+mod page_cause;
 mod request;
 mod retention;
 mod runner;

@@ -13,7 +13,7 @@ use crate::{count::ROWS_MAX, error::QueryError};
 /// How often a waiting scan checks whether it was cancelled.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The maximum number of threads for one large scan.
-pub(crate) const THREADS_MAX: usize = 4;
+const THREADS_MAX: usize = 4;
 
 /// The maximum number of waiting scans per site, enough for several dashboards. Each one blocks a thread that other
 /// sites need.

@@ -224,8 +224,8 @@ impl VisitBlock {
         match &self.stored {
             Some((sections, _)) => {
                 // Kinds, details, engaged times and scroll depths can take almost no space in the row, but take a byte
-                // per event here.
-                segments + sections.memory_bytes() + 4 * self.events
+                // per event here. Another byte covers the lists of distinct values.
+                segments + sections.memory_bytes() + 5 * self.events
             }
             None => {
                 let columns = self.columns.iter().filter_map(OnceLock::get);

@@ -81,7 +81,7 @@ export function LiveVisits(props: ListProps) {
       </Show>
       <Show when={latest()} fallback={error() ? null : <Loading />}>
         {(latest) => (
-          <Show when={visits().size > 0} fallback={<p class="placeholder">{text.nobodyNow}</p>}>
+          <Show when={visits().size > 0} fallback={<p class="placeholder">{text.noCurrentVisits}</p>}>
             <div class="visits-head">
               <Total result={latest().response} />
               <p class="muted">{text.liveHint}</p>

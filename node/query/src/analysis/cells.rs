@@ -31,6 +31,13 @@ impl AnalysisContext<'_> {
                         "went_to and left_site cannot be combined with value or bucket",
                     );
                 }
+                let buckets = self.trend_buckets(options, range)?;
+                if bucket.is_some_and(|bucket| bucket >= buckets.len())
+                    && *range == self.plan.main.range
+                {
+                    return invalid("bucket must be the index of a bucket of the trend");
+                }
+                check_value(value.as_deref(), options.dimension.as_deref())?;
                 let cell = FunnelCell {
                     step,
                     is_dropped: *dropped || exit.is_some(),
@@ -38,13 +45,8 @@ impl AnalysisContext<'_> {
                     bucket: *bucket,
                     exit,
                 };
-                self.count_funnel(
-                    options,
-                    range,
-                    &self.trend_buckets(options, range)?,
-                    Some(cell),
-                )?
-                .cell_visits
+                self.count_funnel(options, range, &buckets, Some(cell))?
+                    .cell_visits
             }
             AnalysisCell::Journeys {
                 options,
@@ -61,6 +63,7 @@ impl AnalysisContext<'_> {
                 offset,
                 purchase,
             } => {
+                check_value(value.as_deref(), options.dimension.as_deref())?;
                 let buckets = self.cohort_intervals(options, range)?;
                 let cohort = cohort.as_ref().map(|label| {
                     buckets
@@ -102,5 +105,12 @@ impl AnalysisContext<'_> {
             }
         };
         Ok(visits.into_iter().collect())
+    }
+}
+
+fn check_value(value: Option<&str>, dimension: Option<&str>) -> Result<(), QueryError> {
+    match (value, dimension) {
+        (Some(_), None) => invalid("value requires a dimension in the options"),
+        _ => Ok(()),
     }
 }

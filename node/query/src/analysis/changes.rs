@@ -137,7 +137,7 @@ impl AnalysisContext<'_> {
             ..Needs::period(&after)
         };
         needs.periods.extend(&before);
-        self.run_with_counter(&needs, |analyzer, counter| {
+        let mut found = self.run_with_counter(&needs, |analyzer, counter| {
             let query = ChangeQuery {
                 metric: metric.by_visit(),
                 currency,
@@ -155,7 +155,14 @@ impl AnalysisContext<'_> {
             analyzer
                 .explain_change(&query)
                 .map_err(|error| counter.scan_error(error))
-        })
+        })?;
+        if found.is_significant
+            && found.causes.is_empty()
+            && matches!(metric, Metric::Pageviews | Metric::Events)
+        {
+            found.causes.extend(self.page_cause(&before, found.total)?);
+        }
+        Ok(found)
     }
 
     fn describe_cause(&self, cause: &Cause) -> Result<ChangeCause, QueryError> {

@@ -17,7 +17,7 @@ use ringtail_runtime::{run_in_background, run_urgent};
 use super::context::AnalysisContext;
 use crate::{
     QueryError, cache::decode_row, count_visits::VisitCounter, error::invalid,
-    expired::has_expired_data, lane::THREADS_MAX, period::TimeRange, shards::map_shards,
+    expired::has_expired_data, period::TimeRange, shards::map_shards,
 };
 
 /// An analysis of more events runs in the slow lane.
@@ -125,9 +125,7 @@ impl AnalysisContext<'_> {
     /// Returns the ranges to read, without the time before the site's first visit. Fails if a period has expired.
     fn stored_ranges(&self, needs: &Needs<'_>) -> Result<Vec<Range<UnixMillis>>, QueryError> {
         let source = self.replica.source;
-        let first_ms = source
-            .first_hour()
-            .map_or(i64::MAX, |hour| hour.max(source.expired_before()).0);
+        let first_ms = source.view().visits_from_ms();
         let mut ranges = Vec::new();
         for period in &needs.periods {
             if has_expired_data(period, source, self.replica.rows)? {
@@ -172,9 +170,7 @@ impl AnalysisContext<'_> {
         }
         let window_ms = match events.div_ceil(self.engine.window_events) {
             0 | 1 if events <= FAST_EVENTS_MAX => i64::MAX,
-            // Equal shares keep all threads busy until the end.
-            windows => (length_ms / windows.next_multiple_of(THREADS_MAX as u64) as i64)
-                .clamp(WINDOW_MS_MIN, WINDOW_MS_MAX),
+            windows => (length_ms / windows as i64).clamp(WINDOW_MS_MIN, WINDOW_MS_MAX),
         };
         Ok((events, window_ms))
     }

@@ -96,7 +96,9 @@ fn describe_cause(cause: &ChangeCause, metric: Metric, value: &dyn Fn(f64) -> St
         (ChangeKind::Rate, _) => (metric_name(metric), movement(&figures.value, value)),
     };
     let preposition = match cause.dimensions.first().map_or("", String::as_str) {
-        "visit:os" | "visit:device" | "visit:browser" | "visit:browser_version" => "on",
+        "event:page" | "visit:os" | "visit:device" | "visit:browser" | "visit:browser_version" => {
+            "on"
+        }
         "visit:entry_page" => "from the entry page",
         "visit:utm_campaign" => "from the campaign",
         _ => "from",

@@ -281,3 +281,25 @@ fn steps_are_found_at_any_position_of_a_long_visit() {
         );
     }
 }
+
+#[test]
+fn a_cell_that_the_funnel_lacks_is_rejected() {
+    for (mut cell, message) in [
+        (json!({"bucket": 0}), "bucket must be"),
+        (json!({"value": "Google"}), "requires a dimension"),
+        (
+            json!({"value": "Google", "left_site": true}),
+            "cannot be combined",
+        ),
+    ] {
+        (cell["report"], cell["step"], cell["options"]) = (
+            "funnel".into(),
+            0.into(),
+            json!({"steps": pages(&["/a", "/b"])}),
+        );
+        let error = TestSite::new("UTC")
+            .try_analysis(Visits, json!({"cell": cell}), &|| false)
+            .unwrap_err();
+        assert!(error.to_string().contains(message), "{error}");
+    }
+}

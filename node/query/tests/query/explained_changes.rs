@@ -76,6 +76,12 @@ fn an_ordinary_segment_explains_no_ratio_and_missing_history_is_no_growth() {
 }
 
 #[test]
+fn a_page_that_reloads_itself_explains_more_page_views() {
+    let site = shop(11, |shopper| shopper.cart_reloads = 15);
+    assert_eq!(causes(&site, "pageviews"), ["/cart rate"]);
+}
+
+#[test]
 fn a_new_source_that_bounces_changes_the_mix_and_no_rate() {
     let site = shop(2, |shopper| {
         if shopper.lcp_ms % 4 == 0 {
@@ -157,7 +163,6 @@ fn the_numbers_of_every_metric_equal_those_of_reports() {
 
 #[test]
 #[ignore = "slow: generates 200 shops"]
-#[expect(clippy::print_stdout, reason = "the manual quotes these rates")]
 fn false_causes_are_rare_and_planted_ones_are_found() {
     let (mut false_findings, mut found) = (0, 0);
     for seed in 100..200 {

@@ -35,6 +35,7 @@ pub(crate) struct Shopper {
     pub(crate) bounces: f64,
     pub(crate) pays: f64,
     pub(crate) lcp_ms: u32,
+    pub(crate) cart_reloads: usize,
 }
 
 /// Generates about 1,000 visits and 70 orders a week. `change` modifies the visits of the second week.
@@ -54,6 +55,7 @@ pub(crate) fn shop(seed: u64, change: impl Fn(&mut Shopper)) -> TestSite {
                 comes: 1.0,
                 bounces: 0.45,
                 pays: 0.85,
+                cart_reloads: 0,
                 lcp_ms: random.random_range(800..2_400),
             };
             if day >= 7 {
@@ -91,6 +93,7 @@ fn visit(shopper: &Shopper, visitor: u64, random: &mut ChaCha8Rng) -> Vec<Hit> {
         hits.push(view(&format!("/products/{}", random.random_range(0..12))));
     }
     if random.random_bool(0.15) {
+        hits.extend(vec![view("/cart"); shopper.cart_reloads]);
         let cart = view("/cart").with("layout", ["control", "wide"][visitor as usize % 2]);
         hits.extend([
             cart,

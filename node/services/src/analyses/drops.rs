@@ -19,7 +19,8 @@ const CACHE_AGE_MAX: Duration = Duration::from_secs(15);
 const CACHED_SITES_MAX: usize = 256;
 
 const WHOLE_HISTORY: &str = "The count covers the site's whole history, regardless of the period.";
-const LATEST_SERIES: &str = "The count starts after the last restart or the last hour without such events, regardless of the period.";
+const LATEST_SERIES: &str =
+    "The count ignores the period, and resets after a restart or an hour without such events.";
 
 /// Adds the dropped events that reached the site's log to a response that has `left_out`.
 pub(crate) fn add_stored_drops(response: &mut Value, view: &SiteView) {

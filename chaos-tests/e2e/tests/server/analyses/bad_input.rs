@@ -109,13 +109,13 @@ async fn analysis_stops_when_its_client_disconnects() {
     let node = TestNode::start_in(node.terminate().await, &[]);
     analyze(&node, "funnel", json!({"date_range": "all"})).await;
     let before = processor_ticks(&node);
-    analyze(&node, "funnel", slow_funnel(2)).await;
+    analyze(&node, "funnel", slow_funnel(3)).await;
     let started = processor_ticks(&node);
-    let whole = (started - before) * 45;
+    let whole = (started - before) * 30;
 
     tokio::select! {
         response = request(&node, &node.token(), "funnel", slow_funnel(90)).send() => panic!("too fast: {response:?}"),
-        () = wait_until(async || processor_ticks(&node) > started + 30) => {}
+        () = wait_until(async || processor_ticks(&node) > started + whole / 20) => {}
     }
     wait_until(async || {
         let before = processor_ticks(&node);

@@ -30,7 +30,7 @@ pub struct AnalysisSource<'a> {
     pub currency: Option<&'a ReportingCurrency>,
     /// Selects the visits to analyze.
     pub filter: Filter,
-    /// The length of the windows in which visits are read. It does not affect the result.
+    /// The maximum length of the windows in which visits are read. It does not affect the result.
     pub window_ms: i64,
     /// The maximum memory for the visits of one window.
     pub window_bytes_max: usize,
@@ -122,21 +122,18 @@ impl<'a> Analyzer<'a> {
         })
     }
 
-    /// Returns the time before which the site has no visits.
-    pub(super) fn history_start(&self) -> i64 {
-        let view = self.source.view;
-        view.first_hour()
-            .map_or(i64::MAX, |hour| hour.max(view.expiry().expired_before).0)
-    }
-
     /// Splits a range into windows, and flags the first. The last window takes all of the future.
     fn split(&self, range: &Range<i64>) -> Vec<(Range<i64>, bool)> {
         let view = self.source.view;
         let mut windows = Vec::new();
-        let mut start = range.start.max(self.history_start());
+        let mut start = range.start.max(view.visits_from_ms());
+        let present_end = range.end.min(view.leader_time().0);
         while start < range.end {
-            let end = start.saturating_add(self.source.window_ms);
-            let end = match end < range.end.min(view.leader_time().0) {
+            // Windows shrink towards the end, so that the threads finish at about the same time.
+            let length_ms = (present_end.saturating_sub(start) / 3)
+                .clamp(self.source.window_ms / 6, self.source.window_ms);
+            let end = start.saturating_add(length_ms);
+            let end = match end < present_end {
                 true => view
                     .zone()
                     .hour_end(view.zone().hour_of(UnixMillis(end - 1)))
@@ -174,6 +171,15 @@ impl<'a> Analyzer<'a> {
         let mut results = results.into_inner().unwrap_or_else(PoisonError::into_inner);
         results.sort_unstable_by_key(|(index, _)| *index);
         results.into_iter().map(|(_, result)| result).collect()
+    }
+}
+
+impl SiteView {
+    /// Returns the time before which the site has no stored visits.
+    #[must_use]
+    pub fn visits_from_ms(&self) -> i64 {
+        self.first_hour()
+            .map_or(i64::MAX, |hour| hour.max(self.expiry().expired_before).0)
     }
 }
 

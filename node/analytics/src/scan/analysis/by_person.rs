@@ -67,7 +67,7 @@ impl Analyzer<'_> {
         + Sync,
     ) -> Result<Vec<WindowRecords<T>>, ScanError> {
         let mut windows = self.read(period, |window| read(window, None))?;
-        let earlier = from_ms.max(self.history_start())..period.start;
+        let earlier = from_ms.max(self.source.view.visits_from_ms())..period.start;
         if earlier.is_empty() {
             return Ok(windows);
         }

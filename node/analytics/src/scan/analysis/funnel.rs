@@ -36,7 +36,7 @@ pub struct FunnelQuery<'a> {
     pub grouping: Option<Grouping<'a>>,
     /// The start of each bucket of the trend.
     pub bucket_starts: Vec<i64>,
-    /// The number whose visits are returned.
+    /// The cell whose visits are returned.
     pub cell: Option<FunnelCell>,
 }
 
@@ -45,7 +45,7 @@ pub struct FunnelQuery<'a> {
 pub struct FunnelCell {
     /// The index of the step.
     pub step: usize,
-    /// Whether only the people who got no further are meant.
+    /// Whether to select only the people who dropped out.
     pub is_dropped: bool,
     /// The label of a group, or `None` for the total.
     pub group: Option<String>,
@@ -55,7 +55,7 @@ pub struct FunnelCell {
     pub exit: Option<Option<VisitStep>>,
 }
 
-/// The result of a funnel. Lists of people have one entry for each step that anybody reached.
+/// The result of a funnel. Lists of people have one entry for each step that was reached.
 pub struct FunnelCounts {
     /// One entry for each step.
     pub steps: Vec<StepCounts>,
@@ -102,16 +102,17 @@ struct FunnelFold {
 impl Analyzer<'_> {
     /// Counts a funnel.
     pub fn funnel(&self, query: &FunnelQuery<'_>) -> Result<FunnelCounts, ScanError> {
-        let (groups, steps) = (Labels::new(self), Labels::new(self));
+        let (groups, exit_labels) = (Labels::new(self), Labels::new(self));
         let windows = self.read(&query.period, |window| {
-            read_window(window, query, &groups, &steps)
+            read_window(window, query, &groups, &exit_labels)
         })?;
         let only_group = query
             .cell
             .as_ref()
             .and_then(|cell| Some(groups.number(cell.group.clone()?)));
         let only_exit = query.cell.as_ref().and_then(|cell| cell.exit.clone());
-        let only_exit = only_exit.map(|step| step.map_or(NO_LABEL, |step| steps.number(step)));
+        let only_exit =
+            only_exit.map(|step| step.map_or(NO_LABEL, |step| exit_labels.number(step)));
         let folds = self.map(&Vec::from_iter(0..BINS), |bin| {
             let records = FunnelRecords::concat(windows.iter().filter_map(|bins| bins.get(*bin)));
             let mut fold = FunnelFold::default();
@@ -125,7 +126,7 @@ impl Analyzer<'_> {
             .into_iter()
             .reduce(FunnelFold::merge)
             .unwrap_or_default();
-        Ok(total.finish(query, groups.into_list(), &steps.into_list()))
+        Ok(total.finish(query, groups.into_list(), &exit_labels.into_list()))
     }
 }
 

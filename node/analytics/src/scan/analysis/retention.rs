@@ -27,7 +27,7 @@ pub struct CohortQuery<'a> {
     pub grouping: Option<Grouping<'a>>,
     /// Whether the grouping refers to the first visit even if the activity is a purchase.
     pub groups_by_first_visit: bool,
-    /// The number whose visits are returned.
+    /// The cell whose visits are returned.
     pub cell: Option<CohortCell>,
 }
 

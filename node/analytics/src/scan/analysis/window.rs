@@ -198,7 +198,7 @@ impl<'a> Window<'a> {
             && self.range.start <= if self.is_first { last_ms } else { first_ms }
     }
 
-    /// Fails if the segment's events were stored before event lists existed.
+    /// Counts a segment's unlisted events. Fails if they were stored before event lists existed.
     fn count_unlisted(&self, segment: &SegmentRef<'_>) -> Result<(), ScanError> {
         let Some(unlisted) = segment.unlisted().filter(|_| self.is_in_period) else {
             return Ok(());

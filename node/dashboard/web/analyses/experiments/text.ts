@@ -9,7 +9,7 @@ export const experimentsText = localized(
     control: "Control",
     intro:
       "Select the property that holds the variant. To start a test, send an event when a visitor sees it: `ringtail('Experiment', {props: {variant: 'b'}})`.",
-    empty: "Nobody saw exactly one variant of this property in this period.",
+    empty: "No visitor saw exactly one variant of this property in this period.",
     single: "Only one variant has visitors, so there is nothing to compare.",
     wins: (winner: string, loser: string, count: number) => `${winner} ${count === 1 ? "converts" : "convert"} better than ${loser}.`,
     significant: "The difference is unlikely to be chance.",

@@ -17,7 +17,7 @@ export const funnelsText = localized(
     deleteTitle: "Delete this funnel",
     deleteHint: "The funnel is removed for everyone. No events are deleted.",
     noSuggestion: "This period has no common path to a purchase or goal. Select “New funnel” to choose the steps yourself.",
-    empty: "Nobody reached the first step in this period. Check the steps and the filters.",
+    empty: "No visitor reached the first step in this period. Check the steps and the filters.",
     summary: (done: string, all: string, share: string) => `${share} completed the funnel: ${done} of ${all}.`,
     weakest: (step: string, share: string) => `The largest drop is after ${step}, where ${share} do not continue.`,
     dropped: (count: string, share: string) => `${count} dropped out (${share})`,

@@ -123,7 +123,12 @@ impl History<'_> {
     ) -> i64 {
         let mut sender = browser.clone();
         let (mut page, mut has_view) = (self.pick(&PAGES), false);
-        for index in 0..self.pick(&[1, 2, 4, 6, 9, 14]) {
+        // A long visit has seconds instead of minutes between its events.
+        let (length, unit_ms) = match self.random.random_bool(0.02) {
+            true => (self.pick(&[63, 64, 65, 130]), 1_000),
+            false => (self.pick(&[1, 2, 4, 6, 9, 14]), MINUTE_MS),
+        };
+        for index in 0..length {
             if let Some(user) = user.filter(|_| self.random.random_bool(0.15)) {
                 sender = merged(browser, user);
             }
@@ -148,9 +153,9 @@ impl History<'_> {
             self.add(name, time_ms, &sender, &fields);
             // Ties begin after the first page view, because hashes decide between tied sources and entry pages.
             let minutes = self.pick(&GAP_MINUTES).max(i64::from(!has_view));
-            let gap_ms = minutes * MINUTE_MS + i64::from(self.random.random_bool(0.05));
+            let gap_ms = minutes * unit_ms + i64::from(self.random.random_bool(0.05));
             has_view = (has_view || name == "pageview") && gap_ms <= VISIT_TIMEOUT_MS;
-            if minutes == 2 {
+            if minutes * unit_ms == 2 * MINUTE_MS {
                 self.add(
                     "engagement",
                     time_ms + 9_000,
