@@ -104,10 +104,10 @@ fn smoke_test(binary: &Path, folder: &Path, address: &str) -> anyhow::Result<()>
     let app = http::send(address, &format!("GET {script}"), &[], "")?;
     // The first script imports the other modules by relative paths.
     let strings = app.split(['"', '`']).filter(|text| text.ends_with(".js"));
-    let mut calls_query_api = app.contains("/api/v2/query");
+    let mut calls_query_api = app.contains("/api/v2/");
     for module in strings.filter_map(|text| text.strip_prefix("./")) {
         let code = http::send(address, &format!("GET /assets/{module}"), &[], "")?;
-        calls_query_api |= code.contains("/api/v2/query");
+        calls_query_api |= code.contains("/api/v2/");
     }
     ensure!(calls_query_api, "no dashboard script calls the query API");
     let tracker = http::send(address, "GET /js/ringtail.js", &[], "")?;

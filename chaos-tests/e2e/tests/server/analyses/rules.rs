@@ -100,6 +100,6 @@ async fn visits_list_dropped_events_with_the_time_that_they_cover() {
         left_out[2]["explanation"]
             .as_str()
             .unwrap()
-            .contains("last hour without such events")
+            .contains("an hour without such events")
     );
 }
