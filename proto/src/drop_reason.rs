@@ -86,6 +86,8 @@ drop_reasons! {
     ExcludedHost = 21, "excluded_host";
     /// The event is an order, a refund or an `identify`, and a node of the ring cannot count those yet.
     UpgradePending = 22, "upgrade_pending";
+    /// The request names a source of the site, but its secret is neither the source's nor a write key of the site.
+    WrongSecret = 23, "wrong_secret";
 }
 
 impl DropReason {

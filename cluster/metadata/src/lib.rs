@@ -91,6 +91,7 @@ pub use records::{
     record::{RECORD_BYTES_MAX, Record, RecordRow, SiteRecords, Stored},
     segment::{SEGMENT_FILTERS_BYTES_MAX, SEGMENT_FILTERS_DEPTH_MAX, Segment},
     shared_link::SharedLink,
+    source::{SourceSecret, VendorSource},
 };
 pub use ring::{
     cluster::{Cluster, Limits},

@@ -14,4 +14,5 @@ pub(crate) mod recipients;
 pub(crate) mod record;
 pub(crate) mod segment;
 pub(crate) mod shared_link;
+pub(crate) mod source;
 pub(crate) mod stored_config;

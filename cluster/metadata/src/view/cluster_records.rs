@@ -178,6 +178,12 @@ impl ClusterRecords {
         indexes.rows.get(id).cloned()
     }
 
+    pub(crate) fn has_child(&self, kind: &str, parent: u64) -> bool {
+        let indexes = self.0.read();
+        let index = indexes.kinds.get(kind);
+        index.is_some_and(|index| index.owned_by(Owner::Record(parent), 0).next().is_some())
+    }
+
     pub(crate) fn contains(&self, id: u64) -> bool {
         self.0.read().rows.contains_key(&id)
     }

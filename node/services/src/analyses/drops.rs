@@ -87,6 +87,7 @@ fn describe(reason: DropReason, count: u64, coverage: &str) -> LeftOutCount {
         DropReason::ExcludedCountry => "The site excludes their country",
         DropReason::ExcludedHost => "The site excludes their host",
         DropReason::UpgradePending => "A node was too old to count them",
+        DropReason::WrongSecret => "Their secret was not accepted",
     };
     LeftOutCount {
         reason: reason.name().to_owned(),
