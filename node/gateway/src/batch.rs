@@ -76,6 +76,11 @@ impl EnrichedBatch {
         }
     }
 
+    /// Returns the number of events to submit.
+    pub(crate) const fn len(&self) -> usize {
+        self.events.len()
+    }
+
     /// Preserves the order of each visitor's events. Call it after the last event was added.
     pub(crate) fn preserve_order(&mut self, receipt: UnixMillis) {
         separate_equal_times(&mut self.events, receipt);

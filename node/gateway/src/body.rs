@@ -1,8 +1,11 @@
 //! Request bodies with size limits, enforced while they arrive and while they are decompressed.
 
-use std::{borrow::Cow, io::Read};
+use std::{
+    borrow::Cow,
+    io::{self, Read},
+};
 
-use flate2::read::MultiGzDecoder;
+use flate2::read::{DeflateDecoder, MultiGzDecoder, ZlibDecoder};
 
 use crate::CollectError;
 
@@ -13,6 +16,14 @@ pub enum Encoding {
     Identity,
     /// Compressed with gzip.
     Gzip,
+    /// Compressed with deflate, in zlib's format.
+    Zlib,
+    /// Compressed with deflate, without a header.
+    Deflate,
+    /// Compressed with Zstandard.
+    Zstd,
+    /// Compressed with Brotli.
+    Brotli,
 }
 
 impl Encoding {
@@ -34,11 +45,47 @@ impl Encoding {
             ))
         }
     }
+
+    /// Recognizes the encoding of an SDK's body. SDKs compress without a header, and proxies decompress without
+    /// removing it, so the header counts only for the formats that have no signature.
+    pub(crate) fn detect(header: Option<&str>, body: &[u8]) -> Self {
+        let is_announced = |name| header.is_some_and(|sent| sent.trim().eq_ignore_ascii_case(name));
+        match body {
+            [0x1f, 0x8b, ..] => Self::Gzip,
+            [0x28, 0xb5, 0x2f, 0xfd, ..] => Self::Zstd,
+            [0x78, 0x01 | 0x5e | 0x9c | 0xda, ..] => Self::Zlib,
+            [] | [b'{', b'"', ..] | [b'[', b'{', ..] => Self::Identity,
+            _ if is_announced("br") => Self::Brotli,
+            _ if is_announced("deflate") => Self::Deflate,
+            _ => Self::Identity,
+        }
+    }
+
+    /// Returns the name of the format, and a reader of the decompressed body.
+    fn decoder(self, body: &[u8]) -> io::Result<(&'static str, Box<dyn Read + '_>)> {
+        Ok(match self {
+            Self::Identity => ("text", Box::new(body)),
+            Self::Gzip => ("gzip", Box::new(MultiGzDecoder::new(body))),
+            Self::Zlib => ("deflate", Box::new(ZlibDecoder::new(body))),
+            Self::Deflate => ("deflate", Box::new(DeflateDecoder::new(body))),
+            Self::Zstd => {
+                let mut decoder = zstd::Decoder::with_buffer(body)?;
+                decoder.window_log_max(ZSTD_WINDOW_BITS_MAX)?;
+                ("zstd", Box::new(decoder))
+            }
+            Self::Brotli => {
+                let decoder = brotli_decompressor::Decompressor::new(body, STEP_BYTES);
+                ("brotli", Box::new(decoder))
+            }
+        })
+    }
 }
 
 /// Bodies up to this size are exempt from the ratio limit, because small repetitive JSON is not a decompression bomb.
 const RATIO_FREE_BYTES: usize = 64 << 10;
 const STEP_BYTES: usize = 16 << 10;
+/// A frame may ask for a window of at most 8 MiB, which is the limit for HTTP (RFC 9659).
+const ZSTD_WINDOW_BITS_MAX: u32 = 23;
 
 /// Decompresses a body.
 ///
@@ -58,7 +105,9 @@ pub(crate) fn inflate(
         return Ok(Cow::Borrowed(body));
     }
     let ratio_bytes_max = body.len().saturating_mul(ratio_max).max(RATIO_FREE_BYTES);
-    let mut decoder = MultiGzDecoder::new(body);
+    let decoder = encoding.decoder(body);
+    let (format, mut decoder) =
+        decoder.map_err(|error| CollectError::malformed("body", error.to_string()))?;
     let mut inflated = Vec::new();
     loop {
         let before = inflated.len();
@@ -71,7 +120,7 @@ pub(crate) fn inflate(
         if inflated.len() > ratio_bytes_max {
             return Err(CollectError::InflateRatio { ratio_max });
         }
-        step.map_err(|error| CollectError::malformed("body", format!("not gzip: {error}")))?;
+        step.map_err(|error| CollectError::malformed("body", format!("not {format}: {error}")))?;
         if inflated.len() == before {
             return Ok(Cow::Owned(inflated));
         }

@@ -7,7 +7,7 @@ use std::{
 
 use metrics::{Counter, counter};
 use parking_lot::Mutex;
-use ringtail_proto::{DropReason, SiteId};
+use ringtail_proto::{DropReason, SiteId, Vendor};
 
 use crate::{IgnoredFields, ignored_fields::OptionalField};
 
@@ -26,6 +26,8 @@ pub(crate) struct DialectCounters {
     pub(crate) grpc: Counter,
     pub(crate) access_log: Counter,
     pub(crate) event_file: Counter,
+    /// The dialects of other products share their routes, so they are counted by vendor.
+    vendors: Vec<(Vendor, Counter)>,
 }
 
 /// Registers the counter of the events that arrive through an interface. Each HTTP dialect holds its own.
@@ -74,6 +76,11 @@ impl Counters {
                 grpc: events_counter("grpc"),
                 access_log: events_counter("access_log"),
                 event_file: events_counter("event_file"),
+                vendors: Vendor::ALL
+                    .into_iter()
+                    .filter(|vendor| *vendor != Vendor::Ga4Property)
+                    .map(|vendor| (vendor, events_counter(vendor.name())))
+                    .collect(),
             },
         }
     }
@@ -83,6 +90,12 @@ impl Counters {
         let position = usize::from(reason.code()).wrapping_sub(1);
         if let Some(counter) = self.dropped.get(position) {
             counter.increment(events);
+        }
+    }
+
+    pub(crate) fn sdk_events(&self, vendor: Vendor, events: usize) {
+        if let Some((_, counter)) = self.hits.vendors.iter().find(|(known, _)| *known == vendor) {
+            counter.increment(events as u64);
         }
     }
 

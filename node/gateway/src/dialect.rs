@@ -1,6 +1,10 @@
 //! The interface of a collect protocol over HTTP, and the one handler that serves all of them.
 
-use actix_web::{HttpRequest, HttpResponse, http::Method, web};
+use actix_web::{
+    HttpRequest, HttpResponse,
+    http::{Method, header},
+    web,
+};
 use metrics::Counter;
 use ringtail_proto::DropReason;
 use ringtail_runtime::{
@@ -13,8 +17,9 @@ use tracing::Instrument as _;
 use crate::{
     CollectError, Gateway, GatewaySettings, body,
     counters::events_counter,
-    http::{error_response, preflight, read_body, request_context},
+    http::{error_response, header_str, preflight, read_body, request_context},
     intake::{Deliverable, Intake},
+    sdk,
 };
 
 /// A format in which events arrive over HTTP.
@@ -25,17 +30,23 @@ pub(crate) trait Dialect: 'static {
     const NAME: &'static str;
     /// The paths at which the dialect is served.
     const PATHS: &'static [&'static str];
-    /// The methods of those paths. Only a `POST` has a body and a preflight.
+    /// The methods of those paths. Only a `POST` has a body.
     const METHODS: &'static [Method] = &[Method::POST];
-    /// Whether the client learns of errors. If it does not, it cannot retry, so an overloaded node does not refuse it.
-    const REPORTS_ERRORS: bool = true;
+    /// Whether clients retry. If they do not, an overloaded node does not refuse them.
+    const HAS_RETRIES: bool = true;
+    /// Whether this is the protocol of another product's SDKs. Their bodies may be batches and may be compressed without
+    /// a header, and their errors have the shape that those SDKs read.
+    const IS_VENDOR: bool = false;
 
-    /// The result of [`Intake::beacon`] or of [`Intake::batch`].
+    /// The result of [`Intake::beacon`], [`Intake::batch`] or [`Intake::sdk_batch`].
     type Events: Deliverable;
 
     /// Returns the limit of the body in bytes, before and after it is inflated.
     fn body_bytes_max(settings: &GatewaySettings) -> usize {
-        settings.event_body_bytes_max
+        match Self::IS_VENDOR {
+            true => settings.batch_body_bytes_max,
+            false => settings.event_body_bytes_max,
+        }
     }
 
     /// Returns the response to a request that carries no events. The body has not been read yet.
@@ -62,14 +73,18 @@ pub(crate) trait Dialect: 'static {
         error: &CollectError,
         unread: web::Payload,
     ) -> HttpResponse {
+        if Self::IS_VENDOR {
+            return sdk::response::refusal(request, error, unread);
+        }
         let body = json!({"error": error.to_string(), "kind": error.kind().name()});
-        error_response(request, error, &body, unread)
+        error_response(request, error, error.http_status(), &body, unread)
     }
 }
 
 /// A [`Dialect`] without its type, for the list of all dialects. Requests are still dispatched statically.
 pub(crate) struct DialectRoutes {
     pub(crate) paths: &'static [&'static str],
+    pub(crate) is_vendor: bool,
     pub(crate) mount: fn(&mut web::ServiceConfig),
 }
 
@@ -77,6 +92,7 @@ impl DialectRoutes {
     pub(crate) const fn of<D: Dialect>() -> Self {
         Self {
             paths: D::PATHS,
+            is_vendor: D::IS_VENDOR,
             mount: mount::<D>,
         }
     }
@@ -92,7 +108,7 @@ fn mount<D: Dialect>(config: &mut web::ServiceConfig) {
             };
             resource = resource.route(web::method(method.clone()).to(handler));
         }
-        if D::METHODS.contains(&Method::POST) {
+        if D::IS_VENDOR || D::METHODS.contains(&Method::POST) {
             resource = resource.route(web::method(Method::OPTIONS).to(preflight));
         }
         config.service(resource);
@@ -113,10 +129,10 @@ async fn serve<D: Dialect>(
     let outcome = async {
         let body = receive::<D>(&request, &mut payload, &gateway).await?;
         // The body is read first, so that a slow client holds no permit and a refused one can keep its connection.
-        let permit = D::REPORTS_ERRORS.then(|| gateway.begin_request());
+        let permit = D::HAS_RETRIES.then(|| gateway.begin_request());
         let _permit = permit.transpose()?;
         let events = parse::<D>(&request, body, &gateway, &events)?;
-        events.deliver(&*gateway.sink).await
+        events.deliver(&gateway).await
     };
     match outcome.instrument(span.clone()).await {
         Ok(outcome) => D::respond(&request, outcome),
@@ -134,11 +150,16 @@ async fn receive<D: Dialect>(
     payload: &mut web::Payload,
     gateway: &Gateway,
 ) -> Result<(body::Encoding, web::Bytes), CollectError> {
-    let bytes_max = D::body_bytes_max(gateway.settings());
-    match request.method() == Method::POST {
-        true => read_body(request, payload, gateway, bytes_max).await,
-        false => Ok((body::Encoding::Identity, web::Bytes::new())),
+    if request.method() != Method::POST {
+        return Ok((body::Encoding::Identity, web::Bytes::new()));
     }
+    let bytes_max = D::body_bytes_max(gateway.settings());
+    let header = header_str(request, header::CONTENT_ENCODING);
+    let announced = (!D::IS_VENDOR).then(|| body::Encoding::from_header(header));
+    let announced = announced.transpose()?;
+    let body = read_body(request, payload, gateway, bytes_max).await?;
+    let encoding = announced.unwrap_or_else(|| body::Encoding::detect(header, &body));
+    Ok((encoding, body))
 }
 
 /// Parses and enriches the events of a request. Its body is freed before they are written.

@@ -19,6 +19,7 @@ use crate::{
     page::Page,
     recent_drops::RecentDrops,
     salts::{Secret, random},
+    sites::split_source_name,
     sources::Sources,
     steps::identity::VisitorSource,
     worker_cache::{CachedPage, WorkerCache, WorkerCachePool},
@@ -70,6 +71,14 @@ impl Enricher {
             caches: WorkerCachePool::new(),
             seed,
             unknown_client: Arc::new(ClientInfo::default()),
+        }
+    }
+
+    /// Returns the rules of the site that a sender names, by its domain or as `VENDOR:ID`.
+    pub(crate) fn site(&self, name: &str) -> Option<Arc<SiteRules>> {
+        match split_source_name(name) {
+            Some((vendor, public_id)) => Some(self.sites.source(vendor, public_id)?.site),
+            None => self.sites.rules(name),
         }
     }
 }

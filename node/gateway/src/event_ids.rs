@@ -69,6 +69,11 @@ pub fn parse_event_id(text: &str, name: &str) -> Option<EventId> {
     Some(as_uuid(xxh3_128_with_seed(text.as_bytes(), seed), 8))
 }
 
+/// Returns the id of an event that is identified by these bytes.
+pub(crate) fn content_id(content: &[u8]) -> EventId {
+    as_uuid(xxh3_128_with_seed(content, 0), 8)
+}
+
 /// Returns the id unless it is zero, which means that none was sent.
 pub(crate) fn non_zero_id(id: EventId) -> Option<EventId> {
     (id.0 != 0).then_some(id)

@@ -18,7 +18,7 @@ use crate::{
     pipeline,
     rate::BucketTable,
     request_context::RequestContext,
-    responses::EventError,
+    responses::{EventError, EventsResponse},
     salts::{Salts, SaltsError},
     sender::BatchSender,
     settings::GatewaySettings,
@@ -189,7 +189,7 @@ impl Gateway {
         if !is_trusted {
             self.check_address_rate(address, events)?;
         }
-        let site = self.enricher.sites.rules(domain).ok_or_else(|| {
+        let site = self.enricher.site(domain).ok_or_else(|| {
             self.count_dropped(DropReason::UnknownSite, events);
             CollectError::unknown_site(domain)
         })?;
@@ -225,7 +225,7 @@ impl Gateway {
         let may_write = |grant: KeyGrant| {
             let mut sites = domains
                 .iter()
-                .filter_map(|domain| self.enricher.sites.rules(domain));
+                .filter_map(|domain| self.enricher.site(domain));
             grant.may_write && sites.all(|site| grant.permits_writing(site.id()))
         };
         hit.is_trusted = self.grant(context).ok().flatten().is_some_and(may_write);
@@ -269,7 +269,7 @@ impl Gateway {
     }
 
     /// Returns the client's address, and the visitor's address if a client with a key supplied one.
-    fn resolve_addresses(
+    pub(crate) fn resolve_addresses(
         &self,
         context: &RequestContext<'_>,
         is_trusted: bool,
@@ -286,7 +286,11 @@ impl Gateway {
         (client, None)
     }
 
-    fn check_address_rate(&self, address: IpAddr, events: usize) -> Result<(), CollectError> {
+    pub(crate) fn check_address_rate(
+        &self,
+        address: IpAddr,
+        events: usize,
+    ) -> Result<(), CollectError> {
         let now = self.enricher.clock.now();
         let count = u32::try_from(events).unwrap_or(u32::MAX);
         let bucket = self.addresses.of_address(address, &[]);
@@ -294,7 +298,11 @@ impl Gateway {
         taken.map_err(|retry_after_ms| self.rate_limited("address", events, retry_after_ms))
     }
 
-    fn check_site_rate(&self, site: &SiteRules, events: usize) -> Result<(), CollectError> {
+    pub(crate) fn check_site_rate(
+        &self,
+        site: &SiteRules,
+        events: usize,
+    ) -> Result<(), CollectError> {
         let now = self.enricher.clock.now();
         let count = u32::try_from(events).unwrap_or(u32::MAX);
         let rate = site.events_per_second.map(Rate::per_second);
@@ -327,7 +335,7 @@ impl Gateway {
         self.enricher.caches.with(|cache| {
             cache.site = Some((domain.into(), Arc::clone(site)));
             for (position, hit) in hits.enumerate() {
-                batch.add(position as u32, self.enrich(cache, hit, receipt));
+                batch.add(position as u32, self.enrich(cache, site, hit, receipt));
             }
         });
         batch.preserve_order(receipt);
@@ -342,7 +350,7 @@ impl Gateway {
         receipt: UnixMillis,
         ignored_fields: &mut IgnoredFields,
     ) -> Result<(Option<EnrichedBatch>, Option<DropReason>), CollectError> {
-        if let Some(site) = self.enricher.sites.rules(hit.domain) {
+        if let Some(site) = self.enricher.site(hit.domain) {
             self.check_site_rate(&site, 1)?;
         }
         let enriched = self
@@ -361,13 +369,18 @@ impl Gateway {
         }
     }
 
-    fn enrich(
+    pub(crate) fn enrich(
         &self,
         cache: &mut WorkerCache,
+        site: &SiteRules,
         hit: Result<Hit<'_>, EventError>,
         receipt: UnixMillis,
     ) -> Result<(Event, IgnoredFields), EventError> {
-        let hit = hit.inspect_err(|event_error| self.count_dropped(event_error.reason, 1))?;
+        let hit = hit.inspect_err(|EventError { reason, .. }| {
+            self.count_dropped(*reason, 1);
+            let log = &self.enricher.ignored_events;
+            log.add(site.id(), *reason, 1, None, receipt);
+        })?;
         match pipeline::enrich(&self.enricher, cache, &hit, receipt, EnrichMode::Live) {
             Ok(enriched) => {
                 self.enricher
@@ -382,6 +395,20 @@ impl Gateway {
                 },
                 None => EventError::from(reason),
             }),
+        }
+    }
+
+    /// Adds the events that only the site's replicas can drop to its setup check.
+    pub(crate) fn record_verdicts(&self, site: SiteId, response: &EventsResponse) {
+        for reason in [
+            DropReason::TooLate,
+            DropReason::Erased,
+            DropReason::Poisoned,
+        ] {
+            if let Some(&events) = response.dropped_by_reason.get(reason.name()) {
+                let (log, now) = (&self.enricher.ignored_events, self.enricher.clock.now());
+                log.add(site, reason, events.into(), None, now);
+            }
         }
     }
 

@@ -64,11 +64,13 @@ pub struct Hit<'a> {
     /// True if the sender has a write key. An app or server may then use its own user agent without being classified as
     /// a bot.
     pub is_trusted: bool,
+    /// True if the sender named the site through a source. It may then choose its visitor id without a key.
+    pub is_from_source: bool,
     /// True if the event is part of a batch, and false for a beacon.
     pub is_batched: bool,
-    /// True if a trusted sender supplied no address for the visitor, so that `address` is the sender's own.
+    /// True if a server supplied no address for the visitor, so that `address` is the sender's own.
     pub has_server_address: bool,
-    /// True if a trusted sender supplied no user agent for the visitor, so that `user_agent` is the sender's own.
+    /// True if a server supplied no user agent for the visitor, so that `user_agent` is the sender's own.
     pub has_server_agent: bool,
     /// False if the address belongs to a proxy that serves people in any country.
     pub has_country: bool,
@@ -117,6 +119,7 @@ impl<'a> Hit<'a> {
             signals: PrivacySignals::default(),
             is_tested_for_bots: true,
             is_trusted: false,
+            is_from_source: false,
             is_batched: false,
             has_server_address: false,
             has_server_agent: false,
@@ -133,6 +136,11 @@ impl<'a> Hit<'a> {
     /// Returns the visitor id that the sender chose, unless it is empty.
     pub(crate) fn client_id(&self) -> Option<&str> {
         self.visitor.as_deref().filter(|id| !id.is_empty())
+    }
+
+    /// Returns true if the sender may state who the visitor is.
+    pub(crate) const fn may_name_visitor(&self) -> bool {
+        self.is_trusted || self.is_from_source
     }
 
     /// Returns the user id, unless it is empty.

@@ -16,7 +16,6 @@ use futures::StreamExt;
 use serde_json::Value;
 
 use crate::{
-    body::Encoding,
     error::CollectError,
     gateway::Gateway,
     hit::PrivacySignals,
@@ -31,10 +30,15 @@ const TIMEOUT_STEPS: u32 = 10;
 const ALLOWED_HEADERS: &str = "content-type, content-encoding, authorization, x-debug-request";
 const EXPOSED_HEADERS: &str = "x-plausible-dropped, x-ringtail-dropped, x-ringtail-left-out";
 
+/// Allows any header that the page asks for. SDKs add their own, some only when they retry.
 pub(crate) async fn preflight(request: HttpRequest) -> HttpResponse {
+    let allowed = match header_str(&request, header::ACCESS_CONTROL_REQUEST_HEADERS) {
+        Some(requested) => format!("{ALLOWED_HEADERS}, {requested}"),
+        None => ALLOWED_HEADERS.to_owned(),
+    };
     cors_response(&request, StatusCode::NO_CONTENT)
         .insert_header((header::ACCESS_CONTROL_ALLOW_METHODS, "POST, OPTIONS"))
-        .insert_header((header::ACCESS_CONTROL_ALLOW_HEADERS, ALLOWED_HEADERS))
+        .insert_header((header::ACCESS_CONTROL_ALLOW_HEADERS, allowed))
         .insert_header((header::ACCESS_CONTROL_MAX_AGE, PREFLIGHT_SECONDS))
         .finish()
 }
@@ -72,18 +76,19 @@ pub(crate) fn add_outcome_headers(outcome: &PlausibleResponse, response: &mut Ht
 pub(crate) fn error_response(
     request: &HttpRequest,
     error: &CollectError,
+    status: u16,
     body: &Value,
     payload: web::Payload,
 ) -> HttpResponse {
-    let status =
-        StatusCode::from_u16(error.http_status()).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
+    let status = StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     // A metric counts the refusals at overload. Logging thousands of them per second would add to the load.
-    if status.is_server_error() && !matches!(error, CollectError::Overloaded { .. }) {
+    if error.http_status() >= 500 && !matches!(error, CollectError::Overloaded { .. }) {
         tracing::warn!(%error, "events rejected");
     }
     let mut response = cors_response(request, status);
     if let Some(wait_ms) = error.retry_after_ms() {
         response.insert_header((header::RETRY_AFTER, wait_ms.div_ceil(1_000).to_string()));
+        response.insert_header((header::ACCESS_CONTROL_EXPOSE_HEADERS, "retry-after"));
     }
     if status == StatusCode::UNAUTHORIZED {
         response.insert_header((header::WWW_AUTHENTICATE, "Bearer"));
@@ -114,10 +119,9 @@ pub(crate) async fn read_body(
     payload: &mut web::Payload,
     gateway: &Gateway,
     bytes_max: usize,
-) -> Result<(Encoding, Bytes), CollectError> {
-    let encoding = Encoding::from_header(text(request, header::CONTENT_ENCODING))?;
+) -> Result<Bytes, CollectError> {
     let announced =
-        text(request, header::CONTENT_LENGTH).and_then(|length| length.parse::<u64>().ok());
+        header_str(request, header::CONTENT_LENGTH).and_then(|length| length.parse::<u64>().ok());
     if announced.is_some_and(|length| length > bytes_max as u64) {
         return Err(CollectError::BodyTooLarge { bytes_max });
     }
@@ -131,7 +135,7 @@ pub(crate) async fn read_body(
     };
     tokio::select! {
         biased;
-        body = reading => Ok((encoding, body?)),
+        body = reading => body,
         () = deadline => Err(CollectError::BodyTimeout { ms_max }),
     }
 }
@@ -186,12 +190,12 @@ pub(crate) fn request_context(request: &HttpRequest) -> RequestContext<'_> {
             .map_or(IpAddr::from([0, 0, 0, 0]), |peer| peer.ip()),
         forwarded_for: forwarded_for(list),
         user_agent: any_text(header::USER_AGENT),
-        authorization: text(request, header::AUTHORIZATION),
-        origin: text(request, header::ORIGIN).unwrap_or_default(),
+        authorization: header_str(request, header::AUTHORIZATION),
+        origin: header_str(request, header::ORIGIN).unwrap_or_default(),
         referer: any_text(header::REFERER),
-        is_same_origin: text(request, header::HeaderName::from_static("sec-fetch-site"))
+        is_same_origin: header_str(request, header::HeaderName::from_static("sec-fetch-site"))
             == Some("same-origin"),
-        accept_language: text(request, header::ACCEPT_LANGUAGE).unwrap_or_default(),
+        accept_language: header_str(request, header::ACCEPT_LANGUAGE).unwrap_or_default(),
         signals: PrivacySignals {
             do_not_track: is_set("dnt") || is_set("sec-gpc"),
             consent: None,
@@ -199,7 +203,7 @@ pub(crate) fn request_context(request: &HttpRequest) -> RequestContext<'_> {
     }
 }
 
-fn text(request: &HttpRequest, name: header::HeaderName) -> Option<&str> {
+pub(crate) fn header_str(request: &HttpRequest, name: impl header::AsHeaderName) -> Option<&str> {
     request
         .headers()
         .get(name)

@@ -46,7 +46,14 @@ impl IgnoredEventLog {
         all
     }
 
-    fn add(&self, site: SiteId, reason: DropReason, detail: Option<&str>, now: UnixMillis) {
+    pub(crate) fn add(
+        &self,
+        site: SiteId,
+        reason: DropReason,
+        events: u64,
+        detail: Option<&str>,
+        now: UnixMillis,
+    ) {
         let Ok(all) = self
             .0
             .get_or_insert_with(&site, || Ok::<_, std::convert::Infallible>(Arc::default()));
@@ -56,15 +63,14 @@ impl IgnoredEventLog {
         let former = former.filter(|it| now.0 - it.last.0 < AGE_MS_MAX);
         all.push(IgnoredEvents {
             reason,
-            events: former.map_or(0, |it| it.events) + 1,
+            events: former.map_or(0, |it| it.events) + events,
             last: now,
             detail: detail.map(|text| text.chars().take(DETAIL_CHARACTERS_MAX).collect()),
         });
     }
 }
 
-/// Records a dropped event. An event for an unknown site is recorded for the site of its page, whose snippet probably
-/// has a typing error.
+/// Records a dropped event.
 pub(crate) fn record(
     enricher: &Enricher,
     site: Option<&SiteRules>,
@@ -72,17 +78,21 @@ pub(crate) fn record(
     reason: DropReason,
     now: UnixMillis,
 ) {
-    let log = &enricher.ignored_events;
     match site {
         Some(site) => {
             let host = (reason == DropReason::Origin).then(|| host_of(&hit.url));
-            log.add(site.id(), reason, host, now);
+            enricher.ignored_events.add(site.id(), reason, 1, host, now);
         }
-        None => {
-            if let Some(site) = enricher.sites.rules(host_of(&hit.url)) {
-                log.add(site.id(), reason, Some(hit.domain), now);
-            }
-        }
+        None => record_unknown_site(enricher, hit.domain, &hit.url, now),
+    }
+}
+
+/// Records an event for an unknown site. It is listed for the site of its page, whose snippet probably has a typing
+/// error or whose source is missing.
+pub(crate) fn record_unknown_site(enricher: &Enricher, name: &str, url: &str, now: UnixMillis) {
+    if let Some(site) = enricher.sites.rules(host_of(url)) {
+        let log = &enricher.ignored_events;
+        log.add(site.id(), DropReason::UnknownSite, 1, Some(name), now);
     }
 }
 
@@ -107,13 +117,13 @@ mod tests {
                     .map(|it| it.events),
             )
         };
-        log.add(site, DropReason::Bot, None, UnixMillis(0));
-        log.add(site, DropReason::Bot, None, UnixMillis(1));
+        log.add(site, DropReason::Bot, 1, None, UnixMillis(0));
+        log.add(site, DropReason::Bot, 1, None, UnixMillis(1));
         assert_eq!(
             (counts(AGE_MS_MAX), counts(AGE_MS_MAX + 1)),
             (vec![2], vec![])
         );
-        log.add(site, DropReason::Bot, None, UnixMillis(AGE_MS_MAX + 1));
+        log.add(site, DropReason::Bot, 1, None, UnixMillis(AGE_MS_MAX + 1));
         assert_eq!(counts(AGE_MS_MAX + 1), [1]);
         assert!(log.of_site(SiteId(2), UnixMillis(0)).is_empty());
     }

@@ -3,17 +3,19 @@
 use metrics::Counter;
 
 use crate::{
-    CollectError, EventSink, Gateway, Hit, RequestContext,
+    CollectError, Gateway, Hit, RequestContext,
     batch::EnrichedBatch,
+    dialects::extras::NO_CURRENCY,
     responses::{EventError, EventsResponse, PlausibleResponse},
     sender::BatchSender,
+    sites::split_source_name,
     steps::limits::explain,
 };
 
 /// Receives the hits that a dialect has parsed from one request.
 pub(crate) struct Intake<'a> {
     pub(crate) envelope: &'a RequestContext<'a>,
-    gateway: &'a Gateway,
+    pub(crate) gateway: &'a Gateway,
     /// Counts the events that arrive through this dialect.
     events: &'a Counter,
     /// Whether the dialect has handed over its hits. An error before that means that the request is malformed.
@@ -26,7 +28,7 @@ pub(crate) trait Deliverable {
     type Outcome;
 
     /// Writes the events and waits for their outcome.
-    async fn deliver(self, sink: &dyn EventSink) -> Result<Self::Outcome, CollectError>;
+    async fn deliver(self, gateway: &Gateway) -> Result<Self::Outcome, CollectError>;
 }
 
 /// One enriched event for each site that a beacon names.
@@ -103,8 +105,22 @@ impl<'a> Intake<'a> {
             dropped: Vec::new(),
             ignored_fields: hit.ignored_fields,
         };
+        let revenue = hit.revenue;
         for domain in domains {
             hit.domain = domain;
+            hit.is_from_source = split_source_name(domain).is_some();
+            hit.revenue = revenue;
+            // Matomo's calls have no currency.
+            if let Some(revenue) = &mut hit.revenue
+                && hit.is_from_source
+                && revenue.currency.as_str() == NO_CURRENCY
+                && let Some(site) = gateway.enricher.site(domain)
+            {
+                revenue.currency = site
+                    .config()
+                    .reporting_currency()
+                    .unwrap_or(revenue.currency);
+            }
             let (batch, reason) =
                 gateway.enrich_one(&hit, receipt, &mut response.ignored_fields)?;
             if let Some(reason) = reason {
@@ -135,8 +151,11 @@ impl<'a> Intake<'a> {
 impl Deliverable for EnrichedBatch {
     type Outcome = EventsResponse;
 
-    async fn deliver(self, sink: &dyn EventSink) -> Result<EventsResponse, CollectError> {
-        self.send(sink).await?.applied().await
+    async fn deliver(self, gateway: &Gateway) -> Result<EventsResponse, CollectError> {
+        let site = self.site.id();
+        let response = self.send(&*gateway.sink).await?.applied().await?;
+        gateway.record_verdicts(site, &response);
+        Ok(response)
     }
 }
 
@@ -145,14 +164,14 @@ impl Deliverable for Beacon {
 
     /// Submits an event to its sites and waits until it is durable. If a site's own rules count an event that was
     /// dropped here, the drop is removed from the response.
-    async fn deliver(self, sink: &dyn EventSink) -> Result<PlausibleResponse, CollectError> {
+    async fn deliver(self, gateway: &Gateway) -> Result<PlausibleResponse, CollectError> {
         let Self {
             batches,
             mut response,
         } = self;
         let mut in_flight = Vec::with_capacity(batches.len());
         for batch in batches {
-            in_flight.push(batch.send(sink).await?);
+            in_flight.push(batch.send(&*gateway.sink).await?);
         }
         for batch in in_flight {
             if let Some(reason) = batch.overridden_drop().await? {

@@ -1,8 +1,8 @@
-//! The gateway's view of the metadata: sites by domain, and keys by secret.
+//! The gateway's view of the metadata: sites by domain or source, and keys by secret.
 
 use std::sync::Arc;
 
-use ringtail_proto::{SiteId, UnixMillis};
+use ringtail_proto::{SiteId, UnixMillis, Vendor};
 
 use crate::SiteRules;
 
@@ -10,6 +10,15 @@ use crate::SiteRules;
 pub trait SiteLookup: Send + Sync + 'static {
     /// Returns the rules of the site with this domain, ignoring case.
     fn rules(&self, domain: &str) -> Option<Arc<SiteRules>>;
+
+    /// Returns the rules of the site with this id.
+    fn rules_by_id(&self, site: SiteId) -> Option<Arc<SiteRules>>;
+
+    /// Returns the source with this public id.
+    fn source(&self, vendor: Vendor, public_id: &str) -> Option<SourceMatch>;
+
+    /// Returns the site of the source with this secret. `public_id` matters only if the protocol sends both.
+    fn site_of_secret(&self, vendor: Vendor, public_id: &str, secret: &str) -> Option<SiteId>;
 
     /// Returns true if no site has ever been added.
     fn is_empty(&self) -> bool;
@@ -20,6 +29,23 @@ pub trait SiteLookup: Send + Sync + 'static {
     ///
     /// Returns a message for the client if the secret is rejected.
     fn key(&self, secret: &str, now: UnixMillis) -> Result<KeyGrant, String>;
+}
+
+/// The result of looking up a vendor's id.
+#[derive(Clone, Debug)]
+pub struct SourceMatch {
+    /// The site that the source belongs to.
+    pub site: Arc<SiteRules>,
+    /// True if the source has a secret.
+    pub has_secret: bool,
+}
+
+/// Splits a site name of the form `VENDOR:ID`, which names a source instead of a domain.
+pub(crate) fn split_source_name(name: &str) -> Option<(Vendor, &str)> {
+    let (vendor, public_id) = name.split_once(':')?;
+    // The number of a property is meant for readers.
+    let vendor = Vendor::from_name(vendor).filter(|vendor| *vendor != Vendor::Ga4Property)?;
+    Some((vendor, public_id))
 }
 
 /// A key's permissions for writing events.

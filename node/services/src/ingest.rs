@@ -8,11 +8,11 @@ use std::sync::{
 use quick_cache::sync::Cache;
 use ringtail_gateway::{
     EventSink, KeyGrant, MonthlyAllowance, RateBucket, Salts, SinkError, SinkSubmission,
-    SiteLookup, SiteRules, SiteRulesInput,
+    SiteLookup, SiteRules, SiteRulesInput, SourceMatch,
 };
 use ringtail_membership::SaltStore;
 use ringtail_metadata::{LEVEL_5, LEVEL_7, MetadataView, Scope, Site};
-use ringtail_proto::{Event, EventFlags, Quota, SiteId, UnixMillis, Verdict};
+use ringtail_proto::{Event, EventFlags, Quota, SiteId, UnixMillis, Vendor, Verdict};
 use ringtail_router::{Applied, Durability, RouteError, Router, Submission};
 
 /// The maximum number of sites with cached rules. Evicted rules are rebuilt on the site's next event.
@@ -58,11 +58,9 @@ impl MetadataSites {
         self.feature_level.store(level, Ordering::Relaxed);
         level
     }
-}
 
-impl SiteLookup for MetadataSites {
-    fn rules(&self, domain: &str) -> Option<Arc<SiteRules>> {
-        let site = self.metadata_view.site_for_events(domain)?;
+    /// Returns the rules of a site, from the cache if its settings are unchanged.
+    fn rules_of(&self, site: Arc<Site>) -> Arc<SiteRules> {
         let feature_level = self.feature_level();
         let quota = self.metadata_view.quota(Some(site.id));
         let cached = self.cache.get(&site.id);
@@ -71,7 +69,7 @@ impl SiteLookup for MetadataSites {
             && cached.feature_level == feature_level
             && cached.quota == quota
         {
-            return Some(Arc::clone(&cached.rules));
+            return Arc::clone(&cached.rules);
         }
         // The rate and the allowance outlive a change of the settings, which a site could otherwise use to reset them.
         let kept = cached
@@ -99,7 +97,32 @@ impl SiteLookup for MetadataSites {
             site,
         };
         self.cache.insert(entry.site.id, Arc::new(entry));
-        Some(rules)
+        rules
+    }
+}
+
+impl SiteLookup for MetadataSites {
+    fn rules(&self, domain: &str) -> Option<Arc<SiteRules>> {
+        Some(self.rules_of(self.metadata_view.site_for_events(domain)?))
+    }
+
+    fn rules_by_id(&self, site: SiteId) -> Option<Arc<SiteRules>> {
+        let site = self.metadata_view.site(site)?;
+        site.has_delivered_settings().then(|| self.rules_of(site))
+    }
+
+    fn source(&self, vendor: Vendor, public_id: &str) -> Option<SourceMatch> {
+        let records = self.metadata_view.cluster_records();
+        let (source, site) = records.source(vendor, public_id)?;
+        Some(SourceMatch {
+            site: self.rules_by_id(site)?,
+            has_secret: records.source_has_secret(source),
+        })
+    }
+
+    fn site_of_secret(&self, vendor: Vendor, public_id: &str, secret: &str) -> Option<SiteId> {
+        let records = self.metadata_view.cluster_records();
+        records.site_by_source_secret(vendor, public_id, secret)
     }
 
     fn is_empty(&self) -> bool {

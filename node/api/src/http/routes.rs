@@ -279,8 +279,13 @@ mod tests {
         let collects = |route: &&ApiRoute| route.policy() == AccessPolicy::OptionalWriteKey;
         let declared = ApiRoute::ALL.iter().filter(collects);
         let declared: BTreeSet<_> = declared.map(|route| route.path()).collect();
-        assert_eq!(declared, ringtail_gateway::collect_paths().collect());
+        let of_vendors: BTreeSet<_> = ringtail_gateway::vendor_paths().collect();
+        assert_eq!(
+            &declared | &of_vendors,
+            ringtail_gateway::collect_paths().collect()
+        );
         for &route in ApiRoute::ALL {
+            assert!(!of_vendors.contains(route.path()), "{route:?}");
             let is_served_here = handler(route).is_some();
             assert_ne!(is_served_here, declared.contains(route.path()), "{route:?}");
         }

@@ -189,7 +189,7 @@ impl<'a> BodyEvent<'a> {
 
 /// Parses RFC 3339, or a Unix time in seconds, milliseconds, microseconds or nanoseconds. The magnitude determines the
 /// unit unambiguously for 3,000 years.
-fn parse_time(text: &str) -> Result<UnixMillis, EventError> {
+pub(crate) fn parse_time(text: &str) -> Result<UnixMillis, EventError> {
     let event_error = || {
         let message = "must be a time like 2026-11-21T09:30:00Z or a number of seconds since 1970";
         EventError::malformed("time", message)

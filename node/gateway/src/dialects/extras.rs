@@ -15,7 +15,7 @@ use super::{
 use crate::{Hit, IgnoredFields, ignored_fields::OptionalField};
 
 /// The ISO 4217 code for no currency.
-const NO_CURRENCY: &str = "XXX";
+pub(crate) const NO_CURRENCY: &str = "XXX";
 
 /// The fields of a JSON event from which its extras are read.
 pub(super) struct JsonExtras<'a> {
@@ -102,7 +102,7 @@ pub(crate) fn parse_price(
 }
 
 /// Returns extras that hold only the Web Vitals, rounded to their stored units.
-pub(super) fn round_vitals(
+pub(crate) fn round_vitals(
     [lcp, inp, cls]: [Option<f64>; 3],
     ignored: &mut IgnoredFields,
 ) -> EventExtras {

@@ -159,7 +159,7 @@ fn unescaped(raw: &str) -> Result<Cow<'_, str>, InvalidValue> {
 }
 
 /// Normalizes the spelling of a number. Integers of any size are left as they were sent.
-fn normalize_number(raw: &str) -> Cow<'_, str> {
+pub(crate) fn normalize_number(raw: &str) -> Cow<'_, str> {
     if !raw.contains(['.', 'e', 'E']) {
         return Cow::Borrowed(raw);
     }

@@ -45,7 +45,7 @@ impl Dialect for PixelDialect {
     const NAME: &'static str = "pixel";
     const PATHS: &'static [&'static str] = &["/pixel.gif"];
     const METHODS: &'static [Method] = &[Method::GET, Method::HEAD];
-    const REPORTS_ERRORS: bool = false;
+    const HAS_RETRIES: bool = false;
 
     type Events = Beacon;
 

@@ -77,7 +77,13 @@ impl Dialect for PlausibleDialect {
         error: &CollectError,
         unread: web::Payload,
     ) -> HttpResponse {
-        http::error_response(request, error, &error_body(error), unread)
+        http::error_response(
+            request,
+            error,
+            error.http_status(),
+            &error_body(error),
+            unread,
+        )
     }
 }
 

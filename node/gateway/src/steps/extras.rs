@@ -54,7 +54,7 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
 }
 
 /// Returns true if all items will be stored with their prices.
-pub(super) fn are_items_valid(items: &[EventItem]) -> bool {
+pub(crate) fn are_items_valid(items: &[EventItem]) -> bool {
     items.len() <= EventExtras::ITEMS_MAX
         && items
             .iter()

@@ -2,11 +2,11 @@
 
 use std::{borrow::Cow, sync::Arc};
 
-use ringtail_proto::{DropReason, Event, SiteId, UnixMillis};
+use ringtail_proto::{DropReason, Event, SiteId, UnixMillis, Vendor};
 use ringtail_runtime::FixedClock;
 
 use crate::{
-    GatewaySettings, Hit, KeyGrant, Salts, SiteLookup, SiteRules, SiteRulesInput,
+    GatewaySettings, Hit, KeyGrant, Salts, SiteLookup, SiteRules, SiteRulesInput, SourceMatch,
     enricher::{EnrichMode, Enricher, EventBuilder, StepContext},
     pipeline,
 };
@@ -132,6 +132,18 @@ impl SiteLookup for KnownSites {
     fn rules(&self, domain: &str) -> Option<Arc<SiteRules>> {
         let domain = domain.to_ascii_lowercase();
         self.0.iter().find(|rules| rules.domain == domain).cloned()
+    }
+
+    fn rules_by_id(&self, site: SiteId) -> Option<Arc<SiteRules>> {
+        self.0.iter().find(|rules| rules.id == site).cloned()
+    }
+
+    fn source(&self, _: Vendor, _: &str) -> Option<SourceMatch> {
+        None
+    }
+
+    fn site_of_secret(&self, _: Vendor, _: &str, _: &str) -> Option<SiteId> {
+        None
     }
 
     fn key(&self, secret: &str, _now: UnixMillis) -> Result<KeyGrant, String> {

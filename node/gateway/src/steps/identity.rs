@@ -50,9 +50,9 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
 
 fn source(hit: &Hit<'_>, site: &SiteRules) -> VisitorSource {
     let has_visitor_address = hit.address.is_some() && !hit.has_server_address;
-    if hit.client_id().is_some() && (hit.is_trusted || site.accepts_client_ids()) {
+    if hit.client_id().is_some() && (hit.may_name_visitor() || site.accepts_client_ids()) {
         VisitorSource::ClientId
-    } else if !hit.is_trusted || has_visitor_address {
+    } else if !hit.may_name_visitor() || has_visitor_address {
         VisitorSource::Address
     } else if hit
         .user()
@@ -68,7 +68,8 @@ fn source(hit: &Hit<'_>, site: &SiteRules) -> VisitorSource {
 
 fn flags(hit: &Hit<'_>, site: &SiteRules, source: VisitorSource) -> EventFlags {
     // A beacon without a key comes from a browser, whose daily hash already identifies the device.
-    let is_server_or_app = hit.is_trusted || (hit.is_batched && site.accepts_client_ids());
+    let is_server_or_app =
+        hit.is_trusted || (hit.is_batched && (hit.is_from_source || site.accepts_client_ids()));
     EventFlags(match source {
         VisitorSource::ClientId if hit.client_id() != hit.user() => EventFlags::LASTING_VISITOR,
         VisitorSource::ClientId | VisitorSource::UserId => {

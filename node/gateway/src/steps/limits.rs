@@ -34,12 +34,7 @@ const UPGRADE_PENDING: &str =
 
 pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
     let hit = context.hit;
-    if hit.name.trim().is_empty() || invalid_field(hit).is_some() {
-        return Err(DropReason::Malformed);
-    }
-    if long_field(hit).is_some() {
-        return Err(DropReason::TooLong);
-    }
+    check_fields(hit)?;
     // Most of a long URL is usually a query that is not stored.
     if is_longer(&hit.url, URL_CHARS_MAX) {
         let page = context.page()?;
@@ -47,14 +42,32 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
             return Err(DropReason::TooLong);
         }
     }
+    if hit.time.is_none() && !matches!(context.mode, EnrichMode::Live) {
+        return Err(DropReason::AbsurdTime);
+    }
+    check_time(hit, context.received_at)
+}
+
+/// Checks all fields except the URL and the time.
+pub(crate) fn check_fields(hit: &Hit<'_>) -> Result<(), DropReason> {
+    if hit.name.trim().is_empty() || invalid_field(hit).is_some() {
+        return Err(DropReason::Malformed);
+    }
+    match long_field(hit) {
+        Some(_) => Err(DropReason::TooLong),
+        None => Ok(()),
+    }
+}
+
+/// Checks that the time, if there is one, is plausible.
+pub(crate) fn check_time(hit: &Hit<'_>, received_at: UnixMillis) -> Result<(), DropReason> {
     match hit.time {
         Some(time) if time < EARLIEST => Err(DropReason::AbsurdTime),
         // Apply replaces a time that is slightly ahead with the receive time. An import has no receive time to fall
         // back on.
-        Some(time) if time.0 > context.received_at.0.saturating_add(AHEAD_MS_MAX) => {
+        Some(time) if time.0 > received_at.0.saturating_add(AHEAD_MS_MAX) => {
             Err(DropReason::AbsurdTime)
         }
-        None if !matches!(context.mode, EnrichMode::Live) => Err(DropReason::AbsurdTime),
         _ => Ok(()),
     }
 }

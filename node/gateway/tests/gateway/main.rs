@@ -8,5 +8,6 @@ mod grpc;
 mod http;
 mod import;
 mod no_bytes_panic;
+mod sdks;
 mod support;
 mod visitors;

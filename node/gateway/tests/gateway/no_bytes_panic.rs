@@ -8,7 +8,7 @@ use actix_web::{
 };
 use metrics_exporter_prometheus::PrometheusBuilder;
 use proptest::prelude::*;
-use ringtail_gateway::{ImportOptions, collect_paths, configure};
+use ringtail_gateway::{ImportOptions, collect_paths, configure, vendor_paths};
 
 use crate::support::{BROWSER, TestGateway};
 
@@ -82,7 +82,8 @@ fn no_dialect_panics_on_arbitrary_bytes() {
     ));
     let site = harness.gateway.site("example.com").unwrap();
     proptest!(ProptestConfig::with_cases(2_000), |(bytes in bytes(), is_trusted in any::<bool>())| {
-        for path in collect_paths() {
+        // The other paths have their own inputs in `sdks::fuzz`.
+        for path in collect_paths().filter(|path| vendor_paths().all(|other| other != *path)) {
             for (method, encoding) in [(Method::POST, "identity"), (Method::POST, "gzip"), (Method::GET, "")] {
                 let request = request_of(path, &bytes, is_trusted).method(method);
                 let request = request.insert_header(("content-encoding", encoding));

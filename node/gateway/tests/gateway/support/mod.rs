@@ -11,9 +11,11 @@ use std::sync::{
 
 use ringtail_gateway::{
     EventSink, Gateway, GatewaySettings, KeyGrant, Salts, SinkError, SinkSubmission, SiteLookup,
-    SiteRules, SiteRulesInput,
+    SiteRules, SiteRulesInput, SourceMatch,
 };
-use ringtail_proto::{Durability, ErrorKind, Event, SiteConfig, SiteId, UnixMillis, Verdict};
+use ringtail_proto::{
+    Durability, ErrorKind, Event, SiteConfig, SiteId, UnixMillis, Vendor, Verdict,
+};
 use ringtail_runtime::FixedClock;
 pub use routes::{Delivery, Headers, Route};
 
@@ -125,6 +127,23 @@ impl SiteLookup for TestSites {
             .iter()
             .find(|site| site.domain().eq_ignore_ascii_case(domain))
             .cloned()
+    }
+
+    fn rules_by_id(&self, id: SiteId) -> Option<Arc<SiteRules>> {
+        self.0.iter().find(|site| site.id() == id).cloned()
+    }
+
+    /// Each site has the first label of its domain as a source of every vendor. That of `other` has a secret.
+    fn source(&self, _: Vendor, public_id: &str) -> Option<SourceMatch> {
+        let has_label = |site: &&Arc<SiteRules>| site.domain().split('.').next() == Some(public_id);
+        Some(SourceMatch {
+            site: self.0.iter().find(has_label)?.clone(),
+            has_secret: public_id == "other",
+        })
+    }
+
+    fn site_of_secret(&self, _: Vendor, public_id: &str, secret: &str) -> Option<SiteId> {
+        (matches!(public_id, "" | "other") && secret == "old-secret").then_some(SiteId(2))
     }
 
     fn key(&self, secret: &str, _now: UnixMillis) -> Result<KeyGrant, String> {

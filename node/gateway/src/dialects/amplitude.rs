@@ -1,0 +1,167 @@
+//! Amplitude's HTTP API. Its batch API has the same body and shares its path with PostHog.
+
+use actix_web::{HttpRequest, HttpResponse, http::StatusCode};
+use ringtail_proto::Vendor;
+use serde_json::json;
+
+use crate::{
+    CollectError,
+    dialect::Dialect,
+    intake::Intake,
+    sdk::{
+        Credential, Document, Emit, EventKind, ItemFields, SdkBatch, SdkEvent, SdkOutcome, Value,
+        body_text, response,
+    },
+};
+
+/// Version 2 of Amplitude's HTTP API.
+pub(crate) struct AmplitudeDialect;
+
+impl Dialect for AmplitudeDialect {
+    const NAME: &'static str = "amplitude";
+    const PATHS: &'static [&'static str] = &["/2/httpapi", "/2/httpapi/"];
+    const IS_VENDOR: bool = true;
+
+    type Events = SdkBatch;
+
+    fn parse(
+        _: &HttpRequest,
+        body: &[u8],
+        intake: &mut Intake<'_>,
+    ) -> Result<SdkBatch, CollectError> {
+        let body = body_text(body);
+        receive(Document::parse("body", &body)?.root(), intake)
+    }
+
+    fn respond(request: &HttpRequest, outcome: SdkOutcome) -> HttpResponse {
+        respond(request, &outcome)
+    }
+}
+
+pub(super) fn receive(body: Value<'_>, intake: &mut Intake<'_>) -> Result<SdkBatch, CollectError> {
+    let [key, events, sent_at] = body.pick(["api_key", "events", "client_upload_time"]);
+    if !events.is_array() {
+        return Err(CollectError::malformed("events", "must be an array"));
+    }
+    let sent_at = sent_at.shared("client_upload_time")?;
+    intake.sdk_batch(
+        Vendor::Amplitude,
+        &intake.sdk_elements(events.elements())?,
+        |_| Credential::token(key),
+        |event, emit| read(*event, sent_at, emit),
+    )
+}
+
+pub(super) fn respond<R>(request: &HttpRequest, outcome: &SdkOutcome<R>) -> HttpResponse {
+    response::success(request, StatusCode::OK, outcome).json(json!({
+        "code": 200,
+        "events_ingested": outcome.accepted(),
+        "server_upload_time": outcome.receipt.0,
+    }))
+}
+
+fn read<'a>(json: Value<'a>, sent_at: Value<'a>, emit: Emit<'_>) {
+    let mut event = SdkEvent {
+        sent_at,
+        has_personal_id: true,
+        is_from_device: Some(false),
+        ..SdkEvent::default()
+    };
+    let (mut name, mut item) = (Value::Absent, ItemFields::default());
+    for (key, value) in json.members().filter(|(_, value)| value.is_present()) {
+        match &*key {
+            "event_type" => name = value,
+            "insert_id" => event.id = value,
+            "time" => event.time = value,
+            "device_id" => event.visitor = value,
+            "user_id" => event.user = value,
+            "user_agent" => event.user_agent = value,
+            "language" => event.language = value,
+            "ip" if value.raw() == "$remote" => event.is_from_device = Some(true),
+            "ip" => event.ip = value,
+            "event_properties" => read_properties(value, &mut event, &mut item),
+            _ => set_sale_field(&key, value, &mut event, &mut item),
+        }
+    }
+    event.kind = match name.raw() {
+        "[Amplitude] Page Viewed" => EventKind::PageView,
+        "[Amplitude] Screen Viewed" => EventKind::Screen(event.title),
+        "[Amplitude] Web Vitals" => EventKind::Engagement,
+        "$identify" => EventKind::Identify,
+        "$groupidentify"
+        | "session_start"
+        | "session_end"
+        | "[Amplitude] Network Request"
+        | "[Amplitude] Start Session"
+        | "[Amplitude] End Session" => EventKind::Unmapped,
+        "$exposure"
+        | "$assignment"
+        | "[Amplitude] Application Backgrounded"
+        | "[Amplitude] Application Updated" => EventKind::Passive(name),
+        "revenue_amount" => EventKind::Action("purchase".into()),
+        _ => EventKind::Action(name),
+    };
+    let (product, order) = (line_total(&item), line_order_id(&event, &item));
+    let mut event = event.checked(json);
+    event.shop.revenue = event
+        .shop
+        .revenue
+        .or(product.as_deref().unwrap_or_default().into());
+    if item.id.is_present() {
+        event.shop.order_id = order.as_deref().unwrap_or_default().into();
+        event.shop.add_item(item);
+    }
+    emit(event);
+}
+
+fn read_properties<'a>(properties: Value<'a>, event: &mut SdkEvent<'a>, item: &mut ItemFields<'a>) {
+    let vital = |value: Value<'_>| value.get("value").number();
+    for (key, value) in properties.members().filter(|(_, value)| value.is_present()) {
+        match key.strip_prefix("[Amplitude] ") {
+            Some("Page Location") => event.url = value,
+            Some("Page URL" | "Page Path") => event.url = event.url.or(value),
+            Some("Page Title" | "Screen Name") => event.title = value,
+            Some("Previous Page Location") => event.referrer = event.referrer.or(value),
+            Some("LCP") => event.vitals[0] = vital(value),
+            Some("INP") => event.vitals[1] = vital(value),
+            Some("CLS") => event.vitals[2] = vital(value),
+            Some(_) => {}
+            None => match (key.strip_prefix('$'), &*key) {
+                (Some(field), _) => set_sale_field(field, value, event, item),
+                (None, "referrer") => event.referrer = value,
+                (None, "referring_domain") => {}
+                _ => event.add_property(key, value),
+            },
+        }
+    }
+}
+
+/// Reads a field of a sale. It is either a field of the event, or a property whose name starts with `$`.
+fn set_sale_field<'a>(
+    key: &str,
+    value: Value<'a>,
+    event: &mut SdkEvent<'a>,
+    item: &mut ItemFields<'a>,
+) {
+    match key {
+        "revenue" => event.shop.revenue = value,
+        "currency" => event.shop.currency = value,
+        "productId" | "product_id" => item.id = value,
+        "price" => item.price = value,
+        "quantity" => item.quantity = value,
+        _ => {}
+    }
+}
+
+/// Returns the price times the quantity, which is the revenue of an event that states none.
+fn line_total(item: &ItemFields<'_>) -> Option<String> {
+    let total = item.price.number()? * item.quantity.number().unwrap_or(1.0);
+    Some(format!("{total:.6}"))
+}
+
+/// Returns the id under which one line of an order is counted. The lines arrive as separate sales, possibly in separate
+/// requests, and would be taken for copies of each other if they had the same order id.
+fn line_order_id(event: &SdkEvent<'_>, item: &ItemFields<'_>) -> Option<String> {
+    let product = item.id.is_present().then(|| item.id.text())?;
+    Some(format!("{}/{product}", event.order_id_property()?.text()))
+}

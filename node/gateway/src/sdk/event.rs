@@ -1,0 +1,171 @@
+//! An event of another product, with its fields assigned to their meanings but not converted yet.
+
+use std::borrow::Cow;
+
+use super::{
+    Value,
+    json::DEPTH_MAX,
+    shop::{ORDER_ID_KEYS, ShopFields},
+};
+use crate::responses::EventError;
+
+/// The meaning of an event.
+#[derive(Clone, Debug, Default)]
+pub(crate) enum EventKind<'a> {
+    PageView,
+    /// The view of a screen with this name in an app. It counts as a page view of `/NAME`.
+    Screen(Value<'a>),
+    /// Something that the person did. It may be a shop event.
+    Action(Value<'a>),
+    /// Something that happened without the person's doing, and so does not end a bounce.
+    Passive(Value<'a>),
+    /// Engaged time, scroll depth or Web Vitals of a page.
+    Engagement,
+    /// A link between the visitor and the user.
+    Identify,
+    /// Bookkeeping of the vendor, or a feature that Ringtail does not have. It is acknowledged and not stored.
+    #[default]
+    Unmapped,
+    Invalid(EventError),
+}
+
+/// An event as a dialect has read it.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct SdkEvent<'a> {
+    pub(crate) kind: EventKind<'a>,
+    pub(crate) id: Value<'a>,
+    /// True if the protocol requires ids to be unique only among the events of one person.
+    pub(crate) has_personal_id: bool,
+    /// The time of the event on the sender's clock.
+    pub(crate) time: Value<'a>,
+    /// The time at which the request left, on the sender's clock.
+    pub(crate) sent_at: Value<'a>,
+    /// The time between the event and its sending, for a protocol that states it instead of a time.
+    pub(crate) age_ms: Option<f64>,
+    /// The anonymous id of the device.
+    pub(crate) visitor: Value<'a>,
+    pub(crate) user: Value<'a>,
+    /// The person's user agent and address, if the event states them.
+    pub(crate) user_agent: Value<'a>,
+    pub(crate) ip: Value<'a>,
+    /// Whether the request came from the person's device rather than a server, if the protocol tells.
+    pub(crate) is_from_device: Option<bool>,
+    pub(crate) language: Value<'a>,
+    /// A width, or a resolution such as `1280x720`.
+    pub(crate) screen: Value<'a>,
+    pub(crate) consent: Option<bool>,
+    /// A URL, or a path on the site's domain.
+    pub(crate) url: Value<'a>,
+    pub(crate) referrer: Value<'a>,
+    pub(crate) title: Value<'a>,
+    /// The source, medium, name, content and term. They apply if the URL has no campaign.
+    pub(crate) campaign: [Value<'a>; 5],
+    pub(crate) search_term: Value<'a>,
+    pub(crate) engaged_ms: Option<f64>,
+    pub(crate) scroll_percent: Option<f64>,
+    /// LCP, INP and CLS.
+    pub(crate) vitals: [Option<f64>; 3],
+    /// The shop fields that have a place of their own in the protocol. Others are found among the properties.
+    pub(crate) shop: ShopFields<'a>,
+    /// The application's properties, the most important first.
+    pub(crate) properties: Vec<(Cow<'a, str>, Value<'a>)>,
+}
+
+/// The parameters of a campaign, in the order of [`SdkEvent::campaign`].
+pub(super) const CAMPAIGN_PARAMETERS: [&str; 5] = [
+    "utm_source",
+    "utm_medium",
+    "utm_campaign",
+    "utm_content",
+    "utm_term",
+];
+
+impl EventKind<'_> {
+    pub(crate) fn invalid(field: &str, message: &str) -> Self {
+        Self::Invalid(EventError::malformed(field, message))
+    }
+}
+
+impl<'a> SdkEvent<'a> {
+    /// Makes the event invalid unless the JSON from which it was read is an object within the nesting limit.
+    pub(crate) fn checked(mut self, json: Value<'_>) -> Self {
+        if !json.is_object() {
+            self.kind = EventKind::invalid("event", "must be an object");
+        } else if json.is_too_deep() {
+            let message = format!("is nested more than {DEPTH_MAX} levels deep");
+            self.kind = EventKind::invalid("event", &message);
+        }
+        self
+    }
+
+    /// Adds a property of the application. UTM parameters become the campaign, and the ids of advertising networks,
+    /// which SDKs copy from the URL, are discarded because they identify a person.
+    pub(crate) fn add_property(&mut self, key: impl Into<Cow<'a, str>>, value: Value<'a>) {
+        if !value.is_present() {
+            return;
+        }
+        let key = key.into();
+        if key.starts_with("utm_") {
+            let mut fields = CAMPAIGN_PARAMETERS.iter().zip(&mut self.campaign);
+            if let Some((_, field)) = fields.find(|(name, _)| **name == key) {
+                *field = value;
+            }
+        } else if !is_click_id(&key) {
+            self.properties.push((key, value));
+        }
+    }
+
+    pub(crate) fn add_properties(&mut self, object: Value<'a>) {
+        for (key, value) in object.members() {
+            self.add_property(key, value);
+        }
+    }
+
+    /// Returns the order id among the properties.
+    pub(crate) fn order_id_property(&self) -> Option<Value<'a>> {
+        let mut properties = self.properties.iter();
+        Some(
+            properties
+                .find(|(key, _)| ORDER_ID_KEYS.contains(&&**key))?
+                .1,
+        )
+    }
+
+    /// Returns an event of another kind with the same person, time and page.
+    pub(crate) fn with_kind(&self, kind: EventKind<'a>) -> Self {
+        Self {
+            kind,
+            shop: ShopFields::default(),
+            properties: Vec::new(),
+            ..*self
+        }
+    }
+
+    /// Returns an event that links a visitor to a user.
+    pub(crate) fn link(&self, visitor: Value<'a>, user: Value<'a>) -> Self {
+        Self {
+            visitor,
+            user,
+            ..self.with_kind(EventKind::Identify)
+        }
+    }
+}
+
+fn is_click_id(key: &str) -> bool {
+    key.ends_with("clid")
+        || matches!(
+            key,
+            "gbraid"
+                | "wbraid"
+                | "gclsrc"
+                | "gad_source"
+                | "li_fat_id"
+                | "rdt_cid"
+                | "sccid"
+                | "igshid"
+                | "epik"
+                | "mc_cid"
+                | "ko_click_id"
+                | "_kx"
+        )
+}

@@ -1,0 +1,269 @@
+//! Orders, refunds and items, from the conventions that the vendors share.
+
+use std::borrow::Cow;
+
+use ringtail_proto::{CurrencyCode, EventExtras, EventItem, EventRole, Revenue};
+
+use super::Value;
+use crate::{
+    Hit,
+    dialects::{
+        fields::normalize_number,
+        money::{parse_numeric_revenue, parse_revenue},
+    },
+    ignored_fields::OptionalField,
+};
+
+/// The properties that may hold the id of an order.
+pub(super) const ORDER_ID_KEYS: [&str; 3] = ["order_id", "orderId", "transaction_id"];
+
+type Properties<'a> = Vec<(Cow<'a, str>, Value<'a>)>;
+
+/// The order and the items of an event.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ShopFields<'a> {
+    pub(crate) order_id: Value<'a>,
+    pub(crate) revenue: Value<'a>,
+    pub(crate) currency: Value<'a>,
+    pub(crate) items: Vec<ItemFields<'a>>,
+    /// True if the sender's list of items is not a list.
+    pub(crate) has_invalid_items: bool,
+}
+
+/// A product, before its price and quantity are parsed.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct ItemFields<'a> {
+    pub(crate) id: Value<'a>,
+    pub(crate) name: Value<'a>,
+    pub(crate) category: Value<'a>,
+    pub(crate) variant: Value<'a>,
+    pub(crate) price: Value<'a>,
+    pub(crate) quantity: Value<'a>,
+}
+
+/// The place of an event in a purchase.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    /// The event concerns products or an order, but its amounts are not revenue.
+    Browsing,
+    Purchase,
+    Refund,
+    /// Any other event. It is a sale if it has a `revenue`.
+    Other,
+}
+
+impl<'a> ItemFields<'a> {
+    /// Reads a product with the field names of Segment, GA4 or Snowplow.
+    pub(crate) fn from_object(object: Value<'a>) -> Self {
+        let mut item = Self::default();
+        for (key, value) in object.members() {
+            item.set(&key, value);
+        }
+        item
+    }
+
+    fn set(&mut self, key: &str, value: Value<'a>) {
+        match key {
+            "product_id" | "productId" | "item_id" => self.id = value.or(self.id),
+            "id" | "sku" => self.id = self.id.or(value),
+            "name" | "item_name" | "product_name" => self.name = value,
+            "category" | "item_category" => self.category = value,
+            "variant" | "item_variant" => self.variant = value,
+            "price" | "unitPrice" => self.price = value,
+            "quantity" => self.quantity = value,
+            _ => {}
+        }
+    }
+}
+
+impl<'a> ShopFields<'a> {
+    /// Adds an item. One more than the limit is kept, so that the pipeline reports the excess.
+    pub(crate) fn add_item(&mut self, item: ItemFields<'a>) {
+        if self.items.len() <= EventExtras::ITEMS_MAX {
+            self.items.push(item);
+        }
+    }
+
+    /// Gives a shop event Ringtail's name for it, and sets its order, revenue and items. The properties that these
+    /// come from are removed. `default_currency` applies if the event names none.
+    pub(super) fn apply(
+        mut self,
+        hit: &mut Hit<'a>,
+        properties: &mut Properties<'a>,
+        default_currency: &str,
+    ) {
+        let stage = rename(&mut hit.name);
+        self.take_properties(stage, properties);
+        let currency = self.currency.text();
+        let currency = match currency.trim() {
+            "" => default_currency,
+            currency => currency,
+        };
+        if !self.items.is_empty() {
+            let items = self.items.iter().map(|item| read_item(item, currency, hit));
+            hit.extras_mut().items = items.collect();
+        }
+        if self.has_invalid_items {
+            hit.ignored_fields.add(OptionalField::Items);
+        }
+        if stage == Stage::Browsing {
+            return;
+        }
+        if self.order_id.is_present() {
+            hit.extras_mut().order_id = self.order_id.text().into_owned();
+        }
+        if self.revenue.is_present() {
+            hit.revenue = amount(self.revenue, currency);
+            if hit.revenue.is_none() {
+                hit.ignored_fields.add(OptionalField::Revenue);
+            }
+        } else if stage == Stage::Purchase {
+            hit.revenue = price_of_items(hit, currency);
+        }
+        // Several vendors record a refund as a sale with a negative amount.
+        if let Some(revenue) = &mut hit.revenue
+            && revenue.amount_micros < 0
+            && self.order_id.is_present()
+        {
+            revenue.amount_micros = -revenue.amount_micros;
+            hit.name = Cow::Borrowed("refund");
+        }
+    }
+
+    fn take_properties(&mut self, stage: Stage, properties: &mut Properties<'a>) {
+        let mut take = |field: &mut Value<'a>, keys: &[&str]| {
+            for key in keys {
+                if !field.is_present()
+                    && let Some(position) = properties.iter().position(|(name, _)| name == key)
+                {
+                    *field = properties.remove(position).1;
+                }
+            }
+        };
+        match stage {
+            Stage::Purchase | Stage::Refund => {
+                take(&mut self.revenue, &["revenue", "total", "value"])
+            }
+            Stage::Other => take(&mut self.revenue, &["revenue"]),
+            Stage::Browsing => {}
+        }
+        if stage == Stage::Other && !self.revenue.is_present() {
+            return;
+        }
+        if stage != Stage::Browsing {
+            take(&mut self.order_id, &ORDER_ID_KEYS);
+            take(&mut self.currency, &["currency"]);
+        }
+        let mut list = Value::Absent;
+        take(&mut list, &["products", "items"]);
+        if list.is_array() || list.is_object() {
+            for product in list.one_or_many() {
+                self.add_item(ItemFields::from_object(product));
+            }
+        } else if list.is_present() {
+            // A count or a description, as in `items: 3`, is an ordinary property.
+            properties.push((Cow::Borrowed("items"), list));
+        } else if stage == Stage::Browsing && self.items.is_empty() {
+            // The properties of an event such as `Product Added` describe one product.
+            let mut item = ItemFields::default();
+            for (key, value) in properties.iter() {
+                item.set(key, *value);
+            }
+            self.items
+                .extend(item.id.or(item.name).is_present().then_some(item));
+        }
+    }
+}
+
+/// Replaces the name of a shop event, in any spelling, with the name that Ringtail and GA4 use.
+fn rename(name: &mut Cow<'_, str>) -> Stage {
+    let letters = name.bytes().filter(|byte| !b" _-".contains(byte));
+    let letters: Vec<u8> = letters
+        .take(32)
+        .map(|byte| byte.to_ascii_lowercase())
+        .collect();
+    let standard = match letters.as_slice() {
+        b"ordercompleted" | b"completedorder" | b"purchase" => "purchase",
+        b"orderrefunded" | b"refund" => "refund",
+        b"productviewed" | b"viewitem" => "view_item",
+        b"productlistviewed" | b"viewitemlist" => "view_item_list",
+        b"productclicked" | b"selectitem" => "select_item",
+        b"productaddedtowishlist" | b"addtowishlist" => "add_to_wishlist",
+        b"productadded" | b"addtocart" | b"addedtocart" | b"wishlistproductaddedtocart" => {
+            "add_to_cart"
+        }
+        b"productremoved" | b"removefromcart" => "remove_from_cart",
+        b"cartviewed" | b"viewcart" => "view_cart",
+        b"checkoutstarted" | b"begincheckout" => "begin_checkout",
+        b"addshippinginfo" => "add_shipping_info",
+        b"paymentinfoentered" | b"addpaymentinfo" => "add_payment_info",
+        b"orderupdated"
+        | b"ordercancelled"
+        | b"ordercanceled"
+        | b"cartupdated"
+        | b"cartshared"
+        | b"checkoutstep"
+        | b"checkoutstepviewed"
+        | b"checkoutstepcompleted"
+        | b"transactionitem" => return Stage::Browsing,
+        _ => return Stage::Other,
+    };
+    *name = Cow::Borrowed(standard);
+    match standard {
+        "purchase" => Stage::Purchase,
+        "refund" => Stage::Refund,
+        _ => {
+            debug_assert!(EventRole::is_browsing(standard.as_bytes()));
+            Stage::Browsing
+        }
+    }
+}
+
+/// Parses an amount. SDKs send numbers as text, so a lone point is always the decimal separator.
+fn amount(value: Value<'_>, currency: &str) -> Option<Revenue> {
+    let text = value.text();
+    match value.number() {
+        Some(_) => parse_numeric_revenue(&normalize_number(text.trim()), currency),
+        None => parse_revenue(&text, currency),
+    }
+}
+
+fn read_item(item: &ItemFields<'_>, currency: &str, hit: &mut Hit<'_>) -> EventItem {
+    // Matomo's PHP client sends `false` for a missing field, and a list for several categories.
+    let field = |value: Value<'_>| {
+        let first = value.one_or_many().next().unwrap_or_default();
+        first.unless("false").text().into_owned()
+    };
+    let (price, quantity) = (item.price.unless("false"), item.quantity.unless("false"));
+    let price_micros = amount(price, currency).map(|price| price.amount_micros);
+    if price.is_present() && price_micros.is_none() {
+        hit.ignored_fields.add(OptionalField::Items);
+    }
+    EventItem {
+        id: field(item.id),
+        name: field(item.name),
+        category: field(item.category),
+        variant: field(item.variant),
+        price_micros,
+        // The pipeline skips and reports an item with a quantity of 0.
+        quantity: match quantity.number() {
+            Some(quantity) if quantity.fract() == 0.0 => quantity as u32,
+            _ => u32::from(!quantity.is_present()),
+        },
+    }
+}
+
+/// Returns the price of all items, or `None` if there are none or a price is missing.
+fn price_of_items(hit: &Hit<'_>, currency: &str) -> Option<Revenue> {
+    let items = &hit.extras.as_ref()?.items;
+    if items.is_empty() || !crate::steps::extras::are_items_valid(items) {
+        return None;
+    }
+    let amount_micros = items.iter().try_fold(0_i64, |sum, item| {
+        sum.checked_add(item.price_micros?.checked_mul(item.quantity.into())?)
+    })?;
+    Some(Revenue {
+        amount_micros: amount_micros.max(-i64::MAX),
+        currency: CurrencyCode::parse(currency.as_bytes())?,
+    })
+}

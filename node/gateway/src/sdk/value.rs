@@ -1,0 +1,167 @@
+//! A value of a JSON document or of a query string, converted only when it is used.
+
+use std::borrow::Cow;
+
+use super::{json::Container, text::unescape};
+use crate::{
+    CollectError,
+    dialects::fields::{normalize_number, parse_flag},
+};
+
+/// The maximum size of a value that the events of a batch share.
+const SHARED_BYTES_MAX: usize = 16 << 10;
+
+/// A value that an SDK sent. SDKs disagree about types, so every scalar can be read as text or as a number.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) enum Value<'a> {
+    /// A missing field, `null` or an empty string.
+    #[default]
+    Absent,
+    /// A JSON number or boolean.
+    Literal(&'a str),
+    String(&'a str),
+    /// A JSON string whose escapes are not decoded yet.
+    EscapedString(&'a str),
+    Array(Container<'a>),
+    Object(Container<'a>),
+}
+
+impl<'a> From<&'a str> for Value<'a> {
+    #[inline]
+    fn from(text: &'a str) -> Self {
+        match text {
+            "" => Self::Absent,
+            text => Self::String(text),
+        }
+    }
+}
+
+impl<'a> Value<'a> {
+    pub(crate) const fn is_present(self) -> bool {
+        !matches!(self, Self::Absent)
+    }
+
+    pub(crate) const fn is_object(self) -> bool {
+        matches!(self, Self::Object(_))
+    }
+
+    pub(crate) const fn is_array(self) -> bool {
+        matches!(self, Self::Array(_))
+    }
+
+    /// Returns true if the value exceeds the nesting limit of its document.
+    pub(super) fn is_too_deep(self) -> bool {
+        matches!(self, Self::Array(it) | Self::Object(it) if it.is_too_deep())
+    }
+
+    /// Returns a value that all events of a batch use. It is limited, because each event repeats the work of reading it.
+    pub(crate) fn shared(self, field: &'static str) -> Result<Self, CollectError> {
+        match self.raw().len() <= SHARED_BYTES_MAX {
+            true => Ok(self),
+            false => Err(CollectError::malformed(
+                field,
+                format!("is longer than {SHARED_BYTES_MAX} bytes"),
+            )),
+        }
+    }
+
+    /// Returns this value if it is present, and otherwise `other`.
+    pub(crate) const fn or(self, other: Self) -> Self {
+        if self.is_present() { self } else { other }
+    }
+
+    /// Returns this value unless it is `placeholder`, with which a protocol marks a missing value.
+    pub(crate) fn unless(self, placeholder: &str) -> Self {
+        match self.raw() == placeholder {
+            true => Self::Absent,
+            false => self,
+        }
+    }
+
+    /// Returns a string without `prefix`, or `None` if it does not start with it.
+    pub(crate) fn strip_prefix(self, prefix: &str) -> Option<Self> {
+        match self {
+            Self::String(text) => text.strip_prefix(prefix).map(Self::from),
+            Self::EscapedString(text) => text.strip_prefix(prefix).map(Self::EscapedString),
+            _ => None,
+        }
+    }
+
+    /// Returns the value as it was sent, without the quotes of a string. Use it to compare with plain keywords.
+    #[inline]
+    pub(crate) fn raw(self) -> &'a str {
+        match self {
+            Self::Absent => "",
+            Self::Literal(text) | Self::String(text) | Self::EscapedString(text) => text,
+            Self::Array(container) | Self::Object(container) => container.text(),
+        }
+    }
+
+    /// Returns a scalar as text. Any other value is empty.
+    #[inline]
+    pub(crate) fn text(self) -> Cow<'a, str> {
+        match self {
+            Self::String(text) => Cow::Borrowed(text),
+            Self::Literal(text) => normalize_number(text),
+            Self::EscapedString(text) => Cow::Owned(unescape(text)),
+            Self::Absent | Self::Array(_) | Self::Object(_) => Cow::Borrowed(""),
+        }
+    }
+
+    /// Returns a finite number, which may have been sent as text.
+    pub(crate) fn number(self) -> Option<f64> {
+        let number = self.raw().trim().parse::<f64>().ok();
+        number.filter(|number| number.is_finite())
+    }
+
+    /// Returns a boolean, which may have been sent as a number or as text.
+    pub(crate) fn flag(self) -> Option<bool> {
+        parse_flag(self.raw()).ok().flatten()
+    }
+
+    /// Returns the elements of an array. Any other value has none.
+    pub(crate) fn elements(self) -> impl Iterator<Item = Self> {
+        let container = match self {
+            Self::Array(container) => Some(container),
+            _ => None,
+        };
+        container.into_iter().flat_map(Container::children)
+    }
+
+    /// Returns the elements of an array, or else the value itself.
+    pub(crate) fn one_or_many(self) -> impl Iterator<Item = Self> {
+        let single = (!self.is_array()).then_some(self);
+        self.elements().chain(single)
+    }
+
+    /// Returns the keys and values of an object. Any other value has none.
+    pub(crate) fn members(self) -> impl Iterator<Item = (Cow<'a, str>, Self)> {
+        let mut children = match self {
+            Self::Object(container) => Some(container.children()),
+            _ => None,
+        };
+        std::iter::from_fn(move || {
+            let children = children.as_mut()?;
+            Some((children.next()?.text(), children.next()?))
+        })
+    }
+
+    /// Returns a member of an object.
+    pub(crate) fn get(self, key: &str) -> Self {
+        let member = self.members().find(|(name, _)| name == key);
+        member.map_or(Self::Absent, |(_, value)| value)
+    }
+
+    /// Returns several members of an object in one pass.
+    #[inline]
+    pub(crate) fn pick<const N: usize>(self, keys: [&str; N]) -> [Self; N] {
+        let mut values = [Self::Absent; N];
+        for (name, value) in self.members() {
+            let position = keys.iter().position(|key| *key == name);
+            if let Some(slot) = position.and_then(|position| values.get_mut(position)) {
+                *slot = value;
+            }
+        }
+        values
+    }
+}

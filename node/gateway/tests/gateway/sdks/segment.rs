@@ -1,0 +1,111 @@
+use serde_json::json;
+
+use super::*;
+
+#[actix_web::test]
+async fn a_batch_has_calls_of_every_type() {
+    let page = json!({"url": "https://example.com/mug", "referrer": "https://www.google.com/"});
+    let mug = json!({"product_id": "M", "sku": "S", "name": "Mug", "price": 19.9});
+    let body = json!({"context": {"userAgent": BROWSER}, "batch": [
+        {"type": "page", "anonymousId": "a", "name": "Mug", "properties": {"path": "/mug", "tier": 2}, "context": {"page": page}},
+        {"type": "page", "anonymousId": "a", "name": "Pricing", "context": {"campaign": {"source": "radio", "name": "a&b"}}},
+        {"type": "screen", "anonymousId": "a", "name": "Home"},
+        {"type": "identify", "anonymousId": "a", "userId": "u", "traits": {"email": "u@example.com"}},
+        {"type": "identify", "anonymousId": "a", "userId": null},
+        {"type": "alias", "previousId": "b", "userId": "u"},
+        {"type": "group", "userId": "u", "groupId": "g"},
+        {"type": "track", "anonymousId": "a", "event": "Product Added", "properties": mug},
+        {"type": "track", "anonymousId": "a", "event": "Checkout Started", "properties": {"order_id": 7, "revenue": 9}},
+        {"type": "track", "userId": "u", "event": "Order Completed",
+         "properties": {"order_id": 7, "total": 25, "revenue": 19.9, "currency": "eur", "products": [mug]}},
+        {"type": "track", "userId": "u", "event": "Order Refunded", "properties": {"order_id": 7, "total": 5}},
+        {"type": "track", "anonymousId": "a", "event": "Banner Seen", "properties": {"nonInteraction": 1}},
+        {"type": "track", "anonymousId": "a"},
+        {"type": "fly"},
+    ]});
+    let request = post("/v1/batch", body)
+        .insert_header(("authorization", format!("Basic {}", base64("example:"))));
+    let harness = TestGateway::new();
+    let sent = harness.exchange(request).await;
+    assert_eq!((sent.status, sent.json()), (200, json!({"success": true})));
+    assert_eq!(
+        sent.lines(),
+        [
+            "pageview /mug visitor=a from=Google title=Mug tier:2",
+            "pageview /Pricing visitor=a from=radio//a&b title=Pricing",
+            "pageview /Home visitor=a",
+            "identify visitor=a user=u",
+            "identify visitor=b user=u",
+            "add_to_cart visitor=a [M|Mug||1x19.9] name:Mug price:19.9 product_id:M sku:S",
+            "begin_checkout visitor=a order_id:7 revenue:9",
+            "purchase user=u 19.9 EUR order=7 [M|Mug||1x19.9] total:25",
+            "refund user=u 5 USD order=7",
+            "Banner Seen visitor=a nonInteraction:1 passive",
+        ]
+    );
+    assert_eq!(&*sent.event(0).client.browser, "Firefox");
+    assert_eq!(harness.setup_check(1), ["2 malformed"]);
+}
+
+#[actix_web::test]
+async fn a_single_call_takes_its_type_from_the_path_and_its_key_from_anywhere() {
+    let harness = TestGateway::new();
+    for (uri, key) in [("/v1/t", "example"), ("/v1/track?writeKey=example", "")] {
+        let body = json!({"writeKey": key, "anonymousId": "a", "event": "Signup"});
+        let request = post(uri, body).insert_header(("authorization", "Basic junk"));
+        assert_eq!(
+            harness.exchange(request).await.lines(),
+            ["Signup visitor=a"]
+        );
+    }
+}
+
+#[actix_web::test]
+async fn a_regrouped_retry_from_a_wrong_clock_has_the_same_ids_and_times() {
+    let harness = TestGateway::new();
+    let event = |id: &str| json!({"type": "track", "event": "x", "anonymousId": id, "messageId": id, "originalTimestamp": "2020-01-01T00:00:00Z"});
+    let batch = |sent_at: &str, events: Value| {
+        post(
+            "/v1/batch",
+            json!({"writeKey": "example", "sentAt": sent_at, "batch": events}),
+        )
+    };
+    let first = harness
+        .exchange(batch(
+            "2020-01-01T00:00:10Z",
+            json!([event("a"), event("b")]),
+        ))
+        .await;
+    let second = harness
+        .exchange(batch("2020-01-01T00:00:10Z", json!([event("b")])))
+        .await;
+    assert_eq!(first.ages(), [10, 10]);
+    assert_eq!(first.ids()[1..], second.ids());
+    assert_ne!(first.ids()[0], first.ids()[1]);
+}
+
+#[actix_web::test]
+async fn the_settings_direct_the_browser_to_this_host() {
+    let harness = TestGateway::new();
+    for (host, protocol) in [("stats.example.org", "https"), ("127.0.0.1:8000", "http")] {
+        let request = from_browser(get("/v1/projects/KEY/settings")).insert_header(("host", host));
+        let sent = harness.exchange(request).await;
+        assert_eq!(
+            sent.header("access-control-allow-origin"),
+            "https://example.com"
+        );
+        assert_eq!(
+            sent.json()["integrations"]["Segment.io"],
+            json!({"apiKey": "KEY", "apiHost": format!("{host}/v1"), "protocol": protocol})
+        );
+    }
+    let source = harness
+        .exchange(get("/sourceConfig/?writeKey=KEY"))
+        .await
+        .json()["source"]
+        .take();
+    assert_eq!(
+        (&source["id"], &source["destinations"]),
+        (&json!("KEY"), &json!([]))
+    );
+}
