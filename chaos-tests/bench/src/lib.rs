@@ -8,6 +8,7 @@ mod archive;
 mod beacons;
 mod cold_site;
 mod dashboard_query;
+mod dialects;
 mod figure;
 mod fixture;
 mod grpc_stream;
@@ -68,10 +69,11 @@ macro_rules! measurement {
 }
 
 /// All benchmarks, in the order in which they run.
-pub const BENCHMARKS: [Benchmark; 37] = [
+pub const BENCHMARKS: [Benchmark; 38] = [
     measurement!(idle, true),
     measurement!(beacons, true),
     measurement!(grpc_stream, true),
+    measurement!(dialects, true),
     measurement!(apply, true),
     measurement!(log, true),
     measurement!(ack_latency, true),
