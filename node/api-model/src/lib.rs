@@ -32,14 +32,15 @@ mod reprocess;
 mod ring;
 mod routes;
 mod sites;
+mod sources;
 mod status;
 mod teams;
 
 pub use self::{
     accounts::*, alerts::*, analyses::*, archive::*, collect::*, common::*, erasures::*, events::*,
     forecast::*, imported_totals::*, imports::*, keys::*, overview::*, policy::*, quotas::*,
-    rates::*, records::*, reports::*, reprocess::*, ring::*, routes::*, sites::*, status::*,
-    teams::*,
+    rates::*, records::*, reports::*, reprocess::*, ring::*, routes::*, sites::*, sources::*,
+    status::*, teams::*,
 };
 
 /// The OpenAPI document of the HTTP API.

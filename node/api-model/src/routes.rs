@@ -230,6 +230,24 @@ routes! {
         RemoveGoal: DELETE "/api/v1/sites/{domain}/goals/{id}", AdminSite { json::<RemovedGoal>(200) }
     }
 
+    "Sources" {
+        /// Lists the sources of a site, with instructions for their clients.
+        ListSources: GET "/api/v1/sites/{domain}/sources", ControlSite { json::<SourceList>(200) }
+        /// Lets the clients of another analytics product name the site by their own id.
+        ///
+        /// The status is 409 if another source has the id or the secret, or if some node is below feature level 7. It
+        /// is 413 if the site already has 50 sources.
+        AddSource: POST "/api/v1/sites/{domain}/sources", ControlSite {
+            body::<NewSource>(), json::<SourceDocument>(201)
+        }
+        /// Sets, replaces or removes the secret of a source. The old secret stops working at once.
+        ChangeSource: PATCH "/api/v1/sites/{domain}/sources/{id}", ControlSite {
+            body::<SourcePatch>(), json::<SourceDocument>(200)
+        }
+        /// Removes a source and its secret. Its events are kept.
+        RemoveSource: DELETE "/api/v1/sites/{domain}/sources/{id}", ControlSite { json::<RemovedRecord>(200) }
+    }
+
     "Quotas and usage" {
         /// Returns the default quota of all sites.
         GetDefaultQuota: GET "/api/v1/quota", AdminGlobal { json::<QuotaDocument>(200) }

@@ -31,6 +31,7 @@ mod routes;
 mod session;
 mod sign_in;
 mod sites;
+mod sources;
 mod sso;
 mod status;
 mod subscribe;

@@ -15,7 +15,7 @@ use super::{
     client::{Client, LocalNode, server_address},
     dashboard, erase, event, export, forecast, goal, import, key, member,
     output::Output,
-    query, quota, rates, record, reprocess, ring, site, status, subscribe, token, user,
+    query, quota, rates, record, reprocess, ring, site, source, status, subscribe, token, user,
 };
 use crate::exit::ExitError;
 
@@ -39,6 +39,8 @@ pub enum ClientCommand {
     Report(RemoteArguments<alert::NotifierArguments<alert::EmailReportArguments>>),
     /// Add, list and revoke keys.
     Key(RemoteArguments<key::KeyArguments>),
+    /// Let the SDKs of Google Analytics, Segment, PostHog and others send to a site.
+    Source(RemoteArguments<source::SourceArguments>),
     /// Print a sign-in link for the dashboard, valid once within five minutes.
     Dashboard(RemoteArguments<dashboard::DashboardArguments>),
     /// Import historical data.
@@ -162,6 +164,7 @@ impl ClientCommand {
             Self::Alert(command) => command.run(local, alert::run_alert),
             Self::Report(command) => command.run(local, alert::run::<alert::EmailReportArguments>),
             Self::Key(command) => command.run(local, key::run),
+            Self::Source(command) => command.run(local, source::run),
             Self::Dashboard(command) => command.run(local, dashboard::run),
             Self::Import(command) => command.run(local, import::run),
             Self::Export(command) => command.run(local, export::run),

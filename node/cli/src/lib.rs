@@ -34,6 +34,7 @@ mod reprocess;
 mod ring;
 mod site;
 mod site_settings;
+mod source;
 mod status;
 mod subscribe;
 mod token;

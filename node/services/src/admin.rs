@@ -7,6 +7,7 @@ mod input;
 mod keys;
 mod records;
 mod settings_pusher;
+mod sources;
 
 use std::sync::Arc;
 

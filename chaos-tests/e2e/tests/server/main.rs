@@ -49,6 +49,7 @@ mod shared_links;
 mod sign_in;
 mod site_settings;
 mod slow_clients;
+mod sources;
 mod sql;
 mod startup;
 mod subscribe;

@@ -15,7 +15,7 @@ use super::{
     accounts, analyses, archive, assets, authorization::authorize, backups, erasures, events,
     export, forecasts, health, imported_totals, imports, json_config, keys, links,
     middleware::run_to_completion, query, quotas, rates, records, reprocess, ring, session,
-    sign_in, sites, sso, status, subscribe, teams, users,
+    sign_in, sites, sources, sso, status, subscribe, teams, users,
 };
 
 /// The size limit of a request that contains a rule file.
@@ -164,6 +164,10 @@ fn handler(route: ApiRoute) -> Option<Route> {
         ApiRoute::ListGoals => web::to(sites::goals),
         ApiRoute::AddGoal => web::to(sites::add_goal),
         ApiRoute::RemoveGoal => web::to(sites::remove_goal),
+        ApiRoute::ListSources => web::to(sources::list),
+        ApiRoute::AddSource => web::to(sources::add),
+        ApiRoute::ChangeSource => web::to(sources::change),
+        ApiRoute::RemoveSource => web::to(sources::remove),
         ApiRoute::ListSegments => web::to(records::list::<Segment>),
         ApiRoute::AddSegment => web::to(records::add::<Segment>),
         ApiRoute::ReplaceSegment => web::to(records::replace::<Segment>),

@@ -1250,6 +1250,12 @@ export type NewSite = {
   timezone?: string;
 };
 
+export type NewSource = {
+  public_id: string;
+  secret?: string | null;
+  vendor: SourceVendor;
+};
+
 export type NewUser = {
   email: string;
   name?: string;
@@ -1708,6 +1714,28 @@ export type SiteUsage = {
   site: string;
   suspended: boolean;
 };
+
+export type SourceDocument = RecordOrigin & {
+  has_secret: boolean;
+  instructions: SourceInstruction[];
+  public_id: string;
+  vendor: SourceVendor;
+};
+
+export type SourceInstruction = {
+  client: string;
+  code: string;
+};
+
+export type SourceList = {
+  sources: SourceDocument[];
+};
+
+export type SourcePatch = {
+  secret: string | null;
+};
+
+export type SourceVendor = "ga4" | "ga4_property" | "segment" | "posthog" | "amplitude" | "mixpanel" | "snowplow" | "matomo" | "umami";
 
 export type StateHashesDocument = {
   groups: GroupHashesDocument[];

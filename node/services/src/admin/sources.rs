@@ -1,0 +1,314 @@
+//! Adds, lists and removes the sources of a site, and changes their secrets.
+//!
+//! A secret is as trusted as a write key, so every call requires the same permission as adding a key.
+
+mod instructions;
+
+use ringtail_api_model::{NewSource, RecordOrigin, SourceDocument, SourceVendor};
+use ringtail_metadata::{
+    Actor, ClusterRecord as _, MetadataError, SourceSecret, Stored, VendorSource,
+};
+use ringtail_proto::{ErrorKind, SecretPlacement, SiteId, Vendor};
+
+use super::{AUDIT_REASON, AdminService};
+use crate::{access::ApiCaller, error::ApiError, wire::api_time};
+
+impl AdminService {
+    /// Lists the sources of a site. `base_url` is the address of this server in their instructions.
+    pub fn sources(
+        &self,
+        caller: &ApiCaller,
+        domain: &str,
+        base_url: &str,
+    ) -> Result<Vec<SourceDocument>, ApiError> {
+        let site = self.access.controlled_site(caller, domain)?.id;
+        let sources = self.sources_of(site, usize::MAX)?.into_iter();
+        Ok(sources
+            .map(|source| self.source_document(source, base_url))
+            .collect())
+    }
+
+    /// Adds a source. If its secret cannot be stored, the source is removed again.
+    pub async fn add_source(
+        &self,
+        caller: &ApiCaller,
+        domain: &str,
+        new: &NewSource,
+        base_url: &str,
+    ) -> Result<SourceDocument, ApiError> {
+        self.metadata.read_barrier().await?;
+        let source = VendorSource {
+            site: self.access.controlled_site(caller, domain)?.id,
+            vendor: stored_vendor(new.vendor),
+            public_id: new.public_id.trim().to_owned(),
+        };
+        let secret = new.secret.as_deref().map(str::trim);
+        self.check_new_source(&source)?;
+        if let Some(secret) = secret {
+            self.check_source_secret(&source, secret)?;
+        }
+        let (actor, taken) = (caller.actor(), id_taken(&source));
+        let source = self
+            .metadata
+            .insert_cluster_record(source, &actor, AUDIT_REASON)
+            .await
+            .map_err(|error| replace_conflict(error, taken))?;
+        if let Err(error) = self.complete_source(&source, secret, &actor).await {
+            let reason = "the source could not be added completely";
+            self.metadata
+                .remove_cluster_record::<VendorSource>(source.id, &actor, reason)
+                .await?;
+            return Err(error);
+        }
+        Ok(self.source_document(source, base_url))
+    }
+
+    /// Sets or replaces the secret of a source, or removes it if `secret` is `None`.
+    pub async fn change_source_secret(
+        &self,
+        caller: &ApiCaller,
+        domain: &str,
+        id: u64,
+        secret: Option<&str>,
+        base_url: &str,
+    ) -> Result<SourceDocument, ApiError> {
+        let source = self.controlled_source(caller, domain, id).await?;
+        let actor = caller.actor();
+        match secret.map(str::trim) {
+            Some(secret) => {
+                self.check_source_secret(&source.record, secret)?;
+                self.store_secret(&source, secret, &actor).await?;
+            }
+            None => {
+                self.audit_secret(id, &actor, "remove its secret").await?;
+                self.remove_secrets(&self.secrets_of(id)?, &actor).await?;
+            }
+        }
+        Ok(self.source_document(source, base_url))
+    }
+
+    /// Removes a source and its secret. Its events are kept.
+    pub async fn remove_source(
+        &self,
+        caller: &ApiCaller,
+        domain: &str,
+        id: u64,
+    ) -> Result<(), ApiError> {
+        self.controlled_source(caller, domain, id).await?;
+        Ok(self
+            .metadata
+            .remove_cluster_record::<VendorSource>(id, &caller.actor(), AUDIT_REASON)
+            .await?)
+    }
+
+    /// Returns the latest state of a source. A source of another site is reported as not found.
+    async fn controlled_source(
+        &self,
+        caller: &ApiCaller,
+        domain: &str,
+        id: u64,
+    ) -> Result<Stored<VendorSource>, ApiError> {
+        self.metadata.read_barrier().await?;
+        let site = self.access.controlled_site(caller, domain)?.id;
+        let mut sources = self.sources_of(site, usize::MAX)?.into_iter();
+        sources
+            .find(|source| source.id == id)
+            .ok_or_else(|| ApiError::new(ErrorKind::NotFound, format!("there is no source {id}")))
+    }
+
+    fn check_new_source(&self, source: &VendorSource) -> Result<(), ApiError> {
+        source.validate()?;
+        let (records, id) = (self.metadata_view.cluster_records(), &source.public_id);
+        let is_a_secret = source.vendor.secret_placement() == SecretPlacement::InsteadOfId
+            && (records.site_by_source_secret(source.vendor, id, id)).is_some();
+        if is_a_secret || records.source(source.vendor, id).is_some() {
+            return Err(id_taken(source));
+        }
+        let count = self.sources_of(source.site, usize::MAX)?.len();
+        match count < VendorSource::PER_SITE_MAX {
+            true => Ok(()),
+            false => Err(too_many_sources()),
+        }
+    }
+
+    fn check_source_secret(&self, source: &VendorSource, secret: &str) -> Result<(), ApiError> {
+        source.check_secret(secret)?;
+        // The copy would stay valid after the key is revoked.
+        if secret.starts_with("rt_") {
+            return Err(ApiError::invalid(
+                "secret is not valid: it looks like a Ringtail key, which servers can use without a source secret",
+            ));
+        }
+        let (records, vendor) = (self.metadata_view.cluster_records(), source.vendor);
+        // If requests carry a single token, the id of another source as a secret would divert that source's events.
+        let is_an_id = vendor.secret_placement() == SecretPlacement::InsteadOfId
+            && records.source(vendor, secret).is_some();
+        let owner = records.site_by_source_secret(vendor, &source.public_id, secret);
+        match is_an_id || owner.is_some_and(|site| site != source.site) {
+            true => Err(secret_taken(vendor)),
+            false => Ok(()),
+        }
+    }
+
+    /// Finishes a source that was just inserted.
+    async fn complete_source(
+        &self,
+        source: &Stored<VendorSource>,
+        secret: Option<&str>,
+        actor: &Actor,
+    ) -> Result<(), ApiError> {
+        // Concurrent requests can all pass the first check of the limit. The oldest sources stay.
+        let oldest = self.sources_of(source.record.site, VendorSource::PER_SITE_MAX)?;
+        if oldest.len() == VendorSource::PER_SITE_MAX && oldest.iter().all(|it| it.id < source.id) {
+            return Err(too_many_sources());
+        }
+        match secret {
+            Some(secret) => self.store_secret(source, secret, actor).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Makes `secret` the only secret of a source. The old secret stays valid if this fails.
+    async fn store_secret(
+        &self,
+        source: &Stored<VendorSource>,
+        secret: &str,
+        actor: &Actor,
+    ) -> Result<(), ApiError> {
+        self.audit_secret(source.id, actor, "set its secret")
+            .await?;
+        let new = SourceSecret::new(source.id, &source.record, secret);
+        let written = match self.secrets_of(source.id)?.last() {
+            Some(&old) => {
+                let replace = |stored: &mut SourceSecret| {
+                    stored.clone_from(&new);
+                    Ok(())
+                };
+                self.metadata
+                    .update_cluster_record(old, replace, actor, AUDIT_REASON)
+                    .await
+            }
+            None => {
+                self.metadata
+                    .insert_cluster_record(new, actor, AUDIT_REASON)
+                    .await
+            }
+        };
+        written.map_err(|error| replace_conflict(error, secret_taken(source.record.vendor)))?;
+        // Concurrent requests can each insert a first secret. The newest one stays.
+        let mut outdated = self.secrets_of(source.id)?;
+        outdated.pop();
+        self.remove_secrets(&outdated, actor).await
+    }
+
+    async fn remove_secrets(&self, ids: &[u64], actor: &Actor) -> Result<(), ApiError> {
+        for &id in ids {
+            let removal =
+                self.metadata
+                    .remove_cluster_record::<SourceSecret>(id, actor, AUDIT_REASON);
+            match removal.await {
+                Ok(()) | Err(MetadataError::UnknownRecord { .. }) => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes the source unchanged to get an audit entry. Writes of secrets have none, because it would show the hash.
+    ///
+    /// Call this before the change, so that no change can be missing from the audit log.
+    async fn audit_secret(&self, id: u64, actor: &Actor, action: &str) -> Result<(), ApiError> {
+        let reason = format!("{AUDIT_REASON} to {action}");
+        self.metadata
+            .update_cluster_record::<VendorSource>(id, |_| Ok(()), actor, &reason)
+            .await?;
+        Ok(())
+    }
+
+    fn sources_of(
+        &self,
+        site: SiteId,
+        count_max: usize,
+    ) -> Result<Vec<Stored<VendorSource>>, MetadataError> {
+        let records = self.metadata_view.cluster_records();
+        records.of_site(site, 0, count_max)
+    }
+
+    /// Returns the record ids of a source's secrets, oldest first.
+    fn secrets_of(&self, source: u64) -> Result<Vec<u64>, MetadataError> {
+        let records = self.metadata_view.cluster_records();
+        let secrets = records.of_parent::<SourceSecret>(source, 0, usize::MAX)?;
+        Ok(secrets.iter().map(|secret| secret.id).collect())
+    }
+
+    fn source_document(&self, source: Stored<VendorSource>, base_url: &str) -> SourceDocument {
+        let records = self.metadata_view.cluster_records();
+        let VendorSource {
+            vendor, public_id, ..
+        } = source.record;
+        SourceDocument {
+            origin: RecordOrigin {
+                id: source.id,
+                made_by: Some(source.made_by),
+                made_at: api_time(source.made_at),
+            },
+            vendor: api_vendor(vendor),
+            has_secret: records.source_has_secret(source.id),
+            instructions: instructions::for_source(vendor, &public_id, base_url),
+            public_id,
+        }
+    }
+}
+
+fn id_taken(source: &VendorSource) -> ApiError {
+    let (vendor, id) = (source.vendor, &source.public_id);
+    let message = format!("the {vendor} id {id:?} already belongs to a source on this server");
+    ApiError::new(ErrorKind::Conflict, message)
+}
+
+fn secret_taken(vendor: Vendor) -> ApiError {
+    let message = format!("the secret already belongs to another {vendor} source on this server");
+    ApiError::new(ErrorKind::Conflict, message)
+}
+
+fn too_many_sources() -> ApiError {
+    let max = VendorSource::PER_SITE_MAX;
+    let message = format!("the site has reached its limit of {max} sources");
+    ApiError::new(ErrorKind::TooLarge, message)
+}
+
+/// Replaces the error for a taken name, which would reveal the record of another site.
+fn replace_conflict(error: MetadataError, conflict: ApiError) -> ApiError {
+    match error {
+        MetadataError::RecordExists { .. } => conflict,
+        other => other.into(),
+    }
+}
+
+const fn stored_vendor(vendor: SourceVendor) -> Vendor {
+    match vendor {
+        SourceVendor::Ga4 => Vendor::Ga4,
+        SourceVendor::Ga4Property => Vendor::Ga4Property,
+        SourceVendor::Segment => Vendor::Segment,
+        SourceVendor::Posthog => Vendor::Posthog,
+        SourceVendor::Amplitude => Vendor::Amplitude,
+        SourceVendor::Mixpanel => Vendor::Mixpanel,
+        SourceVendor::Snowplow => Vendor::Snowplow,
+        SourceVendor::Matomo => Vendor::Matomo,
+        SourceVendor::Umami => Vendor::Umami,
+    }
+}
+
+const fn api_vendor(vendor: Vendor) -> SourceVendor {
+    match vendor {
+        Vendor::Ga4 => SourceVendor::Ga4,
+        Vendor::Ga4Property => SourceVendor::Ga4Property,
+        Vendor::Segment => SourceVendor::Segment,
+        Vendor::Posthog => SourceVendor::Posthog,
+        Vendor::Amplitude => SourceVendor::Amplitude,
+        Vendor::Mixpanel => SourceVendor::Mixpanel,
+        Vendor::Snowplow => SourceVendor::Snowplow,
+        Vendor::Matomo => SourceVendor::Matomo,
+        Vendor::Umami => SourceVendor::Umami,
+    }
+}
