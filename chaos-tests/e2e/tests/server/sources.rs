@@ -277,11 +277,13 @@ async fn instructions_contain_the_address_and_the_escaped_id() {
         let code = code(vendor.name(), id).await;
         assert!(code.contains(id) && code.contains(&node.http), "{code}");
     }
-    let (id, url) = ("'\"</script>\\{url}", &node.http);
+    let (id, url) = ("'\"</script>\\{url}\u{202e}", &node.http);
     assert_eq!(
         code("posthog", id).await,
-        format!(r#"posthog.init('\x27"\x3c/script>\x5c{{url}}', {{ api_host: '{url}' }});"#)
+        format!(
+            r#"posthog.init('\x27"\x3c/script>\x5c{{url}}\u{{202e}}', {{ api_host: '{url}' }});"#
+        )
     );
     let script = code("umami", id).await;
-    assert!(script.ends_with(r#"id="'&#34;&#60;/script>\{url}"></script>"#));
+    assert!(script.ends_with(r#"id="'&#34;&#60;/script>\{url}&#8238;"></script>"#));
 }

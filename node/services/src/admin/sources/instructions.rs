@@ -29,7 +29,7 @@ const GA4_PROPERTY: &[Template] = &[(
 const SEGMENT: &[Template] = &[
     (
         "@segment/analytics-next",
-        "AnalyticsBrowser.load({ writeKey: '{id}', cdnURL: '{url}' });",
+        "AnalyticsBrowser.load({\n  writeKey: '{id}',\n  cdnURL: '{url}',\n});",
     ),
     (
         "@segment/analytics-node",
@@ -37,7 +37,7 @@ const SEGMENT: &[Template] = &[
     ),
     (
         "@rudderstack/analytics-js",
-        "rudderanalytics.load('{id}', '{url}', { configUrl: '{url}' });",
+        "rudderanalytics.load('{id}', '{url}', {\n  configUrl: '{url}',\n});",
     ),
     (
         "@rudderstack/rudder-sdk-node",
@@ -143,7 +143,10 @@ fn escape(text: &str, is_html: bool) -> String {
         '"' | '&' | '<' if is_html => format!("&#{};", u32::from(character)),
         // `<` could end the script element that contains the code.
         '\'' | '\\' | '<' if !is_html => format!("\\x{:02x}", u32::from(character)),
-        _ => character.to_string(),
+        ' '..='~' => character.to_string(),
+        // An invisible or directional character would make the code misleading.
+        _ if is_html => format!("&#{};", u32::from(character)),
+        _ => character.escape_unicode().to_string(),
     });
     escaped.collect()
 }
