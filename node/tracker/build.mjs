@@ -38,7 +38,7 @@ function describe(name) {
 
 rmSync(output, { recursive: true, force: true });
 mkdirSync(output);
-for (const name of ["ringtail", "ringtail.full", "plausible"]) await bundle(`web/${name}.ts`, `${name}.js`, "script");
+for (const name of ["ringtail", "ringtail.full", "plausible", "matomo", "umami"]) await bundle(`web/${name}.ts`, `${name}.js`, "script");
 for (const file of readdirSync("web/modules").filter((file) => file.endsWith(".ts"))) {
   await bundle(`web/modules/${file}`, `ringtail.${file.replace(/ts$/, "js")}`, "module");
 }

@@ -91,6 +91,12 @@ routes! {
         /// Plausible's names, such as `script.js`, `script.hash.revenue.js` and `pa-….js`, return a script that behaves
         /// like Plausible's.
         TrackerScript: GET "/js/{name}", Public { content(200, JAVASCRIPT) }
+        /// Returns a script that behaves like Matomo's. The site needs a `matomo` source.
+        MatomoScript: GET "/matomo.js", Public { content(200, JAVASCRIPT) }
+        /// Returns the same script under its former name.
+        PiwikScript: GET "/piwik.js", Public { content(200, JAVASCRIPT) }
+        /// Returns a script that behaves like Umami's. The site needs an `umami` source.
+        UmamiScript: GET "/script.js", Public { content(200, JAVASCRIPT) }
     }
 
     "Reports" {

@@ -1,8 +1,8 @@
 //! The tracker: the script that a site's pages load to send beacons, embedded in the binary.
 //!
-//! It runs in the visitor's browser. It is served as `/js/ringtail.js`, next to its optional modules, and a compatible
-//! variant is served under Plausible's script names. Both post to `/api/event`. This crate does not depend on a web
-//! framework or routes.
+//! It runs in the visitor's browser. It is served as `/js/ringtail.js`, next to its optional modules, and compatible
+//! variants are served under the script names of Plausible, Matomo and Umami. All post to `/api/event`. This crate does
+//! not depend on a web framework or routes.
 //!
 //! The TypeScript source is in `web/`, where tests enforce a size budget. The output of esbuild is checked in under
 //! `dist/`, so building the server does not require Node.js.
@@ -32,6 +32,12 @@ pub const PLAUSIBLE_SCRIPT: &str = "plausible.js";
 /// The placeholder for the options of `plausible.init`. It occurs once in the Plausible-compatible script, and the
 /// server may replace it with a JSON object.
 pub const PLAUSIBLE_OPTIONS: &str = r#"JSON.parse("{}")"#;
+
+/// The file name of the Matomo-compatible script.
+pub const MATOMO_SCRIPT: &str = "matomo.js";
+
+/// The file name of the Umami-compatible script.
+pub const UMAMI_SCRIPT: &str = "umami.js";
 
 /// The built scripts and their compressed variants (`.br` and `.gz`).
 #[derive(RustEmbed)]

@@ -1,11 +1,14 @@
 //! Tests of the tracker properties that the server relies on.
 #![allow(clippy::unwrap_used)]
 
-use ringtail_tracker::{PLAUSIBLE_OPTIONS, PLAUSIBLE_SCRIPT, SCRIPT, Tracker, is_tracker_file};
+use ringtail_tracker::{
+    MATOMO_SCRIPT, PLAUSIBLE_OPTIONS, PLAUSIBLE_SCRIPT, SCRIPT, Tracker, UMAMI_SCRIPT,
+    is_tracker_file,
+};
 
 #[test]
 fn scripts_post_beacons_and_have_compressed_variants() {
-    for script in [SCRIPT, PLAUSIBLE_SCRIPT] {
+    for script in [SCRIPT, PLAUSIBLE_SCRIPT, MATOMO_SCRIPT, UMAMI_SCRIPT] {
         let text = text_of(script);
         assert!(text.contains("/api/event"), "{text}");
         for ending in [".br", ".gz"] {

@@ -4,7 +4,7 @@ import { track } from "./event";
 import { extensionPattern, watchClicks } from "./page";
 import { settings } from "./settings";
 
-const defaultTypes = "pdf,xlsx?,docx?,pptx?,csv,txt,rtf,zip,rar,7z,gz,exe,dmg,pkg,msi,apk,mp[34],wav,avi,mov,wmv,mkv,webm";
+export const defaultTypes = "pdf,xlsx?,docx?,pptx?,csv,txt,rtf,zip,rar,7z,gz,exe,dmg,pkg,msi,apk,mp[34],wav,avi,mov,wmv,mkv,webm";
 
 export function watchLinks(): void {
   // An empty `data-downloads` selects the default file types. A value such as "pdf,epub" replaces them.

@@ -177,6 +177,22 @@ async fn plausible_script_names_select_the_matching_options() {
 }
 
 #[tokio::test]
+async fn scripts_of_matomo_and_umami_are_served_to_any_origin() {
+    let browser = Browser::new(TestNode::start());
+    for (path, prefix) in [
+        ("/matomo.js", "matomo:"),
+        ("/piwik.js", "matomo:"),
+        ("/script.js", "umami:"),
+    ] {
+        let response = browser.get(path, "gzip").await;
+        assert_eq!(field(&response, header::ACCESS_CONTROL_ALLOW_ORIGIN), "*");
+        assert!(field(&response, header::CONTENT_TYPE).starts_with("text/javascript"));
+        let text = unzipped(&response.bytes().await.unwrap());
+        assert!(text.contains(prefix), "{path}");
+    }
+}
+
+#[tokio::test]
 async fn path_that_is_not_a_page_is_not_found() {
     const BROWSER_ACCEPT: &str = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8";
     let browser = Browser::new(TestNode::start());
@@ -193,8 +209,7 @@ async fn path_that_is_not_a_page_is_not_found() {
             "/api/v1/none",
             "/assets/../index.html.br/x",
             "/matomo.php?idsite=1&rec=1&url=https://shop.example/",
-            "/matomo.js",
-            "/script.js",
+            "/umami.js",
             "/js/none.js",
             "/js/script.nothing.js",
             "/com.snowplowanalytics.snowplow/tp2",

@@ -11,7 +11,7 @@ use ringtail_api_model::OPENAPI_JSON;
 use ringtail_dashboard::{CONTENT_SECURITY_POLICY, Dashboard};
 use ringtail_proto::ErrorKind;
 use ringtail_services::ApiError;
-use ringtail_tracker::Tracker;
+use ringtail_tracker::{MATOMO_SCRIPT, Tracker, UMAMI_SCRIPT};
 
 use variant::AssetVariant;
 
@@ -32,8 +32,20 @@ pub(super) async fn script(request: HttpRequest, name: web::Path<String>) -> Htt
         name if ringtail_tracker::is_tracker_file(name) => AssetVariant::embedded::<Tracker>(name),
         name => plausible::script(name),
     };
+    script_response(variants, &request)
+}
+
+pub(super) async fn matomo_script(request: HttpRequest) -> HttpResponse {
+    script_response(AssetVariant::embedded::<Tracker>(MATOMO_SCRIPT), &request)
+}
+
+pub(super) async fn umami_script(request: HttpRequest) -> HttpResponse {
+    script_response(AssetVariant::embedded::<Tracker>(UMAMI_SCRIPT), &request)
+}
+
+fn script_response(variants: Vec<AssetVariant>, request: &HttpRequest) -> HttpResponse {
     let cache = format!("public, max-age={SCRIPT_AGE_SECONDS_MAX}");
-    let response = AssetVariant::respond(variants, &request, &cache, |response| {
+    let response = AssetVariant::respond(variants, request, &cache, |response| {
         response
             .content_type(ringtail_tracker::CONTENT_TYPE)
             // Pages on any host load the script, possibly with the `crossorigin` and `integrity` attributes.

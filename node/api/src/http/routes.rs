@@ -129,6 +129,8 @@ fn handler(route: ApiRoute) -> Option<Route> {
         | ApiRoute::MuteEmailReport
         | ApiRoute::RemoveEmailReport => return forecasts::handler(route),
         ApiRoute::TrackerScript => web::to(assets::script),
+        ApiRoute::MatomoScript | ApiRoute::PiwikScript => web::to(assets::matomo_script),
+        ApiRoute::UmamiScript => web::to(assets::umami_script),
         ApiRoute::Query => web::to(query::report),
         ApiRoute::QueryPreflight | ApiRoute::StatsV1Preflight | ApiRoute::AnalysisPreflight => {
             web::to(query::preflight)

@@ -9,6 +9,8 @@ for (const [name, bytesMax] of [
   ["ringtail.cookie.js", 2_100],
   ["ringtail.full.js", 10_000],
   ["plausible.js", 2_800],
+  ["matomo.js", 5_000],
+  ["umami.js", 2_600],
 ]) {
   test(`${name} fits into ${bytesMax} bytes, minified and gzipped`, () => {
     // Level 6 is the usual compression level of web servers.

@@ -14,22 +14,21 @@ const lifetimeSeconds = 365 * 86_400;
 let knownDomain: string | undefined;
 
 export function readIdentity(): Identity | undefined {
-  const visitor = read(visitorCookie);
-  return visitor ? { visitor, user: read(userCookie) } : undefined;
+  const visitor = readCookie(visitorCookie);
+  return visitor ? { visitor, user: readCookie(userCookie) } : undefined;
 }
 
 /** Stores the identity, or renews its lifetime. */
 export function writeIdentity({ visitor, user }: Identity): void {
-  write(visitorCookie, visitor, cookieDomain());
-  write(userCookie, user, cookieDomain());
+  writeCookie(visitorCookie, visitor, cookieDomain());
+  writeCookie(userCookie, user, cookieDomain());
 }
 
-/** Deletes the cookies on every possible domain, because finding the right one would write a cookie without consent. */
-export function deleteIdentity(): void {
-  for (const domain of [...parentDomains(), ""]) {
-    write(visitorCookie, "", domain);
-    write(userCookie, "", domain);
-  }
+export const deleteIdentity = (): void => deleteCookies(visitorCookie, userCookie);
+
+/** Deletes cookies on every possible domain, because finding the right one would write a cookie without consent. */
+export function deleteCookies(...names: string[]): void {
+  for (const domain of [...parentDomains(), ""]) for (const name of names) writeCookie(name, "", domain);
 }
 
 /**
@@ -38,9 +37,9 @@ export function deleteIdentity(): void {
  */
 export function cookieDomain(): string {
   knownDomain ??= parentDomains().find((domain) => {
-    write(probeCookie, "1", domain);
-    const isAccepted = read(probeCookie);
-    write(probeCookie, "", domain);
+    writeCookie(probeCookie, "1", domain);
+    const isAccepted = readCookie(probeCookie);
+    writeCookie(probeCookie, "", domain);
     return isAccepted;
   });
   return knownDomain || "";
@@ -52,9 +51,10 @@ function parentDomains(): string[] {
   return labels.slice(1).map((_, index) => labels.slice(-index - 2).join("."));
 }
 
-function read(name: string): string {
+/** `name` and `value` are patterns. Returns the group in `value`, or an empty string. */
+export function readCookie(name: string, value = "([\\w-]{1,64})"): string {
   try {
-    return new RegExp(`(?:^|; )${name}=([\\w-]{1,64})(?:;|$)`).exec(document.cookie)?.[1] || "";
+    return new RegExp(`(?:^|; )${name}=${value}(?:;|$)`).exec(document.cookie)?.[1] || "";
   } catch {
     // Sandboxed frames cannot use cookies.
     return "";
@@ -62,11 +62,11 @@ function read(name: string): string {
 }
 
 /** An empty value deletes the cookie. */
-function write(name: string, value: string, domain: string): void {
+export function writeCookie(name: string, value: string, domain: string, seconds = lifetimeSeconds): void {
   const scope = (domain && `; Domain=${domain}`) + (location.protocol === "https:" ? "; Secure" : "");
   try {
     // biome-ignore lint/suspicious/noDocumentCookie: the Cookie Store API is asynchronous and needs HTTPS.
-    document.cookie = `${name}=${value}; Max-Age=${value ? lifetimeSeconds : 0}; Path=/; SameSite=Lax${scope}`;
+    document.cookie = `${name}=${value}; Max-Age=${value ? seconds : 0}; Path=/; SameSite=Lax${scope}`;
   } catch {
     // Sandboxed frames cannot use cookies.
   }
