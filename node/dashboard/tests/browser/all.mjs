@@ -13,12 +13,14 @@ import "./visits.test.mjs";
 import "./tracker.test.mjs";
 import "./tracker_modules.test.mjs";
 import "./tracker_package.test.mjs";
+import "./tracker_adapters.test.mjs";
 // This suite is the last user of the shared node, because it triggers a proxy warning that stays on every page.
 import "./dashboard.test.mjs";
 import "./forecast.test.mjs";
 import "./site_setup.test.mjs";
 import "./site_settings.test.mjs";
 import "./site_sharing.test.mjs";
+import "./site_sources.test.mjs";
 import "./site_data.test.mjs";
 import "./ring.test.mjs";
 import "./first_use.test.mjs";

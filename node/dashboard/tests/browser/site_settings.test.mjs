@@ -58,7 +58,7 @@ describe("the settings of a site", () => {
     const editable = await sections(editor.page);
     assert.deepEqual(
       all.filter((name) => !editable.includes(name)),
-      ["Access keys", "Transfer or delete"],
+      ["Sources", "Access keys", "Transfer or delete"],
     );
     assert.equal(await editor.page.getByLabel("Aliases").isEditable(), false);
     assert.equal(await button("Change domain", editor.page).count(), 0);

@@ -25,6 +25,7 @@ export interface Kept {
   funnels: api.FunnelDocument;
   annotations: Annotation;
   links: SharedLink;
+  sources: api.SourceDocument;
   alerts: Alert;
   reports: MailedReport;
 }

@@ -40,6 +40,10 @@ const en = {
     "The site has reached its monthly limit of events",
     "Wait for the next month, or ask your administrator for a higher limit.",
   ],
+  wrong_secret: [
+    "The request names a source, but has the wrong secret",
+    "Enter the sender's secret for that source, or send with an access key instead.",
+  ],
   other_host: ["The request is for another host", "Import the log into that site, or count all hosts."],
   blank: ["The line is empty", "No action is needed."],
   comment: ["The line is a header or a comment", "No action is needed."],
@@ -102,6 +106,10 @@ const explanations = localized<Record<ReasonName, Explanation>>(en, {
     "Die Website hat ihr monatliches Limit an Ereignissen erreicht",
     "Warten Sie auf den nächsten Monat, oder bitten Sie Ihren Administrator um ein höheres Limit.",
   ],
+  wrong_secret: [
+    "Die Anfrage nennt eine Datenquelle, hat aber das falsche Secret",
+    "Tragen Sie das Secret des Absenders bei der Datenquelle ein, oder senden Sie stattdessen mit einem Zugangsschlüssel.",
+  ],
   other_host: ["Die Anfrage gilt einem anderen Host", "Importieren Sie das Log in jene Website, oder zählen Sie alle Hosts."],
   blank: ["Die Zeile ist leer", "Sie müssen nichts tun."],
   comment: ["Die Zeile ist eine Kopfzeile oder ein Kommentar", "Sie müssen nichts tun."],
@@ -122,6 +130,7 @@ const sections: Partial<Record<ReasonName, string>> = {
   excluded_country: "exclusions",
   excluded_host: "exclusions",
   over_quota: "usage",
+  wrong_secret: "sources",
 };
 
 const isKnown = (name: string): name is ReasonName => Object.hasOwn(explanations, name);

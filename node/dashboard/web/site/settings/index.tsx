@@ -27,12 +27,14 @@ import "./settings.css";
 
 /** The importer is the largest part of the settings. */
 const Data = lazyPage(() => import("./data"));
+const Sources = lazyPage(() => import("./sources"));
 
 export default function Settings(props: { site: Site; section: string; onSite: (site: Site) => void }) {
   const client = useClient();
   const all = (): [id: keyof typeof text.names, content: Component<SectionProps>, isAllowed?: boolean][] => [
     ["general", General],
     ["tracking", Tracking],
+    ["sources", Sources, client.rights.canControl],
     ["exclusions", Exclusions],
     ["goals", Goals],
     ["alerts", Alerts, client.has("forecast")],

@@ -38,6 +38,11 @@ export default function Setup(props: { site: Site }) {
         </Show>
         <InstallGuide target={target()} platform={platform()} onPlatform={setPlatform}>
           <TrackerOptions site={props.site} selected={options()} onChange={choose} />
+          <Show when={client.rights.canControl}>
+            <p class="muted">
+              {text.sources.hint} <a href={paths.settings(props.site.domain, "sources")}>{text.sources.open}</a>
+            </p>
+          </Show>
         </InstallGuide>
         <LiveCheck site={props.site} />
         <SaleGuide target={target()} platform={platform()} />

@@ -96,6 +96,10 @@ const en = {
     askForKey: "Ask an owner of the site for one.",
     request: "Request",
   },
+  sources: {
+    hint: "Already use Google Analytics, Segment, PostHog, Matomo or a similar product? You can keep its code instead.",
+    open: "Add a source",
+  },
   history: {
     title: "Have older data?",
     hint: "Import orders, events, access logs, or your history from Plausible or Google Analytics.",
@@ -199,6 +203,10 @@ export const setupText = localized(en, {
     createKey: "Zugangsschlüssel erstellen",
     askForKey: "Bitten Sie einen Inhaber der Website darum.",
     request: "Anfrage",
+  },
+  sources: {
+    hint: "Sie nutzen schon Google Analytics, Segment, PostHog, Matomo oder ein ähnliches Produkt? Sie können stattdessen dessen Code behalten.",
+    open: "Datenquelle hinzufügen",
   },
   history: {
     title: "Haben Sie ältere Daten?",

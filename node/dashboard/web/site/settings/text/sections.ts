@@ -8,6 +8,7 @@ export const sectionsText = localized(
     names: {
       general: "General",
       tracking: "Tracking",
+      sources: "Sources",
       exclusions: "Exclusions",
       goals: "Goals and segments",
       alerts: "Alerts and reports",
@@ -30,6 +31,7 @@ export const sectionsText = localized(
     names: {
       general: "Allgemein",
       tracking: "Erfassung",
+      sources: "Datenquellen",
       exclusions: "Ausschlüsse",
       goals: "Ziele und Segmente",
       alerts: "Alarme und Berichte",
