@@ -91,6 +91,12 @@ routes! {
         /// Plausible's names, such as `script.js`, `script.hash.revenue.js` and `pa-….js`, return a script that behaves
         /// like Plausible's.
         TrackerScript: GET "/js/{name}", Public { content(200, JAVASCRIPT) }
+        /// Returns a script that behaves like Matomo's. The site needs a `matomo` source.
+        MatomoScript: GET "/matomo.js", Public { content(200, JAVASCRIPT) }
+        /// Returns the same script under its former name.
+        PiwikScript: GET "/piwik.js", Public { content(200, JAVASCRIPT) }
+        /// Returns a script that behaves like Umami's. The site needs an `umami` source.
+        UmamiScript: GET "/script.js", Public { content(200, JAVASCRIPT) }
     }
 
     "Reports" {
@@ -228,6 +234,24 @@ routes! {
         AddGoal: POST "/api/v1/sites/{domain}/goals", AdminSite { body::<NewGoal>(), json::<GoalDocument>(201) }
         /// Removes a goal. Its events are kept.
         RemoveGoal: DELETE "/api/v1/sites/{domain}/goals/{id}", AdminSite { json::<RemovedGoal>(200) }
+    }
+
+    "Sources" {
+        /// Lists the sources of a site, with instructions for their clients.
+        ListSources: GET "/api/v1/sites/{domain}/sources", ControlSite { json::<SourceList>(200) }
+        /// Lets the clients of another analytics product name the site by their own id.
+        ///
+        /// The status is 409 if another source has the id or the secret, or if some node is below feature level 7. It
+        /// is 413 if the site already has 50 sources.
+        AddSource: POST "/api/v1/sites/{domain}/sources", ControlSite {
+            body::<NewSource>(), json::<SourceDocument>(201)
+        }
+        /// Sets, replaces or removes the secret of a source. The old secret stops working at once.
+        ChangeSource: PATCH "/api/v1/sites/{domain}/sources/{id}", ControlSite {
+            body::<SourcePatch>(), json::<SourceDocument>(200)
+        }
+        /// Removes a source and its secret. Its events are kept.
+        RemoveSource: DELETE "/api/v1/sites/{domain}/sources/{id}", ControlSite { json::<RemovedRecord>(200) }
     }
 
     "Quotas and usage" {
