@@ -12,6 +12,7 @@ mod analyses;
 mod archive;
 mod collect;
 mod common;
+mod data_api;
 mod erasures;
 mod events;
 mod forecast;
@@ -36,10 +37,10 @@ mod status;
 mod teams;
 
 pub use self::{
-    accounts::*, alerts::*, analyses::*, archive::*, collect::*, common::*, erasures::*, events::*,
-    forecast::*, imported_totals::*, imports::*, keys::*, overview::*, policy::*, quotas::*,
-    rates::*, records::*, reports::*, reprocess::*, ring::*, routes::*, sites::*, status::*,
-    teams::*,
+    accounts::*, alerts::*, analyses::*, archive::*, collect::*, common::*, data_api::*,
+    erasures::*, events::*, forecast::*, imported_totals::*, imports::*, keys::*, overview::*,
+    policy::*, quotas::*, rates::*, records::*, reports::*, reprocess::*, ring::*, routes::*,
+    sites::*, status::*, teams::*,
 };
 
 /// The OpenAPI document of the HTTP API.

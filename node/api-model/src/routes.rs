@@ -125,6 +125,31 @@ routes! {
         Forecast: POST "/api/v1/forecast", ViewSite { body::<ForecastRequestBody>(), json::<ForecastDocument>(200) }
     }
 
+    "Google's Data API" {
+        /// Runs a report in the format of Google's Data API.
+        ///
+        /// The property is the number of a `ga4_property` source, or the domain of a site. Bodies are the JSON form of
+        /// the messages in `google.analytics.data.v1beta`, and may be compressed with gzip. Pages of any origin may call
+        /// these routes. Google's other methods return status 501.
+        GoogleReport: POST "/v1beta/properties/{property}:runReport", ViewSite {
+            body::<Value>(), json::<Value>(200), errors::<GoogleErrorBody>()
+        }
+        /// Runs up to five reports.
+        GoogleBatch: POST "/v1beta/properties/{property}:batchRunReports", ViewSite {
+            body::<Value>(), json::<Value>(200), errors::<GoogleErrorBody>()
+        }
+        /// Runs a report on up to 60 recent minutes. The status is 503 if only a stale replica can respond.
+        GoogleRealtime: POST "/v1beta/properties/{property}:runRealtimeReport", ViewSite {
+            body::<Value>(), json::<Value>(200), errors::<GoogleErrorBody>()
+        }
+        /// Lists the dimensions and metrics. Property `0` has only those that all sites share.
+        GoogleMetadata: GET "/v1beta/properties/{property}/metadata", ViewSite {
+            json::<Value>(200), errors::<GoogleErrorBody>()
+        }
+        /// Allows pages of any origin to call the Data API.
+        GooglePreflight: OPTIONS "/v1beta/{path}", Public { empty(204) }
+    }
+
     "Analyses" {
         /// Counts the people who pass the steps of a funnel.
         ///

@@ -2,6 +2,7 @@
 
 mod admin;
 mod authorization;
+mod data_api;
 mod reports;
 mod subscriber;
 
@@ -31,6 +32,10 @@ pub fn grpc_routes(services: &NodeServices) -> Routes {
     };
     let access = &services.admin.access;
     Routes::new(AuthorizedService::new(access, ReportsServer::new(reports)))
+        .add_service(AuthorizedService::new(
+            access,
+            data_api::server(services.data_api.clone()),
+        ))
         .add_service(AuthorizedService::new(access, AdminServer::new(admin)))
         .add_service(AuthorizedService::new(
             access,

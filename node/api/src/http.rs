@@ -7,6 +7,7 @@ mod archive;
 mod assets;
 mod authorization;
 mod backups;
+mod data_api;
 mod disconnect;
 mod encoding;
 mod erasures;
@@ -95,9 +96,12 @@ async fn not_found(request: HttpRequest) -> Result<HttpResponse, HttpError> {
 /// Registers the routes available during log replay: health and metrics. All other requests get status 503.
 pub(crate) fn configure_replaying(config: &mut web::ServiceConfig) {
     routes::register_replaying(config);
-    config.default_service(web::to(async || -> Result<HttpResponse, HttpError> {
+    config.default_service(web::to(async |request: HttpRequest| {
         let message = "the node is replaying its log";
-        Err(ApiError::new(ErrorKind::Unavailable, message).into())
+        error::error_response(
+            request.path(),
+            ApiError::new(ErrorKind::Unavailable, message),
+        )
     }));
 }
 

@@ -55,6 +55,7 @@ pub use csv::{escape_formula, named_cells_to_csv, table as csv_table, to_csv};
 pub use dimension::dimension_name;
 pub use error::QueryError;
 pub use imported::day_number;
+pub use re2::regex_from_re2;
 pub use realtime::realtime_visitors;
 pub use replica_position::ReplicaPosition;
 pub use reports::ReportEngine;

@@ -14,6 +14,12 @@ static UNCHANGED: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(&format!("^(?:{repetition}|{escape})")).expect("the regex is valid")
 });
 
+/// Converts a pattern in RE2's syntax to the syntax of the `regex` crate.
+#[must_use]
+pub fn regex_from_re2(pattern: &str) -> String {
+    translate(pattern, Case::Sensitive)
+}
+
 /// Translates a pattern. In RE2, a brace that does not start a repetition is literal, and so is the text between `\Q`
 /// and `\E`.
 ///

@@ -198,6 +198,7 @@ fn limited_routes(node: &RunningNode, limits: ClientLimits) -> io::Result<Limite
     let reflection = || {
         tonic_reflection::server::Builder::configure()
             .register_encoded_file_descriptor_set(wire::DESCRIPTORS)
+            .register_encoded_file_descriptor_set(ringtail_data_api::wire::DESCRIPTORS)
             .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
     };
     let reflection_v1 = reflection().build_v1().map_err(io::Error::other)?;

@@ -11,6 +11,7 @@ pub mod analyses;
 pub mod archive;
 mod backfill;
 pub mod backups;
+pub mod data_api;
 mod decimal;
 pub mod erasure;
 mod error;

@@ -26,6 +26,7 @@ use crate::{
     archive::{ArchiveAdminService, ArchiveService},
     backfill::BackfillTracker,
     backups::{BackupService, GroupUploader, PeerBackupService},
+    data_api::DataApiService,
     erasure::ErasureService,
     imports::ImportService,
     lookup::EventLookupService,
@@ -63,6 +64,8 @@ pub struct NodeServices {
     pub sign_in: SignInService,
     /// Report queries.
     pub reports: ReportService,
+    /// Reports in the format of Google's Data API.
+    pub data_api: DataApiService,
     /// Current visitors.
     pub realtime: RealtimeService,
     /// Imports of access logs.
@@ -195,6 +198,9 @@ impl NodeServices {
             },
             erasures: erasures.clone(),
             reprocess,
+            data_api: DataApiService {
+                reports: reports.clone(),
+            },
             reports,
             realtime: RealtimeService::new(
                 access.clone(),

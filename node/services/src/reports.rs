@@ -114,7 +114,7 @@ impl ReportService {
         self.read(site, ReadRequest::Analysis(request), body).await
     }
 
-    /// Runs a report query for one of the node's own jobs, without authorization.
+    /// Runs a report query without authorization, for one of the node's own jobs or an already authorized caller.
     pub(crate) async fn query_internal(&self, site: &Site, body: Bytes) -> Result<Bytes, ApiError> {
         self.health.require_ready()?;
         self.query_site(site, QueryRequest::parse(&body)?, body)

@@ -28,6 +28,7 @@ async fn node_with_site() -> TestNode {
 async fn status_without_body(node: &TestNode, route: ApiRoute, secret: Option<&str>) -> u16 {
     let parameters = [
         ("{domain}", "shop.test"),
+        ("{property}", "shop.test"),
         ("{id}", "1"),
         ("{team}", "1"),
         ("{step}", "pause"),

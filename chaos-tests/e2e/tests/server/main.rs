@@ -11,6 +11,7 @@ mod backup;
 mod cities;
 mod cli_queries;
 mod collect_orders;
+mod data_api;
 mod erase;
 mod export;
 mod failing_disk;

@@ -160,6 +160,13 @@ impl OperationBuilder<'_> {
         self.response(status, JSON, json!({"schema": schema}))
     }
 
+    /// Replaces the type of the error responses.
+    pub(crate) fn errors<T: ToSchema>(self) -> Self {
+        let schema = register::<T>(self.response_schemas);
+        self.operation["responses"]["default"]["content"][JSON]["schema"] = schema;
+        self
+    }
+
     /// Adds a streamed response whose items have the type `T`.
     pub(crate) fn stream<T: ToSchema>(self, media_type: &str) -> Self {
         let schema = register::<T>(self.response_schemas);

@@ -90,7 +90,11 @@ mod tests {
     /// Returns the paths of all calls in the `.proto` files.
     fn declared_calls() -> Vec<String> {
         let mut calls = Vec::new();
-        for file in FileDescriptorSet::decode(DESCRIPTORS).unwrap().file {
+        let sets = [DESCRIPTORS, ringtail_data_api::wire::DESCRIPTORS];
+        for file in sets
+            .into_iter()
+            .flat_map(|set| FileDescriptorSet::decode(set).unwrap().file)
+        {
             for service in &file.service {
                 let prefix = format!("/{}.{}", file.package(), service.name());
                 calls.extend(

@@ -44,6 +44,7 @@ pub fn ready_routes(
     let quotas = web::Data::new(services.quotas.clone());
     let rates = web::Data::new(services.rates.clone());
     let reports = web::Data::new(services.reports.clone());
+    let data_api = web::Data::new(services.data_api.clone());
     let analyses = web::Data::new(services.analyses.clone());
     let realtime = web::Data::new(services.realtime.clone());
     let imports = web::Data::new(services.imports.clone());
@@ -70,6 +71,7 @@ pub fn ready_routes(
             .app_data(quotas.clone())
             .app_data(rates.clone())
             .app_data(reports.clone())
+            .app_data(data_api.clone())
             .app_data(analyses.clone())
             .app_data(forecasting.clone())
             .app_data(realtime.clone())

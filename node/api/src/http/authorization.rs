@@ -13,7 +13,7 @@ use ringtail_services::{
     access::{AccessControl, ApiCaller, RequestTarget},
 };
 
-use super::{Credential, HttpError, credential, service};
+use super::{Credential, credential, error::error_response, service};
 
 /// The content type that `curl -d` sends.
 const FORM: &str = "application/x-www-form-urlencoded";
@@ -26,7 +26,10 @@ pub(super) async fn authorize(
 ) -> Result<ServiceResponse, Error> {
     let caller = match authorized_caller(route, request.request()).await {
         Ok(caller) => caller,
-        Err(error) => return Ok(request.error_response(HttpError::from(error))),
+        Err(error) => {
+            let response = error_response(route.path(), error);
+            return Ok(request.into_response(response));
+        }
     };
     let is_account = caller.account().is_some();
     request.extensions_mut().insert(caller);

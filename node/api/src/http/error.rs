@@ -6,8 +6,10 @@ use actix_web::{HttpResponse, ResponseError, http::StatusCode};
 use ringtail_api_model::ErrorBody;
 use ringtail_services::ApiError;
 
+use super::data_api;
+
 /// The `Retry-After` delay for retryable errors, in seconds.
-const RETRY_AFTER_SECONDS: u32 = 1;
+pub(super) const RETRY_AFTER_SECONDS: u32 = 1;
 
 /// The error of an HTTP handler.
 #[derive(Debug)]
@@ -36,6 +38,14 @@ impl ResponseError for HttpError {
             response.insert_header(("retry-after", RETRY_AFTER_SECONDS.to_string()));
         }
         response.json(error_body(&self.0))
+    }
+}
+
+/// Renders an error in the format of the API that the path belongs to.
+pub(super) fn error_response(path: &str, error: ApiError) -> HttpResponse {
+    match data_api::is_data_api_path(path) {
+        true => data_api::error_response(&error.into()),
+        false => HttpResponse::from_error(HttpError(error)),
     }
 }
 

@@ -12,8 +12,8 @@ use ringtail_api_model::{
 use ringtail_metadata::{Annotation, SavedFunnel, Segment, SharedLink};
 
 use super::{
-    accounts, analyses, archive, assets, authorization::authorize, backups, erasures, events,
-    export, forecasts, health, imported_totals, imports, json_config, keys, links,
+    accounts, analyses, archive, assets, authorization::authorize, backups, data_api, erasures,
+    events, export, forecasts, health, imported_totals, imports, json_config, keys, links,
     middleware::run_to_completion, query, quotas, rates, records, reprocess, ring, session,
     sign_in, sites, sso, status, subscribe, teams, users,
 };
@@ -72,6 +72,7 @@ fn register_route(config: &mut web::ServiceConfig, route: ApiRoute, mut handler:
     }
     // Widgets on other origins send a key and no cookie. They must be able to read errors too.
     if route.path().starts_with("/api/v2/")
+        || data_api::is_data_api_path(route.path())
         || matches!(route, ApiRoute::StatsV1 | ApiRoute::StatsV1Preflight)
     {
         handler = allow_any_origin(handler);
@@ -83,6 +84,17 @@ fn register_route(config: &mut web::ServiceConfig, route: ApiRoute, mut handler:
         .replace("{path}", "{path:.*}");
     let method =
         Method::from_bytes(route.method().as_bytes()).expect("an identifier is a valid method");
+    if route == ApiRoute::GooglePreflight {
+        // This is the last row of the Data API, so it also rejects all other methods and versions.
+        let resource =
+            web::resource(data_api::PREFIXES.map(|prefix| format!("{prefix}{{path:.*}}")));
+        config.service(
+            resource
+                .route(handler.method(method))
+                .to(data_api::unsupported),
+        );
+        return;
+    }
     let resource = web::resource(pattern);
     if matches!(route, ApiRoute::QueryPreflight | ApiRoute::StatsV1Preflight) {
         // A preflight row is the last row of its path, so it also rejects all other methods with a readable error.
@@ -135,6 +147,11 @@ fn handler(route: ApiRoute) -> Option<Route> {
         }
         ApiRoute::StatsV1 => web::to(query::report_v1),
         ApiRoute::Realtime => web::to(query::current_visitors),
+        ApiRoute::GoogleReport => data_api::report(),
+        ApiRoute::GoogleBatch => data_api::batch(),
+        ApiRoute::GoogleRealtime => data_api::realtime(),
+        ApiRoute::GoogleMetadata => web::to(data_api::metadata),
+        ApiRoute::GooglePreflight => web::to(data_api::preflight),
         ApiRoute::Funnel => analyses::handler(AnalysisKind::Funnel),
         ApiRoute::SuggestFunnel => analyses::handler(AnalysisKind::FunnelSuggestion),
         ApiRoute::Journeys => analyses::handler(AnalysisKind::Journeys),

@@ -92,6 +92,7 @@ fn request(route: ApiRoute, team: &str, key: &str) -> (String, Value) {
         .path()
         .replace("/api/v1/teams/{team}", team)
         .replace("{domain}", SITE)
+        .replace("{property}", SITE)
         .replace("{id}", id);
     (
         path.replace("{step}", "pause")
@@ -103,9 +104,15 @@ fn request(route: ApiRoute, team: &str, key: &str) -> (String, Value) {
 
 /// Returns `true` if the node refused the caller, and not the content of the request.
 fn is_denied(reply: &Reply, key: &str) -> bool {
-    let error = reply.body["error"].as_str().unwrap_or_default();
+    let error = &reply.body["error"];
+    // Google's Data API has the message inside an object.
+    let error = error
+        .as_str()
+        .or(error["message"].as_str())
+        .unwrap_or_default();
     let hidden = [
         "there is no site ",
+        "there is no property ",
         "there is no team ",
         &format!("there is no key {key}"),
     ];

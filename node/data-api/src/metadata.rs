@@ -1,0 +1,133 @@
+//! The method `getMetadata`, which lists the dimensions and metrics.
+
+use std::collections::BTreeSet;
+
+use jiff::Span;
+use ringtail_api_model::DateRangeSpec;
+use tonic::Code;
+
+use crate::{
+    dimensions::{CUSTOM_PREFIX, DIMENSIONS, DimensionSource},
+    error::DataApiError,
+    metrics::{Formula, KEY_EVENT_PREFIX, METRICS, Subset},
+    reader::{EngineReader, ReportBackend},
+    wire::{DimensionMetadata, Metadata, MetricMetadata, MetricType},
+};
+
+/// The number of days before today whose event properties are listed.
+const RECENT_DAYS: i64 = 7;
+
+/// The names that give a site further dimensions and metrics.
+#[derive(Clone, Debug, Default)]
+pub struct CustomDefinitions {
+    /// The keys of event properties.
+    pub property_keys: BTreeSet<String>,
+    /// The names of goals.
+    pub goals: Vec<String>,
+}
+
+impl CustomDefinitions {
+    /// Adds the property keys of recent events.
+    ///
+    /// # Errors
+    /// Fails if no replica can run the query.
+    pub async fn add_recent_keys(
+        &mut self,
+        backend: &impl ReportBackend,
+    ) -> Result<(), DataApiError> {
+        let mut reader = EngineReader::new(backend);
+        let today = reader.property.now.date();
+        let days = [today.saturating_sub(Span::new().days(RECENT_DAYS)), today];
+        let mut query = reader.query(
+            &["events"],
+            DateRangeSpec::Between(days.map(|day| day.to_string())),
+        );
+        query.dimensions.push("event:props".to_owned());
+        let rows = match reader.read(query).await {
+            // The days have too many events to scan, or have expired. Reports accept unlisted keys all the same.
+            Err(error) if error.code == Code::InvalidArgument => return Ok(()),
+            rows => rows?,
+        };
+        let keys = rows.into_iter().flat_map(|row| row.dimensions);
+        self.property_keys
+            .extend(keys.filter(|key| !matches!(key.as_str(), "(none)" | "(not set)" | "(other)")));
+        Ok(())
+    }
+}
+
+/// Returns the metadata with this resource name.
+#[must_use]
+pub fn list_fields(name: String, custom: &CustomDefinitions) -> Metadata {
+    let dimensions = DIMENSIONS.iter().map(|(api_name, ui_name, source)| {
+        let (category, description) = describe_dimension(source);
+        DimensionMetadata {
+            api_name: (*api_name).to_owned(),
+            ui_name: (*ui_name).to_owned(),
+            description,
+            custom_definition: false,
+            category: category.to_owned(),
+        }
+    });
+    let properties = custom.property_keys.iter().map(|key| DimensionMetadata {
+        api_name: format!("{CUSTOM_PREFIX}{key}"),
+        ui_name: key.clone(),
+        description: format!("The event property {key}."),
+        custom_definition: true,
+        category: "Custom".to_owned(),
+    });
+    let metrics = METRICS.iter().map(
+        |(api_name, ui_name, kind, formula, subset)| MetricMetadata {
+            api_name: (*api_name).to_owned(),
+            ui_name: (*ui_name).to_owned(),
+            description: describe_metric(*formula, subset),
+            r#type: (*kind).into(),
+            custom_definition: false,
+            category: if *kind == MetricType::TypeCurrency {
+                "Revenue"
+            } else {
+                "General"
+            }
+            .to_owned(),
+        },
+    );
+    let goals = custom.goals.iter().map(|goal| MetricMetadata {
+        api_name: format!("{KEY_EVENT_PREFIX}{goal}"),
+        ui_name: goal.clone(),
+        description: format!("The events that reach the goal {goal}."),
+        r#type: MetricType::TypeFloat.into(),
+        custom_definition: true,
+        category: "Custom".to_owned(),
+    });
+    Metadata {
+        name,
+        dimensions: dimensions.chain(properties).collect(),
+        metrics: metrics.chain(goals).collect(),
+    }
+}
+
+/// Returns the category and the description.
+fn describe_dimension(source: &DimensionSource) -> (&'static str, String) {
+    let names = source.engine_names();
+    let category = match names.first().and_then(|name| name.split(':').next()) {
+        None => return ("Time", "Uses the time zone of the site.".to_owned()),
+        Some("event") => "Event",
+        Some("item") => "Ecommerce",
+        Some(_) => "Session",
+    };
+    (category, format!("Ringtail's {}.", names.join(" with ")))
+}
+
+fn describe_metric(formula: Formula, subset: &Subset) -> String {
+    let scope = match subset {
+        Subset::All => "",
+        Subset::NewUsers => " on a first visit",
+        Subset::KeyEvents | Subset::Goal(_) => " with a goal",
+    };
+    match formula {
+        Formula::Sum(name) => format!("Ringtail's {name}{scope}."),
+        Formula::Ratio(numerator, denominator) => {
+            format!("Ringtail's {numerator}{scope}, divided by {denominator}.")
+        }
+        Formula::PerVisit(mean) => format!("Ringtail's {}.", mean.name),
+    }
+}

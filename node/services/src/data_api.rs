@@ -1,0 +1,158 @@
+//! Google's Data API: finds the site of a property, and runs the translated queries as ordinary reports.
+
+use std::{sync::Arc, time::Duration};
+
+use jiff::{Timestamp, tz::TimeZone};
+use ringtail_api_model::{StatsRequest, StatsResponse};
+use ringtail_data_api::{
+    CustomDefinitions, DataApiError, PropertyInfo, ReportBackend, batch_run_reports, list_fields,
+    property_id, run_realtime_report, run_report,
+    wire::{
+        BatchRunReportsRequest, BatchRunReportsResponse, Metadata, RunRealtimeReportRequest,
+        RunRealtimeReportResponse, RunReportRequest, RunReportResponse,
+    },
+};
+use ringtail_metadata::Site;
+use ringtail_proto::{ErrorKind, Vendor};
+use tokio::time::{Instant, timeout_at};
+use tonic::Code;
+
+use crate::{
+    access::ApiCaller,
+    error::ApiError,
+    reports::{ReportService, traced},
+};
+
+/// The time limit for all queries of one call. Google's clients wait for 60 seconds.
+const CALL_TIMEOUT: Duration = Duration::from_secs(50);
+/// The property whose metadata has the fields that all properties share.
+const SHARED_PROPERTY: &str = "0";
+
+/// Serves the methods of Google's Data API.
+#[derive(Clone)]
+pub struct DataApiService {
+    pub(crate) reports: ReportService,
+}
+
+impl DataApiService {
+    /// Runs a report.
+    pub async fn run_report(
+        &self,
+        caller: &ApiCaller,
+        request: RunReportRequest,
+    ) -> Result<RunReportResponse, DataApiError> {
+        let backend = self.authorize(caller, property_id(&request.property, "")?)?;
+        run_report(&backend, &request).await
+    }
+
+    /// Runs several reports on one property.
+    pub async fn batch_run_reports(
+        &self,
+        caller: &ApiCaller,
+        batch: BatchRunReportsRequest,
+    ) -> Result<BatchRunReportsResponse, DataApiError> {
+        let backend = self.authorize(caller, property_id(&batch.property, "")?)?;
+        batch_run_reports(&backend, &batch).await
+    }
+
+    /// Runs a report on the last minutes.
+    pub async fn run_realtime_report(
+        &self,
+        caller: &ApiCaller,
+        request: RunRealtimeReportRequest,
+    ) -> Result<RunRealtimeReportResponse, DataApiError> {
+        let backend = self.authorize(caller, property_id(&request.property, "")?)?;
+        run_realtime_report(&backend, request).await
+    }
+
+    /// Lists the dimensions and metrics. The name has the form `properties/1234/metadata`.
+    pub async fn metadata(
+        &self,
+        caller: &ApiCaller,
+        name: String,
+    ) -> Result<Metadata, DataApiError> {
+        let mut custom = CustomDefinitions::default();
+        let id = property_id(&name, "/metadata")?;
+        if id != SHARED_PROPERTY {
+            let backend = self.authorize(caller, id)?;
+            let settings = &backend.site.settings;
+            custom
+                .property_keys
+                .extend(settings.property_keys.iter().cloned());
+            custom
+                .goals
+                .extend(settings.goals.iter().map(|goal| goal.name.clone()));
+            custom.add_recent_keys(&backend).await?;
+        }
+        Ok(list_fields(name, &custom))
+    }
+
+    /// Returns the site with this property number or domain, if the caller may view it.
+    fn authorize(&self, caller: &ApiCaller, id: &str) -> Result<SiteBackend<'_>, ApiError> {
+        let access = &self.reports.access;
+        let view = &access.metadata_view;
+        let source = view.cluster_records().source(Vendor::Ga4Property, id);
+        let domain = source
+            .and_then(|(_, site)| view.site(site))
+            .map(|site| site.domain.to_string());
+        let site = self
+            .reports
+            .authorize(caller, domain.as_deref().unwrap_or(id), None);
+        // An unknown property and the property of another tenant get the same error, which names no domain.
+        let site = site.map_err(|error| match error.kind {
+            ErrorKind::NotFound => {
+                ApiError::new(error.kind, format!("there is no property {id:?}"))
+            }
+            _ => error,
+        })?;
+        let now = Timestamp::from_millisecond(access.now().0).map_err(ApiError::internal)?;
+        let zone = match &*site.timezone {
+            "" => TimeZone::UTC,
+            name => TimeZone::get(name).map_err(ApiError::internal)?,
+        };
+        Ok(SiteBackend {
+            reports: &self.reports,
+            property: PropertyInfo {
+                domain: site.domain.to_string(),
+                now: now.to_zoned(zone),
+                currency: site.config.reporting_currency(),
+            },
+            site,
+            deadline: Instant::now() + CALL_TIMEOUT,
+        })
+    }
+}
+
+/// Runs the queries of one authorized call.
+struct SiteBackend<'a> {
+    reports: &'a ReportService,
+    site: Arc<Site>,
+    property: PropertyInfo,
+    deadline: Instant,
+}
+
+impl ReportBackend for SiteBackend<'_> {
+    fn property(&self) -> &PropertyInfo {
+        &self.property
+    }
+
+    async fn query(&self, query: StatsRequest) -> Result<StatsResponse, DataApiError> {
+        let body = serde_json::to_vec(&query).map_err(ApiError::internal)?;
+        let report = traced(
+            self.site.id,
+            self.reports.query_internal(&self.site, body.into()),
+        );
+        let Ok(report) = timeout_at(self.deadline, report).await else {
+            let message =
+                format!("the call did not finish within {CALL_TIMEOUT:?}; narrow the date range");
+            return Err(DataApiError::new(Code::DeadlineExceeded, message));
+        };
+        Ok(serde_json::from_slice(&report?).map_err(ApiError::internal)?)
+    }
+}
+
+impl From<ApiError> for DataApiError {
+    fn from(error: ApiError) -> Self {
+        Self::from_kind(error.kind, error.message)
+    }
+}
