@@ -33,6 +33,7 @@ mod reprocess;
 mod ring;
 mod routes;
 mod sites;
+mod sources;
 mod status;
 mod teams;
 
@@ -40,7 +41,7 @@ pub use self::{
     accounts::*, alerts::*, analyses::*, archive::*, collect::*, common::*, data_api::*,
     erasures::*, events::*, forecast::*, imported_totals::*, imports::*, keys::*, overview::*,
     policy::*, quotas::*, rates::*, records::*, reports::*, reprocess::*, ring::*, routes::*,
-    sites::*, status::*, teams::*,
+    sites::*, sources::*, status::*, teams::*,
 };
 
 /// The OpenAPI document of the HTTP API.
