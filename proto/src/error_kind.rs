@@ -2,6 +2,11 @@
 
 use std::fmt;
 
+use tonic::{
+    Status,
+    metadata::{MetadataMap, MetadataValue},
+};
+
 /// The kind of an error, which determines its HTTP status and gRPC code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum ErrorKind {
@@ -32,6 +37,11 @@ pub enum ErrorKind {
 }
 
 impl ErrorKind {
+    /// The metadata key of a gRPC error that holds the kind's name. Several kinds share one status code.
+    pub const GRPC_KIND_KEY: &'static str = "ringtail-error-kind";
+    /// The metadata key of a gRPC error that holds the milliseconds to wait before a retry.
+    pub const GRPC_RETRY_AFTER_KEY: &'static str = "ringtail-retry-after-ms";
+
     /// Returns the name used in responses and metrics.
     #[must_use]
     pub const fn name(self) -> &'static str {
@@ -82,6 +92,17 @@ impl ErrorKind {
             Self::Unavailable | Self::InDoubt => tonic::Code::Unavailable,
             Self::Internal => tonic::Code::Internal,
         }
+    }
+
+    /// Returns a gRPC error with the kind and the retry delay in its metadata.
+    #[must_use]
+    pub fn grpc_status(self, message: String, retry_after_ms: Option<u32>) -> Status {
+        let mut metadata = MetadataMap::new();
+        metadata.insert(Self::GRPC_KIND_KEY, MetadataValue::from_static(self.name()));
+        if let Some(retry_after_ms) = retry_after_ms {
+            metadata.insert(Self::GRPC_RETRY_AFTER_KEY, retry_after_ms.into());
+        }
+        Status::with_metadata(self.grpc_code(), message, metadata)
     }
 
     /// Returns true if the same request may succeed later.

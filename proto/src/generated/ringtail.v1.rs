@@ -13,7 +13,8 @@ pub struct CollectRequest {
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Event {
-    /// 16 bytes, or empty to let the server assign an ID. Events with the same ID count once.
+    /// 16 bytes or the text of a UUID, or empty to let the server assign an ID. Events with the same
+    /// ID count once.
     #[prost(bytes = "vec", tag = "1")]
     pub id: ::prost::alloc::vec::Vec<u8>,
     /// `pageview`, `engagement` or a custom name of at most 120 characters.
@@ -37,6 +38,7 @@ pub struct Event {
     pub referrer: ::prost::alloc::string::String,
     #[prost(string, tag = "9")]
     pub user_id: ::prost::alloc::string::String,
+    /// The first 30 in the order of their keys are kept.
     #[prost(map = "string, string", tag = "10")]
     pub props: ::std::collections::HashMap<
         ::prost::alloc::string::String,
@@ -72,6 +74,10 @@ pub struct Event {
     pub search_term: ::prost::alloc::string::String,
     #[prost(message, optional, tag = "22")]
     pub vitals: ::core::option::Option<Vitals>,
+    /// The ID as any text, such as an order number, like `id` in the HTTP API. Text other than a UUID
+    /// is hashed together with `name`. Takes precedence over `id`.
+    #[prost(string, tag = "23")]
+    pub id_text: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Revenue {
@@ -170,7 +176,7 @@ pub struct CollectAck {
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Failure {
-    /// The error kind, such as `overloaded`.
+    /// The error kind, such as `overloaded` or `too_large`.
     #[prost(string, tag = "1")]
     pub kind: ::prost::alloc::string::String,
     #[prost(string, tag = "2")]
@@ -192,6 +198,8 @@ pub mod collector_client {
     )]
     use tonic::codegen::*;
     use tonic::codegen::http::Uri;
+    /// A failed call has the trailer `ringtail-error-kind`, with the values of `Failure.kind`, and
+    /// `ringtail-retry-after-ms` if the client should wait. Messages may be compressed with gzip.
     #[derive(Debug, Clone)]
     pub struct CollectorClient<T> {
         inner: tonic::client::Grpc<T>,
@@ -298,7 +306,8 @@ pub mod collector_client {
             self.inner.unary(req, path, codec).await
         }
         /// Acknowledges each batch once it is durable. Acknowledgements arrive in any order; match them by
-        /// sequence number.
+        /// sequence number. A message that is too large to read ends the stream with the kind `too_large`,
+        /// after all earlier batches have been acknowledged.
         pub async fn collect_stream(
             &mut self,
             request: impl tonic::IntoStreamingRequest<Message = super::CollectRequest>,
@@ -350,7 +359,8 @@ pub mod collector_server {
             + std::marker::Send
             + 'static;
         /// Acknowledges each batch once it is durable. Acknowledgements arrive in any order; match them by
-        /// sequence number.
+        /// sequence number. A message that is too large to read ends the stream with the kind `too_large`,
+        /// after all earlier batches have been acknowledged.
         async fn collect_stream(
             &self,
             request: tonic::Request<tonic::Streaming<super::CollectRequest>>,
@@ -359,6 +369,8 @@ pub mod collector_server {
             tonic::Status,
         >;
     }
+    /// A failed call has the trailer `ringtail-error-kind`, with the values of `Failure.kind`, and
+    /// `ringtail-retry-after-ms` if the client should wait. Messages may be compressed with gzip.
     #[derive(Debug)]
     pub struct CollectorServer<T> {
         inner: Arc<T>,
