@@ -5,16 +5,20 @@ mod authorization;
 mod reports;
 mod subscriber;
 
+use ringtail_gateway::{GatewaySettings, LimitedMessages};
 use ringtail_proto::wire::v1::{
     admin_server::AdminServer, reports_server::ReportsServer, subscriber_server::SubscriberServer,
 };
-use ringtail_services::NodeServices;
+use ringtail_services::{NodeServices, access::AccessControl};
 use tonic::service::Routes;
 
 use admin::GrpcAdminService;
 use authorization::{AuthorizedService, caller};
 use reports::GrpcReportService;
 use subscriber::GrpcSubscriberService;
+
+/// The maximum size of a request message, which is the default of gRPC.
+const MESSAGE_BYTES_MAX: usize = 4 << 20;
 
 /// Returns the gRPC services for reports, administration and subscriptions.
 pub fn grpc_routes(services: &NodeServices) -> Routes {
@@ -30,10 +34,16 @@ pub fn grpc_routes(services: &NodeServices) -> Routes {
         subscriptions: services.subscriptions.clone(),
     };
     let access = &services.admin.access;
-    Routes::new(AuthorizedService::new(access, ReportsServer::new(reports)))
-        .add_service(AuthorizedService::new(access, AdminServer::new(admin)))
-        .add_service(AuthorizedService::new(
-            access,
-            SubscriberServer::new(subscriber),
-        ))
+    Routes::new(guarded(access, ReportsServer::new(reports)))
+        .add_service(guarded(access, AdminServer::new(admin)))
+        .add_service(guarded(access, SubscriberServer::new(subscriber)))
+}
+
+/// Adds the access policy and the limits on messages to a service.
+fn guarded<S>(access: &AccessControl, service: S) -> AuthorizedService<LimitedMessages<S>> {
+    let ratio_max = GatewaySettings::default().inflate_ratio_max;
+    AuthorizedService::new(
+        access,
+        LimitedMessages::new(service, MESSAGE_BYTES_MAX, ratio_max),
+    )
 }

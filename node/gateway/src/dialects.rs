@@ -2,6 +2,7 @@
 
 pub(crate) mod collector;
 mod collector_extras;
+pub(crate) mod collector_messages;
 pub(crate) mod events;
 pub(crate) mod extras;
 pub(crate) mod fields;

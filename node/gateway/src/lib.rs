@@ -62,6 +62,7 @@ pub use batch::CommittedBatch;
 pub use body::Encoding;
 pub use cities::{CityDatabase, CityDatabaseError};
 pub use dialects::collector::CollectorService;
+pub use dialects::collector_messages::LimitedMessages;
 pub use dialects::pixel::PIXEL;
 pub use dialects::{collect_paths, configure};
 pub use error::CollectError;

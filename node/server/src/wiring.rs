@@ -12,7 +12,7 @@ use std::{net::TcpListener, sync::Arc};
 use metrics_exporter_prometheus::PrometheusHandle;
 use ringtail_api::HealthView;
 use ringtail_checkpoint::{CheckpointStore, DiskFreeSpace, FreeSpace};
-use ringtail_gateway::{CollectorService, Gateway};
+use ringtail_gateway::{CollectorService, Gateway, LimitedMessages};
 use ringtail_membership::{
     MembershipGuard, NodeHealthMonitor, NodeLifecycle, PeerServer, ReplicaManager, SaltStore,
     SaltsFollower,
@@ -190,7 +190,7 @@ impl RunningNode {
     }
 
     /// Returns the gRPC service that receives events.
-    pub(crate) fn collector(&self) -> CollectorServer<CollectorService> {
+    pub(crate) fn collector(&self) -> LimitedMessages<CollectorServer<CollectorService>> {
         CollectorService::server(Arc::clone(&self.gateway))
     }
 

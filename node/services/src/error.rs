@@ -6,6 +6,9 @@ use ringtail_api_model::ErrorCode;
 use ringtail_membership::NotReady;
 use ringtail_proto::ErrorKind;
 
+/// The delay that gRPC clients should wait after a retryable error.
+const RETRY_AFTER_MS: u32 = 1_000;
+
 /// The kind and message of a failed API call.
 #[derive(Clone, Debug)]
 pub struct ApiError {
@@ -73,7 +76,8 @@ impl std::error::Error for ApiError {}
 
 impl From<ApiError> for tonic::Status {
     fn from(error: ApiError) -> Self {
-        Self::new(error.kind.grpc_code(), error.message)
+        let retry_after_ms = error.kind.is_retryable().then_some(RETRY_AFTER_MS);
+        error.kind.grpc_status(error.message, retry_after_ms)
     }
 }
 

@@ -17,23 +17,35 @@ use ringtail_runtime::{
 };
 use tokio::sync::{mpsc, watch};
 use tokio_stream::wrappers::ReceiverStream;
-use tonic::{Request, Response, Status, Streaming, metadata::MetadataMap};
+use tonic::{
+    Request, Response, Status, Streaming, codec::CompressionEncoding, metadata::MetadataMap,
+};
 use tracing::{Instrument as _, Span};
+use uuid::Uuid;
 
-use super::{collector_extras::add_extras, fields::InvalidValue, money::parse_revenue};
+use super::{
+    collector_extras::add_extras,
+    collector_messages::{LimitedMessages, status},
+    fields::InvalidValue,
+    money::parse_revenue,
+};
 use crate::{
     CollectError, CommittedBatch, Gateway, Hit, PrivacySignals, RequestContext,
     batch::InFlightBatch,
-    event_ids::non_zero_id,
+    event_ids::{non_zero_id, parse_event_id},
     ignored_fields::OptionalField,
     intake::Intake,
     request_context::{forwarded_for, header_text, joined},
     responses::{DroppedEvent, EventError, EventIgnoredFields},
     sender::{BatchSender, VisitorClaims},
+    steps::limits::PROPERTIES_MAX,
 };
 
 /// A stream ends if its client reads no acknowledgement for this long, which frees the batches that are buffered for it.
 const ACK_WAIT_MAX: Duration = Duration::from_secs(60);
+/// Only the site can drop an event as too late, so a stream waits for the verdicts of a batch with an event of this age.
+/// The shortest limit is a retention of one day, and an hour is left for clocks that differ.
+const VERDICT_AGE_MS_MIN: i64 = 23 * 3_600_000;
 
 /// The gRPC collector service, backed by a [`Gateway`].
 #[derive(Clone)]
@@ -48,11 +60,16 @@ impl CollectorService {
         Self { gateway }
     }
 
-    /// Creates a server that is ready to be mounted, with the gateway's message size limit.
+    /// Creates a server that is ready to be mounted, with the gateway's limits on messages.
     #[must_use]
-    pub fn server(gateway: Arc<Gateway>) -> CollectorServer<Self> {
+    pub fn server(gateway: Arc<Gateway>) -> LimitedMessages<CollectorServer<Self>> {
         let bytes_max = gateway.settings().batch_body_bytes_max;
-        CollectorServer::new(Self::new(gateway)).max_decoding_message_size(bytes_max)
+        let ratio_max = gateway.settings().inflate_ratio_max;
+        let server = CollectorServer::new(Self::new(gateway))
+            .max_decoding_message_size(bytes_max)
+            // This only names gzip in the error for other encodings. The wrapper decompresses.
+            .accept_compressed(CompressionEncoding::Gzip);
+        LimitedMessages::new(server, bytes_max, ratio_max)
     }
 }
 
@@ -128,11 +145,35 @@ impl Gateway {
         };
         in_flight.inspect_err(|error| self.count_rejected(error))
     }
+
+    /// Returns true if the site might drop an event of the batch as too late.
+    fn may_be_too_late(&self, request: &CollectRequest) -> bool {
+        let old_before = self.enricher.clock.now().0 - VERDICT_AGE_MS_MIN;
+        let mut events = request.events.iter();
+        events.any(|event| (1..old_before).contains(&event.time_unix_ms))
+    }
+}
+
+/// Waits until a batch is durable and, with `needs_verdicts`, until its site has applied it.
+async fn stream_outcome(
+    in_flight: InFlightBatch,
+    needs_verdicts: bool,
+) -> Result<CommittedBatch, CollectError> {
+    if !needs_verdicts {
+        return in_flight.committed().await;
+    }
+    let applied = in_flight.applied().await?;
+    Ok(CommittedBatch {
+        durable: applied.accepted + applied.duplicate + applied.pending,
+        is_pending: applied.is_waiting,
+        dropped: applied.dropped,
+        ignored_fields: applied.left_out,
+    })
 }
 
 /// Accepts batches while fewer than `batches_max` are pending, and acknowledges each when it is durable. Returns when
 /// the client stops listening, or when all batches are acknowledged after the client has closed its side or the node
-/// has begun to stop.
+/// has begun to stop. A message that cannot be read ends the stream with its error, after the last acknowledgement.
 async fn run_stream(
     gateway: Arc<Gateway>,
     caller: Caller,
@@ -143,6 +184,7 @@ async fn run_stream(
     let mut closing = gateway.streams_closing();
     let mut waiting = FuturesUnordered::new();
     let mut is_open = true;
+    let mut read_error = None;
     while is_open || !waiting.is_empty() {
         tokio::select! {
             // Send acknowledgements before accepting more batches.
@@ -159,9 +201,10 @@ async fn run_stream(
                     let submitted = gateway.begin_collect(&caller.context(), &request).instrument(span.clone()).await;
                     let gateway = Arc::clone(&gateway);
                     let sequence = request.sequence;
+                    let needs_verdicts = gateway.may_be_too_late(&request);
                     waiting.push(async move {
                         let outcome = match submitted {
-                            Ok(in_flight) => in_flight.committed().await.inspect_err(|error| gateway.count_rejected(error)),
+                            Ok(in_flight) => stream_outcome(in_flight, needs_verdicts).await.inspect_err(|error| gateway.count_rejected(error)),
                             Err(error) => Err(error),
                         };
                         let outcome = outcome.inspect_err(|error| trace::record_error(&span, error.kind().name()));
@@ -172,10 +215,15 @@ async fn run_stream(
                 Err(status) => {
                     // The client disconnected or sent an invalid message. Its earlier batches are still processed.
                     tracing::debug!(%status, "collect stream failed");
+                    read_error = Some(status);
                     is_open = false;
                 }
             },
         }
+    }
+    if let Some(status) = read_error {
+        // This fails only if the client has stopped listening.
+        let _ = acks.send_timeout(Err(status), ACK_WAIT_MAX).await;
     }
 }
 
@@ -237,10 +285,6 @@ fn ignored_fields(event: EventIgnoredFields) -> LeftOut {
     }
 }
 
-fn status(error: &CollectError) -> Status {
-    Status::new(error.kind().grpc_code(), error.to_string())
-}
-
 /// The peer and metadata of a call, copied because a stream outlives its request.
 struct Caller {
     peer: IpAddr,
@@ -299,14 +343,7 @@ pub(crate) fn hit<'a>(
     domain: &'a str,
     sender: &BatchSender<'a>,
 ) -> Result<Hit<'a>, EventError> {
-    let id = match event.id.as_slice() {
-        [] => None,
-        bytes => {
-            let bytes = bytes.try_into();
-            let bytes = bytes.map_err(|_| EventError::malformed("id", "must be 16 bytes long"))?;
-            non_zero_id(EventId(u128::from_be_bytes(bytes)))
-        }
-    };
+    let id = event_id(event)?;
     let mut ignored_fields = crate::IgnoredFields::default();
     let revenue = match &event.revenue {
         Some(revenue) => {
@@ -324,6 +361,10 @@ pub(crate) fn hit<'a>(
         .collect();
     // A Protobuf map is unordered, so sort it to give the same event the same encoding.
     properties.sort_unstable();
+    if properties.len() > PROPERTIES_MAX {
+        properties.truncate(PROPERTIES_MAX);
+        ignored_fields.add(OptionalField::Props);
+    }
     let mut hit = Hit {
         id,
         name: Cow::Borrowed(&event.name),
@@ -355,6 +396,21 @@ pub(crate) fn hit<'a>(
     };
     sender.attribute(&mut hit, claims)?;
     Ok(hit)
+}
+
+/// Returns the id that the client chose, if any.
+fn event_id(event: &Event) -> Result<Option<EventId>, EventError> {
+    if let Some(id) = parse_event_id(&event.id_text, &event.name) {
+        return Ok(Some(id));
+    }
+    if event.id.is_empty() {
+        return Ok(None);
+    }
+    // The text of a UUID has at least 32 bytes, so the two forms cannot be confused.
+    let uuid = Uuid::from_slice(&event.id).or_else(|_| Uuid::try_parse_ascii(&event.id));
+    let problem = "must be 16 bytes long or a UUID; send other text as id_text";
+    let uuid = uuid.map_err(|_| EventError::malformed("id", problem))?;
+    Ok(non_zero_id(EventId(uuid.as_u128())))
 }
 
 #[cfg(test)]

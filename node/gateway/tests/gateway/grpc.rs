@@ -11,7 +11,9 @@ use tonic::{
 
 use crate::support::{BROWSER, TestGateway};
 
-async fn start(harness: &TestGateway) -> (CollectorClient<Channel>, oneshot::Sender<()>) {
+pub(crate) async fn start(
+    harness: &TestGateway,
+) -> (CollectorClient<Channel>, oneshot::Sender<()>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     let (stop, stopped) = oneshot::channel::<()>();
@@ -29,7 +31,7 @@ async fn start(harness: &TestGateway) -> (CollectorClient<Channel>, oneshot::Sen
     )
 }
 
-fn view(visitor: &str) -> Event {
+pub(crate) fn view(visitor: &str) -> Event {
     Event {
         name: "pageview".into(),
         url: "https://example.com/".into(),
@@ -40,7 +42,7 @@ fn view(visitor: &str) -> Event {
     }
 }
 
-fn with_key<T>(message: T, key: &str) -> Request<T> {
+pub(crate) fn with_key<T>(message: T, key: &str) -> Request<T> {
     let mut request = Request::new(message);
     request
         .metadata_mut()
@@ -132,7 +134,11 @@ async fn a_batch_is_counted_and_its_drops_are_named() {
     assert_eq!(
         dropped,
         [
-            (2, "malformed", "id: must be 16 bytes long"),
+            (
+                2,
+                "malformed",
+                "id: must be 16 bytes long or a UUID; send other text as id_text"
+            ),
             (
                 3,
                 "absurd_time",

@@ -5,6 +5,7 @@
 mod cities;
 mod extras;
 mod grpc;
+mod grpc_input;
 mod http;
 mod import;
 mod no_bytes_panic;
