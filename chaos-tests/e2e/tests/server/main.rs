@@ -44,6 +44,7 @@ mod ring_removal;
 mod ring_replicas;
 mod ring_stop;
 mod ring_zones;
+mod rust_client;
 mod session;
 mod shared_links;
 mod sign_in;

@@ -1,155 +1,100 @@
-//! A client of the gRPC stream that sends batches without waiting and matches acknowledgements by sequence number.
+//! Sends the batches of one site through the Rust client, and records the outcomes that it reports.
+//!
+//! The client forms its own batches and retries all of them, so `is_retried` has no effect here.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::HashMap, sync::Arc, time::Duration};
 
-use ringtail_proto::wire::v1::{
-    CollectAck, CollectRequest, Event, collector_client::CollectorClient,
-};
-use tokio::{
-    sync::mpsc::{self, Receiver},
-    time::sleep,
-};
-use tokio_stream::wrappers::ReceiverStream;
-use tonic::{Request, Streaming, transport::Channel};
+use anyhow::{Context as _, ensure};
+use parking_lot::Mutex;
+use ringtail_client::{Client, DropCause, Event};
+use tokio::{sync::mpsc::Receiver, task::spawn_blocking};
 
-use super::{PlannedEventName, WorkloadBatch, driver::DriverContext};
+use super::{NodeEndpoint, PlannedEvent, PlannedEventName, WorkloadBatch, driver::DriverContext};
 use crate::client::{BatchResponse, USER_AGENT};
 
-/// The maximum number of unacknowledged batches on one stream.
-const PENDING_MAX: usize = 64;
-/// The delay between two attempts to open the stream.
-const RETRY_INTERVAL: Duration = Duration::from_millis(50);
+/// The client's delays are short, so that batches are in flight during most faults.
+const BATCH_DELAY: Duration = Duration::from_millis(5);
+const RETRY_DELAY_MAX: Duration = Duration::from_millis(200);
+/// This is below the driver's own time limit, so that a failure includes the client's last error.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(55);
 
-/// Sends until the channel is closed and all retried batches are acknowledged.
+/// Sends until the channel is closed and all events have an outcome.
 pub(super) async fn send_all(
-    context: DriverContext,
+    mut context: DriverContext,
     mut batches: Receiver<WorkloadBatch>,
 ) -> anyhow::Result<()> {
-    let mut waiting = BTreeMap::new();
-    let mut is_open = true;
-    let mut attempt = 0;
-    while is_open || !waiting.is_empty() {
-        if waiting.is_empty() {
-            match batches.recv().await {
-                Some(batch) => waiting.insert(batch.number, batch),
-                None => break,
-            };
-        }
-        // However the stream ends, the outcome of pending batches is unknown. It stays so for those that are not
-        // retried.
-        if let Err(error) =
-            run_stream(&context, attempt, &mut batches, &mut waiting, &mut is_open).await
-        {
-            if error.is::<MissingKeyError>() {
-                return Err(error);
-            }
-            sleep(RETRY_INTERVAL).await;
-        }
-        attempt += 1;
-        waiting.retain(|_, batch| batch.is_retried);
-    }
-    Ok(())
-}
-
-/// The plan names a site that has no key, which is a bug in the test.
-#[derive(Debug)]
-struct MissingKeyError(String);
-
-impl std::fmt::Display for MissingKeyError {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        formatter.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for MissingKeyError {}
-
-async fn run_stream(
-    context: &DriverContext,
-    attempt: u64,
-    batches: &mut Receiver<WorkloadBatch>,
-    waiting: &mut BTreeMap<u64, WorkloadBatch>,
-    is_open: &mut bool,
-) -> anyhow::Result<()> {
-    let endpoint = context.endpoint(attempt).await?;
-    let Some(first) = waiting.values().next() else {
+    let Some(first) = batches.recv().await else {
         return Ok(());
     };
-    let key = context
-        .key(first)
-        .map_err(|error| MissingKeyError(error.to_string()))?;
-    let (requests, acknowledgements) = open(&endpoint.grpc, key).await?;
-    let mut acknowledgements = acknowledgements;
-    for batch in waiting.values() {
-        context.ledger.lock().record_attempt(batch);
-        requests.send(request(batch)).await?;
-    }
-    loop {
-        tokio::select! {
-            batch = batches.recv(), if *is_open && waiting.len() < PENDING_MAX => match batch {
-                Some(batch) => {
-                    context.ledger.lock().record_attempt(&batch);
-                    let message = request(&batch);
-                    waiting.insert(batch.number, batch);
-                    requests.send(message).await?;
-                }
-                None => *is_open = false,
-            },
-            ack = acknowledgements.message() => match ack? {
-                Some(ack) => handle_ack(context, waiting, &ack)?,
-                None => anyhow::bail!("the node closed the stream"),
-            },
+    let outcomes = Arc::new(Mutex::new(Outcomes {
+        context: context.clone(),
+        pending: HashMap::new(),
+        positions: HashMap::new(),
+        problems: Vec::new(),
+    }));
+    let (stored, dropped) = (Arc::clone(&outcomes), Arc::clone(&outcomes));
+    let client = Client::builder(&first.domain, [address(&context.endpoint(0).await?)])
+        .key(context.key(&first)?)
+        .gzip(true)
+        .batch_delay(BATCH_DELAY)
+        .retry_delay_max(RETRY_DELAY_MAX)
+        .drop_timeout(Duration::ZERO)
+        .on_stored(move |event, _| stored.lock().record(event, None))
+        .on_dropped(move |event, cause| dropped.lock().record(event, Some(cause)))
+        .start()?;
+    let client = Arc::new(client);
+    let sending = async {
+        send(&client, &outcomes, first)?;
+        while let Some(batch) = batches.recv().await {
+            send(&client, &outcomes, batch)?;
         }
-        if !*is_open && waiting.is_empty() {
-            return Ok(());
-        }
-    }
-}
-
-async fn open(
-    grpc: &str,
-    key: &str,
-) -> anyhow::Result<(mpsc::Sender<CollectRequest>, Streaming<CollectAck>)> {
-    let channel = Channel::from_shared(format!("http://{grpc}"))?
-        .connect()
-        .await?;
-    let (requests, outgoing) = mpsc::channel(PENDING_MAX);
-    let mut request = Request::new(ReceiverStream::new(outgoing));
-    request
-        .metadata_mut()
-        .insert("authorization", format!("Bearer {key}").parse()?);
-    let acknowledgements = CollectorClient::new(channel)
-        .collect_stream(request)
-        .await?;
-    Ok((requests, acknowledgements.into_inner()))
-}
-
-fn handle_ack(
-    context: &DriverContext,
-    waiting: &mut BTreeMap<u64, WorkloadBatch>,
-    ack: &CollectAck,
-) -> anyhow::Result<()> {
-    if let Some(failure) = &ack.failure {
-        anyhow::bail!("{}: {}", failure.kind, failure.message);
-    }
-    let Some(batch) = waiting.remove(&ack.sequence) else {
-        anyhow::bail!("unexpected acknowledgement of batch {}", ack.sequence);
+        let client = Arc::clone(&client);
+        anyhow::Ok(spawn_blocking(move || client.close(CLOSE_TIMEOUT)).await??)
     };
-    let dropped = ack
-        .dropped
-        .iter()
-        .map(|dropped| (dropped.position as usize, dropped.reason.clone()));
-    let response = BatchResponse {
-        accepted: u64::from(ack.durable),
-        duplicate: 0,
-        dropped: dropped.collect(),
-    };
-    context.record_response(&batch, &response);
+    tokio::select! {
+        sent = sending => sent?,
+        followed = follow_nodes(&client, &mut context) => followed?,
+    }
+    let Outcomes {
+        pending, problems, ..
+    } = &*outcomes.lock();
+    ensure!(problems.is_empty(), "the client failed: {problems:?}");
+    ensure!(
+        pending.is_empty(),
+        "the client did not report all events of {} batches",
+        pending.len()
+    );
     Ok(())
 }
 
-/// Builds the request message for a batch.
-pub(super) fn request(batch: &WorkloadBatch) -> CollectRequest {
-    let events = batch.events.iter().map(|event| Event {
+/// Gives the client the addresses of the running nodes whenever they change. Returns only on an error.
+async fn follow_nodes(client: &Client, context: &mut DriverContext) -> anyhow::Result<()> {
+    loop {
+        client.set_nodes(context.endpoints.borrow_and_update().iter().map(address))?;
+        context
+            .endpoints
+            .changed()
+            .await
+            .context("the run has ended")?;
+    }
+}
+
+fn address(endpoint: &NodeEndpoint) -> String {
+    format!("http://{}", endpoint.grpc)
+}
+
+fn send(
+    client: &Client,
+    outcomes: &Mutex<Outcomes>,
+    batch: WorkloadBatch,
+) -> Result<(), DropCause> {
+    let events: Vec<_> = batch.events.iter().map(|it| event(&batch, it)).collect();
+    outcomes.lock().record_attempt(batch);
+    events.into_iter().try_for_each(|event| client.send(event))
+}
+
+fn event(batch: &WorkloadBatch, event: &PlannedEvent) -> Event {
+    Event {
         id: event.id.as_bytes().to_vec(),
         name: match event.name {
             PlannedEventName::Pageview => "pageview".to_owned(),
@@ -160,10 +105,56 @@ pub(super) fn request(batch: &WorkloadBatch) -> CollectRequest {
         visitor: event.visitor_name(),
         user_agent: USER_AGENT.to_owned(),
         ..Event::default()
-    });
-    CollectRequest {
-        site: batch.domain.clone(),
-        events: events.collect(),
-        sequence: batch.number,
+    }
+}
+
+/// Collects the outcomes of single events. A batch stays unknown in the ledger until all its events have one.
+struct Outcomes {
+    context: DriverContext,
+    /// The batches without a complete response, by number.
+    pending: HashMap<u64, (WorkloadBatch, BatchResponse)>,
+    /// The batch number and the position of each event without an outcome, by id.
+    positions: HashMap<Vec<u8>, (u64, usize)>,
+    /// The reports that a correct client never makes in this workload.
+    problems: Vec<String>,
+}
+
+impl Outcomes {
+    /// Records a batch before the client gets it.
+    fn record_attempt(&mut self, batch: WorkloadBatch) {
+        self.context.ledger.lock().record_attempt(&batch);
+        for (position, event) in batch.events.iter().enumerate() {
+            self.positions
+                .insert(event.id.as_bytes().to_vec(), (batch.number, position));
+        }
+        let response = BatchResponse {
+            accepted: 0,
+            duplicate: 0,
+            dropped: Vec::new(),
+        };
+        self.pending.insert(batch.number, (batch, response));
+    }
+
+    fn record(&mut self, event: &Event, cause: Option<&DropCause>) {
+        let place = self.positions.remove(&event.id);
+        let pending =
+            place.and_then(|(number, position)| Some((self.pending.get_mut(&number)?, position)));
+        let Some(((batch, response), position)) = pending else {
+            return self
+                .problems
+                .push(format!("an event of {} was reported twice", event.url));
+        };
+        match cause {
+            None => response.accepted += 1,
+            Some(DropCause::Rejected { reason, .. }) => {
+                response.dropped.push((position, reason.clone()))
+            }
+            Some(cause) => return self.problems.push(format!("{}: {cause}", event.url)),
+        }
+        if response.accepted + response.dropped.len() as u64 == batch.events.len() as u64 {
+            self.context.record_response(batch, response);
+            let number = batch.number;
+            self.pending.remove(&number);
+        }
     }
 }
