@@ -164,6 +164,16 @@ pub(crate) fn for_engines() -> anyhow::Result<()> {
     for_cassandra()
 }
 
+/// Checks for the compiler of a gRPC example. Skips the test without Go, because Debian's version is too old.
+pub(crate) fn for_example(language: &str) -> anyhow::Result<()> {
+    require_programs(&PROGRAMS[2..])?;
+    match language {
+        "java" => require_programs(&[("javac", "openjdk-17-jdk-headless"), ("mvn", "maven")]),
+        "go" if read(Command::new("go").arg("version")).is_err() => bail!(Skipped("Go is missing")),
+        _ => Ok(()),
+    }
+}
+
 /// Provides `ip`. Skips the test if this user cannot create mount and network namespaces.
 pub(crate) fn for_namespaces() -> anyhow::Result<()> {
     namespaces(

@@ -65,7 +65,7 @@ pub(super) const BEFORE_BUILD: &[Check] = &[
 /// The checks that may use the development binary.
 #[rustfmt::skip]
 pub(super) const AFTER_BUILD: &[Check] = {
-    use {Suite::{Engines, Install, Ops, Package}, Tier::{InjectedFaults, Slow, Smoke}};
+    use {Suite::{Engines, Install, Ops, Package, Sdk}, Tier::{InjectedFaults, Slow, Smoke}};
     &[
         check(Package, Smoke, "service file", package::check_service),
         check(Package, Slow, "installation with dpkg", package::check_installation),
@@ -84,6 +84,9 @@ pub(super) const AFTER_BUILD: &[Check] = {
         check(Engines, Smoke, "generated views", generated_views),
         check(Engines, Slow, "queries", |workspace| engines(workspace, &[])),
         check(Engines, InjectedFaults, "queries", |workspace| engines(workspace, INJECT)),
+        check(Sdk, Smoke, "python example", |workspace| example(workspace, "python")),
+        check(Sdk, Slow, "go example", |workspace| example(workspace, "go")),
+        check(Sdk, Slow, "java example", |workspace| example(workspace, "java")),
     ]
 };
 
@@ -140,6 +143,12 @@ fn engines(workspace: &Workspace, options: &[&str]) -> anyhow::Result<()> {
         .arg("--tools")
         .arg(workspace.tools())
         .arg(workspace.binary("debug")))
+}
+
+fn example(workspace: &Workspace, language: &str) -> anyhow::Result<()> {
+    prerequisites::for_example(language)?;
+    let mut test = script(workspace, "proto/examples/test", &[language]);
+    run(test.arg(workspace.binary("debug")).arg(workspace.tools()))
 }
 
 fn script(workspace: &Workspace, path: &str, options: &[&str]) -> Command {

@@ -32,6 +32,8 @@ pub(crate) enum Suite {
     Ops,
     /// The recipes for DuckDB, ClickHouse, Spark and Trino.
     Engines,
+    /// Clients in other languages, against a real node.
+    Sdk,
 }
 
 impl fmt::Display for Suite {
