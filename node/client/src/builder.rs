@@ -76,7 +76,7 @@ impl ClientBuilder {
         self
     }
 
-    /// Keeps the queue in a directory instead of in memory. The next client with that directory sends what is left.
+    /// Keeps the queue in a directory instead of in memory. The next client with that directory sends the remaining events.
     ///
     /// An event survives a crash of the process once [`Client::send`] returns, and a power failure about a second later.
     /// After a crash, some events may be reported a second time, but they count once.

@@ -1,4 +1,4 @@
-//! The background thread, which sends batches and decides what happens after each failure.
+//! The background thread, which sends batches and handles acknowledgements and failures.
 
 use std::{collections::VecDeque, future::pending, io, sync::Arc, thread, time::Duration};
 
