@@ -88,12 +88,14 @@ impl ClusterRecord for VendorSource {
                 && !rest.is_empty()
                 && rest.bytes().all(|byte| byte.is_ascii_alphanumeric())
         });
+        // An app sends its Firebase id, such as `1:1234567890:android:321abc456def7890`.
+        let is_app_id = id.starts_with("1:") && id.split(':').count() == 4;
         let reason = match self.vendor {
             _ if id.is_empty() => "it is empty",
             // An id is stored and shown as plain text.
             _ if id.starts_with("rt_") => "it looks like a Ringtail key, which must stay secret",
-            Vendor::Ga4 if !is_measurement_id => {
-                "it must be a measurement id, such as G-ABC123DEF4"
+            Vendor::Ga4 if !is_measurement_id && !is_app_id => {
+                "it must be a measurement id, such as G-ABC123DEF4, or a Firebase app id"
             }
             Vendor::Ga4Property if !is_number => "it must be the number of the property",
             _ => return Ok(()),
