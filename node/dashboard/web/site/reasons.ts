@@ -12,7 +12,10 @@ export interface Reason {
 type Explanation = [title: string, remedy: string];
 
 const en = {
-  unknown_site: ["The snippet names a site that does not exist", "Check the spelling of `data-domain`, or copy the snippet again."],
+  unknown_site: [
+    "The snippet names a site or source that does not exist",
+    "Check the spelling of `data-domain`. For the code of another product, add its ID as a source.",
+  ],
   paused: ["The site is paused", "Resume tracking in the settings."],
   upgrade_pending: ["An upgrade is still in progress", "Send orders, refunds and sign-ins again once the operator has completed it."],
   origin: ["The page is on a host that is not allowed", "If the host is yours, add it to the allowed hosts."],
@@ -58,8 +61,8 @@ type ReasonName = keyof typeof en;
 
 const explanations = localized<Record<ReasonName, Explanation>>(en, {
   unknown_site: [
-    "Der Code nennt eine Website, die es nicht gibt",
-    "Prüfen Sie die Schreibweise von `data-domain`, oder kopieren Sie den Code erneut.",
+    "Der Code nennt eine Website oder Datenquelle, die es nicht gibt",
+    "Prüfen Sie die Schreibweise von `data-domain`. Für den Code eines anderen Produkts fügen Sie dessen ID als Datenquelle hinzu.",
   ],
   paused: ["Die Website ist pausiert", "Setzen Sie die Erfassung in den Einstellungen fort."],
   upgrade_pending: [
