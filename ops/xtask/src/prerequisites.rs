@@ -174,6 +174,18 @@ pub(crate) fn for_example(language: &str) -> anyhow::Result<()> {
     }
 }
 
+/// The Python SDK for the Measurement Protocol of Google Analytics.
+const GA4MP: &str = "ga4mp==2.0.4";
+
+/// Installs the SDKs of other analytics products, and returns the path of a Python that has `ga4mp`. Skips the test if
+/// this user cannot create a network namespace for them.
+pub(crate) fn for_vendor_sdks(workspace: &Workspace) -> anyhow::Result<PathBuf> {
+    for_user_namespaces()?;
+    require_programs(&PROGRAMS[..2])?;
+    install_npm_packages(&workspace.root.join("chaos-tests/sdks"))?;
+    Ok(python_with(GA4MP, &workspace.tools())?.join("python"))
+}
+
 /// Provides `ip`. Skips the test if this user cannot create mount and network namespaces.
 pub(crate) fn for_namespaces() -> anyhow::Result<()> {
     namespaces(

@@ -87,6 +87,7 @@ pub(super) const AFTER_BUILD: &[Check] = {
         check(Sdk, Smoke, "python example", |workspace| example(workspace, "python")),
         check(Sdk, Slow, "go example", |workspace| example(workspace, "go")),
         check(Sdk, Slow, "java example", |workspace| example(workspace, "java")),
+        check(Sdk, Slow, "vendor sdks", vendor_sdks),
     ]
 };
 
@@ -149,6 +150,13 @@ fn example(workspace: &Workspace, language: &str) -> anyhow::Result<()> {
     prerequisites::for_example(language)?;
     let mut test = script(workspace, "proto/examples/test", &[language]);
     run(test.arg(workspace.binary("debug")).arg(workspace.tools()))
+}
+
+fn vendor_sdks(workspace: &Workspace) -> anyhow::Result<()> {
+    let python = prerequisites::for_vendor_sdks(workspace)?;
+    run(script(workspace, "chaos-tests/sdks/test", &[])
+        .env("RINGTAIL_BIN", workspace.binary("debug"))
+        .env("GA4MP_PYTHON", python))
 }
 
 fn script(workspace: &Workspace, path: &str, options: &[&str]) -> Command {

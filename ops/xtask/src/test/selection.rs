@@ -32,7 +32,7 @@ pub(crate) enum Suite {
     Ops,
     /// The recipes for DuckDB, ClickHouse, Spark and Trino.
     Engines,
-    /// Clients in other languages, against a real node.
+    /// Clients in other languages and other vendors' SDKs, against a real node.
     Sdk,
 }
 

@@ -8,17 +8,22 @@ use crate::{
     workspace::Workspace,
 };
 
-/// Checks the format and lints of the web files as configured in `node/biome.jsonc`. With `is_fixing`, applies the
-/// automatic fixes.
+/// The folders that have a `biome.jsonc`.
+const BIOME_FOLDERS: [&str; 2] = ["node", "chaos-tests/sdks"];
+
+/// Checks the format and lints of the web files and the SDK tests. With `is_fixing`, applies the automatic fixes.
 pub(crate) fn web(workspace: &Workspace, is_fixing: bool) -> anyhow::Result<()> {
     let biome = prerequisites::biome(workspace)?;
-    let mut check = command(&workspace.root.join("node"), biome, &["check"]);
-    check.arg(if is_fixing {
+    let mode = if is_fixing {
         "--write"
     } else {
         "--error-on-warnings"
-    });
-    run(&mut check)
+    };
+    for folder in BIOME_FOLDERS {
+        let folder = workspace.root.join(folder);
+        run(&mut command(&folder, &biome, &["check", mode]))?;
+    }
+    Ok(())
 }
 
 /// Runs `shellcheck` on every shell script.
