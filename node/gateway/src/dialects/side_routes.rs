@@ -47,6 +47,7 @@ const ROUTES: &[(Method, &[&str], Answer)] = &[
     (Method::GET, &["/api/surveys/"], |request| {
         answer(request, &json!({"surveys": []}))
     }),
+    (Method::GET, &[r"/static/{file:.+\.js}"], missing_script),
     // Amplitude's remote configuration.
     (Method::GET, &["/config", "/config/{token}"], |request| {
         answer(request, &json!({"configs": {}}))
@@ -152,4 +153,11 @@ fn posthog_script(request: &HttpRequest) -> HttpResponse {
         .body(format!(
             "({all} = {all} || {{}})[{token}] = {{config: {config}, siteApps: []}};\n"
         ))
+}
+
+/// posthog-js asks for the scripts of optional features and works without them. Without CORS headers, the browser would
+/// report a blocked request instead of a missing file.
+fn missing_script(request: &HttpRequest) -> HttpResponse {
+    let error = "Ringtail does not serve PostHog's scripts; load posthog-js from your bundle or from PostHog";
+    cors_response(request, StatusCode::NOT_FOUND).json(json!({"error": error}))
 }

@@ -129,3 +129,13 @@ async fn flags_are_empty_and_a_token_stays_text_in_the_script() {
             .contains(r#"["a\"]=1;x"] = {config"#)
     );
 }
+
+#[actix_web::test]
+async fn the_script_of_a_feature_is_missing_but_not_blocked() {
+    let harness = TestGateway::new();
+    for path in ["/static/surveys.js?v=1", "/static/1.2.3/web-vitals.js"] {
+        let script = harness.exchange(from_browser(get(path))).await;
+        let origin = script.header("access-control-allow-origin");
+        assert_eq!((script.status, origin), (404, "https://example.com"));
+    }
+}
