@@ -1,6 +1,7 @@
 //! Tests of managing a site's sources over HTTP.
 
 mod cli;
+mod promises;
 
 use futures::future::join_all;
 use reqwest::{Method, StatusCode};
@@ -150,7 +151,9 @@ async fn invalid_and_taken_values_add_nothing() {
     add(&node, ONE, source("mixpanel", "first", Some(SECRET))).await;
     let second = source("mixpanel", "second", Some(SECRET));
     assert_eq!(send(&node, Method::POST, ONE, &second).await.0, 409);
-    let expected = json!([["G-OWN", true], ["first", true]]);
+    let app = "1:1234567890:android:321abc456def7890";
+    add(&node, ONE, source("ga4", app, None)).await;
+    let expected = json!([["G-OWN", true], ["first", true], [app, false]]);
     assert_eq!(summary(&node, ONE).await, expected);
 }
 

@@ -208,19 +208,19 @@ async fn path_that_is_not_a_page_is_not_found() {
             "/assets/none.js",
             "/api/v1/none",
             "/assets/../index.html.br/x",
-            "/matomo.php?idsite=1&rec=1&url=https://shop.example/",
+            "/track.php?url=https://shop.example/",
             "/umami.js",
             "/js/none.js",
             "/js/script.nothing.js",
-            "/com.snowplowanalytics.snowplow/tp2",
-            "/g/collect?v=2&en=purchase",
+            "/com.snowplowanalytics.iglu/v1",
+            "/j/collect?v=1&t=pageview",
         ] {
             check(path, accept, StatusCode::NOT_FOUND).await;
         }
         check("/", accept, StatusCode::OK).await;
         check("/shop.example", accept, StatusCode::OK).await;
     }
-    for beacon in ["/i?e=pv", "/count?p=/", "/collect?v=1&t=pageview"] {
+    for beacon in ["/count?p=/", "/collect?v=1&t=pageview"] {
         check(beacon, "*/*", StatusCode::NOT_FOUND).await;
     }
     check("/localhost", BROWSER_ACCEPT, StatusCode::OK).await;
