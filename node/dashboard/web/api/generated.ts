@@ -774,6 +774,16 @@ export type GoalList = {
   goals: GoalDocument[];
 };
 
+export type GoogleErrorBody = {
+  error: GoogleErrorStatus;
+};
+
+export type GoogleErrorStatus = {
+  code: number;
+  message: string;
+  status: string;
+};
+
 export type GroupArchiveDocument = {
   group: number;
   objects: ArchiveObjectDocument[];
