@@ -14,9 +14,11 @@ pub(crate) mod device;
 mod extra;
 mod regexes;
 mod robots;
+mod stated;
 
 pub(crate) use robots::AgentKind;
 use robots::Robots;
+pub use stated::StatedDevice;
 
 /// The maximum number of bytes stored of a user agent. Real ones are shorter.
 const USER_AGENT_BYTES_MAX: usize = 512;

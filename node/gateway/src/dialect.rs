@@ -1,7 +1,7 @@
 //! The interface of a collect protocol over HTTP, and the one handler that serves all of them.
 
 use actix_web::{
-    HttpRequest, HttpResponse,
+    HttpRequest, HttpResponse, guard,
     http::{Method, header},
     web,
 };
@@ -37,6 +37,8 @@ pub(crate) trait Dialect: 'static {
     /// Whether this is the protocol of another product's SDKs. Their bodies may be batches and may be compressed without
     /// a header, and their errors have the shape that those SDKs read.
     const IS_VENDOR: bool = false;
+    /// Whether the dialect also takes a `POST` to `/`. A `GET` there serves the dashboard.
+    const IS_AT_ROOT: bool = false;
 
     /// The result of [`Intake::beacon`], [`Intake::batch`] or [`Intake::sdk_batch`].
     type Events: Deliverable;
@@ -99,8 +101,10 @@ impl DialectRoutes {
 }
 
 fn mount<D: Dialect>(config: &mut web::ServiceConfig) {
-    for path in D::PATHS {
-        let mut resource = web::resource(*path);
+    let root = D::IS_AT_ROOT
+        .then(|| web::resource("/").guard(guard::Any(guard::Post()).or(guard::Options())));
+    let resources = D::PATHS.iter().map(|path| web::resource(*path));
+    for mut resource in resources.chain(root) {
         for method in D::METHODS {
             let events = events_counter(D::NAME);
             let handler = move |request, payload, gateway| {

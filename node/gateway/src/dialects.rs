@@ -36,6 +36,7 @@ const DIALECTS: &[DialectRoutes] = &[
     DialectRoutes::of::<segment::SegmentDialect>(),
     DialectRoutes::of::<posthog::PosthogDialect>(),
     DialectRoutes::of::<amplitude::AmplitudeDialect>(),
+    DialectRoutes::of::<amplitude::AmplitudeFormDialect>(),
     DialectRoutes::of::<mixpanel::MixpanelDialect>(),
     DialectRoutes::of::<snowplow::SnowplowDialect>(),
     DialectRoutes::of::<matomo::MatomoDialect>(),

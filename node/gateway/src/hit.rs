@@ -5,7 +5,7 @@ use std::{borrow::Cow, net::IpAddr};
 use ringtail_proto::{EventExtras, EventId, EventRole, Revenue, UnixMillis};
 
 use crate::{
-    IgnoredFields, dialects::fields::InvalidValue, ignored_fields::OptionalField,
+    IgnoredFields, StatedDevice, dialects::fields::InvalidValue, ignored_fields::OptionalField,
     steps::limits::CLIENT_ID_BYTES_MAX,
 };
 
@@ -34,6 +34,8 @@ pub struct Hit<'a> {
     pub user_id: Option<Cow<'a, str>>,
     /// The visitor's user agent; empty when there is none.
     pub user_agent: Cow<'a, str>,
+    /// The device as the sender describes it. It completes what the user agent shows.
+    pub device: StatedDevice<'a>,
     /// The visitor's address.
     pub address: Option<IpAddr>,
     /// The visitor's language, or an `Accept-Language` header.
@@ -105,6 +107,7 @@ impl<'a> Hit<'a> {
             visitor: None,
             user_id: None,
             user_agent: Cow::Borrowed(""),
+            device: StatedDevice::default(),
             address: None,
             language: Cow::Borrowed(""),
             screen_width: 0,

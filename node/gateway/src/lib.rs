@@ -58,6 +58,7 @@ mod worker_cache;
 pub const LISTS: &str = include_str!("../data/lists.json");
 
 pub use address::{Network, TrustedProxies};
+pub use agents::StatedDevice;
 pub use allowance::{CountRequests, MonthlyAllowance};
 pub use batch::CommittedBatch;
 pub use body::Encoding;

@@ -18,7 +18,7 @@ mod value;
 
 pub(crate) use admission::{Credential, Refusal, authorization, basic_user};
 pub(crate) use batch::{Emit, SdkBatch, SdkOutcome};
-pub(crate) use event::{EventKind, SdkEvent};
+pub(crate) use event::{EventKind, SdkEvent, is_lifecycle_event};
 pub(crate) use hit::SdkSender;
 pub(crate) use ids::DerivedIds;
 pub(crate) use json::Document;

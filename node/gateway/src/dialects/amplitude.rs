@@ -1,8 +1,12 @@
 //! Amplitude's HTTP API. Its batch API has the same body and shares its path with PostHog.
 
+mod form;
+
 use actix_web::{HttpRequest, HttpResponse, http::StatusCode};
 use ringtail_proto::Vendor;
 use serde_json::json;
+
+pub(super) use form::AmplitudeFormDialect;
 
 use crate::{
     CollectError,
@@ -10,7 +14,7 @@ use crate::{
     intake::Intake,
     sdk::{
         Credential, Document, Emit, EventKind, ItemFields, SdkBatch, SdkEvent, SdkOutcome, Value,
-        body_text, response,
+        body_text, is_lifecycle_event, response,
     },
 };
 
@@ -43,12 +47,16 @@ pub(super) fn receive(body: Value<'_>, intake: &mut Intake<'_>) -> Result<SdkBat
     if !events.is_array() {
         return Err(CollectError::malformed("events", "must be an array"));
     }
-    let sent_at = sent_at.shared("client_upload_time")?;
+    let shared = SdkEvent {
+        sent_at: sent_at.shared("client_upload_time")?,
+        is_from_device: Some(false),
+        ..SdkEvent::default()
+    };
     intake.sdk_batch(
         Vendor::Amplitude,
         &intake.sdk_elements(events.elements())?,
         |_| Credential::token(key),
-        |event, emit| read(*event, sent_at, emit),
+        |event, emit| read(*event, &shared, emit),
     )
 }
 
@@ -60,19 +68,21 @@ pub(super) fn respond<R>(request: &HttpRequest, outcome: &SdkOutcome<R>) -> Http
     }))
 }
 
-fn read<'a>(json: Value<'a>, sent_at: Value<'a>, emit: Emit<'_>) {
+fn read<'a>(json: Value<'a>, shared: &SdkEvent<'a>, emit: Emit<'_>) {
     let mut event = SdkEvent {
-        sent_at,
         has_personal_id: true,
-        is_from_device: Some(false),
-        ..SdkEvent::default()
+        ..shared.clone()
     };
     let (mut name, mut item) = (Value::Absent, ItemFields::default());
     for (key, value) in json.members().filter(|(_, value)| value.is_present()) {
         match &*key {
             "event_type" => name = value,
             "insert_id" => event.id = value,
-            "time" => event.time = value,
+            "uuid" => event.id = event.id.or(value),
+            "time" | "timestamp" => event.time = value,
+            "os_name" => event.device.os = value.raw(),
+            "os_version" => event.device.os_version = value.raw(),
+            "device_model" => event.device.model = value.raw(),
             "device_id" => event.visitor = value,
             "user_id" => event.user = value,
             "user_agent" => event.user_agent = value,
@@ -80,6 +90,11 @@ fn read<'a>(json: Value<'a>, sent_at: Value<'a>, emit: Emit<'_>) {
             "ip" if value.raw() == "$remote" => event.is_from_device = Some(true),
             "ip" => event.ip = value,
             "event_properties" => read_properties(value, &mut event, &mut item),
+            "api_properties" => {
+                for (key, value) in value.members() {
+                    set_sale_field(&key, value, &mut event, &mut item);
+                }
+            }
             _ => set_sale_field(&key, value, &mut event, &mut item),
         }
     }
@@ -94,10 +109,14 @@ fn read<'a>(json: Value<'a>, sent_at: Value<'a>, emit: Emit<'_>) {
         | "[Amplitude] Network Request"
         | "[Amplitude] Start Session"
         | "[Amplitude] End Session" => EventKind::Unmapped,
-        "$exposure"
-        | "$assignment"
-        | "[Amplitude] Application Backgrounded"
-        | "[Amplitude] Application Updated" => EventKind::Passive(name),
+        "$exposure" | "$assignment" => EventKind::Passive(name),
+        other
+            if other
+                .strip_prefix("[Amplitude] ")
+                .is_some_and(is_lifecycle_event) =>
+        {
+            EventKind::Passive(name)
+        }
         "revenue_amount" => EventKind::Action("purchase".into()),
         _ => EventKind::Action(name),
     };
@@ -107,8 +126,8 @@ fn read<'a>(json: Value<'a>, sent_at: Value<'a>, emit: Emit<'_>) {
         .shop
         .revenue
         .or(product.as_deref().unwrap_or_default().into());
+    event.shop.order_id = order.as_deref().unwrap_or_default().into();
     if item.id.is_present() {
-        event.shop.order_id = order.as_deref().unwrap_or_default().into();
         event.shop.add_item(item);
     }
     emit(event);
@@ -160,8 +179,13 @@ fn line_total(item: &ItemFields<'_>) -> Option<String> {
 }
 
 /// Returns the id under which one line of an order is counted. The lines arrive as separate sales, possibly in separate
-/// requests, and would be taken for copies of each other if they had the same order id.
+/// requests, and would be taken for copies of each other if they had the same order id. A line without a product is
+/// named after its event.
 fn line_order_id(event: &SdkEvent<'_>, item: &ItemFields<'_>) -> Option<String> {
-    let product = item.id.is_present().then(|| item.id.text())?;
-    Some(format!("{}/{product}", event.order_id_property()?.text()))
+    let line = match item.price.is_present() {
+        true => item.id.or(event.id).or(item.price),
+        false => item.id,
+    };
+    let line = line.is_present().then(|| line.text())?;
+    Some(format!("{}/{line}", event.order_id_property()?.text()))
 }

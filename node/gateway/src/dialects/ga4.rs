@@ -39,6 +39,7 @@ fn set_parameter<'a>(event: &mut SdkEvent<'a>, key: Cow<'a, str>, value: Value<'
     let [source, medium, campaign, content, term] = &mut event.campaign;
     match &*key {
         "page_location" => event.url = value,
+        "page_path" => event.url = event.url.or(value),
         "page_referrer" => event.referrer = value,
         "page_title" => event.title = value,
         "language" => event.language = value,

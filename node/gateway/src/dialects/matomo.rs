@@ -151,6 +151,8 @@ fn read(parameters: &Parameters<'_>, emit: Emit<'_>) {
             "cip" => event.ip = value,
             "lang" => event.language = value,
             "res" => event.screen = value,
+            "_rcn" => event.campaign[2] = value,
+            "_rck" => event.campaign[4] = value,
             "cdt" => event.time = value,
             "cdo" => event.age_ms = value.number().map(|seconds| seconds.abs() * 1e3),
             "consent" => event.consent = value.flag(),

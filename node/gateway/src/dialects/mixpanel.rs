@@ -27,7 +27,10 @@ pub(crate) struct MixpanelDialect;
 pub(crate) enum MixpanelReply {
     Digit,
     Verbose,
-    Import,
+    /// Some clients of `/import` also ask for the verbose status.
+    Import {
+        is_verbose: bool,
+    },
     Image,
 }
 
@@ -92,15 +95,19 @@ impl Dialect for MixpanelDialect {
             },
         )?;
         let is_set = |name| parameter(name).flag() == Some(true);
-        Ok(batch.with_reply(if is_set("verbose") {
-            MixpanelReply::Verbose
-        } else if is_import && (is_json || is_set("strict")) {
-            MixpanelReply::Import
-        } else if is_set("img") {
-            MixpanelReply::Image
-        } else {
-            MixpanelReply::Digit
-        }))
+        Ok(
+            batch.with_reply(if is_import && (is_json || is_set("strict")) {
+                MixpanelReply::Import {
+                    is_verbose: is_set("verbose"),
+                }
+            } else if is_set("verbose") {
+                MixpanelReply::Verbose
+            } else if is_set("img") {
+                MixpanelReply::Image
+            } else {
+                MixpanelReply::Digit
+            }),
+        )
     }
 
     fn respond(request: &HttpRequest, outcome: SdkOutcome<MixpanelReply>) -> HttpResponse {
@@ -109,13 +116,13 @@ impl Dialect for MixpanelDialect {
             MixpanelReply::Digit => response.content_type(ContentType::plaintext()).body("1"),
             MixpanelReply::Verbose => response.json(json!({"status": 1, "error": null})),
             MixpanelReply::Image => response::image(request, &outcome),
-            MixpanelReply::Import => {
+            MixpanelReply::Import { is_verbose } => {
                 let failed = outcome.dropped.iter();
                 let failed =
                     failed.map(|event| json!({"index": event.position, "message": event.reason}));
                 response.json(json!({
                     "code": 200,
-                    "status": "OK",
+                    "status": if is_verbose { json!(1) } else { json!("OK") },
                     "num_records_imported": outcome.accepted(),
                     "failed_records": failed.collect::<Vec<_>>(),
                 }))
@@ -161,6 +168,9 @@ fn read<'a>(json: Value<'a>, shared: &SdkEvent<'a>, emit: Emit<'_>) {
             "$current_url" => event.url = value,
             "$referrer" => event.referrer = value.unless("$direct"),
             "current_page_title" => event.title = value,
+            "$os" => event.device.os = value.raw(),
+            "$os_version" => event.device.os_version = value.raw(),
+            "$model" => event.device.model = value.raw(),
             "$screen_width" => event.screen = value,
             "$max_scroll_percentage" => event.scroll_percent = value.number(),
             "token"

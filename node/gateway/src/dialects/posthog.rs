@@ -15,7 +15,7 @@ use crate::{
     intake::Intake,
     sdk::{
         Credential, Document, Emit, EventKind, Query, SdkBatch, SdkEvent, SdkOutcome, Value,
-        authorization, body_text, json_payload, response,
+        authorization, body_text, is_lifecycle_event, json_payload, response,
     },
 };
 
@@ -175,9 +175,8 @@ fn read<'a>(json: Value<'a>, sent_at: Value<'a>, emit: Emit<'_>) {
         "$autocapture" | "$rageclick" | "$dead_click" | "$copy_autocapture" => {
             EventKind::Action(name)
         }
-        "$exception" | "Application Backgrounded" | "Application Updated" => {
-            EventKind::Passive(name)
-        }
+        "$exception" => EventKind::Passive(name),
+        other if is_lifecycle_event(other) => EventKind::Passive(name),
         other if other.starts_with('$') => EventKind::Unmapped,
         _ => EventKind::Action(name),
     };
@@ -238,6 +237,10 @@ fn read_properties<'a>(
             "ip" => event.ip = value,
             "raw_user_agent" | "user_agent" | "useragent" => event.user_agent = value,
             "browser_language" | "locale" => event.language = value,
+            // A server's SDK sends its own system as `$os`, so only the name that apps use is read.
+            "os_name" => event.device.os = value.raw(),
+            "os_version" => event.device.os_version = value.raw(),
+            "device_type" => event.device.model = value.raw(),
             "screen_width" => {
                 event.screen = value;
                 event.is_from_device = Some(true);

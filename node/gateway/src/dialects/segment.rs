@@ -10,7 +10,7 @@ use crate::{
     intake::Intake,
     sdk::{
         Credential, Document, EventKind, Query, SdkBatch, SdkEvent, SdkOutcome, Value, basic_user,
-        body_text, response,
+        body_text, is_lifecycle_event, response,
     },
 };
 
@@ -146,8 +146,8 @@ fn track_kind<'a>(
             event.search_term = properties.get("query");
             false
         }
-        "Application Backgrounded" | "Application Updated" | "Experiment Viewed" => true,
-        _ => properties.get("nonInteraction").flag() == Some(true),
+        "Experiment Viewed" => true,
+        other => is_lifecycle_event(other) || properties.get("nonInteraction").flag() == Some(true),
     };
     match is_passive {
         true => EventKind::Passive(name),
@@ -165,10 +165,18 @@ fn read_context<'a>(context: Value<'a>, event: &mut SdkEvent<'a>) {
             "campaign" => {
                 event.campaign = value.pick(["source", "medium", "name", "content", "term"])
             }
-            "device" => event.is_from_device = Some(true),
+            "device" => {
+                event.is_from_device = Some(true);
+                event.device.model = value.get("model").raw();
+            }
+            "os" => {
+                [event.device.os, event.device.os_version] =
+                    value.pick(["name", "version"]).map(Value::raw)
+            }
             "page" => {
-                let [url, path, referrer, title] = value.pick(["url", "path", "referrer", "title"]);
-                (event.url, event.title) = (url.or(path), title);
+                let [url, path, query, referrer, title] =
+                    value.pick(["url", "path", "search", "referrer", "title"]);
+                (event.url, event.query, event.title) = (url.or(path), query, title);
                 event.referrer = referrer.unless("$direct");
             }
             _ => {}
@@ -184,11 +192,8 @@ fn read_page<'a>(properties: Value<'a>, event: &mut SdkEvent<'a>) {
             "path" => event.url = event.url.or(value),
             "referrer" => event.referrer = value.unless("$direct").or(event.referrer),
             "title" => event.title = value.or(event.title),
-            "search"
-            | "tab_url"
-            | "referring_domain"
-            | "initial_referrer"
-            | "initial_referring_domain" => {}
+            "search" => event.query = value.or(event.query),
+            "tab_url" | "referring_domain" | "initial_referrer" | "initial_referring_domain" => {}
             _ => event.add_property(key, value),
         }
     }

@@ -78,7 +78,9 @@ fn token(request: &HttpRequest) -> &str {
     truncate(request.match_info().query("token"), TOKEN_BYTES_MAX)
 }
 
-/// Directs the events to the host that served the settings, so that a page needs to change only `cdnURL`.
+/// Directs a page's events to the host that served the settings, so that the page needs to change only `cdnURL`.
+///
+/// An app gets no host. It would prefer that one to its own setting, and a proxy may have replaced the `Host` header.
 fn segment_settings(request: &HttpRequest) -> HttpResponse {
     let connection = request.connection_info().clone();
     let host = connection.host();
@@ -89,14 +91,18 @@ fn segment_settings(request: &HttpRequest) -> HttpResponse {
     let is_local = matches!(name, "localhost" | "127.0.0.1" | "[::1]");
     let is_secure = connection.scheme() == "https" || (is_secure_page && !is_local);
     let api_host = format!("{host}/v1");
+    let is_page = request.headers().contains_key(header::ORIGIN)
+        || header_str(request, header::USER_AGENT)
+            .is_some_and(|agent| agent.starts_with("Mozilla/"));
+    let protocol = if is_secure { "https" } else { "http" };
+    let integration = match is_page {
+        true => json!({"apiKey": token(request), "apiHost": api_host, "protocol": protocol}),
+        false => json!({"apiKey": token(request)}),
+    };
     answer(
         request,
         &json!({
-            "integrations": {"Segment.io": {
-                "apiKey": token(request),
-                "apiHost": api_host,
-                "protocol": if is_secure { "https" } else { "http" },
-            }},
+            "integrations": {"Segment.io": integration},
             "plan": {"track": {}, "identify": {}, "group": {}},
             "edgeFunction": {},
             "middlewareSettings": {},

@@ -7,7 +7,7 @@ use super::{
     json::DEPTH_MAX,
     shop::{ORDER_ID_KEYS, ShopFields},
 };
-use crate::responses::EventError;
+use crate::{StatedDevice, responses::EventError};
 
 /// The meaning of an event.
 #[derive(Clone, Debug, Default)]
@@ -50,12 +50,15 @@ pub(crate) struct SdkEvent<'a> {
     pub(crate) ip: Value<'a>,
     /// Whether the request came from the person's device rather than a server, if the protocol tells.
     pub(crate) is_from_device: Option<bool>,
+    pub(crate) device: StatedDevice<'a>,
     pub(crate) language: Value<'a>,
     /// A width, or a resolution such as `1280x720`.
     pub(crate) screen: Value<'a>,
     pub(crate) consent: Option<bool>,
     /// A URL, or a path on the site's domain.
     pub(crate) url: Value<'a>,
+    /// The query string with its `?`. It applies if `url` is a path without one.
+    pub(crate) query: Value<'a>,
     pub(crate) referrer: Value<'a>,
     pub(crate) title: Value<'a>,
     /// The source, medium, name, content and term. They apply if the URL has no campaign.
@@ -149,6 +152,14 @@ impl<'a> SdkEvent<'a> {
             ..self.with_kind(EventKind::Identify)
         }
     }
+}
+
+/// Returns true for the events that mobile SDKs send by themselves. Amplitude adds a prefix to these names.
+pub(crate) fn is_lifecycle_event(name: &str) -> bool {
+    matches!(
+        name.strip_prefix("Application "),
+        Some("Installed" | "Opened" | "Foregrounded" | "Backgrounded" | "Updated")
+    )
 }
 
 fn is_click_id(key: &str) -> bool {

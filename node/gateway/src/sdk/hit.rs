@@ -98,6 +98,7 @@ impl<'a> SdkSender<'a> {
             true => event.user_agent.text(),
             false => Cow::Borrowed(&context.user_agent),
         };
+        hit.device = event.device;
         hit.has_server_agent = !states_agent && !is_browser && !is_from_device;
         // The name of an SDK says nothing about the person whose id it sends. A request without any id may be a crawler's.
         let is_anonymous = hit.visitor.is_none() && hit.user_id.is_none() && !self.is_trusted;
@@ -140,7 +141,10 @@ impl<'a> SdkSender<'a> {
             let path = utf8_percent_encode(name.trim_start_matches('/'), PATH_DELIMITERS);
             url = format!("https://{domain}/{path}").into();
         } else if url.starts_with('/') {
-            url = format!("https://{domain}{url}").into();
+            let query = event.query.text();
+            let is_missing = query.starts_with('?') && !url.contains('?');
+            let query = if is_missing { &*query } else { "" };
+            url = format!("https://{domain}{url}{query}").into();
         }
         if !event.campaign.iter().any(|value| value.is_present()) || url.contains("utm_") {
             return url;

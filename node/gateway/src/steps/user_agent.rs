@@ -18,6 +18,8 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
     // A browser's copy of an order is preferred for its source, so a server's HTTP library must not look like a browser.
     if hit.has_server_agent && kind == AgentKind::Program && hit.role() == EventRole::Order {
         context.builder.client = Arc::clone(&context.enricher.unknown_client);
+    } else if let Some(client) = hit.device.complete(&context.builder.client) {
+        context.builder.client = Arc::new(client);
     }
     Ok(())
 }

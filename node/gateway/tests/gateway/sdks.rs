@@ -1,6 +1,7 @@
 //! Tests of the dialects of other products. Each sends requests and compares the events that reach the sink.
 
 mod amplitude;
+mod apps;
 mod credentials;
 mod encodings;
 mod fuzz;

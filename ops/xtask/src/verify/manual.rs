@@ -8,7 +8,7 @@ use anyhow::ensure;
 use super::tracked::SourceFile;
 
 /// The limit for all Markdown files together, counted as `wc -w` counts.
-const WORDS_MAX: usize = 26_500;
+const WORDS_MAX: usize = 25_500;
 const SECURITY_PAGE: &str = "ops/docs/security.md";
 const LONGEST_PAGES_SHOWN: usize = 10;
 
@@ -93,7 +93,7 @@ mod tests {
         sources.push(SourceFile::new("ops/docs/sql.md", "more"));
         let error = check_length(&sources).unwrap_err().to_string();
         assert!(
-            error.contains("have 26501 words") && error.contains("26500 README.md"),
+            error.contains("have 25501 words") && error.contains("25500 README.md"),
             "{error}"
         );
     }

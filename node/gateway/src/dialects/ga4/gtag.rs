@@ -73,12 +73,14 @@ fn read(shared: &Query<'_>, line: &Query<'_>, emit: Emit<'_>) {
         ..SdkEvent::default()
     };
     let (mut name, mut stamp, mut items) = (Value::Absent, [""; 3], Vec::new());
+    let mut path = "";
     for (key, value) in shared.iter().chain(line.iter()) {
         match key {
             "en" => name = value,
             "cid" => event.visitor = value,
             "uid" => event.user = value,
             "dl" => event.url = value,
+            "dp" => path = value.raw(),
             "dr" => event.referrer = value,
             "dt" => event.title = value,
             "ul" => event.language = value,
@@ -102,6 +104,8 @@ fn read(shared: &Query<'_>, line: &Query<'_>, emit: Emit<'_>) {
             },
         }
     }
+    let url = with_path(event.url.raw(), path);
+    event.url = url.as_deref().map_or(event.url, Value::from);
     for fields in &items {
         event.shop.add_item(item(fields));
     }
@@ -118,6 +122,19 @@ fn read(shared: &Query<'_>, line: &Query<'_>, emit: Emit<'_>) {
         (is_named && event.engaged_ms.is_some()).then(|| event.with_kind(EventKind::Engagement));
     emit(event);
     engagement.map(emit);
+}
+
+/// Returns the URL with the path that the page has set, or `None` if it has set none. The query keeps the campaign.
+fn with_path(url: &str, path: &str) -> Option<String> {
+    let path = path
+        .split(['?', '#'])
+        .next()
+        .filter(|path| path.starts_with('/'))?;
+    let Ok(mut url) = url::Url::parse(url) else {
+        return Some(path.to_owned());
+    };
+    url.set_path(path);
+    Some(url.into())
 }
 
 /// Reads the state of consent mode. Its fourth character is the consent to analytics, as in `G101`.

@@ -7,7 +7,7 @@ use ringtail_proto::Vendor;
 
 use super::{kind, set_parameter};
 use crate::{
-    CollectError,
+    CollectError, StatedDevice,
     dialect::Dialect,
     intake::Intake,
     sdk::{
@@ -78,9 +78,16 @@ pub(super) fn split<'a>(
             "ip_override" | "ipOverride" => person.ip = value.shared("ip_override")?,
             "user_agent" | "userAgent" => person.user_agent = value.shared("user_agent")?,
             "device" => {
-                [person.language, person.screen] = value
-                    .shared("device")?
-                    .pick(["language", "screen_resolution"]);
+                let device = value.shared("device")?;
+                [person.language, person.screen] = device.pick(["language", "screen_resolution"]);
+                let [os, os_version, model] = device
+                    .pick(["operating_system", "operating_system_version", "category"])
+                    .map(Value::raw);
+                person.device = StatedDevice {
+                    os,
+                    os_version,
+                    model,
+                };
             }
             _ => {}
         }

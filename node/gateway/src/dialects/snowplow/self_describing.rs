@@ -2,7 +2,10 @@
 
 use std::borrow::Cow;
 
-use crate::sdk::{Document, Emit, EventKind, ItemFields, SdkEvent, Value, json_payload};
+use crate::{
+    StatedDevice,
+    sdk::{Document, Emit, EventKind, ItemFields, SdkEvent, Value, json_payload},
+};
 
 /// The fields that hold JSON.
 #[derive(Clone, Copy, Default)]
@@ -39,6 +42,16 @@ pub(super) fn read(
         let (schema, data) = split(context);
         match &*schema {
             "client_session" => event.visitor = event.visitor.or(data.get("userId")),
+            "mobile_context" => {
+                let [os, os_version, model] = data
+                    .pick(["osType", "osVersion", "deviceModel"])
+                    .map(Value::raw);
+                event.device = StatedDevice {
+                    os,
+                    os_version,
+                    model,
+                };
+            }
             "product" if is_shop_event => {
                 event.shop.currency = event.shop.currency.or(data.get("currency"));
                 event.shop.add_item(ItemFields::from_object(data));
@@ -100,7 +113,7 @@ fn kind<'a>(schema: &'a str, data: Value<'a>, event: &mut SdkEvent<'a>) -> Event
                     event.properties.retain(|(key, _)| key != "terms");
                     EventKind::Action("search".into())
                 }
-                "application_error" => EventKind::Passive(schema.into()),
+                "application_error" | "application_install" => EventKind::Passive(schema.into()),
                 _ => EventKind::Action(schema.into()),
             }
         }

@@ -81,3 +81,59 @@ async fn a_permanent_refusal_has_the_fields_that_stop_the_retries() {
         json!({"configs": {}})
     );
 }
+
+#[actix_web::test]
+async fn the_form_of_the_legacy_sdks_is_read() {
+    let slow_clock = NOW - 86_400_000;
+    let events = json!([
+        {"device_id": "a", "event_type": "Played", "uuid": "1", "timestamp": slow_clock - 3_000},
+        {"device_id": "a", "event_type": "revenue_amount", "api_properties": {"price": 2, "quantity": 3}},
+    ]);
+    let (events, sent_at) = (events.to_string(), slow_clock.to_string());
+    let harness = TestGateway::new();
+    let mut ids = Vec::new();
+    for (path, key, list, country) in [
+        ("/", "client", "e", "US"),
+        ("/httpapi", "api_key", "event", ""),
+    ] {
+        let body = form(&[(key, "example"), (list, &events), ("upload_time", &sent_at)]);
+        let sent = harness.exchange(post(path, body)).await;
+        assert_eq!((sent.status, &*sent.body), (200, b"success".as_slice()));
+        assert_eq!(
+            sent.lines(),
+            ["Played visitor=a", "purchase visitor=a 6 USD"]
+        );
+        assert_eq!((sent.ages()[0], &*sent.event(0).geo.country), (3, country));
+        ids.push(sent.ids()[0]);
+    }
+    assert_eq!(ids[0], ids[1]);
+    let preflight = from_browser(request(Method::OPTIONS, "/"));
+    assert_eq!(harness.exchange(preflight).await.status, 204);
+    assert_eq!(
+        harness.exchange(post("/", "client=example")).await.status,
+        400
+    );
+    // The dashboard's route can still match.
+    assert_eq!(harness.exchange(get("/")).await.status, 404);
+}
+
+#[actix_web::test]
+async fn the_lines_of_an_order_without_products_all_count() {
+    let sale = |id: &str, field: &str| json!({"device_id": "a", "event_type": "revenue_amount", "insert_id": id, "event_properties": {"order_id": 7, field: 2}});
+    let body = batch(json!([
+        sale("x", "$price"),
+        sale("y", "$price"),
+        sale("z", "$revenue")
+    ]));
+    assert_eq!(
+        TestGateway::new()
+            .exchange(post("/2/httpapi", body))
+            .await
+            .lines(),
+        [
+            "purchase visitor=a 2 USD order=7/x order_id:7",
+            "purchase visitor=a 2 USD order=7/y order_id:7",
+            "purchase visitor=a 2 USD order=7",
+        ]
+    );
+}

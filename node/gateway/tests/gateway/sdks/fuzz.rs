@@ -7,14 +7,15 @@ use super::{encodings::compressed, *};
 
 /// The path, the query string and the body of a valid request to each parser.
 #[rustfmt::skip]
-const SEEDS: [[&str; 3]; 13] = [
-    ["/g/collect", "tid=example&cid=a&dl=https://example.com/&gcs=G101&_p=1&_s=1&tfd=1&sr=8x6&cs=x", "en=purchase&_et=5&cu=EUR&epn.value=1&ep.transaction_id=7&pr1=idM~~~pr1~qt2\nen=scroll&epn.percent_scrolled=90"],
+const SEEDS: [[&str; 3]; 14] = [
+    ["/g/collect", "tid=example&cid=a&dl=https://example.com/&gcs=G101&_p=1&_s=1&tfd=1&dp=/a&sr=8x6&cs=x", "en=purchase&_et=5&cu=EUR&epn.value=1&ep.transaction_id=7&pr1=idM~~~pr1~qt2\nen=scroll&epn.percent_scrolled=90"],
     ["/mp/collect", "measurement_id=example&api_secret=x", r#"{"client_id":"a","timestamp_micros":1795262400000000,"device":{"language":"de"},"events":[{"name":"purchase","params":{"transaction_id":7,"items":[{"item_id":1,"price":2,"quantity":3}]}},{"name":"screen_view"}]}"#],
     ["/debug/mp/collect", "measurement_id=example", r#"{"client_id":"a","timestamp_micros":1795262400000000,"events":[{"name":"refund","params":{"transaction_id":7,"value":1}}]}"#],
     ["/v1/batch", "", r#"{"writeKey":"example","sentAt":1795262400,"context":{"ip":"1.1.1.1"},"batch":[{"type":"page","anonymousId":"a","timestamp":1795262400,"context":{"page":{"url":"/"},"campaign":{"source":"\u00e9"}}},{"type":"track","event":"Order Completed","userId":1,"properties":{"order_id":7,"total":1,"products":[{"sku":1,"price":2}]}}]}"#],
     ["/e/", "_=1795262400000", r#"[{"event":"$pageview","offset":1,"properties":{"token":"example","distinct_id":"a","$prev_pageview_pathname":"/","$prev_pageview_duration":1}},{"event":"$create_alias","properties":{"token":"example","distinct_id":"a","alias":"u"}}]"#],
     ["/i/v1/analytics/events", "", r#"{"api_key":"example","batch":[{"uuid":"1","event":"$web_vitals","distinct_id":"a","properties":{"$web_vitals_CLS_value":1}}]}"#],
     ["/batch", "", r#"{"api_key":"example","client_upload_time":1,"events":[{"event_type":"revenue_amount","device_id":"a","time":1,"event_properties":{"order_id":7,"$productId":1,"$price":2,"$quantity":3}}]}"#],
+    ["/", "", r#"client=example&upload_time=1795262400000&e=[{"event_type":"x","device_id":"a","timestamp":1795262400000,"uuid":"1","os_name":"ios","os_version":"17.4.1","device_model":"iPad","api_properties":{"price":2}}]"#],
     ["/track", "data=eyJldmVudCI6IngiLCJwcm9wZXJ0aWVzIjp7InRva2VuIjoiZXhhbXBsZSIsImRpc3RpbmN0X2lkIjoxfX0%3D&verbose=1", ""],
     ["/import", "strict=1", "{\"event\":\"$merge\",\"properties\":{\"token\":\"example\",\"$distinct_ids\":[\"$device:a\",2]}}\n{\"event\":\"x\",\"properties\":{\"token\":\"example\",\"time\":1795262400,\"revenue\":1}}"],
     ["/com.snowplowanalytics.snowplow/tp2", "", r#"{"data":[{"aid":"example","e":"ue","ue_pr":"{\"data\":{\"schema\":\"a/snowplow_ecommerce_action\",\"data\":{\"type\":\"transaction\"}}}","co":"{\"data\":[{\"schema\":\"a/product\",\"data\":{\"id\":1,\"price\":2}}]}"},{"aid":"example","e":"ti","ti_id":7,"ti_sk":1},{"aid":"example","e":"tr","tr_id":7,"tr_tt":1}]}"#],

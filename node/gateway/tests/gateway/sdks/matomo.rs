@@ -98,3 +98,10 @@ async fn a_crawler_that_loads_the_image_is_a_bot() {
         .await;
     assert_eq!(sent.header("x-ringtail-dropped"), "bot");
 }
+
+#[actix_web::test]
+async fn an_app_names_its_campaign_in_parameters() {
+    let request = get("/matomo.php?idsite=example&_id=a&e_a=tap&_rcn=spring");
+    let sent = TestGateway::new().exchange(request).await;
+    assert_eq!(&*sent.event(0).acquisition.utm_campaign, "spring");
+}

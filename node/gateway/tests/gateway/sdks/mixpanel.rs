@@ -134,3 +134,14 @@ async fn an_import_may_name_its_project_by_the_secret_alone() {
         ["purchase visitor=a order=7 trusted"]
     );
 }
+
+#[actix_web::test]
+async fn a_verbose_import_has_the_status_and_the_count() {
+    let body = json!([{"event": "x", "properties": {"token": "example", "distinct_id": "a"}}]);
+    let request = post("/import?strict=1&verbose=1", body);
+    let response = TestGateway::new().exchange(request).await.json();
+    assert_eq!(
+        (&response["status"], &response["num_records_imported"]),
+        (&json!(1), &json!(1))
+    );
+}

@@ -243,3 +243,21 @@ async fn the_stated_agent_is_tested_for_bots() {
         );
     }
 }
+
+#[actix_web::test]
+async fn a_page_may_be_stated_as_a_path() {
+    let harness = TestGateway::new();
+    let segment = json!({"writeKey": "example", "anonymousId": "a", "properties": {"path": "/plans", "search": "?utm_source=radio"}});
+    let measurement = json!({"client_id": "a", "events": [{"name": "page_view", "params": {"page_path": "/plans?utm_source=radio"}}]});
+    let gtag = "/g/collect?tid=example&cid=a&en=page_view&dl=https://example.com/?utm_source%3Dradio&dp=/plans";
+    for request in [
+        post("/v1/page", segment),
+        post("/mp/collect?measurement_id=example", measurement),
+        from_browser(get(gtag)),
+    ] {
+        assert_eq!(
+            harness.exchange(request).await.lines(),
+            ["pageview /plans visitor=a from=radio"]
+        );
+    }
+}

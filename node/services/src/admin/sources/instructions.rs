@@ -36,6 +36,10 @@ const SEGMENT: &[Template] = &[
         "new Analytics({ writeKey: SECRET, host: '{url}' });",
     ),
     (
+        "Segment for Android and iOS",
+        "apiHost = \"{host}/v1\"\ncdnHost = \"{host}/v1\"",
+    ),
+    (
         "@rudderstack/analytics-js",
         "rudderanalytics.load('{id}', '{url}', {\n  configUrl: '{url}',\n});",
     ),
@@ -47,6 +51,11 @@ const SEGMENT: &[Template] = &[
 
 const POSTHOG: &[Template] = &[
     ("posthog-js", "posthog.init('{id}', { api_host: '{url}' });"),
+    // The snippet would otherwise load the SDK from `api_host`.
+    (
+        "HTML snippet",
+        "p.src = 'https://us-assets.i.posthog.com/static/array.js';\nposthog.init('{id}', { api_host: '{url}' });",
+    ),
     ("posthog-node", "new PostHog(SECRET, { host: '{url}' });"),
 ];
 
@@ -54,6 +63,10 @@ const AMPLITUDE: &[Template] = &[
     (
         "@amplitude/analytics-browser",
         "amplitude.init('{id}', {\n  serverUrl: '{url}/2/httpapi',\n  remoteConfig: { serverUrl: '{url}/config' },\n});",
+    ),
+    (
+        "amplitude-js",
+        "amplitude.getInstance().init('{id}', null, { apiEndpoint: '{host}' });",
     ),
     (
         "@amplitude/analytics-node",
