@@ -75,6 +75,12 @@ impl Vendor {
         Self::ALL.into_iter().find(|vendor| vendor.name() == name)
     }
 
+    /// Returns true if each installation chooses its own ids, so that unrelated sites often have the same one.
+    #[must_use]
+    pub const fn has_local_ids(self) -> bool {
+        matches!(self, Self::Matomo | Self::Snowplow)
+    }
+
     /// Returns the place of a secret in the vendor's protocol.
     #[must_use]
     pub const fn secret_placement(self) -> SecretPlacement {

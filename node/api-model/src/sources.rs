@@ -66,6 +66,9 @@ pub struct SourceDocument {
     pub vendor: SourceVendor,
     /// The id that clients send.
     pub public_id: String,
+    /// Whether another site had this Matomo or Snowplow id first. An event then needs a URL on this site, the source's
+    /// secret or the site's write key, or else it goes to the other site.
+    pub is_shared: bool,
     /// Whether the source has a secret. The secret itself is not stored.
     pub has_secret: bool,
     /// The settings that point the vendor's clients at this server.

@@ -223,10 +223,18 @@ fn render_instructions(source: &SourceDocument) -> String {
         _ => (None, true),
     };
     paragraphs.extend(note.map(str::to_owned));
+    if source.is_shared {
+        paragraphs.push(
+            "Another site on this server has the same id. It receives the events that have neither a URL\n\
+             on your site nor your secret or write key. If you send such events, choose another id."
+                .to_owned(),
+        );
+    }
     if accepts_secret {
         paragraphs.push(
             "SECRET is the source's secret or a Ringtail write key; keep it out of browsers and apps.\n\
-             Events that carry it skip the rate limit per address, and their orders take precedence."
+             Events that carry it skip the rate limit per address, and their orders take precedence.\n\
+             If the source has no secret, servers can also keep their current value."
                 .to_owned(),
         );
     }

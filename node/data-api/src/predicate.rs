@@ -91,7 +91,7 @@ impl Predicate {
         }
     }
 
-    /// Tests the value of a dimension. A numeric test fails for a text that is no number.
+    /// Tests the value of a dimension. A numeric test fails for text that is not a number.
     pub(crate) fn matches_text(&self, text: &str) -> bool {
         let Self::Text {
             test,

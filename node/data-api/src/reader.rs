@@ -1,4 +1,4 @@
-//! Reads all rows of queries from the report engine, and collects what limits their accuracy.
+//! Reads all rows of queries from the report engine, and collects warnings about their accuracy.
 
 use std::collections::{BTreeSet, HashSet};
 

@@ -19,7 +19,7 @@ use crate::{
     page::Page,
     recent_drops::RecentDrops,
     salts::{Secret, random},
-    sites::split_source_name,
+    sites::{host_of, split_source_name},
     sources::Sources,
     steps::identity::VisitorSource,
     worker_cache::{CachedPage, WorkerCache, WorkerCachePool},
@@ -74,12 +74,16 @@ impl Enricher {
         }
     }
 
-    /// Returns the rules of the site that a sender names, by its domain or as `VENDOR:ID`.
-    pub(crate) fn site(&self, name: &str) -> Option<Arc<SiteRules>> {
-        match split_source_name(name) {
-            Some((vendor, public_id)) => Some(self.sites.source(vendor, public_id)?.site),
-            None => self.sites.rules(name),
-        }
+    /// Returns the rules of the site that a sender names, by its domain or as `VENDOR:ID`. `url` is the event's page.
+    pub(crate) fn site(&self, name: &str, url: &str) -> Option<Arc<SiteRules>> {
+        let Some((vendor, public_id)) = split_source_name(name) else {
+            return self.sites.rules(name);
+        };
+        let owner = vendor
+            .has_local_ids()
+            .then(|| self.sites.rules(host_of(url)));
+        let owner = owner.flatten().map(|site| site.id());
+        Some(self.sites.source(vendor, public_id, owner)?.site)
     }
 }
 

@@ -189,7 +189,7 @@ impl Gateway {
         if !is_trusted {
             self.check_address_rate(address, events)?;
         }
-        let site = self.enricher.site(domain).ok_or_else(|| {
+        let site = self.enricher.site(domain, "").ok_or_else(|| {
             self.count_dropped(DropReason::UnknownSite, events);
             CollectError::unknown_site(domain)
         })?;
@@ -225,7 +225,7 @@ impl Gateway {
         let may_write = |grant: KeyGrant| {
             let mut sites = domains
                 .iter()
-                .filter_map(|domain| self.enricher.site(domain));
+                .filter_map(|domain| self.enricher.site(domain, &hit.url));
             grant.may_write && sites.all(|site| grant.permits_writing(site.id()))
         };
         hit.is_trusted = self.grant(context).ok().flatten().is_some_and(may_write);
@@ -350,7 +350,7 @@ impl Gateway {
         receipt: UnixMillis,
         ignored_fields: &mut IgnoredFields,
     ) -> Result<(Option<EnrichedBatch>, Option<DropReason>), CollectError> {
-        if let Some(site) = self.enricher.site(hit.domain) {
+        if let Some(site) = self.enricher.site(hit.domain, &hit.url) {
             self.check_site_rate(&site, 1)?;
         }
         let enriched = self

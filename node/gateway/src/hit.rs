@@ -34,7 +34,7 @@ pub struct Hit<'a> {
     pub user_id: Option<Cow<'a, str>>,
     /// The visitor's user agent; empty when there is none.
     pub user_agent: Cow<'a, str>,
-    /// The device as the sender describes it. It completes what the user agent shows.
+    /// The device as the sender describes it. It fills the fields that the user agent lacks.
     pub device: StatedDevice<'a>,
     /// The visitor's address.
     pub address: Option<IpAddr>,

@@ -6,7 +6,7 @@ use parking_lot::Mutex;
 use quick_cache::sync::Cache;
 use ringtail_proto::{DropReason, SiteId, UnixMillis};
 
-use crate::{Hit, SiteRules, enricher::Enricher};
+use crate::{Hit, SiteRules, enricher::Enricher, sites::host_of};
 
 /// The maximum number of sites with a summary.
 const SITES_MAX: usize = 10_000;
@@ -94,13 +94,6 @@ pub(crate) fn record_unknown_site(enricher: &Enricher, name: &str, url: &str, no
         let log = &enricher.ignored_events;
         log.add(site.id(), DropReason::UnknownSite, 1, Some(name), now);
     }
-}
-
-fn host_of(url: &str) -> &str {
-    let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
-    let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
-    let host = authority.rsplit('@').next().unwrap_or_default();
-    host.split(':').next().unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -114,7 +114,7 @@ impl<'a> Intake<'a> {
             if let Some(revenue) = &mut hit.revenue
                 && hit.is_from_source
                 && revenue.currency.as_str() == NO_CURRENCY
-                && let Some(site) = gateway.enricher.site(domain)
+                && let Some(site) = gateway.enricher.site(domain, &hit.url)
             {
                 revenue.currency = site
                     .config()

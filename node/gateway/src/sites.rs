@@ -14,8 +14,8 @@ pub trait SiteLookup: Send + Sync + 'static {
     /// Returns the rules of the site with this id.
     fn rules_by_id(&self, site: SiteId) -> Option<Arc<SiteRules>>;
 
-    /// Returns the source with this public id.
-    fn source(&self, vendor: Vendor, public_id: &str) -> Option<SourceMatch>;
+    /// Returns the source of `site` with this public id. Without a site, returns that of the site that had the id first.
+    fn source(&self, vendor: Vendor, public_id: &str, site: Option<SiteId>) -> Option<SourceMatch>;
 
     /// Returns the site of the source with this secret. `public_id` matters only if the protocol sends both.
     fn site_of_secret(&self, vendor: Vendor, public_id: &str, secret: &str) -> Option<SiteId>;
@@ -46,6 +46,15 @@ pub(crate) fn split_source_name(name: &str) -> Option<(Vendor, &str)> {
     // The number of a property is meant for readers.
     let vendor = Vendor::from_name(vendor).filter(|vendor| *vendor != Vendor::Ga4Property)?;
     Some((vendor, public_id))
+}
+
+/// Returns the host of a URL without validating it. The URL may have the escaped slashes of JSON.
+pub(crate) fn host_of(url: &str) -> &str {
+    let parts = url.split_once("://").or_else(|| url.split_once(r":\/\/"));
+    let rest = parts.map_or(url, |(_, rest)| rest);
+    let authority = rest.split(['/', '\\', '?', '#']).next().unwrap_or_default();
+    let host = authority.rsplit('@').next().unwrap_or_default();
+    host.split(':').next().unwrap_or_default()
 }
 
 /// A key's permissions for writing events.

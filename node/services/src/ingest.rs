@@ -111,9 +111,12 @@ impl SiteLookup for MetadataSites {
         site.has_delivered_settings().then(|| self.rules_of(site))
     }
 
-    fn source(&self, vendor: Vendor, public_id: &str) -> Option<SourceMatch> {
+    fn source(&self, vendor: Vendor, public_id: &str, site: Option<SiteId>) -> Option<SourceMatch> {
         let records = self.metadata_view.cluster_records();
-        let (source, site) = records.source(vendor, public_id)?;
+        let (source, site) = match site {
+            Some(site) => (records.source_of_site(vendor, public_id, site)?, site),
+            None => records.source(vendor, public_id)?,
+        };
         Some(SourceMatch {
             site: self.rules_by_id(site)?,
             has_secret: records.source_has_secret(source),

@@ -9,9 +9,10 @@ use serde_json::{Value, json};
 
 use crate::{
     backup,
+    numbers::FIREFOX,
     support::{
         TestNode,
-        ring::{wait_for_latest_features, wait_for_ring},
+        ring::{wait_for_latest_features, wait_for_ring, wait_until},
     },
 };
 
@@ -289,4 +290,62 @@ async fn instructions_contain_the_address_and_the_escaped_id() {
     );
     let script = code("umami", id).await;
     assert!(script.ends_with(r#"id="'&#34;&#60;/script>\{url}&#8238;"></script>"#));
+}
+
+#[tokio::test]
+async fn sites_with_the_same_local_id_get_only_their_own_events() {
+    let node = node_with_sites().await;
+    let post = async |path: &str, body: Value| {
+        let request = reqwest::Client::new().post(format!("{}{path}", node.http));
+        let request = request.header("user-agent", FIREFOX).json(&body);
+        request.send().await.unwrap().status().as_u16()
+    };
+    let matomo = async |query: &str| {
+        post(
+            "/matomo.php",
+            json!({"requests": [format!("?idsite=1&_id=a&{query}")]}),
+        )
+        .await
+    };
+    add(&node, ONE, source("matomo", "1", None)).await;
+    assert_eq!(matomo("e_a=early&url=https://two.test/").await, 401);
+    let check = node.admin(Method::GET, "/api/v1/sites/two.test/check", Value::Null);
+    assert_eq!(check.await["ignored"][0]["detail"], "matomo:1");
+
+    let second = source("matomo", "1", Some(SECRET));
+    let added = node.admin(Method::POST, TWO, second).await;
+    assert_eq!(added["is_shared"], true);
+    for path in [ONE, TWO] {
+        assert_eq!(
+            send(&node, Method::POST, path, &source("matomo", "1", None))
+                .await
+                .0,
+            409
+        );
+    }
+    for query in [
+        "e_a=page&url=https://one.test/",
+        "e_a=page&url=https://www.two.test/",
+        "e_a=no_page",
+        &format!("e_a=secret&token_auth={SECRET}"),
+    ] {
+        assert_eq!(matomo(query).await, 200, "{query}");
+    }
+    let beacon = json!({"d": "matomo:1", "n": "script", "u": "https://two.test/"});
+    assert_eq!(post("/api/event", beacon).await, 202);
+
+    let names = async |site: &str| {
+        let query = json!({"site_id": site, "date_range": "all", "metrics": ["events"],
+            "dimensions": ["event:name"], "order_by": [["event:name", "asc"]]});
+        let report = node.admin(Method::POST, "/api/v2/query", query).await;
+        let rows = report["results"].as_array().unwrap().iter();
+        rows.map(|row| json!([row["dimensions"][0], row["metrics"][0]]))
+            .collect::<Value>()
+    };
+    let expected = json!([["page", 1], ["script", 1], ["secret", 1]]);
+    wait_until(async || names("two.test").await == expected).await;
+    assert_eq!(
+        names("one.test").await,
+        json!([["no_page", 1], ["page", 1]])
+    );
 }

@@ -15,7 +15,8 @@ const TOKEN_BYTES_MAX: usize = 256;
 /// The minimum length of a secret. The vendors' secrets have at least 22 characters.
 const SECRET_BYTES_MIN: usize = 16;
 
-/// A vendor's public id that names a site. Each id of a vendor belongs to one site in the ring.
+/// A vendor's public id that names a site. Several sites can have the same id only if the vendor has
+/// [local ids](Vendor::has_local_ids).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VendorSource {
     /// The site that receives the events.
@@ -24,6 +25,8 @@ pub struct VendorSource {
     pub vendor: Vendor,
     /// The id, such as `G-ABC123DEF4`.
     pub public_id: String,
+    /// True if another site had this id first. The source then gets only the events that also identify its site.
+    pub is_shared: bool,
 }
 
 /// The secret of a source, which is as trusted as a write key of its site. Only its hash is stored.
@@ -45,6 +48,11 @@ impl VendorSource {
             name.make_ascii_lowercase();
         }
         name
+    }
+
+    /// Returns the record name of a shared source.
+    fn shared_name(vendor: Vendor, public_id: &str, site: SiteId) -> String {
+        format!("{} {}", site.0, Self::name(vendor, public_id))
     }
 
     /// Checks a secret that is meant for this source.
@@ -72,8 +80,12 @@ impl ClusterRecord for VendorSource {
     const COUNT_MAX: u32 = u32::MAX;
 
     fn key(&self) -> ClusterRecordKey {
+        let name = match self.is_shared {
+            true => Self::shared_name(self.vendor, &self.public_id, self.site),
+            false => Self::name(self.vendor, &self.public_id),
+        };
         ClusterRecordKey {
-            name: Self::name(self.vendor, &self.public_id).into(),
+            name: name.into(),
             site: Some(self.site),
             parent: None,
         }
@@ -148,11 +160,23 @@ impl ClusterRecord for SourceSecret {
 
 /// Lookups for the request path. They read only the indexes and parse no record.
 impl ClusterRecords {
-    /// Returns the record id and the site of the source with this public id.
+    /// Returns the record id and the site of the source that has this public id and is not shared.
     #[must_use]
     pub fn source(&self, vendor: Vendor, public_id: &str) -> Option<(u64, SiteId)> {
         let row = self.row_by_name(VendorSource::KIND, &VendorSource::name(vendor, public_id))?;
         Some((row.id, row.key.site?))
+    }
+
+    /// Returns the record id of a site's own source with this public id.
+    #[must_use]
+    pub fn source_of_site(&self, vendor: Vendor, public_id: &str, site: SiteId) -> Option<u64> {
+        match self.source(vendor, public_id) {
+            Some((source, owner)) if owner == site => Some(source),
+            _ => {
+                let name = VendorSource::shared_name(vendor, public_id, site);
+                Some(self.row_by_name(VendorSource::KIND, &name)?.id)
+            }
+        }
     }
 
     /// Returns the site of the source with this secret. `public_id` is ignored if the secret replaces the id.

@@ -14,6 +14,8 @@ describe("the sources of a site", () => {
   before(async () => {
     staff = await startStaff({ roles: ["editor"] });
     await staff.addSite(domain);
+    await staff.addSite("first.test");
+    await staff.node.api("POST", "/api/v1/sites/first.test/sources", { vendor: "matomo", public_id: hostileName });
   });
 
   after(() => staff?.stop());
@@ -44,6 +46,7 @@ describe("the sources of a site", () => {
     await page.getByLabel("Site ID").fill(hostileName);
     await submit(page, "Add source");
     await page.getByText("Matomo sends no currency.").waitFor();
+    await page.getByText("Another site on this server has the same ID.").waitFor();
     await checkView(page, "sources");
     assert.deepEqual(await stored(), [
       ["ga4", "G-ABC123DEF4", true],

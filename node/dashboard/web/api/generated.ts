@@ -1728,6 +1728,7 @@ export type SiteUsage = {
 export type SourceDocument = RecordOrigin & {
   has_secret: boolean;
   instructions: SourceInstruction[];
+  is_shared: boolean;
   public_id: string;
   vendor: SourceVendor;
 };

@@ -18,6 +18,9 @@ use crate::{
     },
 };
 
+/// The maximum length of an event id that becomes part of an order id. A UUID has 36 bytes.
+const LINE_ID_BYTES_MAX: usize = 40;
+
 /// Version 2 of Amplitude's HTTP API.
 pub(crate) struct AmplitudeDialect;
 
@@ -47,14 +50,15 @@ pub(super) fn receive(body: Value<'_>, intake: &mut Intake<'_>) -> Result<SdkBat
     if !events.is_array() {
         return Err(CollectError::malformed("events", "must be an array"));
     }
+    let events = intake.sdk_elements(events.elements())?;
     let shared = SdkEvent {
-        sent_at: sent_at.shared("client_upload_time")?,
+        sent_at: sent_at.shared("client_upload_time", events.len())?,
         is_from_device: Some(false),
         ..SdkEvent::default()
     };
     intake.sdk_batch(
         Vendor::Amplitude,
-        &intake.sdk_elements(events.elements())?,
+        &events,
         |_| Credential::token(key),
         |event, emit| read(*event, &shared, emit),
     )
@@ -179,13 +183,11 @@ fn line_total(item: &ItemFields<'_>) -> Option<String> {
 }
 
 /// Returns the id under which one line of an order is counted. The lines arrive as separate sales, possibly in separate
-/// requests, and would be taken for copies of each other if they had the same order id. A line without a product is
-/// named after its event.
+/// requests, and would be taken for copies of each other if they had the same order id. Two lines may have the same
+/// product, so the event's id is preferred if it is short enough to be part of an order id.
 fn line_order_id(event: &SdkEvent<'_>, item: &ItemFields<'_>) -> Option<String> {
-    let line = match item.price.is_present() {
-        true => item.id.or(event.id).or(item.price),
-        false => item.id,
-    };
-    let line = line.is_present().then(|| line.text())?;
+    let fallback = Some(item.id.or(item.price)).filter(|value| value.is_present())?;
+    let id = Some(event.id).filter(|id| id.raw().len() <= LINE_ID_BYTES_MAX);
+    let line = id.unwrap_or_default().or(fallback).text();
     Some(format!("{}/{line}", event.order_id_property()?.text()))
 }

@@ -4,14 +4,16 @@ use std::borrow::Cow;
 
 use actix_web::{
     HttpRequest, HttpResponse,
-    http::{Method, StatusCode},
+    http::{Method, StatusCode, header},
 };
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use ringtail_proto::Vendor;
 use serde_json::json;
 
 use crate::{
     CollectError,
     dialect::Dialect,
+    http::header_str,
     intake::Intake,
     sdk::{
         Credential, Document, Emit, EventKind, ItemFields, Query, SdkBatch, SdkEvent, SdkOutcome,
@@ -51,7 +53,13 @@ impl Dialect for MatomoDialect {
     ) -> Result<Self::Events, CollectError> {
         let (query, body) = (request.query_string(), body_text(body));
         if !body.trim_start().starts_with('{') {
-            let text = [query, body.trim()].join("&");
+            let mut text = [query, body.trim()].join("&");
+            // The image for browsers without JavaScript names no page.
+            if let Some(page) = header_str(request, header::REFERER)
+                && !Query::parse(&text).get("url").is_present()
+            {
+                text = format!("url={}&{text}", utf8_percent_encode(page, NON_ALPHANUMERIC));
+            }
             let event = [Parameters::of(&text, Value::Absent)];
             let batch = receive(&event, Value::Absent, intake)?;
             return Ok(batch.with_reply(match event[0].get("send_image").flag() {
@@ -129,6 +137,7 @@ fn receive(
         |event| Credential {
             token: event.get("idsite"),
             secret: event.get("token_auth").or(token).unless("anonymous"),
+            url: event.get("url"),
         },
         read,
     )
@@ -196,7 +205,7 @@ fn read(parameters: &Parameters<'_>, emit: Emit<'_>) {
         _ if parameters.get("ping").flag() == Some(true) => EventKind::Engagement,
         "0" if event.shop.order_id.is_present() => EventKind::Action("purchase".into()),
         "0" => EventKind::Action("add_to_cart".into()),
-        "" if action.is_present() => EventKind::Action(action),
+        "" if action.is_present() => EventKind::Structured(action),
         "" => kind,
         _ => EventKind::Action(goal_name.as_deref().unwrap_or_default().into()),
     };

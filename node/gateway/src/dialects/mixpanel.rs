@@ -87,7 +87,10 @@ impl Dialect for MixpanelDialect {
                     false => record.get("properties").get("token"),
                 };
                 let token = token.or(parameter("token")).or(secret);
-                Credential { token, secret }
+                Credential {
+                    secret,
+                    ..Credential::token(token)
+                }
             },
             |record, emit| match is_profile {
                 true => emit(read_profile(*record, &shared)),

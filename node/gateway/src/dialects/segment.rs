@@ -42,9 +42,10 @@ impl Dialect for SegmentDialect {
         let call = request.path().trim_start_matches("/v1/");
         let mut shared = SdkEvent::default();
         let messages = if batch.is_array() {
-            shared.sent_at = sent_at.shared("sentAt")?;
-            read_context(context.shared("context")?, &mut shared);
-            intake.sdk_elements(batch.elements())?
+            let messages = intake.sdk_elements(batch.elements())?;
+            shared.sent_at = sent_at.shared("sentAt", messages.len())?;
+            read_context(context.shared("context", messages.len())?, &mut shared);
+            messages
         } else if matches!(
             call,
             "b" | "batch" | "import" | "import/" | "/beacon/v1/batch"

@@ -84,7 +84,7 @@ fn token(request: &HttpRequest) -> &str {
 fn segment_settings(request: &HttpRequest) -> HttpResponse {
     let connection = request.connection_info().clone();
     let host = connection.host();
-    // A proxy may end TLS without saying so, and a secure page can use plain HTTP only with its own machine.
+    // A proxy may terminate TLS without setting `X-Forwarded-Proto`, and an HTTPS page can use HTTP only for localhost.
     let is_secure_page =
         header_str(request, header::ORIGIN).is_some_and(|origin| origin.starts_with("https:"));
     let name = host.rsplit_once(':').map_or(host, |(name, _)| name);

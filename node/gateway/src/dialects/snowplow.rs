@@ -45,7 +45,7 @@ impl Dialect for SnowplowDialect {
             return intake.sdk_batch(
                 Vendor::Snowplow,
                 &[&query],
-                |query| Credential::token(query.get("aid")),
+                |query| credential([query.get("aid"), query.get("url")]),
                 |query, emit| {
                     let fields = query.iter().map(|(key, value)| (Cow::Borrowed(key), value));
                     read(fields, &mut OrderItems::new(), emit);
@@ -63,7 +63,7 @@ impl Dialect for SnowplowDialect {
         intake.sdk_batch(
             Vendor::Snowplow,
             &events,
-            |event| Credential::token(event.get("aid")),
+            |event| credential(event.pick(["aid", "url"])),
             |json, emit| {
                 read(json.members(), &mut items, &mut |event| {
                     emit(event.checked(*json))
@@ -78,6 +78,13 @@ impl Dialect for SnowplowDialect {
         }
         let mut response = response::success(request, StatusCode::OK, &outcome);
         response.content_type(ContentType::plaintext()).body("ok")
+    }
+}
+
+fn credential([app, url]: [Value<'_>; 2]) -> Credential<'_> {
+    Credential {
+        url,
+        ..Credential::token(app)
     }
 }
 
@@ -164,7 +171,7 @@ fn read<'a>(
             event.scroll_percent = scroll_percent(offset, window, page);
             EventKind::Engagement
         }
-        "se" => EventKind::Action(action),
+        "se" => EventKind::Structured(action),
         "tr" => {
             let items = order_items.remove(&[app.raw(), event.shop.order_id.raw()]);
             items

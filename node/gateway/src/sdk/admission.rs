@@ -2,10 +2,10 @@
 
 use std::{borrow::Cow, sync::Arc};
 
-use ringtail_proto::{DropReason, SecretPlacement, Vendor};
+use ringtail_proto::{DropReason, SecretPlacement, SiteId, Vendor};
 
 use super::{Value, base64_text};
-use crate::{Gateway, RequestContext, SiteRules, agents::truncate};
+use crate::{Gateway, RequestContext, SiteRules, agents::truncate, sites::host_of};
 
 /// The maximum length of an id or a secret. Longer ones match no source.
 const TOKEN_BYTES_MAX: usize = 1_024;
@@ -19,6 +19,8 @@ pub(crate) struct Credential<'a> {
     pub(crate) token: Value<'a>,
     /// A source's secret or a write key, in a protocol that has a separate place for it.
     pub(crate) secret: Value<'a>,
+    /// The event's page, if several sites can have the same id.
+    pub(crate) url: Value<'a>,
 }
 
 /// A site to which a sender may send.
@@ -38,13 +40,14 @@ impl<'a> Credential<'a> {
     pub(crate) fn token(token: Value<'a>) -> Self {
         Self {
             token,
-            secret: Value::Absent,
+            ..Self::default()
         }
     }
 
     /// Returns a key that is equal for equal credentials.
-    pub(super) fn key(self) -> [&'a str; 2] {
-        [self.token, self.secret].map(|value| truncate(value.raw(), TOKEN_BYTES_MAX))
+    pub(super) fn key(self) -> [&'a str; 3] {
+        [self.token.raw(), self.secret.raw(), host_of(self.url.raw())]
+            .map(|text| truncate(text, TOKEN_BYTES_MAX))
     }
 }
 
@@ -85,14 +88,25 @@ impl Gateway {
         });
         let (token, secret) = (token.trim(), secret.trim());
         let placement = vendor.secret_placement();
+        let site_of_key = |secret: &str| {
+            let grant = (!secret.is_empty()).then(|| sites.key(secret, now).ok());
+            grant.flatten().filter(|grant| grant.may_write)?.site
+        };
+        // If several sites can have the id, the sender's secret, key or page selects one. No other site may get the event.
+        let owner = || -> Option<SiteId> {
+            let host = Some(host_of(credential.url.raw())).filter(|host| !host.is_empty());
+            let host = truncate(host.unwrap_or(host_of(context.origin)), TOKEN_BYTES_MAX);
+            (sites.site_of_secret(vendor, token, secret))
+                .or_else(|| site_of_key(secret))
+                .or_else(|| site_of_key(authorization(context, "bearer")))
+                .or_else(|| Some(sites.rules(host)?.id()))
+        };
+        let owner = vendor.has_local_ids().then(owner).flatten();
         // Ids are tried first. Otherwise a site could take another site's events by using its public id as a secret.
-        let Some(source) = sites.source(vendor, token) else {
+        let Some(source) = sites.source(vendor, token, owner) else {
             let by_secret = (placement == SecretPlacement::InsteadOfId)
                 .then(|| sites.site_of_secret(vendor, "", token));
-            let site = by_secret.flatten().or_else(|| {
-                let grant = sites.key(token, now).ok().filter(|grant| grant.may_write);
-                grant?.site
-            });
+            let site = by_secret.flatten().or_else(|| site_of_key(token));
             let site = site.and_then(|site| sites.rules_by_id(site));
             return Ok(Admission {
                 site: site.ok_or_else(|| unknown_source(vendor, token))?,

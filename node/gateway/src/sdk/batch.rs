@@ -22,7 +22,7 @@ const BATCH_FACTOR: usize = 5;
 /// Takes the events that a dialect has read from one element of its request.
 pub(crate) type Emit<'f> = &'f mut dyn FnMut(SdkEvent<'_>);
 
-/// The enriched events of a request. `R` is what the dialect needs from the request to respond.
+/// The enriched events of a request. `R` is the request data that the response depends on.
 pub(crate) struct SdkBatch<R = ()> {
     batches: Vec<EnrichedBatch>,
     outcome: SdkOutcome<R>,
@@ -267,7 +267,7 @@ impl SdkBatch {
 impl<R> Deliverable for SdkBatch<R> {
     type Outcome = SdkOutcome<R>;
 
-    /// Waits for the verdicts, because only they tell which events were too late.
+    /// Waits for the verdicts, because only the replicas detect events that are too late.
     async fn deliver(self, gateway: &Gateway) -> Result<SdkOutcome<R>, CollectError> {
         let mut outcome = self.outcome;
         let mut in_flight = Vec::with_capacity(self.batches.len());

@@ -15,9 +15,11 @@ pub(crate) enum EventKind<'a> {
     PageView,
     /// The view of a screen with this name in an app. It counts as a page view of `/NAME`.
     Screen(Value<'a>),
-    /// Something that the person did. It may be a shop event.
+    /// An interactive event. It may be a shop event.
     Action(Value<'a>),
-    /// Something that happened without the person's doing, and so does not end a bounce.
+    /// An interactive event with a category and this action. The action is free text, so it is never a shop event.
+    Structured(Value<'a>),
+    /// A non-interactive event, which does not end a bounce.
     Passive(Value<'a>),
     /// Engaged time, scroll depth or Web Vitals of a page.
     Engagement,
@@ -48,7 +50,7 @@ pub(crate) struct SdkEvent<'a> {
     /// The person's user agent and address, if the event states them.
     pub(crate) user_agent: Value<'a>,
     pub(crate) ip: Value<'a>,
-    /// Whether the request came from the person's device rather than a server, if the protocol tells.
+    /// Whether the request came from the person's device rather than a server, if the protocol indicates it.
     pub(crate) is_from_device: Option<bool>,
     pub(crate) device: StatedDevice<'a>,
     pub(crate) language: Value<'a>,

@@ -52,8 +52,25 @@ impl<'a> SdkSender<'a> {
                 hit.extras_mut().title = event.title.text().into_owned();
             }
             EventKind::PageView | EventKind::Screen(_) => {}
+            EventKind::Structured(action) => {
+                hit.name = action.text();
+                if matches!(
+                    &*hit.name,
+                    "pageview" | "engagement" | "identify" | "refund"
+                ) {
+                    let category = event.properties.iter().find(|(key, _)| key == "category");
+                    let category = category.map_or("custom".into(), |(_, value)| value.text());
+                    hit.name = format!("{category}: {}", hit.name).into();
+                }
+            }
             kind @ (EventKind::Action(name) | EventKind::Passive(name)) => {
-                hit.name = name.text();
+                hit.name = match name.text() {
+                    // Ringtail's own events with these names are not listed in reports.
+                    name if matches!(&*name, "engagement" | "identify") => {
+                        format!("custom: {name}").into()
+                    }
+                    name => name,
+                };
                 hit.is_interactive = matches!(kind, EventKind::Action(_));
                 let shop = std::mem::take(&mut event.shop);
                 shop.apply(&mut hit, &mut event.properties, self.default_currency());
@@ -79,7 +96,7 @@ impl<'a> SdkSender<'a> {
         Ok(Some(hit))
     }
 
-    /// Sets the fields that describe the person. As at the vendors, a public id suffices to state them.
+    /// Sets the fields that describe the person. A public id suffices to state them.
     fn attribute(&self, event: &SdkEvent<'a>, hit: &mut Hit<'a>) {
         let context = self.context;
         let id = |value: Value<'a>| {
@@ -91,7 +108,8 @@ impl<'a> SdkSender<'a> {
         hit.origin = context.origin;
 
         let states_agent = event.user_agent.is_present();
-        let has_browser_agent = context.user_agent.starts_with("Mozilla/5.0 (");
+        let has_browser_agent =
+            context.user_agent.starts_with("Mozilla/") && context.user_agent.contains('(');
         let is_browser = !context.origin.is_empty() || (has_browser_agent && !states_agent);
         let is_from_device = event.is_from_device.unwrap_or(is_browser);
         hit.user_agent = match states_agent {
@@ -100,7 +118,7 @@ impl<'a> SdkSender<'a> {
         };
         hit.device = event.device;
         hit.has_server_agent = !states_agent && !is_browser && !is_from_device;
-        // The name of an SDK says nothing about the person whose id it sends. A request without any id may be a crawler's.
+        // An SDK's own user agent is not tested for bots if the event has a visitor or user id.
         let is_anonymous = hit.visitor.is_none() && hit.user_id.is_none() && !self.is_trusted;
         hit.is_tested_for_bots = states_agent || is_browser || is_anonymous;
 
@@ -122,7 +140,7 @@ impl<'a> SdkSender<'a> {
         hit.screen_width = width
             .and_then(|width| width.parse().ok())
             .unwrap_or_default();
-        // An application's property may mean another consent, so only its presence counts, and never a refusal.
+        // An application's property may mean another consent, so `consent: true` is used and `consent: false` is ignored.
         let mut properties = event.properties.iter();
         let has_consent =
             properties.any(|(key, value)| key == "consent" && value.flag() == Some(true));
@@ -183,14 +201,14 @@ fn set_engagement(event: &SdkEvent<'_>, hit: &mut Hit<'_>) {
 }
 
 /// Keeps the first properties that are scalars within the limits. The application cannot react to a refusal, so an
-/// unfit property is left out and the event still counts.
+/// invalid property is left out and the event still counts.
 fn set_properties<'a>(properties: Vec<(Cow<'a, str>, Value<'a>)>, hit: &mut Hit<'a>) {
     for (key, value) in properties {
         let value = value.text();
-        let is_fit = !value.is_empty()
+        let is_valid = !value.is_empty()
             && !is_longer(&key, PROPERTY_KEY_CHARS_MAX)
             && !is_longer(&value, PROPERTY_VALUE_CHARS_MAX);
-        match is_fit && hit.properties.len() < PROPERTIES_MAX {
+        match is_valid && hit.properties.len() < PROPERTIES_MAX {
             true => hit.properties.push((key, value)),
             false => hit.ignored_fields.add(OptionalField::Props),
         }

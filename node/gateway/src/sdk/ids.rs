@@ -38,14 +38,15 @@ impl DerivedIds {
         Some(content_id(&self.buffer))
     }
 
-    /// Returns an id for an event without one. An event that has neither an order nor a time cannot be told from a
-    /// second equal event, and gets none.
+    /// Returns an id for an event without one. Returns `None` if it has neither an order nor a time, because a retry
+    /// is then indistinguishable from an equal event.
     pub(super) fn derive(&mut self, hit: &Hit<'_>, time: Option<UnixMillis>) -> Option<EventId> {
         if hit.role() == EventRole::Order {
             return parse_event_id(hit.order_id()?, &hit.name);
         }
         self.buffer.clear();
-        self.buffer.extend(time?.0.to_le_bytes());
+        let time = time.or((hit.role() == EventRole::Refund).then_some(UnixMillis(0)))?;
+        self.buffer.extend(time.0.to_le_bytes());
         let amount = hit.revenue.map_or(0, |revenue| revenue.amount_micros);
         self.buffer.extend(amount.to_le_bytes());
         self.buffer.extend(hit.engaged_ms.to_le_bytes());

@@ -10,6 +10,8 @@ use crate::{
 
 /// The maximum size of a value that the events of a batch share.
 const SHARED_BYTES_MAX: usize = 16 << 10;
+/// The maximum size of such a value times the number of events.
+const REPEATED_BYTES_MAX: usize = 4 << 20;
 
 /// A value that an SDK sent. SDKs disagree about types, so every scalar can be read as text or as a number.
 #[derive(Clone, Copy, Debug, Default)]
@@ -55,12 +57,13 @@ impl<'a> Value<'a> {
     }
 
     /// Returns a value that all events of a batch use. It is limited, because each event repeats the work of reading it.
-    pub(crate) fn shared(self, field: &'static str) -> Result<Self, CollectError> {
-        match self.raw().len() <= SHARED_BYTES_MAX {
+    pub(crate) fn shared(self, field: &'static str, events: usize) -> Result<Self, CollectError> {
+        let bytes_max = SHARED_BYTES_MAX.min(REPEATED_BYTES_MAX / events.max(1));
+        match self.raw().len() <= bytes_max {
             true => Ok(self),
             false => Err(CollectError::malformed(
                 field,
-                format!("is longer than {SHARED_BYTES_MAX} bytes"),
+                format!("is longer than {bytes_max} bytes, the limit for a batch of this size"),
             )),
         }
     }

@@ -12,9 +12,9 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
         AgentKind::Person => Ok(()),
         // An app or server with a write key may use its own user agent.
         AgentKind::Program if context.hit.is_trusted => Ok(()),
-        // So may the server SDK of another product.
+        // The server SDK of another product may also use its own user agent.
         AgentKind::Program if context.hit.is_from_source && context.hit.has_server_agent => Ok(()),
-        // And so may an app without a key that names its visitor or user, if the site accepts client ids.
+        // The same holds for an app without a key that names its visitor or user, if the site accepts client ids.
         AgentKind::Program
             if context.builder.flags.0
                 & (EventFlags::LASTING_VISITOR | EventFlags::FOLLOWS_USER)

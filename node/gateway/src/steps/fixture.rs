@@ -138,7 +138,7 @@ impl SiteLookup for KnownSites {
         self.0.iter().find(|rules| rules.id == site).cloned()
     }
 
-    fn source(&self, _: Vendor, _: &str) -> Option<SourceMatch> {
+    fn source(&self, _: Vendor, _: &str, _: Option<SiteId>) -> Option<SourceMatch> {
         None
     }
 

@@ -15,7 +15,7 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
         _ => {
             let rules = context
                 .enricher
-                .site(domain)
+                .site(domain, &context.hit.url)
                 .ok_or(DropReason::UnknownSite)?;
             context.cache.site = Some((domain.into(), rules.clone()));
             rules

@@ -36,10 +36,14 @@ impl AdminService {
         base_url: &str,
     ) -> Result<SourceDocument, ApiError> {
         self.metadata.read_barrier().await?;
+        let site = self.access.controlled_site(caller, domain)?.id;
+        let (vendor, id) = (stored_vendor(new.vendor), new.public_id.trim());
+        let first = self.metadata_view.cluster_records().source(vendor, id);
         let source = VendorSource {
-            site: self.access.controlled_site(caller, domain)?.id,
-            vendor: stored_vendor(new.vendor),
-            public_id: new.public_id.trim().to_owned(),
+            site,
+            vendor,
+            public_id: id.to_owned(),
+            is_shared: vendor.has_local_ids() && first.is_some(),
         };
         let secret = new.secret.as_deref().map(str::trim);
         self.check_new_source(&source)?;
@@ -117,7 +121,11 @@ impl AdminService {
         let (records, id) = (self.metadata_view.cluster_records(), &source.public_id);
         let is_a_secret = source.vendor.secret_placement() == SecretPlacement::InsteadOfId
             && (records.site_by_source_secret(source.vendor, id, id)).is_some();
-        if is_a_secret || records.source(source.vendor, id).is_some() {
+        let is_taken = records
+            .source_of_site(source.vendor, id, source.site)
+            .is_some()
+            || (!source.is_shared && records.source(source.vendor, id).is_some());
+        if is_a_secret || is_taken {
             return Err(id_taken(source));
         }
         let count = self.sources_of(source.site, usize::MAX)?.len();
@@ -157,7 +165,10 @@ impl AdminService {
     fn source_document(&self, source: Stored<VendorSource>, base_url: &str) -> SourceDocument {
         let records = self.metadata_view.cluster_records();
         let VendorSource {
-            vendor, public_id, ..
+            vendor,
+            public_id,
+            is_shared,
+            ..
         } = source.record;
         SourceDocument {
             origin: RecordOrigin {
@@ -166,6 +177,7 @@ impl AdminService {
                 made_at: api_time(source.made_at),
             },
             vendor: api_vendor(vendor),
+            is_shared,
             has_secret: records.source_has_secret(source.id),
             instructions: instructions::for_source(vendor, &public_id, base_url),
             public_id,

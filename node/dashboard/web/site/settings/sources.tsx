@@ -87,6 +87,9 @@ function SourceItem(props: {
           <p>
             {vendor().id}: <Name>{props.source.public_id}</Name>
           </p>
+          <Show when={props.source.is_shared}>
+            <p>{text.shared}</p>
+          </Show>
           <details open={isNew()}>
             <summary>{text.instructions}</summary>
             <div class="fields">

@@ -34,8 +34,11 @@ impl Dialect for AmplitudeFormDialect {
         let body = body_text(body);
         let form = Query::parse(&body);
         let document = Document::parse("e", form.get("e").or(form.get("event")).raw())?;
+        let events = intake.sdk_elements(document.root().one_or_many())?;
         let shared = SdkEvent {
-            sent_at: form.get("upload_time").shared("upload_time")?,
+            sent_at: form
+                .get("upload_time")
+                .shared("upload_time", events.len())?,
             // Only the SDKs for devices call the key `client`.
             is_from_device: Some(form.get("client").is_present()),
             ..SdkEvent::default()
@@ -43,7 +46,7 @@ impl Dialect for AmplitudeFormDialect {
         let key = form.get("client").or(form.get("api_key"));
         intake.sdk_batch(
             Vendor::Amplitude,
-            &intake.sdk_elements(document.root().one_or_many())?,
+            &events,
             |_| Credential::token(key),
             |event, emit| read(*event, &shared, emit),
         )

@@ -48,7 +48,7 @@ impl Dialect for GtagDialect {
         }
         let shared = Query::parse(request.query_string());
         let lines: Vec<_> = lines().map(Query::parse).collect();
-        let no_line = Query::default();
+        let (no_line, mut number) = (Query::default(), 0);
         intake.sdk_batch(
             Vendor::Ga4,
             if lines.is_empty() {
@@ -57,7 +57,10 @@ impl Dialect for GtagDialect {
                 &lines
             },
             |line| Credential::token(line.get("tid").or(shared.get("tid"))),
-            |line, emit| read(&shared, line, emit),
+            |line, emit| {
+                number += 1;
+                read(&shared, line, number, emit);
+            },
         )
     }
 
@@ -66,7 +69,7 @@ impl Dialect for GtagDialect {
     }
 }
 
-fn read(shared: &Query<'_>, line: &Query<'_>, emit: Emit<'_>) {
+fn read(shared: &Query<'_>, line: &Query<'_>, number: usize, emit: Emit<'_>) {
     let mut event = SdkEvent {
         is_from_device: Some(true),
         has_personal_id: true,
@@ -112,7 +115,8 @@ fn read(shared: &Query<'_>, line: &Query<'_>, emit: Emit<'_>) {
     // Imitations repeat the page's id and the hit's number, but only `gtag.js` adds the time since the page loaded.
     let id = stamp.iter().all(|part| !part.is_empty()).then(|| {
         let own = line.iter().flat_map(|(key, value)| [key, value.raw()]);
-        stamp.into_iter().chain(own).collect::<Vec<_>>().join("&")
+        let parts: Vec<_> = stamp.into_iter().chain(own).collect();
+        format!("{number}&{}", parts.join("&"))
     });
     event.id = id.as_deref().unwrap_or_default().into();
     event.kind = kind(name, &event);

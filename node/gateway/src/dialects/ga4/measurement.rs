@@ -52,6 +52,7 @@ pub(super) fn credential<'a>(query: &'a Query<'_>) -> Credential<'a> {
     Credential {
         token: query.get("measurement_id").or(query.get("firebase_app_id")),
         secret: query.get("api_secret"),
+        url: Value::Absent,
     }
 }
 
@@ -64,21 +65,28 @@ pub(super) fn split<'a>(
         is_from_device: Some(false),
         ..SdkEvent::default()
     };
-    let mut events = Value::Absent;
+    let events = body.get("events");
+    if !events.is_array() && !events.is_object() {
+        return Err(CollectError::malformed("events", "must be an array"));
+    }
+    let events = intake.sdk_elements(events.one_or_many())?;
     for (key, value) in body.members() {
         match &*key {
-            "events" => events = value,
             "client_id" | "clientId" | "app_instance_id" => {
-                person.visitor = value.shared("client_id")?
+                person.visitor = value.shared("client_id", events.len())?
             }
-            "user_id" | "userId" => person.user = value.shared("user_id")?,
+            "user_id" | "userId" => person.user = value.shared("user_id", events.len())?,
             "timestamp_micros" | "timestampMicros" => {
-                person.time = value.shared("timestamp_micros")?
+                person.time = value.shared("timestamp_micros", events.len())?
             }
-            "ip_override" | "ipOverride" => person.ip = value.shared("ip_override")?,
-            "user_agent" | "userAgent" => person.user_agent = value.shared("user_agent")?,
+            "ip_override" | "ipOverride" => {
+                person.ip = value.shared("ip_override", events.len())?
+            }
+            "user_agent" | "userAgent" => {
+                person.user_agent = value.shared("user_agent", events.len())?
+            }
             "device" => {
-                let device = value.shared("device")?;
+                let device = value.shared("device", events.len())?;
                 [person.language, person.screen] = device.pick(["language", "screen_resolution"]);
                 let [os, os_version, model] = device
                     .pick(["operating_system", "operating_system_version", "category"])
@@ -92,10 +100,7 @@ pub(super) fn split<'a>(
             _ => {}
         }
     }
-    if !events.is_array() && !events.is_object() {
-        return Err(CollectError::malformed("events", "must be an array"));
-    }
-    Ok((person, intake.sdk_elements(events.one_or_many())?))
+    Ok((person, events))
 }
 
 pub(super) fn read<'a>(person: &SdkEvent<'a>, json: Value<'a>) -> SdkEvent<'a> {

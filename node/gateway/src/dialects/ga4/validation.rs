@@ -92,6 +92,7 @@ impl ValidationMessages {
         })?;
         let document = Document::parse("body", body)?;
         let (person, events) = split(document.root(), intake)?;
+        gateway.check_address_rate(addresses.0, events.len().saturating_sub(1))?;
         if !person.visitor.is_present() {
             self.add("client_id", "is required", "VALUE_REQUIRED");
         }

@@ -118,7 +118,7 @@ async fn the_form_of_the_legacy_sdks_is_read() {
 }
 
 #[actix_web::test]
-async fn the_lines_of_an_order_without_products_all_count() {
+async fn equal_lines_of_an_order_all_count() {
     let sale = |id: &str, field: &str| json!({"device_id": "a", "event_type": "revenue_amount", "insert_id": id, "event_properties": {"order_id": 7, field: 2}});
     let body = batch(json!([
         sale("x", "$price"),

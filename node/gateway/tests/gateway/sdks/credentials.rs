@@ -49,7 +49,7 @@ async fn a_secret_beside_the_id_must_be_right_if_it_can_be_checked() {
         ("other", "wrong", None),
         ("other", "reader", None),
         ("example", "old-secret", Some(false)),
-        ("example", "writer-2", Some(false)),
+        ("example", "writer-2", None),
         ("example", "rt_write_revoked", None),
     ] {
         let uri = format!("/matomo.php?idsite={site}&token_auth={secret}&_id=a&idgoal=0&ec_id=7");

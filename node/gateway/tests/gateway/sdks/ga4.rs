@@ -165,3 +165,34 @@ async fn validation_lists_problems_and_stores_nothing() {
         ]
     );
 }
+
+#[actix_web::test]
+async fn equal_lines_are_separate_events_and_their_retry_has_the_same_ids() {
+    let harness = TestGateway::new();
+    let request = || {
+        from_browser(post(
+            "/g/collect?tid=example&cid=a&_p=5&_s=2&tfd=900",
+            "en=click\r\nen=click",
+        ))
+    };
+    let ids = harness.exchange(request()).await.ids();
+    assert_ne!(ids[0], ids[1]);
+    assert_eq!(harness.exchange(request()).await.ids(), ids);
+}
+
+#[actix_web::test]
+async fn a_refund_without_a_time_is_identified_by_its_order_and_amount() {
+    let harness = TestGateway::new();
+    let mut ids = Vec::new();
+    for value in [1, 2, 1] {
+        let refund = json!({"name": "refund", "params": {"transaction_id": "7", "value": value}});
+        let body = json!({"client_id": "a", "events": [refund]});
+        ids.extend(
+            harness
+                .exchange(post("/mp/collect?measurement_id=example", body))
+                .await
+                .ids(),
+        );
+    }
+    assert!(ids[0] != ids[1] && ids[0] == ids[2]);
+}

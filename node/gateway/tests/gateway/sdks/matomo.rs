@@ -105,3 +105,23 @@ async fn an_app_names_its_campaign_in_parameters() {
     let sent = TestGateway::new().exchange(request).await;
     assert_eq!(&*sent.event(0).acquisition.utm_campaign, "spring");
 }
+
+#[actix_web::test]
+async fn an_image_without_a_url_counts_for_its_referring_page() {
+    let request = from_browser(get("/matomo.php?idsite=example&rec=1"));
+    let request = request.insert_header(("referer", "https://example.com/a?b=1&utm_source=radio"));
+    assert_eq!(
+        TestGateway::new().exchange(request).await.lines(),
+        ["pageview /a from=radio"]
+    );
+}
+
+#[actix_web::test]
+async fn a_crawler_with_a_visitor_id_is_a_bot() {
+    let agent = "Mozilla/5.0 AppleWebKit/537.36 (KHTML, like Gecko; compatible; Googlebot/2.1) Chrome/140.0.0.0 Safari/537.36";
+    let request = get("/matomo.php?idsite=example&_id=a&url=https://example.com/");
+    let sent = TestGateway::new()
+        .exchange(request.insert_header(("user-agent", agent)))
+        .await;
+    assert_eq!(sent.header("x-ringtail-dropped"), "bot");
+}

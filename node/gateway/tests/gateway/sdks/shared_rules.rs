@@ -214,7 +214,10 @@ async fn the_fields_that_a_batch_shares_are_limited() {
     let sent = TestGateway::new().exchange(post("/v1/batch", body)).await;
     assert_eq!(
         (sent.status, &sent.json()["error"]),
-        (400, &json!("context: is longer than 16384 bytes"))
+        (
+            400,
+            &json!("context: is longer than 16384 bytes, the limit for a batch of this size")
+        )
     );
 }
 
@@ -259,5 +262,44 @@ async fn a_page_may_be_stated_as_a_path() {
             harness.exchange(request).await.lines(),
             ["pageview /plans visitor=a from=radio"]
         );
+    }
+}
+
+#[actix_web::test]
+async fn a_shared_field_must_be_shorter_in_a_larger_batch() {
+    let harness = TestGateway::new();
+    for (events, status) in [(1, 204), (500, 400)] {
+        let events = vec![json!({"name": "x"}); events];
+        let body = json!({"client_id": "a", "user_agent": "x".repeat(10_000), "events": events});
+        let request = post("/mp/collect?measurement_id=example", body);
+        assert_eq!(harness.exchange(request).await.status, status);
+    }
+}
+
+#[actix_web::test]
+async fn a_custom_event_is_not_taken_for_a_built_in_one() {
+    let harness = TestGateway::new();
+    let matomo = |action: &str| {
+        get(&format!(
+            "/matomo.php?idsite=example&_id=a&e_c=Button&e_a={action}&e_v=3"
+        ))
+    };
+    let segment = json!({"writeKey": "example", "anonymousId": "a", "event": "engagement"});
+    for (request, expected) in [
+        (
+            matomo("Purchase"),
+            "Purchase visitor=a category:Button value:3",
+        ),
+        (
+            matomo("pageview"),
+            "Button: pageview visitor=a category:Button value:3",
+        ),
+        (
+            get("/i?aid=example&e=se&duid=a&se_ac=refund"),
+            "custom: refund visitor=a",
+        ),
+        (post("/v1/track", segment), "custom: engagement visitor=a"),
+    ] {
+        assert_eq!(harness.exchange(request).await.lines(), [expected]);
     }
 }

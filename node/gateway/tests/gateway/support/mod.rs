@@ -134,10 +134,15 @@ impl SiteLookup for TestSites {
     }
 
     /// Each site has the first label of its domain as a source of every vendor. That of `other` has a secret.
-    fn source(&self, _: Vendor, public_id: &str) -> Option<SourceMatch> {
+    fn source(&self, _: Vendor, public_id: &str, owner: Option<SiteId>) -> Option<SourceMatch> {
         let has_label = |site: &&Arc<SiteRules>| site.domain().split('.').next() == Some(public_id);
         Some(SourceMatch {
-            site: self.0.iter().find(has_label)?.clone(),
+            site: self
+                .0
+                .iter()
+                .find(has_label)
+                .filter(|site| owner.is_none_or(|owner| owner == site.id()))?
+                .clone(),
             has_secret: public_id == "other",
         })
     }

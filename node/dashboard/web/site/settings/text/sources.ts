@@ -8,7 +8,7 @@ export interface VendorText {
   id: string;
   /** Where to find the id. */
   idHint: string;
-  /** What the secret is. A vendor without this text has no secret. */
+  /** A description of the secret. A vendor without this text has no secret. */
   secretHint?: string;
   /** A remark on the instructions. */
   note?: string;
@@ -103,7 +103,10 @@ export const sourcesText = localized(
     secretEffect: "Events with it skip the rate limit per address, and their orders take precedence over a browser's.",
     hasSecret: "Secret set",
     instructions: "Instructions",
-    placeholder: "Replace `SECRET` with this source's secret or an access key that can send events. Use it only on servers.",
+    placeholder:
+      "Replace `SECRET` with this source's secret or an access key that can send events. Use it only on servers. If the source has no secret, they can also keep their current value.",
+    shared:
+      "Another site on this server has the same ID. It receives the events that have neither an address on your site nor your secret or access key. If you send such events, choose another ID.",
     noCurrency: "Matomo sends no currency. Choose a reporting currency so that its revenue is counted.",
     chooseCurrency: "Choose currency",
     secret: "Secret",
@@ -125,7 +128,9 @@ export const sourcesText = localized(
     hasSecret: "Mit Secret",
     instructions: "Anleitung",
     placeholder:
-      "Ersetzen Sie `SECRET` durch das Secret dieser Datenquelle oder einen Zugangsschlüssel zum Senden. Verwenden Sie es nur auf Servern.",
+      "Ersetzen Sie `SECRET` durch das Secret dieser Datenquelle oder einen Zugangsschlüssel zum Senden. Verwenden Sie es nur auf Servern. Hat die Datenquelle kein Secret, können diese auch ihren bisherigen Wert behalten.",
+    shared:
+      "Eine andere Website auf diesem Server hat dieselbe ID. Sie erhält die Ereignisse, die weder eine Adresse Ihrer Website noch Ihr Secret oder Ihren Zugangsschlüssel enthalten. Wenn Sie solche Ereignisse senden, wählen Sie eine andere ID.",
     noCurrency: "Matomo sendet keine Währung. Wählen Sie eine Berichtswährung, damit sein Umsatz gezählt wird.",
     chooseCurrency: "Währung wählen",
     secret: "Secret",
