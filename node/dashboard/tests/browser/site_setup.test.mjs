@@ -157,7 +157,7 @@ describe("the setup of a site", () => {
     await checkView(page, "setup-ignored");
 
     await send("unknown_site", { d: hostileText });
-    await item("a site that does not exist").filter({ hasText: "2 events" }).waitFor();
+    await item("a site or source that does not exist").filter({ hasText: "2 events" }).waitFor();
     assert.equal(await page.locator('img[src="x"]').count(), 0);
     await item("IP address is excluded").getByRole("link", { name: "Open settings" }).click();
     await page.getByLabel("Excluded addresses").waitFor();
