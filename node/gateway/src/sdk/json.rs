@@ -4,9 +4,9 @@
 //! pair, which JavaScript writes when it shortens a text. Deferring values as `RawValue` avoids the latter, but scans
 //! each event once per level of nesting, and most of an SDK's event is nested fields that Ringtail does not use.
 
-use memchr::memchr2;
+use std::borrow::Cow;
 
-use super::Value;
+use super::{Value, text::unescape};
 use crate::CollectError;
 
 /// The maximum depth of arrays and objects. An event that exceeds it is dropped. Nothing here recurses, so the rest of
@@ -76,7 +76,7 @@ impl<'a> Document<'a> {
     }
 
     /// Returns a value and the index of the value after it.
-    #[inline]
+    #[inline(always)]
     fn value(&self, index: u32) -> (Value<'_>, u32) {
         let Some(node) = self.nodes.get(index as usize) else {
             return (Value::Absent, u32::MAX);
@@ -104,7 +104,7 @@ impl<'a> Document<'a> {
 }
 
 impl<'a> Container<'a> {
-    /// Returns the elements of an array, or the alternating keys and values of an object.
+    /// Returns the elements of an array.
     pub(super) fn children(self) -> impl Iterator<Item = Value<'a>> {
         let end = self.node().map_or(0, |node| node.next);
         let mut index = self.index + 1;
@@ -113,6 +113,15 @@ impl<'a> Container<'a> {
             index = next;
             Some(value)
         })
+    }
+
+    /// Returns the keys and values of an object.
+    pub(super) fn members(self) -> Members<'a> {
+        Members {
+            document: Some(self.document),
+            index: self.index + 1,
+            end: self.node().map_or(0, |node| node.next),
+        }
     }
 
     pub(super) fn is_too_deep(self) -> bool {
@@ -127,6 +136,52 @@ impl<'a> Container<'a> {
     fn node(self) -> Option<&'a Node> {
         self.document.nodes.get(self.index as usize)
     }
+}
+
+/// An iterator over the keys and values of an object. The default is empty.
+#[derive(Default)]
+pub(super) struct Members<'a> {
+    document: Option<&'a Document<'a>>,
+    index: u32,
+    end: u32,
+}
+
+impl<'a> Iterator for Members<'a> {
+    type Item = (Cow<'a, str>, Value<'a>);
+
+    // Dialects ignore most members, and inlining lets the compiler skip the work for those.
+    #[inline(always)]
+    fn next(&mut self) -> Option<Self::Item> {
+        let document = self.document.filter(|_| self.index < self.end)?;
+        let node = document.nodes.get(self.index as usize)?;
+        let key = match node.kind {
+            NodeKind::EscapedString => Cow::Owned(unescape(document.text_of(node))),
+            _ => Cow::Borrowed(document.text_of(node)),
+        };
+        let (value, next) = document.value(self.index + 1);
+        self.index = next;
+        Some((key, value))
+    }
+}
+
+/// Returns the position of the first `"` or `\`. Most strings are so short that a call to `memchr2` costs more than
+/// testing their first words here.
+#[inline(always)]
+fn find_quote_or_escape(bytes: &[u8]) -> Option<usize> {
+    const ONES: u64 = u64::from_le_bytes([1; 8]);
+    let mut offset = 0;
+    for word in bytes.as_chunks().0.iter().take(4) {
+        // The lowest set bit of the result is in the first byte that equals `byte`.
+        let matches = |byte: u8| {
+            let difference = u64::from_le_bytes(*word) ^ (ONES * u64::from(byte));
+            difference.wrapping_sub(ONES) & !difference & (ONES << 7)
+        };
+        match matches(b'"') | matches(b'\\') {
+            0 => offset += 8,
+            found => return Some(offset + found.trailing_zeros() as usize / 8),
+        }
+    }
+    Some(offset + memchr::memchr2(b'"', b'\\', bytes.get(offset..)?)?)
 }
 
 /// The state of a scan. Its methods return `None` at a syntax error.
@@ -196,12 +251,12 @@ impl Scanner<'_> {
         Some(())
     }
 
-    #[inline]
+    #[inline(always)]
     fn string(&mut self) -> Option<()> {
         self.skip(b'"')?;
         let (start, mut kind) = (self.position, NodeKind::String);
         loop {
-            self.position += memchr2(b'"', b'\\', self.bytes.get(self.position..)?)?;
+            self.position += find_quote_or_escape(self.bytes.get(self.position..)?)?;
             if self.bytes.get(self.position) == Some(&b'"') {
                 self.push(kind, start, self.position);
                 self.position += 1;

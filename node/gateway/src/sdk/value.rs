@@ -2,7 +2,10 @@
 
 use std::borrow::Cow;
 
-use super::{json::Container, text::unescape};
+use super::{
+    json::{Container, Members},
+    text::unescape,
+};
 use crate::{
     CollectError,
     dialects::fields::{normalize_number, parse_flag},
@@ -139,14 +142,10 @@ impl<'a> Value<'a> {
 
     /// Returns the keys and values of an object. Any other value has none.
     pub(crate) fn members(self) -> impl Iterator<Item = (Cow<'a, str>, Self)> {
-        let mut children = match self {
-            Self::Object(container) => Some(container.children()),
-            _ => None,
-        };
-        std::iter::from_fn(move || {
-            let children = children.as_mut()?;
-            Some((children.next()?.text(), children.next()?))
-        })
+        match self {
+            Self::Object(container) => container.members(),
+            _ => Members::default(),
+        }
     }
 
     /// Returns a member of an object.

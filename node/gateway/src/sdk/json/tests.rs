@@ -100,3 +100,16 @@ fn excessive_nesting_marks_only_the_values_around_it() {
     let marks: Vec<_> = document.root().elements().map(Value::is_too_deep).collect();
     assert_eq!(marks, [false, true, true, false]);
 }
+
+#[test]
+fn a_quote_or_an_escape_is_found_at_every_position() {
+    // The fillers differ from the wanted bytes by one bit or by one, where a test of whole words could go wrong.
+    for filler in [b'a', b'!', b'#', b']', b'"' | 0x80, 0, 0xff] {
+        assert_eq!(find_quote_or_escape(&[filler; 43]), None);
+        for (position, wanted) in (0..43).flat_map(|at| [(at, b'"'), (at, b'\\')]) {
+            let mut bytes = [filler; 43];
+            bytes[position] = wanted;
+            assert_eq!(find_quote_or_escape(&bytes), Some(position));
+        }
+    }
+}
