@@ -66,7 +66,7 @@ pub use routes::{hide_metrics, metrics_route, standby_routes};
 pub struct TlsConnection;
 
 /// The maximum size of a JSON request body. Beacons have separate limits.
-const JSON_BYTES_MAX: usize = 64 << 10;
+pub(crate) const JSON_BYTES_MAX: usize = 64 << 10;
 
 /// Registers all routes except the beacon routes.
 pub(crate) fn configure(config: &mut web::ServiceConfig) {

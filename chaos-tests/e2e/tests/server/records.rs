@@ -14,14 +14,20 @@ const GOALS: &str = "/api/v1/sites/one.test/goals";
 const SEGMENTS: &str = "/api/v1/sites/one.test/segments";
 const ANNOTATIONS: &str = "/api/v1/sites/one.test/annotations";
 
-/// Starts a node that accepts records and has two sites. The first has the goal `Purchase`.
-async fn node_with_sites() -> TestNode {
+/// Starts a node that accepts records and has the sites `one.test` and `two.test`.
+pub(crate) async fn node_with_two_sites() -> TestNode {
     let node = TestNode::start();
     for domain in ["one.test", "two.test"] {
         node.admin(Method::POST, "/api/v1/sites", json!({"domain": domain}))
             .await;
     }
     wait_for_latest_features(&node).await;
+    node
+}
+
+/// Like [`node_with_two_sites`], and the first site has the goal `Purchase`.
+async fn node_with_sites() -> TestNode {
+    let node = node_with_two_sites().await;
     let goal = json!({"name": "Purchase", "event": "Purchase"});
     node.admin(Method::POST, GOALS, goal).await;
     node

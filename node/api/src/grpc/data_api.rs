@@ -9,16 +9,14 @@ use ringtail_services::data_api::DataApiService;
 use tonic::{Request, Response, Status};
 
 use super::caller;
-
-/// The maximum size of a request, as over HTTP.
-const REQUEST_BYTES_MAX: usize = 64 << 10;
+use crate::http::JSON_BYTES_MAX;
 
 /// The gRPC adapter for Google's Data API.
 pub(crate) struct GrpcDataApiService(DataApiService);
 
 pub(super) fn server(service: DataApiService) -> BetaAnalyticsDataServer<GrpcDataApiService> {
     BetaAnalyticsDataServer::new(GrpcDataApiService(service))
-        .max_decoding_message_size(REQUEST_BYTES_MAX)
+        .max_decoding_message_size(JSON_BYTES_MAX)
 }
 
 #[tonic::async_trait]

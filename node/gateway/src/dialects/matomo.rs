@@ -6,7 +6,6 @@ use actix_web::{
     HttpRequest, HttpResponse,
     http::{Method, StatusCode, header},
 };
-use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use ringtail_proto::Vendor;
 use serde_json::json;
 
@@ -35,6 +34,8 @@ pub(crate) enum MatomoReply {
 struct Parameters<'a> {
     query: Query<'a>,
     object: Value<'a>,
+    /// The page of an event without a `url`, such as the image for browsers without JavaScript.
+    default_url: Value<'a>,
 }
 
 impl Dialect for MatomoDialect {
@@ -53,14 +54,13 @@ impl Dialect for MatomoDialect {
     ) -> Result<Self::Events, CollectError> {
         let (query, body) = (request.query_string(), body_text(body));
         if !body.trim_start().starts_with('{') {
-            let mut text = [query, body.trim()].join("&");
-            // The image for browsers without JavaScript names no page.
-            if let Some(page) = header_str(request, header::REFERER)
-                && !Query::parse(&text).get("url").is_present()
-            {
-                text = format!("url={}&{text}", utf8_percent_encode(page, NON_ALPHANUMERIC));
-            }
-            let event = [Parameters::of(&text, Value::Absent)];
+            let text = [query, body.trim()].join("&");
+            let event = [Parameters {
+                default_url: header_str(request, header::REFERER)
+                    .unwrap_or_default()
+                    .into(),
+                ..Parameters::of(&text, Value::Absent)
+            }];
             let batch = receive(&event, Value::Absent, intake)?;
             return Ok(batch.with_reply(match event[0].get("send_image").flag() {
                 Some(false) => MatomoReply::Empty,
@@ -109,7 +109,11 @@ impl Dialect for MatomoDialect {
 impl<'a> Parameters<'a> {
     fn of(query: &'a str, object: Value<'a>) -> Self {
         let query = Query::parse(query);
-        Self { query, object }
+        Self {
+            query,
+            object,
+            default_url: Value::Absent,
+        }
     }
 
     fn iter(&self) -> impl Iterator<Item = (Cow<'_, str>, Value<'_>)> {
@@ -137,14 +141,17 @@ fn receive(
         |event| Credential {
             token: event.get("idsite"),
             secret: event.get("token_auth").or(token).unless("anonymous"),
-            url: event.get("url"),
+            url: event.get("url").or(event.default_url),
         },
         read,
     )
 }
 
 fn read(parameters: &Parameters<'_>, emit: Emit<'_>) {
-    let mut event = SdkEvent::default();
+    let mut event = SdkEvent {
+        url: parameters.default_url,
+        ..SdkEvent::default()
+    };
     let [mut action, mut goal, mut items] = [Value::Absent; 3];
     let mut kind = EventKind::PageView;
     let mut is_recorded = true;
