@@ -1,4 +1,4 @@
-//! The cost of applying events, without log or network, from the bench of `node/analytics`.
+//! The cost of applying events, without log or network, from the bench of `node/engine/analytics`.
 
 use super::{Figure, FigureGoal, log::cargo_bench};
 

@@ -1,4 +1,4 @@
-//! Filtered queries over a month of one large site compared with DuckDB, from the bench of `node/analytics`.
+//! Filtered queries over a month of one large site compared with DuckDB, from the bench of `node/engine/analytics`.
 
 use anyhow::Context;
 use serde_json::Value;

@@ -1,4 +1,4 @@
-//! The cost of a month of one large site, from the bench of `node/analytics`.
+//! The cost of a month of one large site, from the bench of `node/engine/analytics`.
 
 use anyhow::Context;
 use serde_json::Value;

@@ -1,6 +1,6 @@
 //! The `ringtail` binary: configuration, listeners, telemetry and the wiring of all other crates.
 //!
-//! This crate is the composition root. The features are in `node/services`, their HTTP and gRPC handlers in `node/api`,
+//! This crate is the composition root. The features are in `node/app/services`, their HTTP and gRPC handlers in `node/interface/api`,
 //! and ring membership in `cluster/membership`.
 
 mod certificate;

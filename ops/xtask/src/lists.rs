@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// The directory of the lists and of the manifest that records their versions.
-const FOLDER: &str = "node/gateway/data";
+const FOLDER: &str = "node/ingest/gateway/data";
 const MANIFEST: &str = "lists.json";
 
 struct List {

@@ -67,7 +67,7 @@ pub(crate) fn for_web_files() -> anyhow::Result<()> {
 /// Installs the web linter from npm and returns its path.
 pub(crate) fn biome(workspace: &Workspace) -> anyhow::Result<PathBuf> {
     for_web_files()?;
-    let front_end = workspace.root.join("node/dashboard");
+    let front_end = workspace.root.join("node/interface/dashboard");
     install_npm_packages(&front_end)?;
     Ok(front_end.join("node_modules/.bin/biome"))
 }

@@ -203,7 +203,7 @@ fn check_all_passed(results: &[CaseResult]) -> anyhow::Result<()> {
 
 /// Returns the case that tests the dashboard in a real browser against a real node.
 fn browser_tests(workspace: &Workspace) -> Case {
-    let folder = "node/dashboard";
+    let folder = "node/interface/dashboard";
     let mut npm = command(
         &workspace.root.join(folder),
         "npm",

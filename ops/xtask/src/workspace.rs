@@ -18,7 +18,7 @@ pub(crate) struct Workspace {
 }
 
 /// The two directories with web files.
-pub(crate) const FRONT_ENDS: [&str; 2] = ["node/tracker", "node/dashboard"];
+pub(crate) const FRONT_ENDS: [&str; 2] = ["node/tracker", "node/interface/dashboard"];
 
 /// The file in each front end with the SHA-256 hashes of its sources and outputs, in `sha256sum` format.
 pub(crate) const HASHES: &str = "dist.sha256";

@@ -25,9 +25,9 @@ fn recompute() -> Value {
     let output = Command::new("python3")
         .arg(root.join("ops/sample/recompute.py"))
         .arg(root.join("ops/sample/access.log.gz"))
-        .arg(root.join("node/gateway/data/crawlers/crawler-user-agents.json"))
+        .arg(root.join("node/ingest/gateway/data/crawlers/crawler-user-agents.json"))
         .arg("--spam")
-        .arg(root.join("node/gateway/data/spam"))
+        .arg(root.join("node/ingest/gateway/data/spam"))
         .args(["--own-host", SITE])
         .output()
         .unwrap();

@@ -1,4 +1,4 @@
-//! The API matches `node/api-model`: routes enforce their access policies, and responses have the documented types.
+//! The API matches `node/interface/api-model`: routes enforce their access policies, and responses have the documented types.
 
 use std::time::Duration;
 

@@ -7,7 +7,7 @@ use super::CommandLine;
 
 const INTRODUCTION: &str = "# Command line
 
-<!-- Generated from the clap definitions in node/cli and node/server. Do not edit. -->
+<!-- Generated from the clap definitions in node/interface/cli and node/server. Do not edit. -->
 
 Commands print data on stdout and everything else on stderr. Commands that call a server accept these options:
 ";

@@ -59,7 +59,7 @@ const fn check(suite: Suite, tier: Tier, name: &'static str, run: CheckFn) -> Ch
 pub(super) const BEFORE_BUILD: &[Check] = &[
     check(Suite::Web, Tier::Smoke, "built files", build::check_front_ends),
     check(Suite::Web, Tier::Smoke, "tracker", |workspace| npm_test(workspace, "node/tracker")),
-    check(Suite::Web, Tier::Smoke, "dashboard", |workspace| npm_test(workspace, "node/dashboard")),
+    check(Suite::Web, Tier::Smoke, "dashboard", |workspace| npm_test(workspace, "node/interface/dashboard")),
 ];
 
 /// The checks that may use the development binary.

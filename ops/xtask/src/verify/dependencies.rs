@@ -36,16 +36,16 @@ const OWNERS: [(&str, &[&str]); 17] = [
     ("scylla", &["storage/cassandra"]),
     ("parquet", &["storage/archive"]),
     ("object_store", &["storage/archive"]),
-    ("datafusion", &["node/sql"]),
-    ("arrow-flight", &["node/sql"]),
-    ("pgwire", &["node/sql"]),
-    ("actix-web", &["node/gateway", "node/api", "node/server"]),
-    ("actix-cors", &["node/gateway", "node/api", "node/server"]),
+    ("datafusion", &["node/engine/sql"]),
+    ("arrow-flight", &["node/engine/sql"]),
+    ("pgwire", &["node/engine/sql"]),
+    ("actix-web", &["node/ingest/gateway", "node/interface/api", "node/server"]),
+    ("actix-cors", &["node/ingest/gateway", "node/interface/api", "node/server"]),
     ("consistent_hash", &["cluster/ring"]),
-    ("augurs", &["node/forecast"]),
-    ("lettre", &["node/forecast"]),
-    ("openidconnect", &["node/accounts"]),
-    ("hickory-resolver", &["node/accounts"]),
+    ("augurs", &["node/engine/forecast"]),
+    ("lettre", &["node/engine/forecast"]),
+    ("openidconnect", &["node/app/accounts"]),
+    ("hickory-resolver", &["node/app/accounts"]),
 ];
 
 /// The name of the folders whose crates only tests may import.
@@ -108,14 +108,14 @@ fn check_internal(package: &Package, target: &Package) -> Option<String> {
     if to.ends_with(TESTKIT) && !is_for_tests {
         return Some(format!("{from} may import {to} only as a dev-dependency"));
     }
-    let only_proto = from.starts_with("ops/") || from == "node/analytics";
+    let only_proto = from.starts_with("ops/") || from == "node/engine/analytics";
     if only_proto && to != "proto" {
         return Some(format!("{from} may import only proto, but depends on {to}"));
     }
     if from.starts_with("ops/") {
         return None;
     }
-    if from == "node/cli" && layer(to) == layer("cluster") {
+    if from == "node/interface/cli" && layer(to) == layer("cluster") {
         return Some(format!(
             "{from} is a client of running nodes and may not import {to}"
         ));
@@ -130,7 +130,7 @@ fn check_internal(package: &Package, target: &Package) -> Option<String> {
 
 fn check_external(package: &Package, dependency: &str) -> Option<String> {
     let from = package.folder.as_str();
-    if from == "node/analytics" && NOT_IN_THE_PURE_CORE.contains(&dependency) {
+    if from == "node/engine/analytics" && NOT_IN_THE_PURE_CORE.contains(&dependency) {
         return Some(format!("{from} is pure and may not import {dependency}"));
     }
     let (_, owners) = OWNERS.iter().find(|(name, _)| *name == dependency)?;
@@ -176,11 +176,11 @@ mod tests {
 
     #[test]
     fn dependencies_that_point_down_are_fine() {
-        check("node/query", "cluster-raft", &[]);
-        check("node/query", "node-server", &[]);
+        check("node/engine/query", "cluster-raft", &[]);
+        check("node/engine/query", "node-server", &[]);
         check("cluster/router", "actix", &[]);
         check("ops/xtask", "proto", &[]);
-        check("node/analytics", "proto", &[]);
+        check("node/engine/analytics", "proto", &[]);
     }
 
     #[test]
@@ -196,9 +196,9 @@ mod tests {
             &["cluster/ring is below node/server and may not import it"],
         );
         check(
-            "node/query",
+            "node/engine/query",
             "chaos-tests-e2e",
-            &["node/query may not import chaos-tests/e2e"],
+            &["node/engine/query may not import chaos-tests/e2e"],
         );
         check(
             "extra/thing",
@@ -215,39 +215,39 @@ mod tests {
             &["ops/xtask may import only proto, but depends on storage/log"],
         );
         check(
-            "node/analytics",
+            "node/engine/analytics",
             "storage-log",
-            &["node/analytics may import only proto, but depends on storage/log"],
+            &["node/engine/analytics may import only proto, but depends on storage/log"],
         );
         check(
-            "node/analytics",
+            "node/engine/analytics",
             "tokio",
-            &["node/analytics is pure and may not import tokio"],
+            &["node/engine/analytics is pure and may not import tokio"],
         );
     }
 
     #[test]
     fn cli_may_not_import_cluster_code() {
-        check("node/cli", "storage-log", &[]);
+        check("node/interface/cli", "storage-log", &[]);
         check(
-            "node/cli",
+            "node/interface/cli",
             "cluster-raft",
-            &["node/cli is a client of running nodes and may not import cluster/raft"],
+            &["node/interface/cli is a client of running nodes and may not import cluster/raft"],
         );
     }
 
     #[test]
     fn a_heavy_dependency_has_one_owner() {
         check(
-            "node/query",
+            "node/engine/query",
             "openraft",
-            &["node/query imports openraft, which is reserved for cluster/raft"],
+            &["node/engine/query imports openraft, which is reserved for cluster/raft"],
         );
         check(
-            "node/query",
+            "node/engine/query",
             "actix-web",
             &[
-                "node/query imports actix-web, which is reserved for node/gateway and node/api and node/server",
+                "node/engine/query imports actix-web, which is reserved for node/ingest/gateway and node/interface/api and node/server",
             ],
         );
     }

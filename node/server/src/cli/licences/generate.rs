@@ -36,12 +36,12 @@ const WITH_UNUSED_GPL: [&str; 3] = ["liblzma-sys", "self_cell", "zstd-sys"];
 /// The name and the notice file of each third-party part that is not a crate.
 #[rustfmt::skip]
 const OTHER_PARTS: [(&str, &str); 8] = [
-    ("Country database: IP Geolocation by DB-IP, https://db-ip.com (https://creativecommons.org/licenses/by/4.0/)", "node/gateway/data/countries/LICENSE"),
-    ("List of robots: crawler-user-agents", "node/gateway/data/crawlers/LICENSE"),
-    ("List of spam referrers: express-spam-referral-blocker", "node/gateway/data/spam/LICENSE"),
-    ("Browser rules: uap-core, converted to JSON", "node/gateway/data/user-agents/LICENSE"),
+    ("Country database: IP Geolocation by DB-IP, https://db-ip.com (https://creativecommons.org/licenses/by/4.0/)", "node/ingest/gateway/data/countries/LICENSE"),
+    ("List of robots: crawler-user-agents", "node/ingest/gateway/data/crawlers/LICENSE"),
+    ("List of spam referrers: express-spam-referral-blocker", "node/ingest/gateway/data/spam/LICENSE"),
+    ("Browser rules: uap-core, converted to JSON", "node/ingest/gateway/data/user-agents/LICENSE"),
     // Vite writes this file for the packages that it bundles.
-    ("The npm packages in the dashboard", "node/dashboard/dist/licenses.md"),
+    ("The npm packages in the dashboard", "node/interface/dashboard/dist/licenses.md"),
     ("The npm packages in the tracker's modules", "node/tracker/dist/licenses.txt"),
     ("World map: world-atlas, derived from Natural Earth (public domain)", "node/server/licences/world-atlas.txt"),
     ("Country codes of the world map: i18n-iso-countries", "node/server/licences/i18n-iso-countries.txt"),
@@ -226,12 +226,12 @@ fn copyleft_is_accepted_only_as_an_alternative() {
 
 #[test]
 fn every_bundled_list_has_a_notice() {
-    for entry in fs::read_dir(root().join("node/gateway/data"))
+    for entry in fs::read_dir(root().join("node/ingest/gateway/data"))
         .unwrap()
         .map(Result::unwrap)
     {
         let name = entry.file_name().into_string().unwrap();
-        let file = format!("node/gateway/data/{name}/LICENSE");
+        let file = format!("node/ingest/gateway/data/{name}/LICENSE");
         let is_own = !entry.path().is_dir() || name == "referrers";
         assert!(
             is_own || OTHER_PARTS.iter().any(|(_, other)| *other == file),

@@ -1,0 +1,37 @@
+//! Generates `openapi.json`, and from it the HTTP reference and the dashboard's TypeScript types.
+
+#![allow(
+    clippy::indexing_slicing,
+    reason = "indexing a JSON value yields null instead of panicking"
+)]
+
+mod markdown;
+mod openapi;
+mod typescript;
+
+pub(crate) use openapi::{ApiDescription, media_types};
+
+use crate::{ApiRoute, generated_file::assert_current};
+
+#[test]
+fn generated_api_files_are_current() {
+    let document = openapi::document();
+    assert_current("node/interface/api-model/openapi.json", &format!("{document:#}\n"));
+    assert_current(
+        "ops/docs/reference/http-api.md",
+        &markdown::reference(&document),
+    );
+    assert_current(
+        "node/interface/dashboard/web/api/generated.ts",
+        &typescript::module(&document),
+    );
+}
+
+#[test]
+fn every_route_has_its_own_operation() {
+    let document = openapi::document();
+    for route in ApiRoute::ALL {
+        let operation = &document["paths"][route.path()][route.method().to_lowercase()];
+        assert_eq!(operation["operationId"], format!("{route:?}"));
+    }
+}
