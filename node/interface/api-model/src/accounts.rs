@@ -5,8 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::{ApiTime, MemberRole};
 
 /// Determines who may create an account.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum SignUpMode {
     /// Only the operator creates accounts.
@@ -18,8 +17,7 @@ pub enum SignUpMode {
 }
 
 /// The language of a user's pages and account emails.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum UserLanguage {
     /// English.
@@ -30,8 +28,7 @@ pub enum UserLanguage {
 }
 
 /// The ways to sign in that a node offers.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct SignInOptions {
     /// Who may create an account.
     pub sign_up: SignUpMode,
@@ -44,8 +41,7 @@ pub struct SignInOptions {
 }
 
 /// A request for an email with a link.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct EmailLinkRequest {
     /// The recipient.
@@ -56,8 +52,7 @@ pub struct EmailLinkRequest {
 }
 
 /// The token of an invitation or of another link that works once. It follows `#` in the link's URL.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AccountLinkToken {
     /// The token.
@@ -65,8 +60,7 @@ pub struct AccountLinkToken {
 }
 
 /// The purpose of a link that works once.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum AccountLinkKind {
     /// Creates the operator's account. It needs `email` and `password`.
@@ -82,8 +76,7 @@ pub enum AccountLinkKind {
 }
 
 /// Describes a link that has not been used yet.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct AccountLinkDocument {
     /// The purpose of the link.
     pub kind: AccountLinkKind,
@@ -98,8 +91,7 @@ pub struct AccountLinkDocument {
 }
 
 /// The role that an invitation grants.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct InvitationOffer {
     /// The name of the team, or null for a site.
     pub team: Option<String>,
@@ -114,8 +106,7 @@ pub struct InvitationOffer {
 }
 
 /// Uses a link that works once. Its kind determines the required fields.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AccountLinkUse {
     /// The token of the link.
@@ -134,16 +125,14 @@ pub struct AccountLinkUse {
 }
 
 /// The result of using a link.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct AccountLinkResult {
     /// The domain of the site that an invitation granted, or null.
     pub site: Option<String>,
 }
 
 /// Starts a single sign-on.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(default)]
 pub struct SsoStartParameters {
     /// The path of the page to open afterwards. Any other text is replaced by `/`.
@@ -151,8 +140,7 @@ pub struct SsoStartParameters {
 }
 
 /// The response of the single sign-on provider.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(default)]
 pub struct SsoCallbackParameters {
     /// The authorization code.
@@ -162,8 +150,7 @@ pub struct SsoCallbackParameters {
 }
 
 /// An account.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct UserDocument {
     /// The id of the user.
     pub id: u64,
@@ -190,8 +177,7 @@ pub struct UserDocument {
 }
 
 /// One page of users, ordered by email address.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct UserPage {
     /// The users.
     pub users: Vec<UserDocument>,
@@ -200,8 +186,7 @@ pub struct UserPage {
 }
 
 /// An account that the operator creates.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewUser {
     /// The email address.
@@ -217,8 +202,7 @@ pub struct NewUser {
 }
 
 /// A change that the operator makes to an account. Absent fields keep their values.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct UserPatch {
     /// A new email address, or the current one to confirm it. The user is signed out everywhere.
@@ -234,8 +218,7 @@ pub struct UserPatch {
 }
 
 /// A link with which a user chooses a password.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct PasswordLinkDocument {
     /// The link. It is returned only once.
     pub url: String,
@@ -244,8 +227,7 @@ pub struct PasswordLinkDocument {
 }
 
 /// A change to the caller's own account. Absent fields keep their values.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct AccountPatch {
     /// The display name, up to 120 bytes.
@@ -255,8 +237,7 @@ pub struct AccountPatch {
 }
 
 /// Confirms a sensitive change. An account without a password must instead have signed in within ten minutes.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Reauthentication {
     /// The current password.
@@ -266,8 +247,7 @@ pub struct Reauthentication {
 }
 
 /// A new password for the caller's own account.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PasswordChange {
     /// The current password, unless the account has none.
@@ -279,8 +259,7 @@ pub struct PasswordChange {
 }
 
 /// The secret for an authenticator app.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct TotpSetupDocument {
     /// The secret in Base32.
     pub secret: String,
@@ -289,8 +268,7 @@ pub struct TotpSetupDocument {
 }
 
 /// A code from an authenticator app.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TotpCode {
     /// The six digits.
@@ -298,16 +276,14 @@ pub struct TotpCode {
 }
 
 /// Codes that each replace the authenticator app once.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct RecoveryCodeList {
     /// The codes. They are returned only once.
     pub recovery_codes: Vec<String>,
 }
 
 /// A browser or script that is signed in.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct AccountSessionDocument {
     /// The id of the session.
     pub id: u64,
@@ -322,8 +298,7 @@ pub struct AccountSessionDocument {
 }
 
 /// The sessions of an account.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct AccountSessionList {
     /// The sessions, newest first.
     pub sessions: Vec<AccountSessionDocument>,

@@ -6,8 +6,7 @@ use serde_json::Value;
 use crate::{BucketInterval, RecordOrigin};
 
 /// The condition that fires an alert.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum AlertTrigger {
     /// A bucket is far below its expected value.
@@ -19,8 +18,7 @@ pub enum AlertTrigger {
 }
 
 /// The format of a webhook's body.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum WebhookBodyFormat {
     /// Ringtail's fields, which Slack and Mattermost also accept.
@@ -35,8 +33,7 @@ pub enum WebhookBodyFormat {
 }
 
 /// The outcome of a test notification.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct WebhookTestResult {
     /// Whether the receiver responded with a 2xx status.
     pub is_sent: bool,
@@ -45,8 +42,7 @@ pub struct WebhookTestResult {
 }
 
 /// The period that one email report covers.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum EmailPeriod {
     /// Monday to Sunday.
@@ -56,8 +52,7 @@ pub enum EmailPeriod {
 }
 
 /// Whether notifications are muted: a boolean, or the RFC 3339 time at which muting ends.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(untagged)]
 pub enum MuteSetting {
     /// Applies until it is changed.
@@ -67,8 +62,7 @@ pub enum MuteSetting {
 }
 
 /// Mutes or unmutes an alert or email report.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MuteChange {
     /// The new setting.
@@ -76,8 +70,7 @@ pub struct MuteChange {
 }
 
 /// An alert to store. At least one of `webhook` and `mail` is required.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewAlert {
     /// A name that is unique within the site.
@@ -86,7 +79,7 @@ pub struct NewAlert {
     pub on: AlertTrigger,
     /// The metric to watch. The default is `visitors`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub metric: Option<String>,
     /// Filters as in reports.
     #[serde(default)]
@@ -95,15 +88,15 @@ pub struct NewAlert {
     pub currency: Option<String>,
     /// The bucket size. The default is `day`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub interval: Option<BucketInterval>,
     /// The smallest deviation from the expected value that fires, in percent. The default is 20.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub change_percent_min: Option<u32>,
     /// Minutes without events that count as silence, 5 to 2,880. The default is 60.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub silence_minutes: Option<u32>,
     /// A URL to which notifications are posted.
     pub webhook: Option<String>,
@@ -115,13 +108,12 @@ pub struct NewAlert {
     pub mail: Vec<String>,
     /// Whether notifications are muted.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub muted: Option<MuteSetting>,
 }
 
 /// An alert and its recent notifications.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct AlertDocument {
     /// The id and author.
     #[serde(flatten)]
@@ -146,13 +138,13 @@ pub struct AlertDocument {
     pub webhook: Option<String>,
     /// The format of the webhook's body, if one was chosen.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub webhook_format: Option<WebhookBodyFormat>,
     /// The secret that verifies the webhook's `webhook-id`, `webhook-timestamp` and `webhook-signature` headers, as
     /// specified by Standard Webhooks. To change it, add the alert again. It is absent, and webhooks are unsigned, while
     /// some node is below feature level 7.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub webhook_secret: Option<String>,
     /// The email recipients.
     pub mail: Vec<String>,
@@ -164,16 +156,14 @@ pub struct AlertDocument {
 }
 
 /// The alerts of a site.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct AlertList {
     /// The alerts, oldest first.
     pub alerts: Vec<AlertDocument>,
 }
 
 /// An email report to store.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewEmailReport {
     /// A name that is unique within the site.
@@ -187,13 +177,12 @@ pub struct NewEmailReport {
     pub mail: Vec<String>,
     /// Whether the emails are muted.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub muted: Option<MuteSetting>,
 }
 
 /// An email report and its recent deliveries.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct EmailReportDocument {
     /// The id and author.
     #[serde(flatten)]
@@ -214,16 +203,14 @@ pub struct EmailReportDocument {
 }
 
 /// The email reports of a site.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct EmailReportList {
     /// The reports, oldest first.
     pub reports: Vec<EmailReportDocument>,
 }
 
 /// The state of an alert or email report.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum NotifierState {
     /// It is active and not firing.
@@ -237,8 +224,7 @@ pub enum NotifierState {
 }
 
 /// The state and recent notifications of an alert or email report.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct NotifierActivity {
     /// The current state.
     pub state: NotifierState,
@@ -251,8 +237,7 @@ pub struct NotifierActivity {
 }
 
 /// One notification.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct NotificationDocument {
     /// An id that is the same in every delivery attempt.
     pub id: String,
@@ -265,8 +250,7 @@ pub struct NotificationDocument {
 }
 
 /// The state of a delivery.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum DeliveryOutcome {
     /// An attempt is pending or in progress.
@@ -280,8 +264,7 @@ pub enum DeliveryOutcome {
 }
 
 /// The delivery of a notification to one recipient.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct DeliveryDocument {
     /// An email address, or `webhook`.
     pub to: String,

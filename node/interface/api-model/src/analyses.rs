@@ -23,8 +23,7 @@ pub use self::{
 use crate::DateRangeSpec;
 
 /// The site, period and visits of an analysis.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct AnalysisScope {
     /// The domain of the site.
     pub site_id: String,
@@ -48,8 +47,7 @@ pub struct AnalysisScope {
 }
 
 /// The period and freshness of an analysis.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct AnalysisMetadata {
     /// The time that the numbers reflect (RFC 3339).
     pub as_of: String,
@@ -64,18 +62,17 @@ pub struct AnalysisMetadata {
     /// Events that were not seen, because only the first 1,000 events of a visit in one hour are listed.
     pub unlisted_events: u64,
     /// The start of the period and its exclusive end.
-    #[cfg_attr(feature = "openapi", schema(value_type = (String, String)))]
+    #[schema(value_type = (String, String))]
     pub date_range: [String; 2],
     /// The start and exclusive end of the comparison period.
-    #[cfg_attr(feature = "openapi", schema(value_type = Option<(String, String)>))]
+    #[schema(value_type = Option<(String, String)>)]
     pub comparison_date_range: Option<[String; 2]>,
     /// The time zone of the site.
     pub timezone: String,
 }
 
 /// The length of a time bucket. Weeks start on Monday.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum AnalysisInterval {
     /// An hour.
@@ -164,7 +161,7 @@ macro_rules! analyses {
         $(
             /// A request for an analysis.
             #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-            #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+            #[derive(utoipa::ToSchema)]
             #[serde(deny_unknown_fields)]
             pub struct $request {
                 /// The site, period and filters.
@@ -177,7 +174,7 @@ macro_rules! analyses {
 
             /// The result of an analysis.
             #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-            #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+            #[derive(utoipa::ToSchema)]
             pub struct $response {
                 /// The result for the period.
                 #[serde(flatten)]

@@ -5,8 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::ApiTime;
 
 /// The archive of the groups that a node hosts.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ArchiveDocument {
     /// The location of the archive, or null if archiving is off.
     pub location: Option<String>,
@@ -17,8 +16,7 @@ pub struct ArchiveDocument {
 }
 
 /// The archive of one group.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct GroupArchiveDocument {
     /// The id of the group.
     pub group: u32,
@@ -33,8 +31,7 @@ pub struct GroupArchiveDocument {
 }
 
 /// One Parquet file.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ArchiveObjectDocument {
     /// The path below the location of the archive.
     pub path: String,
@@ -55,8 +52,7 @@ pub struct ArchiveObjectDocument {
 }
 
 /// The work that one archiving run did.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ArchiveRunDocument {
     /// The number of archived log ranges.
     pub seals: usize,
@@ -71,8 +67,7 @@ pub struct ArchiveRunDocument {
 }
 
 /// The result of verifying the archive.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ArchiveCheckDocument {
     /// The number of damaged or missing files.
     pub wrong: usize,
@@ -81,8 +76,7 @@ pub struct ArchiveCheckDocument {
 }
 
 /// The result of verifying one file.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ObjectCheckDocument {
     /// The file.
     #[serde(flatten)]
@@ -94,8 +88,7 @@ pub struct ObjectCheckDocument {
 }
 
 /// A backup to start.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewBackup {
     /// The destination: `s3://BUCKET/PREFIX`, or a `file:///DIRECTORY` that all nodes share.
@@ -103,16 +96,14 @@ pub struct NewBackup {
 }
 
 /// The last backup that was requested from this node since it started.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct LatestBackup {
     /// The backup, or null if there is none.
     pub backup: Option<BackupDocument>,
 }
 
 /// The state of a backup.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum BackupPhase {
     /// The backup is in progress.
@@ -124,8 +115,7 @@ pub enum BackupPhase {
 }
 
 /// The progress of a backup.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct BackupDocument {
     /// The name of the backup.
     pub name: String,
@@ -157,8 +147,7 @@ pub struct BackupDocument {
 }
 
 /// The backup of one group.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct GroupBackupDocument {
     /// The id of the group.
     pub group: u32,

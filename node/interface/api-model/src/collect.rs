@@ -8,8 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 /// One event in Plausible's format. The short field names in parentheses are also accepted.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct PlausibleEventBody {
     /// (`n`) The event name, up to 120 characters, for example `pageview`.
     pub name: String,
@@ -77,8 +76,7 @@ pub struct PlausibleEventBody {
 }
 
 /// The revenue of an event.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct RevenueInput {
     /// A number, or text such as `1,234.56`, `$10.29`, `1.500 €` or `12,-`.
     pub amount: Value,
@@ -91,8 +89,7 @@ pub struct RevenueInput {
 }
 
 /// A product. It needs an id or a name. Each text has up to 300 characters.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ItemInput {
     /// Your own id for the product, as a string or a number.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -115,8 +112,7 @@ pub struct ItemInput {
 }
 
 /// Core Web Vitals. Send each measurement once.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct PageSpeedInput {
     /// The Largest Contentful Paint, up to 600,000 milliseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -130,16 +126,14 @@ pub struct PageSpeedInput {
 }
 
 /// An error in Plausible's format.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct PlausibleErrorBody {
     /// Messages by field, for example `{"url": ["is required"]}`.
     pub errors: BTreeMap<String, Vec<String>>,
 }
 
 /// Up to 1,000 events of one site.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct EventBatchBody {
     /// The domain of the site.
@@ -149,8 +143,7 @@ pub struct EventBatchBody {
 }
 
 /// One event of a batch.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct EventInput {
     /// An id that makes a repeated event count once.
@@ -221,8 +214,7 @@ pub struct EventInput {
 }
 
 /// The outcome of a batch. Each event is accepted, duplicate, pending or dropped.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct EventBatchReceipt {
     /// Events that are counted and visible to the next query.
     pub accepted: u32,
@@ -240,8 +232,7 @@ pub struct EventBatchReceipt {
 }
 
 /// An event that is not counted.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct DroppedEventDocument {
     /// The position in the request, starting at 0.
     pub position: u32,
@@ -249,13 +240,12 @@ pub struct DroppedEventDocument {
     pub reason: String,
     /// The invalid field and its problem, if one field is at fault.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub error: Option<String>,
 }
 
 /// The invalid fields of an accepted event.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct IgnoredFieldsDocument {
     /// The position in the request, starting at 0.
     pub position: u32,
@@ -264,8 +254,7 @@ pub struct IgnoredFieldsDocument {
 }
 
 /// An event in a query string.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct PixelParameters {
     /// The domain of the site.

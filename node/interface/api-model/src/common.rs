@@ -5,24 +5,22 @@ use std::fmt;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 
 /// An error response.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ErrorBody {
     /// A description of the error for people.
     pub error: String,
     /// The kind of error, which determines the HTTP status.
     #[serde(default)]
-    #[cfg_attr(feature = "openapi", schema(required))]
+    #[schema(required)]
     pub kind: String,
     /// The specific reason, for errors to which a client may want to react.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub code: Option<ErrorCode>,
 }
 
 /// The specific reason of an error.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ErrorCode {
     /// The email address or the password is wrong.
@@ -64,8 +62,7 @@ pub enum ErrorCode {
 }
 
 /// Selects one page of a list.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(default)]
 pub struct PageParameters {
     /// Includes only entries that match this text.
@@ -77,8 +74,8 @@ pub struct PageParameters {
 }
 
 /// A 64-bit id. It is sent as a decimal string, because JavaScript numbers are exact only up to 2^53.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(value_type = String))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, utoipa::ToSchema)]
+#[schema(value_type = String)]
 pub struct TextId(pub u64);
 
 impl fmt::Display for TextId {
@@ -101,8 +98,8 @@ impl<'de> Deserialize<'de> for TextId {
 }
 
 /// A point in time. It is sent as an RFC 3339 string in UTC.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(value_type = String))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, utoipa::ToSchema)]
+#[schema(value_type = String)]
 pub struct ApiTime(
     /// Milliseconds since the Unix epoch.
     pub i64,

@@ -3,16 +3,14 @@
 use serde::{Deserialize, Serialize};
 
 /// The body of an error response of Google's Data API.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct GoogleErrorBody {
     /// The error.
     pub error: GoogleErrorStatus,
 }
 
 /// An error of Google's Data API.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct GoogleErrorStatus {
     /// The HTTP status.
     pub code: u16,

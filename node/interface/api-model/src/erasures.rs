@@ -5,8 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::{ApiTime, TextId};
 
 /// The person to erase. Exactly one of the fields is required.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewErasure {
     /// The visitor id that the client sent, or the visitor's hash as subscriptions and the archive show it.
@@ -16,8 +15,7 @@ pub struct NewErasure {
 }
 
 /// The subject of an erasure.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ErasureKind {
     /// One visitor.
@@ -29,8 +27,7 @@ pub enum ErasureKind {
 }
 
 /// The progress of an erasure.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ErasurePhase {
     /// The linked visitors are being resolved.
@@ -48,8 +45,7 @@ pub enum ErasurePhase {
 }
 
 /// An erasure or site deletion.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ErasureDocument {
     /// The id of the erasure.
     pub id: String,
@@ -78,8 +74,7 @@ pub struct ErasureDocument {
 }
 
 /// The times at which a node purged each storage location; null while a location is pending.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct NodePurgeDocument {
     /// The id of the node.
     pub node: TextId,
@@ -97,13 +92,12 @@ pub struct NodePurgeDocument {
     pub store: Option<ApiTime>,
     /// The free disk space that the node needs before it can purge its store.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub waits_for_free_bytes: Option<u64>,
 }
 
 /// The erasures that the caller may see.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ErasureList {
     /// The erasures, newest first.
     pub erasures: Vec<ErasureDocument>,

@@ -7,8 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::ApiTime;
 
 /// Identifies the event to look up.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct EventLookupParameters {
     /// The domain of the site.
@@ -18,8 +17,7 @@ pub struct EventLookupParameters {
 }
 
 /// The outcome of one event.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct EventDocument {
     /// The id of the event.
     pub id: String,
@@ -36,8 +34,7 @@ pub struct EventDocument {
 }
 
 /// An event as the log holds it.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct LoggedEventDocument {
     /// The event name.
     pub name: String,
@@ -52,8 +49,7 @@ pub struct LoggedEventDocument {
 }
 
 /// The visit that contains an event.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct EventVisitDocument {
     /// The visitor's hash as 16 hexadecimal digits.
     pub visitor: String,
@@ -64,8 +60,7 @@ pub struct EventVisitDocument {
 }
 
 /// Selects the events to follow.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SubscribeParameters {
     /// The domain of the site. Without it, all sites are followed, which requires a global admin key.
@@ -78,8 +73,7 @@ pub struct SubscribeParameters {
 }
 
 /// Selects the events to export.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ExportParameters {
     /// A named period as in `date_range`, or two comma-separated dates. The default is `all`.
@@ -92,8 +86,7 @@ fn all() -> String {
 }
 
 /// One line of a subscription or export. An error is always the last line.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(untagged)]
 pub enum SubscriptionLine {
     /// An event.
@@ -105,16 +98,14 @@ pub enum SubscriptionLine {
 }
 
 /// A position in a subscription.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct CursorLine {
     /// The `from` parameter that resumes after the preceding events, on any node.
     pub cursor: String,
 }
 
 /// An enriched event. Fields without a value are omitted.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct EventLine {
     /// The domain of the site.
     pub site: String,
@@ -198,18 +189,18 @@ pub struct EventLine {
     pub utm_term: String,
     /// The scroll depth in percent.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub scroll_depth: Option<u32>,
     /// The engaged time in milliseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub engaged_ms: Option<u32>,
     /// Custom properties.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub props: BTreeMap<String, String>,
     /// The revenue of the event.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub revenue: Option<RevenueDocument>,
     /// The order that the event places or refunds.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -225,7 +216,7 @@ pub struct EventLine {
     pub search_term: String,
     /// The Core Web Vitals.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub vitals: Option<PageSpeedDocument>,
     /// The visitor's hash of the previous day, present only within the visit timeout after midnight.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -245,8 +236,7 @@ pub struct EventLine {
 }
 
 /// The revenue of a stored event.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct RevenueDocument {
     /// The amount as a decimal number.
     pub amount: String,
@@ -261,8 +251,7 @@ pub struct RevenueDocument {
 }
 
 /// A product in a stored event.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ItemDocument {
     /// The shop's id of the product.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -284,19 +273,18 @@ pub struct ItemDocument {
 }
 
 /// The Core Web Vitals of a stored event.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct PageSpeedDocument {
     /// The Largest Contentful Paint in milliseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub lcp: Option<u32>,
     /// The Interaction to Next Paint in milliseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub inp: Option<u32>,
     /// The Cumulative Layout Shift.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub cls: Option<f64>,
 }

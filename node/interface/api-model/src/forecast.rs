@@ -6,8 +6,7 @@ use serde_json::Value;
 use crate::DateRangeSpec;
 
 /// The size of a time bucket, in the site's time zone.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum BucketInterval {
     /// One hour.
@@ -17,8 +16,7 @@ pub enum BucketInterval {
 }
 
 /// The anomalies to explain: `true` for the latest three, or the `time` of one bucket.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(untagged)]
 pub enum ExplainSelection {
     /// The latest three anomalies, if true.
@@ -28,8 +26,7 @@ pub enum ExplainSelection {
 }
 
 /// A forecast query.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ForecastRequestBody {
     /// The domain of the site.
@@ -40,7 +37,7 @@ pub struct ForecastRequestBody {
     pub date_range: DateRangeSpec,
     /// The bucket size. The default is `day`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub interval: Option<BucketInterval>,
     /// Filters as in reports.
     #[serde(default)]
@@ -51,13 +48,12 @@ pub struct ForecastRequestBody {
     pub horizon: Option<u32>,
     /// The anomalies for which `rows` is computed.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub explain: Option<ExplainSelection>,
 }
 
 /// Expected values of a metric, and its anomalies.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ForecastDocument {
     /// The metric.
     pub metric: String,
@@ -84,8 +80,7 @@ pub struct ForecastDocument {
 }
 
 /// The reason why no forecast can be made.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(tag = "reason", rename_all = "snake_case")]
 pub enum ForecastObstacle {
     /// Fewer than 14 days or 48 hours have passed since the first visit.
@@ -105,8 +100,7 @@ pub enum ForecastObstacle {
 }
 
 /// Absolute errors as a share of the actual values (WAPE).
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ForecastAccuracy {
     /// The error of the expected values, one bucket ahead.
     pub relative: f64,
@@ -115,14 +109,13 @@ pub struct ForecastAccuracy {
 }
 
 /// The expected value of one bucket.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ForecastBucket {
     /// The label of the bucket.
     pub time: String,
     /// The actual value of a past bucket.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub value: Option<f64>,
     /// The most likely value.
     pub expected: f64,
@@ -133,8 +126,7 @@ pub struct ForecastBucket {
 }
 
 /// The side of the band on which an anomaly lies.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum AnomalyDirection {
     /// Below the band.
@@ -144,8 +136,7 @@ pub enum AnomalyDirection {
 }
 
 /// A bucket that lies far outside its band.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct AnomalyDocument {
     /// The label of the bucket.
     pub time: String,
@@ -164,13 +155,12 @@ pub struct AnomalyDocument {
     /// Up to four explanations, best first, if `explain` selects this bucket. Empty if the difference is spread
     /// evenly, or if `reason` says that the visits are not available.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub rows: Option<Vec<AnomalyCauseDocument>>,
 }
 
 /// A segment that explains part of an anomaly.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct AnomalyCauseDocument {
     /// The dimension.
     pub dimension: String,

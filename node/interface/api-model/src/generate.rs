@@ -16,7 +16,10 @@ use crate::{ApiRoute, generated_file::assert_current};
 #[test]
 fn generated_api_files_are_current() {
     let document = openapi::document();
-    assert_current("node/interface/api-model/openapi.json", &format!("{document:#}\n"));
+    assert_current(
+        "node/interface/api-model/openapi.json",
+        &format!("{document:#}\n"),
+    );
     assert_current(
         "ops/docs/reference/http-api.md",
         &markdown::reference(&document),

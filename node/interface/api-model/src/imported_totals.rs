@@ -6,8 +6,7 @@ use serde::{Deserialize, Serialize};
 pub const TOTALS_FILE_BYTES_MAX: usize = 64 << 20;
 
 /// Describes an export of daily totals.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TotalsParameters {
     /// The domain of the site.
@@ -26,11 +25,10 @@ pub struct TotalsParameters {
 }
 
 /// The outcome of an import of daily totals.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct TotalsReceipt {
     /// The id of the import, or null in a dry run.
-    #[cfg_attr(feature = "openapi", schema(required = true))]
+    #[schema(required = true)]
     pub import: Option<String>,
     /// The number of rows that were read.
     pub rows: u64,

@@ -7,8 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::ApiTime;
 
 /// Identifies an import.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ImportReference {
     /// The domain of the site.
@@ -18,8 +17,7 @@ pub struct ImportReference {
 }
 
 /// The position that an import has reached.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ImportPositionDocument {
     /// The number of imported lines.
     pub line: u64,
@@ -28,16 +26,14 @@ pub struct ImportPositionDocument {
 }
 
 /// Confirms that an import is finished.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct FinishedImport {
     /// The number of imported lines.
     pub line: u64,
 }
 
 /// Describes a chunk of log lines.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ImportChunkParameters {
     /// The domain of the site.
@@ -64,8 +60,7 @@ pub struct ImportChunkParameters {
 }
 
 /// The outcome of a chunk of log lines.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ImportChunkReceipt {
     /// Lines that were counted.
     pub accepted: u64,
@@ -82,8 +77,7 @@ pub struct ImportChunkReceipt {
 }
 
 /// A log line that could not be parsed.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct UnparsedLineDocument {
     /// The line number, starting at 1.
     pub line: u64,
@@ -91,13 +85,12 @@ pub struct UnparsedLineDocument {
     pub text: String,
     /// The required fields that the line lacks, and the fields that it has.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub lack: Option<String>,
 }
 
 /// Describes a chunk of an event file.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct EventChunkParameters {
     /// The domain of the site.
@@ -121,8 +114,7 @@ pub struct EventChunkParameters {
 }
 
 /// The outcome of a chunk of an event file.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct EventChunkReceipt {
     /// The id of the import, or null while nothing is stored.
     pub import: Option<String>,
@@ -145,8 +137,7 @@ pub struct EventChunkReceipt {
 }
 
 /// The chunk that an import needs next.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct NextChunkDocument {
     /// The offset of its first byte in the decompressed file. It can be before the previous chunk.
     pub offset: u64,
@@ -155,8 +146,7 @@ pub struct NextChunkDocument {
 }
 
 /// A problem in a line of a file.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct LineProblemDocument {
     /// The line number, starting at 1.
     pub line: u64,
@@ -165,16 +155,14 @@ pub struct LineProblemDocument {
 }
 
 /// The imports of a site.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ImportList {
     /// The latest 1,000 imports, newest first.
     pub imports: Vec<ImportDocument>,
 }
 
 /// An imported file.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ImportDocument {
     /// The id of the import.
     pub id: String,
@@ -199,8 +187,7 @@ pub struct ImportDocument {
 }
 
 /// The kind of an imported file.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ImportedFileKind {
     /// Events or orders.
@@ -214,8 +201,7 @@ pub enum ImportedFileKind {
 }
 
 /// The state of an import.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ImportState {
     /// It is running or was interrupted.

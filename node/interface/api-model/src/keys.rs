@@ -7,8 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::{ApiTime, TextId, UserDocument};
 
 /// The permission of a caller.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum CallerScope {
     /// Reads reports and events.
@@ -38,8 +37,7 @@ impl CallerScope {
 }
 
 /// An API key. Its secret is not stored.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct KeyDocument {
     /// The id of the key.
     pub id: TextId,
@@ -63,8 +61,7 @@ pub struct KeyDocument {
 }
 
 /// A new key with its secret.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct CreatedKey {
     /// The key.
     #[serde(flatten)]
@@ -74,8 +71,7 @@ pub struct CreatedKey {
 }
 
 /// One page of keys, oldest first.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct KeyPage {
     /// The keys.
     pub keys: Vec<KeyDocument>,
@@ -84,8 +80,7 @@ pub struct KeyPage {
 }
 
 /// A key to add.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewApiKey {
     /// The domain of the key's site. Without it, the key covers all sites.
@@ -103,8 +98,7 @@ pub struct NewApiKey {
 }
 
 /// Selects a page of keys.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct KeyListParameters {
     /// Lists only the keys of this site. Required unless the caller's key covers all sites.
@@ -116,8 +110,7 @@ pub struct KeyListParameters {
 }
 
 /// A sign-in link to create.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct NewSignInLink {
     /// The domain of the site to open. Without it, the dashboard picks one.
@@ -125,8 +118,7 @@ pub struct NewSignInLink {
 }
 
 /// A link that signs a browser in once.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct SignInLinkDocument {
     /// The link.
     pub url: String,
@@ -135,8 +127,7 @@ pub struct SignInLinkDocument {
 }
 
 /// Credentials for signing in. Exactly one of `email`, `code` and `key` is required.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SignInRequest {
     /// The code of a sign-in link that this node created.
@@ -152,18 +143,16 @@ pub struct SignInRequest {
 }
 
 /// The result of signing in.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct SignInResponse {
     /// The secret that the cookie holds, for a key or shared link. The secret of an account is only in its cookie.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub token: Option<String>,
 }
 
 /// An optional feature of a node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum NodeFeature {
     /// The node computes forecasts and alerts.
@@ -173,8 +162,7 @@ pub enum NodeFeature {
 }
 
 /// The identity of the caller.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct SessionDocument {
     /// A description such as `key 3 (Ada)`.
     pub name: String,
@@ -186,13 +174,12 @@ pub struct SessionDocument {
     pub features: Vec<NodeFeature>,
     /// The account, unless the caller uses a key or link.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub user: Option<UserDocument>,
 }
 
 /// Selects entries of the audit log.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AuditParameters {
     /// The number of entries: 100 by default and 10,000 at most.
@@ -205,16 +192,14 @@ const fn audit_limit() -> usize {
 }
 
 /// Changes to the ring, sites and keys.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct AuditLogDocument {
     /// The entries, newest first.
     pub records: Vec<AuditEntryDocument>,
 }
 
 /// One attempted change.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct AuditEntryDocument {
     /// The index in the metadata log.
     pub index: u64,

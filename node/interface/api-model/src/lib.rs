@@ -2,7 +2,7 @@
 //!
 //! The server and the command line share these types, and `openapi.json`, the HTTP reference and the dashboard's
 //! TypeScript types are generated from them. Doc comments in this crate are therefore user documentation. To rewrite the
-//! generated files, run `RINGTAIL_UPDATE=1 cargo test -p ringtail-api-model --features openapi`.
+//! generated files, run `RINGTAIL_UPDATE=1 cargo test -p ringtail-api-model`.
 //!
 //! This crate depends on no other part of Ringtail, so that the generator builds in seconds.
 
@@ -17,7 +17,6 @@ mod erasures;
 mod events;
 mod forecast;
 #[cfg(test)]
-#[cfg(feature = "openapi")]
 mod generate;
 pub mod generated_file;
 mod imported_totals;

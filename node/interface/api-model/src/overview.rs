@@ -7,8 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::ApiTime;
 
 /// Selects the period and one page of sites.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(default)]
 pub struct OverviewParameters {
     /// The number of days, including today, from 1 to 90. The default is 7.
@@ -22,8 +21,7 @@ pub struct OverviewParameters {
 }
 
 /// Whether a site receives events.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum TrackingState {
     /// The site receives events, or has too few to tell.
@@ -41,8 +39,7 @@ pub enum TrackingState {
 }
 
 /// The figures of one site in one period.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct OverviewFigures {
     /// The number of visitors.
     pub visitors: u64,
@@ -52,8 +49,7 @@ pub struct OverviewFigures {
 }
 
 /// One site in the overview.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct SiteOverview {
     /// The domain of the site.
     pub domain: String,
@@ -68,8 +64,7 @@ pub struct SiteOverview {
 }
 
 /// One page of the overview, ordered by domain.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct OverviewPage {
     /// The sites.
     pub sites: Vec<SiteOverview>,
@@ -78,8 +73,7 @@ pub struct OverviewPage {
 }
 
 /// The events of a site that were ignored for one reason.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct IgnoredEventsDocument {
     /// The drop reason, such as `bot`. It is `unknown_site` if a page of this site named a site that does not exist.
     pub reason: String,
@@ -92,8 +86,7 @@ pub struct IgnoredEventsDocument {
 }
 
 /// The result of checking the setup of a site.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct SetupCheckDocument {
     /// The number of events counted since yesterday.
     pub counted: u64,

@@ -6,8 +6,7 @@ use serde::{Deserialize, Serialize};
 ///
 /// The limits from `subscriptions` on apply to the site's own keys and links, not to keys for all sites. The last
 /// quarter of each shared resource is reserved for sites that hold none of it.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct QuotaLimits {
     /// Drops the site's events as `suspended`, pauses its notifications, and rejects its keys and links with 403.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -58,8 +57,7 @@ pub struct QuotaLimits {
 }
 
 /// The quota of a site, or the defaults for all sites.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct QuotaDocument {
     /// The site's domain, or null for the defaults.
     pub site: Option<String>,
@@ -70,8 +68,7 @@ pub struct QuotaDocument {
 }
 
 /// Selects a month and a page of sites.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct UsageParameters {
     /// Returns only this site. Without it, the caller's key determines the sites.
@@ -85,8 +82,7 @@ pub struct UsageParameters {
 }
 
 /// The usage of one site in one month. It equals the site's reports, so imports and erasures change it.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct SiteUsage {
     /// The site's domain.
     pub site: String,
@@ -103,8 +99,7 @@ pub struct SiteUsage {
 }
 
 /// The usage of one page of sites, oldest site first.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct UsagePage {
     /// The sites.
     pub sites: Vec<SiteUsage>,

@@ -6,8 +6,7 @@ use serde::{Deserialize, Serialize};
 pub const RATES_FILE_BYTES_MAX: usize = 8 << 20;
 
 /// The conventions of a file of exchange rates. They are needed only if the file is ambiguous.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RatesParameters {
     /// `dmy` or `mdy`.
@@ -17,8 +16,7 @@ pub struct RatesParameters {
 }
 
 /// A summary of the stored exchange rates.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct RatesDocument {
     /// The number of days with a rate.
     pub days: u64,
@@ -31,8 +29,7 @@ pub struct RatesDocument {
 }
 
 /// A summary of the rates of one currency.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct CurrencyRatesDocument {
     /// The ISO 4217 code.
     pub currency: String,
@@ -47,8 +44,7 @@ pub struct CurrencyRatesDocument {
 }
 
 /// The result of loading exchange rates.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct RatesReceipt {
     /// The number of new rates.
     pub added: u64,

@@ -6,8 +6,7 @@ use serde_json::Value;
 use crate::ApiTime;
 
 /// The id and author of a stored record.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct RecordOrigin {
     /// The id of the record.
     pub id: u64,
@@ -18,16 +17,14 @@ pub struct RecordOrigin {
 }
 
 /// Confirms that a record was removed.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct RemovedRecord {
     /// The id of the record.
     pub id: u64,
 }
 
 /// A segment to store.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewSegment {
     /// A name of up to 120 bytes that is unique within the site.
@@ -37,8 +34,7 @@ pub struct NewSegment {
 }
 
 /// A named set of filters. A report refers to it as `["is", "segment", [ID]]`.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct SegmentDocument {
     /// The id and author.
     #[serde(flatten)]
@@ -50,16 +46,14 @@ pub struct SegmentDocument {
 }
 
 /// The segments of a site.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct SegmentList {
     /// The segments, oldest first.
     pub segments: Vec<SegmentDocument>,
 }
 
 /// A funnel to save.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewFunnel {
     /// A name of up to 120 bytes that is unique within the site.
@@ -74,8 +68,7 @@ pub struct NewFunnel {
 }
 
 /// A saved funnel.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct FunnelDocument {
     /// The id and author.
     #[serde(flatten)]
@@ -91,16 +84,14 @@ pub struct FunnelDocument {
 }
 
 /// The saved funnels of a site.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct FunnelList {
     /// The funnels, oldest first.
     pub funnels: Vec<FunnelDocument>,
 }
 
 /// An annotation to store.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewAnnotation {
     /// A date in the site's time zone (`2026-12-21`), or an RFC 3339 time.
@@ -112,8 +103,7 @@ pub struct NewAnnotation {
 }
 
 /// A note on a site's timeline.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct AnnotationDocument {
     /// The id and author.
     #[serde(flatten)]
@@ -127,16 +117,14 @@ pub struct AnnotationDocument {
 }
 
 /// The annotations of a site.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct AnnotationList {
     /// The annotations, oldest first.
     pub annotations: Vec<AnnotationDocument>,
 }
 
 /// A shared link to create.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewSharedLink {
     /// A name that is unique within the site.
@@ -149,8 +137,7 @@ pub struct NewSharedLink {
 }
 
 /// A link that shows a site's dashboard without a key.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct LinkDocument {
     /// The id and author.
     #[serde(flatten)]
@@ -164,13 +151,12 @@ pub struct LinkDocument {
     pub has_password: bool,
     /// The link with its secret. It is returned only when the link is created.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub url: Option<String>,
 }
 
 /// The shared links of a site.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct LinkList {
     /// The links, oldest first.
     pub links: Vec<LinkDocument>,

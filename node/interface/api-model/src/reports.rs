@@ -11,14 +11,13 @@ use crate::ApiTime;
 ///
 /// The names are `day`, `24h`, `month`, `year`, `all`, `realtime` (5 minutes), `realtime_30m`, a number of days
 /// before today such as `7d`, and a number of months before this one such as `12mo`.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(untagged)]
 pub enum DateRangeSpec {
     /// A named period.
     Named(String),
     /// The first and last date or time.
-    #[cfg_attr(feature = "openapi", schema(value_type = (String, String)))]
+    #[schema(value_type = (String, String))]
     Between([String; 2]),
 }
 
@@ -34,8 +33,7 @@ impl DateRangeSpec {
 }
 
 /// A report query.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct StatsRequest {
     /// The domain of the site.
@@ -56,7 +54,7 @@ pub struct StatsRequest {
     /// Pairs of a metric or dimension and `asc` or `desc`. By default rows are ordered by time, or else by the
     /// first metric.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(value_type = Option<Vec<(String, String)>>))]
+    #[schema(value_type = Option<Vec<(String, String)>>)]
     pub order_by: Option<Vec<[String; 2]>>,
     /// Optional parts of the response.
     #[serde(default)]
@@ -74,13 +72,12 @@ pub struct StatsRequest {
 }
 
 /// Optional parts of a report.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct StatsOptions {
     /// `false` leaves out the daily totals imported from Plausible or GA4. Imported events always count.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub imports: Option<bool>,
     /// Adds `meta.time_labels`.
     pub time_labels: bool,
@@ -108,23 +105,21 @@ pub struct StatsOptions {
 }
 
 /// The rows of a report to return.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct StatsPagination {
     /// The number of rows, 1 to 10,000.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub limit: Option<u64>,
     /// The number of rows to skip.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub offset: Option<u64>,
 }
 
 /// A report.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct StatsResponse {
     /// The rows. Empty time buckets are omitted unless `include.empty_buckets` is set.
     pub results: Vec<StatsRow>,
@@ -135,8 +130,7 @@ pub struct StatsResponse {
 }
 
 /// One row of a report.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct StatsRow {
     /// The values in the order of the query's metrics. A value is null if it is undefined.
     pub metrics: Vec<Option<MetricCell>>,
@@ -144,13 +138,12 @@ pub struct StatsRow {
     pub dimensions: Vec<String>,
     /// The same row in the comparison period.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub comparison: Option<StatsComparison>,
 }
 
 /// A row in the comparison period.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct StatsComparison {
     /// The values in the order of the query's metrics.
     pub metrics: Vec<Option<MetricCell>>,
@@ -162,12 +155,11 @@ pub struct StatsComparison {
 }
 
 /// The value of a metric. Amounts in different currencies are listed separately and never added.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(untagged)]
 pub enum MetricCell {
     /// A count, rate or duration.
-    #[cfg_attr(feature = "openapi", schema(value_type = f64))]
+    #[schema(value_type = f64)]
     Number(Number),
     /// An amount in one currency.
     Money(MoneyCell),
@@ -176,8 +168,7 @@ pub enum MetricCell {
 }
 
 /// An amount of money.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct MoneyCell {
     /// The amount in units of the currency.
     pub value: f64,
@@ -190,8 +181,7 @@ pub struct MoneyCell {
 }
 
 /// The freshness and accuracy of a report.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct StatsMetadata {
     /// The index in the partition's log that the numbers reflect.
     pub index: u64,
@@ -213,44 +203,44 @@ pub struct StatsMetadata {
     /// Events that filters and combined dimensions did not see, because only the first 1,000 events of a visit in
     /// one hour are listed.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub unlisted_events: Option<u64>,
     /// The time (RFC 3339) before which the site's retention has left only totals by hour and single dimensions by
     /// day. A query that needs more of those days is rejected. Over several of them, the visitors of a dimension's
     /// value may be summed, and a truncated comparison extends to the end of its hour or day.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub expired_before: Option<String>,
     /// The metrics that are estimates.
     pub approximate: Vec<MetricEstimate>,
     /// The start of the period and its exclusive end.
-    #[cfg_attr(feature = "openapi", schema(value_type = (String, String)))]
+    #[schema(value_type = (String, String))]
     pub date_range: [String; 2],
     /// The time zone of the site.
     pub timezone: String,
     /// The start and exclusive end of the comparison period.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false, value_type = Option<(String, String)>))]
+    #[schema(nullable = false, value_type = Option<(String, String)>)]
     pub comparison_date_range: Option<[String; 2]>,
     /// The bucket size that was chosen for the dimension `time`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub interval: Option<String>,
     /// The labels of all time buckets, including empty ones.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub time_labels: Option<Vec<String>>,
     /// The number of rows before pagination.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub total_rows: Option<usize>,
     /// Present if values beyond the 1,000 stored for a dimension were summed into one row.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub remainder: Option<StatsRemainder>,
     /// The goals of the site.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub goals: Option<Vec<StatsGoal>>,
     /// Whether imported daily totals are included. If the range has none, this repeats `include.imports`.
     pub imports_included: bool,
@@ -259,11 +249,11 @@ pub struct StatsMetadata {
     pub imported_dates: Vec<[String; 2]>,
     /// Why all imported totals in the range are left out: `unsupported_query` or `unsupported_interval`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub imports_skip_reason: Option<String>,
     /// Explains what the imported totals in the range cannot answer.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub imports_warning: Option<String>,
     /// The metrics that the imported totals lack on some or all days.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -274,8 +264,7 @@ pub struct StatsMetadata {
 }
 
 /// A metric that is estimated.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct MetricEstimate {
     /// The name of the metric.
     pub metric: String,
@@ -284,8 +273,7 @@ pub struct MetricEstimate {
 }
 
 /// Dimension values that were summed into one row.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct StatsRemainder {
     /// The dimension.
     pub dimension: String,
@@ -296,8 +284,7 @@ pub struct StatsRemainder {
 }
 
 /// A goal that a report refers to.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct StatsGoal {
     /// The name of the goal.
     pub name: String,
@@ -306,22 +293,21 @@ pub struct StatsGoal {
 }
 
 /// A query after defaults and names were resolved.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct StatsQueryEcho {
     /// The domain of the site.
     pub site_id: String,
     /// The metrics, with `*` expanded.
     pub metrics: Vec<String>,
     /// The period as two times.
-    #[cfg_attr(feature = "openapi", schema(value_type = (String, String)))]
+    #[schema(value_type = (String, String))]
     pub date_range: [String; 2],
     /// The dimensions.
     pub dimensions: Vec<String>,
     /// The filters.
     pub filters: Vec<Value>,
     /// The sort order.
-    #[cfg_attr(feature = "openapi", schema(value_type = Vec<(String, String)>))]
+    #[schema(value_type = Vec<(String, String)>)]
     pub order_by: Vec<[String; 2]>,
     /// The optional parts of the response.
     pub include: StatsOptions,
@@ -330,8 +316,7 @@ pub struct StatsQueryEcho {
 }
 
 /// The parameters of Plausible's Stats API v1. Other parameters are ignored.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct StatsV1Parameters {
     /// The domain of the site. Required.
@@ -361,8 +346,7 @@ pub struct StatsV1Parameters {
 }
 
 /// Selects the site to watch.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RealtimeParameters {
     /// The domain of the site.
@@ -370,8 +354,7 @@ pub struct RealtimeParameters {
 }
 
 /// The number of current visitors.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct RealtimeUpdate {
     /// The time that the number reflects.
     pub as_of: ApiTime,

@@ -5,8 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::{ApiTime, MetricCell, TextId};
 
 /// A generation to build.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct NewReprocess {
     /// The text of a rule file. Without it, the rules of the serving generation are used.
@@ -18,8 +17,7 @@ pub struct NewReprocess {
 }
 
 /// An action on the generations of a site.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ReprocessStep {
     /// Pauses the build.
@@ -37,8 +35,7 @@ pub enum ReprocessStep {
 }
 
 /// The generations of a site.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct GenerationsDocument {
     /// The domain of the site.
     pub site: String,
@@ -51,8 +48,7 @@ pub struct GenerationsDocument {
 }
 
 /// One version of a site's history.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct GenerationDocument {
     /// The number of the generation.
     pub generation: u32,
@@ -60,17 +56,16 @@ pub struct GenerationDocument {
     pub label: String,
     /// The size of its rules. Absent if the site was never reprocessed.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub rules_bytes: Option<usize>,
     /// When it was created. Absent if the site was never reprocessed.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub created: Option<ApiTime>,
 }
 
 /// A generation that is not served yet.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct NextGenerationDocument {
     /// The generation.
     #[serde(flatten)]
@@ -83,8 +78,7 @@ pub struct NextGenerationDocument {
 }
 
 /// The progress of building a generation.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct BuildDocument {
     /// Whether all replicas have built it.
     pub is_complete: bool,
@@ -97,8 +91,7 @@ pub struct BuildDocument {
 }
 
 /// The progress of one replica.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ReplicaBuildDocument {
     /// The id of the node.
     pub node: TextId,
@@ -113,8 +106,7 @@ pub struct ReplicaBuildDocument {
 }
 
 /// The reason for building a generation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum BuildReason {
     /// An administrator changed the rules.
@@ -126,8 +118,7 @@ pub enum BuildReason {
 }
 
 /// A generation that is being built or awaits a switch.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ActiveBuildDocument {
     /// The domain of the site.
     pub site: String,
@@ -145,8 +136,7 @@ pub struct ActiveBuildDocument {
 }
 
 /// Selects the numbers to compare.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct DiffParameters {
     /// A named period as in `date_range`, or two comma-separated dates. The default is `all`.
@@ -156,8 +146,7 @@ pub struct DiffParameters {
 }
 
 /// The metrics of two generations side by side.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct DiffDocument {
     /// The number of the first generation.
     pub before: u32,
@@ -175,8 +164,7 @@ pub struct DiffDocument {
 }
 
 /// One row in two generations.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct DiffRow {
     /// The values of the dimensions.
     pub dimensions: Vec<String>,

@@ -7,8 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::{ActiveBuildDocument, ApiTime, TextId};
 
 /// The nodes and groups of the ring.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct RingDocument {
     /// The largest number of replicas of a group.
     pub replicas_max: usize,
@@ -28,8 +27,7 @@ pub struct RingDocument {
 }
 
 /// The membership of a node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum MembershipState {
     /// The node has an id but has not reported yet.
@@ -43,8 +41,7 @@ pub enum MembershipState {
 }
 
 /// One node of the ring.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct RingNodeDocument {
     /// The id of the node.
     pub id: u64,
@@ -90,8 +87,7 @@ pub struct RingNodeDocument {
 }
 
 /// A node after a change of its membership.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ChangedNodeDocument {
     /// The node.
     #[serde(flatten)]
@@ -102,8 +98,7 @@ pub struct ChangedNodeDocument {
 }
 
 /// Overrides the safety checks of a membership change.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ForceParameters {
     /// Proceeds even if groups lose replicas or spooled events may be lost.
@@ -112,8 +107,7 @@ pub struct ForceParameters {
 }
 
 /// One Raft group.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct RingGroupDocument {
     /// The id of the group.
     pub group: u32,
@@ -147,8 +141,7 @@ pub struct RingGroupDocument {
 }
 
 /// The progress of one replica.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ReplicaDocument {
     /// The id of the node.
     pub node: u64,
@@ -163,8 +156,7 @@ pub struct ReplicaDocument {
 }
 
 /// The planned and running moves of groups.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct RebalanceDocument {
     /// Whether every group is on its target nodes.
     pub done: bool,
@@ -177,8 +169,7 @@ pub struct RebalanceDocument {
 }
 
 /// A group that is moving.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct GroupMoveDocument {
     /// The id of the group.
     pub group: u32,
@@ -193,8 +184,7 @@ pub struct GroupMoveDocument {
 }
 
 /// The progress of a node that receives a group.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct MoveTargetDocument {
     /// The id of the node.
     pub node: u64,
@@ -207,8 +197,7 @@ pub struct MoveTargetDocument {
 }
 
 /// A change to the settings of the ring.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RingChange {
     /// The largest number of replicas of a group: 1, 3 or 5.
@@ -216,16 +205,14 @@ pub struct RingChange {
 }
 
 /// The settings of the ring.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct RingSettingsDocument {
     /// The largest number of replicas of a group.
     pub replicas_max: usize,
 }
 
 /// A join token to create.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct NewJoinToken {
     /// A label for the token.
@@ -235,8 +222,7 @@ pub struct NewJoinToken {
 }
 
 /// A token with which one node can join.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct JoinTokenDocument {
     /// The id of the token.
     pub id: TextId,
@@ -249,16 +235,14 @@ pub struct JoinTokenDocument {
 }
 
 /// The state hashes of the replicas on one node.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct StateHashesDocument {
     /// The hashes of each group.
     pub groups: Vec<GroupHashesDocument>,
 }
 
 /// The state hashes of one replica. Replicas at the same index have the same hashes.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct GroupHashesDocument {
     /// The id of the group.
     pub group: u32,

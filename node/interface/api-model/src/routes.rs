@@ -40,7 +40,7 @@ macro_rules! routes {
         }
 
         /// Adds every route to the OpenAPI document.
-        #[cfg(all(test, feature = "openapi"))]
+        #[cfg(test)]
         pub(crate) fn describe_routes(api: &mut crate::generate::ApiDescription) {
             use serde_json::Value;
 

@@ -5,8 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::{ApiTime, MemberRole, TeamDocument, TextId};
 
 /// A site and its settings.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct SiteDocument {
     /// The id of the site, which never changes.
     pub id: TextId,
@@ -73,23 +72,22 @@ pub struct SiteDocument {
     pub currency: String,
     /// The role of the caller's account. An operator has the role `owner`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub role: Option<MemberRole>,
     /// The team that owns the site. Only accounts and admin keys for all sites see it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub team: Option<TeamDocument>,
 }
 
 /// The sites that the caller may see.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct SiteList {
     /// The sites.
     pub sites: Vec<SiteDocument>,
     /// The `after` parameter for the next page, if there is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub next: Option<String>,
     /// Proxies that send `X-Forwarded-For` but are not in `trusted_proxies`. Present only for a global admin key,
     /// and only if there are any.
@@ -98,8 +96,7 @@ pub struct SiteList {
 }
 
 /// A site to add.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewSite {
     /// The domain that names the site, for example `example.org`. A URL stands for its host.
@@ -117,8 +114,7 @@ fn utc() -> String {
 }
 
 /// A change to a site. Settings that are absent or null keep their values.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct SitePatch {
     /// A new domain. The history of the site is kept.
@@ -201,8 +197,7 @@ pub struct SitePatch {
 }
 
 /// A conversion goal.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct GoalDocument {
     /// The id of the goal.
     pub id: TextId,
@@ -219,16 +214,14 @@ pub struct GoalDocument {
 }
 
 /// The goals of a site.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct GoalList {
     /// The goals.
     pub goals: Vec<GoalDocument>,
 }
 
 /// A goal to add. Exactly one of `event` and `page` is required.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewGoal {
     /// The name that reports show.
@@ -241,8 +234,7 @@ pub struct NewGoal {
 }
 
 /// Confirms that a goal was removed.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct RemovedGoal {
     /// The id of the goal.
     pub id: TextId,

@@ -5,8 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::RecordOrigin;
 
 /// The product that issued the id of a source.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum SourceVendor {
     /// Google Analytics 4. The id is the measurement id, and the secret is an API secret.
@@ -30,8 +29,7 @@ pub enum SourceVendor {
 }
 
 /// A source to add. Spaces around the id and the secret are removed.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewSource {
     /// The product that issued the id.
@@ -44,20 +42,18 @@ pub struct NewSource {
 }
 
 /// A change of a source's secret.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SourcePatch {
     /// The new secret, or null to remove it.
     // With `deserialize_with`, serde requires the field, so that `{}` cannot remove a secret.
     #[serde(deserialize_with = "Option::deserialize")]
-    #[cfg_attr(feature = "openapi", schema(required))]
+    #[schema(required)]
     pub secret: Option<String>,
 }
 
 /// An id of another analytics product that names a site.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct SourceDocument {
     /// The id and author of the record.
     #[serde(flatten)]
@@ -76,8 +72,7 @@ pub struct SourceDocument {
 }
 
 /// Example code that points one client at this server.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct SourceInstruction {
     /// The name of the client, such as `posthog-js`.
     pub client: String,
@@ -86,8 +81,7 @@ pub struct SourceInstruction {
 }
 
 /// The sources of a site.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct SourceList {
     /// The sources, oldest first.
     pub sources: Vec<SourceDocument>,

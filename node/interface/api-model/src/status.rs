@@ -8,24 +8,22 @@ use serde_json::Value;
 use crate::ApiTime;
 
 /// The result of a health check.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct HealthDocument {
     /// `open`, `full` if the disk is full, or `no_site` if the ring never had a site.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub ingest: Option<String>,
     /// `live`, or the state of the node: `standby`, `replaying`, `catching_up`, `ready`, `draining` or `failed`.
     pub status: String,
 }
 
 /// The health of the ring and the state of one node.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct StatusDocument {
     /// The health of the ring.
     #[serde(default)]
-    #[cfg_attr(feature = "openapi", schema(required))]
+    #[schema(required)]
     pub summary: HealthSummaryDocument,
     /// `replaying`, `ready`, `draining` or `failed`.
     pub state: String,
@@ -37,17 +35,17 @@ pub struct StatusDocument {
     pub node: NodeUsageDocument,
     /// Problems with incoming events.
     #[serde(default)]
-    #[cfg_attr(feature = "openapi", schema(required))]
+    #[schema(required)]
     pub collecting: IngestProblemsDocument,
     /// The state of the archive.
     pub archive: ArchiveHealthDocument,
     /// Sites that are being backfilled after an upgrade.
     #[serde(default)]
-    #[cfg_attr(feature = "openapi", schema(required))]
+    #[schema(required)]
     pub renewals: BackfillsDocument,
     /// The bundled lists of browsers, robots and sources.
     #[serde(default)]
-    #[cfg_attr(feature = "openapi", schema(required))]
+    #[schema(required)]
     pub lists: Vec<BundledListDocument>,
     /// The node's replica of the metadata group.
     pub metadata: Option<MetadataReplicaDocument>,
@@ -58,8 +56,7 @@ pub struct StatusDocument {
 }
 
 /// The health of the ring.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct HealthSummaryDocument {
     /// `well`, `settling` (wait before stopping a node), `at_risk` (action is needed) or `stopped` (events are
     /// refused or delayed).
@@ -71,14 +68,13 @@ pub struct HealthSummaryDocument {
     /// The other findings, as sentences.
     pub also: Vec<String>,
     /// The data behind each sentence. Newer nodes may report other kinds.
-    #[cfg_attr(feature = "openapi", schema(value_type = Vec<HealthFindingDocument>))]
+    #[schema(value_type = Vec<HealthFindingDocument>)]
     #[serde(default)]
     pub findings: Vec<Value>,
 }
 
 /// One finding about the ring.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum HealthFindingDocument {
     /// Nothing is wrong.
@@ -156,8 +152,7 @@ pub enum HealthFindingDocument {
 }
 
 /// The identity and resource usage of a node.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct NodeUsageDocument {
     /// The id of the node.
     pub id: u64,
@@ -180,8 +175,7 @@ pub struct NodeUsageDocument {
 }
 
 /// Problems with incoming events since the node started.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct IngestProblemsDocument {
     /// Proxies that send `X-Forwarded-For` but are not in `trusted_proxies`.
     pub overlooked_proxies: Vec<String>,
@@ -192,8 +186,7 @@ pub struct IngestProblemsDocument {
 }
 
 /// The state of the archive.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ArchiveHealthDocument {
     /// The location of the archive, or null if archiving is off.
     pub location: Option<String>,
@@ -204,8 +197,7 @@ pub struct ArchiveHealthDocument {
 }
 
 /// The sites of groups led by this node that need a backfill.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct BackfillsDocument {
     /// The number of sites that are being rebuilt.
     pub building: usize,
@@ -218,8 +210,7 @@ pub struct BackfillsDocument {
 }
 
 /// The backfill of one site.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct SiteBackfillDocument {
     /// The domain of the site.
     pub site: String,
@@ -232,8 +223,7 @@ pub struct SiteBackfillDocument {
 }
 
 /// A data list that is compiled into the binary.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct BundledListDocument {
     /// The name of the list.
     pub list: String,
@@ -246,8 +236,7 @@ pub struct BundledListDocument {
 }
 
 /// A replica of the metadata group.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct MetadataReplicaDocument {
     /// The current term.
     pub term: u64,
@@ -264,8 +253,7 @@ pub struct MetadataReplicaDocument {
 }
 
 /// The state of the mirror.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct MirrorDocument {
     /// The Cassandra or ScyllaDB servers.
     pub nodes: Vec<String>,
@@ -280,8 +268,7 @@ pub struct MirrorDocument {
 }
 
 /// The progress of mirroring one group.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct GroupMirrorDocument {
     /// The id of the group.
     pub group: u32,
@@ -299,8 +286,7 @@ pub struct GroupMirrorDocument {
 }
 
 /// A replica of a partition group on this node.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct LocalGroupDocument {
     /// The id of the group.
     pub group: u32,

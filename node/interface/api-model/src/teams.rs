@@ -5,8 +5,9 @@ use serde::{Deserialize, Serialize};
 use crate::{ApiTime, UserLanguage};
 
 /// The rights of a member. Each role includes the previous ones.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, utoipa::ToSchema,
+)]
 #[serde(rename_all = "snake_case")]
 pub enum MemberRole {
     /// Views reports, but no individual events.
@@ -30,8 +31,7 @@ impl MemberRole {
 }
 
 /// A team, which owns sites.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct TeamDocument {
     /// The id of the team.
     pub id: u64,
@@ -42,8 +42,7 @@ pub struct TeamDocument {
 }
 
 /// One page of teams, ordered by name.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct TeamPage {
     /// The teams.
     pub teams: Vec<TeamDocument>,
@@ -52,8 +51,7 @@ pub struct TeamPage {
 }
 
 /// The name of a team.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TeamName {
     /// The name, up to 120 bytes.
@@ -61,8 +59,7 @@ pub struct TeamName {
 }
 
 /// A member of a team or of a single site.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct MemberDocument {
     /// The id of the user.
     pub id: u64,
@@ -79,8 +76,7 @@ pub struct MemberDocument {
 }
 
 /// One page of members.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct MemberPage {
     /// The members.
     pub members: Vec<MemberDocument>,
@@ -89,8 +85,7 @@ pub struct MemberPage {
 }
 
 /// Gives an existing user a role without an invitation.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewMember {
     /// The email address of the user.
@@ -100,8 +95,7 @@ pub struct NewMember {
 }
 
 /// A new role for a member.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RoleChange {
     /// The role.
@@ -109,8 +103,7 @@ pub struct RoleChange {
 }
 
 /// An invitation to create.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewInvitation {
     /// The recipient of the email, who alone can accept. Without it, the response has a link to copy.
@@ -126,8 +119,7 @@ pub struct NewInvitation {
 }
 
 /// An invitation that has not been accepted yet.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct InvitationDocument {
     /// The id of the invitation.
     pub id: u64,
@@ -141,21 +133,19 @@ pub struct InvitationDocument {
     pub expires: ApiTime,
     /// The link. It is returned only when an invitation without a recipient is created.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    #[schema(nullable = false)]
     pub url: Option<String>,
 }
 
 /// The open invitations of a team or site.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct InvitationList {
     /// The invitations, oldest first.
     pub invitations: Vec<InvitationDocument>,
 }
 
 /// Moves a site to another team.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SiteTransfer {
     /// The id of a team in which the caller is an owner or editor.
@@ -163,8 +153,7 @@ pub struct SiteTransfer {
 }
 
 /// A domain that another team's site uses.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DomainClaim {
     /// The domain. A URL stands for its host.
@@ -172,8 +161,7 @@ pub struct DomainClaim {
 }
 
 /// The two ways to prove control of a domain. One of them is enough.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct DomainClaimDocument {
     /// The text to publish. It is specific to the caller and the domain.
     pub token: String,

@@ -39,8 +39,14 @@ const OWNERS: [(&str, &[&str]); 17] = [
     ("datafusion", &["node/engine/sql"]),
     ("arrow-flight", &["node/engine/sql"]),
     ("pgwire", &["node/engine/sql"]),
-    ("actix-web", &["node/ingest/gateway", "node/interface/api", "node/server"]),
-    ("actix-cors", &["node/ingest/gateway", "node/interface/api", "node/server"]),
+    (
+        "actix-web",
+        &["node/ingest/gateway", "node/interface/api", "node/server"],
+    ),
+    (
+        "actix-cors",
+        &["node/ingest/gateway", "node/interface/api", "node/server"],
+    ),
     ("consistent_hash", &["cluster/ring"]),
     ("augurs", &["node/engine/forecast"]),
     ("lettre", &["node/engine/forecast"]),

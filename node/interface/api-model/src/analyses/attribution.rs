@@ -6,8 +6,7 @@ use serde_json::Value;
 use crate::MoneyCell;
 
 /// Selects the conversions and the visits that can be credited with them.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct AttributionOptions {
     /// A filter for the events that are conversions. The default is purchases.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -24,8 +23,7 @@ pub struct AttributionOptions {
 }
 
 /// A rule that divides a conversion among visits.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum AttributionModel {
     /// The earliest visit.
@@ -39,8 +37,7 @@ pub enum AttributionModel {
 }
 
 /// Conversions and revenue under four attribution models.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct AttributionResult {
     /// The values of the dimension, those with the most linear conversions first.
     pub rows: Vec<AttributionRow>,
@@ -51,8 +48,7 @@ pub struct AttributionResult {
 }
 
 /// The credit of one dimension value.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct AttributionRow {
     /// The value.
     pub label: String,
@@ -67,8 +63,7 @@ pub struct AttributionRow {
 }
 
 /// Conversions and their revenue.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct AttributionCredit {
     /// The number of conversions, to six decimals.
     pub conversions: f64,

@@ -6,8 +6,7 @@ use serde_json::Value;
 use crate::DateRangeSpec;
 
 /// Selects the difference to explain. `compare` defaults to `previous_period`.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ChangesOptions {
     /// A metric as in reports. The default is `visitors`.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -21,8 +20,7 @@ pub struct ChangesOptions {
 }
 
 /// The difference of a metric between two periods, and the segments that explain it.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ChangesResult {
     /// The explanation in English. It contains visitors' text.
     pub summary: String,
@@ -45,8 +43,7 @@ pub struct ChangesResult {
 }
 
 /// A number in both periods. It is null where it is undefined.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct BeforeAndAfter {
     /// The number in the comparison period.
     pub before: Option<f64>,
@@ -55,8 +52,7 @@ pub struct BeforeAndAfter {
 }
 
 /// The numbers of some visits in both periods.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ChangeFigures {
     /// The metric.
     pub value: BeforeAndAfter,
@@ -67,8 +63,7 @@ pub struct ChangeFigures {
 }
 
 /// The way in which a segment changed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ChangeKind {
     /// It had more or fewer visitors.
@@ -78,8 +73,7 @@ pub enum ChangeKind {
 }
 
 /// A segment that changed differently from the rest of the site.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ChangeCause {
     /// An English name, such as `iPhone` or `Google (Organic Search)`.
     pub label: String,

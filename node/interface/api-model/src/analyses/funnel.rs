@@ -6,8 +6,7 @@ use serde_json::Value;
 use super::{AnalysisInterval, JourneyPoint};
 
 /// The steps of a funnel, the rules for passing them, and its breakdowns.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct FunnelOptions {
     /// 2 to 10 steps. Each is a filter, or a list of filters that one event must match.
     pub steps: Vec<Value>,
@@ -29,8 +28,7 @@ pub struct FunnelOptions {
 }
 
 /// The people who passed each step of a funnel.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct FunnelResult {
     /// One entry for each step.
     pub steps: Vec<FunnelStep>,
@@ -41,8 +39,7 @@ pub struct FunnelResult {
 }
 
 /// One step of a funnel.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct FunnelStep {
     /// A description of the step's filter, such as `/cart`.
     pub label: String,
@@ -65,8 +62,7 @@ pub struct FunnelStep {
 }
 
 /// A page or event that people went to instead of the next step.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct FunnelExit {
     /// The page or event.
     #[serde(flatten)]
@@ -76,8 +72,7 @@ pub struct FunnelExit {
 }
 
 /// A funnel for one dimension value or time bucket.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct FunnelRow {
     /// The value, or the start of the bucket.
     pub label: String,
@@ -86,8 +81,7 @@ pub struct FunnelRow {
 }
 
 /// Selects the end of a suggested funnel.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct SuggestionOptions {
     /// A filter for the last step. The default is a purchase, or any goal if the period has no purchases.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -95,8 +89,7 @@ pub struct SuggestionOptions {
 }
 
 /// The steps that most converting visits take.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct SuggestedFunnel {
     /// The filter of each step. Empty if the visits have no common path.
     pub steps: Vec<Value>,

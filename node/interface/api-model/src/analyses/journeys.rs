@@ -4,8 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 /// Selects the point and the depth of journeys.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct JourneysOptions {
     /// A filter. Each visit is aligned at its first matching event, or else at its first step.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -25,8 +24,9 @@ pub struct JourneysOptions {
 }
 
 /// The kind of a step in a visit.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, utoipa::ToSchema,
+)]
 #[serde(rename_all = "snake_case")]
 pub enum PointKind {
     /// A page view.
@@ -36,8 +36,9 @@ pub enum PointKind {
 }
 
 /// A page or an event.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(
+    Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, utoipa::ToSchema,
+)]
 pub struct JourneyPoint {
     /// Whether `name` is a page or an event.
     pub kind: PointKind,
@@ -46,8 +47,7 @@ pub struct JourneyPoint {
 }
 
 /// The paths of visits around a point, as a flow diagram.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct JourneysResult {
     /// The visits that reach the point.
     pub visits: u64,
@@ -58,8 +58,7 @@ pub struct JourneysResult {
 }
 
 /// A page or event at one depth.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct JourneyNode {
     /// The number of steps after the point. It is negative before the point.
     pub depth: i32,
@@ -74,8 +73,7 @@ pub struct JourneyNode {
 }
 
 /// The visits that go from one node to another.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct JourneyLink {
     /// The index of the earlier node.
     pub from: usize,

@@ -6,8 +6,7 @@ use super::AnalysisInterval;
 use crate::MoneyCell;
 
 /// The activity that puts a person in a cohort, and whose repetition counts as a return.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum CohortBasis {
     /// A visit.
@@ -17,8 +16,7 @@ pub enum CohortBasis {
 }
 
 /// Selects the cohorts.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct CohortsOptions {
     /// The default is `first_visit`.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -35,8 +33,7 @@ pub struct CohortsOptions {
 }
 
 /// The people whose first visit or order is in the period, and their returns.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct CohortsResult {
     /// One cohort for each interval that has begun.
     pub cohorts: Vec<CohortRow>,
@@ -49,8 +46,7 @@ pub struct CohortsResult {
 }
 
 /// A group of people and their activity until the end of the period.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct CohortRow {
     /// The start of the interval, or the dimension value. Empty for the total.
     pub label: String,

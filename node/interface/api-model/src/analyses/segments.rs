@@ -7,8 +7,7 @@ use super::AnalysisInterval;
 use crate::{MetricCell, MoneyCell};
 
 /// Selects the segments and metrics to compare.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct SegmentsOptions {
     /// 2 to 6 segments. Each is a filter or a list of filters; an empty list is all visits.
     pub segments: Vec<Value>,
@@ -20,8 +19,7 @@ pub struct SegmentsOptions {
 }
 
 /// The metrics of several segments at the same moment.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct SegmentsResult {
     /// The names of the metrics.
     pub metrics: Vec<String>,
@@ -30,8 +28,7 @@ pub struct SegmentsResult {
 }
 
 /// The metrics of one segment.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ComparedSegment {
     /// A description of the segment's filters.
     pub label: String,
@@ -42,8 +39,7 @@ pub struct ComparedSegment {
 }
 
 /// The metrics of a segment in one time bucket.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct SegmentBucket {
     /// The start of the bucket.
     pub label: String,
@@ -52,8 +48,7 @@ pub struct SegmentBucket {
 }
 
 /// Selects an A/B test.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ExperimentOptions {
     /// The name of the property that holds the variant. It may have up to 20 values.
     pub property: String,
@@ -66,8 +61,7 @@ pub struct ExperimentOptions {
 }
 
 /// The conversion rates of an A/B test.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ExperimentResult {
     /// The control, and then the other variants by name.
     pub variants: Vec<ExperimentVariant>,
@@ -76,8 +70,7 @@ pub struct ExperimentResult {
 }
 
 /// One variant of an A/B test.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ExperimentVariant {
     /// The value of the property.
     pub label: String,
@@ -96,8 +89,7 @@ pub struct ExperimentVariant {
 }
 
 /// An estimate with its 95% confidence interval.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct RateInterval {
     /// The estimate.
     pub value: f64,

@@ -11,8 +11,7 @@ use super::{
 use crate::MoneyCell;
 
 /// Selects visits. At most one of `person`, `visitor`, `user_id`, `order_id` and `cell` may be given.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct VisitsOptions {
     /// Lists only the visits that contribute to this metric, such as the bounces for `bounce_rate`.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -41,8 +40,7 @@ pub struct VisitsOptions {
 }
 
 /// A number in an analysis.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(tag = "report", rename_all = "snake_case", deny_unknown_fields)]
 pub enum AnalysisCell {
     /// For each person, the visit in which they reached a step.
@@ -108,8 +106,7 @@ pub enum AnalysisCell {
 }
 
 /// One page of visits.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct VisitsResult {
     /// The number of selected visits on all pages.
     pub total_visits: u64,
@@ -124,8 +121,7 @@ pub struct VisitsResult {
 }
 
 /// Visits or events that were left out for one reason.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct LeftOutCount {
     /// For visits, `filtered`, `no_contribution` (to the metric) or `only_engagement`. For events, `unlisted`,
     /// `pending_late` or a drop reason.
@@ -139,8 +135,7 @@ pub struct LeftOutCount {
 }
 
 /// A visit with its events.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct VisitDocument {
     /// An opaque id of the user, or else of the visitor.
     pub person: String,
@@ -164,8 +159,7 @@ pub struct VisitDocument {
 }
 
 /// Whether an event counts towards the explained number.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum VisitEventStatus {
     /// It is in the period and matches the filters.
@@ -177,8 +171,7 @@ pub enum VisitEventStatus {
 }
 
 /// An event of a visit.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct VisitEventDocument {
     /// The time in the site's time zone (RFC 3339).
     pub time: String,
