@@ -38,9 +38,10 @@ fn normalize(text: &str, part: UrlPart, name: &mut String) {
         }
         for chunk in escaped.utf8_chunks() {
             for character in chunk.valid().chars() {
-                match is_reserved(character, part) || is_invisible(character) {
-                    true => escape(character.encode_utf8(&mut [0; 4]).as_bytes(), name),
-                    false => name.push(character),
+                if is_reserved(character, part) || is_invisible(character) {
+                    escape(character.encode_utf8(&mut [0; 4]).as_bytes(), name)
+                } else {
+                    name.push(character)
                 }
             }
             escape(chunk.invalid(), name);

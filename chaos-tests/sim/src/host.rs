@@ -81,9 +81,10 @@ impl SimHost {
     pub(crate) fn lose_power(&self, seed: u64) {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         let mut disk = self.disk.lock();
-        *disk = match random.random_bool(0.5) {
-            true => disk.lose_power(random.random()),
-            false => disk.lose_power_and_everything_unsynced(),
+        *disk = if random.random_bool(0.5) {
+            disk.lose_power(random.random())
+        } else {
+            disk.lose_power_and_everything_unsynced()
         };
         drop(disk);
         self.store

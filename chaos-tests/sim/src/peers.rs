@@ -117,9 +117,10 @@ impl SimPeer {
 
 impl NodeHealthSource for SimPeers {
     fn connected_for(&self, node: NodeId) -> Option<Duration> {
-        match node == self.own {
-            true => Some(Duration::MAX),
-            false => self.connected_for(node),
+        if node == self.own {
+            Some(Duration::MAX)
+        } else {
+            self.connected_for(node)
         }
     }
 }

@@ -241,9 +241,10 @@ impl Archiver {
     fn update_metrics(&self, group: GroupId, state: &ArchiveState) {
         let checkpointed = state.checkpointed.unwrap_or_default().0;
         let archived = state.archived.unwrap_or_default().0;
-        let lag = match state.has_archivable_entries() {
-            true => checkpointed.saturating_sub(archived),
-            false => 0,
+        let lag = if state.has_archivable_entries() {
+            checkpointed.saturating_sub(archived)
+        } else {
+            0
         };
         let group = group.to_string();
         metrics::gauge!("ringtail_archive_unsealed_entries", "group" => group).set(lag as f64);

@@ -124,9 +124,10 @@ impl GenerationBuilder {
             let state = self.partitions.archive_state(group)?;
             let archived = state.archived.unwrap_or_default();
             let next = LogIndex(build.applied().0 + 1);
-            let outcome = match next > archived {
-                true => ReplayOutcome::Finished,
-                false => self.replay(&mut build, next..=archived).await?,
+            let outcome = if next > archived {
+                ReplayOutcome::Finished
+            } else {
+                self.replay(&mut build, next..=archived).await?
             };
             match outcome {
                 ReplayOutcome::Finished => {
@@ -150,9 +151,10 @@ impl GenerationBuilder {
     fn check_history_complete(&self, group: GroupId, site: SiteId) -> Result<(), HistoryError> {
         let progress = self.partitions.archive_manifest(group)?.removal_progress;
         let retention = progress.get(&(site, Removal::RETENTION));
-        match retention.is_some_and(|retention| retention.has_taken) {
-            true => Err(HistoryError::HistoryTruncated { site }),
-            false => Ok(()),
+        if retention.is_some_and(|retention| retention.has_taken) {
+            Err(HistoryError::HistoryTruncated { site })
+        } else {
+            Ok(())
         }
     }
 

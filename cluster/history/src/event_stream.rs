@@ -95,13 +95,14 @@ impl StreamSlice {
     #[must_use]
     pub const fn end(&self) -> EventPosition {
         let index = self.entry.index;
-        match self.ends_entry {
-            true => EventPosition::end_of(index),
-            false => EventPosition {
+        if self.ends_entry {
+            EventPosition::end_of(index)
+        } else {
+            EventPosition {
                 index,
                 slice: self.slice,
                 offset: u32::MAX,
-            },
+            }
         }
     }
 }
@@ -191,9 +192,10 @@ impl EventStream {
                 self.position = self.position.max(EventPosition::end_of(through));
                 return Ok(StreamItem::Progress(self.position));
             }
-            let item = match self.replay.is_some() {
-                true => self.next_from_archive(deadline).await?,
-                false => self.poll_log(deadline).await?,
+            let item = if self.replay.is_some() {
+                self.next_from_archive(deadline).await?
+            } else {
+                self.poll_log(deadline).await?
             };
             if let Some(item) = item {
                 return Ok(item);
@@ -206,9 +208,10 @@ impl EventStream {
         let mut applied = self.source.partitions.watch_applied(self.group)?;
         applied.mark_unchanged();
         // If an entry was only partly delivered, it must be read again.
-        let after = match self.position.is_end() {
-            true => self.position.index,
-            false => LogIndex(self.position.index.0.saturating_sub(1)),
+        let after = if self.position.is_end() {
+            self.position.index
+        } else {
+            LogIndex(self.position.index.0.saturating_sub(1))
         };
         match self.source.partitions.log_range(self.group, after).await? {
             Some(LogRange::Entries { entries, through }) => {

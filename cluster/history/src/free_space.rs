@@ -37,12 +37,13 @@ impl FreeSpaceGuard {
             return Ok(());
         };
         let needed_bytes = bytes.saturating_add(reserved);
-        match free_bytes >= needed_bytes {
-            true => Ok(()),
-            false => Err(HistoryError::DiskFull {
+        if free_bytes >= needed_bytes {
+            Ok(())
+        } else {
+            Err(HistoryError::DiskFull {
                 free_bytes,
                 needed_bytes,
-            }),
+            })
         }
     }
 }

@@ -126,9 +126,10 @@ impl Archiver {
     ) -> Result<bool, HistoryError> {
         let built = change.built.into_iter().map(|built| built.with_term(term));
         let built: Vec<BuiltObject> = built.collect();
-        let priority = match change.range.is_some() || change.purges {
-            true => WritePriority::Critical,
-            false => WritePriority::Deferrable,
+        let priority = if change.range.is_some() || change.purges {
+            WritePriority::Critical
+        } else {
+            WritePriority::Deferrable
         };
         if !built.is_empty() {
             self.check_free_space(priority, built.iter().map(|built| built.object.bytes).sum())?;
@@ -148,9 +149,10 @@ impl Archiver {
             visits_index: change.visits_index,
         };
         let took_effect = self.propose(group, change).await?;
-        match took_effect {
-            true => self.partitions.mark_objects_present(group, &paths)?,
-            false => self.discard(group, &paths).await?,
+        if took_effect {
+            self.partitions.mark_objects_present(group, &paths)?
+        } else {
+            self.discard(group, &paths).await?
         }
         Ok(took_effect)
     }

@@ -306,9 +306,10 @@ fn remove_rows(
         let of_site = by_site.get(&row.site);
         of_site.is_some_and(|removals| removals.iter().any(|removal| removal.matches(row)))
     };
-    let rewritten = match found.is_empty() {
-        true => RewriteOutcome::Unchanged,
-        false => rewrite(object, bytes, &|row| !is_removed(row))?,
+    let rewritten = if found.is_empty() {
+        RewriteOutcome::Unchanged
+    } else {
+        rewrite(object, bytes, &|row| !is_removed(row))?
     };
     Ok((rewritten, found))
 }

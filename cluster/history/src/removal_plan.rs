@@ -257,9 +257,12 @@ mod tests {
         let candidates =
             String::from_utf8_lossy(&candidates.collect::<Vec<_>>().concat()).into_owned();
         let progress = plan.progress.iter();
-        let progress = progress.map(|progress| match progress.is_over {
-            true => "over".to_owned(),
-            false => format!("{} {}", progress.through_index, progress.before_ms),
+        let progress = progress.map(|progress| {
+            if progress.is_over {
+                "over".to_owned()
+            } else {
+                format!("{} {}", progress.through_index, progress.before_ms)
+            }
         });
         format!("{candidates}|{}", progress.collect::<String>())
     }

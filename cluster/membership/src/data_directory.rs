@@ -382,11 +382,12 @@ impl DataDirectory {
 ///
 /// Returns [`DataDirectoryError::MissingData`] if it has none.
 pub fn require_data(path: &Path) -> Result<(), DataDirectoryError> {
-    match path.join(IDENTITY_FILE).exists() {
-        true => Ok(()),
-        false => Err(DataDirectoryError::MissingData {
+    if path.join(IDENTITY_FILE).exists() {
+        Ok(())
+    } else {
+        Err(DataDirectoryError::MissingData {
             path: path.to_owned(),
-        }),
+        })
     }
 }
 

@@ -121,9 +121,10 @@ impl MembershipGuard {
             }
         }
         let reply = result.ok()?.into_inner();
-        self.update_status(match reply.caller_age > self.incarnation() {
-            true => MembershipStatus::OldCopy,
-            false => MembershipStatus::Member,
+        self.update_status(if reply.caller_age > self.incarnation() {
+            MembershipStatus::OldCopy
+        } else {
+            MembershipStatus::Member
         });
         Some(reply)
     }

@@ -209,19 +209,20 @@ impl NodeHealthMonitor {
 
     /// Returns `true` if the node's disk is known to be too full to accept events.
     pub fn is_full(&self, node: NodeId) -> bool {
-        match node == self.node {
-            true => self.gate.is_storage_full(),
-            false => self
-                .recent_sample(node)
-                .is_some_and(|sample| sample.is_storage_full),
+        if node == self.node {
+            self.gate.is_storage_full()
+        } else {
+            self.recent_sample(node)
+                .is_some_and(|sample| sample.is_storage_full)
         }
     }
 
     /// Returns the free space on a node's data disk, if known.
     pub fn disk_free_bytes(&self, node: NodeId) -> Option<u64> {
-        match node == self.node {
-            true => self.free_space.free_bytes().ok(),
-            false => self.recent_sample(node)?.disk_free_bytes,
+        if node == self.node {
+            self.free_space.free_bytes().ok()
+        } else {
+            self.recent_sample(node)?.disk_free_bytes
         }
     }
 

@@ -21,9 +21,10 @@ pub struct PeerHealth {
 
 impl NodeHealthSource for PeerHealth {
     fn connected_for(&self, node: NodeId) -> Option<Duration> {
-        match node == self.node {
-            true => Some(Duration::MAX),
-            false => self.peers.reached_for(node),
+        if node == self.node {
+            Some(Duration::MAX)
+        } else {
+            self.peers.reached_for(node)
         }
     }
 

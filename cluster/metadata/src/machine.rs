@@ -237,9 +237,10 @@ impl MetadataMachine {
         entry: MetadataEntry,
     ) -> Result<CommandOutcome, MetadataError> {
         head.at = UnixMillis(head.at.0.max(entry.at.0));
-        let (is_audited, summary) = match entry.command.is_housekeeping() {
-            true => (false, String::new()),
-            false => (true, entry.command.to_string()),
+        let (is_audited, summary) = if entry.command.is_housekeeping() {
+            (false, String::new())
+        } else {
+            (true, entry.command.to_string())
         };
         let decision = decide(&self.shared.view, head, &entry.who, entry.command);
         // The proposer retries immediately, so only that retry is audited.

@@ -184,12 +184,11 @@ impl MetadataView {
     /// # Errors
     /// Fails with [`MetadataError::FeatureNotReady`] otherwise.
     pub fn check_feature_level(&self, needed: u32) -> Result<(), MetadataError> {
-        match self.is_feature_level_enabled(needed) {
-            true => Ok(()),
-            false => {
-                let gate = self.feature_gate();
-                Err(MetadataError::FeatureNotReady { needed, gate })
-            }
+        if self.is_feature_level_enabled(needed) {
+            Ok(())
+        } else {
+            let gate = self.feature_gate();
+            Err(MetadataError::FeatureNotReady { needed, gate })
         }
     }
 

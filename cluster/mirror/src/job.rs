@@ -231,13 +231,10 @@ impl MirrorJob {
     fn record_failure(&self, group: GroupId, error: &MirroringError) {
         // The connection task already logs outages, at a lower rate.
         let is_logged_elsewhere = error.is_outage() || self.mirror.state() != MirrorState::Up;
-        match is_logged_elsewhere {
-            true => {
-                tracing::debug!(%group, %error, "checkpoint: a mirror round failed and will be retried")
-            }
-            false => {
-                tracing::warn!(%group, %error, "checkpoint: a mirror round failed and will be retried")
-            }
+        if is_logged_elsewhere {
+            tracing::debug!(%group, %error, "checkpoint: a mirror round failed and will be retried")
+        } else {
+            tracing::warn!(%group, %error, "checkpoint: a mirror round failed and will be retried")
         }
         if let Some(progress) = self.progress.lock().get_mut(&group) {
             progress.failure = Some(error.to_string());

@@ -187,9 +187,10 @@ impl MirrorRound<'_> {
             }
             let is_waiting = leader_state.waits_for_checkpoint(self.input, changes.site);
             outcome.waiting += usize::from(is_waiting);
-            match !is_waiting && leader_state.can_be_tried(changes.site) {
-                true => due.push(self.task(leader_state, changes)),
-                false => outcome.mark_pending(&changes),
+            if !is_waiting && leader_state.can_be_tried(changes.site) {
+                due.push(self.task(leader_state, changes))
+            } else {
+                outcome.mark_pending(&changes)
             }
         }
         let mut writing = stream::iter(due)

@@ -96,9 +96,10 @@ impl SiteRows {
                 return Ok((Vec::new(), Remainder::NoSite));
             };
             let batch = self.read(bytes_max)?;
-            let remainder = match self.changed.is_empty() && self.ranges.is_empty() {
-                true => Remainder::SiteRow(site_row),
-                false => Remainder::Rows(self),
+            let remainder = if self.changed.is_empty() && self.ranges.is_empty() {
+                Remainder::SiteRow(site_row)
+            } else {
+                Remainder::Rows(self)
             };
             Ok::<_, RowReadError>((batch, remainder))
         });

@@ -75,9 +75,10 @@ impl PartitionMachine {
         let took_effect = self.partition.advance(plan.batch);
         replies.extend(plan.replies.into_iter().map(BytesMut::freeze));
         if let Some(reply) = replies.last_mut().filter(|_| is_history) {
-            let verdict = match took_effect {
-                true => Verdict::Accepted,
-                false => Verdict::Duplicate,
+            let verdict = if took_effect {
+                Verdict::Accepted
+            } else {
+                Verdict::Duplicate
             };
             *reply = Bytes::copy_from_slice(&[verdict.code()]);
         }

@@ -358,9 +358,10 @@ impl Partition {
             let history = &progress.history;
             (durable_index, history.mirrored, history.manifest.visits())
         };
-        let through = match self.options.is_mirror_enabled {
-            true => durable_index.min(mirrored),
-            false => durable_index,
+        let through = if self.options.is_mirror_enabled {
+            durable_index.min(mirrored)
+        } else {
+            durable_index
         };
         // Changed hours are not needed before the first full export of visits.
         let hours = visits.map_or(durable_index, |visits| durable_index.min(Some(visits)));
@@ -380,9 +381,10 @@ impl Partition {
         let removed = spawn_blocking(move || {
             let mut keys = Vec::new();
             for_each_change_record(&*rows.snapshot(), &mut |key, index, _| {
-                let through = match ChangeRecord::is_hours_key(&key) {
-                    true => hours,
-                    false => through,
+                let through = if ChangeRecord::is_hours_key(&key) {
+                    hours
+                } else {
+                    through
                 };
                 if Some(index) <= through {
                     keys.push(key);

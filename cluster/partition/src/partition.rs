@@ -115,9 +115,10 @@ impl Partition {
     /// Takes the read lock of `state_lock` for access to rows and sites. Fails if the partition is closed.
     pub(crate) async fn acquire_shared(&self) -> Result<RwLockReadGuard<'_, ()>, PartitionError> {
         let access = self.state_lock.read().await;
-        match self.progress.lock().is_closed {
-            true => Err(PartitionError::NotHere(self.group)),
-            false => Ok(access),
+        if self.progress.lock().is_closed {
+            Err(PartitionError::NotHere(self.group))
+        } else {
+            Ok(access)
         }
     }
 
@@ -192,9 +193,10 @@ impl Partition {
 
     /// Fails if the replica has no state yet.
     pub(crate) fn check_initialized(&self) -> Result<(), PartitionError> {
-        match self.is_initialized() {
-            true => Ok(()),
-            false => Err(PartitionError::NotInitialized(self.group)),
+        if self.is_initialized() {
+            Ok(())
+        } else {
+            Err(PartitionError::NotInitialized(self.group))
         }
     }
 

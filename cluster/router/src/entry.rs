@@ -152,9 +152,10 @@ impl PendingBatch {
                     writer.add_all(slice.site, &slice.chunks, slice.import.clone());
                 }
                 let bytes = UntimedEntry::new(writer.into_log(UnixMillis(0)));
-                let kind = match pending.is_import {
-                    true => EntryKind::Import,
-                    false => EntryKind::Live,
+                let kind = if pending.is_import {
+                    EntryKind::Import
+                } else {
+                    EntryKind::Live
                 };
                 // The writer identifies attribute groups by their address, so the events must not be dropped earlier.
                 drop(pending.slices);

@@ -55,9 +55,10 @@ impl GroupLeadership for Leader {
     }
 
     fn changed(&self, seen: Leader) -> BoxFuture<'static, ()> {
-        match *self == seen {
-            true => pending().boxed(),
-            false => futures::future::ready(()).boxed(),
+        if *self == seen {
+            pending().boxed()
+        } else {
+            futures::future::ready(()).boxed()
         }
     }
 }

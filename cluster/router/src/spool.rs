@@ -215,9 +215,10 @@ impl Spool {
             }
             let now = self.clock.elapsed();
             if let Some(breaker) = self.holders.lock().get_mut(&holder) {
-                match is_stored {
-                    true => breaker.succeeded(),
-                    false => breaker.failed(now, 0.0),
+                if is_stored {
+                    breaker.succeeded()
+                } else {
+                    breaker.failed(now, 0.0)
                 }
             }
             if is_stored {

@@ -257,12 +257,13 @@ impl<T> Drop for ReplySender<T> {
         if self.committed.is_none() && self.applied.is_none() {
             return;
         }
-        let error = match self.is_proposed {
-            false => RouteError::Stopping,
-            true => RouteError::InDoubt {
+        let error = if self.is_proposed {
+            RouteError::InDoubt {
                 group: self.group,
                 message: "the node stopped before the response arrived".to_owned(),
-            },
+            }
+        } else {
+            RouteError::Stopping
         };
         self.reply_committed(Err(error.clone()));
         self.send_applied(Err(error));

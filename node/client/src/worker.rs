@@ -88,15 +88,16 @@ impl Worker {
         }
         self.close_stream();
         self.sync();
-        match has_disk {
-            true => shared
+        if has_disk {
+            shared
                 .state
                 .lock()
                 .queue
                 .disk()
                 .into_iter()
-                .for_each(|disk| disk.unlock()),
-            false => self.drop_remaining(),
+                .for_each(|disk| disk.unlock())
+        } else {
+            self.drop_remaining()
         }
     }
 
@@ -109,15 +110,15 @@ impl Worker {
             .map_or(0, NodeStream::batches_in_flight)
             < self.window
         {
-            let due = match self.retries.is_empty() {
-                true => self
-                    .shared
+            let due = if self.retries.is_empty() {
+                self.shared
                     .state
                     .lock()
                     .queue
                     .next_due()?
-                    .max(self.paused_until),
-                false => self.paused_until,
+                    .max(self.paused_until)
+            } else {
+                self.paused_until
             };
             if due > Instant::now() {
                 return Some(due);

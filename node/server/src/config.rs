@@ -339,9 +339,10 @@ impl Config {
             StoreLocation::parse(&self.archive).map_err(|error| error.to_string())?;
         }
         let is_set = |file: &PathBuf| !file.as_os_str().is_empty();
-        match is_set(&self.tls_certificate_file) == is_set(&self.tls_key_file) {
-            true => Ok(()),
-            false => Err("tls_certificate_file and tls_key_file must be set together".to_owned()),
+        if is_set(&self.tls_certificate_file) == is_set(&self.tls_key_file) {
+            Ok(())
+        } else {
+            Err("tls_certificate_file and tls_key_file must be set together".to_owned())
         }
     }
 

@@ -34,9 +34,10 @@ pub(crate) async fn wait_for_startup_space(free_space: &dyn FreeSpace, reserve_b
 }
 
 const fn startup_bytes_required(reserve_bytes: u64) -> u64 {
-    match reserve_bytes < START_BYTES {
-        true => reserve_bytes,
-        false => START_BYTES,
+    if reserve_bytes < START_BYTES {
+        reserve_bytes
+    } else {
+        START_BYTES
     }
 }
 

@@ -59,9 +59,10 @@ impl InjectedFault {
             "leader_restore" => Self::LeaderRestore,
             _ => return Err(format!("{VARIABLE}: unknown fault {name:?}")),
         };
-        match is_development {
-            true => Ok(fault),
-            false => Err(format!("{VARIABLE} cannot be set in a release build")),
+        if is_development {
+            Ok(fault)
+        } else {
+            Err(format!("{VARIABLE} cannot be set in a release build"))
         }
     }
 

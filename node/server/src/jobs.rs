@@ -160,9 +160,10 @@ fn push_pending_settings(jobs: &mut JobRunner, node: &RunningNode) {
     jobs.every("settings push", SETTINGS_INTERVAL, move || {
         let settings = Arc::clone(&settings);
         async move {
-            match settings.is_due() {
-                true => settings.push_all().await.map(drop),
-                false => Ok(()),
+            if settings.is_due() {
+                settings.push_all().await.map(drop)
+            } else {
+                Ok(())
             }
         }
     });

@@ -167,12 +167,13 @@ async fn restore_groups(
     on_group_done: impl Fn(u32, u64),
 ) -> Result<(), ExitError> {
     for group in &manifest.groups {
-        match group.group == METADATA_GROUP.0 {
-            true => restore_metadata(restorer, manifest, group, cluster).await?,
-            false => restorer
+        if group.group == METADATA_GROUP.0 {
+            restore_metadata(restorer, manifest, group, cluster).await?
+        } else {
+            restorer
                 .restore_partition(group)
                 .await
-                .map_err(to_exit_error)?,
+                .map_err(to_exit_error)?
         }
         on_group_done(group.group, group.bytes);
     }

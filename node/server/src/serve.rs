@@ -328,13 +328,10 @@ fn announce(
     let version = env!("CARGO_PKG_VERSION");
     tracing::info!(%http, %grpc, postgres = postgres.map(tracing::field::display), %peer, "serving");
     let token = data.admin_token_file();
-    match token.exists() {
-        true => {
-            tracing::info!(file = %token.display(), "local commands read the admin token from this file")
-        }
-        false => {
-            tracing::info!("this node has no admin token; commands need --key or RINGTAIL_TOKEN")
-        }
+    if token.exists() {
+        tracing::info!(file = %token.display(), "local commands read the admin token from this file")
+    } else {
+        tracing::info!("this node has no admin token; commands need --key or RINGTAIL_TOKEN")
     }
     tracing::info!(%version, node = %data.identity.node, "ready");
     if let Some(url) = setup_url {

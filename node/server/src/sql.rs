@@ -122,12 +122,13 @@ impl ringtail_sql::SqlHost for NodeSqlHost {
     fn archive(&self) -> Result<Arc<Archive>, SqlError> {
         self.archive_service
             .archive()
-            .ok_or_else(|| match self.archive_service.is_enabled() {
-                true => SqlError::new(ErrorKind::Unavailable, "the archive is unreachable"),
-                false => SqlError::new(
+            .ok_or_else(|| if self.archive_service.is_enabled() {
+                SqlError::new(ErrorKind::Unavailable, "the archive is unreachable")
+            } else {
+                SqlError::new(
                     ErrorKind::InvalidRequest,
                     "individual events are only available with an archive; query visits or metrics instead",
-                ),
+                )
             })
     }
 

@@ -58,9 +58,10 @@ fn is_installed(folder: &Path) -> bool {
 
 /// Builds the binary and returns its path.
 pub(crate) fn binary(workspace: &Workspace, is_release: bool) -> anyhow::Result<PathBuf> {
-    let (flags, folder): (&[&str], _) = match is_release {
-        true => (&["--release"], "release"),
-        false => (&[], "debug"),
+    let (flags, folder): (&[&str], _) = if is_release {
+        (&["--release"], "release")
+    } else {
+        (&[], "debug")
     };
     run(build_command(workspace).args(flags))?;
     Ok(workspace.binary(folder))

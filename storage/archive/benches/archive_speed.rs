@@ -329,9 +329,10 @@ impl Traffic {
             _ => "pageview".to_owned(),
         };
         let page = format!("/articles/{}/a-readable-title", self.skewed(300));
-        let properties = match is_custom {
-            true => vec![("plan", self.skewed(4)), ("variant", self.skewed(8))],
-            false => Vec::new(),
+        let properties = if is_custom {
+            vec![("plan", self.skewed(4)), ("variant", self.skewed(8))]
+        } else {
+            Vec::new()
         };
         StoredEvent {
             id_high: self.random.random(),

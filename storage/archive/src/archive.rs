@@ -450,23 +450,21 @@ impl Archive {
         self.check_mounted().await?;
         let full = self.full_path(path);
         let attempt = || async {
-            match bytes.len() < self.options.part_bytes_max {
-                true => {
-                    let payload = PutPayload::from_bytes(bytes.clone());
-                    self.store.put(&full, payload).await?;
-                }
-                false => {
-                    upload(&*self.store, &full, bytes, self.options.part_bytes_max).await?;
-                }
+            if bytes.len() < self.options.part_bytes_max {
+                let payload = PutPayload::from_bytes(bytes.clone());
+                self.store.put(&full, payload).await?;
+            } else {
+                upload(&*self.store, &full, bytes, self.options.part_bytes_max).await?;
             }
             // Detect a truncated upload now, while the bytes are still available for a retry.
             let found = self.store.head(&full).await?.size;
-            match found == size {
-                true => Ok(()),
-                false => Err(object_store::Error::Generic {
+            if found == size {
+                Ok(())
+            } else {
+                Err(object_store::Error::Generic {
                     store: "archive",
                     source: format!("{found} of {size} bytes arrived").into(),
-                }),
+                })
             }
         };
         self.request(size, "write", path, attempt).await?;
@@ -491,9 +489,10 @@ impl Archive {
         let attempt = || async {
             let found = self.store.get(&full).await?;
             let size = found.meta.size;
-            match size <= limit {
-                true => Ok(Ok(found.bytes().await?)),
-                false => Ok(Err(size)),
+            if size <= limit {
+                Ok(Ok(found.bytes().await?))
+            } else {
+                Ok(Err(size))
             }
         };
         self.request(expected, "read", path, attempt)
@@ -557,13 +556,14 @@ impl Archive {
 
     fn check_size(&self, path: &str, bytes: u64) -> Result<(), ArchiveError> {
         let bytes_max = self.options.object_bytes_max;
-        match bytes <= bytes_max {
-            true => Ok(()),
-            false => Err(ArchiveError::TooLarge {
+        if bytes <= bytes_max {
+            Ok(())
+        } else {
+            Err(ArchiveError::TooLarge {
                 path: path.to_owned(),
                 bytes,
                 bytes_max,
-            }),
+            })
         }
     }
 

@@ -159,12 +159,13 @@ impl BackupStore {
     pub async fn get(&self, part: &BackupPart) -> Result<Bytes, ArchiveError> {
         let path = part.path();
         let bytes = self.store.read(&path, part.bytes).await?;
-        match BackupPart::for_bytes(&bytes) == *part {
-            true => Ok(bytes),
-            false => Err(ArchiveError::damaged(
+        if BackupPart::for_bytes(&bytes) == *part {
+            Ok(bytes)
+        } else {
+            Err(ArchiveError::damaged(
                 &path,
                 "its hash or size does not match",
-            )),
+            ))
         }
     }
 

@@ -47,13 +47,14 @@ pub(crate) async fn claim(
 
 fn check(archive: &Archive, path: &str, bytes: &[u8], expected: &str) -> Result<(), ArchiveError> {
     let found = read(path, bytes)?;
-    match found == expected {
-        true => Ok(()),
-        false => Err(ArchiveError::OtherCluster {
+    if found == expected {
+        Ok(())
+    } else {
+        Err(ArchiveError::OtherCluster {
             at: archive.options().location.to_string(),
             found,
             expected: expected.to_owned(),
-        }),
+        })
     }
 }
 
@@ -61,12 +62,13 @@ fn check(archive: &Archive, path: &str, bytes: &[u8], expected: &str) -> Result<
 pub(crate) fn read(path: &str, bytes: &[u8]) -> Result<String, ArchiveError> {
     let file: ClusterFile =
         serde_json::from_slice(bytes).map_err(|error| ArchiveError::damaged(path, error))?;
-    match file.format > FORMAT {
-        true => Err(ArchiveError::Newer {
+    if file.format > FORMAT {
+        Err(ArchiveError::Newer {
             path: path.to_owned(),
             found: file.format,
             known: FORMAT,
-        }),
-        false => Ok(file.cluster),
+        })
+    } else {
+        Ok(file.cluster)
     }
 }

@@ -85,9 +85,10 @@ impl MergePlan {
                 let Some(&(Some(received), _)) = day.first() else {
                     continue;
                 };
-                let objects_min = match received < today {
-                    true => 2,
-                    false => options.objects_min.max(2),
+                let objects_min = if received < today {
+                    2
+                } else {
+                    options.objects_min.max(2)
                 };
                 let runs = runs(day, options).into_iter();
                 let runs = runs.filter(|run| run.len() >= objects_min);

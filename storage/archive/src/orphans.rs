@@ -49,9 +49,10 @@ impl OrphanPlan {
                 else {
                     continue;
                 };
-                match path.term <= decided_term {
-                    true => plan.objects.push(object),
-                    false => plan.undecided += 1,
+                if path.term <= decided_term {
+                    plan.objects.push(object)
+                } else {
+                    plan.undecided += 1
                 }
             }
         }

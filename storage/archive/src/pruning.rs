@@ -76,9 +76,12 @@ impl Pruner<'_> {
         let ends = starts.iter().skip(1).copied().chain([rows]);
         let mut ranges = Vec::new();
         for (page, (start, end)) in starts.iter().zip(ends).enumerate() {
-            let page_bounds = |column_name: &str| match column_name == name {
-                true => Some((*bounds.min_value(page)?, *bounds.max_value(page)?)),
-                false => None,
+            let page_bounds = |column_name: &str| {
+                if column_name == name {
+                    Some((*bounds.min_value(page)?, *bounds.max_value(page)?))
+                } else {
+                    None
+                }
             };
             if self.is_possible(page_bounds) {
                 ranges.push(*start..end);
@@ -132,9 +135,10 @@ fn intersect(one: &[Range<usize>], other: &[Range<usize>]) -> Vec<Range<usize>> 
         if !range.is_empty() {
             common.push(range);
         }
-        match left.end <= right.end {
-            true => ones.next(),
-            false => others.next(),
+        if left.end <= right.end {
+            ones.next()
+        } else {
+            others.next()
         };
     }
     common

@@ -103,9 +103,12 @@ impl TableKind {
             Self::Changes => (u32s(batch, "slice")?, &none),
             Self::Visits => (u32s(batch, "generation")?, &none),
         };
-        let or_zero = |array: &UInt32Array, row| match array.is_null(row) {
-            true => 0,
-            false => array.value(row),
+        let or_zero = |array: &UInt32Array, row| {
+            if array.is_null(row) {
+                0
+            } else {
+                array.value(row)
+            }
         };
         Some(
             (0..batch.num_rows())

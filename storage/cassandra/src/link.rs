@@ -250,9 +250,10 @@ impl MirrorLink {
         if self.connection.get().is_none() {
             return MirrorState::Connecting { last_error };
         }
-        match self.breaker.lock().is_closed() {
-            true => MirrorState::Up,
-            false => MirrorState::Paused { last_error },
+        if self.breaker.lock().is_closed() {
+            MirrorState::Up
+        } else {
+            MirrorState::Paused { last_error }
         }
     }
 

@@ -47,9 +47,10 @@ pub(super) fn check_existing(
         return Ok(());
     };
     let desired = desired.clone().into_iter().collect();
-    let check = match has_tables {
-        true => shortage,
-        false => incomplete_datacenter,
+    let check = if has_tables {
+        shortage
+    } else {
+        incomplete_datacenter
     };
     match check(&servers(session), &desired) {
         Some(shortage) => Err(MirrorError::BadOptions {

@@ -61,16 +61,13 @@ pub async fn init(
 ) -> Result<(), MirrorError> {
     let create = create_keyspace(&options.keyspace, replication)?;
     let session = connect(options).await?;
-    match has_keyspace(&session, options).await? {
-        true => {
-            let existing = tables(&session, options).await?;
-            let has_tables = TABLES.iter().all(|(name, _)| existing.contains(*name));
-            check_existing(&session, options, has_tables)?;
-        }
-        false => {
-            check_new(&session, replication)?;
-            execute_unprepared(&session, options, &create, &()).await?;
-        }
+    if has_keyspace(&session, options).await? {
+        let existing = tables(&session, options).await?;
+        let has_tables = TABLES.iter().all(|(name, _)| existing.contains(*name));
+        check_existing(&session, options, has_tables)?;
+    } else {
+        check_new(&session, replication)?;
+        execute_unprepared(&session, options, &create, &()).await?;
     }
     create_tables(&session, options).await?;
     claim(&session, options, cluster).await?;
@@ -136,9 +133,10 @@ async fn known_markers(
         return Err(MirrorError::NoTables { keyspace, missing });
     }
     let markers = markers(session, options).await?;
-    match markers.is_empty() {
-        true => Err(MirrorError::NotInitialized { keyspace }),
-        false => Ok(markers),
+    if markers.is_empty() {
+        Err(MirrorError::NotInitialized { keyspace })
+    } else {
+        Ok(markers)
     }
 }
 
@@ -147,12 +145,13 @@ async fn check_tables(session: &Session, options: &CassandraOptions) -> Result<(
     let missing = TABLES.iter().map(|(name, _)| *name);
     let missing = missing.filter(|name| !existing.contains(*name));
     let missing: Vec<String> = missing.map(str::to_owned).collect();
-    match missing.is_empty() {
-        true => Ok(()),
-        false => Err(MirrorError::NoTables {
+    if missing.is_empty() {
+        Ok(())
+    } else {
+        Err(MirrorError::NoTables {
             keyspace: options.keyspace.clone(),
             missing,
-        }),
+        })
     }
 }
 

@@ -70,12 +70,13 @@ fn check_datacenter(session: &Session, options: &CassandraOptions) -> Result<(),
         .collect();
     known.sort();
     known.dedup();
-    match known.contains(datacenter) {
-        true => Ok(()),
-        false => Err(MirrorError::UnknownDatacenter {
+    if known.contains(datacenter) {
+        Ok(())
+    } else {
+        Err(MirrorError::UnknownDatacenter {
             datacenter: datacenter.clone(),
             known,
-        }),
+        })
     }
 }
 

@@ -175,9 +175,10 @@ impl CheckpointStore for EmbeddedStore {
         let engine = shared.engine.try_read();
         let engine = engine.as_ref().and_then(|engine| engine.as_ref());
         let merges = engine.map_or(0, |engine| engine.compaction_space.required_bytes());
-        match shared.is_waiting() {
-            true => merges.max(shared.options.disk_reserve_bytes),
-            false => merges,
+        if shared.is_waiting() {
+            merges.max(shared.options.disk_reserve_bytes)
+        } else {
+            merges
         }
     }
 }
@@ -240,9 +241,10 @@ impl SharedStoreState {
     /// Fails while the engine waits for free space, because no write can be made durable then.
     fn check_durable(&self) -> Result<(), StoreError> {
         self.check_poison()?;
-        match self.is_waiting() {
-            true => Err(self.full_error(self.options.disk_reserve_bytes)),
-            false => Ok(()),
+        if self.is_waiting() {
+            Err(self.full_error(self.options.disk_reserve_bytes))
+        } else {
+            Ok(())
         }
     }
 
@@ -251,9 +253,10 @@ impl SharedStoreState {
         self.check_poison()?;
         let reserve_bytes = self.options.disk_reserve_bytes;
         let required_bytes = reserve_bytes.max(engine.compaction_space.required_bytes());
-        let checked = match self.is_waiting() {
-            true => Err(self.full_error(required_bytes)),
-            false => self.require_free_bytes(required_bytes),
+        let checked = if self.is_waiting() {
+            Err(self.full_error(required_bytes))
+        } else {
+            self.require_free_bytes(required_bytes)
         };
         if let Err(StoreError::Full { .. }) = checked {
             metrics::counter!("ringtail_checkpoint_full_total").increment(1);

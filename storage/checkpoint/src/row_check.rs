@@ -40,8 +40,9 @@ const fn bad_row(message: String) -> StoreError {
 
 const fn check_size(bytes: usize, bytes_max: u64) -> Result<(), StoreError> {
     let bytes = bytes as u64;
-    match bytes > bytes_max {
-        true => Err(StoreError::TooLarge { bytes, bytes_max }),
-        false => Ok(()),
+    if bytes > bytes_max {
+        Err(StoreError::TooLarge { bytes, bytes_max })
+    } else {
+        Ok(())
     }
 }

@@ -99,9 +99,10 @@ where
 }
 
 fn spawn_boxed(work: Work) -> JoinHandle<AnyOutput> {
-    match IS_INLINE.get() {
-        true => tokio::spawn(async move { work() }),
-        false => tokio::task::spawn_blocking(work),
+    if IS_INLINE.get() {
+        tokio::spawn(async move { work() })
+    } else {
+        tokio::task::spawn_blocking(work)
     }
 }
 
@@ -113,9 +114,10 @@ where
     R: Send + 'static,
 {
     let work = boxed_work(work);
-    BlockingTask::new(match IS_INLINE.get() {
-        true => spawn_boxed(work),
-        false => background().spawn_blocking(work),
+    BlockingTask::new(if IS_INLINE.get() {
+        spawn_boxed(work)
+    } else {
+        background().spawn_blocking(work)
     })
 }
 

@@ -152,16 +152,18 @@ impl FaultStore {
         if self.take_fault(StoreFault::Hang) {
             tokio::time::sleep(HANGING).await;
         }
-        match self.take_fault(StoreFault::Unavailable) {
-            true => Err(failure("503 Service Unavailable: slow down".into())),
-            false => Ok(()),
+        if self.take_fault(StoreFault::Unavailable) {
+            Err(failure("503 Service Unavailable: slow down".into()))
+        } else {
+            Ok(())
         }
     }
 
     fn after(&self) -> Result<()> {
-        match self.take_fault(StoreFault::ResponseLost) {
-            true => Err(failure("connection reset by peer".into())),
-            false => Ok(()),
+        if self.take_fault(StoreFault::ResponseLost) {
+            Err(failure("connection reset by peer".into()))
+        } else {
+            Ok(())
         }
     }
 }
@@ -286,9 +288,10 @@ impl ObjectStore for FaultStore {
     fn list(&self, prefix: Option<&Path>) -> BoxStream<'static, Result<ObjectMeta>> {
         let unlisted = self.unlisted.lock().unwrap().clone();
         let is_down = self.take_fault(StoreFault::Unavailable);
-        let hanging = match self.take_fault(StoreFault::Hang) {
-            true => HANGING,
-            false => Duration::ZERO,
+        let hanging = if self.take_fault(StoreFault::Hang) {
+            HANGING
+        } else {
+            Duration::ZERO
         };
         self.inner
             .list(prefix)
@@ -298,9 +301,12 @@ impl ObjectStore for FaultStore {
                     .is_ok_and(|meta| unlisted.contains(&meta.location));
                 std::future::ready(!is_hidden)
             })
-            .map(move |meta| match is_down {
-                true => Err(failure("503 Service Unavailable".into())),
-                false => meta,
+            .map(move |meta| {
+                if is_down {
+                    Err(failure("503 Service Unavailable".into()))
+                } else {
+                    meta
+                }
             })
             .then(move |meta| async move {
                 if !hanging.is_zero() {

@@ -35,9 +35,10 @@ struct NoConditions;
 #[async_trait::async_trait]
 impl S3Access for NoConditions {
     async fn check(&self, request: &mut S3AccessContext<'_>) -> S3Result<()> {
-        match request.headers().contains_key("if-none-match") {
-            true => Err(s3_error!(NotImplemented)),
-            false => Ok(()),
+        if request.headers().contains_key("if-none-match") {
+            Err(s3_error!(NotImplemented))
+        } else {
+            Ok(())
         }
     }
 }

@@ -16,9 +16,10 @@ const UNAVAILABLE_MAX: Duration = Duration::from_secs(60);
 
 /// Runs the benchmark.
 pub(crate) async fn measure() -> anyhow::Result<Vec<Figure>> {
-    let sync = match can_always_sync().await? {
-        true => NatsSyncMode::Always,
-        false => NatsSyncMode::Default,
+    let sync = if can_always_sync().await? {
+        NatsSyncMode::Always
+    } else {
+        NatsSyncMode::Default
     };
     let mut servers = NatsCluster::start(sync).await?;
     let mut gaps = Vec::new();

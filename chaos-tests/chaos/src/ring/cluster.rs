@@ -84,9 +84,10 @@ impl TestRing {
             Sandbox::Namespaces { .. } => TestNetwork::bridge()?,
             Sandbox::Loopback => TestNetwork::Proxied(PeerProxies::new()),
         };
-        let bucket = match has_bucket {
-            true => Some(TestBucket::start(&options.folder).await?),
-            false => None,
+        let bucket = if has_bucket {
+            Some(TestBucket::start(&options.folder).await?)
+        } else {
+            None
         };
         let nodes = options.nodes;
         let mut ring = Self {

@@ -31,9 +31,10 @@ impl Decompressor {
     pub(super) fn for_each_in(&self, content: &[u8], visit: &mut dyn FnMut(&[u8])) {
         for magic in self.magic_bytes.find_iter(content) {
             let compressed = &content[magic.start()..];
-            let decompressed = match compressed.starts_with(ZSTD_MAGIC) {
-                true => Some(decompress_frame(compressed)),
-                false => decompress_block(compressed),
+            let decompressed = if compressed.starts_with(ZSTD_MAGIC) {
+                Some(decompress_frame(compressed))
+            } else {
+                decompress_block(compressed)
             };
             if let Some(decompressed) = decompressed {
                 visit(&decompressed);

@@ -45,9 +45,10 @@ impl<'a> ImportSite<'a> {
         let output = self
             .node
             .cli_as(self.token, &[arguments, &["--site", self.domain]].concat());
-        match output.status.success() {
-            true => Ok(String::from_utf8(output.stdout).unwrap()),
-            false => Err(String::from_utf8(output.stderr).unwrap()),
+        if output.status.success() {
+            Ok(String::from_utf8(output.stdout).unwrap())
+        } else {
+            Err(String::from_utf8(output.stderr).unwrap())
         }
     }
 

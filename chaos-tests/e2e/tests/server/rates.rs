@@ -19,9 +19,10 @@ fn days_ago(days: i64, format: &str) -> String {
 
 fn cli(node: &TestNode, arguments: &[&str]) -> Result<Value, String> {
     let output = node.cli(&[arguments, &["--json"]].concat());
-    match output.status.success() {
-        true => Ok(serde_json::from_slice(&output.stdout).unwrap()),
-        false => Err(String::from_utf8(output.stderr).unwrap()),
+    if output.status.success() {
+        Ok(serde_json::from_slice(&output.stdout).unwrap())
+    } else {
+        Err(String::from_utf8(output.stderr).unwrap())
     }
 }
 

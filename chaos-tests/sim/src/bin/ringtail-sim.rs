@@ -92,11 +92,10 @@ fn main() -> anyhow::Result<ExitCode> {
             }
         }
     }
-    match failed.is_empty() {
-        true => Ok(ExitCode::SUCCESS),
-        false => {
-            println!("failed: {failed:?}");
-            Ok(ExitCode::FAILURE)
-        }
+    if failed.is_empty() {
+        Ok(ExitCode::SUCCESS)
+    } else {
+        println!("failed: {failed:?}");
+        Ok(ExitCode::FAILURE)
     }
 }

@@ -38,9 +38,10 @@ async fn archiving_survives_leader_changes_and_every_node_has_every_object() {
         is_leader(&second) || is_leader(&third)
     })
     .await;
-    let leader = match second.partitions().group(GROUP).unwrap().is_leader() {
-        true => &second,
-        false => &third,
+    let leader = if second.partitions().group(GROUP).unwrap().is_leader() {
+        &second
+    } else {
+        &third
     };
     leader.submit(7..8).await;
     leader.archive_all().await;

@@ -84,11 +84,12 @@ fn check_empty(path: &Path) -> Result<(), DataDirectoryError> {
     let marker = fs::read_to_string(path.join(UNFINISHED_FILE));
     let is_left_over = marker.is_ok_and(|marker| marker.starts_with("ringtail "))
         && !path.join(FORMAT_FILE).exists();
-    match !is_left_over && has_foreign_files(path).map_err(io_error(path))? {
-        true => Err(DataDirectoryError::NotEmpty {
+    if !is_left_over && has_foreign_files(path).map_err(io_error(path))? {
+        Err(DataDirectoryError::NotEmpty {
             path: path.to_owned(),
-        }),
-        false => Ok(()),
+        })
+    } else {
+        Ok(())
     }
 }
 
@@ -104,16 +105,18 @@ fn clear(path: &Path) -> Result<(), DataDirectoryError> {
             continue;
         }
         let found = entry.path();
-        let removed = match found.is_dir() {
-            true => fs::remove_dir_all(&found),
-            false => fs::remove_file(&found),
+        let removed = if found.is_dir() {
+            fs::remove_dir_all(&found)
+        } else {
+            fs::remove_file(&found)
         };
         removed.map_err(io_error(&found))?;
     }
     let marker = path.join(UNFINISHED_FILE);
-    match marker.exists() {
-        true => fs::remove_file(&marker).map_err(io_error(&marker)),
-        false => Ok(()),
+    if marker.exists() {
+        fs::remove_file(&marker).map_err(io_error(&marker))
+    } else {
+        Ok(())
     }
 }
 

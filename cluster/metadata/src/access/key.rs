@@ -72,9 +72,10 @@ impl Key {
     /// Returns the name of the key in the audit log, such as `key 3 (deploy)`.
     #[must_use]
     pub fn actor_name(&self) -> String {
-        match self.name.is_empty() {
-            true => format!("key {}", self.id),
-            false => format!("key {} ({})", self.id, self.name),
+        if self.name.is_empty() {
+            format!("key {}", self.id)
+        } else {
+            format!("key {} ({})", self.id, self.name)
         }
     }
 

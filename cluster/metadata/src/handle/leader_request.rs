@@ -239,8 +239,9 @@ fn final_error(error: MetadataError, is_in_doubt: bool, is_isolated: bool) -> Me
         (true, true) => NO_MAJORITY.to_owned(),
         (true, false) => format!("{NO_MAJORITY}; nothing was changed"),
     };
-    match is_in_doubt {
-        true => MetadataError::InDoubt { message },
-        false => MetadataError::Unavailable { message },
+    if is_in_doubt {
+        MetadataError::InDoubt { message }
+    } else {
+        MetadataError::Unavailable { message }
     }
 }

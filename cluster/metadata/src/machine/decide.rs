@@ -474,9 +474,10 @@ impl CommandRules<'_> {
         domain: &Domain,
         owner: Option<SiteId>,
     ) -> Result<(), MetadataError> {
-        let site = match self.view.is_feature_level_enabled(LEVEL_7) {
-            true => self.view.site_by_domain(domain.as_str()),
-            false => self.view.site_by_exact_domain(domain),
+        let site = if self.view.is_feature_level_enabled(LEVEL_7) {
+            self.view.site_by_domain(domain.as_str())
+        } else {
+            self.view.site_by_exact_domain(domain)
         };
         match site {
             Some(site) if Some(site.id) != owner => Err(MetadataError::SiteExists {

@@ -56,9 +56,10 @@ impl CommandRules<'_> {
         let erasures = self.view.erasures();
         let superseded = erasures.iter().filter(|other| other.site == id);
         for other in superseded.filter(|other| other.is_visible() || other.in_place.is_some()) {
-            let stage = match other.is_visible() {
-                true => ErasureStage::Clearing,
-                false => other.stage.clone(),
+            let stage = if other.is_visible() {
+                ErasureStage::Clearing
+            } else {
+                other.stage.clone()
             };
             changes.push(Change::Erasure(Arc::new(Erasure {
                 stage,
@@ -293,9 +294,10 @@ impl CommandRules<'_> {
 
     fn resolved_erasure(&self, site: SiteId, id: ErasureId) -> Result<Erasure, MetadataError> {
         let erasure = self.erasure(id)?;
-        match erasure.site == site && erasure.stage == ErasureStage::Resolved {
-            true => Ok(erasure),
-            false => Err(MetadataError::ErasureOutdated { erasure: id }),
+        if erasure.site == site && erasure.stage == ErasureStage::Resolved {
+            Ok(erasure)
+        } else {
+            Err(MetadataError::ErasureOutdated { erasure: id })
         }
     }
 

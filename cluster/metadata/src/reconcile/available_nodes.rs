@@ -31,9 +31,10 @@ impl AvailableNodes<'_> {
         }
         let target = self.substitute(desired, placement, |node| self.can_hold(placement, node));
         let loses_replica = self.count_reachable(&target) < self.count_reachable(&placement.voters);
-        match loses_replica || target.is_empty() {
-            true => desired.to_vec(),
-            false => target,
+        if loses_replica || target.is_empty() {
+            desired.to_vec()
+        } else {
+            target
         }
     }
 

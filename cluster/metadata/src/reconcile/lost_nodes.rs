@@ -58,9 +58,10 @@ mod tests {
     fn check(nodes: &[(bool, NodeState)], hosts: &[u64], expect: Option<(u64, NodeState)>) {
         let nodes = nodes.iter().zip(1..).map(|((is_lost, state), id)| {
             let id = NodeId(id);
-            let peer = match is_lost {
-                true => NodeAddresses::lost_peer_address(id),
-                false => format!("{id}.test:7000"),
+            let peer = if is_lost {
+                NodeAddresses::lost_peer_address(id)
+            } else {
+                format!("{id}.test:7000")
             };
             Arc::new(Node {
                 id,

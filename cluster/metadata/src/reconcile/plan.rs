@@ -50,9 +50,10 @@ impl PlanOptions {
             self.placement = PlacementOptions::BELOW_LEVEL_7;
         }
         self.placement.replicas_max = view.replicas_max();
-        self.metadata_voters_max = match is_level_7 {
-            true => view.replicas_max().max(METADATA_VOTERS_DEFAULT),
-            false => METADATA_VOTERS_DEFAULT,
+        self.metadata_voters_max = if is_level_7 {
+            view.replicas_max().max(METADATA_VOTERS_DEFAULT)
+        } else {
+            METADATA_VOTERS_DEFAULT
         };
         self
     }
@@ -203,9 +204,10 @@ fn metadata_voters(
             let in_zone = chosen.iter().filter(shares_zone).count();
             let position = current.iter().position(|voter| *voter == node.id);
             let position = position.unwrap_or(usize::MAX);
-            match options.placement.prefers_zones {
-                true => (in_zone, position, node.id),
-                false => (position, in_zone.min(1), node.id),
+            if options.placement.prefers_zones {
+                (in_zone, position, node.id)
+            } else {
+                (position, in_zone.min(1), node.id)
             }
         };
         let free = active.iter().filter(|node| !chosen.contains(node));

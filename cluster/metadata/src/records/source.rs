@@ -80,9 +80,10 @@ impl ClusterRecord for VendorSource {
     const COUNT_MAX: u32 = u32::MAX;
 
     fn key(&self) -> ClusterRecordKey {
-        let name = match self.is_shared {
-            true => Self::shared_name(self.vendor, &self.public_id, self.site),
-            false => Self::name(self.vendor, &self.public_id),
+        let name = if self.is_shared {
+            Self::shared_name(self.vendor, &self.public_id, self.site)
+        } else {
+            Self::name(self.vendor, &self.public_id)
         };
         ClusterRecordKey {
             name: name.into(),

@@ -148,9 +148,10 @@ impl SiteGenerationSet {
             .take_if(|next| next.record.generation == generation);
         self.successor
             .take_if(|successor| successor.generation == generation);
-        match self.is_discarded(generation) {
-            true => Ok(()),
-            false => Err(self.unknown_generation_error(generation)),
+        if self.is_discarded(generation) {
+            Ok(())
+        } else {
+            Err(self.unknown_generation_error(generation))
         }
     }
 

@@ -41,9 +41,10 @@ impl ParsedQuotas {
             Some(quota) => self.sites.insert(site, (site, quota)),
             None => self.sites.remove(&site),
         };
-        match quota.is_some_and(|quota| quota.retention_days > 0) {
-            true => self.with_retention.lock().insert(site),
-            false => self.with_retention.lock().remove(&site),
+        if quota.is_some_and(|quota| quota.retention_days > 0) {
+            self.with_retention.lock().insert(site)
+        } else {
+            self.with_retention.lock().remove(&site)
         };
     }
 }

@@ -23,9 +23,12 @@ fn commands() -> impl Strategy<Value = MetadataCommand> {
             .map(|name| domain(&format!("s{name}.example")))
             .collect()
     });
-    let condition = (0..3u8, any::<bool>()).prop_map(|(number, is_page)| match is_page {
-        true => GoalCondition::PagePattern(format!("/{number}")),
-        false => GoalCondition::EventName(format!("{number}")),
+    let condition = (0..3u8, any::<bool>()).prop_map(|(number, is_page)| {
+        if is_page {
+            GoalCondition::PagePattern(format!("/{number}"))
+        } else {
+            GoalCondition::EventName(format!("{number}"))
+        }
     });
     let key = (1..6u64).prop_map(KeyId);
     prop_oneof![

@@ -106,9 +106,10 @@ impl Partition {
             .durable_index
             .as_ref()
             .map(|durable_index| durable_index.position.index);
-        let first_missing = match self.options.has_local_archive {
-            true => progress.first_missing_above(written.unwrap_or_default()),
-            false => None,
+        let first_missing = if self.options.has_local_archive {
+            progress.first_missing_above(written.unwrap_or_default())
+        } else {
+            None
         };
         let needed = unarchived.into_iter().chain(first_missing).min();
         let durable_index = match needed {

@@ -47,9 +47,10 @@ impl<'a> Evictions<'a> {
             bytes = evictions.unload(&candidates, bytes);
         }
         // Evict an extra eighth of the limit, so that not every new site triggers an eviction.
-        let mut count = match statuses.len() > input.sites_max {
-            true => statuses.len() - input.sites_max + input.sites_max / 8,
-            false => 0,
+        let mut count = if statuses.len() > input.sites_max {
+            statuses.len() - input.sites_max + input.sites_max / 8
+        } else {
+            0
         };
         let unused_ms =
             |status: &SiteStatusSnapshot| input.now_ms.saturating_sub(status.used_at_ms);

@@ -324,9 +324,10 @@ impl Partition {
             return self.checkpoint_site(planned.site).await;
         }
         let _permit = self.node.checkpoint_pacing.admit(planned.state_bytes).await;
-        let message = match planned.state_bytes >= u64::from(LARGE_SITE_BYTES) {
-            true => Checkpoint::OnBlockingPool,
-            false => Checkpoint::OnActorThread,
+        let message = if planned.state_bytes >= u64::from(LARGE_SITE_BYTES) {
+            Checkpoint::OnBlockingPool
+        } else {
+            Checkpoint::OnActorThread
         };
         self.request_checkpoint(planned.site, message).await
     }

@@ -70,9 +70,10 @@ impl Partitions {
             // term. This node learns of that leader's own proposals through the commit index.
             let is_caught_up = committed.is_some_and(|committed| committed <= applied);
             let is_decided = is_caught_up && leader == Some(applied.node);
-            match is_decided {
-                true => applied.term,
-                false => applied.term.saturating_sub(1),
+            if is_decided {
+                applied.term
+            } else {
+                applied.term.saturating_sub(1)
             }
         });
         Ok(ArchiveManifest {

@@ -151,9 +151,10 @@ impl GenerationBuild {
             }
             Ok(Ok(state))
         };
-        let applied = match self.is_blocking_apply {
-            true => spawn_blocking(apply),
-            false => spawn_background(apply),
+        let applied = if self.is_blocking_apply {
+            spawn_blocking(apply)
+        } else {
+            spawn_background(apply)
         };
         match self.outcome(applied).await? {
             Ok(state) => {
@@ -175,9 +176,10 @@ impl GenerationBuild {
     /// Fails if the generation has ended in the meantime.
     fn check_live(&self) -> Result<(), PartitionError> {
         let progress = self.partition.progress.lock();
-        match progress.history.generations.is_live(self.site) {
-            true => Ok(()),
-            false => Err(PartitionError::NotBuilt(self.site)),
+        if progress.history.generations.is_live(self.site) {
+            Ok(())
+        } else {
+            Err(PartitionError::NotBuilt(self.site))
         }
     }
 

@@ -109,9 +109,10 @@ impl Partition {
         // Read these before the change records, because a verdict is only evicted from here once a change record
         // contains it.
         let recent = self.recent_verdicts.lock().range(first, last);
-        let recorded = match recent.is_complete {
-            true => Verdicts::new(),
-            false => self.read_recorded_verdicts(first, last).await?,
+        let recorded = if recent.is_complete {
+            Verdicts::new()
+        } else {
+            self.read_recorded_verdicts(first, last).await?
         };
         let recent = recent.replies;
         // Change records below the durable index are removed, like the log, so check again.
@@ -202,12 +203,13 @@ impl Partition {
             .is_some_and(|RetentionBound(since)| since <= after);
         // While the log is retained for the archive, the durable index only skips unarchived entries that have no
         // events.
-        match is_retained || progress.last_data_index.has_no_data_after(after) {
-            true => Some(LogRange::Entries {
+        if is_retained || progress.last_data_index.has_no_data_after(after) {
+            Some(LogRange::Entries {
                 entries: Vec::new(),
                 through: durable_index,
-            }),
-            false => Some(LogRange::Purged(durable_index)),
+            })
+        } else {
+            Some(LogRange::Purged(durable_index))
         }
     }
 

@@ -100,9 +100,10 @@ impl Partitions {
 impl Partition {
     /// Fails if the generation is not active on this replica.
     pub(crate) fn check_active(&self, site: SiteGeneration) -> Result<(), PartitionError> {
-        match self.active_generations().contains(site) {
-            true => Ok(()),
-            false => Err(PartitionError::NotBuilt(site)),
+        if self.active_generations().contains(site) {
+            Ok(())
+        } else {
+            Err(PartitionError::NotBuilt(site))
         }
     }
 

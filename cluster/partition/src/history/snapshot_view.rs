@@ -67,11 +67,12 @@ impl Partitions {
         // read index.
         replica.raft.read_index().await?;
         let view = replica.partition.snapshot_view().await?;
-        match leadership.current() == before {
-            true => Ok(view),
-            false => Err(replica
+        if leadership.current() == before {
+            Ok(view)
+        } else {
+            Err(replica
                 .partition
-                .snapshot_error("the leader changed while the snapshot was taken".to_owned())),
+                .snapshot_error("the leader changed while the snapshot was taken".to_owned()))
         }
     }
 }

@@ -298,9 +298,10 @@ mod tests {
         assert_eq!(numbers(commands.len() as u64), ended);
         // A deleted site's generations are removed regardless of the durable index, because any state that a restart
         // would derive from them is removed too.
-        let before = match generations.is_deleted(FIRST) {
-            true => ended,
-            false => &[],
+        let before = if generations.is_deleted(FIRST) {
+            ended
+        } else {
+            &[]
         };
         assert_eq!(numbers(0), before, "the durable index is below their end");
         generations.forget_ended(LogIndex(commands.len() as u64), |_| false);

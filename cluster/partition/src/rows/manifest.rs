@@ -290,9 +290,10 @@ fn encode_row(message: &impl prost::Message) -> Bytes {
 fn read_object(key: &GroupKey, value: &Bytes) -> Result<ArchiveObject, StoreError> {
     let object = ArchiveObject::decode(strip_version(value, VERSION)?);
     let object = object.map_err(|error| corrupt(error.to_string()))?;
-    match object_key(&object.path) == *key {
-        true => Ok(object),
-        false => Err(corrupt("an object is stored under a different path")),
+    if object_key(&object.path) == *key {
+        Ok(object)
+    } else {
+        Err(corrupt("an object is stored under a different path"))
     }
 }
 

@@ -96,11 +96,12 @@ impl StoreSink {
         let open = self.partial_row.as_ref();
         let bytes = open.map_or(0, |open| open.value.len() as u64);
         let bytes_max = VALUE_BYTES_MAX.min(self.partition.options.snapshot_value_bytes_max);
-        match bytes > bytes_max {
-            true => Err(self.reject(format!(
+        if bytes > bytes_max {
+            Err(self.reject(format!(
                 "a value has {bytes} bytes, at most {bytes_max} are allowed"
-            ))),
-            false => Ok(()),
+            )))
+        } else {
+            Ok(())
         }
     }
 

@@ -130,9 +130,10 @@ impl SiteMachine for AddingMachine {
     fn roll_up(&self, _: SiteId, rows: &dyn RowReader) -> Result<Vec<RowWrite>, SiteMachineError> {
         let value = Some(Bytes::from(pages(rows)?.to_string()));
         let row = DAY;
-        Ok(match rows.get(row)? == value {
-            true => Vec::new(),
-            false => vec![RowWrite { row, value }],
+        Ok(if rows.get(row)? == value {
+            Vec::new()
+        } else {
+            vec![RowWrite { row, value }]
         })
     }
 

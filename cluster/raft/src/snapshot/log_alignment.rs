@@ -40,9 +40,10 @@ pub(crate) async fn align_log_with_rows(
     // Committed entries are never replaced, so a conflict with them means that the log belongs to another node.
     let committed = log.committed();
     let is_uncommitted = committed.is_none_or(|committed| committed.index.0 < durable_index.index);
-    match has_conflicting_tail && is_uncommitted {
-        true => align_log_with_snapshot(log, durable_index).await,
-        false => Ok(()),
+    if has_conflicting_tail && is_uncommitted {
+        align_log_with_snapshot(log, durable_index).await
+    } else {
+        Ok(())
     }
 }
 

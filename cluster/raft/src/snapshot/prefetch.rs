@@ -275,12 +275,13 @@ impl PrefetchedRows {
         };
         let mut frame = vec![0; *length as usize];
         file.read_exact_at(&mut frame, *offset)?;
-        match part_hash(&frame) == *hash {
-            true => parse_part(frame.into()).map(Some),
-            false => Err(io::Error::new(
+        if part_hash(&frame) == *hash {
+            parse_part(frame.into()).map(Some)
+        } else {
+            Err(io::Error::new(
                 io::ErrorKind::InvalidData,
                 "a prefetched row does not match its hash",
-            )),
+            ))
         }
     }
 

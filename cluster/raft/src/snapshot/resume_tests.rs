@@ -200,9 +200,10 @@ impl SnapshotPrefetch for TestPrefetch {
 
     fn rows(&self, _: GroupId) -> BoxStream<'static, Result<Vec<(Bytes, Bytes)>, MachineError>> {
         let batches = stream::iter(self.batches.clone()).map(Ok);
-        match self.is_stalled {
-            true => batches.chain(stream::pending()).boxed(),
-            false => batches.boxed(),
+        if self.is_stalled {
+            batches.chain(stream::pending()).boxed()
+        } else {
+            batches.boxed()
         }
     }
 }

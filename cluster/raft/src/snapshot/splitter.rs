@@ -24,9 +24,10 @@ impl PartSplitter {
         value: Bytes,
     ) -> impl Iterator<Item = SnapshotPart> + use<> {
         let bytes = key.len() + value.len();
-        let full = match self.bytes + bytes > SNAPSHOT_PART_BYTES_MAX {
-            true => self.flush(),
-            false => None,
+        let full = if self.bytes + bytes > SNAPSHOT_PART_BYTES_MAX {
+            self.flush()
+        } else {
+            None
         };
         let is_boundary = is_part_boundary(&key);
         self.bytes += bytes;

@@ -221,9 +221,10 @@ impl PartialFile {
             return Ok(None);
         };
         let frame = read_frame(&**file, *offset)?.unwrap_or_default();
-        match part_hash(&frame) == *hash {
-            true => parse_part(frame).map(Some),
-            false => Err(damaged("a part does not match its hash")),
+        if part_hash(&frame) == *hash {
+            parse_part(frame).map(Some)
+        } else {
+            Err(damaged("a part does not match its hash"))
         }
     }
 }

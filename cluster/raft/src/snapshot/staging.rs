@@ -215,12 +215,13 @@ pub(super) struct ReceivePermit {
 impl ReceivePermit {
     fn acquire(staging: SnapshotStaging, group: GroupId) -> io::Result<Self> {
         let is_free = staging.receiving.lock().insert(group);
-        match is_free {
-            true => Ok(Self { staging, group }),
-            false => Err(io::Error::new(
+        if is_free {
+            Ok(Self { staging, group })
+        } else {
+            Err(io::Error::new(
                 io::ErrorKind::ResourceBusy,
                 format!("a snapshot of group {group} is already being received"),
-            )),
+            ))
         }
     }
 }

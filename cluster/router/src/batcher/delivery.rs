@@ -324,12 +324,13 @@ impl Batcher {
     fn reject(&mut self, in_flight: InFlightEntry, error: RouteError, context: &mut Context<Self>) {
         self.pipeline.resolve(in_flight.entry.kind);
         let group = self.deps.group;
-        let error = match in_flight.may_be_written && !error.may_commit() {
-            true => RouteError::InDoubt {
+        let error = if in_flight.may_be_written && !error.may_commit() {
+            RouteError::InDoubt {
                 group,
                 message: error.to_string(),
-            },
-            false => error,
+            }
+        } else {
+            error
         };
         if in_flight.entry.kind.is_retried() {
             self.deps.metrics.failed(&error);

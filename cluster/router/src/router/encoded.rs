@@ -97,11 +97,14 @@ impl Router {
                 "the entry already has a leader timestamp".to_owned(),
             ));
         }
-        let check_site = |site: u64| match self.group_of(SiteId(site)) == group {
-            true => Ok(()),
-            false => Err(rejected(format!(
-                "site {site} does not belong to this group"
-            ))),
+        let check_site = |site: u64| {
+            if self.group_of(SiteId(site)) == group {
+                Ok(())
+            } else {
+                Err(rejected(format!(
+                    "site {site} does not belong to this group"
+                )))
+            }
         };
         match decoded.body {
             None => Err(rejected("the entry has no body".to_owned())),
@@ -115,9 +118,10 @@ impl Router {
                     check_site(slice.site)?;
                     events += slice.events.len();
                 }
-                match events > events_max {
-                    true => Err(too_large(events)),
-                    false => Ok(events),
+                if events > events_max {
+                    Err(too_large(events))
+                } else {
+                    Ok(events)
                 }
             }
         }

@@ -112,9 +112,10 @@ impl Header {
     /// Checks the length of the whole file.
     pub(crate) const fn check_length(&self, found: usize) -> Result<(), FileError> {
         let expected = HEADER_BYTES + self.entry_bytes;
-        match found == expected {
-            true => Ok(()),
-            false => Err(FileError::Length { found, expected }),
+        if found == expected {
+            Ok(())
+        } else {
+            Err(FileError::Length { found, expected })
         }
     }
 }

@@ -87,12 +87,11 @@ impl SpoolIndex {
 
     /// Reserves space for a file that is about to be written.
     pub(crate) fn reserve(&mut self, key: FileKey, bytes: u64) {
-        match self.is_own(key) {
-            true => {
-                self.own.add(bytes);
-                self.writing.insert(key.file);
-            }
-            false => self.copies.add(bytes),
+        if self.is_own(key) {
+            self.own.add(bytes);
+            self.writing.insert(key.file);
+        } else {
+            self.copies.add(bytes)
         }
     }
 
@@ -105,9 +104,10 @@ impl SpoolIndex {
     }
 
     fn release(&mut self, key: FileKey, bytes: u64) {
-        match self.is_own(key) {
-            true => self.own.subtract(bytes),
-            false => self.copies.subtract(bytes),
+        if self.is_own(key) {
+            self.own.subtract(bytes)
+        } else {
+            self.copies.subtract(bytes)
         }
     }
 
@@ -162,9 +162,10 @@ impl SpoolIndex {
     }
 
     pub(crate) fn take_holder(&mut self, key: FileKey) -> Option<NodeId> {
-        match self.is_own(key) {
-            true => self.holders.remove(&key.file),
-            false => None,
+        if self.is_own(key) {
+            self.holders.remove(&key.file)
+        } else {
+            None
         }
     }
 
@@ -207,9 +208,10 @@ impl SpoolIndex {
     /// Returns the receive time of the oldest file, including copies. Returns the minimum time while a file is being
     /// written, because its time is unknown.
     pub(crate) fn oldest_of_all(&self) -> Option<UnixMillis> {
-        match self.writing.is_empty() {
-            true => self.files.values().map(|file| file.received).min(),
-            false => Some(UnixMillis(i64::MIN)),
+        if self.writing.is_empty() {
+            self.files.values().map(|file| file.received).min()
+        } else {
+            Some(UnixMillis(i64::MIN))
         }
     }
 

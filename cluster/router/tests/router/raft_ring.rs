@@ -59,9 +59,12 @@ impl Machine for CountingMachine {
                 panic!("events expected")
             };
             let ids = batch.sites.iter().flat_map(|site| &site.events);
-            let verdicts = ids.map(|event| match state.0.insert(u128::from(event.id_low)) {
-                true => Verdict::Accepted.code(),
-                false => Verdict::Duplicate.code(),
+            let verdicts = ids.map(|event| {
+                if state.0.insert(u128::from(event.id_low)) {
+                    Verdict::Accepted.code()
+                } else {
+                    Verdict::Duplicate.code()
+                }
             });
             replies.push(verdicts.collect());
         }

@@ -92,12 +92,11 @@ impl AdminService {
         caller: &ApiCaller,
         parameters: &PageParameters,
     ) -> Result<SiteList, ApiError> {
-        match *parameters == PageParameters::default() {
-            true => Ok(site_list(self.sites(caller), None)),
-            false => {
-                self.site_page(caller, self.access.site_ids(caller), parameters)
-                    .await
-            }
+        if *parameters == PageParameters::default() {
+            Ok(site_list(self.sites(caller), None))
+        } else {
+            self.site_page(caller, self.access.site_ids(caller), parameters)
+                .await
         }
     }
 

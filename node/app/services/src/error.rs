@@ -48,9 +48,10 @@ impl ApiError {
     /// Creates an error for a request body that is not JSON of the expected shape.
     pub fn invalid_json(error: &serde_json::Error) -> Self {
         let error = error.to_string();
-        match error.starts_with("recursion limit exceeded") {
-            true => Self::invalid("the JSON document is nested more than 127 levels deep"),
-            false => Self::invalid(error),
+        if error.starts_with("recursion limit exceeded") {
+            Self::invalid("the JSON document is nested more than 127 levels deep")
+        } else {
+            Self::invalid(error)
         }
     }
 

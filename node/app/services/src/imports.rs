@@ -138,9 +138,10 @@ impl ImportService {
         let shares = &self.access.shares;
         let _queued = shares.acquire(SharedResource::QueuedImportChunks, caller)?;
         let _permit = shares.wait_for(SharedResource::ImportChunks, caller).await;
-        let position = match chunk.is_dry_run {
-            true => chunk.after,
-            false => self.cursor(site.id, source).await?.position,
+        let position = if chunk.is_dry_run {
+            chunk.after
+        } else {
+            self.cursor(site.id, source).await?.position
         };
         if position != chunk.after {
             let message = format!(

@@ -58,9 +58,10 @@ impl EventLookupService {
             Err(error) if error.allows_failover() => self.find_remote(site, id).await,
             found => found,
         }?;
-        match found.is_empty() {
-            true => self.not_accepted(site, id),
-            false => Ok(found),
+        if found.is_empty() {
+            self.not_accepted(site, id)
+        } else {
+            Ok(found)
         }
     }
 

@@ -61,12 +61,12 @@ impl ReportService {
                 previous: OverviewFigures::default(),
                 series: vec![0; days as usize],
             };
-            match self.access.metadata_view.quota(Some(site.id)).suspended {
-                true => empty(TrackingState::Suspended),
-                false => self
-                    .site_overview(&site, days)
+            if self.access.metadata_view.quota(Some(site.id)).suspended {
+                empty(TrackingState::Suspended)
+            } else {
+                self.site_overview(&site, days)
                     .await
-                    .unwrap_or_else(|_| empty(TrackingState::Unavailable)),
+                    .unwrap_or_else(|_| empty(TrackingState::Unavailable))
             }
         });
         let sites = sites.buffered(CONCURRENT_SITES).collect().await;

@@ -49,9 +49,10 @@ impl Queries for PeerQueryService {
         let message = request.into_inner();
         let policy = ReadPolicy {
             freshness: freshness(message.may_be_stale),
-            merge_policy: match message.must_not_merge {
-                true => MergePolicy::Never,
-                false => MergePolicy::IfNeeded,
+            merge_policy: if message.must_not_merge {
+                MergePolicy::Never
+            } else {
+                MergePolicy::IfNeeded
             },
         };
         let query = AuthorizedQuery {
@@ -165,8 +166,9 @@ impl Queries for PeerQueryService {
 }
 
 fn freshness(may_be_stale: bool) -> Freshness {
-    match may_be_stale {
-        true => Freshness::Any,
-        false => Freshness::Fresh,
+    if may_be_stale {
+        Freshness::Any
+    } else {
+        Freshness::Fresh
     }
 }

@@ -129,11 +129,12 @@ impl ReportService {
     ) -> Result<Bytes, ApiError> {
         let has_segments = self.resolve_segments(&mut request, site.id)?;
         let has_newer_options = self.remove_newer_options(&mut request);
-        let body = match has_segments || has_newer_options {
-            true => serde_json::to_vec(&request)
+        let body = if has_segments || has_newer_options {
+            serde_json::to_vec(&request)
                 .map_err(ApiError::internal)?
-                .into(),
-            false => body,
+                .into()
+        } else {
+            body
         };
         self.read(site, ReadRequest::Report(request), body).await
     }

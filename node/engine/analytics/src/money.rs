@@ -60,9 +60,10 @@ pub(crate) fn subtract(sums: &mut Vec<Money>, money: Money) {
 /// Encodes a currency for storage. Lowercase letters mean that an event count follows, so rows without such amounts
 /// keep the format of the previous version.
 pub(crate) fn encode_currency(currency: CurrencyCode, has_event_count: bool) -> [u8; 3] {
-    match has_event_count {
-        true => currency.bytes().map(|letter| letter.to_ascii_lowercase()),
-        false => *currency.bytes(),
+    if has_event_count {
+        currency.bytes().map(|letter| letter.to_ascii_lowercase())
+    } else {
+        *currency.bytes()
     }
 }
 
@@ -104,9 +105,10 @@ impl<'de> Deserialize<'de> for Money {
                 Ok(Money {
                     currency,
                     amount_micros: elements.next_element()?.ok_or_else(missing)?,
-                    events: match has_event_count {
-                        true => elements.next_element()?.ok_or_else(missing)?,
-                        false => 0,
+                    events: if has_event_count {
+                        elements.next_element()?.ok_or_else(missing)?
+                    } else {
+                        0
                     },
                 })
             }

@@ -199,9 +199,10 @@ async fn evaluate_buckets(
     let fitted = forecaster.fit(source, forecast_query).await?;
     let (response, measure) = (fitted.to_response(source), &fitted.query.measure);
     require_fresh(response.is_fresh)?;
-    let incident = match outbox.is_firing {
-        true => Incident::load(alert, source, forecaster, outbox).await?,
-        false => None,
+    let incident = if outbox.is_firing {
+        Incident::load(alert, source, forecaster, outbox).await?
+    } else {
+        None
     };
     outbox.is_firing = incident.is_some();
     outbox.covered_until = Some(end);

@@ -59,9 +59,10 @@ pub(crate) fn duration(seconds: f64) -> String {
 
 /// Formats money, such as `1,234 EUR`. Small amounts include cents.
 pub(crate) fn money(amount: f64, currency: &str) -> String {
-    match amount.abs() < 100.0 {
-        true => format!("{amount:.2} {currency}"),
-        false => format!("{} {currency}", integer(amount)),
+    if amount.abs() < 100.0 {
+        format!("{amount:.2} {currency}")
+    } else {
+        format!("{} {currency}", integer(amount))
     }
 }
 

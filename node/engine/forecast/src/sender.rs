@@ -63,9 +63,10 @@ impl NotificationSender {
             rounds.tick().await;
             for site in sender.sites().await {
                 loop {
-                    let ended = match tasks.len() < SITES_MAX {
-                        true => tasks.try_join_next_with_id(),
-                        false => tasks.join_next_with_id().await,
+                    let ended = if tasks.len() < SITES_MAX {
+                        tasks.try_join_next_with_id()
+                    } else {
+                        tasks.join_next_with_id().await
                     };
                     let Some(ended) = ended else { break };
                     busy.remove(&ended.map_or_else(|panic| panic.id(), |(task, ())| task));

@@ -100,9 +100,10 @@ impl NotificationTransport {
         for to in record.mail() {
             parse_address(to)?;
         }
-        match self.mailer.is_none() && !record.mail().is_empty() {
-            true => Err(ForecastError::new(ErrorKind::Conflict, NO_MAIL)),
-            false => Ok(()),
+        if self.mailer.is_none() && !record.mail().is_empty() {
+            Err(ForecastError::new(ErrorKind::Conflict, NO_MAIL))
+        } else {
+            Ok(())
         }
     }
 

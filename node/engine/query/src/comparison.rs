@@ -66,9 +66,10 @@ fn previous_period(
         let before = TimeRange::from_instants(UnixMillis(range.start.0 - length), range.start);
         return up_to_now(range, before, Shift::Millis(-length), now);
     };
-    let shift = match counts_months(period, (first, last)) {
-        true => DateShift::Months(-months_between(first, last) - 1),
-        false => DateShift::Days(-day_count((first, last))),
+    let shift = if counts_months(period, (first, last)) {
+        DateShift::Months(-months_between(first, last) - 1)
+    } else {
+        DateShift::Days(-day_count((first, last)))
     };
     shifted_range(period, range, (first, last), shift, now)
 }
@@ -91,16 +92,18 @@ fn explicit_range(
     let are_whole_months = is_whole_months(dates) && is_whole_months(explicit);
     let is_by_months = dates.0.day() == explicit.0.day()
         && (!has_same_days || are_whole_months || months % YEAR_MONTHS == 0);
-    let shift = Shift::Dates(match is_by_months {
-        true => DateShift::Months(months),
-        false => DateShift::Days((explicit.0 - dates.0).get_days()),
+    let shift = Shift::Dates(if is_by_months {
+        DateShift::Months(months)
+    } else {
+        DateShift::Days((explicit.0 - dates.0).get_days())
     });
-    match has_same_days || shift.instant(range.end, now.calendar)? == other.end {
-        true => up_to_now(range, other, shift, now),
-        false => Ok(ComparisonRange {
+    if has_same_days || shift.instant(range.end, now.calendar)? == other.end {
+        up_to_now(range, other, shift, now)
+    } else {
+        Ok(ComparisonRange {
             range: other,
             shift,
-        }),
+        })
     }
 }
 
@@ -112,9 +115,10 @@ fn shifted_range(
     shift: DateShift,
     now: &PeriodContext<'_>,
 ) -> Result<ComparisonRange, QueryError> {
-    let other_last = match counts_months(period, (first, last)) {
-        true => shift.nearest_date(last)?.last_of_month(),
-        false => shift.nearest_date(last)?,
+    let other_last = if counts_months(period, (first, last)) {
+        shift.nearest_date(last)?.last_of_month()
+    } else {
+        shift.nearest_date(last)?
     };
     let other = TimeRange::from_dates(now.calendar, shift.nearest_date(first)?, other_last)?;
     up_to_now(range, other, Shift::Dates(shift), now)
@@ -127,9 +131,10 @@ fn up_to_now(
     shift: Shift,
     now: &PeriodContext<'_>,
 ) -> Result<ComparisonRange, QueryError> {
-    let range = match range.contains(now.now) {
-        true => other.truncate(shift.instant(next_minute(now.now), now.calendar)?),
-        false => other,
+    let range = if range.contains(now.now) {
+        other.truncate(shift.instant(next_minute(now.now), now.calendar)?)
+    } else {
+        other
     };
     Ok(ComparisonRange { range, shift })
 }

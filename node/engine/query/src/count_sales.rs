@@ -127,9 +127,10 @@ impl SalesCounter<'_> {
         let unattributed =
             Vec::from_iter((!is_selective).then(|| vec![RowValue::Remainder; fields.len()]));
         let needs_item = !item_filter.is_everything() || fields.len() < self.plan.values.len();
-        let attribution = match fields.is_empty() && filter.is_everything() {
-            true => Attribution::new(),
-            false => self.attribute(filter, fields, overflow_events)?,
+        let attribution = if fields.is_empty() && filter.is_everything() {
+            Attribution::new()
+        } else {
+            self.attribute(filter, fields, overflow_events)?
         };
         let (currency, rows_max) = (
             self.visits.site.currency.as_ref(),
@@ -157,9 +158,10 @@ impl SalesCounter<'_> {
                         .add(sale, &items, currency);
                 }
             }
-            match sums.len() > rows_max {
-                true => Err(QueryError::TooManyRows(rows_max)),
-                false => Ok(()),
+            if sums.len() > rows_max {
+                Err(QueryError::TooManyRows(rows_max))
+            } else {
+                Ok(())
             }
         })?;
         Ok(sums)

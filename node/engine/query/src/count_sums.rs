@@ -45,9 +45,10 @@ impl SpanResult {
             minutes,
         };
         let bounds = (span.range.start, span.range.end);
-        let range_total = match plan.metrics.iter().any(|metric| metric.is_share()) {
-            true => Some(counter.total(bounds.0, bounds.1)?),
-            false => None,
+        let range_total = if plan.metrics.iter().any(|metric| metric.is_share()) {
+            Some(counter.total(bounds.0, bounds.1)?)
+        } else {
+            None
         };
         let range = range_total
             .as_ref()

@@ -86,9 +86,10 @@ impl VisitCounter<'_> {
             .load(plan, &[range])?
             .and_then(|mut loaded| loaded.pop())
         else {
-            return match self.is_last_lane {
-                true => Ok(ScanOutcome::Unavailable(QueryError::TooManyEvents)),
-                false => Err(QueryError::TooManyEvents),
+            return if self.is_last_lane {
+                Ok(ScanOutcome::Unavailable(QueryError::TooManyEvents))
+            } else {
+                Err(QueryError::TooManyEvents)
             };
         };
         let scan = SpanScan {
@@ -387,13 +388,11 @@ fn exceeds_exact_sums(scan_result: &ScanResult, denominators: &Denominators) -> 
     let is_capped = scan_result.rows.len() > SEGMENT_HITS_MAX || scan_result.unlisted_events > 0;
     let value_visitors_max = exact_max(Precision::Value) * (1 + u64::from(is_capped));
     let range_visitors = denominators.range.count.max(denominators.converting.count);
-    scan_result
-        .rows
-        .iter()
-        .any(|row| match row.values.is_empty() {
-            true => row.visitors.max(range_visitors) > exact_max(Precision::Total),
-            false => {
-                row.visitors > value_visitors_max || range_visitors > exact_max(Precision::Total)
-            }
-        })
+    scan_result.rows.iter().any(|row| {
+        if row.values.is_empty() {
+            row.visitors.max(range_visitors) > exact_max(Precision::Total)
+        } else {
+            row.visitors > value_visitors_max || range_visitors > exact_max(Precision::Total)
+        }
+    })
 }

@@ -135,9 +135,10 @@ fn amounts(value: Option<&Value>) -> impl Iterator<Item = (&str, &Value)> {
 /// Escapes text so that spreadsheets do not evaluate it as a formula. A negative decimal number is unchanged.
 #[must_use]
 pub fn escape_formula(text: &str) -> String {
-    match text.starts_with(['=', '+', '-', '@', '\t', '\r']) && !is_negative_number(text) {
-        true => format!("'{text}"),
-        false => text.to_owned(),
+    if text.starts_with(['=', '+', '-', '@', '\t', '\r']) && !is_negative_number(text) {
+        format!("'{text}")
+    } else {
+        text.to_owned()
     }
 }
 

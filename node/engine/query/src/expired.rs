@@ -34,9 +34,10 @@ pub(crate) fn round_end(
     }
     let zone = source.zone();
     let last_hour = zone.hour_of(UnixMillis(range.end.0 - 1));
-    let end = match has_dimension {
-        true => UnixMillis(day_end(zone, last_hour).0),
-        false => zone.hour_end(last_hour),
+    let end = if has_dimension {
+        UnixMillis(day_end(zone, last_hour).0)
+    } else {
+        zone.hour_end(last_hour)
     };
     TimeRange { end, ..range }
 }

@@ -328,15 +328,17 @@ impl<'a> FilterParser<'a> {
         let is_exact = pattern.comparison == Comparison::Is;
         let field = dimension.field;
         let has_value = || Filter::Value(field.clone(), Matcher::new(|_| true));
-        let matching = match is_exact
+        let matching = if is_exact
             || pattern.comparison == Comparison::Contains && pattern.values.len() == 1
         {
-            true => Matcher::new(move |value| predicate(value)),
-            false => Matcher::slow(move |value| predicate(value)),
+            Matcher::new(move |value| predicate(value))
+        } else {
+            Matcher::slow(move |value| predicate(value))
         };
-        let matches = match field == SCREEN && is_exact {
-            true => screen_or_device(matching),
-            false => Filter::Value(field.clone(), matching),
+        let matches = if field == SCREEN && is_exact {
+            screen_or_device(matching)
+        } else {
+            Filter::Value(field.clone(), matching)
         };
         // An event may have no property or revenue. An `is` filter can select that missing value, while text searches
         // only apply to events that have a value.
@@ -344,9 +346,10 @@ impl<'a> FilterParser<'a> {
             (true, false, true) => Filter::All(vec![has_value(), not(matches)]),
             (true, true, _) if matches_none => {
                 let lacks_or_matches = Filter::Any(vec![not(has_value()), matches]);
-                match is_negated {
-                    true => not(lacks_or_matches),
-                    false => lacks_or_matches,
+                if is_negated {
+                    not(lacks_or_matches)
+                } else {
+                    lacks_or_matches
                 }
             }
             (_, _, true) => not(matches),

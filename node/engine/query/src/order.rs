@@ -15,9 +15,10 @@ pub(crate) fn sort_rows(rows: &mut [CountedRow], keys: &[OrderKey], sorted_count
     let currencies = currencies(rows);
     let order = RowOrder { keys, currencies };
     let compare = |left: &CountedRow, right: &CountedRow| order.compare(left, right);
-    let shown = match sorted_count < rows.len() {
-        true => rows.select_nth_unstable_by(sorted_count, compare).0,
-        false => rows,
+    let shown = if sorted_count < rows.len() {
+        rows.select_nth_unstable_by(sorted_count, compare).0
+    } else {
+        rows
     };
     shown.sort_unstable_by(compare);
 }

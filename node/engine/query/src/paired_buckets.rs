@@ -86,9 +86,10 @@ impl PairedBuckets {
                 partners.push(None);
                 continue;
             }
-            let label = match is_labelled_by_start {
-                true => calendar.date(start).to_string(),
-                false => bucket_at(start, interval, calendar, zone)?.0,
+            let label = if is_labelled_by_start {
+                calendar.date(start).to_string()
+            } else {
+                bucket_at(start, interval, calendar, zone)?.0
             };
             partners.push(Some(buckets.len()));
             buckets.push(Bucket { start, end, label });

@@ -116,9 +116,10 @@ impl QueryPlan {
     }
 
     pub(crate) const fn rounding(&self) -> Rounding {
-        match self.include.unrounded {
-            true => Rounding::None,
-            false => Rounding::TwoDecimals,
+        if self.include.unrounded {
+            Rounding::None
+        } else {
+            Rounding::TwoDecimals
         }
     }
 
@@ -177,34 +178,39 @@ impl QueryPlan {
         if request.include.empty_buckets && (interval.is_none() || !values.is_empty()) {
             return invalid("include.empty_buckets requires time as the only dimension");
         }
-        let range = match request.include.trim_relative_date_range {
-            true => period.trim(range, &context)?,
-            false => range,
+        let range = if request.include.trim_relative_date_range {
+            period.trim(range, &context)?
+        } else {
+            range
         };
         let zone = source.zone();
-        let span =
-            |range: TimeRange, buckets: Vec<Bucket>| {
-                // Shifted buckets can start within an hour even if their range does not.
-                let starts_an_hour =
-                    |bucket: &Bucket| zone.hour_of(bucket.start).0 == bucket.start.0;
-                let is_hour_aligned = range.is_hour_aligned(zone)
-                    && (interval == Some(Interval::Minute) || buckets.iter().all(starts_an_hour));
-                let grain = match has_cells(&values, &filters, &metrics) {
-                true => {
-                    let cell_dimension = cell_dimension(&values, &filters);
-                    choose_grain(&range, is_hour_aligned, interval, cell_dimension, &metrics, now)
-                }
-                false => Err(QueryError::Invalid(
+        let span = |range: TimeRange, buckets: Vec<Bucket>| {
+            // Shifted buckets can start within an hour even if their range does not.
+            let starts_an_hour = |bucket: &Bucket| zone.hour_of(bucket.start).0 == bucket.start.0;
+            let is_hour_aligned = range.is_hour_aligned(zone)
+                && (interval == Some(Interval::Minute) || buckets.iter().all(starts_an_hour));
+            let grain = if has_cells(&values, &filters, &metrics) {
+                let cell_dimension = cell_dimension(&values, &filters);
+                choose_grain(
+                    &range,
+                    is_hour_aligned,
+                    interval,
+                    cell_dimension,
+                    &metrics,
+                    now,
+                )
+            } else {
+                Err(QueryError::Invalid(
                     "no sums are stored for this combination of metrics, dimensions and filters"
                         .to_owned(),
-                )),
+                ))
             };
-                Span {
-                    range,
-                    buckets,
-                    grain,
-                }
-            };
+            Span {
+                range,
+                buckets,
+                grain,
+            }
+        };
         let main = match interval {
             Some(interval) => span(range, buckets(&range, interval, &calendar, zone)?),
             None => span(range, vec![Bucket::whole(&range)]),

@@ -370,9 +370,10 @@ fn parse_condition(text: &str) -> Result<Value, QueryError> {
         .iter()
         .map(|value| wildcard_to_regex(value))
         .collect();
-    let (is, matches, combinator) = match is_negated {
-        false => ("is", "matches", "or"),
-        true => ("is_not", "matches_not", "and"),
+    let (is, matches, combinator) = if is_negated {
+        ("is_not", "matches_not", "and")
+    } else {
+        ("is", "matches", "or")
     };
     // Literals are not turned into patterns, because only `is` accepts a label such as `Direct / None`.
     let is = json!([is, property, literals]);

@@ -9,9 +9,10 @@ const COMBINING_DOT_ABOVE: char = '\u{307}';
 
 /// Returns the text in Normalization Form C, in which equivalent spellings of an accented letter are equal.
 pub(crate) fn composed(text: &str) -> Cow<'_, str> {
-    match text.is_ascii() || is_nfc(text) {
-        true => Cow::Borrowed(text),
-        false => Cow::Owned(text.nfc().collect()),
+    if text.is_ascii() || is_nfc(text) {
+        Cow::Borrowed(text)
+    } else {
+        Cow::Owned(text.nfc().collect())
     }
 }
 

@@ -100,11 +100,11 @@ impl ScalarUDFImpl for AtTimeZone {
                 Timestamp::from_nanosecond(nanos?.into()).ok()?,
                 zone.as_ref()?,
             );
-            let converted = match is_to_local {
-                true => Offset::UTC.to_timestamp(zone.to_datetime(time)),
-                false => zone
-                    .to_ambiguous_timestamp(Offset::UTC.to_datetime(time))
-                    .later(),
+            let converted = if is_to_local {
+                Offset::UTC.to_timestamp(zone.to_datetime(time))
+            } else {
+                zone.to_ambiguous_timestamp(Offset::UTC.to_datetime(time))
+                    .later()
             };
             i64::try_from(converted.ok()?.as_nanosecond()).ok()
         };

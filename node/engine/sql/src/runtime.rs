@@ -121,9 +121,10 @@ impl Deadline {
 
     /// Fails if the deadline has passed. For work that never yields and so cannot be stopped by a timer.
     pub(crate) fn check(self) -> Result<()> {
-        match Instant::now() < self.at {
-            true => Ok(()),
-            false => Err(self.timeout_error()),
+        if Instant::now() < self.at {
+            Ok(())
+        } else {
+            Err(self.timeout_error())
         }
     }
 

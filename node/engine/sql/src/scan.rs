@@ -91,11 +91,12 @@ impl ScanSpec {
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self> {
         let scan: Self =
             serde_json::from_slice(bytes).map_err(|error| SqlErrorKind::Protocol.error(error))?;
-        match scan.known_columns().len() == scan.columns.len() {
-            true => Ok(scan),
-            false => Err(unavailable(
+        if scan.known_columns().len() == scan.columns.len() {
+            Ok(scan)
+        } else {
+            Err(unavailable(
                 "this node does not support all requested columns",
-            )),
+            ))
         }
     }
 
@@ -138,9 +139,10 @@ impl Scanner {
         loop {
             let mut reason = None;
             for node in self.ring.hosts_of(group) {
-                let opened = match node == self.ring.node {
-                    true => self.open_local(&scan, group).await,
-                    false => remote::open(&self.ring, node, scan.for_groups(&[group])).await,
+                let opened = if node == self.ring.node {
+                    self.open_local(&scan, group).await
+                } else {
+                    remote::open(&self.ring, node, scan.for_groups(&[group])).await
                 };
                 match opened {
                     Err(error) if error.kind == SqlErrorKind::Unavailable => {

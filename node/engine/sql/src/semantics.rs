@@ -92,9 +92,10 @@ pub(crate) fn apply(
         }
     });
     let columns = columns.collect();
-    match is_converted {
-        true => Projection::try_new(columns, Arc::new(plan)).map(LogicalPlan::Projection),
-        false => Ok(plan),
+    if is_converted {
+        Projection::try_new(columns, Arc::new(plan)).map(LogicalPlan::Projection)
+    } else {
+        Ok(plan)
     }
 }
 

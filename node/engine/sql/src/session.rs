@@ -58,9 +58,12 @@ pub(crate) fn base_states(threads: usize) -> EngineResult<BaseStates> {
             .values()
             .cloned()
             .collect(),
-        new_state: Box::new(move |is_distributed| match is_distributed {
-            true => distributed_state.clone(),
-            false => local_state.clone(),
+        new_state: Box::new(move |is_distributed| {
+            if is_distributed {
+                distributed_state.clone()
+            } else {
+                local_state.clone()
+            }
         }),
     })
 }

@@ -53,9 +53,10 @@ pub(crate) fn parse(sql: &str) -> Result<Statement> {
 /// Returns true if the statements refer to the catalog and to no data table.
 fn is_catalog_query(statements: &Vec<Statement>) -> bool {
     let data_tables = visit_relations(statements, |relation| {
-        match tables::DATA_TABLE_NAMES.contains(&last_part(relation).as_str()) {
-            true => ControlFlow::Break(()),
-            false => ControlFlow::Continue(()),
+        if tables::DATA_TABLE_NAMES.contains(&last_part(relation).as_str()) {
+            ControlFlow::Break(())
+        } else {
+            ControlFlow::Continue(())
         }
     });
     let mentions_catalog = |statement: &Statement| {

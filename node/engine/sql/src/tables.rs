@@ -130,9 +130,10 @@ impl SiteTable {
         let TableReader {
             scanner, caller, ..
         } = &self.reader;
-        match bounds.times.0 <= bounds.times.1 {
-            true => scanner.ring.sites(&**caller, bounds.domains.as_deref()),
-            false => Vec::new(),
+        if bounds.times.0 <= bounds.times.1 {
+            scanner.ring.sites(&**caller, bounds.domains.as_deref())
+        } else {
+            Vec::new()
         }
     }
 

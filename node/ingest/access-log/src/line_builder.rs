@@ -175,14 +175,15 @@ pub(crate) fn build_line<'a>(
     referrer: Option<Cow<'a, str>>,
     user_agent: Option<Cow<'a, str>>,
 ) -> Line<'a> {
-    let (host, target) = match target.starts_with('/') {
-        true => (host, target),
-        false => match split_url(&target) {
+    let (host, target) = if target.starts_with('/') {
+        (host, target)
+    } else {
+        match split_url(&target) {
             Some((url_host, path)) => {
                 (Cow::Owned(url_host.to_owned()), Cow::Owned(path.to_owned()))
             }
             None => (host, target),
-        },
+        }
     };
     Line {
         time,

@@ -285,9 +285,10 @@ fn cleaned(line: &[u8]) -> Cow<'_, [u8]> {
         .iter()
         .any(|(from, _)| memmem::find(stripped, from).is_some());
     if !has_any && memchr(ESCAPE, stripped).is_none() {
-        return match stripped.len() == line.len() {
-            true => Cow::Borrowed(line),
-            false => Cow::Owned(stripped.to_vec()),
+        return if stripped.len() == line.len() {
+            Cow::Borrowed(line)
+        } else {
+            Cow::Owned(stripped.to_vec())
         };
     }
     let mut clean = Vec::with_capacity(stripped.len());
@@ -530,9 +531,10 @@ mod tests {
                 "<190>Mar 10 10:00:00 web1 nginx[812]: ",
                 "<134>1 2026-03-10T10:00:00Z web1.example nginx 123 - - ",
             ] {
-                let line = match format.starts_with("%v") {
-                    true => COMBINED.replace("192.0.2.1 - -", "shop.example 192.0.2.1"),
-                    false => COMBINED.to_owned(),
+                let line = if format.starts_with("%v") {
+                    COMBINED.replace("192.0.2.1 - -", "shop.example 192.0.2.1")
+                } else {
+                    COMBINED.to_owned()
                 };
                 let line = format!("{head}{line}");
                 let mut reader = LogReader::new(Some(format.parse().unwrap()));

@@ -88,9 +88,10 @@ impl EnrichedBatch {
 
     /// Submits the events to the sink, unless there are none.
     pub(crate) async fn send(self, sink: &dyn EventSink) -> Result<InFlightBatch, CollectError> {
-        let submission = match self.events.is_empty() {
-            true => None,
-            false => Some(sink.submit(self.site.id(), self.events).await?),
+        let submission = if self.events.is_empty() {
+            None
+        } else {
+            Some(sink.submit(self.site.id(), self.events).await?)
         };
         Ok(InFlightBatch {
             submission,

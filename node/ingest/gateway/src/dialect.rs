@@ -45,9 +45,10 @@ pub(crate) trait Dialect: 'static {
 
     /// Returns the limit of the body in bytes, before and after it is inflated.
     fn body_bytes_max(settings: &GatewaySettings) -> usize {
-        match Self::IS_VENDOR {
-            true => settings.batch_body_bytes_max,
-            false => settings.event_body_bytes_max,
+        if Self::IS_VENDOR {
+            settings.batch_body_bytes_max
+        } else {
+            settings.event_body_bytes_max
         }
     }
 

@@ -167,9 +167,10 @@ impl<'w> StepContext<'w, '_> {
 
     /// Like [`Self::address`], for the user agent.
     pub(crate) fn user_agent(&self) -> &'w str {
-        match self.hit.has_server_agent && self.builder.visitor_source != VisitorSource::Address {
-            true => "",
-            false => &self.hit.user_agent,
+        if self.hit.has_server_agent && self.builder.visitor_source != VisitorSource::Address {
+            ""
+        } else {
+            &self.hit.user_agent
         }
     }
 
@@ -278,9 +279,10 @@ impl<'w> StepContext<'w, '_> {
             user_id: hit.user().map(Text::from),
             name,
             time: hit.time,
-            page: match hit.has_page {
-                true => page.path.clone(),
-                false => Text::default(),
+            page: if hit.has_page {
+                page.path.clone()
+            } else {
+                Text::default()
             },
             hostname: page.hostname.clone(),
             client: self.builder.client,

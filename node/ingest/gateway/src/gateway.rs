@@ -208,9 +208,10 @@ impl Gateway {
 
     pub(crate) fn check_size(&self, found: usize) -> Result<(), CollectError> {
         let events_max = self.settings().batch_events_max;
-        match found > events_max {
-            true => Err(CollectError::TooManyEvents { found, events_max }),
-            false => Ok(()),
+        if found > events_max {
+            Err(CollectError::TooManyEvents { found, events_max })
+        } else {
+            Ok(())
         }
     }
 
@@ -237,18 +238,20 @@ impl Gateway {
             hit.has_server_agent =
                 self.enricher.agents.agent(&hit.user_agent).kind == AgentKind::Program;
         }
-        match hit.is_trusted {
-            true => Ok(()),
-            false => self.check_address_rate(client, domains.len()),
+        if hit.is_trusted {
+            Ok(())
+        } else {
+            self.check_address_rate(client, domains.len())
         }
     }
 
     /// Fails if there are no sites. A node that has lost its data must not acknowledge events, so that senders retry or
     /// use another node.
     pub(crate) fn require_sites(&self) -> Result<(), CollectError> {
-        match self.enricher.sites.is_empty() {
-            true => Err(CollectError::NoSite),
-            false => Ok(()),
+        if self.enricher.sites.is_empty() {
+            Err(CollectError::NoSite)
+        } else {
+            Ok(())
         }
     }
 

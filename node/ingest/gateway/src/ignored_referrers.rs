@@ -35,11 +35,10 @@ pub(crate) fn is_ignored(host: &str, site: &SiteRules) -> bool {
     let mut domains = std::iter::successors(Some(host), |domain| Some(domain.split_once('.')?.1));
     let decision = domains.find_map(|domain| {
         let is_in = |list: &[String]| list.iter().any(|listed| listed == domain);
-        match is_in(&config.counted_referrers) {
-            true => Some(false),
-            false => {
-                (is_in(&config.ignored_referrers) || BUILT_IN.contains(domain)).then_some(true)
-            }
+        if is_in(&config.counted_referrers) {
+            Some(false)
+        } else {
+            (is_in(&config.ignored_referrers) || BUILT_IN.contains(domain)).then_some(true)
         }
     });
     decision.unwrap_or(false)

@@ -211,9 +211,12 @@ impl Importer {
         number: u64,
     ) -> Result<Event, LineSkipReason> {
         let read = self.reader.read(line).map_err(LineSkipReason::from);
-        let read = read.and_then(|line| match line.is_page_view() {
-            true => Ok(line),
-            false => Err(LineSkipReason::Dropped(DropReason::NotAPageview)),
+        let read = read.and_then(|line| {
+            if line.is_page_view() {
+                Ok(line)
+            } else {
+                Err(LineSkipReason::Dropped(DropReason::NotAPageview))
+            }
         });
         let line = read.inspect_err(|skip_reason| {
             if let LineSkipReason::Dropped(reason) = skip_reason {
@@ -270,9 +273,10 @@ impl Importer {
     }
 
     fn hit<'a>(&'a self, line: &'a Line<'a>) -> Hit<'a> {
-        let host = match is_public_name(&line.host) {
-            true => &*line.host,
-            false => self.site.domain(),
+        let host = if is_public_name(&line.host) {
+            &*line.host
+        } else {
+            self.site.domain()
         };
         let slash = if line.target.starts_with('/') {
             ""

@@ -92,9 +92,12 @@ impl Page {
         // Some tools append a campaign with `&` even if the URL has no query.
         let (path, appended) = split_campaign(path, '&');
         filtered.read_campaign(appended);
-        let mask = |path: &str| match rules.config().mask_urls {
-            true => masked_path(path),
-            false => path.to_owned(),
+        let mask = |path: &str| {
+            if rules.config().mask_urls {
+                masked_path(path)
+            } else {
+                path.to_owned()
+            }
         };
         let mut path = mask(if path.is_empty() { "/" } else { path });
         if is_route {
@@ -110,13 +113,14 @@ impl Page {
             );
         }
         path.push_str(&filtered.query);
-        let path = match rules.escapes_pages {
-            true => Text::from(path),
-            false => match page_name(&path) {
+        let path = if rules.escapes_pages {
+            Text::from(path)
+        } else {
+            match page_name(&path) {
                 // A borrowed name is plain ASCII, which needs no copy and no composition.
                 Cow::Borrowed(name) => Text::from(name),
                 Cow::Owned(_) => Text::from(stored_page_name(&path)),
-            },
+            }
         };
         Self {
             hostname: Text::from(without_www(hostname.trim_end_matches('.'))),
@@ -130,9 +134,10 @@ impl Page {
 #[must_use]
 pub fn stored_page_name(page: &str) -> String {
     let name = page_name(page);
-    match name.is_ascii() {
-        true => name.into_owned(),
-        false => name.nfc().collect(),
+    if name.is_ascii() {
+        name.into_owned()
+    } else {
+        name.nfc().collect()
     }
 }
 

@@ -46,9 +46,10 @@ pub(crate) fn mask_segment<'a>(segment: &'a str, previous: &str) -> Cow<'a, str>
         let mut names = SESSION_PARAMETERS.iter();
         is_session_id = delimiter == "=" && names.any(|name| name.eq_ignore_ascii_case(part));
     }
-    match masked == segment {
-        true => Cow::Borrowed(segment),
-        false => Cow::Owned(masked),
+    if masked == segment {
+        Cow::Borrowed(segment)
+    } else {
+        Cow::Owned(masked)
     }
 }
 

@@ -66,9 +66,10 @@ impl<'a> BatchSender<'a> {
         };
         hit.has_server_address = claims.ip.is_empty() && self.supplied_address.is_none();
         hit.has_server_agent = claims.user_agent.is_empty() && !has_visitor_id;
-        hit.user_agent = match hit.has_server_agent {
-            true => self.context.user_agent.clone(),
-            false => claims.user_agent,
+        hit.user_agent = if hit.has_server_agent {
+            self.context.user_agent.clone()
+        } else {
+            claims.user_agent
         };
         hit.visitor = claims.visitor;
         Ok(())

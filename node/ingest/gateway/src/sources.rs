@@ -291,9 +291,10 @@ mod tests {
             for word in words.split(' ') {
                 let page = word.replace("*.", "www2.").replace(".*", ".com");
                 let (host, path) = page.split_once('/').unwrap_or((&page, ""));
-                let found = match host.contains('.') {
-                    true => sources.by_page(host, path),
-                    false => sources.by_name(word),
+                let found = if host.contains('.') {
+                    sources.by_page(host, path)
+                } else {
+                    sources.by_name(word)
                 };
                 assert_eq!(found, Some(TrafficSource { name, kind }), "{word}");
             }

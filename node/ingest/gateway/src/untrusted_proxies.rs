@@ -30,9 +30,10 @@ impl UntrustedProxies {
             return;
         }
         // A public address may be a visitor's and must not be logged.
-        let proxy = match is_public(address) {
-            true => "a proxy that `ringtail status` lists".to_owned(),
-            false => address.to_string(),
+        let proxy = if is_public(address) {
+            "a proxy that `ringtail status` lists".to_owned()
+        } else {
+            address.to_string()
         };
         tracing::warn!(
             "X-Forwarded-For comes from {proxy}, which is not in trusted_proxies: all visitors behind it \

@@ -157,9 +157,12 @@ impl TableLayout {
             Bounces | DurationMs | VisitPageviews | EngagedVisits if is_event_row => false,
             _ => !repeats_visits,
         });
-        let accuracy = |formula: &TallyFormula| match others.is_empty() {
-            true => formula.accuracy(),
-            false => TotalsAccuracy::Summed,
+        let accuracy = |formula: &TallyFormula| {
+            if others.is_empty() {
+                formula.accuracy()
+            } else {
+                TotalsAccuracy::Summed
+            }
         };
         formulas
             .map(|formula| (formula.column, accuracy(formula)))

@@ -74,9 +74,10 @@ pub(crate) fn without_percent(cell: &str) -> &str {
 
 impl TallyFormula {
     pub(crate) const fn accuracy(&self) -> TotalsAccuracy {
-        match self.number.is_mean() {
-            true => TotalsAccuracy::Rounded,
-            false => TotalsAccuracy::Stated,
+        if self.number.is_mean() {
+            TotalsAccuracy::Rounded
+        } else {
+            TotalsAccuracy::Stated
         }
     }
 

@@ -57,12 +57,13 @@ impl ExportReader {
     /// Fails at the first invalid row, or if the file exceeds a limit.
     pub fn read(&self, file: &[u8]) -> Result<TotalsExport, TotalsError> {
         let mut export = TotalsExport::new(self.product);
-        match zip::is_zip(file) {
-            true => zip::for_each_csv(file, |name, csv| {
+        if zip::is_zip(file) {
+            zip::for_each_csv(file, |name, csv| {
                 let read = self.read_csv(csv, &format!("{name}: "), &mut export);
                 read.map_err(|error| TotalsError::ZippedLine(name.to_owned(), error))
-            })?,
-            false => self.read_csv(file, "", &mut export)?,
+            })?
+        } else {
+            self.read_csv(file, "", &mut export)?
         }
         if export.has_skipped_tables {
             export.notes.push(self.product.advice().to_owned());
@@ -119,12 +120,13 @@ impl ExportReader {
         let line = rows.first().map_or(0, |row| row.line);
         if !(FIRST_DATE..=self.last_date).contains(&date) {
             // An export of the current month has zeros for the coming days.
-            return match tallies.iter().all(TotalsRow::is_zero) {
-                true => Ok(()),
-                false => Err(TableError::new(
+            return if tallies.iter().all(TotalsRow::is_zero) {
+                Ok(())
+            } else {
+                Err(TableError::new(
                     line,
                     format!("{date} is before {FIRST_DATE} or in the future"),
-                )),
+                ))
             };
         }
         for (&dimension, columns) in &layout.outputs {
@@ -153,12 +155,13 @@ impl ExportReader {
             }
             export.add(date, dimension, totals);
         }
-        match export.encoded_bytes > ENCODED_BYTES_MAX {
-            true => Err(TableError::new(
+        if export.encoded_bytes > ENCODED_BYTES_MAX {
+            Err(TableError::new(
                 line,
                 "the file has too many totals; split it by date",
-            )),
-            false => Ok(()),
+            ))
+        } else {
+            Ok(())
         }
     }
 }

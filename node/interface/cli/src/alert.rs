@@ -262,8 +262,9 @@ fn render_log(activity: &NotifierActivity) -> String {
         format!("{}  {}\n{deliveries}", notice.at, notice.reason)
     });
     let notices: Vec<String> = notices.collect();
-    match notices.is_empty() {
-        true => "no notifications have been sent yet".to_owned(),
-        false => notices.join("\n"),
+    if notices.is_empty() {
+        "no notifications have been sent yet".to_owned()
+    } else {
+        notices.join("\n")
     }
 }

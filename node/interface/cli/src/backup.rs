@@ -225,12 +225,15 @@ async fn verify(
         store.remove_damaged(&damaged).await?;
     }
     let document = json!({"backups": names, "parts": parts, "wrong": failures});
-    output.print(&document, |document| match failures.is_empty() {
-        true => format!(
-            "verified {parts} parts of {} backups; all are intact",
-            names.len()
-        ),
-        false => listing(document, "wrong", &["backup", "error"]),
+    output.print(&document, |document| {
+        if failures.is_empty() {
+            format!(
+                "verified {parts} parts of {} backups; all are intact",
+                names.len()
+            )
+        } else {
+            listing(document, "wrong", &["backup", "error"])
+        }
     })?;
     match failures.len() {
         0 => Ok(()),

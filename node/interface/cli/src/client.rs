@@ -255,9 +255,10 @@ impl Client {
             let complete_lines: Vec<u8> =
                 open.drain(..last_newline.map_or(0, |at| at + 1)).collect();
             let text = String::from_utf8_lossy(&complete_lines);
-            let shown = match is_csv {
-                true => escape_csv(&text),
-                false => escape_json(&text),
+            let shown = if is_csv {
+                escape_csv(&text)
+            } else {
+                escape_json(&text)
             };
             let written = out.write_all(shown.as_bytes()).and_then(|()| out.flush());
             // The reader has closed stdout.
@@ -345,18 +346,20 @@ pub(super) fn json_body(body: &impl Serialize) -> Result<(Vec<u8>, &'static str)
 /// Parses a server address. An address without a scheme uses plain HTTP, as nodes do by default.
 pub(super) fn server_address(text: &str) -> Result<String, String> {
     let text = text.trim();
-    let address = match text.contains("://") {
-        true => text.to_owned(),
-        false => format!("http://{text}"),
+    let address = if text.contains("://") {
+        text.to_owned()
+    } else {
+        format!("http://{text}")
     };
     let is_valid = reqwest::Url::parse(&address)
         .is_ok_and(|url| ["http", "https"].contains(&url.scheme()) && url.has_host());
-    match is_valid {
-        true => Ok(address.trim_end_matches('/').to_owned()),
-        false => Err(
+    if is_valid {
+        Ok(address.trim_end_matches('/').to_owned())
+    } else {
+        Err(
             "expected an address like https://stats.example.org or http://127.0.0.1:8080"
                 .to_owned(),
-        ),
+        )
     }
 }
 
@@ -369,9 +372,10 @@ fn load_ca_certificates(file: Option<&Path>) -> Result<Vec<Certificate>, ExitErr
     };
     let text = std::fs::read(file).map_err(|error| unreadable(&error))?;
     let found = Certificate::from_pem_bundle(&text).map_err(|error| unreadable(&error))?;
-    match found.is_empty() {
-        true => Err(unreadable(&"the file contains no PEM certificate")),
-        false => Ok(found),
+    if found.is_empty() {
+        Err(unreadable(&"the file contains no PEM certificate"))
+    } else {
+        Ok(found)
     }
 }
 

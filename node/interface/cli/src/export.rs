@@ -33,15 +33,17 @@ pub(super) async fn run(
         encoded(&site),
         encoded(&range)
     );
-    let media_type = match output.is_json {
-        true => "application/x-ndjson",
-        false => "text/csv",
+    let media_type = if output.is_json {
+        "application/x-ndjson"
+    } else {
+        "text/csv"
     };
     let request = client
         .request(Method::GET, &path)
         .header(ACCEPT, media_type);
-    match bom && !output.is_json {
-        true => client.print_with_bom(request).await,
-        false => client.print(request).await,
+    if bom && !output.is_json {
+        client.print_with_bom(request).await
+    } else {
+        client.print(request).await
     }
 }

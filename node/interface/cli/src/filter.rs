@@ -50,9 +50,10 @@ fn parse(text: &str) -> Result<Value, String> {
 
 /// Parses a filter for events. A path is short for `event:page is PATH`.
 pub(super) fn parse_step(text: &str) -> Result<Value, String> {
-    match text.starts_with('/') {
-        true => Ok(json!(["is", "event:page", [text]])),
-        false => parse(text),
+    if text.starts_with('/') {
+        Ok(json!(["is", "event:page", [text]]))
+    } else {
+        parse(text)
     }
 }
 

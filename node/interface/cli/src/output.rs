@@ -34,9 +34,10 @@ impl Output {
         document: &Value,
         render: impl FnOnce(&Value) -> String,
     ) -> Result<(), ExitError> {
-        let text = match self.is_json {
-            true => escape_json(&document.to_string()).into_owned(),
-            false => escape_lines(&render(document)).into_owned(),
+        let text = if self.is_json {
+            escape_json(&document.to_string()).into_owned()
+        } else {
+            escape_lines(&render(document)).into_owned()
         };
         let mut stdout = io::stdout().lock();
         writeln!(stdout, "{}", text.trim_end())
@@ -81,9 +82,10 @@ fn replace_chars(
     }
     let mut result = String::with_capacity(text.len() + 16);
     for character in text.chars() {
-        match is_replaced(character) {
-            true => result.push_str(&escape(character)),
-            false => result.push(character),
+        if is_replaced(character) {
+            result.push_str(&escape(character))
+        } else {
+            result.push(character)
         }
     }
     result.into()

@@ -97,9 +97,10 @@ async fn load(arguments: LoadArguments, client: &Client, output: Output) -> Resu
 }
 
 fn read(path: &Path) -> io::Result<Vec<u8>> {
-    let source: Box<dyn Read> = match path == Path::new("-") {
-        true => Box::new(io::stdin()),
-        false => Box::new(File::open(path)?),
+    let source: Box<dyn Read> = if path == Path::new("-") {
+        Box::new(io::stdin())
+    } else {
+        Box::new(File::open(path)?)
     };
     let mut bytes = Vec::new();
     source

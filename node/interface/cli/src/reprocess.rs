@@ -157,9 +157,10 @@ async fn start(
             output.show(&started, render)?;
         }
     }
-    match arguments.detach {
-        true => Ok(()),
-        false => wait(&arguments.sites, client, output).await,
+    if arguments.detach {
+        Ok(())
+    } else {
+        wait(&arguments.sites, client, output).await
     }
 }
 
@@ -178,9 +179,10 @@ async fn wait(sites: &[String], client: &Client, output: Output) -> Result<(), E
             bar.set_length(BAR_STEPS);
             bar.set_position((share * BAR_STEPS as f64) as u64);
             let events = next.build.events;
-            bar.set_message(match next.is_paused {
-                true => format!("{events} events, paused"),
-                false => format!("{events} events"),
+            bar.set_message(if next.is_paused {
+                format!("{events} events, paused")
+            } else {
+                format!("{events} events")
             });
             let is_complete = next.build.is_complete;
             Ok(is_complete.then_some(document))
@@ -268,12 +270,13 @@ fn render_diff(difference: &DiffDocument, shows_all: bool) -> String {
             ]);
         }
     }
-    let lines = match lines.is_empty() {
-        true => "no differences\n".to_owned(),
-        false => table(
+    let lines = if lines.is_empty() {
+        "no differences\n".to_owned()
+    } else {
+        table(
             &["dimensions", "metric", "before", "after", "change"],
             &lines,
-        ),
+        )
     };
     lines + &drops_not_stored(difference.drops_not_kept, "the nodes were started")
 }

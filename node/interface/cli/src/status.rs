@@ -80,11 +80,12 @@ fn this_node(status: &Reply<StatusDocument>) -> String {
 /// Renders the untrusted proxies, or an empty string if there are none.
 fn untrusted_proxies(ingest: &IngestProblemsDocument) -> String {
     let proxies = ingest.overlooked_proxies.join(", ");
-    match proxies.is_empty() {
-        true => String::new(),
-        false => format!(
+    if proxies.is_empty() {
+        String::new()
+    } else {
+        format!(
             "not in trusted_proxies: {proxies}\nthese addresses send X-Forwarded-For; all visitors behind each of them count as one\n"
-        ),
+        )
     }
 }
 
@@ -94,9 +95,10 @@ fn ignored_fields(ingest: &IngestProblemsDocument) -> String {
     let parts: Vec<Vec<String>> = parts
         .map(|(part, events)| vec![part.clone(), events.to_string()])
         .collect();
-    match parts.is_empty() {
-        true => String::new(),
-        false => table(&["invalid field", "events affected"], &parts),
+    if parts.is_empty() {
+        String::new()
+    } else {
+        table(&["invalid field", "events affected"], &parts)
     }
 }
 
@@ -237,9 +239,10 @@ fn plan(plan: &RebalanceDocument) -> String {
     }
     let progress = |node: &MoveTargetDocument| {
         let id = node.node;
-        match node.voter {
-            true => format!("{id} votes"),
-            false => format!("{id} has {} %", cell(&node.percent)),
+        if node.voter {
+            format!("{id} votes")
+        } else {
+            format!("{id} has {} %", cell(&node.percent))
         }
     };
     let moves = rows(&plan.moves, |step| {

@@ -103,8 +103,9 @@ fn text(name: &str, predicate: &Predicate) -> Option<Value> {
         TextTest::EndsWith(part) => ("matches", vec![format!("{}$", regex::escape(part))]),
         TextTest::Matches(pattern, _) => ("matches", vec![pattern.clone()]),
     };
-    Some(match is_case_sensitive {
-        true => json!([operator, name, values]),
-        false => json!([operator, name, values, {"case_sensitive": false}]),
+    Some(if is_case_sensitive {
+        json!([operator, name, values])
+    } else {
+        json!([operator, name, values, {"case_sensitive": false}])
     })
 }

@@ -82,8 +82,9 @@ pub(crate) fn invalid<T>(message: impl fmt::Display) -> Result<T, DataApiError> 
 
 /// Fails if a list in the request has more than `max` items.
 pub(crate) fn check_count(items: &str, count: usize, max: usize) -> Result<(), DataApiError> {
-    match count > max {
-        true => invalid(format!("the request has more than {max} {items}")),
-        false => Ok(()),
+    if count > max {
+        invalid(format!("the request has more than {max} {items}"))
+    } else {
+        Ok(())
     }
 }

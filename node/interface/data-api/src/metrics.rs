@@ -147,9 +147,10 @@ impl RoundedMean {
     /// Otherwise the engine has used another denominator, such as the visits that enter on a page, and its value counts.
     pub(crate) fn numerator(self, rounded: f64, total: f64, visits: f64) -> f64 {
         let mean = rounded / self.scale;
-        match (total / visits - mean).abs() <= self.step / 2.0 + 1e-9 {
-            true => total,
-            false => mean * visits,
+        if (total / visits - mean).abs() <= self.step / 2.0 + 1e-9 {
+            total
+        } else {
+            mean * visits
         }
     }
 }

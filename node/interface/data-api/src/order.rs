@@ -78,13 +78,13 @@ impl RowOrder {
     /// Sorts rows. Ties are ordered by their labels, so that pages do not overlap.
     pub(crate) fn sort(&self, rows: &mut [ReportRow]) {
         rows.sort_unstable_by(|left, right| {
-            let mut orderings = self
-                .0
-                .iter()
-                .map(|(key, is_descending)| match is_descending {
-                    true => key.compare(right, left),
-                    false => key.compare(left, right),
-                });
+            let mut orderings = self.0.iter().map(|(key, is_descending)| {
+                if is_descending {
+                    key.compare(right, left)
+                } else {
+                    key.compare(left, right)
+                }
+            });
             let ordering = orderings.find(|ordering| ordering.is_ne());
             ordering.unwrap_or_else(|| left.labels.cmp(&right.labels))
         });

@@ -123,16 +123,16 @@ fn parse_metrics(request: &RunReportRequest) -> Result<Vec<ReportMetric>, DataAp
         .map(|metric| metric.name.as_str())
         .collect();
     check_distinct(&names)?;
-    let metrics = request
-        .metrics
-        .iter()
-        .map(|metric| match metric.expression.is_empty() {
-            true => ReportMetric::parse(&metric.name, !metric.invisible),
-            false => invalid(format!(
+    let metrics = request.metrics.iter().map(|metric| {
+        if metric.expression.is_empty() {
+            ReportMetric::parse(&metric.name, !metric.invisible)
+        } else {
+            invalid(format!(
                 "the expression of metric {:?} is not supported",
                 metric.name
-            )),
-        });
+            ))
+        }
+    });
     metrics.collect()
 }
 

@@ -154,9 +154,10 @@ impl TextTest {
 }
 
 fn fold_case(text: &str, is_case_sensitive: bool) -> String {
-    match is_case_sensitive {
-        true => text.to_owned(),
-        false => text.to_lowercase(),
+    if is_case_sensitive {
+        text.to_owned()
+    } else {
+        text.to_lowercase()
     }
 }
 

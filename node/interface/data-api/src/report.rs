@@ -29,11 +29,12 @@ pub(crate) async fn run(
             .retain(|_, fractions| is_shown(plan, &values(plan, fractions)));
         if wants(MetricAggregation::Total) {
             // A query of its own counts each user once, but it cannot apply a filter on the metrics of rows.
-            let total = match plan.metric_filters.is_empty() && !plan.dimensions.is_empty() {
-                true => RangeTable::read(reader, plan, range, &[])
+            let total = if plan.metric_filters.is_empty() && !plan.dimensions.is_empty() {
+                RangeTable::read(reader, plan, range, &[])
                     .await?
-                    .sum(&mut reader.findings),
-                false => table.sum(&mut reader.findings),
+                    .sum(&mut reader.findings)
+            } else {
+                table.sum(&mut reader.findings)
             };
             response.totals.push(aggregate(
                 plan,

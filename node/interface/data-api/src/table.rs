@@ -125,9 +125,10 @@ impl Fraction {
     /// Returns the value of a metric. A quotient without a denominator is zero, as in Google's reports.
     pub(crate) fn value(self, metric: &ReportMetric) -> f64 {
         // The engine's amounts and durations have at most six decimals, so rounding removes only the error of summing.
-        let numerator = match self.0.abs() < 1e9 {
-            true => (self.0 * 1e6).round() / 1e6 + 0.0,
-            false => (self.0 * 1e3).round() / 1e3,
+        let numerator = if self.0.abs() < 1e9 {
+            (self.0 * 1e6).round() / 1e6 + 0.0
+        } else {
+            (self.0 * 1e3).round() / 1e3
         };
         match metric.formula {
             Formula::Sum(_) => numerator,

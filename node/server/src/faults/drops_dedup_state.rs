@@ -118,9 +118,10 @@ fn is_hidden(row: SiteRow) -> bool {
 
 impl RowReader for IdHidingReader<'_> {
     fn get(&self, row: SiteRow) -> Result<Option<Bytes>, RowReadError> {
-        match is_hidden(row) {
-            true => Ok(None),
-            false => self.0.get(row),
+        if is_hidden(row) {
+            Ok(None)
+        } else {
+            self.0.get(row)
         }
     }
 
@@ -130,10 +131,12 @@ impl RowReader for IdHidingReader<'_> {
         to: SiteRow,
         visit: &mut dyn FnMut(SiteRow, Bytes) -> ControlFlow<()>,
     ) -> Result<(), RowReadError> {
-        self.0
-            .range(from, to, &mut |row, value| match is_hidden(row) {
-                true => ControlFlow::Continue(()),
-                false => visit(row, value),
-            })
+        self.0.range(from, to, &mut |row, value| {
+            if is_hidden(row) {
+                ControlFlow::Continue(())
+            } else {
+                visit(row, value)
+            }
+        })
     }
 }

@@ -112,9 +112,10 @@ impl<M: ConnectionMonitor> AsyncRead for ClientConnection<M> {
         self.check_slot(context)?;
         let (before, capacity) = (buffer.filled().len(), buffer.remaining());
         let Poll::Ready(read) = Pin::new(&mut self.stream).poll_read(context, buffer) else {
-            return match M::IS_CHECKED_ON_READ {
-                true => self.poll_blocked(context),
-                false => Poll::Pending,
+            return if M::IS_CHECKED_ON_READ {
+                self.poll_blocked(context)
+            } else {
+                Poll::Pending
             };
         };
         match buffer.filled().len() - before {

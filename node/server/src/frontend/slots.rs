@@ -128,9 +128,10 @@ impl ConnectionSlot {
     /// Resolves when the connection must be closed to make room for another one.
     pub(super) fn poll_evicted(&self, context: &Context<'_>) -> Poll<()> {
         self.status.waker.register(context.waker());
-        match self.status.is_evicted.load(Relaxed) {
-            true => Poll::Ready(()),
-            false => Poll::Pending,
+        if self.status.is_evicted.load(Relaxed) {
+            Poll::Ready(())
+        } else {
+            Poll::Pending
         }
     }
 }

@@ -176,10 +176,11 @@ fn lost_nodes_had_quorum(placement: &GroupPlacement, survivors: &BTreeSet<NodeId
     let is_moving = placement.is_diverted
         || voters.len() != target.len()
         || target.iter().any(|node| !voters.contains(node));
-    match is_moving {
+    if is_moving {
         // Only the leader knows the voters of a group that is moving.
-        true => lost(&placement.hosts) > 0,
-        false => 2 * lost(voters) > voters.len(),
+        lost(&placement.hosts) > 0
+    } else {
+        2 * lost(voters) > voters.len()
     }
 }
 

@@ -70,9 +70,10 @@ fn groups(plan: &RecoveryPlan) -> Vec<GroupReport> {
         group.push(site.domain.to_string());
     }
     let surviving = |group, node: NodeId, time| {
-        let state = match plan.may_lack_entries(group) {
-            true => GroupState::MayLag,
-            false => GroupState::Complete,
+        let state = if plan.may_lack_entries(group) {
+            GroupState::MayLag
+        } else {
+            GroupState::Complete
         };
         (group, state, Some(format!("node {node}")), time)
     };

@@ -110,9 +110,10 @@ impl CoreServices {
         let nodes = self.metadata.view().nodes();
         let is_another = |id| id != self.identity.node;
         let mut members = nodes.iter().filter(|node| node.is_member());
-        match members.any(|member| is_another(member.id)) {
-            true => check_advertised(&node_info.addresses.peer).map_err(exit_error),
-            false => Ok(()),
+        if members.any(|member| is_another(member.id)) {
+            check_advertised(&node_info.addresses.peer).map_err(exit_error)
+        } else {
+            Ok(())
         }
     }
 

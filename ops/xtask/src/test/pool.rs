@@ -94,9 +94,10 @@ impl Pool {
         let (sender, exits) = channel();
         let mut idle_cpu = IdleCpu::new();
         loop {
-            let limit = match idle_cpu.has_capacity() {
-                true => (running.len() + 1).clamp(concurrency, concurrency + extra_when_idle),
-                false => concurrency,
+            let limit = if idle_cpu.has_capacity() {
+                (running.len() + 1).clamp(concurrency, concurrency + extra_when_idle)
+            } else {
+                concurrency
             };
             while running.len() < limit
                 && let Some((number, case)) = waiting.next()

@@ -74,17 +74,19 @@ pub(super) struct Candidate {
 impl Selection {
     /// Returns true if tests of this suite may run.
     pub(super) fn includes(&self, suite: Suite) -> bool {
-        match self.quick {
-            true => matches!(suite, Suite::Unit | Suite::Install),
-            false => self.only.is_empty() || self.only.contains(&suite),
+        if self.quick {
+            matches!(suite, Suite::Unit | Suite::Install)
+        } else {
+            self.only.is_empty() || self.only.contains(&suite)
         }
     }
 
     /// Returns true if this test runs.
     pub(super) fn selects(&self, test: &Candidate) -> bool {
-        let is_requested = match self.filters.is_empty() {
-            true => self.full || !test.is_slow,
-            false => self.filters.iter().any(|text| test.name.contains(text)),
+        let is_requested = if self.filters.is_empty() {
+            self.full || !test.is_slow
+        } else {
+            self.filters.iter().any(|text| test.name.contains(text))
         };
         self.includes(test.suite) && is_requested
     }

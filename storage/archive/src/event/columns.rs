@@ -79,8 +79,9 @@ pub(crate) fn value_at<T: ArrowPrimitiveType>(
     array: &PrimitiveArray<T>,
     row: usize,
 ) -> Option<T::Native> {
-    match array.is_null(row) {
-        true => None,
-        false => Some(array.value(row)),
+    if array.is_null(row) {
+        None
+    } else {
+        Some(array.value(row))
     }
 }

@@ -148,15 +148,18 @@ fn without_visitor(items: Vec<ResolvedItem>, keep: &dyn Fn(u64, u64) -> bool) ->
                     .as_ref()
                     .is_some_and(|mark| mark.lines.len() == events.len());
                 let pick = |position: &usize| kept[*position];
-                let import = import.map(|mark| match has_lines {
-                    false => mark,
-                    true => ImportMark {
-                        lines: (0..events.len())
-                            .filter(pick)
-                            .map(|position| mark.lines[position])
-                            .collect(),
-                        ..mark
-                    },
+                let import = import.map(|mark| {
+                    if has_lines {
+                        ImportMark {
+                            lines: (0..events.len())
+                                .filter(pick)
+                                .map(|position| mark.lines[position])
+                                .collect(),
+                            ..mark
+                        }
+                    } else {
+                        mark
+                    }
                 });
                 Some(ResolvedItem::Slice {
                     entry,

@@ -441,9 +441,10 @@ pub(super) fn replace_before_crash(store: &dyn CheckpointStore) -> Vec<Box<dyn G
         }
         let mut replacement = store.replace_group(group).expect("begin");
         put(&mut *replacement, &[(rollup(2), "new"), (rollup(3), "new")]);
-        match finishes {
-            true => replacement.finish().expect("finish"),
-            false => unfinished.push(replacement),
+        if finishes {
+            replacement.finish().expect("finish")
+        } else {
+            unfinished.push(replacement)
         }
     }
     let removed = store.group(GroupId(5)).expect("open a group");

@@ -78,9 +78,10 @@ impl CompactionSpace {
 
     fn wait_for(&self, required_bytes: u64) -> io::Result<()> {
         let fails_fast = FAILS_FAST.get();
-        let required_bytes = match fails_fast {
-            true => self.headroom_bytes,
-            false => self.headroom_bytes + required_bytes,
+        let required_bytes = if fails_fast {
+            self.headroom_bytes
+        } else {
+            self.headroom_bytes + required_bytes
         };
         while self.free_space.free_bytes()? < required_bytes {
             if fails_fast {

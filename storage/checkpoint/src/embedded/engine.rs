@@ -100,9 +100,10 @@ impl Engine {
     pub(super) fn find(&self, group: GroupId, generation: u64) -> Result<Keyspace, StoreError> {
         let is_known = self.keyspaces.read().contains_key(&(group, generation));
         let name = generations::keyspace_name(group, generation);
-        match is_known || self.database.keyspace_exists(&name) {
-            true => self.keyspace(group, generation).map_err(super::read_error),
-            false => Err(StoreError::Replaced { group }),
+        if is_known || self.database.keyspace_exists(&name) {
+            self.keyspace(group, generation).map_err(super::read_error)
+        } else {
+            Err(StoreError::Replaced { group })
         }
     }
 

@@ -73,9 +73,10 @@ impl SharedStoreState {
 
     /// Returns the error to report for an operation that changes nothing when it fails.
     pub(super) fn fail_if_full(&self, error: fjall::Error) -> StoreError {
-        match is_full(&error) {
-            true => self.fail(error),
-            false => read_error(error),
+        if is_full(&error) {
+            self.fail(error)
+        } else {
+            read_error(error)
         }
     }
 

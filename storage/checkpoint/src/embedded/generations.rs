@@ -84,9 +84,10 @@ impl KeyspaceGenerations {
         generation: u64,
     ) -> Result<RwLockReadGuard<'_, BTreeMap<GroupId, u64>>, StoreError> {
         let current = self.current.read();
-        match current.get(&group).copied().unwrap_or_default() == generation {
-            true => Ok(current),
-            false => Err(StoreError::Replaced { group }),
+        if current.get(&group).copied().unwrap_or_default() == generation {
+            Ok(current)
+        } else {
+            Err(StoreError::Replaced { group })
         }
     }
 

@@ -144,9 +144,10 @@ fn a_store_on_a_full_disk_waits_and_recovers_by_itself() {
         let started = Instant::now();
         let (mut next, mut rejected) = (0, 0);
         while started.elapsed() < FULL_FOR || rejected == 0 {
-            match is_full(&rows.write(&*group, next, round)) {
-                true => rejected += 1,
-                false => next += 16,
+            if is_full(&rows.write(&*group, next, round)) {
+                rejected += 1
+            } else {
+                next += 16
             }
             is_full(&store.persist());
             let value = format!("{round} {rejected}");

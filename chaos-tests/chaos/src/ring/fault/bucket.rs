@@ -18,9 +18,10 @@ pub(super) struct BucketRejection(S3ErrorCode);
 
 impl BucketRejection {
     pub(super) fn new(is_busy: bool) -> Self {
-        Self(match is_busy {
-            true => S3ErrorCode::SlowDown,
-            false => S3ErrorCode::AccessDenied,
+        Self(if is_busy {
+            S3ErrorCode::SlowDown
+        } else {
+            S3ErrorCode::AccessDenied
         })
     }
 }

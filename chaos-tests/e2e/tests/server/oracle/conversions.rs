@@ -112,12 +112,13 @@ fn narrows(field: &Field) -> String {
 }
 
 fn conjuncts(filters: &[Value]) -> Vec<Value> {
-    let parts = filters
-        .iter()
-        .flat_map(|filter| match filter[0] == json!("and") {
-            true => conjuncts(filter[1].as_array().unwrap()),
-            false => vec![filter.clone()],
-        });
+    let parts = filters.iter().flat_map(|filter| {
+        if filter[0] == json!("and") {
+            conjuncts(filter[1].as_array().unwrap())
+        } else {
+            vec![filter.clone()]
+        }
+    });
     parts.collect()
 }
 

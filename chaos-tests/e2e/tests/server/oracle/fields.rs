@@ -153,9 +153,10 @@ impl OracleSite {
 
 /// Removes trailing zeros from a decimal amount.
 fn trim_trailing_zeros(text: &str) -> &str {
-    match text.contains('.') {
-        true => text.trim_end_matches('0').trim_end_matches('.'),
-        false => text,
+    if text.contains('.') {
+        text.trim_end_matches('0').trim_end_matches('.')
+    } else {
+        text
     }
 }
 

@@ -66,12 +66,13 @@ fn random_comparison(field: &Field, random: &mut ChaCha8Rng) -> Value {
     let values: Vec<String> = values.collect();
     match random.random_range(0..6) {
         0 => {
-            let values = values
-                .iter()
-                .map(|value| match operator.starts_with("matches") {
-                    true => value.clone(),
-                    false => value.to_uppercase(),
-                });
+            let values = values.iter().map(|value| {
+                if operator.starts_with("matches") {
+                    value.clone()
+                } else {
+                    value.to_uppercase()
+                }
+            });
             let values: Vec<String> = values.collect();
             json!([operator, field.name, values, {"case_sensitive": false}])
         }
@@ -82,13 +83,13 @@ fn random_comparison(field: &Field, random: &mut ChaCha8Rng) -> Value {
 
 /// Escapes a text so that the pattern matches it literally.
 fn escaped(text: &str) -> String {
-    let escaped =
-        text.chars().map(
-            |character| match character.is_alphanumeric() || character == ' ' {
-                true => character.to_string(),
-                false => format!("[{character}]"),
-            },
-        );
+    let escaped = text.chars().map(|character| {
+        if character.is_alphanumeric() || character == ' ' {
+            character.to_string()
+        } else {
+            format!("[{character}]")
+        }
+    });
     escaped.collect()
 }
 
@@ -104,9 +105,10 @@ pub(super) fn joined(
     if_empty: &str,
 ) -> String {
     let parts: Vec<String> = parts.map(|part| format!("({part})")).collect();
-    match parts.is_empty() {
-        true => if_empty.to_owned(),
-        false => parts.join(operator),
+    if parts.is_empty() {
+        if_empty.to_owned()
+    } else {
+        parts.join(operator)
     }
 }
 
@@ -141,9 +143,12 @@ fn comparison_sql(site: &OracleSite, operator: &str, filter: &Value, page: PageS
         Some(comparison) => (comparison, true),
         None => (operator, false),
     };
-    let folded = |sql: String| match ignores_case {
-        true => format!("lower({sql})"),
-        false => sql,
+    let folded = |sql: String| {
+        if ignores_case {
+            format!("lower({sql})")
+        } else {
+            sql
+        }
     };
     let test = |value: &str| {
         let tests = filter[2].as_array().unwrap().iter().map(|operand| {
@@ -180,9 +185,10 @@ fn comparison_sql(site: &OracleSite, operator: &str, filter: &Value, page: PageS
             None => test(&value),
         },
     };
-    let holds = match is_negated {
-        true => format!("NOT ({holds})"),
-        false => holds,
+    let holds = if is_negated {
+        format!("NOT ({holds})")
+    } else {
+        holds
     };
     // Substring and pattern tests apply only to events that have the property.
     match field.property() {

@@ -176,9 +176,12 @@ impl<'a> OracleQuery<'a> {
         };
         let keys = |page: PageScope| {
             let fields = self.fields().enumerate();
-            let keys = fields.map(|(position, field)| match field.is_goal() {
-                true => format!("unnest(goals) AS key{position},"),
-                false => format!("{} AS key{position},", field.sql(page)),
+            let keys = fields.map(|(position, field)| {
+                if field.is_goal() {
+                    format!("unnest(goals) AS key{position},")
+                } else {
+                    format!("{} AS key{position},", field.sql(page))
+                }
             });
             keys.collect::<String>()
         };
@@ -229,9 +232,10 @@ impl<'a> OracleQuery<'a> {
                  WHERE part IN (SELECT min(part) FROM seen WHERE NOT is_engagement AND {passing} AND {} GROUP BY visit)
                  GROUP BY ALL HAVING count(*) > 0",
                 time_key("first_ms"),
-                match is_requested("bounce_rate") {
-                    true => keys(PageScope::Entry),
-                    false => names().replace("key", "NULL AS key"),
+                if is_requested("bounce_rate") {
+                    keys(PageScope::Entry)
+                } else {
+                    names().replace("key", "NULL AS key")
                 },
                 within("first_ms"),
             )

@@ -194,9 +194,10 @@ pub(super) fn events(site: &str, end_ms: i64, random: &mut ChaCha8Rng) -> Vec<Ge
             let hours = random.random_range(1..70);
             let near_an_hour = random.random_range(-90_000..90_000);
             let start_ms = end_ms - hours * HOUR_MS
-                + match random.random_ratio(1, 2) {
-                    true => near_an_hour,
-                    false => random.random_range(0..HOUR_MS),
+                + if random.random_ratio(1, 2) {
+                    near_an_hour
+                } else {
+                    random.random_range(0..HOUR_MS)
                 };
             visitor.visit(start_ms, end_ms, random);
         }
@@ -277,9 +278,10 @@ impl<'a> Visitor<'a> {
                     0 => (gap_ms + random.random_range(0..2 * HOUR_MS), 8_000),
                     _ => (gap_ms - 1, random.random_range(0..gap_ms)),
                 };
-                let read = match random.random_ratio(1, 15) {
-                    true => PAGES.choose(random).unwrap(),
-                    false => page,
+                let read = if random.random_ratio(1, 15) {
+                    PAGES.choose(random).unwrap()
+                } else {
+                    page
                 };
                 self.engagement(at_ms + read_ms, lasted_ms, end_ms, read, random);
             }
@@ -303,13 +305,14 @@ impl<'a> Visitor<'a> {
         if matches!(name, "Purchase" | "Refund") && random.random_ratio(5, 6) {
             let sign = if name == "Refund" { "-" } else { "" };
             let euros = random.random_ratio(2, 3);
-            let amount = match euros {
-                true => format!(
+            let amount = if euros {
+                format!(
                     "{sign}{}.{:02}",
                     random.random_range(1..300),
                     random.random_range(0..100)
-                ),
-                false => format!("{sign}{}", random.random_range(100..30_000)),
+                )
+            } else {
+                format!("{sign}{}", random.random_range(100..30_000))
             };
             let currency = if euros { "EUR" } else { "JPY" };
             extra_fields["revenue"] = json!({"amount": amount, "currency": currency});

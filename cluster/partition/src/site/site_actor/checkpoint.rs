@@ -29,9 +29,12 @@ struct EncodedCheckpoint {
 impl CheckpointEncoding {
     fn run(self) -> Result<EncodedCheckpoint, SiteError> {
         let (mut state, rows) = (self.state, LazyRows::new(&*self.rows, self.site));
-        let writes = catch_panic(STAGE, || match self.keeps_hot_state {
-            true => state.checkpoint(&rows),
-            false => state.checkpoint_and_unload(&rows),
+        let writes = catch_panic(STAGE, || {
+            if self.keeps_hot_state {
+                state.checkpoint(&rows)
+            } else {
+                state.checkpoint_and_unload(&rows)
+            }
         })?;
         Ok(EncodedCheckpoint { state, writes })
     }

@@ -45,9 +45,10 @@ impl Residency {
 
     /// Returns the number of bytes that a checkpoint would free.
     fn releasable_bytes(&self, memory: SiteMemory, budget: &MemoryBudget, now_ms: u64) -> u64 {
-        match memory.can_unload && !self.should_keep(memory, budget, now_ms) {
-            true => memory.hot_state_bytes,
-            false => 0,
+        if memory.can_unload && !self.should_keep(memory, budget, now_ms) {
+            memory.hot_state_bytes
+        } else {
+            0
         }
     }
 }

@@ -154,9 +154,10 @@ impl GroupState {
             let is_doubtful = self.in_doubt_remaining > 0;
             self.in_doubt_remaining = self.in_doubt_remaining.saturating_sub(1);
             let message = "the leader stepped down".to_owned();
-            let result = match is_doubtful {
-                true => Err(RouteError::InDoubt { group, message }),
-                false => Ok(reply),
+            let result = if is_doubtful {
+                Err(RouteError::InDoubt { group, message })
+            } else {
+                Ok(reply)
             };
             self.results.insert(number, result);
         }
@@ -177,9 +178,10 @@ impl GroupState {
             for event in batch.sites.iter().flat_map(|site| &site.events) {
                 let is_new = self.accepted.insert(u128::from(event.id_low));
                 self.duplicates += usize::from(!is_new);
-                let verdict = match is_new {
-                    true => Verdict::Accepted,
-                    false => Verdict::Duplicate,
+                let verdict = if is_new {
+                    Verdict::Accepted
+                } else {
+                    Verdict::Duplicate
                 };
                 reply.push(verdict.code());
             }

@@ -166,20 +166,23 @@ impl Ring {
             .filter(|other| *other != node)
             .map(NodeId)
             .collect();
-        let routes = self.groups.iter().map(|group| match has_no_replicas {
-            true => GroupRoute {
-                group: group.group,
-                log: None,
-                leadership: Arc::new(HintedLeadership::new(others.clone())),
-            },
-            false => GroupRoute {
-                group: group.group,
-                log: Some(Arc::new(FakeReplica {
-                    node: NodeId(node),
-                    group: Arc::clone(group),
-                })),
-                leadership: Arc::new(group.leader_views[&NodeId(node)].subscribe()),
-            },
+        let routes = self.groups.iter().map(|group| {
+            if has_no_replicas {
+                GroupRoute {
+                    group: group.group,
+                    log: None,
+                    leadership: Arc::new(HintedLeadership::new(others.clone())),
+                }
+            } else {
+                GroupRoute {
+                    group: group.group,
+                    log: Some(Arc::new(FakeReplica {
+                        node: NodeId(node),
+                        group: Arc::clone(group),
+                    })),
+                    leadership: Arc::new(group.leader_views[&NodeId(node)].subscribe()),
+                }
+            }
         });
         let deps = RouterDeps {
             node: NodeId(node),

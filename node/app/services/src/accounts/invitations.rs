@@ -158,9 +158,10 @@ impl AccountService {
             );
             return Err(error.with_code(ErrorCode::WrongRecipient));
         }
-        match invitation.record.is_transfer {
-            true => self.check_room_for_site(self.default_team(user.id, &caller.actor()).await?)?,
-            false => self.check_room_for_member(invitation.record.target, Some(user.id))?,
+        if invitation.record.is_transfer {
+            self.check_room_for_site(self.default_team(user.id, &caller.actor()).await?)?
+        } else {
+            self.check_room_for_member(invitation.record.target, Some(user.id))?
         }
         self.consume::<Invitation>(invitation.id).await?;
         if invitation.record.email.is_some() && !user.record.is_email_confirmed {

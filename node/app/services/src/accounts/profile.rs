@@ -237,15 +237,16 @@ impl AccountService {
         by: &Actor,
         why: &str,
     ) -> Result<Stored<User>, ApiError> {
-        let checked = |current: &mut User| match current.epoch == user.record.epoch {
-            true => {
+        let checked = |current: &mut User| {
+            if current.epoch == user.record.epoch {
                 change(current);
                 Ok(())
+            } else {
+                Err(MetadataError::ClusterRecordChanged {
+                    kind: "user".to_owned(),
+                    id: user.id,
+                })
             }
-            false => Err(MetadataError::ClusterRecordChanged {
-                kind: "user".to_owned(),
-                id: user.id,
-            }),
         };
         Ok(self
             .admin

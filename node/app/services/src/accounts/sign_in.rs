@@ -142,11 +142,13 @@ impl AccountService {
                 .await
             }
             Some(last) => {
-                let advance =
-                    |last: &mut TotpUse| match std::mem::replace(&mut last.step, step) < step {
-                        true => Ok(()),
-                        false => Err(already_used()),
-                    };
+                let advance = |last: &mut TotpUse| {
+                    if std::mem::replace(&mut last.step, step) < step {
+                        Ok(())
+                    } else {
+                        Err(already_used())
+                    }
+                };
                 self.admin
                     .metadata
                     .update_cluster_record(last.id, advance, &actor, "")

@@ -226,12 +226,13 @@ impl AccountService {
 
     pub(super) fn check_room_for_site(&self, team: u64) -> Result<(), ApiError> {
         let max = self.options.sites_per_team_max;
-        match self.directory().sites_of_team(team).len() < max {
-            true => Ok(()),
-            false => Err(conflict(
+        if self.directory().sites_of_team(team).len() < max {
+            Ok(())
+        } else {
+            Err(conflict(
                 ErrorCode::LimitReached,
                 format!("a team can have at most {max} sites"),
-            )),
+            ))
         }
     }
 

@@ -27,9 +27,10 @@ impl AccountService {
         jobs.every("account cleanup", INTERVAL, move || {
             let (service, cursors, actor) = (service.clone(), Arc::clone(&cursors), actor.clone());
             async move {
-                match service.admin.metadata.is_leader() {
-                    true => service.sweep(&cursors, &actor).await,
-                    false => Ok(()),
+                if service.admin.metadata.is_leader() {
+                    service.sweep(&cursors, &actor).await
+                } else {
+                    Ok(())
                 }
             }
         });

@@ -89,9 +89,10 @@ fn widened(pattern: &str) -> String {
     let ends_a_name = pattern
         .strip_suffix('*')
         .is_some_and(|rest| rest.ends_with(char::is_alphanumeric));
-    match ends_a_name && !pattern.contains('?') {
-        true => format!("{pattern}*"),
-        false => pattern.to_owned(),
+    if ends_a_name && !pattern.contains('?') {
+        format!("{pattern}*")
+    } else {
+        pattern.to_owned()
     }
 }
 

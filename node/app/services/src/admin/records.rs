@@ -52,14 +52,13 @@ impl EditableRecord for Segment {
         site: &Site,
         records: &SiteRecords,
     ) -> Result<(), QueryError> {
-        check_segment(
-            &self.filters,
-            &goals(site),
-            &|named| match id == Some(named) {
-                true => Some(self.filters.clone()),
-                false => segment_filters(records, named),
-            },
-        )
+        check_segment(&self.filters, &goals(site), &|named| {
+            if id == Some(named) {
+                Some(self.filters.clone())
+            } else {
+                segment_filters(records, named)
+            }
+        })
     }
 }
 

@@ -129,9 +129,10 @@ impl AdminService {
             return Err(id_taken(source));
         }
         let count = self.sources_of(source.site, usize::MAX)?.len();
-        match count < VendorSource::PER_SITE_MAX {
-            true => Ok(()),
-            false => Err(too_many_sources()),
+        if count < VendorSource::PER_SITE_MAX {
+            Ok(())
+        } else {
+            Err(too_many_sources())
         }
     }
 

@@ -38,18 +38,15 @@ impl MetadataRemovals {
     fn site_removals(&self, site: SiteId, open: &[Arc<Erasure>], now: UnixMillis) -> Vec<Removal> {
         let cutoff = self.metadata_view.archive_days(site);
         let cutoff = cutoff.map(|days| retention_cutoff(now, days));
-        let retention = match self.metadata_view.is_feature_level_enabled(LEVEL_7) {
-            true => {
-                let deleted_before = self.expired_sites.deleted_before(site, &self.metadata_view);
-                let before = cutoff
-                    .zip(deleted_before)
-                    .map(|(one, other)| one.min(other));
-                before.map(|before| (Removal::EXPIRY, before))
-            }
-            false => {
-                let before = cutoff.filter(|_| !self.is_history_needed(site, open));
-                before.map(|before| (Removal::RETENTION, before))
-            }
+        let retention = if self.metadata_view.is_feature_level_enabled(LEVEL_7) {
+            let deleted_before = self.expired_sites.deleted_before(site, &self.metadata_view);
+            let before = cutoff
+                .zip(deleted_before)
+                .map(|(one, other)| one.min(other));
+            before.map(|before| (Removal::EXPIRY, before))
+        } else {
+            let before = cutoff.filter(|_| !self.is_history_needed(site, open));
+            before.map(|before| (Removal::RETENTION, before))
         };
         let retention = retention.map(|(name, before)| Removal {
             site,

@@ -282,13 +282,10 @@ impl ArchiveService {
         metrics::counter!("ringtail_archive_failures_total").increment(1);
         metrics::gauge!("ringtail_archive_reached").set(0.0);
         self.failure.send_replace(Some(error.to_string()));
-        match is_unreachable(error) {
-            true => {
-                tracing::warn!(%error, "archive: unreachable; the log is retained until it is back")
-            }
-            false => {
-                tracing::error!(%error, "archive: unusable; the log is retained until it is fixed")
-            }
+        if is_unreachable(error) {
+            tracing::warn!(%error, "archive: unreachable; the log is retained until it is back")
+        } else {
+            tracing::error!(%error, "archive: unusable; the log is retained until it is fixed")
         }
     }
 

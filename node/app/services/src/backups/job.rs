@@ -205,9 +205,10 @@ impl BackupJob {
             to: self.to.clone(),
             name: self.tracker.name.clone(),
         };
-        let mut updates = match leader == self.backups.poller.node {
-            true => self.backups.uploads.upload(upload),
-            false => self.upload_at(leader, upload).await?,
+        let mut updates = if leader == self.backups.poller.node {
+            self.backups.uploads.upload(upload)
+        } else {
+            self.upload_at(leader, upload).await?
         };
         while let Some(update) = updates.next().await {
             let update = update?;
@@ -253,9 +254,10 @@ impl BackupJob {
 }
 
 fn parse_update(reply: &UploadReply) -> serde_json::Result<UploadUpdate> {
-    let backup = match reply.backup.is_empty() {
-        true => None,
-        false => Some(serde_json::from_slice(&reply.backup)?),
+    let backup = if reply.backup.is_empty() {
+        None
+    } else {
+        Some(serde_json::from_slice(&reply.backup)?)
     };
     Ok(UploadUpdate {
         written: UploadTotals {

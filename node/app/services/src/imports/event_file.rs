@@ -86,12 +86,13 @@ impl ImportService {
         };
         let upload = Upload::decode(cursor)?;
         check_source(&upload.source)?;
-        match self.current_source(site.id, &upload.source)? == upload.source {
-            true => Ok(upload),
-            false => Err(ApiError::new(
+        if self.current_source(site.id, &upload.source)? == upload.source {
+            Ok(upload)
+        } else {
+            Err(ApiError::new(
                 ErrorKind::Conflict,
                 "the import was undone while it was running",
-            )),
+            ))
         }
     }
 
@@ -129,9 +130,10 @@ impl ImportService {
 impl ChunkImport<'_> {
     async fn run(mut self, mut batches: EventBatches) -> Result<EventChunkReceipt, ApiError> {
         // Nothing is stored before the first events have shown that the file is readable.
-        let first = match self.upload.has_events {
-            true => None,
-            false => Some(self.begin(batches.outcome().await?).await?),
+        let first = if self.upload.has_events {
+            None
+        } else {
+            Some(self.begin(batches.outcome().await?).await?)
         };
         while let Some(events) = batches.next().await {
             self.submit(events).await?;

@@ -49,9 +49,10 @@ impl<'a> ImportUpdate<'a> {
     }
 
     fn apply(&self, record: &mut ImportRecord) {
-        record.count = match self.kind.has_events() {
-            true => record.count.saturating_add(self.added),
-            false => record.count.max(self.added),
+        record.count = if self.kind.has_events() {
+            record.count.saturating_add(self.added)
+        } else {
+            record.count.max(self.added)
         };
         record.span = record.span.into_iter().chain(self.span).reduce(join_spans);
         record.digest = self.digest;

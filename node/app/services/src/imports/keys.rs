@@ -150,9 +150,10 @@ impl ImportService {
         site: SiteId,
         read_position: ReadPosition,
     ) -> Result<(), ApiError> {
-        match self.local.hosts(site) {
-            true => self.local.merge_late(site, read_position).await,
-            false => Ok(()),
+        if self.local.hosts(site) {
+            self.local.merge_late(site, read_position).await
+        } else {
+            Ok(())
         }
     }
 }

@@ -49,12 +49,13 @@ impl ImportService {
                 String::from_iter(causes)
             )));
         };
-        let import = match parameters.dry_run {
-            true => None,
-            false => Some(
+        let import = if parameters.dry_run {
+            None
+        } else {
+            Some(
                 self.store_totals(caller, &site, &name, &export, (first, last))
                     .await?,
-            ),
+            )
         };
         let dimensions = export.dimensions();
         Ok(TotalsReceipt {

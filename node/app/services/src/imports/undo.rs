@@ -36,9 +36,10 @@ impl UndoProgress {
         if import.is_removed || self.excluded.contains(&source) {
             return (ImportState::Undone, None);
         }
-        let state = match import.is_finished {
-            true => ImportState::Finished,
-            false => ImportState::Unfinished,
+        let state = if import.is_finished {
+            ImportState::Finished
+        } else {
+            ImportState::Unfinished
         };
         (state, self.failures.get(&source).cloned())
     }

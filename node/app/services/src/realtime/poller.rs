@@ -154,13 +154,14 @@ mod tests {
         let fake = Arc::clone(fake);
         SitePollers::new(Arc::new(move |_site| {
             let visitors = fake.polls.fetch_add(1, Ordering::Relaxed) + 1;
-            let response = match fake.is_unavailable.load(Ordering::Relaxed) {
-                true => Err(ApiError::new(ErrorKind::Unavailable, "away")),
-                false => Ok(RealtimeCount {
+            let response = if fake.is_unavailable.load(Ordering::Relaxed) {
+                Err(ApiError::new(ErrorKind::Unavailable, "away"))
+            } else {
+                Ok(RealtimeCount {
                     visitors,
                     as_of: UnixMillis(0),
                     is_fresh: true,
-                }),
+                })
             };
             async move { response }.boxed()
         }))

@@ -61,9 +61,10 @@ pub(super) fn encode_analysis(request: &AnalysisRequest) -> Result<Bytes, ApiErr
 /// A node below feature level 7 rejects an analysis as an invalid report query. This makes that error retryable, so that
 /// the next replica is tried.
 pub(super) fn skip_older_node(status: Status) -> Status {
-    match status.message().contains("unknown field `analysis`") {
-        true => unsupported().into(),
-        false => status,
+    if status.message().contains("unknown field `analysis`") {
+        unsupported().into()
+    } else {
+        status
     }
 }
 

@@ -65,9 +65,10 @@ fn site_documents(
     let next = generation_set.next.as_ref();
     let next = next.map(|next| document(&next.record, BuildReason::Rules, next.is_paused));
     let successor = generation_set.successor.as_ref().map(|record| {
-        let why = match metadata_view.is_erasing(site.id) {
-            true => BuildReason::Erasure,
-            false => BuildReason::Upgrade,
+        let why = if metadata_view.is_erasing(site.id) {
+            BuildReason::Erasure
+        } else {
+            BuildReason::Upgrade
         };
         document(record, why, false)
     });

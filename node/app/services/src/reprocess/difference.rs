@@ -26,9 +26,10 @@ pub(super) async fn compare(
         for row in results {
             let entry = rows.entry(json!(row.dimensions).to_string()).or_default();
             entry.dimensions = row.dimensions;
-            match is_after {
-                false => entry.before = Some(row.metrics),
-                true => entry.after = Some(row.metrics),
+            if is_after {
+                entry.after = Some(row.metrics)
+            } else {
+                entry.before = Some(row.metrics)
             }
             entry.is_changed = entry.before != entry.after;
         }

@@ -124,15 +124,16 @@ fn upgraded_rules(serving: &[u8], metadata_view: &MetadataView) -> Result<Vec<u8
 /// Fails if the next generation lacks an exclusion that the serving generation has.
 pub(super) fn check_exclusions(serving: &[u8], next: &[u8]) -> Result<(), ApiError> {
     let next = exclusions(next)?;
-    match exclusions(serving)?
+    if exclusions(serving)?
         .iter()
         .all(|exclusion| next.contains(exclusion))
     {
-        true => Ok(()),
-        false => Err(ApiError::new(
+        Ok(())
+    } else {
+        Err(ApiError::new(
             ErrorKind::Conflict,
             "an erasure ran while this generation was being started; cancel it and start again",
-        )),
+        ))
     }
 }
 

@@ -126,9 +126,10 @@ impl ReprocessService {
             return Ok(());
         };
         let counted = self.event_total(&site, "day").await?.meta.timezone;
-        match *site.timezone == *counted {
-            true => Ok(()),
-            false => self.set_timezone(site.id, &counted, true, actor).await,
+        if *site.timezone == *counted {
+            Ok(())
+        } else {
+            self.set_timezone(site.id, &counted, true, actor).await
         }
     }
 

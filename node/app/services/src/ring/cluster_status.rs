@@ -130,9 +130,10 @@ impl ClusterStatus {
             }
         });
         let reasons: Vec<String> = reasons.collect();
-        match reasons.is_empty() {
-            true => "the group currently has no leader".to_owned(),
-            false => format!("no leader responded; {}", reasons.join("; ")),
+        if reasons.is_empty() {
+            "the group currently has no leader".to_owned()
+        } else {
+            format!("no leader responded; {}", reasons.join("; "))
         }
     }
 }

@@ -185,9 +185,10 @@ impl RingSnapshot<'_> {
             let percent = status.zip(matched).map(|(status, matched)| {
                 // A node that is behind the start of the log is receiving a snapshot of unknown size.
                 let (begin, end) = (status.purged, status.last.max(1));
-                match matched < begin {
-                    true => 0,
-                    false => 100 * (matched.min(end)) / end,
+                if matched < begin {
+                    0
+                } else {
+                    100 * (matched.min(end)) / end
                 }
             });
             MoveTargetDocument {

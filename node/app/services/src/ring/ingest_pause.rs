@@ -143,11 +143,12 @@ fn check_event_loss(
             )));
         }
     };
-    match is_forced {
-        true => Ok(Some(message)),
-        false => conflict(format!(
+    if is_forced {
+        Ok(Some(message))
+    } else {
+        conflict(format!(
             "{message}; wait until they are forwarded, or force the removal"
-        )),
+        ))
     }
 }
 

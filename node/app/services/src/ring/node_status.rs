@@ -199,9 +199,10 @@ fn group_status(own_id: NodeId, group: &Group) -> peer::GroupLook {
         committed: index(metrics.committed),
         applied: index(metrics.applied),
         purged: index(metrics.purged),
-        replicas: match metrics.is_leader {
-            true => replicas.collect(),
-            false => Vec::new(),
+        replicas: if metrics.is_leader {
+            replicas.collect()
+        } else {
+            Vec::new()
         },
         ..peer::GroupLook::default()
     }

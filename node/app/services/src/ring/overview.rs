@@ -87,19 +87,21 @@ impl ClusterOverview {
     }
 
     fn spool_files(&self, node: NodeId) -> u64 {
-        match node == self.health.node {
-            true => self.router.spool_files_waiting() as u64,
-            false => self.health.node_health.spool_files(node),
+        if node == self.health.node {
+            self.router.spool_files_waiting() as u64
+        } else {
+            self.health.node_health.spool_files(node)
         }
     }
 
     fn failures(&self, node: NodeId) -> ExportFailures {
-        match node == self.health.node {
-            true => ExportFailures {
+        if node == self.health.node {
+            ExportFailures {
                 mirror: self.mirror_service.failure(),
                 archive: self.archive_service.failure(),
-            },
-            false => self.health.node_health.failures(node),
+            }
+        } else {
+            self.health.node_health.failures(node)
         }
     }
 

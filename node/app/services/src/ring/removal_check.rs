@@ -35,9 +35,10 @@ impl RemovalCheck<'_> {
         if after >= before {
             return None;
         }
-        let qualifier = match left < others.len() {
-            true => " and responding,",
-            false => "",
+        let qualifier = if left < others.len() {
+            " and responding,"
+        } else {
+            ""
         };
         let nodes = match left {
             1 => "1 active node".to_owned(),

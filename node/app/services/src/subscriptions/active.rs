@@ -116,9 +116,10 @@ impl ActiveSubscription {
         self.access
             .revalidate_stream(&self.caller, self.site, MemberRole::Editor)
             .await?;
-        match self.site.is_none_or(|site| self.access.site_exists(site)) {
-            true => Ok(()),
-            false => Err(ApiError::new(ErrorKind::NotFound, "the site was deleted")),
+        if self.site.is_none_or(|site| self.access.site_exists(site)) {
+            Ok(())
+        } else {
+            Err(ApiError::new(ErrorKind::NotFound, "the site was deleted"))
         }
     }
 

@@ -126,10 +126,11 @@ impl SubscriptionReader {
             if batch.is_full() {
                 break;
             }
-            let until = match batch.events.is_empty() {
-                true => deadline,
+            let until = if batch.events.is_empty() {
+                deadline
+            } else {
                 // Only add events that are available without waiting.
-                false => Instant::now(),
+                Instant::now()
             };
             match self.stream.next(until).await? {
                 StreamItem::Slice(slice) => self.slice = Some(slice),

@@ -100,9 +100,10 @@ impl GroupFollower {
                 let _ = self.sender.send(Err(error)).await;
                 return;
             }
-            failures = match self.last_progress == before {
-                true => failures + 1,
-                false => 1,
+            failures = if self.last_progress == before {
+                failures + 1
+            } else {
+                1
             };
             tokio::select! {
                 () = tokio::time::sleep(RETRY.after(failures)) => {}
@@ -116,9 +117,10 @@ impl GroupFollower {
         let own = self.subscriptions.node;
         let (mut lost, mut interrupted) = (None, None);
         for node in self.candidate_hosts() {
-            let stopped = match node == own {
-                true => self.follow_local().await,
-                false => self.follow_remote(node).await,
+            let stopped = if node == own {
+                self.follow_local().await
+            } else {
+                self.follow_remote(node).await
             };
             match stopped {
                 Ok(()) => {}
@@ -146,9 +148,10 @@ impl GroupFollower {
             .group(self.request.group)
             .is_ok()
         {
-            match self.subscriptions.is_isolated(self.request.group) {
-                true => candidate_hosts.push(own),
-                false => candidate_hosts.insert(0, own),
+            if self.subscriptions.is_isolated(self.request.group) {
+                candidate_hosts.push(own)
+            } else {
+                candidate_hosts.insert(0, own)
             }
         }
         candidate_hosts

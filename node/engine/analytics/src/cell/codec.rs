@@ -268,10 +268,7 @@ fn decode_revenue(
         let sum = RevenueSum {
             currency,
             amount_micros: reader.varint_i128()?,
-            events: match has_event_count {
-                true => reader.varint()?,
-                false => 0,
-            },
+            events: if has_event_count { reader.varint()? } else { 0 },
         };
         if has_event_count != (sum.events > 0) {
             return Err(RollupDecodeError::Malformed(

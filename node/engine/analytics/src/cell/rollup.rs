@@ -222,9 +222,10 @@ pub fn rollup_dimensions() -> impl Iterator<Item = Dimension> {
 }
 
 fn required_version<'a>(tables: impl IntoIterator<Item = &'a CellTable>) -> u8 {
-    match tables.into_iter().any(CellTable::has_revenue_counts) {
-        true => ROLLUP_VERSION_REVENUE_COUNTS,
-        false => ROLLUP_VERSION,
+    if tables.into_iter().any(CellTable::has_revenue_counts) {
+        ROLLUP_VERSION_REVENUE_COUNTS
+    } else {
+        ROLLUP_VERSION
     }
 }
 

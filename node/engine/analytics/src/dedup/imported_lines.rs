@@ -128,9 +128,10 @@ pub(super) const fn key_of(
     event: &StoredEvent,
     leader_time: UnixMillis,
 ) -> (ImportPeriod, HourStart) {
-    let period = match EventFlags(event.flags).is_from_event_file() {
-        true => ImportPeriod::PERMANENT,
-        false => ImportPeriod::containing(leader_time),
+    let period = if EventFlags(event.flags).is_from_event_file() {
+        ImportPeriod::PERMANENT
+    } else {
+        ImportPeriod::containing(leader_time)
     };
     (period, hour_of(event.time_ms))
 }

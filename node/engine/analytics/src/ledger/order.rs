@@ -237,14 +237,13 @@ fn refunded_amount(
 
 /// Returns the price of the order's item with the same id, or else the same name. The same variant is preferred.
 fn paid_price(item: &EventItem, order: &Sale) -> Option<i64> {
-    let same =
-        order
-            .items
-            .iter()
-            .filter(|bought| match item.id.is_empty() || bought.id.is_empty() {
-                true => !item.name.is_empty() && bought.name == item.name,
-                false => bought.id == item.id,
-            });
+    let same = order.items.iter().filter(|bought| {
+        if item.id.is_empty() || bought.id.is_empty() {
+            !item.name.is_empty() && bought.name == item.name
+        } else {
+            bought.id == item.id
+        }
+    });
     same.min_by_key(|bought| bought.variant != item.variant)?
         .price_micros
 }

@@ -65,9 +65,10 @@ impl UserEvent {
 impl VisitorLink {
     /// Returns the period in which events join this visitor. It consists of whole days, so it rarely changes.
     const fn join_period(&self) -> Range<i64> {
-        let (before, after) = match self.is_lasting {
-            true => LASTING_JOIN_DAYS,
-            false => DAILY_JOIN_DAYS,
+        let (before, after) = if self.is_lasting {
+            LASTING_JOIN_DAYS
+        } else {
+            DAILY_JOIN_DAYS
         };
         (self.first_ms.div_euclid(DAY_MS) - before) * DAY_MS
             ..(self.last_ms.div_euclid(DAY_MS) + after + 1) * DAY_MS

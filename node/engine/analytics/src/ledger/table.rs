@@ -124,18 +124,20 @@ fn decode_or_default<T: Default + DeserializeOwned>(
 
 fn encode(value: &impl Serialize) -> Bytes {
     let plain = pack_plain(value);
-    let parts = match plain.len() < PACKED_BYTES_MIN {
-        true => [vec![PLAIN_VERSION], plain],
-        false => [vec![PACKED_VERSION], pack_bytes(&plain, COMPRESSION_LEVEL)],
+    let parts = if plain.len() < PACKED_BYTES_MIN {
+        [vec![PLAIN_VERSION], plain]
+    } else {
+        [vec![PACKED_VERSION], pack_bytes(&plain, COMPRESSION_LEVEL)]
     };
     parts.concat().into()
 }
 
 fn decode<T: DeserializeOwned>(row: SiteRow, bytes: &[u8]) -> Result<T, StateError> {
     let value = strip_version(bytes, PLAIN_VERSION..=PACKED_VERSION).and_then(|body| {
-        match bytes.first() == Some(&PLAIN_VERSION) {
-            true => postcard::from_bytes(body).map_err(damaged),
-            false => postcard::from_bytes(&unpack(body)?).map_err(damaged),
+        if bytes.first() == Some(&PLAIN_VERSION) {
+            postcard::from_bytes(body).map_err(damaged)
+        } else {
+            postcard::from_bytes(&unpack(body)?).map_err(damaged)
         }
     });
     value.map_err(|source| StateError::Row { row, source })

@@ -144,9 +144,10 @@ impl EventColumn {
     fn read(self, sections: &Sections, header: &HourHeader) -> Result<Vec<u32>, RowError> {
         let bytes = self.unpack(sections, header)?;
         let numbers = ColumnReader::new(&bytes, header.events as usize).next()?;
-        match self.holds_value_ids() {
-            true => header.values(numbers),
-            false => Ok(numbers),
+        if self.holds_value_ids() {
+            header.values(numbers)
+        } else {
+            Ok(numbers)
         }
     }
 }

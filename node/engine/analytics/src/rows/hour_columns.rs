@@ -185,11 +185,12 @@ impl HourHeader {
         let bytes = sections.unpack(HourSection::HourHeader as usize)?;
         let header: Self = postcard::from_bytes(&bytes).map_err(damaged)?;
         // Each value takes at least one byte.
-        match header.values_end as usize <= sections.plain_len(HourSection::Dictionary as usize) {
-            true => Ok(header),
-            false => Err(damaged(
+        if header.values_end as usize <= sections.plain_len(HourSection::Dictionary as usize) {
+            Ok(header)
+        } else {
+            Err(damaged(
                 "the header counts more values than the dictionary can hold",
-            )),
+            ))
         }
     }
 
@@ -206,9 +207,10 @@ impl HourHeader {
     /// Fails if `largest`, the largest [`encode_id`] number of a column, is not in the dictionary.
     pub(super) fn check_value(&self, largest: u32) -> Result<(), RowError> {
         // "No value" and the remainder come first.
-        match largest < self.values_end.saturating_add(2) {
-            true => Ok(()),
-            false => Err(damaged("a value id is not in the dictionary")),
+        if largest < self.values_end.saturating_add(2) {
+            Ok(())
+        } else {
+            Err(damaged("a value id is not in the dictionary"))
         }
     }
 }
@@ -242,9 +244,10 @@ impl SegmentColumns {
             attributed_visitors: unpack_or_default(columns.rest())?,
         };
         let listed: u64 = found.listed.iter().map(|listed| u64::from(*listed)).sum();
-        match listed == u64::from(header.events) {
-            true => Ok(found),
-            false => Err(damaged("the event count does not match the visits")),
+        if listed == u64::from(header.events) {
+            Ok(found)
+        } else {
+            Err(damaged("the event count does not match the visits"))
         }
     }
 }
@@ -410,15 +413,17 @@ pub(crate) const fn decode_id(stored: u32) -> ValueId {
 
 /// Serializes a value, or returns no bytes if it is the default.
 fn pack_unless_default<T: Serialize + Default + PartialEq>(value: &T) -> Vec<u8> {
-    match *value == T::default() {
-        true => Vec::new(),
-        false => pack_plain(value),
+    if *value == T::default() {
+        Vec::new()
+    } else {
+        pack_plain(value)
     }
 }
 
 fn unpack_or_default<T: DeserializeOwned + Default>(bytes: &[u8]) -> Result<T, RowError> {
-    match bytes.is_empty() {
-        true => Ok(T::default()),
-        false => postcard::from_bytes(bytes).map_err(damaged),
+    if bytes.is_empty() {
+        Ok(T::default())
+    } else {
+        postcard::from_bytes(bytes).map_err(damaged)
     }
 }

@@ -193,9 +193,10 @@ impl<'a, L: FnMut(HourStart) -> Result<Arc<HourVisits>, StateError>> VisitFinder
                 return Ok(Some(FoundVisit {
                     id: xxh3_64_with_seed(key.as_flattened(), self.view.site().0),
                     acquisition: own.acquisitions.get(&segment.acquisition).cloned(),
-                    revenue: match self.sums_revenue {
-                        true => self.revenue(start_hour, start)?,
-                        false => Vec::new(),
+                    revenue: if self.sums_revenue {
+                        self.revenue(start_hour, start)?
+                    } else {
+                        Vec::new()
                     },
                 }));
             }

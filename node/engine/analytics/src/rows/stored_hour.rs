@@ -171,22 +171,19 @@ impl StoredHour {
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, RowError> {
         let (_, packed) = split_minutes_and_visits(bytes)?;
         let mut interner = Interner::default();
-        let (mut translation, remainder_counts, mut rows) = match is_by_column(bytes) {
-            false => {
-                let body: BodyV1 = postcard::from_bytes(&unpack(packed)?).map_err(damaged)?;
-                let rows = body.rows.into_iter().map(RowV1::into_row).collect();
-                (body.values.load(&mut interner), body.remainder_counts, rows)
-            }
-            true => {
-                let sections = Sections::read(&Bytes::copy_from_slice(packed))?;
-                let (values, remainder_counts) =
-                    unpack_values(&sections.unpack(HourSection::Dictionary as usize)?)?;
-                (
-                    values.load(&mut interner),
-                    remainder_counts,
-                    read_rows(&sections)?,
-                )
-            }
+        let (mut translation, remainder_counts, mut rows) = if is_by_column(bytes) {
+            let sections = Sections::read(&Bytes::copy_from_slice(packed))?;
+            let (values, remainder_counts) =
+                unpack_values(&sections.unpack(HourSection::Dictionary as usize)?)?;
+            (
+                values.load(&mut interner),
+                remainder_counts,
+                read_rows(&sections)?,
+            )
+        } else {
+            let body: BodyV1 = postcard::from_bytes(&unpack(packed)?).map_err(damaged)?;
+            let rows = body.rows.into_iter().map(RowV1::into_row).collect();
+            (body.values.load(&mut interner), body.remainder_counts, rows)
         };
         for row in &mut rows {
             row.remap(&mut translation);
@@ -226,20 +223,23 @@ impl StoredHour {
                 let sections = write_rows(&rows, pack_values(&dictionary, &self.remainder_counts));
                 let body = pack_sections(&sections, COMPRESSION_LEVEL);
                 let events: usize = rows.iter().map(|row| row.segment.list.len()).sum();
-                match events >= BUSY_EVENTS_MIN {
-                    true => (DENSE_COLUMNS, body),
-                    false => (BY_COLUMN, body),
+                if events >= BUSY_EVENTS_MIN {
+                    (DENSE_COLUMNS, body)
+                } else {
+                    (BY_COLUMN, body)
                 }
             }
         };
         let minutes = self.minutes_bytes();
-        let version = match version == BY_COLUMN && minutes.len() >= PACKED_MINUTES_BYTES_MIN {
-            true => PACKED_MINUTES,
-            false => version,
+        let version = if version == BY_COLUMN && minutes.len() >= PACKED_MINUTES_BYTES_MIN {
+            PACKED_MINUTES
+        } else {
+            version
         };
-        let minutes = match version >= PACKED_MINUTES {
-            true => pack_bytes(&minutes, COMPRESSION_LEVEL),
-            false => minutes,
+        let minutes = if version >= PACKED_MINUTES {
+            pack_bytes(&minutes, COMPRESSION_LEVEL)
+        } else {
+            minutes
         };
         let mut bytes = vec![version];
         bytes.extend_from_slice(&(minutes.len() as u32).to_le_bytes());

@@ -182,9 +182,10 @@ impl RowV1 {
             segment: self.segment.into_segment(),
             facts: None,
         };
-        match row.has_whole_run() {
-            true => row,
-            false => StoredRow { facts, ..row },
+        if row.has_whole_run() {
+            row
+        } else {
+            StoredRow { facts, ..row }
         }
     }
 }

@@ -36,9 +36,10 @@ impl<'de> Visitor<'de> for StringListVisitor {
             texts.push(text);
         }
         // An empty list would always match, like an absent one, which is unlikely to be intended.
-        match texts.is_empty() {
-            true => Err(A::Error::invalid_length(0, &"at least one string")),
-            false => Ok(StringList(texts)),
+        if texts.is_empty() {
+            Err(A::Error::invalid_length(0, &"at least one string"))
+        } else {
+            Ok(StringList(texts))
         }
     }
 }

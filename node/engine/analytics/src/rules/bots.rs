@@ -46,9 +46,10 @@ impl BotMatcher {
         if self.human_patterns.is_match(user_agent) {
             return AgentClass::Human;
         }
-        match self.bot_patterns.is_match(user_agent) {
-            true => AgentClass::Bot,
-            false => AgentClass::Unmatched,
+        if self.bot_patterns.is_match(user_agent) {
+            AgentClass::Bot
+        } else {
+            AgentClass::Unmatched
         }
     }
 

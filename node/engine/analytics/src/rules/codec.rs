@@ -39,9 +39,10 @@ impl RuleSet {
     ///
     /// See [`Self::decode`].
     pub fn decode_or_default(bytes: &[u8]) -> Result<Self, RuleSetError> {
-        match bytes.is_empty() {
-            true => Ok(Self::default()),
-            false => Self::decode(bytes),
+        if bytes.is_empty() {
+            Ok(Self::default())
+        } else {
+            Self::decode(bytes)
         }
     }
 
@@ -66,11 +67,12 @@ impl RuleSet {
                     (rules.settings.keeps_source, rules.is_of_level_5) = trailer;
                     rest = end;
                 }
-                match rest.is_empty() {
-                    true => Ok(rules),
-                    false => Err(RuleSetError::Malformed {
+                if rest.is_empty() {
+                    Ok(rules)
+                } else {
+                    Err(RuleSetError::Malformed {
                         message: format!("it has {} trailing bytes", rest.len()),
-                    }),
+                    })
                 }
             }
             Some((0, _)) => Err(RuleSetError::Malformed {
@@ -85,12 +87,13 @@ impl RuleSet {
 }
 
 fn check_size(found: usize) -> Result<(), RuleSetError> {
-    match found > RuleSet::ENCODED_BYTES_MAX {
-        true => Err(RuleSetError::TooLarge {
+    if found > RuleSet::ENCODED_BYTES_MAX {
+        Err(RuleSetError::TooLarge {
             found,
             max: RuleSet::ENCODED_BYTES_MAX,
-        }),
-        false => Ok(()),
+        })
+    } else {
+        Ok(())
     }
 }
 

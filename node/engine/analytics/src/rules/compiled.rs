@@ -62,9 +62,10 @@ impl CompiledRules {
     ///
     /// Fails if the bytes are not a rule set of a supported version, or if a rule does not compile.
     pub fn decode(bytes: &[u8]) -> Result<Option<Self>, RuleSetError> {
-        match bytes.is_empty() {
-            true => Ok(None),
-            false => Self::new(&RuleSet::decode(bytes)?).map(Some),
+        if bytes.is_empty() {
+            Ok(None)
+        } else {
+            Self::new(&RuleSet::decode(bytes)?).map(Some)
         }
     }
 
@@ -86,9 +87,10 @@ impl CompiledRules {
                 .transpose()?,
             subjects: ExcludedSubjects::compile(&rules.exclusions)?,
             rewrite_settings: rules.settings.clone(),
-            flags: match rules.is_of_level_5 {
-                true => EventFlags::LEVEL_5,
-                false => 0,
+            flags: if rules.is_of_level_5 {
+                EventFlags::LEVEL_5
+            } else {
+                0
             },
         })
     }
@@ -109,9 +111,10 @@ impl CompiledRules {
         if self.subjects.excludes_slice(events) {
             return RewrittenEvents::filter(batch, events, |_, _| false);
         }
-        match self.changes_events() {
-            true => Rewriter::new(self, batch, events.events.len()).run(leader_time, events),
-            false => RewrittenEvents::unchanged(batch, events),
+        if self.changes_events() {
+            Rewriter::new(self, batch, events.events.len()).run(leader_time, events)
+        } else {
+            RewrittenEvents::unchanged(batch, events)
         }
     }
 
@@ -246,12 +249,13 @@ fn check_goal(path: &str, goal: &GoalRule) -> Result<(), RuleSetError> {
         GoalTrigger::PagePattern(pattern) => {
             let path = format!("{path}.page");
             check_text_len(&path, pattern, RuleSet::GOAL_TEXT_BYTES_MAX)?;
-            match pattern.starts_with(['/', '*']) {
-                true => Ok(()),
-                false => Err(RuleSetError::Pattern {
+            if pattern.starts_with(['/', '*']) {
+                Ok(())
+            } else {
+                Err(RuleSetError::Pattern {
                     path,
                     message: format!("{pattern:?} does not begin with / or *"),
-                }),
+                })
             }
         }
     }

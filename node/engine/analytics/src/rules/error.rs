@@ -73,13 +73,14 @@ pub enum RuleSetError {
 
 /// Fails if a list is too long.
 pub(super) fn check_list_len(path: &str, found: usize, max: usize) -> Result<(), RuleSetError> {
-    match found > max {
-        true => Err(RuleSetError::TooMany {
+    if found > max {
+        Err(RuleSetError::TooMany {
             path: path.to_owned(),
             found,
             max,
-        }),
-        false => Ok(()),
+        })
+    } else {
+        Ok(())
     }
 }
 
@@ -90,12 +91,13 @@ pub(super) fn check_text_len(path: &str, text: &str, max: usize) -> Result<(), R
             path: path.to_owned(),
         });
     }
-    match text.len() > max {
-        true => Err(RuleSetError::TooLong {
+    if text.len() > max {
+        Err(RuleSetError::TooLong {
             path: path.to_owned(),
             found: text.len(),
             max,
-        }),
-        false => Ok(()),
+        })
+    } else {
+        Ok(())
     }
 }

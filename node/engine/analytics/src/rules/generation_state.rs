@@ -66,9 +66,10 @@ impl GenerationState {
         rows: &dyn RowReader,
     ) -> Result<Self, StateError> {
         let state = SiteState::load(site.site, rows)?;
-        match state.index() == LogIndex(0) {
-            true => Ok(Self::new(site, rules)),
-            false => Ok(Self::from_state(site.generation, rules, state)),
+        if state.index() == LogIndex(0) {
+            Ok(Self::new(site, rules))
+        } else {
+            Ok(Self::from_state(site.generation, rules, state))
         }
     }
 
@@ -215,9 +216,10 @@ impl GenerationState {
         &mut self,
         rows: &dyn RowReader,
     ) -> Result<Vec<RowWrite>, StateError> {
-        match self.unwritten.is_empty() {
-            true => self.state.checkpoint_and_unload(rows),
-            false => self.checkpoint(rows),
+        if self.unwritten.is_empty() {
+            self.state.checkpoint_and_unload(rows)
+        } else {
+            self.checkpoint(rows)
         }
     }
 

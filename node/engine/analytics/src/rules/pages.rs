@@ -65,9 +65,10 @@ impl PageRewriter {
                 text = Cow::Owned(truncate_page(changed));
             }
         }
-        match text.as_ref() == original.as_ref() {
-            true => None,
-            false => Some(Bytes::copy_from_slice(text.as_bytes())),
+        if text.as_ref() == original.as_ref() {
+            None
+        } else {
+            Some(Bytes::copy_from_slice(text.as_bytes()))
         }
     }
 }
@@ -138,9 +139,10 @@ fn replace_all(regex: &Regex, template: &Template, page: &str) -> Option<String>
     }
     output.extend_from_slice(bytes.get(copied..).unwrap_or_default());
     let text = String::from_utf8(output).ok()?;
-    Some(match text.is_empty() {
-        true => "/".to_owned(),
-        false => text,
+    Some(if text.is_empty() {
+        "/".to_owned()
+    } else {
+        text
     })
 }
 

@@ -140,14 +140,15 @@ fn compile(
 
 fn check_expression(path: &str, text: &str) -> Result<(), RuleSetError> {
     check_text_len(path, text, RuleSet::PATTERN_BYTES_MAX)?;
-    match enables_unicode(text) {
-        true => Err(RuleSetError::Pattern {
+    if enables_unicode(text) {
+        Err(RuleSetError::Pattern {
             path: path.to_owned(),
             message:
                 "the flag `u` is not allowed, because Unicode tables can change between versions"
                     .to_owned(),
-        }),
-        false => Ok(()),
+        })
+    } else {
+        Ok(())
     }
 }
 

@@ -10,9 +10,10 @@ pub(super) enum PositionCache<T> {
 
 impl<T: Copy> PositionCache<T> {
     pub(super) fn new(rows: usize, events: usize) -> Self {
-        match rows <= events.saturating_mul(4) {
-            true => Self::Table(vec![None; rows]),
-            false => Self::Map(HashMap::new()),
+        if rows <= events.saturating_mul(4) {
+            Self::Table(vec![None; rows])
+        } else {
+            Self::Map(HashMap::new())
         }
     }
 

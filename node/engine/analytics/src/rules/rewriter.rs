@@ -116,9 +116,10 @@ impl<'r, 'a> Rewriter<'r, 'a> {
         } else if time_ms >= rules.from_ms {
             self.rewrite(event, &mut change);
         }
-        match change == EventChange::none(event) {
-            true => RuleOutcome::Unchanged,
-            false => RuleOutcome::Changed(change),
+        if change == EventChange::none(event) {
+            RuleOutcome::Unchanged
+        } else {
+            RuleOutcome::Changed(change)
         }
     }
 

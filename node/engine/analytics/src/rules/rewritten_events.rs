@@ -69,9 +69,10 @@ impl<'a> RewrittenEvents<'a> {
     ) -> Self {
         let (mut kept, mut excluded) = (Vec::new(), Vec::new());
         for (position, event) in events.events.iter().enumerate() {
-            match is_kept(position, event) {
-                true => kept.push(event.clone()),
-                false => excluded.push(position),
+            if is_kept(position, event) {
+                kept.push(event.clone())
+            } else {
+                excluded.push(position)
             }
         }
         Self::changed(batch, events, kept, excluded)

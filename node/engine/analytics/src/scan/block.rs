@@ -183,9 +183,10 @@ impl VisitBlock {
         }
         if needed.with_values && self.values.get().is_none() {
             let is_short = !needed.has_texts() && sections.plain_len(SHORT_DICTIONARY) > 0;
-            let (section, slot) = match is_short {
-                true => (SHORT_DICTIONARY, &self.short_values),
-                false => (HourSection::Dictionary as usize, &self.values),
+            let (section, slot) = if is_short {
+                (SHORT_DICTIONARY, &self.short_values)
+            } else {
+                (HourSection::Dictionary as usize, &self.values)
             };
             if slot.get().is_none() {
                 let values = PackedValues::read(&sections.unpack(section)?)?;

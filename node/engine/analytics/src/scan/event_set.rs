@@ -51,9 +51,10 @@ impl EventSet {
 
     /// Returns this set if `is_kept` is true, and otherwise an empty set.
     pub(super) const fn keep_if(self, is_kept: bool) -> Self {
-        match is_kept {
-            true => self,
-            false => Self { bits: 0, ..self },
+        if is_kept {
+            self
+        } else {
+            Self { bits: 0, ..self }
         }
     }
 

@@ -261,9 +261,10 @@ impl<'a> ScanFold<'a> {
         self.rows.begin_visit(first.segment.visitor, person);
         let shared = self.shares_groups;
         let shared = shared.then(|| self.groups(&visit, &EventRef::placeholder(None)));
-        let mut is_counted = match counts_segments {
-            true => self.count_segments(segments, shared.as_deref().unwrap_or_default()),
-            false => self.count_events(&visit, segments, shared.as_deref()),
+        let mut is_counted = if counts_segments {
+            self.count_segments(segments, shared.as_deref().unwrap_or_default())
+        } else {
+            self.count_events(&visit, segments, shared.as_deref())
         };
         if let Some(groups) = shared
             .as_deref()
@@ -295,9 +296,12 @@ impl<'a> ScanFold<'a> {
         };
         for (number, segment) in segments.iter().enumerate() {
             let events = segment.events();
-            let passing = events.map(|events| match all_match {
-                true => events,
-                false => self.event_filter.matching(events, &mut context),
+            let passing = events.map(|events| {
+                if all_match {
+                    events
+                } else {
+                    self.event_filter.matching(events, &mut context)
+                }
             });
             self.passing.extend(passing.map(|events| (number, events)));
         }

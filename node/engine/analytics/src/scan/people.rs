@@ -90,9 +90,10 @@ impl People {
             .for_each_person(source.rows, &mut |user, person| {
                 links.extend(person.links.iter().map(|link| (*link, user)));
                 bytes += person.links.len() * LINK_BYTES;
-                match bytes > source.bytes_max || (source.is_cancelled)() {
-                    true => ControlFlow::Break(()),
-                    false => ControlFlow::Continue(()),
+                if bytes > source.bytes_max || (source.is_cancelled)() {
+                    ControlFlow::Break(())
+                } else {
+                    ControlFlow::Continue(())
                 }
             })?;
         source.check()?;
@@ -273,9 +274,10 @@ impl People {
 
 impl PeopleSource<'_> {
     fn check(&self) -> Result<(), ScanError> {
-        match (self.is_cancelled)() {
-            true => Err(ScanError::Cancelled),
-            false => Ok(()),
+        if (self.is_cancelled)() {
+            Err(ScanError::Cancelled)
+        } else {
+            Ok(())
         }
     }
 

@@ -60,9 +60,10 @@ impl ScanLimits<'_> {
         if (self.is_cancelled)() {
             return Err(ScanError::Cancelled);
         }
-        match rows > self.rows_max {
-            true => Err(ScanError::TooManyRows),
-            false => Ok(()),
+        if rows > self.rows_max {
+            Err(ScanError::TooManyRows)
+        } else {
+            Ok(())
         }
     }
 }

@@ -145,36 +145,37 @@ fn first_or_last_view(segment: &SegmentRef<'_>, is_last: bool) -> Option<PageRef
         let hostname = same.map_or(NO_VALUE, |(position, _)| hostname(position));
         return Some(page_ref(view.page, hostname));
     }
-    let found = match is_last {
-        true => kinds.iter().rposition(is_view)?,
-        false => kinds.iter().position(is_view)?,
+    let found = if is_last {
+        kinds.iter().rposition(is_view)?
+    } else {
+        kinds.iter().position(is_view)?
     };
     // Page views with the same time are adjacent, with a time difference of zero.
-    let (neighbour, later) = match is_last {
-        true => (found.checked_sub(1), found),
-        false => (Some(found + 1), found + 1),
+    let (neighbour, later) = if is_last {
+        (found.checked_sub(1), found)
+    } else {
+        (Some(found + 1), found + 1)
     };
     let neighbour = neighbour.and_then(|neighbour| kinds.get(neighbour));
     let is_tied =
         neighbour.is_some_and(is_view) && block.number(EventColumn::Time, first + later) == Some(0);
-    let found = match is_tied {
-        false => found,
-        true => {
-            let times: Vec<u32> = block.times(segment.segment).collect();
-            let order = |position: &usize| {
-                let page = page(*position);
-                let text = block.values().map_or("", |values| values.text(page));
-                (page_hash(text), page)
-            };
-            let tied = (0..kinds.len()).filter(|position| {
-                times.get(*position) == times.get(found)
-                    && kinds.get(*position).is_some_and(is_view)
-            });
-            match is_last {
-                true => tied.max_by_key(order)?,
-                false => tied.min_by_key(order)?,
-            }
+    let found = if is_tied {
+        let times: Vec<u32> = block.times(segment.segment).collect();
+        let order = |position: &usize| {
+            let page = page(*position);
+            let text = block.values().map_or("", |values| values.text(page));
+            (page_hash(text), page)
+        };
+        let tied = (0..kinds.len()).filter(|position| {
+            times.get(*position) == times.get(found) && kinds.get(*position).is_some_and(is_view)
+        });
+        if is_last {
+            tied.max_by_key(order)?
+        } else {
+            tied.min_by_key(order)?
         }
+    } else {
+        found
     };
     Some(page_ref(page(found), hostname(found)))
 }

@@ -222,9 +222,10 @@ impl<'a> RowAccumulator<'a> {
         let latest = self.latest.get(group as usize).copied();
         let latest = latest.unwrap_or_default() as usize;
         let known = self.counts.get(latest);
-        let index = match known.is_some_and(|known| known.bucket == bucket) {
-            true => latest,
-            false => self.row_index(bucket, group) as usize,
+        let index = if known.is_some_and(|known| known.bucket == bucket) {
+            latest
+        } else {
+            self.row_index(bucket, group) as usize
         };
         let row = self.rows.get_mut(index)?;
         Some(row.extra.get_or_insert_default())

@@ -161,12 +161,11 @@ impl<'a> Scan<'a> {
         let mut standalone = Vec::with_capacity(candidates.whole.len());
         let mut numbers = Vec::new();
         for (visitor, number) in &candidates.whole {
-            match returning.may_contain(*visitor) {
-                true => numbers.push(*number),
-                false => {
-                    let passes = candidates.passes.get(*number as usize);
-                    standalone.push((*number, passes == Some(&SegmentMatch::Yes)));
-                }
+            if returning.may_contain(*visitor) {
+                numbers.push(*number)
+            } else {
+                let passes = candidates.passes.get(*number as usize);
+                standalone.push((*number, passes == Some(&SegmentMatch::Yes)));
             }
         }
         let partial = candidates.partial.iter();

@@ -112,9 +112,10 @@ pub(super) fn for_each_visit<'a>(
         }
         visit.push(segment);
     }
-    match visit.is_empty() {
-        true => Ok(()),
-        false => each(&visit),
+    if visit.is_empty() {
+        Ok(())
+    } else {
+        each(&visit)
     }
 }
 
@@ -123,10 +124,11 @@ pub(super) fn for_each_visit<'a>(
 fn end_of_visit(first: &SegmentLocation, is_next_in_run: bool) -> i64 {
     const VISIT_MS: i64 = VISIT_HOURS_MAX * HOUR_MS;
     let since_run_ms = first.hour_ms - first.run_first_ms;
-    let elapsed_ms = match is_next_in_run || since_run_ms < 0 {
-        true => 0,
+    let elapsed_ms = if is_next_in_run || since_run_ms < 0 {
+        0
+    } else {
         // The run's first hour starts up to an hour before its first event.
-        false => (since_run_ms + HOUR_MS - 1) / HOUR_MS * HOUR_MS % VISIT_MS,
+        (since_run_ms + HOUR_MS - 1) / HOUR_MS * HOUR_MS % VISIT_MS
     };
     first.hour_ms - elapsed_ms + VISIT_MS
 }

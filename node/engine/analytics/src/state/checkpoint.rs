@@ -114,9 +114,10 @@ impl SiteState {
         }
         let expiry = self.expiry.applied;
         for hour in stale.iter().filter(|hour| !expiry.is_deleted(**hour)) {
-            let stored = match *hour < stored_before {
-                true => read_hour(rows, *hour)?,
-                false => None,
+            let stored = if *hour < stored_before {
+                read_hour(rows, *hour)?
+            } else {
+                None
             };
             let runs = runs.remove(hour).unwrap_or_default();
             let stored = self.merge_with_stored(*hour, stored.unwrap_or_default(), runs);
@@ -130,16 +131,13 @@ impl SiteState {
                 continue;
             }
             let key = self.settings.sketch_key;
-            let rollup = match stored.lists_events() {
-                true => {
-                    let rows = stored.hour_rows(HitSelection::Of(Dimension::Total));
-                    let total = fold_dimension(rows.iter(), &rows, Dimension::Total, key);
-                    HourRollup::encode_total(total, &encoded)
-                }
-                false => {
-                    let rows = stored.hour_rows(HitSelection::All);
-                    fold_hour(rows.iter(), &rows, key).encode()
-                }
+            let rollup = if stored.lists_events() {
+                let rows = stored.hour_rows(HitSelection::Of(Dimension::Total));
+                let total = fold_dimension(rows.iter(), &rows, Dimension::Total, key);
+                HourRollup::encode_total(total, &encoded)
+            } else {
+                let rows = stored.hour_rows(HitSelection::All);
+                fold_hour(rows.iter(), &rows, key).encode()
             };
             writes.push(RowWrite {
                 row: SiteRow::HourRollup(*hour),
@@ -203,9 +201,10 @@ impl SiteState {
         let used: BTreeSet<u8> = self.runs.iter().filter_map(|run| run.written_in).collect();
         let mut slots = Vec::new();
         for slot in std::mem::take(&mut self.hot_slots) {
-            match used.contains(&slot) {
-                true => slots.push(slot),
-                false => writes.push(remove(slot)),
+            if used.contains(&slot) {
+                slots.push(slot)
+            } else {
+                writes.push(remove(slot))
             }
         }
         if self.runs.unwritten().next().is_some() {

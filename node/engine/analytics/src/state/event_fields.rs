@@ -169,9 +169,10 @@ impl<'a> EventFields<'a> {
 
     /// Returns the time at which the event began. Engagement is reported when it ends.
     pub(super) fn begins_ms(&self) -> i64 {
-        let lasted_ms = match self.name == ENGAGEMENT && EventFlags(self.flags).is_level_5() {
-            true => i64::from(self.engaged_ms),
-            false => 0,
+        let lasted_ms = if self.name == ENGAGEMENT && EventFlags(self.flags).is_level_5() {
+            i64::from(self.engaged_ms)
+        } else {
+            0
         };
         self.time_ms - lasted_ms.min(VISIT_HOURS_MAX * HOUR_MS)
     }

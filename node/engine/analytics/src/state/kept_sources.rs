@@ -314,9 +314,10 @@ impl SiteState {
                     continue;
                 };
                 // A segment that does not open a visit inherits nothing.
-                let new_acquisition = match Some(origin) == opening {
-                    true => acquisition,
-                    false => NO_VALUE,
+                let new_acquisition = if Some(origin) == opening {
+                    acquisition
+                } else {
+                    NO_VALUE
                 };
                 if kept != new_acquisition {
                     changes.push((segment.hour, new_acquisition));

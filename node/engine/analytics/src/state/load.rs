@@ -71,9 +71,10 @@ impl SiteState {
         state.hot_from = body.hot_from;
         state.journal = body.journal.take();
         state.has_seen_level_7 = state.is_cold();
-        match state.is_cold() {
-            true => state.hot_slots = body.hot_slots,
-            false => state.restore_hot_state(SiteRow::Site, &mut body, rows)?,
+        if state.is_cold() {
+            state.hot_slots = body.hot_slots
+        } else {
+            state.restore_hot_state(SiteRow::Site, &mut body, rows)?
         }
         state.index = body.index;
         state.ledger = Arc::new(Ledger::stored_at(body.index));

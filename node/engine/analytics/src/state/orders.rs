@@ -63,14 +63,15 @@ impl SiteState {
                 })?;
         let order = after.expect("the order has a copy");
         let origin = before.as_ref().and_then(|before| before.origin);
-        match origin == order.origin {
-            true => make_repeat(
+        if origin == order.origin {
+            make_repeat(
                 event.kind,
                 &mut event.name,
                 &mut event.details,
                 &mut self.interner,
-            ),
-            false => event.details = with_order(event.details, &order, &mut self.interner),
+            )
+        } else {
+            event.details = with_order(event.details, &order, &mut self.interner)
         }
         let is_changed = before.is_some_and(|before| before != order);
         Ok(origin

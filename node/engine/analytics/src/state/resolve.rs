@@ -48,9 +48,10 @@ impl BatchPositions {
 
 impl Positions {
     fn new(rows: usize, events: usize) -> Self {
-        Self(match rows <= events * 4 {
-            true => vec![NO_VALUE; rows],
-            false => Vec::new(),
+        Self(if rows <= events * 4 {
+            vec![NO_VALUE; rows]
+        } else {
+            Vec::new()
         })
     }
 

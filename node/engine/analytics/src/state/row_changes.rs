@@ -94,9 +94,10 @@ mod tests {
             let mut found = Vec::new();
             let mut visit = |_, value: Bytes| {
                 found.extend(value);
-                match found.len() < count_max {
-                    true => ControlFlow::Continue(()),
-                    false => ControlFlow::Break(()),
+                if found.len() < count_max {
+                    ControlFlow::Continue(())
+                } else {
+                    ControlFlow::Break(())
                 }
             };
             let (from, to) = (SiteRow::Hot(1), SiteRow::Hot(8));

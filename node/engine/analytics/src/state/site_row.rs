@@ -138,22 +138,24 @@ pub(super) fn encode_hot(runs: &StoredRuns) -> Bytes {
 /// Reads a hot row.
 pub(super) fn decode_hot(bytes: &[u8]) -> Result<StoredRuns, RowError> {
     let plain = unpack(strip_version(bytes, HOT_VERSIONS)?)?;
-    match bytes.first() == Some(HOT_VERSIONS.start()) {
-        true => postcard::from_bytes::<RunsV1>(&plain).map(StoredRuns::from),
-        false => postcard::from_bytes(&plain),
+    if bytes.first() == Some(HOT_VERSIONS.start()) {
+        postcard::from_bytes::<RunsV1>(&plain).map(StoredRuns::from)
+    } else {
+        postcard::from_bytes(&plain)
     }
     .map_err(damaged)
 }
 
 /// Encodes a hot row with journaled events.
 pub(super) fn encode_journal(events: &[u8]) -> Bytes {
-    let row = match events.len() < PACKED_EVENTS_BYTES_MIN {
-        true => [&[PLAIN_EVENTS_VERSION], events].concat(),
-        false => [
+    let row = if events.len() < PACKED_EVENTS_BYTES_MIN {
+        [&[PLAIN_EVENTS_VERSION], events].concat()
+    } else {
+        [
             vec![PACKED_EVENTS_VERSION],
             pack_bytes(events, COMPRESSION_LEVEL),
         ]
-        .concat(),
+        .concat()
     };
     row.into()
 }
@@ -161,9 +163,10 @@ pub(super) fn encode_journal(events: &[u8]) -> Bytes {
 /// Returns the encoded events of a hot row.
 pub(super) fn decode_journal(bytes: &[u8]) -> Result<Cow<'_, [u8]>, RowError> {
     let body = strip_version(bytes, PLAIN_EVENTS_VERSION..=PACKED_EVENTS_VERSION)?;
-    match bytes.first() == Some(&PLAIN_EVENTS_VERSION) {
-        true => Ok(body.into()),
-        false => unpack(body).map(Cow::Owned),
+    if bytes.first() == Some(&PLAIN_EVENTS_VERSION) {
+        Ok(body.into())
+    } else {
+        unpack(body).map(Cow::Owned)
     }
 }
 
@@ -228,9 +231,10 @@ impl StoredSettings {
 
     pub(super) fn restore(&self, keeps_source: bool) -> AppliedSettings {
         let goals = self.goals.iter().map(|goal| {
-            let condition = match goal.is_page_pattern {
-                true => GoalTrigger::PagePattern(goal.condition.clone()),
-                false => GoalTrigger::EventName(goal.condition.clone()),
+            let condition = if goal.is_page_pattern {
+                GoalTrigger::PagePattern(goal.condition.clone())
+            } else {
+                GoalTrigger::EventName(goal.condition.clone())
             };
             Goal::new(goal.id, goal.name.clone(), goal.since, condition)
         });

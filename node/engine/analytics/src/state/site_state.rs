@@ -453,9 +453,10 @@ impl SiteState {
             self.link_user(&fields, rows)?;
         }
         // The verdict depends only on the leader timestamp, because the in-memory hours differ between replicas.
-        match is_in_visit && time_ms < self.hot_window_start().0 {
-            true => Ok(Verdict::Late),
-            false => Ok(Verdict::Accepted),
+        if is_in_visit && time_ms < self.hot_window_start().0 {
+            Ok(Verdict::Late)
+        } else {
+            Ok(Verdict::Accepted)
         }
     }
 
@@ -524,16 +525,15 @@ impl SiteState {
         }
         let hot_from = self.hot_from.unwrap_or_else(|| self.hot_window_start());
         self.hot_from = Some(hot_from);
-        match event.begins_ms >= hour.0 {
-            true => self.add(hour, event, hot_from),
-            false => {
-                // A sample of the Web Vitals must count once.
-                let details = self
-                    .interner
-                    .change_details(event.details, |details| details.values.clear());
-                for (hour, hour_event) in event.split_by_hour(zone, details) {
-                    self.add(hour, hour_event, hot_from);
-                }
+        if event.begins_ms >= hour.0 {
+            self.add(hour, event, hot_from)
+        } else {
+            // A sample of the Web Vitals must count once.
+            let details = self
+                .interner
+                .change_details(event.details, |details| details.values.clear());
+            for (hour, hour_event) in event.split_by_hour(zone, details) {
+                self.add(hour, hour_event, hot_from);
             }
         }
     }
@@ -541,9 +541,10 @@ impl SiteState {
     /// Adds an event within one hour to the visits, either now or when late events are merged.
     fn add(&mut self, hour: HourStart, event: AppliedEvent, hot_from: HourStart) {
         self.first_hour = Some(self.first_hour.map_or(hour, |first| first.min(hour)));
-        let outcome = match hour < hot_from {
-            true => AddOutcome::NeedsStore,
-            false => self.add_to_runs(hour, &event, false),
+        let outcome = if hour < hot_from {
+            AddOutcome::NeedsStore
+        } else {
+            self.add_to_runs(hour, &event, false)
         };
         match outcome {
             AddOutcome::NeedsStore => {

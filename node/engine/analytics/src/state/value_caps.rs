@@ -260,9 +260,10 @@ pub(crate) struct ValueFolder<'a> {
 
 impl ValueFolder<'_> {
     fn fold(&self, table: ValueTable, value: ValueId) -> ValueId {
-        match self.values.values.contains(&(table, value)) {
-            true => REMAINDER,
-            false => value,
+        if self.values.values.contains(&(table, value)) {
+            REMAINDER
+        } else {
+            value
         }
     }
 }
@@ -295,9 +296,10 @@ impl Remap for ValueFolder<'_> {
                 detail.value = REMAINDER;
             }
         }
-        match result == known {
-            true => value,
-            false => self.interner.details(result),
+        if result == known {
+            value
+        } else {
+            self.interner.details(result)
         }
     }
 }

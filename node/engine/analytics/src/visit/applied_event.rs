@@ -90,9 +90,10 @@ impl AppliedEvent {
             let begins_ms = self.begins_ms.max(hour.0);
             let end_ms = zone.hour_end(hour).0;
             if end_ms > self.time_ms {
-                let engaged_ms = match begins_ms > self.begins_ms {
-                    true => (self.time_ms - begins_ms) as u32,
-                    false => self.engaged_ms,
+                let engaged_ms = if begins_ms > self.begins_ms {
+                    (self.time_ms - begins_ms) as u32
+                } else {
+                    self.engaged_ms
                 };
                 events.push((
                     hour,

@@ -82,15 +82,17 @@ impl VisitSegment {
         if let Some(sums) = &mut self.sums {
             sums.sums.add(&listed, values, HitSelection::All);
             // Unlisted events break ties by event id, as older nodes in the ring do.
-            let hash = match event.is_listed {
-                true => views::page_hash(values.text(listed.page).map_or("", |page| page)),
-                false => event.id,
+            let hash = if event.is_listed {
+                views::page_hash(values.text(listed.page).map_or("", |page| page))
+            } else {
+                event.id
             };
             sums.views.add(&listed, self.hour, hash);
         }
-        match event.is_listed {
-            true => self.list.add(listed),
-            false => self.list.truncate_at(0),
+        if event.is_listed {
+            self.list.add(listed)
+        } else {
+            self.list.truncate_at(0)
         }
     }
 

@@ -118,9 +118,10 @@ async fn transfer(
 /// A 5xx response is permanent, except for 530, which asks for a login or TLS that the operator can configure.
 fn classify(error: Error) -> DeliveryError {
     let needs_login = error.status().is_some_and(|code| u16::from(code) == 530);
-    match error.is_permanent() && !needs_login {
-        true => DeliveryError::permanent(error),
-        false => DeliveryError::temporary(error),
+    if error.is_permanent() && !needs_login {
+        DeliveryError::permanent(error)
+    } else {
+        DeliveryError::temporary(error)
     }
 }
 

@@ -68,9 +68,10 @@ impl Baseline {
             .map(|band| ((band.upper - band.lower) / (2.0 * BAND_DEVIATIONS)).powi(2));
         let dispersion = (variances.sum::<f64>() / total.abs().max(0.01)).max(f64::from(is_count));
         let hourly_mean = total.abs() * self.per_day as f64 / (24 * self.bands.len()) as f64;
-        let expected_min = match is_drop {
-            true => hourly_mean.max(EXPECTED_COUNT_MIN * f64::from(is_count)),
-            false => 0.0,
+        let expected_min = if is_drop {
+            hourly_mean.max(EXPECTED_COUNT_MIN * f64::from(is_count))
+        } else {
+            0.0
         };
         let totals = |pairs: &[Option<(f64, PredictionBand)>]| {
             pairs
@@ -93,9 +94,10 @@ impl Baseline {
             // The prior keeps a few small counts from suggesting an extreme level.
             let prior = 2.0 * dispersion;
             let ratio = (earlier + prior) / (earlier_expected + prior);
-            let (ratio, gap) = match is_drop {
-                true => (ratio.clamp(0.1, 1.0 - step), 1.0 - observed / expected),
-                false => (ratio.clamp(1.0 + step, 10.0), observed / expected - 1.0),
+            let (ratio, gap) = if is_drop {
+                (ratio.clamp(0.1, 1.0 - step), 1.0 - observed / expected)
+            } else {
+                (ratio.clamp(1.0 + step, 10.0), observed / expected - 1.0)
             };
             let evidence = ((ratio - 1.0) * expected - observed * ratio.ln()) / dispersion;
             // A noisy series may never provide that much evidence, so a whole week at the baseline is also enough.

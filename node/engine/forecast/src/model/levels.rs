@@ -73,9 +73,10 @@ impl Levels {
         let (observed, expected) = earlier.fold((0.0, 0.0), |sums, (_, value, expected)| {
             (sums.0 + value, sums.1 + expected)
         });
-        let factor = match self.kind.is_sum() && observed > 0.0 && expected > 0.0 {
-            true => observed / expected,
-            false => 1.0,
+        let factor = if self.kind.is_sum() && observed > 0.0 && expected > 0.0 {
+            observed / expected
+        } else {
+            1.0
         };
         (start..start + self.season)
             .map(|index| bands.around(profile.at(index) * factor))

@@ -107,9 +107,12 @@ impl Reference {
     ) -> f64 {
         let earlier = expected * self.days as f64 / days.max(self.cycle() as f64);
         let pooled = (observed + earlier) / (expected + earlier);
-        let term = |total: f64, expected: f64| match total > 0.0 {
-            true => total * (total / (expected * pooled)).ln(),
-            false => 0.0,
+        let term = |total: f64, expected: f64| {
+            if total > 0.0 {
+                total * (total / (expected * pooled)).ln()
+            } else {
+                0.0
+            }
         };
         let deviance = 2.0 * (term(observed, expected) + term(earlier, earlier));
         let dispersion = self.dispersion * self.inflation.min(days.max(1.0));
@@ -133,12 +136,13 @@ impl Profile {
             }
             value
         }));
-        let means = phases
-            .into_iter()
-            .map(|(sum, count): (f64, f64)| match count > 0.0 {
-                true => sum / count,
-                false => overall.unwrap_or_default(),
-            });
+        let means = phases.into_iter().map(|(sum, count): (f64, f64)| {
+            if count > 0.0 {
+                sum / count
+            } else {
+                overall.unwrap_or_default()
+            }
+        });
         Self(means.collect())
     }
 

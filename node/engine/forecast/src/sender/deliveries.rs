@@ -134,9 +134,10 @@ pub(super) fn record_metric(delivery: &Delivery) {
 }
 
 fn attempt_max(delivery: &Delivery) -> Duration {
-    match delivery.to == Delivery::WEBHOOK {
-        true => webhook::ATTEMPT_MAX,
-        false => mail::ATTEMPT_MAX,
+    if delivery.to == Delivery::WEBHOOK {
+        webhook::ATTEMPT_MAX
+    } else {
+        mail::ATTEMPT_MAX
     }
 }
 

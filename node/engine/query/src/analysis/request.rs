@@ -125,13 +125,14 @@ pub(super) fn bounded(
     value: usize,
     range: RangeInclusive<usize>,
 ) -> Result<usize, QueryError> {
-    match range.contains(&value) {
-        true => Ok(value),
-        false => invalid(format!(
+    if range.contains(&value) {
+        Ok(value)
+    } else {
+        invalid(format!(
             "{name} is {value}, but must be from {} to {}",
             range.start(),
             range.end()
-        )),
+        ))
     }
 }
 

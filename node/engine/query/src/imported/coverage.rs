@@ -67,9 +67,10 @@ impl ImportsMeta {
         Self {
             imports_included: !days.is_empty() || plan.include.imports == Some(true) && !is_skipped,
             imported_dates: runs.map(|run| run.map(|day| date_of(day).to_string())).collect(),
-            imports_skip_reason: is_skipped.then_some(match all.has_partial_days && !all.lacks_dimension && metrics.is_empty() {
-                true => "unsupported_interval",
-                false => "unsupported_query",
+            imports_skip_reason: is_skipped.then_some(if all.has_partial_days && !all.lacks_dimension && metrics.is_empty() {
+                "unsupported_interval"
+            } else {
+                "unsupported_query"
             }),
             imports_warning: warning,
             metrics_without_imports: metrics,

@@ -172,9 +172,10 @@ fn false_causes_are_rare_and_planted_ones_are_found() {
             .filter(|metric| !causes(&site, metric).is_empty())
             .count();
         let planted = causes(&shop(seed, lose_google_and_iphone_orders), "gross_revenue");
-        match planted == ["Google volume", "iPhone rate"] {
-            true => found += 1,
-            false => println!("seed {seed}: {planted:?}"),
+        if planted == ["Google volume", "iPhone rate"] {
+            found += 1
+        } else {
+            println!("seed {seed}: {planted:?}")
         }
     }
     println!(

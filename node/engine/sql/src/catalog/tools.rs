@@ -181,9 +181,10 @@ fn as_empty_query(query: &Query) -> Option<String> {
     let mut names = HashSet::new();
     let columns = columns.zip(1..).map(|(name, number)| {
         let name = name?;
-        Some(match names.insert(name.clone()) {
-            true => format!("CAST(NULL AS TEXT) AS {name}"),
-            false => format!("CAST(NULL AS TEXT) AS column_{number}"),
+        Some(if names.insert(name.clone()) {
+            format!("CAST(NULL AS TEXT) AS {name}")
+        } else {
+            format!("CAST(NULL AS TEXT) AS column_{number}")
         })
     });
     let columns: Vec<String> = columns.collect::<Option<_>>()?;

@@ -183,18 +183,20 @@ impl ScalarUDFImpl for Bounded {
         let argument = first_argument(&arguments)?;
         let data_type = context.get_data_type(argument)?;
         Ok(
-            match data_type.is_primitive() || data_type == DataType::Boolean {
-                true => ExprSimplifyResult::Simplified(argument.clone()),
-                false => ExprSimplifyResult::Original(arguments),
+            if data_type.is_primitive() || data_type == DataType::Boolean {
+                ExprSimplifyResult::Simplified(argument.clone())
+            } else {
+                ExprSimplifyResult::Original(arguments)
             },
         )
     }
 
     fn invoke_with_args(&self, call: ScalarFunctionArgs) -> EngineResult<ColumnarValue> {
         let value = first_argument(&call.args)?;
-        match longest(&values_of(value)?) <= VALUE_BYTES_MAX {
-            true => Ok(value.clone()),
-            false => Err(too_long().into()),
+        if longest(&values_of(value)?) <= VALUE_BYTES_MAX {
+            Ok(value.clone())
+        } else {
+            Err(too_long().into())
         }
     }
 }
@@ -244,9 +246,10 @@ impl ScalarUDFImpl for SizeCheckedFunction {
             ResultSize::Length => number()?.saturating_mul(size_of::<char>()),
             ResultSize::Sizes(one, other) => size(one).saturating_mul(size(other)),
         };
-        match bytes.saturating_mul(call.number_rows.max(1)) <= BATCH_BYTES_MAX {
-            true => self.inner.invoke_with_args(call),
-            false => Err(too_long().into()),
+        if bytes.saturating_mul(call.number_rows.max(1)) <= BATCH_BYTES_MAX {
+            self.inner.invoke_with_args(call)
+        } else {
+            Err(too_long().into())
         }
     }
 }

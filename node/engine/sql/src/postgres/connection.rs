@@ -157,9 +157,10 @@ impl Connection {
             Err(error) => self.writer.send_error(&error).await?,
             Ok(()) => {}
         }
-        match is_last {
-            true => self.send_ready().await,
-            false => Ok(()),
+        if is_last {
+            self.send_ready().await
+        } else {
+            Ok(())
         }
     }
 
@@ -183,12 +184,11 @@ impl Connection {
                 .enqueue(Backend::ParameterStatus(status))
                 .await?;
         }
-        let status = match self.in_transaction {
-            true => TransactionStatus::Transaction,
-            false => {
-                self.end_transaction();
-                TransactionStatus::Idle
-            }
+        let status = if self.in_transaction {
+            TransactionStatus::Transaction
+        } else {
+            self.end_transaction();
+            TransactionStatus::Idle
         };
         self.writer
             .enqueue(Backend::ReadyForQuery(ReadyForQuery::new(status)))
@@ -306,9 +306,10 @@ impl Connection {
                 value,
                 is_local,
             } => {
-                match is_local {
-                    true => self.session.set_local(name, Some(value))?,
-                    false => self.session.set(name, Some(value))?,
+                if is_local {
+                    self.session.set_local(name, Some(value))?
+                } else {
+                    self.session.set(name, Some(value))?
                 }
                 self.session
                     .show(name)
@@ -349,9 +350,12 @@ impl Connection {
                 .enqueue(data(std::mem::take(&mut header)))
                 .await?;
         }
-        let mut after_header = |bytes: Bytes| match header.is_empty() {
-            true => data(bytes),
-            false => data([std::mem::take(&mut header), bytes].concat().into()),
+        let mut after_header = |bytes: Bytes| {
+            if header.is_empty() {
+                data(bytes)
+            } else {
+                data([std::mem::take(&mut header), bytes].concat().into())
+            }
         };
         let row = |row: DataRow| after_header(options.row(&row));
         let sent = self.send_rows(&mut portal, &formats, None, row).await?;

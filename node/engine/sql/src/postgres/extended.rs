@@ -41,9 +41,10 @@ pub(super) struct PreparedStatement {
 impl PreparedStatement {
     /// Returns the statement with an expression in place of each parameter.
     pub(super) fn bound(&self, expressions: &[String]) -> Result<String> {
-        match self.types.is_empty() {
-            true => Ok(self.sql.clone()),
-            false => parameters::bind(&self.sql, expressions),
+        if self.types.is_empty() {
+            Ok(self.sql.clone())
+        } else {
+            parameters::bind(&self.sql, expressions)
         }
     }
 
@@ -194,12 +195,13 @@ impl Connection {
         // An array is planned as a list of one placeholder, which takes the type of the value that it is compared with.
         let placeholder = |(index, kind): (usize, &Option<Type>)| {
             let placeholder = format!("${}", index + 1);
-            match kind
+            if kind
                 .as_ref()
                 .map_or(lists.contains(&index), parameter_types::is_array)
             {
-                true => format!("ARRAY[{placeholder}]"),
-                false => values::with_cast(&placeholder, kind.as_ref()),
+                format!("ARRAY[{placeholder}]")
+            } else {
+                values::with_cast(&placeholder, kind.as_ref())
             }
         };
         let placeholders: Vec<String> = types.iter().enumerate().map(placeholder).collect();

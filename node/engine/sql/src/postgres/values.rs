@@ -94,9 +94,10 @@ pub(super) fn in_postgres_form(batch: &RecordBatch, fields: &[FieldInfo]) -> Res
         };
         columns.push((field.name(), column));
     }
-    match columns.is_empty() {
-        true => Ok(batch.clone()),
-        false => Ok(RecordBatch::try_from_iter(columns)?),
+    if columns.is_empty() {
+        Ok(batch.clone())
+    } else {
+        Ok(RecordBatch::try_from_iter(columns)?)
     }
 }
 

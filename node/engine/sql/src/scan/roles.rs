@@ -28,9 +28,10 @@ const REPEAT_NAME: &str = "repeated_order";
 
 /// Returns the archive columns that [`apply`] needs from objects that can contain orders.
 pub(super) fn order_columns(scan: &GroupScan) -> &'static [&'static str] {
-    match scan.selects(&LEDGER_COLUMNS) {
-        true => &["extras", "revenue_micros", "event_id", "time_ms"],
-        false => &["extras"],
+    if scan.selects(&LEDGER_COLUMNS) {
+        &["extras", "revenue_micros", "event_id", "time_ms"]
+    } else {
+        &["extras"]
     }
 }
 

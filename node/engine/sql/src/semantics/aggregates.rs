@@ -230,9 +230,10 @@ impl Percentile {
     fn add(&mut self, values: &ArrayRef, fractions: &ArrayRef) -> EngineResult<()> {
         self.values.extend(floats(values)?.iter().flatten());
         self.fraction = floats(fractions)?.iter().flatten().next().or(self.fraction);
-        match self.fraction.is_none_or(|it| (0.0..=1.0).contains(&it)) {
-            true => Ok(()),
-            false => Err(invalid("the percentile must be between 0 and 1")),
+        if self.fraction.is_none_or(|it| (0.0..=1.0).contains(&it)) {
+            Ok(())
+        } else {
+            Err(invalid("the percentile must be between 0 and 1"))
         }
     }
 }

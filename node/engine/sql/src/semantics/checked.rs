@@ -82,9 +82,10 @@ pub(super) fn integer_operation(
         Operator::Minus => SUBTRACT,
         _ => MULTIPLY,
     };
-    function.call(match is_right_wider {
-        true => vec![right, left],
-        false => vec![left, right],
+    function.call(if is_right_wider {
+        vec![right, left]
+    } else {
+        vec![left, right]
     })
 }
 

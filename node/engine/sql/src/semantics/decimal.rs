@@ -87,9 +87,10 @@ fn apply(
 
 /// Fails if a divisor is zero.
 pub(super) fn divisor(value: f64) -> EngineResult<f64> {
-    match value == 0.0 {
-        true => Err(ArrowError::DivideByZero.into()),
-        false => Ok(value),
+    if value == 0.0 {
+        Err(ArrowError::DivideByZero.into())
+    } else {
+        Ok(value)
     }
 }
 

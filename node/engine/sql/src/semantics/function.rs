@@ -130,9 +130,10 @@ pub(super) fn strings(values: &dyn Array) -> EngineResult<StringArray> {
 
 /// Converts numbers to the nearest floats. Decimals go through text, because Arrow's cast can miss the nearest float.
 pub(super) fn floats(values: &dyn Array) -> EngineResult<Float64Array> {
-    let floats = match values.data_type().is_decimal() {
-        true => convert(&strings(values)?, &DataType::Float64)?,
-        false => convert(values, &DataType::Float64)?,
+    let floats = if values.data_type().is_decimal() {
+        convert(&strings(values)?, &DataType::Float64)?
+    } else {
+        convert(values, &DataType::Float64)?
     };
     Ok(floats.as_primitive().clone())
 }

@@ -25,9 +25,10 @@ const SUMMAND: DataType = DataType::Decimal128(20, 0);
 pub(super) fn rewrite(node: LogicalPlan) -> EngineResult<Transformed<LogicalPlan>> {
     reject_distinct_intervals(&node)?;
     let grouped = group_by_length(node)?;
-    match grouped.transformed {
-        true => Ok(grouped),
-        false => check_sums(grouped.data),
+    if grouped.transformed {
+        Ok(grouped)
+    } else {
+        check_sums(grouped.data)
     }
 }
 

@@ -186,9 +186,10 @@ impl<'a> Scope<'a> {
                     let is_decimal = |value: &Expr| {
                         matches!(value, Expr::Literal(ScalarValue::Float64(Some(_)), _))
                     };
-                    match values.clone().any(is_decimal) {
-                        true => Some(NumberKind::Numeric),
-                        false => self.greatest(values),
+                    if values.clone().any(is_decimal) {
+                        Some(NumberKind::Numeric)
+                    } else {
+                        self.greatest(values)
                     }
                 };
                 (0..width).filter_map(column).collect()

@@ -38,11 +38,12 @@ pub(super) fn check_recursion(query: &RecursiveQuery, kinds: &[NumberKind]) -> E
             .iter()
             .any(|it| it.exists(is_division).unwrap_or(true)))
     })?;
-    match divides {
-        true => Err(unsupported(
+    if divides {
+        Err(unsupported(
             "a recursive query that divides cannot start from a sum or a date part; cast it to bigint or double precision",
-        )),
-        false => Ok(()),
+        ))
+    } else {
+        Ok(())
     }
 }
 
@@ -128,9 +129,12 @@ pub(super) fn correct_join(node: LogicalPlan) -> EngineResult<Transformed<Logica
 /// Returns the values that decide whether two rows are equal.
 pub(super) fn keys(plan: &LogicalPlan) -> Vec<Expr> {
     let columns = columns(plan).into_iter().zip(column_types(plan));
-    let key = |(column, data_type)| match data_type == INTERVAL {
-        true => SORT_KEY.call(vec![column]),
-        false => column,
+    let key = |(column, data_type)| {
+        if data_type == INTERVAL {
+            SORT_KEY.call(vec![column])
+        } else {
+            column
+        }
     };
     columns.map(key).collect()
 }
@@ -145,18 +149,18 @@ pub(super) fn cast_columns(
     plan: Arc<LogicalPlan>,
     types: &[DataType],
 ) -> EngineResult<Arc<LogicalPlan>> {
-    let output =
-        plan.schema()
-            .iter()
-            .zip(types)
-            .map(|((table, field), data_type)| {
-                let column = Expr::from((table, field));
-                match field.data_type() == data_type {
-                    true => column,
-                    false => cast(column, data_type.clone())
-                        .alias_qualified(table.cloned(), field.name()),
-                }
-            });
+    let output = plan
+        .schema()
+        .iter()
+        .zip(types)
+        .map(|((table, field), data_type)| {
+            let column = Expr::from((table, field));
+            if field.data_type() == data_type {
+                column
+            } else {
+                cast(column, data_type.clone()).alias_qualified(table.cloned(), field.name())
+            }
+        });
     let projection = Projection::try_new(output.collect(), plan)?;
     Ok(Arc::new(LogicalPlan::Projection(projection)))
 }

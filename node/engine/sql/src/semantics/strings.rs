@@ -107,9 +107,10 @@ pub(super) fn rewrite(expression: &mut Expr, scope: &Scope<'_>) -> bool {
 }
 
 fn text_type(data_type: &DataType) -> DataType {
-    match data_type.is_string() {
-        true => data_type.clone(),
-        false => DataType::Utf8,
+    if data_type.is_string() {
+        data_type.clone()
+    } else {
+        DataType::Utf8
     }
 }
 
@@ -177,9 +178,10 @@ fn translate_pattern(pattern: &str) -> String {
             other => translated.extend(['\\'].into_iter().chain(other)),
         }
     }
-    match has_dot {
-        true => format!("(?s){translated}"),
-        false => translated,
+    if has_dot {
+        format!("(?s){translated}")
+    } else {
+        translated
     }
 }
 

@@ -50,9 +50,12 @@ pub(crate) fn check(plan: &LogicalPlan) -> EngineResult<()> {
             ))
     };
     let checked = plan.apply_with_subqueries(|node| {
-        node.apply_expressions(|expression| match expression.exists(is_unsupported)? {
-            true => Err(unsupported(UNSUPPORTED)),
-            false => Ok(TreeNodeRecursion::Continue),
+        node.apply_expressions(|expression| {
+            if expression.exists(is_unsupported)? {
+                Err(unsupported(UNSUPPORTED))
+            } else {
+                Ok(TreeNodeRecursion::Continue)
+            }
         })
     });
     checked.map(drop)

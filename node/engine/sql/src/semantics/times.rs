@@ -69,9 +69,10 @@ const AGE: Function = Function {
         let ages: IntervalMonthDayNanoArray =
             map_pairs(ends, starts, |(end_nanos, end), (start_nanos, start)| {
                 // In a repeated hour, the local times can be in the other order.
-                Ok(match end_nanos >= start_nanos {
-                    true => age(end, start),
-                    false => age(start, end).wrapping_neg(),
+                Ok(if end_nanos >= start_nanos {
+                    age(end, start)
+                } else {
+                    age(start, end).wrapping_neg()
                 })
             })?;
         Ok(Arc::new(ages))
@@ -113,9 +114,10 @@ fn date_part(call: &mut ScalarFunction, scope: &Scope<'_>) -> Option<Expr> {
     let is_interval = matches!(data_type, DataType::Interval(_));
     let mut microseconds = || {
         let arguments = vec![lit("microsecond"), take(value)];
-        match is_interval {
-            true => intervals::WHOLE_PART.call(arguments),
-            false => call.func.call(arguments),
+        if is_interval {
+            intervals::WHOLE_PART.call(arguments)
+        } else {
+            call.func.call(arguments)
         }
     };
     let divided = |value, divisor: i64| decimal::DIVIDE.call(vec![value, lit(divisor)]);

@@ -119,9 +119,10 @@ fn metric_fields(metric: &str) -> Vec<Field> {
 }
 
 fn metric_field(metric: &str) -> Field {
-    match INTEGER_METRICS.contains(&metric) {
-        true => Field::new(metric, DataType::Int64, true),
-        false => Field::new(metric, DataType::Float64, true),
+    if INTEGER_METRICS.contains(&metric) {
+        Field::new(metric, DataType::Int64, true)
+    } else {
+        Field::new(metric, DataType::Float64, true)
     }
 }
 

@@ -56,9 +56,10 @@ pub(crate) fn read(line: &[u8]) -> Option<Line<'_>> {
             let (referrer, rest) = split_quoted(rest)?;
             let (user_agent, rest) = split_quoted(rest.trim_ascii_start())?;
             let read = |text| Some(dash_to_empty(unescaped(text)));
-            match user_agent == b"-" && is_traefik_tail(rest) {
-                true => (read(referrer), None, rest),
-                false => (read(referrer), read(user_agent), rest),
+            if user_agent == b"-" && is_traefik_tail(rest) {
+                (read(referrer), None, rest)
+            } else {
+                (read(referrer), read(user_agent), rest)
             }
         }
     };

@@ -156,14 +156,16 @@ fn decode_spaces(value: Cow<'_, str>) -> Cow<'_, str> {
     if value.contains('%') {
         let once = percent_decode_str(&value).decode_utf8_lossy().into_owned();
         let is_decoded = !once.contains("%20");
-        return Cow::Owned(match is_decoded {
-            true => once,
-            false => percent_decode_str(&once).decode_utf8_lossy().into_owned(),
+        return Cow::Owned(if is_decoded {
+            once
+        } else {
+            percent_decode_str(&once).decode_utf8_lossy().into_owned()
         });
     }
-    match value.contains('+') {
-        true => Cow::Owned(value.replace('+', " ")),
-        false => value,
+    if value.contains('+') {
+        Cow::Owned(value.replace('+', " "))
+    } else {
+        value
     }
 }
 
@@ -201,9 +203,10 @@ fn closing_quote(inner: &[u8], separator: u8) -> Option<usize> {
 }
 
 fn undouble_quotes(value: Cow<'_, str>) -> Cow<'_, str> {
-    match value.contains("\"\"") {
-        true => Cow::Owned(value.replace("\"\"", "\"")),
-        false => value,
+    if value.contains("\"\"") {
+        Cow::Owned(value.replace("\"\"", "\""))
+    } else {
+        value
     }
 }
 

@@ -88,9 +88,10 @@ impl FromStr for LogPattern {
             return Err(LogPatternError::TooLong);
         }
         let format = extract_format(written);
-        let mut tokens = match format.contains('$') && !format.contains("%h") {
-            true => parse_nginx(&format),
-            false => parse_apache(&format),
+        let mut tokens = if format.contains('$') && !format.contains("%h") {
+            parse_nginx(&format)
+        } else {
+            parse_apache(&format)
         };
         // `%U%q` and `$uri$is_args$args` are one target.
         tokens.dedup_by(|next, token| {

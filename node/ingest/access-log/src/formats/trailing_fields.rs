@@ -169,9 +169,10 @@ fn split_field(text: &[u8]) -> Option<(TrailingField<'_>, &[u8])> {
         None => (None, word),
     };
     let is_quoted = rest.starts_with(b"\"");
-    let (value, rest) = match is_quoted {
-        true => split_quoted(rest)?,
-        false => (value, rest),
+    let (value, rest) = if is_quoted {
+        split_quoted(rest)?
+    } else {
+        (value, rest)
     };
     let field = TrailingField {
         name,

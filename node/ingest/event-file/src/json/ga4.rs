@@ -76,9 +76,10 @@ pub(super) fn read_line<'a>(
     event.extras.search_term = take(&mut parameters.search_term).known().into();
     add_sale(&mut event, row, parameters, options)?;
     // Without consent, GA4 records events without any id. They would all count as one visitor.
-    match event.visitor.is_empty() && event.user_id.is_empty() && event.extras.order_id.is_empty() {
-        true => Ok(FileRecord::Skipped("no_visitor")),
-        false => Ok(FileRecord::Event(event)),
+    if event.visitor.is_empty() && event.user_id.is_empty() && event.extras.order_id.is_empty() {
+        Ok(FileRecord::Skipped("no_visitor"))
+    } else {
+        Ok(FileRecord::Event(event))
     }
 }
 

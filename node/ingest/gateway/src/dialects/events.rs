@@ -54,9 +54,10 @@ impl Dialect for EventsDialect {
     }
 
     fn respond(request: &HttpRequest, outcome: EventsResponse) -> HttpResponse {
-        let status = match outcome.is_waiting {
-            true => StatusCode::ACCEPTED,
-            false => StatusCode::OK,
+        let status = if outcome.is_waiting {
+            StatusCode::ACCEPTED
+        } else {
+            StatusCode::OK
         };
         cors_response(request, status).json(outcome)
     }
@@ -151,9 +152,10 @@ impl<'a> BodyEvent<'a> {
                 .map(|time| parse_time(&time))
                 .transpose()?,
             user_id: non_empty(text("user_id", self.user_id)?),
-            language: match language.is_empty() {
-                true => Cow::Borrowed(sender.context.accept_language),
-                false => language,
+            language: if language.is_empty() {
+                Cow::Borrowed(sender.context.accept_language)
+            } else {
+                language
             },
             screen_width: ignored_fields
                 .value_or_ignore(OptionalField::ScreenWidth, self.screen_width.number())

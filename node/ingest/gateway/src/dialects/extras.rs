@@ -131,9 +131,10 @@ fn parse_float(text: &str) -> Result<Option<f64>, InvalidValue> {
 
 /// Parses an object. Serde alone would also accept an array as the fields in order.
 fn parse_object<'a, T: Deserialize<'a>>(json: &'a str) -> Result<T, InvalidValue> {
-    match json.trim_start().starts_with('{') {
-        true => serde_json::from_str(json).map_err(|_| InvalidValue),
-        false => Err(InvalidValue),
+    if json.trim_start().starts_with('{') {
+        serde_json::from_str(json).map_err(|_| InvalidValue)
+    } else {
+        Err(InvalidValue)
     }
 }
 

@@ -82,9 +82,10 @@ impl Dialect for MixpanelDialect {
             Vendor::Mixpanel,
             &records,
             |record| {
-                let token = match is_profile {
-                    true => record.get("$token"),
-                    false => record.get("properties").get("token"),
+                let token = if is_profile {
+                    record.get("$token")
+                } else {
+                    record.get("properties").get("token")
                 };
                 let token = token.or(parameter("token")).or(secret);
                 Credential {
@@ -92,9 +93,12 @@ impl Dialect for MixpanelDialect {
                     ..Credential::token(token)
                 }
             },
-            |record, emit| match is_profile {
-                true => emit(read_profile(*record, &shared)),
-                false => read(*record, &shared, emit),
+            |record, emit| {
+                if is_profile {
+                    emit(read_profile(*record, &shared))
+                } else {
+                    read(*record, &shared, emit)
+                }
             },
         )?;
         let is_set = |name| parameter(name).flag() == Some(true);
@@ -149,9 +153,10 @@ fn parse_documents<'a>(
         .into_iter()
         .map(|line| Document::parse("data", line).ok())
         .collect();
-    match lines.iter().any(Option::is_some) {
-        true => Ok(lines),
-        false => Err(error),
+    if lines.iter().any(Option::is_some) {
+        Ok(lines)
+    } else {
+        Err(error)
     }
 }
 

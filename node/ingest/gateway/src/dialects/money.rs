@@ -128,9 +128,10 @@ fn split_decimals(
         && !whole.is_empty()
         && !whole.starts_with('0')
         && whole.bytes().all(|digit| digit.is_ascii_digit());
-    let decimals = match WHOLE_IN_PRACTICE.contains(&currency.as_str()) {
-        true => 0,
-        false => currency.decimals(),
+    let decimals = if WHOLE_IN_PRACTICE.contains(&currency.as_str()) {
+        0
+    } else {
+        currency.decimals()
     };
     let separates_thousands = match (separator, decimals) {
         _ if whole.contains(separator) => true,
@@ -142,9 +143,10 @@ fn split_decimals(
         (_, 0) => is_human_formatted || whole.len() <= 3,
         _ => is_human_formatted,
     };
-    Some(match separates_thousands {
-        true => (number, ""),
-        false => (whole, fraction),
+    Some(if separates_thousands {
+        (number, "")
+    } else {
+        (whole, fraction)
     })
 }
 

@@ -171,9 +171,10 @@ impl<'a> PlausibleBody<'a> {
             referrer: ignored_fields
                 .value_or_ignore(OptionalField::Referrer, self.r.or(self.referrer).string()),
             user_agent: context.user_agent.clone(),
-            language: match language.is_empty() {
-                true => Cow::Borrowed(context.accept_language),
-                false => language,
+            language: if language.is_empty() {
+                Cow::Borrowed(context.accept_language)
+            } else {
+                language
             },
             screen_width: ignored_fields
                 .value_or_ignore(
@@ -235,9 +236,10 @@ fn required<'a>(
     text: Option<Cow<'a, str>>,
 ) -> Result<Cow<'a, str>, CollectError> {
     let text = text.ok_or_else(|| CollectError::malformed(field, "must be a string"))?;
-    match text.trim().is_empty() {
-        true => Err(CollectError::malformed(field, "is required")),
-        false => Ok(text),
+    if text.trim().is_empty() {
+        Err(CollectError::malformed(field, "is required"))
+    } else {
+        Ok(text)
     }
 }
 

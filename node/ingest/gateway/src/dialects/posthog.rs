@@ -101,9 +101,10 @@ impl Dialect for PosthogDialect {
         let ids = events
             .iter()
             .map(|event| event.get("uuid").text().into_owned());
-        Ok(batch.with_reply(match is_newer {
-            true => PosthogReply::Newer(ids.collect()),
-            false => PosthogReply::Older,
+        Ok(batch.with_reply(if is_newer {
+            PosthogReply::Newer(ids.collect())
+        } else {
+            PosthogReply::Older
         }))
     }
 

@@ -150,9 +150,10 @@ fn track_kind<'a>(
         "Experiment Viewed" => true,
         other => is_lifecycle_event(other) || properties.get("nonInteraction").flag() == Some(true),
     };
-    match is_passive {
-        true => EventKind::Passive(name),
-        false => EventKind::Action(name),
+    if is_passive {
+        EventKind::Passive(name)
+    } else {
+        EventKind::Action(name)
     }
 }
 

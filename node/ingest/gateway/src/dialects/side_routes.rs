@@ -95,9 +95,10 @@ fn segment_settings(request: &HttpRequest) -> HttpResponse {
         || header_str(request, header::USER_AGENT)
             .is_some_and(|agent| agent.starts_with("Mozilla/"));
     let protocol = if is_secure { "https" } else { "http" };
-    let integration = match is_page {
-        true => json!({"apiKey": token(request), "apiHost": api_host, "protocol": protocol}),
-        false => json!({"apiKey": token(request)}),
+    let integration = if is_page {
+        json!({"apiKey": token(request), "apiHost": api_host, "protocol": protocol})
+    } else {
+        json!({"apiKey": token(request)})
     };
     answer(
         request,

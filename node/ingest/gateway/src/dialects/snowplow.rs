@@ -189,9 +189,10 @@ fn read<'a>(
         _ => EventKind::invalid("e", "must be pv, pp, se, ue, tr or ti"),
     };
     // Apps name their visitor in a context.
-    match event.visitor.is_present() {
-        true => emit(event),
-        false => self_describing::read(event, encoded, false, emit),
+    if event.visitor.is_present() {
+        emit(event)
+    } else {
+        self_describing::read(event, encoded, false, emit)
     }
 }
 

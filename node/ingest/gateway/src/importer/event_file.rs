@@ -64,9 +64,10 @@ impl Gateway {
         country_code: CountryLookup,
         is_dry_run: bool,
     ) -> Result<EventFileImporter, SaltsError> {
-        let keys = match is_dry_run {
-            true => ImportKeys::random(),
-            false => ImportKeys::load(&self.enricher, site.id())?,
+        let keys = if is_dry_run {
+            ImportKeys::random()
+        } else {
+            ImportKeys::load(&self.enricher, site.id())?
         };
         Ok(EventFileImporter {
             gateway: Arc::clone(self),
@@ -146,9 +147,10 @@ impl RecordEnricher<'_> {
                 )?;
                 self.stated.apply(&stated, &mut event)?;
                 let mut excluded = site.config().excluded_countries.iter();
-                match excluded.any(|code| code == event.geo.country.as_str()) {
-                    true => Err(RecordRejection::Skipped(DropReason::ExcludedCountry.name())),
-                    false => Ok(event),
+                if excluded.any(|code| code == event.geo.country.as_str()) {
+                    Err(RecordRejection::Skipped(DropReason::ExcludedCountry.name()))
+                } else {
+                    Ok(event)
                 }
             }
         }

@@ -27,9 +27,10 @@ pub(crate) struct Campaign {
 impl Campaign {
     /// Returns the source that the URL names, or an empty string.
     pub(crate) fn named_source(&self) -> &Text {
-        match self.link.is_empty() {
-            true => &self.source,
-            false => &self.link,
+        if self.link.is_empty() {
+            &self.source
+        } else {
+            &self.link
         }
     }
 }
@@ -125,9 +126,10 @@ impl FilteredQuery {
                     .push(if self.query.is_empty() { '?' } else { '&' });
                 self.query.push_str(raw_name);
                 self.query.push('=');
-                self.query.push_str(&match rules.config().mask_urls {
-                    true => mask_value(value, raw_name),
-                    false => Cow::Borrowed(value),
+                self.query.push_str(&if rules.config().mask_urls {
+                    mask_value(value, raw_name)
+                } else {
+                    Cow::Borrowed(value)
                 });
             } else if let Some(field) = self.link_field(&name) {
                 // These parameters often contain personal referral codes.
@@ -147,9 +149,10 @@ impl FilteredQuery {
 
     /// Returns false if the parameter is neither a campaign parameter nor a click id.
     fn read_campaign_parameter(&mut self, name: &str, value: &str) -> bool {
-        let name = match name.bytes().any(|letter| letter.is_ascii_uppercase()) {
-            true => Cow::Owned(name.to_ascii_lowercase()),
-            false => Cow::Borrowed(name),
+        let name = if name.bytes().any(|letter| letter.is_ascii_uppercase()) {
+            Cow::Owned(name.to_ascii_lowercase())
+        } else {
+            Cow::Borrowed(name)
         };
         if let Some(field) = self.campaign_field(&name) {
             if field.is_empty() {

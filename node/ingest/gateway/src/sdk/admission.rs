@@ -81,9 +81,10 @@ impl Gateway {
     ) -> Result<Admission, Refusal> {
         let (sites, now) = (&self.enricher.sites, self.enricher.clock.now());
         let [token, secret] = [credential.token, credential.secret].map(|value| {
-            match value.raw().len() <= TOKEN_BYTES_MAX {
-                true => value.text(),
-                false => Cow::Borrowed("(too long)"),
+            if value.raw().len() <= TOKEN_BYTES_MAX {
+                value.text()
+            } else {
+                Cow::Borrowed("(too long)")
             }
         });
         let (token, secret) = (token.trim(), secret.trim());
@@ -134,9 +135,10 @@ impl Gateway {
 
 fn unknown_source(vendor: Vendor, token: &str) -> Refusal {
     let may_be_secret = vendor.secret_placement() == SecretPlacement::InsteadOfId;
-    let shown = match may_be_secret || token.starts_with("rt_") {
-        true => truncate(token, TOKEN_BYTES_SHOWN),
-        false => truncate(token, 100),
+    let shown = if may_be_secret || token.starts_with("rt_") {
+        truncate(token, TOKEN_BYTES_SHOWN)
+    } else {
+        truncate(token, 100)
     };
     let ellipsis = if shown.len() < token.len() { "…" } else { "" };
     Refusal::UnknownSource(format!("{vendor}:{shown}{ellipsis}"))

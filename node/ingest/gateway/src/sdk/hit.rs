@@ -112,9 +112,10 @@ impl<'a> SdkSender<'a> {
             context.user_agent.starts_with("Mozilla/") && context.user_agent.contains('(');
         let is_browser = !context.origin.is_empty() || (has_browser_agent && !states_agent);
         let is_from_device = event.is_from_device.unwrap_or(is_browser);
-        hit.user_agent = match states_agent {
-            true => event.user_agent.text(),
-            false => Cow::Borrowed(&context.user_agent),
+        hit.user_agent = if states_agent {
+            event.user_agent.text()
+        } else {
+            Cow::Borrowed(&context.user_agent)
         };
         hit.device = event.device;
         hit.has_server_agent = !states_agent && !is_browser && !is_from_device;
@@ -167,9 +168,10 @@ impl<'a> SdkSender<'a> {
         if !event.campaign.iter().any(|value| value.is_present()) || url.contains("utm_") {
             return url;
         }
-        let mut url = match url.is_empty() {
-            true => format!("https://{domain}/"),
-            false => url.into_owned(),
+        let mut url = if url.is_empty() {
+            format!("https://{domain}/")
+        } else {
+            url.into_owned()
         };
         for (name, value) in CAMPAIGN_PARAMETERS.iter().zip(event.campaign) {
             url.push(if url.contains('?') { '&' } else { '?' });
@@ -208,9 +210,10 @@ fn set_properties<'a>(properties: Vec<(Cow<'a, str>, Value<'a>)>, hit: &mut Hit<
         let is_valid = !value.is_empty()
             && !is_longer(&key, PROPERTY_KEY_CHARS_MAX)
             && !is_longer(&value, PROPERTY_VALUE_CHARS_MAX);
-        match is_valid && hit.properties.len() < PROPERTIES_MAX {
-            true => hit.properties.push((key, value)),
-            false => hit.ignored_fields.add(OptionalField::Props),
+        if is_valid && hit.properties.len() < PROPERTIES_MAX {
+            hit.properties.push((key, value))
+        } else {
+            hit.ignored_fields.add(OptionalField::Props)
         }
     }
 }

@@ -32,9 +32,10 @@ pub(super) fn parse(value: Value<'_>) -> Result<Option<UnixMillis>, EventError> 
 pub(super) fn skew_ms(sent_at: Value<'_>, receipt: UnixMillis) -> i64 {
     let sent_at = parse(sent_at).ok().flatten().unwrap_or(receipt);
     let skew_ms = receipt.0.saturating_sub(sent_at.0);
-    match skew_ms.unsigned_abs() > SKEW_IGNORED_MS_MAX {
-        true => skew_ms,
-        false => 0,
+    if skew_ms.unsigned_abs() > SKEW_IGNORED_MS_MAX {
+        skew_ms
+    } else {
+        0
     }
 }
 

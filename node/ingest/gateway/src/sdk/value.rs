@@ -62,12 +62,13 @@ impl<'a> Value<'a> {
     /// Returns a value that all events of a batch use. It is limited, because each event repeats the work of reading it.
     pub(crate) fn shared(self, field: &'static str, events: usize) -> Result<Self, CollectError> {
         let bytes_max = SHARED_BYTES_MAX.min(REPEATED_BYTES_MAX / events.max(1));
-        match self.raw().len() <= bytes_max {
-            true => Ok(self),
-            false => Err(CollectError::malformed(
+        if self.raw().len() <= bytes_max {
+            Ok(self)
+        } else {
+            Err(CollectError::malformed(
                 field,
                 format!("is longer than {bytes_max} bytes, the limit for a batch of this size"),
-            )),
+            ))
         }
     }
 
@@ -78,9 +79,10 @@ impl<'a> Value<'a> {
 
     /// Returns this value unless it is `placeholder`, with which a protocol marks a missing value.
     pub(crate) fn unless(self, placeholder: &str) -> Self {
-        match self.raw() == placeholder {
-            true => Self::Absent,
-            false => self,
+        if self.raw() == placeholder {
+            Self::Absent
+        } else {
+            self
         }
     }
 

@@ -209,9 +209,10 @@ fn resolve_channel(
     });
     let is_vague = tagged.channel.starts_with("Organic")
         || matches!(tagged.channel, "Referral" | "Unassigned");
-    match is_vague && !is_other_network {
-        true => matching_rule(ChannelInput { medium, ..input }),
-        false => tagged,
+    if is_vague && !is_other_network {
+        matching_rule(ChannelInput { medium, ..input })
+    } else {
+        tagged
     }
 }
 

@@ -11,12 +11,13 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
     }
     let page = context.page()?;
     let path = page.path.split('?').next().unwrap_or_default();
-    match site
+    if site
         .excluded_paths
         .iter()
         .any(|pattern| matches_page(pattern, path))
     {
-        true => Err(DropReason::ExcludedPath),
-        false => Ok(()),
+        Err(DropReason::ExcludedPath)
+    } else {
+        Ok(())
     }
 }

@@ -23,12 +23,13 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
         return Ok(());
     }
     let page = context.page()?;
-    match config
+    if config
         .excluded_hosts
         .iter()
         .any(|host| is_within(&page.hostname, host))
     {
-        true => Err(DropReason::ExcludedHost),
-        false => Ok(()),
+        Err(DropReason::ExcludedHost)
+    } else {
+        Ok(())
     }
 }

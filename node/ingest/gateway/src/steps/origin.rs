@@ -13,10 +13,11 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
     // Local files and sandboxed frames send the origin `null`, and their URL is not on the site's hosts either.
     let is_foreign = |host: &str| !site.owns_host(host);
     let origin = context.hit.origin;
-    let is_page_allowed = match context.hit.url.is_empty() {
+    let is_page_allowed = if context.hit.url.is_empty() {
         // Without a URL, a browser is judged by its origin, a server by its key or source and an app by the site's setting.
-        true => !origin.is_empty() || context.hit.may_name_visitor() || site.accepts_client_ids(),
-        false => !is_foreign(&page.hostname),
+        !origin.is_empty() || context.hit.may_name_visitor() || site.accepts_client_ids()
+    } else {
+        !is_foreign(&page.hostname)
     };
     if !is_page_allowed || (!origin.is_empty() && is_foreign(&host_of_origin(origin))) {
         return Err(DropReason::Origin);

@@ -21,9 +21,10 @@ pub(crate) fn run(context: &mut StepContext<'_, '_>) -> Result<(), DropReason> {
             rules
         }
     };
-    let admitted = match rules.is_paused {
-        true => Err(DropReason::Paused),
-        false => check_quota(context.enricher, &rules, context.received_at),
+    let admitted = if rules.is_paused {
+        Err(DropReason::Paused)
+    } else {
+        check_quota(context.enricher, &rules, context.received_at)
     };
     context.builder.site = Some(rules);
     match admitted {

@@ -280,9 +280,10 @@ async fn consent_must_be_explicit_without_a_key_and_is_assumed_with_one() {
             }],
             sequence: 1,
         };
-        let request = match has_key {
-            true => with_key(message, "writer"),
-            false => Request::new(message),
+        let request = if has_key {
+            with_key(message, "writer")
+        } else {
+            Request::new(message)
         };
         let response = client.collect(request).await.unwrap().into_inner();
         let reason = response.dropped.first().map(|drop| drop.reason.as_str());

@@ -41,9 +41,12 @@ fn bytes() -> impl Strategy<Value = Vec<u8>> {
 
 /// Returns a request with `bytes` as its body, and in its query and headers as far as HTTP can carry them.
 fn request_of(path: &str, bytes: &[u8], is_trusted: bool) -> TestRequest {
-    let escape = |byte: &u8| match byte.is_ascii_graphic() && !b"\"#<>".contains(byte) {
-        true => char::from(*byte).to_string(),
-        false => format!("%{byte:02X}"),
+    let escape = |byte: &u8| {
+        if byte.is_ascii_graphic() && !b"\"#<>".contains(byte) {
+            char::from(*byte).to_string()
+        } else {
+            format!("%{byte:02X}")
+        }
     };
     let query: String = bytes.iter().map(escape).collect();
     let mut request = TestRequest::with_uri(&format!("{path}?{query}")).set_payload(bytes.to_vec());
@@ -61,11 +64,12 @@ fn request_of(path: &str, bytes: &[u8], is_trusted: bool) -> TestRequest {
     ] {
         request = request.insert_header((name, HeaderValue::from_bytes(&text).unwrap()));
     }
-    match is_trusted {
-        true => request
+    if is_trusted {
+        request
             .insert_header(("user-agent", BROWSER))
-            .insert_header(("authorization", "Bearer writer")),
-        false => request,
+            .insert_header(("authorization", "Bearer writer"))
+    } else {
+        request
     }
 }
 

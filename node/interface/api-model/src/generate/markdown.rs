@@ -89,9 +89,10 @@ fn content_text(body: &Value, schemas: &Value) -> String {
             },
         )
         .collect();
-    match alternatives.is_empty() {
-        true => "no content".to_owned(),
-        false => alternatives.join(", or "),
+    if alternatives.is_empty() {
+        "no content".to_owned()
+    } else {
+        alternatives.join(", or ")
     }
 }
 

@@ -43,9 +43,10 @@ impl ResponseError for HttpError {
 
 /// Renders an error in the format of the API that the path belongs to.
 pub(super) fn error_response(path: &str, error: ApiError) -> HttpResponse {
-    match data_api::is_data_api_path(path) {
-        true => data_api::error_response(&error.into()),
-        false => HttpResponse::from_error(HttpError(error)),
+    if data_api::is_data_api_path(path) {
+        data_api::error_response(&error.into())
+    } else {
+        HttpResponse::from_error(HttpError(error))
     }
 }
 

@@ -51,9 +51,10 @@ pub(super) async fn ready(view: web::Data<HealthView>) -> HttpResponse {
 
 /// Reports whether the node is ready and has caught up with the ring since it started.
 pub(super) async fn caught_up(view: web::Data<HealthView>) -> HttpResponse {
-    match view.has_caught_up.load(Ordering::Relaxed) {
-        true => ready(view).await,
-        false => HttpResponse::ServiceUnavailable().json(document("catching_up", None)),
+    if view.has_caught_up.load(Ordering::Relaxed) {
+        ready(view).await
+    } else {
+        HttpResponse::ServiceUnavailable().json(document("catching_up", None))
     }
 }
 

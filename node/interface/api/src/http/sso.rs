@@ -68,10 +68,10 @@ fn local_path(text: &str) -> &str {
         .bytes()
         .all(|byte| byte.is_ascii_graphic() && byte != b'\\');
     let path = text.split(['?', '#']).next().unwrap_or_default();
-    match is_plain && path.starts_with('/') && !path.contains("//") && text.len() <= NEXT_BYTES_MAX
-    {
-        true => text,
-        false => "/",
+    if is_plain && path.starts_with('/') && !path.contains("//") && text.len() <= NEXT_BYTES_MAX {
+        text
+    } else {
+        "/"
     }
 }
 

@@ -141,9 +141,10 @@ impl ChunkReader {
             self.position.advance(without_line_end(&line));
             self.recent.push(&line);
         }
-        Ok(match self.position.hash == server.hash {
-            true => PrefixMatch::Complete,
-            false => PrefixMatch::Different,
+        Ok(if self.position.hash == server.hash {
+            PrefixMatch::Complete
+        } else {
+            PrefixMatch::Different
         })
     }
 

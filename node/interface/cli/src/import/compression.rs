@@ -43,9 +43,10 @@ pub(super) fn decompress(
         exempt_bytes: RATIO_EXEMPT_BYTES,
     };
     let mut decompressed = BufReader::with_capacity(BUFFER_BYTES, limited);
-    match is_tar(decompressed.fill_buf()?) {
-        true => Err(archive_error("tar")),
-        false => Ok(Box::new(decompressed)),
+    if is_tar(decompressed.fill_buf()?) {
+        Err(archive_error("tar"))
+    } else {
+        Ok(Box::new(decompressed))
     }
 }
 

@@ -87,12 +87,13 @@ pub(super) async fn run(
     counts.print(output, arguments.dry_run)?;
     let invalid = counts.dropped.get("malformed").copied().unwrap_or(0);
     let records = counts.accepted + counts.duplicates + counts.dropped.values().sum::<u64>();
-    match invalid * 4 > records * 3 {
-        true => Err(ExitError::new(
+    if invalid * 4 > records * 3 {
+        Err(ExitError::new(
             ExitKind::Rejected,
             format!("{invalid} of {records} records are invalid"),
-        )),
-        false => Ok(()),
+        ))
+    } else {
+        Ok(())
     }
 }
 

@@ -67,12 +67,13 @@ impl TotalsUpload {
     }
 
     fn new(name: String, bytes: Vec<u8>, advice: &str) -> Result<Self, ExitError> {
-        match bytes.len() > TOTALS_FILE_BYTES_MAX {
-            true => Err(ExitError::failure(format!(
+        if bytes.len() > TOTALS_FILE_BYTES_MAX {
+            Err(ExitError::failure(format!(
                 "{name} is larger than {} MiB; {advice}",
                 BYTES_MAX >> 20
-            ))),
-            false => Ok(Self { name, bytes }),
+            )))
+        } else {
+            Ok(Self { name, bytes })
         }
     }
 }
@@ -87,9 +88,10 @@ fn csv_files(path: &Path) -> io::Result<Vec<PathBuf>> {
         .collect::<io::Result<Vec<_>>>()?;
     files.retain(|file| has_extension(file, "csv"));
     files.sort();
-    match files.is_empty() {
-        true => Err(io::Error::other("the folder has no CSV file")),
-        false => Ok(files),
+    if files.is_empty() {
+        Err(io::Error::other("the folder has no CSV file"))
+    } else {
+        Ok(files)
     }
 }
 

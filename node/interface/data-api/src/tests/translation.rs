@@ -161,9 +161,12 @@ fn rows_are_filtered_sorted_and_then_paged() {
 
 #[test]
 fn the_total_of_users_has_its_own_query() {
-    let engine = ScriptedEngine::new(|query| match query.dimensions.is_empty() {
-        true => (json!([[[], [4]]]), json!({})),
-        false => (json!([[["/a"], [3]], [["/b"], [2]]]), json!({})),
+    let engine = ScriptedEngine::new(|query| {
+        if query.dimensions.is_empty() {
+            (json!([[[], [4]]]), json!({}))
+        } else {
+            (json!([[["/a"], [3]], [["/b"], [2]]]), json!({}))
+        }
     });
     let report = engine.report(json!({
         "dimensions": named(&["pagePath"]), "metrics": named(&["totalUsers"]), "limit": 1,

@@ -177,9 +177,10 @@ fn generated_licence_notices_are_current() {
         document += &format!("\n{name}: {licence}");
         if files.is_empty() {
             let authors: Vec<&str> = items(&package["authors"]).iter().map(text).collect();
-            document += &match authors.is_empty() {
-                true => format!("; by the authors of {}", text(&package["repository"])),
-                false => format!("; by {}", authors.join(", ")),
+            document += &if authors.is_empty() {
+                format!("; by the authors of {}", text(&package["repository"]))
+            } else {
+                format!("; by {}", authors.join(", "))
             };
         }
         for file in files {

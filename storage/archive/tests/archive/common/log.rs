@@ -255,9 +255,10 @@ impl LogGenerator {
         };
         for _ in 0..self.random.random_range(1..4) {
             // The same site may have several slices, and a slice may be empty.
-            let count = match self.random.random_ratio(1, 6) {
-                true => 0,
-                false => self.random.random_range(1..12),
+            let count = if self.random.random_ratio(1, 6) {
+                0
+            } else {
+                self.random.random_range(1..12)
             };
             let events: Vec<StoredEvent> = (0..count).map(|_| self.event(&batch)).collect();
             let import = self.random.random_ratio(1, 3).then(|| self.mark(count));
@@ -344,9 +345,10 @@ impl LogGenerator {
 
     /// Returns an index into a table, or occasionally an invalid one.
     fn position(&mut self, len: usize) -> u32 {
-        match self.random.random_ratio(1, 50) {
-            true => u32::MAX,
-            false => self.random.random_range(0..len as u32),
+        if self.random.random_ratio(1, 50) {
+            u32::MAX
+        } else {
+            self.random.random_range(0..len as u32)
         }
     }
 
@@ -383,13 +385,15 @@ impl LogGenerator {
                 amount_micros: self.random.random(),
                 currency: "CHF".into(),
             }),
-            user_id_plus_one: match self.random.random_ratio(1, 3) {
-                true => self.random.random_range(1..=texts as u32),
-                false => 0,
+            user_id_plus_one: if self.random.random_ratio(1, 3) {
+                self.random.random_range(1..=texts as u32)
+            } else {
+                0
             },
-            extras_plus_one: match self.has_extras && self.random.random_ratio(1, 3) {
-                true => self.random.random_range(1..=texts as u32),
-                false => 0,
+            extras_plus_one: if self.has_extras && self.random.random_ratio(1, 3) {
+                self.random.random_range(1..=texts as u32)
+            } else {
+                0
             },
             dropped: self.random.random_range(0..16),
         }

@@ -124,9 +124,10 @@ impl History<'_> {
         let mut sender = browser.clone();
         let (mut page, mut has_view) = (self.pick(&PAGES), false);
         // A long visit has seconds instead of minutes between its events.
-        let (length, unit_ms) = match self.random.random_bool(0.02) {
-            true => (self.pick(&[63, 64, 65, 130]), 1_000),
-            false => (self.pick(&[1, 2, 4, 6, 9, 14]), MINUTE_MS),
+        let (length, unit_ms) = if self.random.random_bool(0.02) {
+            (self.pick(&[63, 64, 65, 130]), 1_000)
+        } else {
+            (self.pick(&[1, 2, 4, 6, 9, 14]), MINUTE_MS)
         };
         for index in 0..length {
             if let Some(user) = user.filter(|_| self.random.random_bool(0.15)) {

@@ -28,9 +28,10 @@ impl AdminService {
         let is_an_id = vendor.secret_placement() == SecretPlacement::InsteadOfId
             && records.source(vendor, secret).is_some();
         let owner = records.site_by_source_secret(vendor, &source.public_id, secret);
-        match is_an_id || owner.is_some_and(|site| site != source.site) {
-            true => Err(secret_taken(vendor)),
-            false => Ok(()),
+        if is_an_id || owner.is_some_and(|site| site != source.site) {
+            Err(secret_taken(vendor))
+        } else {
+            Ok(())
         }
     }
 

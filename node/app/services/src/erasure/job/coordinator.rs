@@ -135,15 +135,14 @@ impl ErasureJob {
             };
         }
         let generation_set = generation_set.as_deref();
-        match self
+        if self
             .erase_in_place(&site_record, generation_set, &resolved)
             .await?
         {
-            true => Ok(()),
-            false => {
-                self.start_generation(&site_record, generation_set, resolved)
-                    .await
-            }
+            Ok(())
+        } else {
+            self.start_generation(&site_record, generation_set, resolved)
+                .await
         }
     }
 

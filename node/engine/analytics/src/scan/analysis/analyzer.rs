@@ -79,9 +79,10 @@ impl<'a> Analyzer<'a> {
         if (self.source.is_cancelled)() {
             return Err(ScanError::Cancelled);
         }
-        match self.kept_bytes.load(Relaxed) > self.source.kept_bytes_max {
-            true => Err(ScanError::TooManyEvents),
-            false => Ok(()),
+        if self.kept_bytes.load(Relaxed) > self.source.kept_bytes_max {
+            Err(ScanError::TooManyEvents)
+        } else {
+            Ok(())
         }
     }
 
@@ -133,13 +134,13 @@ impl<'a> Analyzer<'a> {
             let length_ms = (present_end.saturating_sub(start) / 3)
                 .clamp(self.source.window_ms / 6, self.source.window_ms);
             let end = start.saturating_add(length_ms);
-            let end = match end < present_end {
-                true => view
-                    .zone()
+            let end = if end < present_end {
+                view.zone()
                     .hour_end(view.zone().hour_of(UnixMillis(end - 1)))
                     .0
-                    .min(range.end),
-                false => range.end,
+                    .min(range.end)
+            } else {
+                range.end
             };
             windows.push((start..end, windows.is_empty()));
             start = end;

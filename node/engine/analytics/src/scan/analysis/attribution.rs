@@ -150,9 +150,10 @@ fn read_touches(
     window.for_each_visit(|visit| {
         let person = visit.person();
         if people.is_none_or(|people| people.contains(&person)) {
-            let conversions = match scope.search(visit) {
-                true => conversions.read(visit, &query.period)?,
-                false => Box::default(),
+            let conversions = if scope.search(visit) {
+                conversions.read(visit, &query.period)?
+            } else {
+                Box::default()
             };
             let bytes = size_of_val(&*conversions);
             let touch = Touch {

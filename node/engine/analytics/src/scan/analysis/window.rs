@@ -160,14 +160,13 @@ impl<'a> Window<'a> {
                 if !overlaps || !self.visits.is_current(index, segment) {
                     continue;
                 }
-                match segment.has_whole_run() {
-                    true => each(
+                if segment.has_whole_run() {
+                    each(
                         SegmentRef::new(index as u32, block, number).as_slice(),
                         *user,
-                    )?,
-                    false => {
-                        partial.push((segment.run.1, SegmentLocation::new(segment, index, number)))
-                    }
+                    )?
+                } else {
+                    partial.push((segment.run.1, SegmentLocation::new(segment, index, number)))
                 }
             }
             // A run is assembled as soon as it is complete, while its blocks are still in the CPU cache.

@@ -147,9 +147,10 @@ impl Prefilter<'_, '_> {
                 id: segment.attribute(attribute),
             };
             let decide = || test.condition.matches(value_ref, blocks);
-            match test.cache.get_or_insert_with(value_ref, decide) == expected {
-                true => SegmentMatch::Yes,
-                false => SegmentMatch::No,
+            if test.cache.get_or_insert_with(value_ref, decide) == expected {
+                SegmentMatch::Yes
+            } else {
+                SegmentMatch::No
             }
         });
         Some(PrefilterResult::BySegment(each.collect()))

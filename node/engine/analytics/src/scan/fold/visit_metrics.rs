@@ -123,9 +123,12 @@ impl ScanFold<'_> {
 /// Returns the totals of the whole visit, regardless of the filter.
 #[inline(always)]
 fn totals(visit: &VisitRef, segments: &[SegmentRef<'_>], with_engaged: bool) -> VisitTotals {
-    let listed = segments.iter().map(|segment| match with_engaged {
-        true => segment.block.totals(segment.segment),
-        false => segment.block.counts(segment.segment),
+    let listed = segments.iter().map(|segment| {
+        if with_engaged {
+            segment.block.totals(segment.segment)
+        } else {
+            segment.block.counts(segment.segment)
+        }
     });
     let unlisted = segments.iter().filter_map(SegmentRef::unlisted);
     let unlisted = unlisted.map(|unlisted| unlisted.totals);

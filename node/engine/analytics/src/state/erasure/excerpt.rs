@@ -212,9 +212,10 @@ impl Excerpt {
             self.erased
                 .push((event.visitor, effective_time(event, leader_time)));
         }
-        match is_import {
-            true => self.erased_ids.add_line(id, event, leader_time),
-            false => self.erased_ids.add_event(id, leader_time),
+        if is_import {
+            self.erased_ids.add_line(id, event, leader_time)
+        } else {
+            self.erased_ids.add_event(id, leader_time)
         }
     }
 
@@ -246,11 +247,12 @@ impl Excerpt {
             let expected = outline(stored, base.interner.values());
             replayed.any(|run| outline(run, interner.values()) == expected)
         };
-        match affected.iter().all(is_reproduced) {
-            true => Ok(()),
-            false => Err(PlanError::Unsupported(
+        if affected.iter().all(is_reproduced) {
+            Ok(())
+        } else {
+            Err(PlanError::Unsupported(
                 "a stored visit does not match its replayed events",
-            )),
+            ))
         }
     }
 

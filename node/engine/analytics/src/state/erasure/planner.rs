@@ -143,9 +143,10 @@ impl ErasurePlanner {
             });
         }
         let steps: Vec<Bytes> = steps.iter().map(ErasureStep::encode).collect();
-        match steps.iter().all(|step| step.len() <= STEP_BYTES_MAX) {
-            true => Ok(ErasurePlan { steps, hours }),
-            false => Err(PlanError::Unsupported("a step is too large for the log")),
+        if steps.iter().all(|step| step.len() <= STEP_BYTES_MAX) {
+            Ok(ErasurePlan { steps, hours })
+        } else {
+            Err(PlanError::Unsupported("a step is too large for the log"))
         }
     }
 

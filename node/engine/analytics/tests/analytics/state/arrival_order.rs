@@ -45,9 +45,10 @@ pub fn hit() -> impl Strategy<Value = Hit> {
             let time = MONDAY + hour + within;
             let page = ["/", "/docs/a", "/docs/b", "/pricing"][page];
             let day = (time - MONDAY).div_euclid(24 * HOUR) as u64;
-            let (visitor, previous) = match is_cookieless && person < 3 {
-                true => (person * 100 + day + 1, person * 100 + day),
-                false => (person, 0),
+            let (visitor, previous) = if is_cookieless && person < 3 {
+                (person * 100 + day + 1, person * 100 + day)
+            } else {
+                (person, 0)
             };
             let hit = match kind {
                 0..=3 => view(visitor, time, page),

@@ -241,9 +241,10 @@ proptest! {
         site.apply(&[view(9, MONDAY + 10 * MINUTE, "/")]);
         arrive_at(&mut site, &hits, &plan);
         site.apply(&hits[..hits.len() / 4]);
-        let subject = match is_user {
-            true => ExclusionSubject::user("jane", [VisitorId(visitor)]),
-            false => ExclusionSubject::visitor(VisitorId(visitor)),
+        let subject = if is_user {
+            ExclusionSubject::user("jane", [VisitorId(visitor)])
+        } else {
+            ExclusionSubject::visitor(VisitorId(visitor))
         };
         let rules = without(subject, until);
         let (plan, _) = self::plan(&mut site, &rules).unwrap();

@@ -28,9 +28,10 @@ fn site(is_before_level_5: bool) -> TestSite {
     ]));
     site.checkpoint();
     let late_riser = view(3, MONDAY + 4 * HOUR, "/late-riser");
-    site.apply(&hits(&[match is_before_level_5 {
-        true => late_riser,
-        false => late_riser.with_revenue(1, "USD"),
+    site.apply(&hits(&[if is_before_level_5 {
+        late_riser
+    } else {
+        late_riser.with_revenue(1, "USD")
     }]));
     site.command(Change::ImportFinished(Bytes::from_static(b"none")));
     site.checkpoint();

@@ -153,9 +153,10 @@ proptest! {
         // A site that loses all of its visits keeps its first hour, unlike a replay.
         site.apply(&[view(77, MONDAY, "/")]);
         arrive_at(&mut site, &hits, &plan);
-        let subject = match is_user {
-            true => user_with_visitors("user 1", &hits),
-            false => ExclusionSubject::visitor(VisitorId(3)),
+        let subject = if is_user {
+            user_with_visitors("user 1", &hits)
+        } else {
+            ExclusionSubject::visitor(VisitorId(3))
         };
         let rules = without(subject, i64::MAX);
         match erase(&site, &rules) {

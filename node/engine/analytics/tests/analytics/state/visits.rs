@@ -338,10 +338,7 @@ fn row_reports_whether_it_has_unlisted_events() {
         let mut site = TestSite::with_settings(settings(30));
         for (visitor, is_old) in (1..).zip(is_old) {
             let seen = view(visitor, MONDAY, "/film");
-            site.apply(&[match is_old {
-                true => seen.before_level_5(),
-                false => seen,
-            }]);
+            site.apply(&[if is_old { seen.before_level_5() } else { seen }]);
         }
         // Only hours that are no longer hot are stored in rows.
         site.apply(&[view(3, MONDAY + 5 * HOUR, "/")]);

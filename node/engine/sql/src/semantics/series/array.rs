@@ -65,11 +65,12 @@ impl ScalarUDFImpl for SeriesArray {
             ));
         }
         if has_any(DataType::is_integer) {
-            return match has_any(DataType::is_temporal) {
-                true => Err(invalid(
+            return if has_any(DataType::is_temporal) {
+                Err(invalid(
                     "a series of timestamps requires an interval as its step",
-                )),
-                false => Ok(vec![DataType::Int64; types.len()]),
+                ))
+            } else {
+                Ok(vec![DataType::Int64; types.len()])
             };
         }
         let is_local = has_any(|it| matches!(it, DataType::Timestamp(_, None)))

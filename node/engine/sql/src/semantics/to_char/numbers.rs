@@ -156,13 +156,14 @@ impl Pattern {
         let is_needed = |(digit, part): (&char, &Part)| *digit != '0' || *part == Part::Zero;
         let parts = self.whole.iter().chain(&self.fraction);
         let needed: Vec<bool> = digits.iter().zip(parts).map(is_needed).collect();
-        let end = match self.is_padded {
-            true => width,
-            false => needed
+        let end = if self.is_padded {
+            width
+        } else {
+            needed
                 .iter()
                 .rposition(|it| *it)
                 .map_or(0, |last| last + 1)
-                .max(whole),
+                .max(whole)
         };
         // A zero before the point is written only if no decimals follow.
         let latest_start = if end > whole { whole } else { whole - 1 };

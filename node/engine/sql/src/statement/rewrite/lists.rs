@@ -19,13 +19,14 @@ pub(super) fn as_list(expression: &Expr) -> Option<Expr> {
         _ => return None,
     };
     let list = elements(right)?;
-    Some(match list.is_empty() {
-        true => Expr::value(Value::Boolean(negated)),
-        false => Expr::InList {
+    Some(if list.is_empty() {
+        Expr::value(Value::Boolean(negated))
+    } else {
+        Expr::InList {
             expr: left.clone(),
             list,
             negated,
-        },
+        }
     })
 }
 

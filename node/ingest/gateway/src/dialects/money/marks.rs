@@ -15,9 +15,10 @@ pub(super) fn with_code(text: &str, currency: CurrencyCode) -> Cow<'_, str> {
     let (before, rest) = text.split_at(start);
     let (mark, after) = rest.split_at(rest.find(|letter| !is_mark(letter)).unwrap_or(rest.len()));
     let mark = mark.trim_end_matches('.').to_lowercase();
-    match marks_of(currency.as_str()).contains(&mark.as_str()) {
-        true => Cow::Owned(format!("{before}{currency}{after}")),
-        false => Cow::Borrowed(text),
+    if marks_of(currency.as_str()).contains(&mark.as_str()) {
+        Cow::Owned(format!("{before}{currency}{after}"))
+    } else {
+        Cow::Borrowed(text)
     }
 }
 

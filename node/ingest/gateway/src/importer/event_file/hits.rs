@@ -128,8 +128,9 @@ fn page_url<'a>(event: &'a FileEvent<'_>, domain: &str) -> Cow<'a, str> {
 
 /// Completes an address such as `example.com/page`.
 fn with_scheme(url: &str) -> Cow<'_, str> {
-    match url.split('/').next().is_some_and(|host| host.contains('.')) {
-        true => ["https://", url].concat().into(),
-        false => url.into(),
+    if url.split('/').next().is_some_and(|host| host.contains('.')) {
+        ["https://", url].concat().into()
+    } else {
+        url.into()
     }
 }

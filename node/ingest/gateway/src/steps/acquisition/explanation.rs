@@ -40,9 +40,10 @@ impl Gateway {
             ("", Some(_)) => format!("The referrer was {}", stored.referrer.as_str()),
             (named, _) => format!("The link had utm_source “{named}”"),
         };
-        Some(match found.is_listed {
-            true => format!("{evidence}, which the list of known sources names {source}."),
-            false => format!("{evidence}, which is not in the list of known sources."),
+        Some(if found.is_listed {
+            format!("{evidence}, which the list of known sources names {source}.")
+        } else {
+            format!("{evidence}, which is not in the list of known sources.")
         })
     }
 

@@ -94,9 +94,12 @@ fn sender() -> impl Fn(TestRequest) -> (u16, Vec<(SiteId, Event)>) {
 }
 
 fn request_of(path: &str, query: &[u8], body: Vec<u8>) -> TestRequest {
-    let escape = |byte: &u8| match byte.is_ascii_graphic() && !b"\"#<>".contains(byte) {
-        true => char::from(*byte).to_string(),
-        false => format!("%{byte:02X}"),
+    let escape = |byte: &u8| {
+        if byte.is_ascii_graphic() && !b"\"#<>".contains(byte) {
+            char::from(*byte).to_string()
+        } else {
+            format!("%{byte:02X}")
+        }
     };
     let uri = format!("{path}?{}", query.iter().map(escape).collect::<String>());
     request(

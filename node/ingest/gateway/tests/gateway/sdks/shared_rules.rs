@@ -74,15 +74,14 @@ async fn no_protocol_reports_success_for_an_event_that_is_not_durable() {
 #[actix_web::test]
 async fn a_rate_limit_is_a_503_and_appears_in_the_setup_check() {
     for is_site_limit in [true, false] {
-        let harness = TestGateway::with(|settings| match is_site_limit {
-            true => {
+        let harness = TestGateway::with(|settings| {
+            if is_site_limit {
                 settings.site_rate = Rate {
                     events: 1,
                     period_ms: 1_000,
                     burst_events: 1,
                 }
-            }
-            false => {
+            } else {
                 settings.address_rate = Rate {
                     events: 1,
                     period_ms: 1_000,

@@ -233,9 +233,10 @@ struct RecordedSubmission {
 impl SinkSubmission for RecordedSubmission {
     async fn committed(&mut self) -> Result<Durability, SinkError> {
         self.waits.lock().unwrap().push("committed");
-        Ok(match self.is_spooling {
-            true => Durability::Spooled,
-            false => Durability::Quorum,
+        Ok(if self.is_spooling {
+            Durability::Spooled
+        } else {
+            Durability::Quorum
         })
     }
 

@@ -116,9 +116,10 @@ impl<'a> Search<'a> {
             .sum();
         if !self.is_ratio {
             let [before, after] = self.totals();
-            volume_effect += match before.visitors > 0.0 {
-                true => before.value * (after.visitors / before.visitors - 1.0),
-                false => after.value - before.value,
+            volume_effect += if before.visitors > 0.0 {
+                before.value * (after.visitors / before.visitors - 1.0)
+            } else {
+                after.value - before.value
             };
         }
         self.remove_causes(&[Quantity::Purchases, Quantity::Value])?;
@@ -198,15 +199,18 @@ impl<'a> Search<'a> {
         }
 
         // The period with the excess is scaled down, which also works for a segment that appeared or vanished.
-        let weights = [excess.min(1.0), excess.recip().min(1.0)].map(|factor| match is_volume {
-            true => Weight {
-                volume: factor,
-                rate: 1.0,
-            },
-            false => Weight {
-                volume: 1.0,
-                rate: factor,
-            },
+        let weights = [excess.min(1.0), excess.recip().min(1.0)].map(|factor| {
+            if is_volume {
+                Weight {
+                    volume: factor,
+                    rate: 1.0,
+                }
+            } else {
+                Weight {
+                    volume: 1.0,
+                    rate: factor,
+                }
+            }
         });
         let adjusted = [
             rest_before + before.weighted(weights[0]),

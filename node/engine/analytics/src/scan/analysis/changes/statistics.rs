@@ -113,9 +113,10 @@ impl Moments {
 
     /// Returns the variance of the metric, given whether it is divided by the base.
     pub(super) fn metric_variance(&self, is_ratio: bool) -> f64 {
-        match is_ratio {
-            true => self.residual_variance() / (self.base * self.base),
-            false => self.value_products,
+        if is_ratio {
+            self.residual_variance() / (self.base * self.base)
+        } else {
+            self.value_products
         }
     }
 

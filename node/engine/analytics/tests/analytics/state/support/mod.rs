@@ -123,9 +123,10 @@ impl Hit {
 
     /// Returns the start time. An engagement event starts its engaged time before it is reported.
     pub fn begins_ms(&self) -> i64 {
-        match self.name == "engagement" && !self.is_before_level_5 {
-            true => self.time - i64::from(self.engaged_ms),
-            false => self.time,
+        if self.name == "engagement" && !self.is_before_level_5 {
+            self.time - i64::from(self.engaged_ms)
+        } else {
+            self.time
         }
     }
 

@@ -57,9 +57,10 @@ fn split_by_hour(hits: &[Hit], hour_of: &dyn Fn(i64) -> i64) -> Vec<Hit> {
         }
         let is_whole = begins == hit.begins_ms();
         split.push(Hit {
-            engaged_ms: match is_whole {
-                true => hit.engaged_ms,
-                false => (hit.time - begins) as u32,
+            engaged_ms: if is_whole {
+                hit.engaged_ms
+            } else {
+                (hit.time - begins) as u32
             },
             ..hit.clone()
         });
