@@ -58,7 +58,7 @@ mod tests {
     fn check(nodes: &[(bool, NodeState)], hosts: &[u64], expect: Option<(u64, NodeState)>) {
         let nodes = nodes.iter().zip(1..).map(|((is_lost, state), id)| {
             let id = NodeId(id);
-            let peer = if is_lost {
+            let peer = if *is_lost {
                 NodeAddresses::lost_peer_address(id)
             } else {
                 format!("{id}.test:7000")

@@ -103,7 +103,7 @@ fn text(name: &str, predicate: &Predicate) -> Option<Value> {
         TextTest::EndsWith(part) => ("matches", vec![format!("{}$", regex::escape(part))]),
         TextTest::Matches(pattern, _) => ("matches", vec![pattern.clone()]),
     };
-    Some(if is_case_sensitive {
+    Some(if *is_case_sensitive {
         json!([operator, name, values])
     } else {
         json!([operator, name, values, {"case_sensitive": false}])

@@ -79,7 +79,7 @@ impl RowOrder {
     pub(crate) fn sort(&self, rows: &mut [ReportRow]) {
         rows.sort_unstable_by(|left, right| {
             let mut orderings = self.0.iter().map(|(key, is_descending)| {
-                if is_descending {
+                if *is_descending {
                     key.compare(right, left)
                 } else {
                     key.compare(left, right)

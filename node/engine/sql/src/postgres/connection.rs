@@ -306,7 +306,7 @@ impl Connection {
                 value,
                 is_local,
             } => {
-                if is_local {
+                if *is_local {
                     self.session.set_local(name, Some(value))?
                 } else {
                     self.session.set(name, Some(value))?
