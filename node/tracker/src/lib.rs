@@ -5,14 +5,14 @@
 //! not depend on a web framework or routes.
 //!
 //! The TypeScript source is in `web/`, where tests enforce a size budget. The output of esbuild is checked in under
-//! `dist/`, so building the server does not require Node.js.
+//! `dist/`, so building the server does not require Node.js. The build script compresses the files.
 
 #![allow(
     missing_docs,
     reason = "the derive macro generates undocumented functions"
 )]
 
-use rust_embed::RustEmbed;
+include!(concat!(env!("OUT_DIR"), "/embedded.rs"));
 
 /// The `Content-Type` of the scripts.
 pub const CONTENT_TYPE: &str = "text/javascript; charset=utf-8";
@@ -38,8 +38,3 @@ pub const MATOMO_SCRIPT: &str = "matomo.js";
 
 /// The file name of the Umami-compatible script.
 pub const UMAMI_SCRIPT: &str = "umami.js";
-
-/// The built scripts and their compressed variants (`.br` and `.gz`).
-#[derive(RustEmbed)]
-#[folder = "dist"]
-pub struct Tracker;

@@ -107,6 +107,31 @@ async fn cached_variant_is_not_sent_again() {
 }
 
 #[tokio::test]
+async fn assets_are_immutable_and_only_served_under_their_version() {
+    let browser = Browser::new(TestNode::start());
+    let page = browser.get("/some.test/-/settings", "identity").await;
+    assert_eq!(field(&page, header::CACHE_CONTROL), "no-cache");
+    let page = page.text().await.unwrap();
+    let script = page.split('"').find(|part| part.ends_with(".js")).unwrap();
+    let served = browser.get(script, "br").await;
+    assert_eq!(field(&served, header::CONTENT_ENCODING), "br");
+    assert_eq!(
+        field(&served, header::CACHE_CONTROL),
+        "public, max-age=31536000, immutable"
+    );
+
+    // During an upgrade, a page can request its files from a node of another version.
+    let (_, name) = script.rsplit_once('/').unwrap();
+    for folder in ["/assets/0123456789abcdef", "/assets"] {
+        let path = format!("{folder}/{name}");
+        let response = browser.send(Method::GET, &path, &[]).await;
+        assert_eq!(response.status(), StatusCode::NOT_FOUND, "{path}");
+        let cache = field(&response, header::CACHE_CONTROL);
+        assert!(!cache.contains("max-age"), "{path}: {cache}");
+    }
+}
+
+#[tokio::test]
 async fn head_returns_the_headers_of_get() {
     let browser = Browser::new(TestNode::start());
     for path in ["/", "/some.test", "/js/ringtail.js"] {

@@ -4,14 +4,14 @@
 //! describes its files, so that the server can serve them. It does not depend on a web framework, routes or reports.
 //!
 //! The source of the web app is in `web/`. The output of Vite is checked in under `dist/`, so building the server does
-//! not require Node.js.
+//! not require Node.js. The build script compresses the files and moves the assets to `assets/VERSION/`.
 
 #![allow(
     missing_docs,
     reason = "the derive macro generates undocumented functions"
 )]
 
-use rust_embed::RustEmbed;
+include!(concat!(env!("OUT_DIR"), "/embedded.rs"));
 
 /// The `Content-Security-Policy` for the page. It allows only the page's own files and API, and no inline scripts.
 pub const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; \
@@ -19,12 +19,6 @@ pub const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self'
 
 /// The file name of the page. It is served for both `/` and `/{domain}`; the browser selects the site.
 pub const INDEX: &str = "index.html";
-
-/// The built files, keyed by their path without a leading slash, such as `assets/index-4f2a.js`. Each file also has
-/// compressed variants with the suffixes `.br` and `.gz`.
-#[derive(RustEmbed)]
-#[folder = "dist"]
-pub struct Dashboard;
 
 /// Returns the `Content-Type` of a file, or `None` if the app does not use its extension, as with compressed variants.
 pub fn content_type(path: &str) -> Option<&'static str> {
@@ -39,8 +33,8 @@ pub fn content_type(path: &str) -> Option<&'static str> {
     }
 }
 
-/// Returns `true` if the file can be cached forever. Vite puts a content hash in the names of all files under
-/// `assets/`, and only there.
+/// Returns `true` if the file can be cached forever. The paths under `assets/`, and only those, contain the
+/// version of the files.
 pub fn is_immutable(path: &str) -> bool {
     path.starts_with("assets/")
 }

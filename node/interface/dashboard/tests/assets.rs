@@ -1,6 +1,8 @@
 //! Tests of the dashboard properties that the server relies on.
 #![allow(clippy::unwrap_used)]
 
+use std::collections::BTreeSet;
+
 use ringtail_dashboard::{CONTENT_SECURITY_POLICY, Dashboard, INDEX, content_type, is_immutable};
 
 fn page() -> String {
@@ -39,21 +41,33 @@ fn the_page_needs_no_inline_script_and_no_other_host() {
 #[test]
 fn referenced_assets_are_embedded_and_immutable() {
     let page = page();
-    let named = page.split('"').filter_map(|part| part.strip_prefix('/'));
-    let mut seen = 0;
-    for path in named.filter(|path| path.starts_with("assets/")) {
+    let links = page.split(['<', ' ']).filter_map(|attribute| {
+        let (name, value) = attribute.split_once("=\"")?;
+        ["src", "href"]
+            .contains(&name)
+            .then_some(value.split('"').next()?)
+    });
+    let links: Vec<&str> = links.collect();
+    assert!(links.len() >= 2, "no script or style sheet: {links:?}");
+    for link in links {
+        let path = link.strip_prefix('/').expect("links are absolute");
         assert!(Dashboard::get(path).is_some(), "{path} is not embedded");
         assert!(is_immutable(path), "{path}");
-        seen += 1;
     }
-    assert!(
-        seen >= 2,
-        "the page should reference a script and a style sheet"
-    );
     assert!(
         !is_immutable(INDEX),
         "the index page must not be cached forever"
     );
+}
+
+#[test]
+fn all_immutable_files_are_under_one_version() {
+    let immutable = Dashboard::iter().filter(|path| is_immutable(path));
+    let folders = immutable.map(|path| path.rsplit_once('/').unwrap().0.to_owned());
+    let folders = Vec::from_iter(BTreeSet::from_iter(folders));
+    assert_eq!(folders.len(), 1, "{folders:?}");
+    let version = folders[0].strip_prefix("assets/").unwrap();
+    assert!(u64::from_str_radix(version, 16).is_ok(), "{version}");
 }
 
 #[test]

@@ -1,0 +1,1 @@
+import{Sn as e,pn as t}from"./index.js";var n=100;function r(t,n){let r=e(t);return r.find(e=>e.currency===n&&e.value!==0)??r[0]}var i=(e,t)=>e.every(e=>Math.abs(r(e,t)?.value??0)<n),a=(e,n)=>e?t(e.value,e.currency,!n,!n):`–`,o=(t,n)=>e(t).filter(e=>e.currency!==n&&e.value!==0);export{i,r as n,o as r,a as t};

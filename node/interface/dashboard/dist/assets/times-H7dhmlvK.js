@@ -1,1 +1,0 @@
-import{yn as e}from"./index-DFFb5Jz2.js";var t=t=>new Date(t).toLocaleDateString(e,{dateStyle:`medium`}),n=t=>new Date(t).toLocaleString(e,{dateStyle:`medium`,timeStyle:`short`});export{n,t};
