@@ -35,8 +35,8 @@ type Figures = { metrics: Value[] } | undefined;
 
 export default function ComparePage(props: ReportProps) {
   const { state } = props;
-  const names = createMemo(() => selectedSegments().map((segment) => segmentName(segment, state.segments.list())));
-  const hasEnough = (): boolean => names().length > 1;
+  const segmentNames = createMemo(() => selectedSegments().map((segment) => segmentName(segment, state.segments.list())));
+  const hasEnoughSegments = (): boolean => segmentNames().length > 1;
   /** Each segment includes the page's filters, so that its numbers equal those of the overview with the same filters. */
   const segmentFilters = (scope: MetricScope): ApiFilter[][] =>
     selectedSegments().map((segment) => {
@@ -49,7 +49,7 @@ export default function ComparePage(props: ReportProps) {
   const analyze = (scopeOf: () => MetricScope | false) =>
     createAnalysis("segments", state, () => {
       const scope = scopeOf();
-      return scope && hasEnough()
+      return scope && hasEnoughSegments()
         ? { filters: [], segments: segmentFilters(scope), metrics: apiMetricNames(scope, false), interval: trendInterval(props) }
         : null;
     });
@@ -68,8 +68,8 @@ export default function ComparePage(props: ReportProps) {
   };
 
   const metrics = createMemo(() => metricsOf(state.features()));
-  const named = (name: string | null): Metric => metrics().find((metric) => metric.name === name) ?? metrics()[0]!;
-  const charted = (): Metric => named(props.view.metric);
+  const metricByName = (name: string | null): Metric => metrics().find((metric) => metric.name === name) ?? metrics()[0]!;
+  const chartMetric = (): Metric => metricByName(props.view.metric);
   const label = (metric: Metric): string => metricLabel(metric, state.context().hasRevenue);
   const numberIn = (figures: Figures, metric: Metric) => numberOf(figures?.metrics[positionOf(metric)], state.currency()) ?? metric.empty;
   /** Ignores a response for other segments, whose numbers would appear under the wrong names while the next one loads. */
@@ -80,31 +80,31 @@ export default function ComparePage(props: ReportProps) {
   const segmentsOf = (metric: Metric) => resultOf(metric)?.segments ?? [];
   const explain = (metric: Metric, at: number) => ({ baseFilters: segmentFilters(metric.scope)[at], metric: metric.apiName });
   const series = createMemo((): Series[] =>
-    segmentsOf(charted()).map(({ trend }, at) => ({
-      name: names()[at] ?? "",
+    segmentsOf(chartMetric()).map(({ trend }, at) => ({
+      name: segmentNames()[at] ?? "",
       colour: at,
-      values: trend.map((bucket) => numberIn(bucket, charted())),
-      explain: (bucket) => ({ ...explain(charted(), at), bucket: { labels: trend.map(({ label }) => label), at: bucket } }),
+      values: trend.map((bucket) => numberIn(bucket, chartMetric())),
+      explain: (bucket) => ({ ...explain(chartMetric(), at), bucket: { labels: trend.map(({ label }) => label), at: bucket } }),
     })),
   );
 
-  const Row = (own: { metric: Metric }) => {
-    const values = createMemo(() => segmentsOf(own.metric).map((segment) => numberIn(segment, own.metric)));
+  const Row = (rowProps: { metric: Metric }) => {
+    const values = createMemo(() => segmentsOf(rowProps.metric).map((segment) => numberIn(segment, rowProps.metric)));
     return (
       <tr>
-        <th scope="row">{label(own.metric)}</th>
-        <Index each={names()}>
+        <th scope="row">{label(rowProps.metric)}</th>
+        <Index each={segmentNames()}>
           {(name, at) => (
             <td data-series={at}>
               <strong>
-                <Explain title={`${label(own.metric)}, ${inSentence(name())}`} {...explain(own.metric, at)}>
-                  {formatShort(segmentsOf(own.metric)[at]?.metrics[positionOf(own.metric)], own.metric.kind)}
+                <Explain title={`${label(rowProps.metric)}, ${inSentence(name())}`} {...explain(rowProps.metric, at)}>
+                  {formatShort(segmentsOf(rowProps.metric)[at]?.metrics[positionOf(rowProps.metric)], rowProps.metric.kind)}
                 </Explain>
               </strong>
               <Change
-                kind={own.metric.kind}
+                kind={rowProps.metric.kind}
                 now={values()[at]}
-                before={numberIn(resultOf(own.metric)?.comparison?.segments[at], own.metric)}
+                before={numberIn(resultOf(rowProps.metric)?.comparison?.segments[at], rowProps.metric)}
               />
               <Meter percent={rate(values()[at] ?? 0, Math.max(0, ...values().map((value) => value ?? 0)))} />
             </td>
@@ -116,7 +116,7 @@ export default function ComparePage(props: ReportProps) {
   const Head = () => (
     <>
       <th scope="col">{text.metrics.label}</th>
-      <Index each={names()}>
+      <Index each={segmentNames()}>
         {(name) => (
           <th scope="col">
             <Name>{name()}</Name>
@@ -129,9 +129,9 @@ export default function ComparePage(props: ReportProps) {
     <>
       <Choice
         label={text.metrics.label}
-        value={charted().name}
+        value={chartMetric().name}
         values={metrics().map(({ name }) => name)}
-        name={(name) => label(named(name))}
+        name={(name) => label(metricByName(name))}
         onChange={(name) => props.onView({ metric: name as MetricName })}
       />
       <IntervalChoice {...props} />
@@ -139,9 +139,9 @@ export default function ComparePage(props: ReportProps) {
   );
   return (
     <>
-      <Card title={compareText.title} download={hasEnough() ? download : undefined}>
+      <Card title={compareText.title} download={hasEnoughSegments() ? download : undefined}>
         <SegmentPicker state={state} />
-        <Show when={hasEnough()} fallback={<p class="note muted">{compareText.tooFew}</p>}>
+        <Show when={hasEnoughSegments()} fallback={<p class="note muted">{compareText.tooFew}</p>}>
           <Result page={props} of={combined} empty={() => state.isEmpty() && text.panels.nothing}>
             {() => (
               <Table label={text.segment.menu} class="compared" head={<Head />}>
@@ -151,13 +151,13 @@ export default function ComparePage(props: ReportProps) {
           </Result>
         </Show>
       </Card>
-      <Show when={hasEnough() && !combined.error() && !state.isEmpty()}>
-        <Card title={text.metrics.overTime(label(charted()))} controls={trendControls}>
-          <Result page={props} of={analysisOf(charted())}>
+      <Show when={hasEnoughSegments() && !combined.error() && !state.isEmpty()}>
+        <Card title={text.metrics.overTime(label(chartMetric()))} controls={trendControls}>
+          <Result page={props} of={analysisOf(chartMetric())}>
             {(shown) => (
               <Trend
-                name={label(charted())}
-                kind={charted().kind}
+                name={label(chartMetric())}
+                kind={chartMetric().kind}
                 meta={shown.result.meta}
                 currency={state.currency()}
                 labels={shown.result.segments[0]?.trend.map((bucket) => bucket.label) ?? []}

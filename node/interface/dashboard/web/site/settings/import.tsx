@@ -1,22 +1,22 @@
 // Imports access logs from the user's computer.
 
-import { createSignal, For, onCleanup } from "solid-js";
+import { createSignal, For } from "solid-js";
 import { invalid } from "../../api/client";
 import type { Site } from "../../api/types";
 import { Field, Toggle } from "../../kit/fields";
 import { Card, Name, Notice } from "../../kit/layout";
-import { confirmLeaving, FileField, upload } from "../../kit/upload";
-import { formatShare, formatValue } from "../../model/format";
+import { FileField, upload } from "../../kit/upload";
+import { formatValue } from "../../model/format";
 import { addCounts, byCount, type ImportCounts, importWarning, noCounts } from "../../model/import/counts";
 import { ConflictingImport, type ImportJob, importLog } from "../../model/import/importer";
 import { FileError } from "../../model/import/log_file";
 import { plainName } from "../../model/names";
-import { createAttempt } from "../../view/attempt";
 import { Show } from "../../view/conditional";
 import { Prose } from "../../view/prose";
 import { useClient } from "../../view/session";
 import { explain } from "../reasons";
 import { recordsText } from "../records/text";
+import { createImportControls, type ImportRun } from "./import_run";
 import { importText as text } from "./text/data";
 
 const hostsShownMax = 10;
@@ -25,21 +25,14 @@ type Phase = "running" | "done" | "stopped";
 
 export function Import(props: { site: Site; onEnd: () => void }) {
   const client = useClient();
-  const { attempt, isRunning, ErrorMessage } = createAttempt();
   const [files, setFiles] = createSignal<File[]>([]);
   const [format, setFormat] = createSignal("");
   const [hasAllHosts, setAllHosts] = createSignal(false);
   const [run, setRun] = createSignal<{ isDryRun: boolean; phase: Phase } | null>(null);
   const [progress, setProgress] = createSignal(0);
   const [counts, setCounts] = createSignal(noCounts);
-  const [isRetrying, setRetrying] = createSignal(false);
-  let controller = new AbortController();
-  onCleanup(() => controller.abort());
-  confirmLeaving(isRunning, text.leave);
 
-  const start = async (isDryRun: boolean): Promise<void> => {
-    controller = new AbortController();
-    const { signal } = controller;
+  const importAll = async ({ isDryRun, signal, onRetrying }: ImportRun): Promise<void> => {
     const all = files();
     const totalBytes = all.reduce((sum, file) => sum + file.size, 0) || 1;
     let doneBytes = 0;
@@ -57,7 +50,7 @@ export function Import(props: { site: Site; onEnd: () => void }) {
         setProgress((doneBytes + bytes) / totalBytes);
       },
       onCounts: (more) => setCounts((counts) => addCounts(counts, more)),
-      onRetrying: setRetrying,
+      onRetrying,
     };
     setCounts(noCounts);
     setProgress(0);
@@ -66,7 +59,6 @@ export function Import(props: { site: Site; onEnd: () => void }) {
       try {
         await importLog(file, job);
       } catch (error) {
-        setRetrying(false);
         setRun(counts().lines > 0 || signal.aborted ? { isDryRun, phase: "stopped" } : null);
         if (signal.aborted) return;
         if (error instanceof FileError) throw invalid(text.problems[error.problem](plainName(file.name)));
@@ -76,6 +68,7 @@ export function Import(props: { site: Site; onEnd: () => void }) {
     }
     setRun({ isDryRun, phase: "done" });
   };
+  const { isRunning, ImportControls } = createImportControls(importAll, props.onEnd);
 
   return (
     <Card title={text.title} hint={text.hint}>
@@ -96,34 +89,13 @@ export function Import(props: { site: Site; onEnd: () => void }) {
             />
           </div>
         </details>
-        <ErrorMessage />
-        <div class="actions">
-          <button
-            type="button"
-            class="primary"
-            disabled={files().length === 0}
-            aria-busy={isRunning()}
-            onClick={() => void attempt(() => start(false).finally(props.onEnd))}
-          >
-            {text.start}
-          </button>
-          <button
-            type="button"
-            disabled={files().length === 0}
-            onClick={() => (isRunning() ? controller.abort() : void attempt(() => start(true)))}
-          >
-            {isRunning() ? text.stop : text.preview}
-          </button>
-        </div>
+        <ImportControls title={text.title} hasFiles={files().length > 0} progress={progress()} />
       </div>
       <Show when={run()}>
         {(run) => (
           <div class="fields" data-testid="import-result">
-            <Show when={run().phase === "running"} fallback={<Outcome {...run()} counts={counts()} />}>
-              <div>
-                <progress aria-label={text.title} value={progress()} />
-                <p class="control-hint">{isRetrying() ? text.retrying : text.running(formatShare(progress(), 1))}</p>
-              </div>
+            <Show when={run().phase !== "running"}>
+              <Outcome {...run()} counts={counts()} />
             </Show>
             <Show when={counts().lines > 0}>
               <Counts counts={counts()} isDryRun={run().isDryRun} />

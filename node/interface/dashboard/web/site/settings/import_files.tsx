@@ -1,22 +1,21 @@
 // Imports files of events or orders, and the daily totals of Plausible and Google Analytics.
 
-import { createSignal, Index, onCleanup } from "solid-js";
+import { createSignal, Index } from "solid-js";
 import { invalid } from "../../api/client";
 import type { TotalsReceipt } from "../../api/generated";
 import type { Site } from "../../api/types";
 import { CurrencySelect } from "../../kit/currency";
 import { Select } from "../../kit/fields";
 import { Card, Notice } from "../../kit/layout";
-import { checkSize, confirmLeaving, detectedNotation, FileField, fileError, NotationFields, upload } from "../../kit/upload";
-import { formatShare } from "../../model/format";
+import { checkSize, detectedNotation, FileField, fileError, NotationFields, upload } from "../../kit/upload";
 import { uploadEvents } from "../../model/import/event_file";
 import { FileError } from "../../model/import/log_file";
 import { Retry } from "../../model/import/retry";
 import { plainName } from "../../model/names";
-import { createAttempt } from "../../view/attempt";
 import { Show } from "../../view/conditional";
 import { useClient } from "../../view/session";
 import { type FileResult, hasSkippedLines, ImportResult } from "./import_result";
+import { createImportControls, type ImportRun } from "./import_run";
 import { importText } from "./text/data";
 import { importsText as text } from "./text/imports";
 
@@ -25,23 +24,17 @@ const totalsMebibytesMax = 64;
 
 export function ImportFiles(props: { site: Site; onEnd: () => void }) {
   const client = useClient();
-  const { attempt, isRunning, ErrorMessage } = createAttempt();
   const [kind, setKind] = createSignal<(typeof kinds)[number]["value"]>("events");
   const [files, setFiles] = createSignal<File[]>([]);
   const [notation, setNotation] = createSignal(detectedNotation);
   const [currency, setCurrency] = createSignal("");
   const [results, setResults] = createSignal<FileResult[]>([]);
   const [outcome, setOutcome] = createSignal<"done" | "previewed" | "stopped" | "previewStopped" | null>(null);
-  const [isRetrying, setRetrying] = createSignal(false);
-  let controller = new AbortController();
-  onCleanup(() => controller.abort());
-  confirmLeaving(isRunning, importText.leave);
   const progress = (): number =>
     results().reduce((sum, { bytes }) => sum + bytes, 0) / (files().reduce((sum, { size }) => sum + size, 0) || 1);
 
-  const importFile = async (file: File, isDryRun: boolean): Promise<void> => {
-    const { signal } = controller;
-    const retry = new Retry({ signal, onRetrying: setRetrying });
+  const importFile = async (file: File, { isDryRun, signal, onRetrying }: ImportRun): Promise<void> => {
+    const retry = new Retry({ signal, onRetrying });
     const common = { site: props.site.domain, name: file.name, dry_run: isDryRun, ...notation() };
     const post = <Result,>(route: string, body: BodyInit, query: object): Promise<Result> =>
       retry
@@ -59,20 +52,20 @@ export function ImportFiles(props: { site: Site; onEnd: () => void }) {
     onProgress(file.size, await post<TotalsReceipt>("totals", file, { product: kind() }));
   };
 
-  const start = async (isDryRun: boolean): Promise<void> => {
-    controller = new AbortController();
+  const importAll = async (run: ImportRun): Promise<void> => {
     setResults([]);
     setOutcome(null);
     for (const file of files()) {
       try {
-        await importFile(file, isDryRun);
+        await importFile(file, run);
       } catch (error) {
-        if (controller.signal.aborted) return void setOutcome(isDryRun ? "previewStopped" : "stopped");
+        if (run.signal.aborted) return void setOutcome(run.isDryRun ? "previewStopped" : "stopped");
         throw error instanceof FileError ? invalid(importText.problems[error.problem](plainName(file.name))) : fileError(file, error);
       }
     }
-    setOutcome(isDryRun ? "previewed" : "done");
+    setOutcome(run.isDryRun ? "previewed" : "done");
   };
+  const { isRunning, ImportControls } = createImportControls(importAll, props.onEnd);
   const hasSkipped = (): boolean => results().some(hasSkippedLines);
 
   return (
@@ -89,31 +82,7 @@ export function ImportFiles(props: { site: Site; onEnd: () => void }) {
             </Show>
           </div>
         </details>
-        <ErrorMessage />
-        <div class="actions">
-          <button
-            type="button"
-            class="primary"
-            disabled={files().length === 0}
-            aria-busy={isRunning()}
-            onClick={() => void attempt(() => start(false).finally(props.onEnd))}
-          >
-            {importText.start}
-          </button>
-          <button
-            type="button"
-            disabled={files().length === 0}
-            onClick={() => (isRunning() ? controller.abort() : void attempt(() => start(true)))}
-          >
-            {isRunning() ? importText.stop : importText.preview}
-          </button>
-        </div>
-        <Show when={isRunning()}>
-          <div>
-            <progress aria-label={text.title} value={progress()} />
-            <p class="control-hint">{isRetrying() ? importText.retrying : importText.running(formatShare(progress(), 1))}</p>
-          </div>
-        </Show>
+        <ImportControls title={text.title} hasFiles={files().length > 0} progress={progress()} />
         <Show when={outcome()}>
           {(name) => (
             <Notice tone={["done", "previewed"].includes(name()) && !hasSkipped() ? "success" : "warning"}>
