@@ -7,6 +7,7 @@ import { addUser, authenticator, chooseFromMenu, password, signIn, submitSignIn 
 import { chromium } from "./support/browser.mjs";
 import { startNode } from "./support/node.mjs";
 import { startSite } from "./support/site.mjs";
+import { de, en } from "./support/text.mjs";
 import { alert, checkView, confirm, copyField, heading, hostileName, press } from "./support/views.mjs";
 
 describe("an account", () => {
@@ -33,9 +34,9 @@ describe("an account", () => {
     await api("POST", "/api/v1/sites", { domain: "paste.test" });
     for (const path of ["/", "/paste.test", "/paste.test/-/settings/general", "/-/account"]) {
       await page.goto(node.url + path);
-      await chooseFromMenu(page, "Sign out");
-      await heading(page, "Sign in to Ringtail");
-      const [address, secret] = ["Email address", "Password"].map((name) => page.getByLabel(name, { exact: true }));
+      await chooseFromMenu(page, en.app.signOut);
+      await heading(page, en.signIn.title);
+      const [address, secret] = [en.signIn.email, en.signIn.password].map((name) => page.getByLabel(name, { exact: true }));
       assert.deepEqual([await secret.getAttribute("type"), await secret.getAttribute("autocomplete")], ["password", "current-password"]);
       await address.fill(password);
       await address.press("Control+a");
@@ -43,7 +44,7 @@ describe("an account", () => {
       await secret.press("Control+v");
       await address.fill(email);
       await secret.press("Enter");
-      await page.getByRole("button", { name: "Account menu" }).waitFor();
+      await page.getByRole("button", { name: en.app.nav.menu }).waitFor();
     }
     await close();
   });
@@ -54,9 +55,9 @@ describe("an account", () => {
     const email = "return@shop.test";
     const { page, api, requested, close } = await open(email, "/");
     await api("POST", "/api/v1/sites", { domain: "return.test" });
-    await chooseFromMenu(page, "Sign out");
-    await heading(page, "Sign in to Ringtail");
-    assert.equal(await page.getByRole("link", { name: "Create an account" }).count(), 0, "sign-up needs an invitation");
+    await chooseFromMenu(page, en.app.signOut);
+    await heading(page, en.signIn.title);
+    assert.equal(await page.getByRole("link", { name: en.signIn.signUp }).count(), 0, "sign-up needs an invitation");
 
     for (const [start, end] of [
       ["/return.test?period=day", "/return.test?period=day"],
@@ -67,15 +68,15 @@ describe("an account", () => {
       await page.context().clearCookies();
       await page.goto(node.url + start);
       await submitSignIn(page, email);
-      await page.getByRole("button", { name: "Account menu" }).waitFor();
+      await page.getByRole("button", { name: en.app.nav.menu }).waitFor();
       assert.equal(page.url(), node.url + end);
     }
     assert.ok(requested.every((url) => url.startsWith(node.url)));
 
     for (const [path, title] of [
-      ["/-/nothing", "Page not found"],
+      ["/-/nothing", en.app.noSuchPage],
       ["/other.test", "Site “other.test” not found"],
-      ["/-/admin/users", "This page is for operators"],
+      ["/-/admin/users", en.app.forOperators],
     ]) {
       await page.goto(node.url + path);
       await heading(page, title);
@@ -87,19 +88,19 @@ describe("an account", () => {
   test("without email or open sign-up, the pages say what to do, and an access key still signs in", async () => {
     const { page, close } = await chromium.merchant();
     await page.goto(`${node.url}/-/sign-up`);
-    await page.getByText("New accounts need an invitation").waitFor();
+    await page.getByText(en.link.signUp.unavailable).waitFor();
     await page.goto(`${node.url}/-/forgot-password`);
-    await page.getByText("Ask your administrator for a password link").waitFor();
-    await page.getByRole("link", { name: "Back to sign-in" }).click();
-    await press(page, "Sign in with an access key");
-    await page.getByLabel("Access key").fill("mistyped");
+    await page.getByText(en.link.reset.unavailable).waitFor();
+    await page.getByRole("link", { name: en.signIn.back }).click();
+    await press(page, en.signIn.useKey);
+    await page.getByLabel(en.signIn.key).fill("mistyped");
     await page.keyboard.press("Enter");
-    await alert(page, "The access key was not accepted");
-    await page.getByLabel("Access key").fill(node.token);
+    await alert(page, en.signIn.wrongKey);
+    await page.getByLabel(en.signIn.key).fill(node.token);
     await page.keyboard.press("Enter");
-    await page.getByRole("button", { name: "Account menu" }).waitFor();
+    await page.getByRole("button", { name: en.app.nav.menu }).waitFor();
     await page.goto(`${node.url}/-/account`);
-    await heading(page, "This page needs an account");
+    await heading(page, en.app.forAccounts);
     await close();
   });
 
@@ -107,26 +108,26 @@ describe("an account", () => {
     const { page, close } = await open("slow@shop.test", "/-/account");
     const overview = new Promise((resolve) => page.route("**/api/v1/overview*", resolve));
     await page.goto(node.url);
-    await press(page, "Account menu");
+    await press(page, en.app.nav.menu);
     await (await overview).continue();
     await page.getByRole("main").getByRole("textbox").first().waitFor();
-    assert.ok(await page.getByRole("navigation", { name: "Account menu" }).isVisible());
+    assert.ok(await page.getByRole("navigation", { name: en.app.nav.menu }).isVisible());
     await close();
   });
 
   test("the name and the language are saved", async () => {
     const { page, api, close } = await open("profile@shop.test", "/");
-    await chooseFromMenu(page, "Account");
-    await page.getByLabel("Name").fill(hostileName);
-    await press(page, "Save");
-    await page.getByText("Saved.").waitFor();
-    await press(page, "Account menu");
+    await chooseFromMenu(page, en.app.nav.account);
+    await page.getByLabel(en.account.name).fill(hostileName);
+    await press(page, en.app.save);
+    await page.getByText(en.app.saved).waitFor();
+    await press(page, en.app.nav.menu);
     await checkView(page, "account-profile");
     await page.keyboard.press("Escape");
 
-    await page.getByRole("main").getByLabel("Language").selectOption("Deutsch");
-    await press(page, "Save");
-    await heading(page, "Profil");
+    await page.getByRole("main").getByLabel(en.app.language).selectOption("Deutsch");
+    await press(page, en.app.save);
+    await heading(page, de.account.sections.profile);
     const { user } = await api("GET", "/api/v1/session");
     assert.deepEqual([user.name, user.language], [hostileName, "de"]);
     await close();
@@ -137,21 +138,21 @@ describe("an account", () => {
     const { page, close } = await open(email, "/-/account/security");
     const other = await chromium.merchant();
     await signIn(other.page, node, email);
-    await page.getByLabel("Current password").fill("not the password");
-    await page.getByLabel("New password").fill("amber river compass 31");
-    await press(page, "Change password");
-    await alert(page, "The password is incorrect.");
-    await page.getByLabel("Current password").fill(password);
-    await press(page, "Change password");
-    await page.getByText("Your password was changed.").waitFor();
-    assert.equal(await page.getByLabel("Current password").inputValue(), "");
+    await page.getByLabel(en.account.currentPassword).fill("not the password");
+    await page.getByLabel(en.signIn.newPassword).fill("amber river compass 31");
+    await press(page, en.account.changePassword);
+    await alert(page, en.errors.wrongPassword);
+    await page.getByLabel(en.account.currentPassword).fill(password);
+    await press(page, en.account.changePassword);
+    await page.getByText(en.account.passwordChanged).waitFor();
+    assert.equal(await page.getByLabel(en.account.currentPassword).inputValue(), "");
     await checkView(page, "account-security");
     await page.reload();
-    await heading(page, "Password");
+    await heading(page, en.account.password);
 
     await other.page.goto(node.url);
     await submitSignIn(other.page, email, "amber river compass 31");
-    await heading(other.page, "Welcome to Ringtail");
+    await heading(other.page, en.home.welcome);
     await Promise.all([close(), other.close()]);
   });
 
@@ -160,13 +161,13 @@ describe("an account", () => {
     const { page, close } = await open(email, "/-/account/security");
     const dialog = page.getByRole("dialog");
     const started = page.waitForResponse("**/account/totp");
-    await press(page, "Set up");
-    await dialog.getByLabel("Current password").fill(password);
-    await press(dialog, "Continue");
+    await press(page, en.account.start);
+    await dialog.getByLabel(en.account.currentPassword).fill(password);
+    await press(dialog, en.account.next);
     const { url } = await (await started).json();
-    const secret = await copyField(page, "enter this key");
+    const secret = await copyField(page, en.account.secret);
     assert.equal(new URL(url).searchParams.get("secret"), secret);
-    const modules = await page.getByRole("img", { name: "QR code" }).evaluate((svg) => {
+    const modules = await page.getByRole("img", { name: en.account.qrCode }).evaluate((svg) => {
       const size = svg.viewBox.baseVal.width;
       const isDark = (x, y) => svg.firstChild.isPointInFill(new DOMPoint(x + 0.5, y + 0.5));
       return Array.from({ length: size }, (_, y) => Array.from({ length: size }, (_, x) => isDark(x, y)));
@@ -176,47 +177,47 @@ describe("an account", () => {
 
     const nextCode = authenticator(secret);
     const firstCode = nextCode();
-    await dialog.getByLabel("Authentication code").fill(`${firstCode.slice(0, 3)} ${firstCode.slice(3)}`);
-    await press(dialog, "Turn on");
-    const codes = (await copyField(page, "Recovery codes")).split("\n");
+    await dialog.getByLabel(en.signIn.code).fill(`${firstCode.slice(0, 3)} ${firstCode.slice(3)}`);
+    await press(dialog, en.account.enable);
+    const codes = (await copyField(page, en.account.codes)).split("\n");
     await checkView(page, "account-recovery-codes");
     const download = page.waitForEvent("download");
-    await dialog.getByRole("link", { name: "Download" }).click();
+    await dialog.getByRole("link", { name: en.account.download }).click();
     assert.equal(await readFile(await (await download).path(), "utf8"), codes.join("\n") + "\n");
-    await confirm(page, "Done");
+    await confirm(page, en.account.done);
 
     const enter = async (code) => {
-      await page.getByLabel("Authentication code").fill(code);
-      await press(page, "Verify");
+      await page.getByLabel(en.signIn.code).fill(code);
+      await press(page, en.signIn.verify);
     };
-    await chooseFromMenu(page, "Sign out");
+    await chooseFromMenu(page, en.app.signOut);
     await submitSignIn(page, email);
     await enter(firstCode);
-    await alert(page, "The code is incorrect or was already used");
+    await alert(page, en.errors.codes.wrong_totp);
     await checkView(page, "sign-in-code");
     await enter(nextCode());
-    await chooseFromMenu(page, "Sign out");
+    await chooseFromMenu(page, en.app.signOut);
     await page.goto(`${node.url}/-/account/security`);
     await submitSignIn(page, email);
     await enter(codes[0]);
-    await page.getByText(`${codes.length - 1} recovery codes left`).waitFor();
+    await page.getByText(en.account.codesLeft(codes.length - 1)).waitFor();
 
     const reauthenticate = async (code) => {
-      await dialog.getByLabel("Current password").fill(password);
-      await dialog.getByLabel("Authentication code").fill(code);
+      await dialog.getByLabel(en.account.currentPassword).fill(password);
+      await dialog.getByLabel(en.signIn.code).fill(code);
     };
-    await press(page, "New recovery codes");
+    await press(page, en.account.renew);
     await reauthenticate(codes[1]);
-    await press(dialog, "Continue");
-    const [newCode] = (await copyField(page, "Recovery codes")).split("\n");
-    await confirm(page, "Done");
-    await press(page, "Turn off");
+    await press(dialog, en.account.next);
+    const [newCode] = (await copyField(page, en.account.codes)).split("\n");
+    await confirm(page, en.account.done);
+    await press(page, en.account.disable);
     await reauthenticate(codes[2]);
-    await press(dialog, "Turn off");
-    await alert(page, "The code is incorrect");
+    await press(dialog, en.account.disable);
+    await alert(page, en.errors.codes.wrong_totp);
     await reauthenticate(newCode);
-    await confirm(page, "Turn off");
-    await page.getByRole("button", { name: "Set up" }).waitFor();
+    await confirm(page, en.account.disable);
+    await page.getByRole("button", { name: en.account.start }).waitFor();
     await close();
   });
 
@@ -227,17 +228,17 @@ describe("an account", () => {
     const others = await Promise.all(userAgents.map((userAgent) => chromium.merchant({ userAgent })));
     const [firefox, unknown] = await Promise.all(others.map((other) => signIn(other.page, node, email)));
     await page.goto(`${node.url}/-/account/sessions`);
-    await page.getByRole("listitem").filter({ hasText: "This device" }).getByText("Chrome on Linux").waitFor();
-    await page.getByText("Unknown device").waitFor();
+    await page.getByRole("listitem").filter({ hasText: en.account.current }).getByText(en.account.device("Chrome", "Linux")).waitFor();
+    await page.getByText(en.account.unknownDevice).waitFor();
     await checkView(page, "account-sessions");
 
-    await press(page, "Sign out Firefox on Windows");
-    await confirm(page, "Sign out");
+    await press(page, en.account.revokeLabel(en.account.device("Firefox", "Windows")));
+    await confirm(page, en.app.signOut);
     await assert.rejects(firefox("GET", "/api/v1/session"), /401/);
     await unknown("GET", "/api/v1/session");
-    await press(page, "Sign out all other devices");
-    await confirm(page, "Sign out");
-    await page.getByText("Unknown device").waitFor({ state: "detached" });
+    await press(page, en.account.revokeOthers);
+    await confirm(page, en.app.signOut);
+    await page.getByText(en.account.unknownDevice).waitFor({ state: "detached" });
     await assert.rejects(unknown("GET", "/api/v1/session"), /401/);
     await Promise.all([close(), ...others.map((other) => other.close())]);
   });
@@ -247,21 +248,21 @@ describe("an account", () => {
     const { page, api, close } = await open(email, "/-/account");
     await api("POST", "/api/v1/sites", { domain: "leaving.test" });
     const dialog = page.getByRole("dialog");
-    await press(page, "Delete account");
-    await dialog.getByLabel("Current password").fill(password);
-    await press(dialog, "Delete account");
-    await alert(page, "the only owner of a team");
+    await press(page, en.account.delete);
+    await dialog.getByLabel(en.account.currentPassword).fill(password);
+    await press(dialog, en.account.delete);
+    await alert(page, en.account.lastOwner);
     await checkView(page, "account-delete");
     await api("DELETE", "/api/v1/sites/leaving.test");
-    await press(dialog, "Delete account");
-    await heading(page, "Sign in to Ringtail");
+    await press(dialog, en.account.delete);
+    await heading(page, en.signIn.title);
     assert.deepEqual((await node.api("GET", `/api/v1/users?search=${email}`)).users, []);
     await close();
   });
 
   test("a page of another origin cannot use the session cookie", async (t) => {
     const { page, api, close } = await open("cookie@shop.test", "/");
-    await heading(page, "Welcome to Ringtail");
+    await heading(page, en.home.welcome);
     assert.equal(await page.evaluate(() => document.cookie), "", "scripts cannot read the cookie");
     const form = `<form method="post" enctype="text/plain" action="${node.url}/api/v1/teams"><input name='{"name":"' value='"}'><button>Send</button></form>`;
     // The browser withholds the cookie from another site, but sends it from another port of the same host.

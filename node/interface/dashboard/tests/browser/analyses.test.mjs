@@ -2,11 +2,13 @@
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { after, before, describe, test } from "node:test";
+import { chromium } from "./support/browser.mjs";
 import { card } from "./support/controls.mjs";
+import { node } from "./support/default_node.mjs";
 import { importEvents, noonClock } from "./support/past_events.mjs";
 import { openReport } from "./support/reports.mjs";
-import { chromium, node } from "./support/shared.mjs";
 import { userAgent } from "./support/staff.mjs";
+import { any, de, en, pattern } from "./support/text.mjs";
 import { checkView, confirm, hostileName, hostileText, press } from "./support/views.mjs";
 
 const domain = "analyses.test";
@@ -37,7 +39,7 @@ function eventsOf(person) {
 describe("the analyses of a shop", () => {
   let merchant, page;
   const open = (name, on = page) => on.locator(".analysis-bar").getByRole("link", { name }).click();
-  const step = (number) => page.getByRole("group", { name: `Step ${number}` });
+  const step = (number) => page.getByRole("group", { name: en.funnels.step(number) });
   const choose = (name, label) => page.getByRole("combobox", { name, exact: true }).selectOption({ label });
 
   async function shows(locator, expected) {
@@ -52,7 +54,7 @@ describe("the analyses of a shop", () => {
   async function explains(button, visits) {
     const [response] = await Promise.all([page.waitForResponse("**/api/v2/visits"), button.click()]);
     assert.equal((await response.json()).total_visits, visits);
-    await confirm(page, "Close");
+    await confirm(page, en.app.close);
   }
 
   async function csv() {
@@ -70,59 +72,59 @@ describe("the analyses of a shop", () => {
     merchant = await chromium.merchant();
     page = merchant.page;
     await page.goto(`${node.url}/${domain}?period=7d#token=${node.token}`);
-    await openReport(page, "Explore");
+    await openReport(page, en.app.nav.explore);
   });
 
-  after(async () => {
-    await merchant.close();
-    await node.delete(`/api/v1/sites/${domain}`);
-  });
+  after(() => merchant?.close());
 
   test("the suggested funnel shows where people drop out", async () => {
     await shows(page.locator(".funnel-count strong"), ["40", "20", "10"]);
     await shows(page.locator(".funnel-drop li b"), ["20", "7", "3"]);
     await shows(page.locator(".funnel-time"), Array(2).fill("1m 00s to the next step"));
     await shows(numbers("Desktop"), ["50.0%", "20", "20", "10"]);
-    await explains(page.getByRole("button", { name: "10 dropped out" }), 10);
+    await explains(page.getByRole("button", { name: pattern(en.funnels.dropped(10, any)) }), 10);
     for (const [at, visits] of [20, 7, 3].entries()) await explains(page.locator(".funnel-drop li .explain").nth(at), visits);
     await explains(page.locator(".funnel-time .explain").first(), 20);
     await page.getByRole("slider").fill("2");
     await explains(page.locator(".trend-legend .explain"), 0);
     await page.getByRole("slider").fill("4");
     await page.getByRole("slider").press("ArrowLeft");
-    assert.match(await page.getByRole("slider").getAttribute("aria-valuetext"), /Completion rate: 25\.0%/);
+    assert.match(await page.getByRole("slider").getAttribute("aria-valuetext"), pattern(`${en.funnels.completed}: 25.0%`));
     await explains(page.locator(".trend-legend .explain"), 10);
     assert.match(await csv(), /\/cart,20,/);
     await checkView(page, "funnel");
   });
 
   test("a funnel is edited, saved, renamed and deleted", async () => {
-    await press(page, "Edit steps");
-    await press(step(3), "Remove");
-    await press(page, "Add step");
-    await step(3).getByLabel("Type").selectOption("event:name");
-    await step(3).getByLabel("Value").focus();
+    await press(page, en.funnels.edit);
+    await press(step(3), en.common.filter.remove);
+    await press(page, en.funnels.add);
+    await step(3).getByLabel(en.funnels.kind).selectOption("event:name");
+    await step(3).getByLabel(en.common.filter.value).focus();
     await step(3).locator(`option[value="${arabic}"]`).waitFor({ state: "attached" });
-    await step(3).getByLabel("Value").fill(hostileName);
-    await press(step(3), "Move up");
-    await choose("Time limit", "1 hour");
+    await step(3).getByLabel(en.common.filter.value).fill(hostileName);
+    await press(step(3), en.funnels.up);
+    await choose(en.funnels.within, "1 hour");
     await checkView(page, "funnel-editor");
-    await confirm(page, "Apply");
-    await choose("Comparison", "No comparison");
+    await confirm(page, en.common.filter.apply);
+    await choose(en.common.period.comparison, en.common.period.comparisons.none);
     await page.reload();
     await shows(page.locator(".funnel-count strong"), ["40", "7", "0"]);
     const stored = async () => (await node.api("GET", `/api/v1/sites/${domain}/funnels`)).funnels.map((it) => [it.name, it.within_seconds]);
-    for (const [button, name] of Object.entries({ Save: "Checkout", Rename: hostileText })) {
+    for (const [button, name] of [
+      [en.app.save, "Checkout"],
+      [en.funnels.rename, hostileText],
+    ]) {
       await press(page, button);
-      await page.getByLabel("Name").fill(name);
-      await confirm(page, "Save");
+      await page.getByLabel(en.common.segment.label).fill(name);
+      await confirm(page, en.app.save);
       assert.deepEqual(await stored(), [[name, 3_600]]);
     }
-    await open("Funnels");
+    await open(en.app.nav.funnels);
     await shows(page.locator(".funnel-count strong"), ["40", "7", "0"]);
     await checkView(page, "funnel-saved");
-    await press(page, "Delete");
-    await confirm(page, "Delete");
+    await press(page, en.common.segment.delete);
+    await confirm(page, en.common.segment.delete);
     assert.deepEqual(await stored(), []);
   });
 
@@ -132,58 +134,60 @@ describe("the analyses of a shop", () => {
       ["is", "event:page", ["/cart"]],
     ];
     await page.goto(`${node.url}/${domain}/-/funnels?period=7d&compare=none&steps=${JSON.stringify(steps)}`);
-    await press(page, "Edit steps");
-    await step(1).getByText("Page is / or /home").waitFor();
-    await press(step(1), "Add condition");
-    await step(1).getByLabel("Type").selectOption("event:props:variant");
-    await step(1).getByLabel("Value").fill("control");
-    await confirm(page, "Apply");
+    await press(page, en.funnels.edit);
+    await step(1)
+      .getByText(en.common.filter.sentence("is", en.common.dimensions["event:page"], `/${en.common.filter.or}/home`))
+      .waitFor();
+    await press(step(1), en.funnels.addCondition);
+    await step(1).getByLabel(en.funnels.kind).selectOption("event:props:variant");
+    await step(1).getByLabel(en.common.filter.value).fill("control");
+    await confirm(page, en.common.filter.apply);
     await shows(page.locator(".funnel-count strong"), ["20", "0"]);
-    await press(page, "Edit steps");
-    assert.equal(await step(1).getByLabel("Value").inputValue(), "control");
+    await press(page, en.funnels.edit);
+    assert.equal(await step(1).getByLabel(en.common.filter.value).inputValue(), "control");
     await checkView(page, "funnel-conditions");
-    await step(1).getByLabel("Remove condition").last().click();
-    await confirm(page, "Apply");
+    await step(1).getByLabel(en.funnels.removeCondition).last().click();
+    await confirm(page, en.common.filter.apply);
     assert.deepEqual(JSON.parse(new URL(page.url()).searchParams.get("steps")), steps);
   });
 
   test("journeys are centred on a selected step", async () => {
-    await open("Journeys");
+    await open(en.app.nav.journeys);
     await shows(page.locator(".flow .explain"), ["44", "24", "14", "7", "3"]);
     await checkView(page, "journeys");
-    await press(page, `Show the paths around ${arabic}`);
-    await shows(page.locator(".flow h3"), ["2 steps before", "1 step before", "Selected step"]);
+    await press(page, en.journeys.centre(arabic));
+    await shows(page.locator(".flow h3"), [en.journeys.depth(-2), en.journeys.depth(-1), en.journeys.point]);
     await explains(page.locator(".flow .explain").first(), 3);
   });
 
   test("retention says whether buyers and visitors return", async () => {
-    await open("Retention");
-    await page.getByText("40.0% of new buyers bought again: 4 of 10.").waitFor();
-    await page.getByText("A buyer spent €70.00 on average.").waitFor();
+    await open(en.app.nav.retention);
+    await page.getByText(en.retention.buyers("40.0%", 4, 10)).waitFor();
+    await page.getByText(en.retention.spent("€70.00")).waitFor();
     await shows(numbers("Google"), ["10", "40.0%", "40.0%", "€70.00"]);
     await explains(numbers("Google").nth(2), 4);
-    await explains(numbers("Total").nth(3), 10);
-    await explains(card(page, "Do buyers return?").getByRole("button", { name: "40.0%" }).first(), 4);
+    await explains(numbers(en.analyses.total).nth(3), 10);
+    await explains(card(page, en.retention.titles.first_order).getByRole("button", { name: "40.0%" }).first(), 4);
     await checkView(page, "retention");
-    await choose("Group by", "First visit");
-    await page.getByText("10.0% of new visitors returned the next day.").waitFor();
+    await choose(en.retention.basis, en.retention.bases.first_visit);
+    await page.getByText(en.retention.visitors("10.0%", en.retention.following.day)).waitFor();
   });
 
   test("the attribution models divide the repeat orders differently", async () => {
-    await open("Attribution");
+    await open(en.app.nav.attribution);
     await shows(numbers("Google"), ["€700", "€500", "€500", "€600"]);
     await explains(numbers(hostileText).nth(1), 4);
     await checkView(page, "attribution");
-    await choose("Look-back", "1 day");
+    await choose(en.attribution.lookback, "1 day");
     await shows(numbers("Google"), Array(4).fill("€500"));
   });
 
   test("segments are compared side by side", async () => {
-    await open("Compare");
-    await choose("Add segment", "All visits");
-    await shows(numbers("Visitors"), ["20", "20", "40"]);
-    await shows(numbers("Conversion rate"), ["0%", "50.0%", "25.0%"]);
-    await explains(numbers("Net sales").nth(1), 14);
+    await open(en.app.nav.compare);
+    await choose(en.compare.add, en.compare.all);
+    await shows(numbers(en.common.metrics.visitors), ["20", "20", "40"]);
+    await shows(numbers(en.common.metrics.conversion), ["0%", "50.0%", "25.0%"]);
+    await explains(numbers(en.common.metrics.net_revenue).nth(1), 14);
     await page.getByRole("slider").fill("4");
     await explains(page.locator(".trend-legend .explain").nth(1), 4);
     assert.match(await csv(), /goal_conversion_rate.*net_revenue[\s\S]*Desktop,20,24,.*,10,50(\.0+)?,700/);
@@ -191,20 +195,23 @@ describe("the analyses of a shop", () => {
   });
 
   test("an A/B test names its winner", async () => {
-    await open("A/B tests");
-    await shows(page.locator(".variant-rate"), ["0% 0% to 16.1%", "50.0% 29.9% to 70.1%"]);
-    await page.getByText(/<img src=x.* converts better than/).waitFor();
-    await explains(page.getByRole("button", { name: "10 converted" }), 10);
+    await open(en.app.nav.experiments);
+    await shows(page.locator(".variant-rate"), [
+      `0% ${en.experiments.range("0%", "16.1%")}`,
+      `50.0% ${en.experiments.range("29.9%", "70.1%")}`,
+    ]);
+    await page.getByText(pattern(en.experiments.wins(`${any}<img src=x${any}`, any, 1))).waitFor();
+    await explains(page.getByRole("button", { name: en.experiments.converted(10) }), 10);
     await checkView(page, "experiment");
   });
 
   test("filters apply, invalid segments are ignored, and invalid steps are reported", async () => {
     await page.goto(`${node.url}/${domain}/-/compare?segment=is,nothing,x`);
-    await shows(numbers("Visitors"), ["20", "20"]);
+    await shows(numbers(en.common.metrics.visitors), ["20", "20"]);
     await page.goto(`${node.url}/${domain}/-/funnels?f=is,visit:device,Mobile`);
     await shows(page.locator(".funnel-count strong"), ["20", "0", "0"]);
-    await open("Attribution");
-    await page.getByText("No conversions in this period.").waitFor();
+    await open(en.app.nav.attribution);
+    await page.getByText(en.attribution.empty).waitFor();
     await page.goto(`${node.url}/${domain}/-/funnels?steps=[1,2]`);
     await page
       .getByRole("alert")
@@ -218,15 +225,15 @@ describe("the analyses of a shop", () => {
     t.after(guest.close);
     await guest.page.goto(`${node.url}/${domain}/-/funnels${new URL(link.url, node.url).hash}`);
     const expected = {
-      Trichter: "10 von 40",
-      Pfade: "44 Besuche",
-      Wiederkehr: "4 von 10",
-      Attribution: "14 Conversions",
-      Vergleich: "700",
-      "A/B-Tests": "konvertiert besser",
+      funnels: pattern(de.funnels.summary(10, 40, any)),
+      journeys: de.journeys.visits("44"),
+      retention: pattern(de.retention.buyers(any, 4, 10)),
+      attribution: de.attribution.total("14"),
+      compare: "700",
+      experiments: pattern(de.experiments.wins(any, any, 1)),
     };
     for (const [name, text] of Object.entries(expected)) {
-      await open(name, guest.page);
+      await open(de.app.nav[name], guest.page);
       await guest.page.locator(".analysis").getByText(text).first().waitFor();
       assert.equal(await guest.page.locator(".explain, [role=alert], a[href*='/-/visits']").count(), 0, name);
       assert.equal(await guest.page.evaluate(() => document.documentElement.scrollWidth), 390, name);

@@ -1,12 +1,15 @@
 // A service with open sign-up: from the operator's link and the sign-up page to the first counted visit.
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
+import { brotliCompressSync, constants } from "node:zlib";
 import { addUser, password, signIn, submitSignIn } from "./support/accounts.mjs";
 import { chromium } from "./support/browser.mjs";
 import { startDns } from "./support/dns.mjs";
 import { freePort, startNode } from "./support/node.mjs";
 import { startSite } from "./support/site.mjs";
 import { startSmtp } from "./support/smtp.mjs";
+import { userAgent } from "./support/staff.mjs";
+import { en, prose } from "./support/text.mjs";
 import { alert, checkView, copyField, heading, press } from "./support/views.mjs";
 
 describe("first use", () => {
@@ -23,24 +26,24 @@ describe("first use", () => {
   test("the printed link creates the operator's account once", async () => {
     const { page, close } = await chromium.merchant();
     await page.goto(node.url);
-    await page.getByText("No account exists yet").waitFor();
+    await page.getByText(prose(en.signIn.firstAccount)).waitFor();
     await checkView(page, "sign-in-key");
 
     await page.goto(node.setupUrl);
-    await page.getByLabel("Email address").fill("operator@stats.test");
-    await page.getByLabel("Password").fill("password1");
-    await press(page, "Create account");
-    await alert(page, "too easy to guess");
+    await page.getByLabel(en.signIn.email).fill("operator@stats.test");
+    await page.getByLabel(en.signIn.password).fill("password1");
+    await press(page, en.link.submit.setup);
+    await alert(page, en.errors.codes.weak_password);
     await checkView(page, "link-setup");
-    await page.getByLabel("Password").fill(password);
-    await press(page, "Create account");
-    await heading(page, "Welcome to Ringtail");
+    await page.getByLabel(en.signIn.password).fill(password);
+    await press(page, en.link.submit.setup);
+    await heading(page, en.home.welcome);
     assert.equal(page.url(), `${node.url}/`);
     await checkView(page, "home-first-use");
     assert.equal((await node.api("GET", "/api/v1/users")).users[0].operator, true);
 
     await page.goto(node.setupUrl);
-    await heading(page, "This link is no longer valid");
+    await heading(page, en.link.invalidTitle);
     await checkView(page, "link-invalid");
     await close();
   });
@@ -54,15 +57,15 @@ describe("first use", () => {
     const started = performance.now();
 
     await page.goto(`${node.url}/-/sign-up`);
-    await page.getByLabel("Email address").fill(email);
-    await press(page, "Continue");
-    await heading(page, "Check your inbox");
+    await page.getByLabel(en.signIn.email).fill(email);
+    await press(page, en.link.signUp.submit);
+    await heading(page, en.link.sentTitle);
     const link = await smtp.nextLink(email);
     await page.goto(link);
-    await page.getByLabel("Password").fill(password);
-    await press(page, "Create account");
-    await page.getByLabel("Website address").fill("https://www.First-Shop.test:8443/products/scarf?utm_source=mail");
-    await press(page, "Add site");
+    await page.getByLabel(en.signIn.password).fill(password);
+    await press(page, en.link.submit.sign_up);
+    await page.getByLabel(en.home.address).fill("https://www.First-Shop.test:8443/products/scarf?utm_source=mail");
+    await press(page, en.app.nav.addSite);
     await page.waitForURL(`${node.url}/first-shop.test/-/setup`);
 
     const snippet = await page.locator("code", { hasText: "<script" }).first().innerText();
@@ -70,7 +73,7 @@ describe("first use", () => {
     t.after(shop.stop);
     const visitor = await chromium.visitor();
     await (await visitor.newPage()).goto(shop.url);
-    await page.getByRole("link", { name: /open (the )?dashboard/i }).click();
+    await page.getByRole("link", { name: en.setup.check.openDashboard }).click();
     await page.getByTestId("realtime-count").getByText("1", { exact: true }).waitFor();
     t.diagnostic(`${clicks} clicks, one mailed link, three typed fields and ${((performance.now() - started) / 1_000).toFixed(1)} s`);
 
@@ -79,7 +82,7 @@ describe("first use", () => {
     const unexpected = problems.filter((problem) => !problem.includes("401"));
     assert.deepEqual(unexpected, [], "only the check for a session fails");
     await page.goto(link);
-    await heading(page, "This link is no longer valid");
+    await heading(page, en.link.invalidTitle);
     await Promise.all([visitor.close(), close()]);
   });
 
@@ -88,36 +91,36 @@ describe("first use", () => {
     await addUser(node, email);
     const { page, close } = await chromium.merchant();
     await page.goto(node.url);
-    await heading(page, "Sign in to Ringtail");
+    await heading(page, en.signIn.title);
     await checkView(page, "sign-in");
-    await page.getByRole("link", { name: "Create an account" }).click();
-    await heading(page, "Create your account");
+    await page.getByRole("link", { name: en.signIn.signUp }).click();
+    await heading(page, en.link.signUp.title);
     await checkView(page, "sign-up");
     await page.goBack();
-    await page.getByRole("link", { name: "Forgot your password?" }).click();
-    await heading(page, "Reset your password");
+    await page.getByRole("link", { name: en.signIn.forgot }).click();
+    await heading(page, en.link.reset.title);
     for (const address of ["unknown@shop.test", email]) {
-      await page.getByLabel("Email address").fill(address);
-      await press(page, "Send link");
-      await page.getByText(`If ${address} has an account`).waitFor();
-      if (address !== email) await press(page, "Use a different address");
+      await page.getByLabel(en.signIn.email).fill(address);
+      await press(page, en.link.reset.submit);
+      await page.getByText(en.link.reset.sent(address)).waitFor();
+      if (address !== email) await press(page, en.link.otherAddress);
     }
     await checkView(page, "forgot-password-sent");
 
     const link = await smtp.nextLink(email);
     await page.goto(link);
-    await page.getByLabel("New password").fill("another quiet harbour 12");
+    await page.getByLabel(en.signIn.newPassword).fill("another quiet harbour 12");
     await checkView(page, "link-reset");
-    await press(page, "Save password");
-    await heading(page, "Welcome to Ringtail");
+    await press(page, en.link.submit.reset);
+    await heading(page, en.home.welcome);
     await page.context().clearCookies();
     await page.goto(link);
-    await heading(page, "This link is no longer valid");
-    await page.getByRole("link", { name: "Sign in" }).click();
+    await heading(page, en.link.invalidTitle);
+    await page.getByRole("link", { name: en.signIn.submit }).click();
     await submitSignIn(page, email);
-    await alert(page, "The email address or password is incorrect.");
+    await alert(page, en.errors.codes.wrong_password);
     await submitSignIn(page, email, "another quiet harbour 12");
-    await heading(page, "Welcome to Ringtail");
+    await heading(page, en.home.welcome);
     await close();
   });
 
@@ -127,15 +130,15 @@ describe("first use", () => {
     await signIn(page, node, "books@shop.test");
     const add = async (address) => {
       await page.goto(`${node.url}/-/sites/new`);
-      await page.getByLabel("Website address").fill(address);
-      await press(page, "Add site");
+      await page.getByLabel(en.home.address).fill(address);
+      await press(page, en.app.nav.addSite);
     };
     await add("javascript:alert(1)");
-    await alert(page, "Enter a web address");
+    await alert(page, en.home.invalidAddress);
     await add("bücher.test/neu");
     await page.waitForURL(`${node.url}/xn--bcher-kva.test/-/setup`);
     await add("http://www.bücher.test");
-    await page.getByText("You already have access to xn--bcher-kva.test.").waitFor();
+    await page.getByText(en.home.exists("xn--bcher-kva.test")).waitFor();
     await checkView(page, "new-site");
     await close();
   });
@@ -149,13 +152,13 @@ describe("first use", () => {
     const ownerApi = await signIn(page, node, "owner@claimed.test");
 
     await page.goto(node.url);
-    await page.getByLabel("Website address").fill("claimed.test");
-    await press(page, "Add site");
-    await press(page, "Verify and add site");
-    await alert(page, "The verification code was not found");
+    await page.getByLabel(en.home.address).fill("claimed.test");
+    await press(page, en.app.nav.addSite);
+    await press(page, en.home.proof.verify);
+    await alert(page, en.errors.codes.domain_not_proved);
     await checkView(page, "new-site-proof");
-    await dns.publish({ [await copyField(page, "DNS record")]: await copyField(page, "Verification code") });
-    await press(page, "Verify and add site");
+    await dns.publish({ [await copyField(page, en.home.proof.dns)]: await copyField(page, en.home.proof.code) });
+    await press(page, en.home.proof.verify);
     await page.waitForURL(`${node.url}/claimed.test/-/setup`);
     assert.equal((await ownerApi("GET", "/api/v1/sites/claimed.test")).role, "owner");
     assert.match((await earlierApi("GET", "/api/v1/sites")).sites[0].domain, /\.invalid$/);
@@ -167,22 +170,34 @@ describe("first use", () => {
     const { url } = await node.post(`/api/v1/teams/${team.id}/invitations`, { role: "owner" });
     const { page, close } = await chromium.merchant();
     await page.goto(url);
-    await page.getByText("and then open this invitation again").waitFor();
-    await page.getByRole("link", { name: "Create an account" }).click();
-    await heading(page, "Create your account");
-    await page.getByLabel("Email address").fill("invited@shop.test");
-    await press(page, "Continue");
+    await page.getByText(en.link.openAgain).waitFor();
+    await page.getByRole("link", { name: en.signIn.signUp }).click();
+    await heading(page, en.link.signUp.title);
+    await page.getByLabel(en.signIn.email).fill("invited@shop.test");
+    await press(page, en.link.signUp.submit);
     await page.goto(await smtp.nextLink("invited@shop.test"));
-    await page.getByLabel("Password").fill(password);
+    await page.getByLabel(en.signIn.password).fill(password);
     await checkView(page, "link-sign-up");
-    await press(page, "Create account");
-    await heading(page, "Add site");
+    await press(page, en.link.submit.sign_up);
+    await heading(page, en.app.nav.addSite);
     await page.goto(url);
-    await press(page, "Accept invitation");
+    await press(page, en.link.accept);
     await page.waitForURL(`${node.url}/`);
     assert.equal((await node.api("GET", `/api/v1/teams/${team.id}/members`)).members[0].email, "invited@shop.test");
     await close();
   });
+
+  /**
+   * Returns the number of bytes that a release build sends for a resource. An unoptimized build compresses with a lower Brotli quality, so
+   * the file is compressed again with the quality of `ringtail-embed`.
+   */
+  async function releaseSize({ name, encodedBodySize }) {
+    const response = await fetch(name, { headers: { "Accept-Encoding": "br" } });
+    const content = await response.arrayBuffer();
+    if (response.headers.get("Content-Encoding") !== "br") return encodedBodySize;
+    assert.equal(encodedBodySize, Number(response.headers.get("Content-Length")), `the browser got another encoding of ${name}`);
+    return brotliCompressSync(content, { params: { [constants.BROTLI_PARAM_QUALITY]: 11 } }).length;
+  }
 
   test("each first view transfers at most 120 kB", async (t) => {
     await addUser(node, "size@shop.test");
@@ -190,8 +205,13 @@ describe("first use", () => {
     await (await signIn(setup.page, node, "size@shop.test"))("POST", "/api/v1/sites", { domain: "size.test" });
     const signedIn = { storageState: await setup.page.context().storageState() };
     await setup.close();
-    const user_agent = "Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/131.0.0.0 Safari/537.36";
-    const event = { name: "pageview", url: "https://size.test/", referrer: "https://www.google.com/", ip: "81.2.69.142", user_agent };
+    const event = {
+      name: "pageview",
+      url: "https://size.test/",
+      referrer: "https://www.google.com/",
+      ip: "81.2.69.142",
+      user_agent: userAgent,
+    };
     await node.post("/api/v1/events", { site: "size.test", events: [event] });
 
     for (const [name, path, options, selectors] of [
@@ -204,11 +224,11 @@ describe("first use", () => {
       await page.goto(node.url + path);
       for (const selector of selectors) await page.locator(selector).first().waitFor();
       await idle();
-      const bytes = await page.evaluate(() =>
-        [...performance.getEntriesByType("navigation"), ...performance.getEntriesByType("resource")]
-          .filter(({ name }) => !name.includes("/api/"))
-          .reduce((sum, entry) => sum + entry.encodedBodySize, 0),
+      const entries = await page.evaluate(() =>
+        [...performance.getEntriesByType("navigation"), ...performance.getEntriesByType("resource")].map((entry) => entry.toJSON()),
       );
+      let bytes = 0;
+      for (const entry of entries.filter(({ name }) => !name.includes("/api/"))) bytes += await releaseSize(entry);
       t.diagnostic(`${name}: ${(bytes / 1_000).toFixed(1)} kB`);
       assert.ok(bytes > 10_000 && bytes <= 120_000, `${name} transfers ${bytes} bytes`);
       await close();

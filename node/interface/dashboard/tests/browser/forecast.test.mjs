@@ -3,29 +3,31 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
+import { createServer as createSocketServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { after, before, describe, test } from "node:test";
-import { forEachAppearance, violations } from "./support/axe.mjs";
 import { chromium } from "./support/browser.mjs";
 import { chooseAction, confirm } from "./support/controls.mjs";
 import { startNode } from "./support/node.mjs";
+import { userAgent } from "./support/staff.mjs";
+import { any, de, en, pattern, startsWith } from "./support/text.mjs";
+import { allAppearances, checkView } from "./support/views.mjs";
 
 describe("forecasts and alerts", () => {
   const domain = "shop.test";
-  const agent = "Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/131.0.0.0 Safari/537.36";
   const [hourMs, dayMs] = [3_600_000, 86_400_000];
   const week = [115, 110, 105, 105, 95, 70, 100];
   /** The shop's time zone is chosen so that it is about noon there, and no test runs across midnight. */
   const hoursWest = new Date().getUTCHours() - 12;
   const midnight = Math.floor(Date.now() / dayMs) * dayMs + hoursWest * hourMs;
 
-  let node, receiver, folder;
+  let node, receiver, failingSmtp, folder;
 
   function line(daysAgo, visitor, count, referrer) {
     const [, day, month, year, time] = new Date(midnight - daysAgo * dayMs + (visitor / count) * dayMs).toUTCString().split(" ");
-    return `8.8.${visitor >> 7}.${visitor & 127} - - [${day}/${month}/${year}:${time} +0000] "GET /${visitor % 3} HTTP/1.1" 200 5 "${referrer}" "${agent}"\n`;
+    return `8.8.${visitor >> 7}.${visitor & 127} - - [${day}/${month}/${year}:${time} +0000] "GET /${visitor % 3} HTTP/1.1" 200 5 "${referrer}" "${userAgent}"\n`;
   }
 
   function log() {
@@ -42,17 +44,17 @@ describe("forecasts and alerts", () => {
   }
 
   before(async () => {
-    // This server receives webhooks. It is also configured as the SMTP server, so that email delivery fails.
     receiver = createServer(async (request, response) => {
       receiver.emit("posted", await json(request));
       response.end();
     });
     await once(receiver.listen(0, "127.0.0.1"), "listening");
-    receiver.on("connection", (socket) => socket.setTimeout(2_000, () => socket.destroy()));
+    failingSmtp = createSocketServer((socket) => socket.destroy());
+    await once(failingSmtp.listen(0, "127.0.0.1"), "listening");
     const settings = {
       RINGTAIL_ALERT_CHECK_SECONDS: "1",
       RINGTAIL_WEBHOOK_NETWORKS: "[127.0.0.1]",
-      RINGTAIL_SMTP_SERVER: `127.0.0.1:${receiver.address().port}`,
+      RINGTAIL_SMTP_SERVER: `127.0.0.1:${failingSmtp.address().port}`,
       RINGTAIL_MAIL_FROM: "stats@shop.test",
     };
     node = await startNode({ settings });
@@ -64,6 +66,7 @@ describe("forecasts and alerts", () => {
 
   after(async () => {
     receiver?.close();
+    failingSmtp?.close();
     if (folder) await rm(folder, { recursive: true });
     if (node) assert.equal(await node.stop(), 0);
   });
@@ -76,18 +79,19 @@ describe("forecasts and alerts", () => {
 
   test("the chart shows a week of forecast, and an anomaly leads to its cause by keyboard", async () => {
     const { page, problems, close } = await open();
-    await page.getByText(/Expected range \(typical error \d+%\)/).waitFor();
+    await page.getByText(pattern(en.common.forecast.bandWithError(`${any}%`))).waitFor();
+    const band = pattern(en.common.forecast.band).source;
     const rows = page.locator(".chart table tr");
     await rows.nth(35).waitFor({ state: "attached" });
     assert.equal(await rows.count(), 36);
-    assert.match(await rows.last().textContent(), /Expected \d+ – \d+$/);
+    assert.match(await rows.last().textContent(), new RegExp(`${band} \\d+ – \\d+$`));
     await page.locator("#chart").press("ArrowLeft");
-    assert.match(await page.locator(".tip").textContent(), /≈\d+Expected\d+ – \d+/);
+    assert.match(await page.locator(".tip").textContent(), new RegExp(`≈\\d+${band}\\d+ – \\d+`));
 
     const anomalies = page.getByTestId("anomaly");
     assert.match((await anomalies.allTextContents()).join(), /^[^+−]+\+\d+%,[^+−]+−\d+%$/);
     await anomalies.last().press("Enter");
-    const source = page.getByTestId("explanation").getByRole("button", { name: "Source Google" });
+    const source = page.getByTestId("explanation").getByRole("button", { name: `${en.common.dimensions["visit:source"]} Google` });
     await source.press("Enter");
     await page.waitForURL(/Google/);
     await anomalies.filter({ hasText: "−100%" }).waitFor();
@@ -98,50 +102,48 @@ describe("forecasts and alerts", () => {
   test("the page reports too little history, also in German", async () => {
     const { page, close } = await open({ locale: "de-DE" });
     await page.getByTestId("anomaly").first().click();
-    await page.getByRole("button", { name: "Quelle forum.example" }).click();
-    await page.getByText("Eine Prognose braucht 14 ganze Tage Verlauf; bisher 9.").waitFor();
+    await page.getByRole("button", { name: `${de.common.dimensions["visit:source"]} forum.example` }).click();
+    await page.getByText(de.common.forecast.tooLittleHistory.day(9, 14)).waitFor();
     assert.equal(await page.locator(".chart table tr").count(), 30);
     await close();
   });
 
   test("an alert can be created, muted and removed, and a report shows its delivery error", async () => {
     const { page, close } = await open();
-    await chooseAction(page, "Alerts");
+    await chooseAction(page, en.common.actions.alerts);
     const dialog = page.getByRole("dialog");
-    await dialog.getByLabel("Webhook").fill("ftp://127.0.0.1/");
-    await dialog.getByRole("button", { name: "Add" }).click();
+    await dialog.getByLabel(en.records.alerts.webhook).fill("ftp://127.0.0.1/");
+    await dialog.getByRole("button", { name: en.records.alerts.add }).click();
     await dialog.getByRole("alert").filter({ hasText: "https://" }).waitFor();
-    await dialog.getByLabel("Webhook").fill(`http://127.0.0.1:${receiver.address().port}/hook`);
+    await dialog.getByLabel(en.records.alerts.webhook).fill(`http://127.0.0.1:${receiver.address().port}/hook`);
     const posted = once(receiver, "posted");
-    await dialog.getByLabel("Webhook").press("Enter");
+    await dialog.getByLabel(en.records.alerts.webhook).press("Enter");
     const [{ alert, reason }] = await posted;
-    assert.equal(alert.name, "Drop: Visitors");
+    const name = `${en.records.alerts.kinds.drop}: ${en.common.metrics.visitors}`;
+    assert.equal(alert.name, name);
     const entry = dialog.getByRole("listitem").first();
-    await entry.filter({ hasText: "Firing" }).filter({ hasText: reason }).waitFor();
+    await entry.filter({ hasText: en.records.alerts.states.firing }).filter({ hasText: reason }).waitFor();
 
-    await dialog.getByLabel("Alert type").selectOption("Weekly report");
-    await dialog.getByLabel("Email addresses").pressSequentially("a@shop.test, b@shop.test");
-    await dialog.getByRole("button", { name: "Add" }).click();
-    await dialog.getByText("Delivery to b@shop.test failed and will be retried").waitFor();
+    await dialog.getByLabel(en.records.alerts.kind).selectOption(en.records.alerts.kinds.week);
+    await dialog.getByLabel(en.records.alerts.mail).pressSequentially("a@shop.test, b@shop.test");
+    await dialog.getByRole("button", { name: en.records.alerts.add }).click();
+    await dialog.getByText(pattern(en.records.alerts.retried("b@shop.test", any))).waitFor();
 
-    await entry.getByRole("button", { name: "Mute “Drop: Visitors”" }).press("Enter");
-    await entry.getByText("Muted", { exact: true }).waitFor();
-    assert.match(await page.locator(":focus").textContent(), /^Unmute/);
+    await entry.getByRole("button", { name: en.records.actOn(en.records.alerts.mute, name) }).press("Enter");
+    await entry.getByText(en.records.alerts.states.muted, { exact: true }).waitFor();
+    assert.match(await page.locator(":focus").textContent(), startsWith(en.records.alerts.unmute));
     assert.equal((await node.cli("alert", "list", "--site", domain)).alerts[0].muted, true);
-    await confirm(page, "Remove “Drop: Visitors”", "Remove");
-    await dialog.getByText("Muted", { exact: true }).waitFor({ state: "detached" });
+    await confirm(page, en.records.actOn(en.records.remove, name), en.records.remove);
+    await dialog.getByText(en.records.alerts.states.muted, { exact: true }).waitFor({ state: "detached" });
     assert.deepEqual((await node.cli("alert", "list", "--site", domain)).alerts, []);
     await close();
   });
 
-  test("the forecast, its explanation and the alerts are accessible in every appearance", async () => {
+  test("the forecast, its explanation and the alerts are accessible", async () => {
     await node.cli("alert", "add", "Quiet", "--site", domain, "--on", "silence", "--mail", "a@shop.test");
     const { page, close } = await open();
     const check = async (view) => {
-      await forEachAppearance(page, async (appearance) => {
-        assert.deepEqual(await violations(page), [], `${view}, ${appearance}`);
-        assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${view}, ${appearance}`);
-      });
+      await checkView(page, `forecast-${view}`, { appearances: allAppearances });
       await page.keyboard.press("Escape");
     };
     await page.getByTestId("anomaly").first().waitFor();
@@ -149,8 +151,11 @@ describe("forecasts and alerts", () => {
     await page.getByTestId("anomaly").first().click();
     await page.getByRole("button", { name: "forum.example" }).and(page.locator("dialog *")).waitFor();
     await check("explanation");
-    await chooseAction(page, "Alerts");
-    await page.getByRole("listitem").filter({ hasText: "Quiet Firing" }).waitFor();
+    await chooseAction(page, en.common.actions.alerts);
+    await page
+      .getByRole("listitem")
+      .filter({ hasText: `Quiet ${en.records.alerts.states.firing}` })
+      .waitFor();
     await check("alerts");
     await close();
   });

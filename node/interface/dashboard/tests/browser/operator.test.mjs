@@ -4,15 +4,16 @@ import { after, before, describe, test } from "node:test";
 import { addUser, authenticator, chooseFromMenu, password, sessionApi, signIn } from "./support/accounts.mjs";
 import { chromium } from "./support/browser.mjs";
 import { startNode } from "./support/node.mjs";
+import { userAgent } from "./support/staff.mjs";
+import { de, en } from "./support/text.mjs";
 import { alert, checkView, confirm, copyField, heading, hostileName, hostileText, press, screenshot } from "./support/views.mjs";
 
 describe("the operator", () => {
   const forOperators = { forOperators: true };
-  const user_agent = "Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/131.0.0.0 Safari/537.36";
   let node, operator, page, team;
 
   const send = (site, ...names) =>
-    node.post("/api/v1/events", { site, events: names.map((name) => ({ name, url: `https://${site}/`, user_agent })) });
+    node.post("/api/v1/events", { site, events: names.map((name) => ({ name, url: `https://${site}/`, user_agent: userAgent })) });
 
   before(async () => {
     node = await startNode();
@@ -28,7 +29,7 @@ describe("the operator", () => {
   after(() => Promise.all([operator?.close(), node?.kill()]));
 
   async function manage(email, action) {
-    await press(page, `Manage ${email}`);
+    await press(page, en.admin.users.manageLabel(email));
     await press(page.getByRole("dialog"), action);
   }
 
@@ -37,66 +38,66 @@ describe("the operator", () => {
     const dialog = page.getByRole("dialog");
     const row = page.getByRole("listitem").filter({ hasText: email });
     await page.goto(node.url);
-    await chooseFromMenu(page, "Administration");
-    await press(page, "Add user");
-    await dialog.getByLabel("Email address").fill("operator@stats.test");
-    await dialog.getByLabel("Name").fill(hostileName);
-    await press(dialog, "Add user");
-    await alert(page, "already exists");
+    await chooseFromMenu(page, en.app.nav.admin);
+    await press(page, en.admin.users.add);
+    await dialog.getByLabel(en.signIn.email).fill("operator@stats.test");
+    await dialog.getByLabel(en.admin.users.name).fill(hostileName);
+    await press(dialog, en.admin.users.add);
+    await alert(page, en.errors.codes.email_taken);
     await checkView(page, "admin-add-user");
-    await dialog.getByLabel("Email address").fill(email);
-    await press(dialog, "Add user");
-    const link = await copyField(page, "Password link");
-    await confirm(page, "Done");
+    await dialog.getByLabel(en.signIn.email).fill(email);
+    await press(dialog, en.admin.users.add);
+    const link = await copyField(page, en.admin.users.link);
+    await confirm(page, en.admin.users.done);
 
     const user = await chromium.merchant();
     const api = sessionApi(user.page, node);
     await user.page.goto(link);
-    await user.page.getByLabel("New password").fill(password);
-    await press(user.page, "Save password");
-    await heading(user.page, "Welcome to Ringtail");
+    await user.page.getByLabel(en.signIn.newPassword).fill(password);
+    await press(user.page, en.link.submit.reset);
+    await heading(user.page, en.home.welcome);
     const nextCode = authenticator((await api("POST", "/api/v1/account/totp", { password })).secret);
     await api("POST", "/api/v1/account/totp/enable", { totp: nextCode() });
 
     await page.reload();
-    await manage(email, "Create password link");
-    await confirm(page, "Create password link");
-    await user.page.goto(await copyField(page, "Password link"));
-    await confirm(page, "Done");
-    await user.page.getByLabel("New password").fill(password);
-    await user.page.getByLabel("Authentication code").fill(nextCode());
-    await press(user.page, "Save password");
-    await heading(user.page, "Welcome to Ringtail");
+    await manage(email, en.admin.users.actions.link.label);
+    await confirm(page, en.admin.users.actions.link.label);
+    await user.page.goto(await copyField(page, en.admin.users.link));
+    await confirm(page, en.admin.users.done);
+    await user.page.getByLabel(en.signIn.newPassword).fill(password);
+    await user.page.getByLabel(en.signIn.code).fill(nextCode());
+    await press(user.page, en.link.submit.reset);
+    await heading(user.page, en.home.welcome);
     await row.getByText(hostileText).waitFor();
     await checkView(page, "admin-users");
-    await press(page, `Manage ${email}`);
+    await press(page, en.admin.users.manageLabel(email));
     await checkView(page, "admin-manage-user");
-    await confirm(page, "Close");
+    await confirm(page, en.app.close);
 
     const apply = async (action) => {
       await manage(email, action);
       await confirm(page, action);
     };
     const assertSignedOut = () => assert.rejects(api("GET", "/api/v1/session"), /401/);
-    await apply("Make operator");
+    await apply(en.admin.users.actions.promote.label);
     assert.equal((await api("GET", "/api/v1/session")).scope, "admin");
-    await apply("Remove operator rights");
+    await apply(en.admin.users.actions.demote.label);
     assert.equal((await api("GET", "/api/v1/session")).scope, "account");
-    await apply("Remove second factor");
+    await apply(en.admin.users.actions.removeTotp.label);
     await assertSignedOut();
     await signIn(user.page, node, email);
-    await apply("Sign out everywhere");
+    await apply(en.admin.users.actions.signOut.label);
     await assertSignedOut();
-    await apply("Disable account");
-    await row.getByText("Disabled").waitFor();
+    await apply(en.admin.users.actions.disable.label);
+    await row.getByText(en.admin.users.disabled).waitFor();
     await assert.rejects(signIn(user.page, node, email), /401/);
-    await apply("Enable account");
-    await manage(email, "Change email address");
-    await dialog.getByLabel("Email address").fill("renamed@shop.test");
-    await confirm(page, "Change email address");
+    await apply(en.admin.users.actions.enable.label);
+    await manage(email, en.admin.users.actions.email.label);
+    await dialog.getByLabel(en.signIn.email).fill("renamed@shop.test");
+    await confirm(page, en.admin.users.actions.email.label);
     await signIn(user.page, node, "renamed@shop.test");
-    await manage("renamed@shop.test", "Delete account");
-    await confirm(page, "Delete account");
+    await manage("renamed@shop.test", en.admin.users.actions.delete.label);
+    await confirm(page, en.admin.users.actions.delete.label);
     await assertSignedOut();
     assert.equal(await page.getByRole("listitem").count(), 1);
     await user.close();
@@ -108,13 +109,13 @@ describe("the operator", () => {
     await page.goto(`${node.url}/-/admin/users`);
     await page.getByText(emails[0]).waitFor();
     assert.equal(await page.getByText(emails[59]).count(), 0);
-    await press(page, "Show more");
+    await press(page, en.app.showMore);
     await page.getByText(emails[59]).waitFor();
-    await page.getByLabel("Search by email address").fill("user5");
+    await page.getByLabel(en.admin.users.search).fill("user5");
     await operator.idle();
     assert.equal(await page.getByRole("listitem").count(), 10);
-    await page.getByLabel("Search by email address").fill("absent");
-    await page.getByText("Nothing matches your search.").waitFor();
+    await page.getByLabel(en.admin.users.search).fill("absent");
+    await page.getByText(en.app.noMatches).waitFor();
   });
 
   test("opens any team and adds a member without an invitation", async () => {
@@ -123,61 +124,61 @@ describe("the operator", () => {
     await page.getByRole("link", { name: hostileText }).waitFor();
     await checkView(page, "admin-teams");
     await page.getByRole("link", { name: hostileText }).click();
-    await page.getByRole("link", { name: "Members" }).click();
-    await press(page, "Invite");
-    await page.getByLabel("Method").selectOption("Add an existing user");
-    await page.getByLabel("Email address").fill("member@shop.test");
-    await page.getByLabel("Role", { exact: true }).selectOption("Owner");
-    await confirm(page, "Add member");
-    assert.equal(await page.getByLabel("Role of member@shop.test").inputValue(), "owner");
+    await page.getByRole("link", { name: en.team.sections.members }).click();
+    await press(page, en.members.invite);
+    await page.getByLabel(en.members.method).selectOption(en.members.methods.direct);
+    await page.getByLabel(en.members.email).fill("member@shop.test");
+    await page.getByLabel(en.members.role, { exact: true }).selectOption(en.app.roles.owner);
+    await confirm(page, en.members.submit.direct);
+    assert.equal(await page.getByLabel(en.members.roleOf("member@shop.test")).inputValue(), "owner");
   });
 
   test("sets quotas, suspends a site and reads the usage", async () => {
     const limitOf = async (domain) => (await node.api("GET", `/api/v1/sites/${domain}/quota`)).limits.events_per_month;
     const saveLimit = async (value) => {
-      await page.getByLabel("Events per month").fill(value);
-      await press(page, "Save");
-      await page.getByText("Saved.").waitFor();
+      await page.getByLabel(en.admin.quotas.limits.events_per_month).fill(value);
+      await press(page, en.app.save);
+      await page.getByText(en.app.saved).waitFor();
     };
     await page.goto(`${node.url}/-/admin/quotas`);
     await saveLimit("1000");
     await checkView(page, "admin-quotas");
     await page.getByRole("link", { name: "busy.test" }).click();
-    await heading(page, "Quota of busy.test");
-    assert.equal(await page.getByLabel("Events per month").getAttribute("placeholder"), "1,000");
+    await heading(page, en.admin.quotas.ofSite("busy.test"));
+    assert.equal(await page.getByLabel(en.admin.quotas.limits.events_per_month).getAttribute("placeholder"), "1,000");
     await saveLimit("12");
     assert.deepEqual([await limitOf("busy.test"), await limitOf("quiet.test")], [12, 1_000]);
-    await page.getByLabel("Longest retention").fill("400");
-    await press(page, "Save");
-    await confirm(page, "Save and delete older events");
-    await press(page, "Suspend site");
-    await confirm(page, "Suspend site");
-    await page.getByText("This site is suspended").waitFor();
+    await page.getByLabel(en.admin.quotas.limits.retention_days).fill("400");
+    await press(page, en.app.save);
+    await confirm(page, en.admin.quotas.retentionConfirm);
+    await press(page, en.admin.quotas.suspend);
+    await confirm(page, en.admin.quotas.suspend);
+    await page.getByText(en.admin.quotas.isSuspended).waitFor();
     assert.deepEqual((await send("busy.test", "pageview")).dropped_by_reason, { suspended: 1 });
-    await page.getByText("Limits on shared resources").click();
+    await page.getByText(en.admin.quotas.advanced).click();
     await checkView(page, "admin-site-quota");
 
-    await page.getByRole("link", { name: "Usage" }).click();
+    await page.getByRole("link", { name: en.admin.sections.usage }).click();
     const row = page.getByRole("row", { name: "busy.test" });
-    await row.getByText("Suspended").waitFor();
+    await row.getByText(en.admin.usage.suspended).waitFor();
     assert.deepEqual(await row.getByRole("cell").allInnerTexts(), ["3", "2", "25%"]);
     await checkView(page, "admin-usage");
-    await page.getByLabel("Month").selectOption({ index: 2 });
+    await page.getByLabel(en.admin.usage.month).selectOption({ index: 2 });
     await operator.idle();
     assert.deepEqual(await row.getByRole("cell").allInnerTexts(), ["0", "0", "0%"]);
 
     await row.getByRole("link").click();
-    await press(page, "Lift suspension");
-    await page.getByRole("button", { name: "Suspend site" }).waitFor();
+    await press(page, en.admin.quotas.resume);
+    await page.getByRole("button", { name: en.admin.quotas.suspend }).waitFor();
     await saveLimit("");
     const { limits } = await node.api("GET", "/api/v1/sites/busy.test/quota");
     assert.deepEqual([limits.events_per_month, limits.retention_days, limits.suspended], [1_000, 400, false]);
 
     // Removing the site's own limit makes it inherit a shorter one.
     await node.api("PATCH", "/api/v1/quota", { retention_days: 100 });
-    await page.getByLabel("Longest retention").fill("");
-    await press(page, "Save");
-    await confirm(page, "Save and delete older events");
+    await page.getByLabel(en.admin.quotas.limits.retention_days).fill("");
+    await press(page, en.app.save);
+    await confirm(page, en.admin.quotas.retentionConfirm);
     assert.equal((await node.api("GET", "/api/v1/sites/busy.test/quota")).limits.retention_days, 100);
   });
 
@@ -187,12 +188,12 @@ describe("the operator", () => {
     await page.goto(`${node.url}/-/admin/audit`);
     await page.getByRole("listitem").first().getByText(records[0].what).waitFor();
     await checkView(page, "admin-audit", forOperators);
-    await press(page, "Show more");
+    await press(page, en.app.showMore);
     await page
       .getByRole("listitem")
       .nth(records.length - 1)
       .waitFor();
-    await page.getByLabel("Search the log").fill("quiet.test");
+    await page.getByLabel(en.admin.audit.search).fill("quiet.test");
     await operator.idle();
     const found = await page.getByRole("listitem").allInnerTexts();
     assert.ok(found.length > 0 && found.every((entry) => entry.includes("quiet.test")), found.join("\n"));
@@ -203,22 +204,22 @@ describe("the operator", () => {
     const revenue = { amount: 12_345.6, currency: "EUR" };
     await node.post("/api/v1/events", {
       site: "quiet.test",
-      events: [{ name: "Purchase", url: "https://quiet.test/", user_agent, revenue }],
+      events: [{ name: "Purchase", url: "https://quiet.test/", user_agent: userAgent, revenue }],
     });
     const pages = {
-      "/": "Alle Websites",
-      "/-/sites/new": "Website hinzufügen",
-      "/-/account": "Profil",
-      "/-/account/security": "Zwei-Faktor-Authentifizierung",
-      "/-/account/sessions": "Sitzungen",
-      "/-/teams": "Ihre Teams",
-      [`/-/teams/${team.id}/members`]: "Offene Einladungen",
-      "/-/admin/users": "Benutzer",
-      "/-/admin/cluster": "Server",
-      "/-/admin/quotas": "Standardkontingent",
-      "/-/admin/usage": "Nutzung",
-      "/-/forgot-password": "Passwort zurücksetzen",
-      "/-/sign-in": "Bei Ringtail anmelden",
+      "/": de.app.nav.home,
+      "/-/sites/new": de.app.nav.addSite,
+      "/-/account": de.account.sections.profile,
+      "/-/account/security": de.account.totp,
+      "/-/account/sessions": de.account.sections.sessions,
+      "/-/teams": de.team.yours,
+      [`/-/teams/${team.id}/members`]: de.members.invitations,
+      "/-/admin/users": de.admin.sections.users,
+      "/-/admin/cluster": de.ring.nodes,
+      "/-/admin/quotas": de.admin.quotas.defaults,
+      "/-/admin/usage": de.admin.sections.usage,
+      "/-/forgot-password": de.link.reset.title,
+      "/-/sign-in": de.signIn.title,
     };
     await german.page.setViewportSize({ width: 390, height: 844 });
     for (const [path, title] of Object.entries(pages)) {

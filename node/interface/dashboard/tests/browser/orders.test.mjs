@@ -2,10 +2,13 @@
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { after, before, describe, test } from "node:test";
+import { chromium } from "./support/browser.mjs";
 import { card } from "./support/controls.mjs";
+import { node } from "./support/default_node.mjs";
+import { importEvents } from "./support/past_events.mjs";
 import { cells, daysAgo, file, openReport, row, tile } from "./support/reports.mjs";
-import { chromium, node } from "./support/shared.mjs";
 import { userAgent } from "./support/staff.mjs";
+import { de, en, prose } from "./support/text.mjs";
 import { alert, checkView, heading, hostileName, hostileText, press } from "./support/views.mjs";
 
 describe("a shop with orders", () => {
@@ -19,23 +22,9 @@ describe("a shop with orders", () => {
   let merchant, page;
 
   /** Imports the events, because a past day's events that are sent live are merged only after a delay. */
-  async function visit(visitor, date, events, site = domain) {
-    const complete = ({ path = "/", ...event }, at) => ({
-      name: "pageview",
-      visitor,
-      url: `https://${site}${path}`,
-      ip: "81.2.69.142",
-      user_agent: userAgent,
-      time: `${date}T12:${10 + at}:00Z`,
-      ...event,
-    });
-    const response = await fetch(`${node.url}/api/v1/imports/events?site=${site}&name=visit.jsonl&last=true`, {
-      method: "POST",
-      headers: { Authorization: `Bearer ${node.token}` },
-      body: events.map((event, at) => JSON.stringify(complete(event, at))).join("\n"),
-    });
-    const receipt = await response.json();
-    assert.equal(receipt.accepted, events.length, JSON.stringify(receipt));
+  function visit(visitor, date, events, site = domain) {
+    const complete = (event, at) => ({ visitor, user_agent: userAgent, time: `${date}T12:${10 + at}:00Z`, ...event });
+    return importEvents(node, site, events.map(complete));
   }
 
   before(async () => {
@@ -71,26 +60,21 @@ describe("a shop with orders", () => {
     const offered = await page.getByTestId("no-goal").getByRole("button").allInnerTexts();
     assert.deepEqual(
       offered,
-      ["purchase", "view_item", "add_to_cart"].map((name) => `Make “${name}” a goal`),
+      ["purchase", "view_item", "add_to_cart"].map((name) => en.common.panels.makeGoal(name)),
     );
     await merchant.idle();
-    assert.equal(
-      await page
-        .getByRole("main")
-        .getByText(/^Sales$|without an order number/)
-        .count(),
-      0,
-    );
+    const main = page.getByRole("main");
+    assert.equal(await main.getByText(en.common.metrics.sales, { exact: true }).or(main.getByText(en.reports.sales.unnumbered)).count(), 0);
   });
 
   test("the sales page keeps the period, and lists another currency separately", async () => {
-    await openReport(page, "Sales");
+    await openReport(page, en.app.nav.sales);
     const expected = { orders: "2", net_revenue: "€40.00", average_order_value: "€50.00", gross_revenue: "€50.00", refunds: "€10.00" };
     for (const [metric, text] of Object.entries(expected)) await tile(page, metric, text);
-    await page.getByRole("tab", { name: "Gross sales" }).getByText("+150%").waitFor();
-    await page.getByText("Not included: CA$30.00.").waitFor();
+    await page.getByRole("tab", { name: en.common.metrics.gross_revenue }).getByText("+150%").waitFor();
+    await page.getByText(en.reports.sales.notIncluded("CA$30.00")).waitFor();
     await cells(row(page, "sources", "Google"), { orders: "1", sales: "€40.00" });
-    await cells(row(page, "buyers", "Returning"), { orders: "1", average: "€50.00" });
+    await cells(row(page, "buyers", en.common.visitorTypes.returning), { orders: "1", average: "€50.00" });
     await cells(row(page, "products", "Pan"), { viewed: "2", carted: "1 (50%)", orders: "1 (50%)", units: "2", sales: "€40.00" });
     await cells(row(page, "products", "Unsold"), { viewed: "1", orders: "0" });
     assert.equal(await row(page, "products").count(), 3);
@@ -98,24 +82,24 @@ describe("a shop with orders", () => {
   });
 
   test("the products can be sorted by views and downloaded", async () => {
-    await press(card(page, "Products"), "Views");
+    await press(card(page, en.common.panels.products), en.common.panels.columns.viewed);
     await row(page, "products").nth(1).getByText("Unsold").waitFor();
     const download = page.waitForEvent("download");
-    await card(page, "Products").getByRole("button", { name: "CSV" }).click();
+    await card(page, en.common.panels.products).getByRole("button", { name: "CSV" }).click();
     assert.match(await readFile(await (await download).path(), "utf8"), /view_item_events,add_to_cart_events\r\n.*Pan,1,2,[^\r]*,2,1\r/s);
   });
 
   test("a reporting currency and exchange rates give one total", async () => {
-    await page.getByRole("link", { name: "Set a reporting currency" }).click();
-    await page.getByLabel("Reporting currency").selectOption("EUR");
-    await press(card(page, "Currency"), "Save");
-    await page.getByText("Saved.").waitFor();
+    await page.getByRole("link", { name: en.reports.sales.setCurrency }).click();
+    await page.getByLabel(en.general.currency.label).selectOption("EUR");
+    await press(card(page, en.general.currency.title), en.app.save);
+    await page.getByText(en.app.saved).waitFor();
     await page.goBack();
-    await page.getByText("no exchange rate to EUR").waitFor();
-    await page.getByRole("link", { name: "Load exchange rates" }).click();
+    await page.getByText(en.reports.sales.noRate("EUR")).waitFor();
+    await page.getByRole("link", { name: en.reports.sales.loadRates }).click();
     const load = async (rate) => {
-      await page.getByLabel("CSV file").setInputFiles(file("rates.csv", `Date,CAD,\n${day},${rate},\n`));
-      await press(page, "Load rates");
+      await page.getByLabel(en.admin.rates.file).setInputFiles(file("rates.csv", `Date,CAD,\n${day},${rate},\n`));
+      await press(page, en.admin.rates.load);
     };
     await load("high");
     await alert(page, /rates\.csv.*line 2/);
@@ -132,39 +116,43 @@ describe("a shop with orders", () => {
     await tile(page, "item_revenue", "€30.00");
     // This product has no views, so the list returns to its first order instead of staying empty.
     await merchant.idle();
-    await press(card(page, "Products"), "Views");
+    await press(card(page, en.common.panels.products), en.common.panels.columns.viewed);
     await page.getByTestId("panel-products").locator("th.is-sales[aria-sort]").waitFor();
     await cells(row(page, "sources", "Google"), { units: "1", sales: "€10.00" });
-    await openReport(page, "Overview");
+    await openReport(page, en.app.nav.dashboard);
     await cells(row(page, "sources", "Organic Search"), { sales: "€10.00" });
     await merchant.idle();
     assert.deepEqual(await page.getByRole("alert").allInnerTexts(), []);
-    await press(page, "Clear filters");
+    await press(page, en.common.view.clear);
   });
 
   test("the audience page shows returning visitors and their first source", async () => {
-    await openReport(page, "Audience");
+    await openReport(page, en.app.nav.audience);
     await tile(page, "users", "2");
     await tile(page, "returning_visitors", "1");
     await cells(row(page, "first-source", "Bing"), { visitors: "1", sales: "€40.00" });
-    await card(page, "Regions and cities").getByText("require a city database").waitFor();
+    await card(page, en.reports.audience.places).getByText(en.common.panels.noCities).waitFor();
     await checkView(page, "audience");
-    await row(page, "history", "Returning").locator(".value").click();
+    await row(page, "history", en.common.visitorTypes.returning).locator(".value").click();
     await tile(page, "users", "1");
-    await press(page, "Clear filters");
+    await press(page, en.common.view.clear);
   });
 
   test("the content page shows titles, searches, missing pages and rated Web Vitals", async () => {
-    await openReport(page, "Content");
+    await openReport(page, en.app.nav.content);
     await cells(row(page, "titles", hostileText), { pageviews: "1" });
     await cells(row(page, "search", "wok"), { events: "1" });
     await cells(row(page, "missing", "/gone"), { events: "1" });
-    await row(page, "speed", "Poor").waitFor();
+    await row(page, "speed", en.common.ratings.poor).waitFor();
     await checkView(page, "content");
     await row(page, "titles", hostileText).locator(".value").click();
-    await page.getByText("No searches in this period").waitFor();
-    await page.getByRole("tab", { name: "Device" }).click();
-    await cells(row(page, "speed", "Desktop"), { lcp: "1,200 ms Good", inp: "300 ms Needs improvement", cls: "0.30 Poor" });
+    await page.getByText(en.reports.content.empty.search).waitFor();
+    await page.getByRole("tab", { name: en.common.dimensions["visit:device"] }).click();
+    await cells(row(page, "speed", "Desktop"), {
+      lcp: `1,200 ms ${en.common.ratings.good}`,
+      inp: `300 ms ${en.common.ratings.moderate}`,
+      cls: `0.30 ${en.common.ratings.poor}`,
+    });
   });
 
   test("a shared link opens the sales page, in German", async () => {
@@ -172,7 +160,7 @@ describe("a shop with orders", () => {
     const guest = await chromium.merchant({ locale: "de-DE" });
     await guest.page.goto(`${node.url}/${domain}/-/sales${period}${new URL(link.url, node.url).hash}`);
     await tile(guest.page, "net_revenue", "60,00 €");
-    await cells(row(guest.page, "buyers", "Wiederkehrend"), { orders: "1" });
+    await cells(row(guest.page, "buyers", de.common.visitorTypes.returning), { orders: "1" });
     await checkView(guest.page, "sales-shared-german");
     await guest.close();
   });
@@ -181,23 +169,23 @@ describe("a shop with orders", () => {
     await node.post("/api/v1/sites", { domain: "unnumbered.test" });
     await visit(undefined, day, [{}, { name: "purchase", revenue: euros(7) }], "unnumbered.test");
     await page.goto(`${node.url}/unnumbered.test/-/sales?from=${dayBefore}&to=${dayBefore}`);
-    await heading(page, "No orders in this period");
+    await heading(page, en.reports.sales.empty);
     await checkView(page, "sales-empty");
     await page.goto(`${node.url}/unnumbered.test/-/sales${period}`);
-    await page.getByText("were sent without an order number").waitFor();
-    await openReport(page, "Audience");
-    await page.getByText("turn on cookie mode").waitFor();
+    await page.getByText(prose(en.reports.sales.onlyEvents)).waitFor();
+    await openReport(page, en.app.nav.audience);
+    await page.getByText(prose(en.reports.audience.unknown)).waitFor();
     assert.equal(await page.getByTestId("headline-returning_visitors").count(), 0);
     await page.goto(`${node.url}/unnumbered.test/-/retention${period}&cohort=first_visit`);
-    await page.getByText("People without a lasting ID are not included (1).").waitFor();
-    await page.getByText("No recognizable visitor").waitFor();
+    await page.getByText(en.retention.unidentified(1)).waitFor();
+    await page.getByText(en.retention.empty.first_visit).waitFor();
   });
 
   test("sales without an order number stay available after the first order", async () => {
     await visit("eve", day, [order("1", euros(20))], "unnumbered.test");
     await page.goto(`${node.url}/unnumbered.test${period}`);
     await tile(page, "net_revenue", "€20.00");
-    await press(page, "Show event revenue");
-    await page.getByRole("tab", { name: "Event revenue €27.00" }).waitFor();
+    await press(page, en.reports.sales.showEvents);
+    await page.getByRole("tab", { name: `${en.common.metrics.eventRevenue} €27.00` }).waitFor();
   });
 });

@@ -1,10 +1,12 @@
 // A ring of three: sessions on all of its nodes, and the cluster page while it loses nodes.
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { addMember, addUser, chooseFromMenu, submitSignIn } from "./support/accounts.mjs";
 import { violations } from "./support/axe.mjs";
 import { chromium } from "./support/browser.mjs";
 import { startNode } from "./support/node.mjs";
+import { any, en, pattern } from "./support/text.mjs";
 import { checkView } from "./support/views.mjs";
 
 describe("a ring of three", () => {
@@ -28,19 +30,19 @@ describe("a ring of three", () => {
       const { secret } = await first.cli("key", "add", "--scope", scope, "--site", domain);
       const { page, problems, requested, close } = await chromium.merchant();
       await page.goto(`${first.url}/${domain}#token=${secret}`);
-      await page.getByRole("button", { name: "Account menu" }).click();
-      await page.getByText("Signed in as").waitFor();
-      assert.equal(await page.getByRole("link", { name: "Administration" }).count(), 0, scope);
+      await page.getByRole("button", { name: en.app.nav.menu }).click();
+      await page.getByText(pattern(en.app.signedIn(any))).waitFor();
+      assert.equal(await page.getByRole("link", { name: en.app.nav.admin }).count(), 0, scope);
 
       await page.goto(`${first.url}/?ring`);
-      await page.getByRole("heading", { name: "This page is for operators" }).waitFor();
+      await page.getByRole("heading", { name: en.app.forOperators }).waitFor();
       const forbidden = requested.filter((url) => /\/api\/v1\/(status|ring|erasures)/.test(url));
       assert.deepEqual([forbidden, problems], [[], []], "the page makes no forbidden request");
       const statuses = await page.evaluate(() =>
         Promise.all(["status", "ring"].map(async (path) => (await fetch("/api/v1/" + path)).status)),
       );
       assert.deepEqual(statuses, [403, 403], scope);
-      await page.getByRole("link", { name: "Show my sites" }).click();
+      await page.getByRole("link", { name: en.app.showSites }).click();
       await page.getByRole("heading", { name: domain }).first().waitFor();
       await close();
     }
@@ -70,18 +72,19 @@ describe("a ring of three", () => {
     assert.deepEqual(await statuses(), [200, 200, 200]);
 
     await laptop.page.goto(`${first.url}/-/account/sessions`);
-    await laptop.page.getByRole("button", { name: "Sign out all other devices" }).click();
+    await laptop.page.getByRole("button", { name: en.account.revokeOthers }).click();
     const response = laptop.page.waitForResponse((response) => response.request().method() === "DELETE");
-    await laptop.page.getByRole("dialog").getByRole("button", { name: "Sign out" }).click();
+    await laptop.page.getByRole("dialog").getByRole("button", { name: en.app.signOut }).click();
     assert.equal((await response).status(), 204);
     const revoked = performance.now();
     for (let asked = revoked; (await statuses()).some((status) => status !== 401); asked = performance.now()) {
       assert.ok(asked - revoked < 5_000, "a node still accepts the session");
+      await delay(50);
     }
     t.diagnostic(`all three nodes rejected the session after ${Math.round(performance.now() - revoked)} ms`);
 
-    await phone.page.getByLabel("Period").selectOption("Today");
-    await phone.page.getByRole("alert").getByText("Your session has ended").waitFor();
+    await phone.page.getByLabel(en.home.period).selectOption(en.home.days(1));
+    await phone.page.getByRole("alert").getByText(en.signIn.problems.ended).waitFor();
     await Promise.all([laptop.close(), phone.close()]);
   });
 
@@ -91,8 +94,8 @@ describe("a ring of three", () => {
     const nodes = page.getByTestId("ring-nodes").locator("tbody tr");
     const groups = page.getByTestId("ring-groups");
     await page.goto(`${first.url}/${domain}#token=${first.token}`);
-    await chooseFromMenu(page, "Administration");
-    await page.getByRole("link", { name: "Cluster" }).click();
+    await chooseFromMenu(page, en.app.nav.admin);
+    await page.getByRole("link", { name: en.admin.sections.cluster }).click();
     const summary = async () => (await first.cli("status")).summary.text;
     await page.locator("[data-condition=well]").waitFor();
     await health.getByText(await summary()).waitFor();
@@ -100,26 +103,30 @@ describe("a ring of three", () => {
       .getByRole("cell", { name: /^\d[\d.]* [MGT]B$/ })
       .nth(2)
       .waitFor();
-    await nodes.filter({ hasText: "Ready" }).nth(2).waitFor();
-    await groups.getByText(/^All \d+ groups are healthy$/).waitFor();
+    await nodes.filter({ hasText: en.ring.states.ready }).nth(2).waitFor();
+    await groups.getByText(pattern(en.ring.groups.allHealthy(any))).waitFor();
     assert.equal(await page.getByRole("listitem").count(), 0, "no action is recommended");
     await checkView(page, "admin-cluster", { forOperators: true });
     assert.deepEqual(problems, []);
 
     await third.kill();
-    await health.getByText(/1 of 3 nodes/).waitFor();
+    await health.getByText(/\b1\D+3\b/).waitFor();
     await nodes
-      .filter({ hasText: "Unreachable" })
-      .filter({ hasText: /Last seen \d+ \w+ ago/ })
+      .filter({ hasText: en.ring.states.silent })
+      .filter({ hasText: pattern(en.ring.lastSeen(any)) })
       .waitFor();
     await groups.getByRole("cell", { name: "1, 2", exact: true }).first().waitFor();
-    await page.getByRole("listitem").filter({ hasText: "node 3" }).getByRole("button", { name: "Copy" }).click();
+    await page
+      .getByRole("listitem")
+      .filter({ hasText: en.ring.node(3) })
+      .getByRole("button", { name: en.app.copy })
+      .click();
     assert.equal(await page.evaluate(() => navigator.clipboard.readText()), "systemctl start ringtail");
     assert.deepEqual(problems, []);
     assert.deepEqual(await violations(page), []);
 
     await first.kill();
-    await health.getByText("The server is not responding").waitFor();
+    await health.getByText(en.errors.noResponse).waitFor();
     assert.deepEqual(await violations(page), []);
     assert.equal(await page.getByRole("listitem").count(), 0, "outdated advice is hidden");
     await nodes.first().waitFor();

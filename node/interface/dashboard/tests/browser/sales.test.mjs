@@ -2,14 +2,15 @@
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { before, describe, test } from "node:test";
-import { setTimeout as delay } from "node:timers/promises";
-import { assertAccessible } from "./support/axe.mjs";
-import { startNode } from "./support/node.mjs";
-import { chromium, node } from "./support/shared.mjs";
+import { node, openAsAdmin } from "./support/default_node.mjs";
+import { importEvents } from "./support/past_events.mjs";
+import { daysAgo } from "./support/reports.mjs";
+import { userAgent } from "./support/staff.mjs";
+import { any, de, en, pattern } from "./support/text.mjs";
+import { allAppearances, checkView, scrollsSideways } from "./support/views.mjs";
 
 describe("sales", () => {
   const domain = "sales.test";
-  const user_agent = "Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/131.0.0.0 Safari/537.36";
   const minuteMs = 60_000;
 
   /** The pages viewed and products bought in each visit. Events are one minute apart. */
@@ -28,7 +29,7 @@ describe("sales", () => {
         url: `https://${domain}${path}`,
         time: new Date(start + at * minuteMs).toISOString(),
         visitor: `visitor ${visitor}`,
-        user_agent,
+        user_agent: userAgent,
         ...more,
       });
       return [
@@ -43,11 +44,7 @@ describe("sales", () => {
     await node.post(`/api/v1/sites/${domain}/goals`, { name: "Purchase", event: "Purchase" });
   });
 
-  async function open(path = "?period=all", options = {}) {
-    const merchant = await chromium.merchant(options);
-    await merchant.page.goto(`${node.url}/${domain}${path}#token=${node.token}`);
-    return merchant;
-  }
+  const open = (query = "?period=all", options = undefined) => openAsAdmin(`/${domain}${query}`, options);
 
   const headline = (page, metric) => page.getByTestId("headline-" + metric);
   const row = (page, panel, value) => page.getByTestId("panel-" + panel).locator(`tr[data-value="${value}"]`);
@@ -57,7 +54,7 @@ describe("sales", () => {
     locator.filter({ hasText: new RegExp(`^${text.replace(/[$+.]/g, "\\$&").replaceAll(" ", "\\s")}$`) }).waitFor();
 
   test("filtering by a page keeps the buyers of its row and their sales", async () => {
-    const { page, problems, close } = await open();
+    const { page, problems } = await open();
     await waitForText(cell(page, "pages", "/shoes", "buyers"), "2");
     await row(page, "pages", "/shoes").locator(".value").click();
     await waitForText(headline(page, "visitors"), "3");
@@ -70,27 +67,28 @@ describe("sales", () => {
     await waitForText(cell(page, "devices", "Desktop", "sales"), "€132 + US$19.79");
     await waitForText(cell(page, "goals", "Purchase", "visitors"), "2");
 
-    await page.getByTestId("panel-goals").getByLabel("Properties").selectOption({ label: "product" });
+    await page.getByTestId("panel-goals").getByLabel(en.common.panels.properties).selectOption({ label: "product" });
     await waitForText(cell(page, "goals", "Scarf", "sales"), "€30");
     await row(page, "goals", "Scarf").locator(".value").click();
-    await page.getByTestId("filter").filter({ hasText: "Visits with property product Scarf" }).waitFor();
+    await page
+      .getByTestId("filter")
+      .filter({ hasText: en.common.filter.sentence("has_done", `${en.common.filter.property} product`, "Scarf") })
+      .waitFor();
     await waitForText(headline(page, "visitors"), "1");
     assert.deepEqual(problems, []);
-    await close();
   });
 
   test("filtering by a product shows only its own sales", async () => {
-    const { page, close } = await open();
-    await page.getByTestId("panel-goals").getByLabel("Properties").selectOption({ label: "product" });
+    const { page } = await open();
+    await page.getByTestId("panel-goals").getByLabel(en.common.panels.properties).selectOption({ label: "product" });
     await waitForText(cell(page, "goals", "Scarf", "sales"), "€60");
     await row(page, "goals", "Scarf").locator(".value").click();
     await waitForText(headline(page, "buyers"), "2");
     await waitForText(headline(page, "sales"), "€60.00");
-    await close();
   });
 
   test("the chart, the headline and the lists follow the selected currency", async () => {
-    const { page, close } = await open("?period=all&metric=sales");
+    const { page } = await open("?period=all&metric=sales");
     const currency = page.getByTestId("currency");
     /** Waits for the sum of all buckets, because the events may span two hours. */
     const drawn = (symbol, cents) =>
@@ -108,52 +106,48 @@ describe("sales", () => {
     await page.waitForURL(/currency=USD/);
     await waitForText(headline(page, "sales"), "US$19.79");
     await waitForText(cell(page, "devices", "Desktop", "sales"), "US$19.79 + €162");
-    await close();
   });
 
-  for (const width of [1280, 768, 390]) {
-    test(`amounts in two currencies fit their card at a width of ${width} pixels`, async () => {
-      const { page, close } = await open("?period=all&metric=sales", { viewport: { width, height: 900 } });
+  test("amounts in two currencies fit their card at every width", async () => {
+    const { page } = await open("?period=all&metric=sales");
+    for (const width of [390, 768, 1280]) {
+      await page.setViewportSize({ width, height: 900 });
       await waitForText(cell(page, "devices", "Desktop", "sales"), "€162 + US$19.79");
       await waitForText(headline(page, "sales"), "€162");
-      const [content, overflowing] = await page.evaluate(() => [
-        document.documentElement.scrollWidth,
-        [...document.querySelectorAll("[data-column=sales], [data-tab=sales]")]
-          .filter((element) => element.scrollWidth > element.clientWidth)
-          .map((element) => element.textContent),
-      ]);
-      assert.ok(content <= width, `${content} px of content in ${width} px`);
-      assert.deepEqual(overflowing, []);
-      await close();
-    });
-  }
+      assert.ok(!(await scrollsSideways(page)), `${width} pixels`);
+      const overflowing = await page
+        .locator("[data-column=sales], [data-tab=sales]")
+        .evaluateAll((elements) =>
+          elements.filter((element) => element.scrollWidth > element.clientWidth).map((element) => element.textContent),
+        );
+      assert.deepEqual(overflowing, [], `${width} pixels`);
+    }
+  });
 
-  test("sales, filters and the segment dialog are accessible in every appearance", async () => {
-    const { page, idle, close } = await open("?period=all&f=is,event:page,/shoes&f=is,visit:device,Desktop");
+  test("sales, filters and the segment dialog are accessible", async () => {
+    const { page, idle } = await open("?period=all&f=is,event:page,/shoes&f=is,visit:device,Desktop");
     await waitForText(cell(page, "devices", "Desktop", "sales"), "€132 + US$19.79");
     await idle();
-    await assertAccessible(page);
+    await checkView(page, "sales-filtered", { appearances: allAppearances });
     await page.getByTestId("save-segment").click();
-    await page.getByLabel("Name").waitFor();
-    await assertAccessible(page);
-    await close();
+    await page.getByLabel(en.common.segment.label).waitFor();
+    await checkView(page, "segment-dialog", { appearances: allAppearances });
   });
 
   test("events can be downloaded as CSV, with a progress bar for a slow download", async () => {
-    const { page, problems, close } = await open();
+    const { page, problems } = await open();
     await page.route(/\/events\?/, async (route) => {
       await page.locator(".download").getByRole("progressbar").waitFor();
       await route.continue();
     });
     const saved = page.waitForEvent("download");
-    await page.getByRole("button", { name: "All events as CSV" }).click();
+    await page.getByRole("button", { name: en.common.report.events }).click();
     const file = await saved;
     assert.equal(file.suggestedFilename(), `${domain} events all.csv`);
     const [head, ...lines] = (await readFile(await file.path(), "utf8")).trimEnd().split("\r\n");
     assert.match(head, /^\ufefftime,name,page,/);
     assert.equal(lines.length, visits.flatMap(({ pages, buys }) => [...pages, ...buys]).length);
     assert.deepEqual(problems, []);
-    await close();
   });
 
   test("a footnote counts the events that a filter excludes", async () => {
@@ -162,91 +156,70 @@ describe("sales", () => {
     // All events are within one minute, so that they fall into the same hour.
     const start = (Math.floor(Date.now() / minuteMs) - 1) * minuteMs;
     for (const [afterMs, count] of [1_000, 3].entries()) {
-      const view = { name: "pageview", url: `https://${site}/a`, time: start + afterMs, visitor: "robot", user_agent };
+      const view = { name: "pageview", url: `https://${site}/a`, time: start + afterMs, visitor: "robot", user_agent: userAgent };
       await node.post("/api/v1/events", { site, events: Array(count).fill(view) });
     }
-    const { page, close } = await chromium.merchant();
-    await page.goto(`${node.url}/${site}?period=all&f=is,event:page,/a#token=${node.token}`);
-    await page.getByTestId("unlisted").getByText("exclude 3 events").waitFor();
-    await close();
+    const { page } = await openAsAdmin(`/${site}?period=all&f=is,event:page,/a`);
+    await page.getByTestId("unlisted").getByText(en.common.report.unlisted(3)).waitFor();
   });
 
-  test("sales have a change in their main currency, and rates are rounded once", async (context) => {
-    // Events of earlier days appear after a checkpoint, which this node writes every second.
-    const eager = await startNode({ settings: { RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX: "1" } });
-    context.after(() => eager.kill());
+  test("sales have a change in their main currency, and rates are rounded once", async () => {
     const site = "refunds.test";
-    await eager.cli("site", "add", site, "--timezone", "UTC");
-    await eager.post(`/api/v1/sites/${site}/goals`, { name: "Purchase", event: "Purchase" });
-    const [day, dayBefore] = [1, 2].map((days) => new Date(Date.now() - days * 24 * 60 * minuteMs).toISOString().slice(0, 10));
-    const view = (visitor, date) => ({
-      name: "pageview",
-      url: `https://${site}/`,
-      time: date + "T12:00:00Z",
-      visitor: `visitor ${visitor}`,
-      user_agent,
-    });
+    await node.post("/api/v1/sites", { domain: site, timezone: "UTC" });
+    await node.post(`/api/v1/sites/${site}/goals`, { name: "Purchase", event: "Purchase" });
+    const [day, dayBefore] = [daysAgo(1), daysAgo(2)];
+    const view = (visitor, date) => ({ time: date + "T12:00:00Z", visitor: `visitor ${visitor}`, user_agent: userAgent });
     const sale = (amount, currency, date) => ({ ...view(0, date), name: "Purchase", revenue: { amount, currency } });
     const views = Array.from({ length: 26 }, (_, visitor) => view(visitor, day));
-    const events = [sale(80, "USD", dayBefore), ...views, sale(15, "CAD", day), sale(-40, "USD", day)];
-    await eager.post("/api/v1/events", { site, events });
-    const counted = async () => (await eager.query({ site_id: site, date_range: "all", metrics: ["events"] })).results[0].metrics[0];
-    const deadline = Date.now() + 2 * minuteMs;
-    while ((await counted()) < events.length) {
-      assert.ok(Date.now() < deadline, "the late events were not counted");
-      await delay(100);
-    }
+    await importEvents(node, site, [sale(80, "USD", dayBefore), ...views, sale(15, "CAD", day), sale(-40, "USD", day)]);
 
-    const { page, problems, close } = await chromium.merchant();
-    await page.goto(`${eager.url}/${site}?from=${day}&to=${day}&metric=sales#token=${eager.token}`);
+    const { page, problems } = await openAsAdmin(`/${site}?from=${day}&to=${day}&metric=sales`);
     await waitForText(headline(page, "sales"), "−US$40.00");
-    await waitForText(page.getByRole("tab", { name: "Sales" }).locator(".tile-change"), "−150%");
+    await waitForText(page.getByRole("tab", { name: en.common.metrics.sales }).locator(".tile-change"), "−150%");
     await waitForText(page.getByTestId("other-sales"), "+ CA$15.00");
     await waitForText(headline(page, "conversion"), "3.8%");
     await waitForText(cell(page, "devices", "Desktop", "conversion"), "3.8%");
     assert.deepEqual(problems, []);
-    await close();
   });
 
   test("the time of the data follows the latest response", async () => {
-    const { page, close } = await open();
+    // A fixed time cannot be undone, so this test needs its own page.
+    const { page, close } = await open(undefined, {});
     const asOf = page.getByTestId("as-of");
-    await asOf.getByText("As of").waitFor();
+    await asOf.getByText(pattern(en.common.report.asOf(any, any))).waitFor();
     const later = new Date(Date.now() + 5 * minuteMs);
     await page.clock.setFixedTime(later);
     await row(page, "pages", "/shoes").locator(".value").click();
-    await asOf.getByText(`As of ${later.toISOString().slice(11, 19)}, UTC`).waitFor();
+    await asOf.getByText(en.common.report.asOf(later.toISOString().slice(11, 19), "UTC")).waitFor();
     await close();
   });
 
   test("the filter dialog focuses its first field", async () => {
-    const { page, close } = await open();
+    const { page } = await open();
     await page.getByTestId("add-filter").click();
     await page.getByTestId("filter-form").waitFor();
-    assert.equal(await page.evaluate(() => document.activeElement.labels?.[0]?.querySelector("span").textContent), "Filter by");
-    await close();
+    assert.equal(await page.evaluate(() => document.activeElement.labels?.[0]?.querySelector("span").textContent), en.common.filter.by);
   });
 
   test("a German page shows errors in German", async () => {
     await node.post(`/api/v1/sites/${domain}/segments`, { name: "Schuhe", filters: [["is", "event:page", ["/shoes"]]] });
     const { page, close } = await open("?period=all&f=is,event:page,/scarf", { locale: "de-DE" });
     await page.getByTestId("save-segment").click();
-    await page.getByLabel("Name").fill("Schuhe");
+    await page.getByLabel(en.common.segment.label).fill("Schuhe");
     await page.keyboard.press("Enter");
-    await page.getByRole("dialog").getByRole("alert").getByText("Name schon vergeben").waitFor();
+    await page.getByRole("dialog").getByRole("alert").getByText(de.errors.kinds.conflict).waitFor();
     await page.goto(`${node.url}/${domain}?period=all&f=is,segment,99`);
-    await page.getByTestId("failure").getByText("Dieses Segment gibt es nicht mehr").waitFor();
+    await page.getByTestId("failure").getByText(de.common.segment.gone).waitFor();
     await close();
   });
 
   test("a case-sensitive segment cannot be expanded into case-insensitive filters", async () => {
     await node.post(`/api/v1/sites/${domain}/segments`, { name: "Capitals", filters: [["contains", "event:page", ["SHOES"]]] });
-    const { page, close } = await open();
+    const { page } = await open();
     await page.getByTestId("segments").selectOption("Capitals");
     await waitForText(headline(page, "visitors"), "0");
-    await page.getByRole("button", { name: "Edit the filter" }).click();
-    await page.getByRole("dialog").getByRole("button", { name: "Delete" }).waitFor();
-    assert.equal(await page.getByRole("button", { name: "Expand into filters" }).count(), 0);
-    await close();
+    await page.getByRole("button", { name: pattern(en.common.view.editFilter(any)) }).click();
+    await page.getByRole("dialog").getByRole("button", { name: en.common.segment.delete }).waitFor();
+    assert.equal(await page.getByRole("button", { name: en.common.segment.expandSegments }).count(), 0);
   });
 });

@@ -4,30 +4,48 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { card, confirm } from "./support/controls.mjs";
+import { daysAgo, file, tile } from "./support/reports.mjs";
+import { sampleLog } from "./support/sample.mjs";
 import { startStaff, userAgent } from "./support/staff.mjs";
-import { checkView, hostileText } from "./support/views.mjs";
+import { any, en, oneOf, pattern } from "./support/text.mjs";
+import { alert, checkView, hostileText, press } from "./support/views.mjs";
+
+const staff = await startStaff({ roles: ["editor"] });
+after(staff.stop);
+
+// An erasure waits for a minute, so it starts first and is checked last.
+test("erasing a person shows its progress", async () => {
+  await staff.addSite("erase.test");
+  await staff.send("erase.test", [{ visitor: "a", user_id: "customer-7" }, { visitor: "a" }, { visitor: "b" }]);
+  const { page, open } = staff.owner;
+  await open("/erase.test/-/settings/privacy");
+  await page.getByRole("button", { name: en.privacy.erasure.title }).click();
+  await page.getByLabel(en.privacy.erasure.id, { exact: true }).fill("customer-7");
+  await checkView(page, "erase-dialog");
+  await page.getByRole("button", { name: en.privacy.erasure.confirm }).click();
+  await page.getByRole("progressbar", { name: en.privacy.erasure.progress }).waitFor();
+});
 
 describe("the data of a site", () => {
-  let staff, page, folder;
+  let page, folder;
 
   before(async () => {
-    staff = await startStaff({ roles: ["editor"] });
     page = staff.editor.page;
     folder = await mkdtemp(join(tmpdir(), "ringtail-import-"));
   });
 
   after(async () => {
-    await staff?.stop();
     if (folder) await rm(folder, { recursive: true });
   });
 
-  const logButton = (name) => card(page, "Import access logs").getByRole("button", { name, exact: true });
+  const logButton = (name) => card(page, en.logImport.title).getByRole("button", { name, exact: true });
   const button = (name) => page.getByRole("button", { name, exact: true });
   const result = () => page.getByTestId("import-result");
   const count = async (name) => Number((await result().getByRole("row", { name }).getByRole("cell").textContent()).replaceAll(",", ""));
+
+  const skipped = (reason) => en.logImport.skipped(en.dropReason(reason).title);
 
   /** Returns log lines, one second apart. `padding` makes a log span several chunks with few lines. */
   const lines = (from, to, padding = "") =>
@@ -46,35 +64,22 @@ describe("the data of a site", () => {
     await staff.editor.open(`/${domain}/-/settings/data`);
   }
 
-  async function run(file, action = "Import", outcome = "The import is complete.") {
-    await page.getByLabel("Log files").setInputFiles(file);
+  async function run(log, action = en.logImport.start, outcome = en.logImport.done) {
+    await page.getByLabel(en.logImport.files).setInputFiles(log);
     await logButton(action).click();
     await page.getByText(outcome).waitFor();
   }
 
-  // An erasure waits for a minute, so it starts first and is checked last.
-  test("erasing a person shows its progress", async () => {
-    await staff.addSite("erase.test");
-    await staff.send("erase.test", [{ visitor: "a", user_id: "customer-7" }, { visitor: "a" }, { visitor: "b" }]);
-    const { page, open } = staff.owner;
-    await open("/erase.test/-/settings/privacy");
-    await page.getByRole("button", { name: "Erase a person" }).click();
-    await page.getByLabel("ID", { exact: true }).fill("customer-7");
-    await checkView(page, "erase-dialog");
-    await page.getByRole("button", { name: "Erase permanently" }).click();
-    await page.getByRole("progressbar", { name: "Progress of the erasure" }).waitFor();
-  });
-
   test("a preview stores nothing, and an import lists the reasons for skipped lines", async () => {
     await openData("logs.test");
-    const skipped = [lines(30, 31).replace("/page", "/logo.png"), lines(31, 32).replace(userAgent, "Googlebot/2.1"), hostileText + "\n"];
-    const file = await write("access.log.gz", gzipSync(lines(0, 30) + skipped.join("")));
-    await run(file, "Preview", "Nothing was stored.");
-    assert.equal(await count("Page views to import"), 30);
+    const others = [lines(30, 31).replace("/page", "/logo.png"), lines(31, 32).replace(userAgent, "Googlebot/2.1"), hostileText + "\n"];
+    const log = await write("access.log.gz", gzipSync(lines(0, 30) + others.join("")));
+    await run(log, en.logImport.preview, en.logImport.previewed);
+    assert.equal(await count(en.logImport.wouldAccept), 30);
     assert.equal(await staff.total("logs.test", "pageviews"), 0);
 
-    await run(file);
-    const rows = ["Lines read", "Page views imported", "not a page view", "looks like a bot", "could not be read"];
+    await run(log);
+    const rows = [en.logImport.lines, en.logImport.accepted, skipped("not_a_pageview"), skipped("bot"), skipped("malformed")];
     assert.deepEqual(await Promise.all(rows.map(count)), [33, 30, 1, 1, 1]);
     await result().getByText(hostileText).waitFor();
     assert.equal(await staff.total("logs.test", "pageviews"), 30);
@@ -83,7 +88,7 @@ describe("the data of a site", () => {
 
   test("the browser and the command line continue each other's imports", async () => {
     await openData("both.test");
-    const cli = (file) => staff.node.cli("import", "access-log", "--site", "both.test", file);
+    const cli = (log) => staff.node.cli("import", "access-log", "--site", "both.test", log);
     const positions = [];
     page.on(
       "request",
@@ -94,7 +99,7 @@ describe("the data of a site", () => {
     // The same log has grown, was saved on Windows, and ends in a line that is still being written.
     const grown = (lines(0, 25) + lines(25, 26).slice(0, 70)).replaceAll("\n", "\r\n");
     await run(await write("second.log", Buffer.from("\ufeff" + grown, "utf16le")));
-    assert.deepEqual(await Promise.all(["Already imported", "Page views imported", "Incomplete last lines"].map(count)), [10, 15, 1]);
+    assert.deepEqual(await Promise.all([en.logImport.duplicates, en.logImport.accepted, en.logImport.unfinished].map(count)), [10, 15, 1]);
     assert.deepEqual(positions, ["10"]);
 
     const { accepted, duplicates } = await cli(await write("third.log", lines(0, 30)));
@@ -104,17 +109,16 @@ describe("the data of a site", () => {
 
   test("a real log gives the same counts as on the command line", async () => {
     await openData("semicomplete.com");
-    const file = fileURLToPath(new URL("../../../../../ops/sample/access.log.gz", import.meta.url));
-    const cli = (...options) => staff.node.cli("import", "access-log", "--site", "semicomplete.com", ...options, file);
+    const cli = (...options) => staff.node.cli("import", "access-log", "--site", "semicomplete.com", ...options, sampleLog);
     const expected = await cli("--dry-run");
-    await run(file);
-    assert.deepEqual([await count("Lines read"), await count("Page views imported")], [expected.lines, expected.accepted]);
+    await run(sampleLog);
+    assert.deepEqual([await count(en.logImport.lines), await count(en.logImport.accepted)], [expected.lines, expected.accepted]);
     assert.equal((await cli()).duplicates, expected.lines);
   });
 
   test("an import survives a lost response, can be stopped, and continues where it stopped", async () => {
     await openData("large.test");
-    const file = await write("large.log", lines(0, 200, "p".repeat(25_000)));
+    const log = await write("large.log", lines(0, 200, "p".repeat(25_000)));
     let requests = 0;
     const held = new Promise((resolve) =>
       page.route("**/imports/lines?*", async (route) => {
@@ -123,40 +127,44 @@ describe("the data of a site", () => {
         await route.abort("connectionreset");
       }),
     );
-    await page.getByLabel("Log files").setInputFiles(file);
-    await logButton("Import").click();
+    await page.getByLabel(en.logImport.files).setInputFiles(log);
+    await logButton(en.logImport.start).click();
     const second = await held;
-    await result().getByRole("progressbar").waitFor();
+    await card(page, en.logImport.title).getByRole("progressbar").waitFor();
     const question = page.waitForEvent("dialog").then((dialog) => dialog.dismiss().then(() => dialog.message()));
-    await page.getByRole("link", { name: "Overview" }).click();
-    assert.equal(await question, "Leave this page and stop the import?");
-    await button("Stop").click();
-    await page.getByText("The import has stopped.").waitFor();
-    const sent = await count("connection was interrupted");
+    await page.getByRole("link", { name: en.app.nav.dashboard }).click();
+    assert.equal(await question, en.logImport.leave);
+    await button(en.logImport.stop).click();
+    await page.getByText(en.logImport.stopped).waitFor();
+    const sent = await count(en.logImport.unreported);
     assert.ok(sent > 0 && sent < 200, String(sent));
     await second.abort();
     await page.unroute("**/imports/lines?*");
 
-    await run(file);
-    assert.deepEqual([await count("Already imported"), await count("Page views imported")], [sent, 200 - sent]);
+    await run(log);
+    assert.deepEqual([await count(en.logImport.duplicates), await count(en.logImport.accepted)], [sent, 200 - sent]);
     assert.equal(await staff.total("large.test", "pageviews"), 200);
   });
 
   test("files that cannot be imported are explained", async () => {
     await openData("wrong.test");
-    await run(await write("logs.zip", "PK\x03\x04rest"), "Import", "logs.zip is an archive");
-    await run(await write("cut.gz", gzipSync(lines(0, 50)).subarray(0, 200)), "Import", "cut.gz could not be read to its end");
-    await run(await write("other.log", "other.test:443 " + lines(0, 1)), "Preview", "page views only for other hosts");
-    await page.getByText("More options", { exact: true }).click();
-    await page.getByRole("switch", { name: "Count all hosts" }).click();
+    await run(await write("logs.zip", "PK\x03\x04rest"), en.logImport.start, en.logImport.problems.archive("logs.zip"));
+    await run(
+      await write("cut.gz", gzipSync(lines(0, 50)).subarray(0, 200)),
+      en.logImport.start,
+      en.logImport.problems.unreadable("cut.gz"),
+    );
+    await run(await write("other.log", "other.test:443 " + lines(0, 1)), en.logImport.preview, en.logImport.warnings.other_hosts);
+    await page.getByText(en.records.moreOptions, { exact: true }).click();
+    await page.getByRole("switch", { name: en.logImport.allHosts }).click();
     await run(join(folder, "other.log"));
-    await page.getByLabel("Line format").fill('%t|%h|%r|%>s|"%{User-Agent}i"');
+    await page.getByLabel(en.logImport.format).fill('%t|%h|%r|%>s|"%{User-Agent}i"');
     await run(
       await write("custom.log", `[01/May/2024:11:00:00 +0000]|8.8.8.8|GET / HTTP/1.1|200|"${userAgent}"\n`),
-      "Preview",
-      "Nothing was stored.",
+      en.logImport.preview,
+      en.logImport.previewed,
     );
-    assert.equal(await count("Page views to import"), 1);
+    assert.equal(await count(en.logImport.wouldAccept), 1);
   });
 
   test("events can be exported and looked up", async () => {
@@ -164,27 +172,27 @@ describe("the data of a site", () => {
     await staff.send("orders.test", [{ visitor: "a" }, { visitor: "a", id: "1001", name: "Purchase", path: "/thanks" }]);
     const download = async () => {
       const saved = page.waitForEvent("download");
-      await button("Download").click();
+      await button(en.eventExport.download).click();
       return [(await saved).suggestedFilename(), (await readFile(await (await saved).path(), "utf8")).split(/\r?\n/).filter(Boolean)];
     };
     const [csvName, csv] = await download();
     assert.deepEqual([csvName, csv.length], ["orders.test events all.csv", 3]);
-    await page.getByLabel("File format").selectOption("JSON Lines");
+    await page.getByLabel(en.eventExport.format).selectOption("JSON Lines");
     const [jsonName, json] = await download();
     assert.deepEqual([jsonName, ...json.map((line) => JSON.parse(line).name)], ["orders.test events all.jsonl", "pageview", "Purchase"]);
-    await page.getByLabel("Period").selectOption("Custom range");
-    await page.getByLabel("First day").fill("2024-01-01");
-    await page.getByLabel("Last day").fill("2024-01-31");
+    await page.getByLabel(en.common.period.label).selectOption(en.common.period.names.custom);
+    await page.getByLabel(en.common.period.firstDay).fill("2024-01-01");
+    await page.getByLabel(en.common.period.lastDay).fill("2024-01-31");
     assert.deepEqual(await download(), ["orders.test events 2024-01-01 2024-01-31.jsonl", []]);
 
-    await page.getByLabel("Event ID").fill("1001");
-    await page.getByLabel("Event name").fill("Purchase");
-    await button("Look up").click();
-    await page.getByText("The event was counted.").waitFor();
-    await page.getByRole("row", { name: "Page orders.test/thanks" }).waitFor();
-    await page.getByLabel("Event ID").fill("1002");
-    await button("Look up").click();
-    await page.getByText("No event with this ID").waitFor();
+    await page.getByLabel(en.lookup.id).fill("1001");
+    await page.getByLabel(en.lookup.name).fill("Purchase");
+    await button(en.lookup.find).click();
+    await page.getByText(en.lookup.counted).waitFor();
+    await page.getByRole("row", { name: `${en.lookup.page} orders.test/thanks` }).waitFor();
+    await page.getByLabel(en.lookup.id).fill("1002");
+    await button(en.lookup.find).click();
+    await page.getByText(en.lookup.missing).waitFor();
   });
 
   test("a new version can be compared, switched to, undone, accepted and discarded", async () => {
@@ -201,42 +209,137 @@ describe("the data of a site", () => {
     const serves = (version) =>
       page
         .getByTestId("serving")
-        .filter({ hasText: `Version ${version}` })
+        .filter({ hasText: en.reprocessing.version(version, "") })
         .waitFor();
     await staff.editor.open(`/${domain}/-/settings/reprocessing`);
-    await page.getByLabel("Rules").fill("[[pages]]\nunknown = 1");
-    await button("Build new version").click();
-    await card(page, "Reprocess history").getByRole("alert").waitFor();
-    await page.getByLabel("Rules").fill(`[[pages]]\nreplace = '/user/\\d+'\nwith = "/user/:id"`);
-    await page.getByLabel("Name").fill(hostileText);
+    await page.getByLabel(en.reprocessing.rules).fill("[[pages]]\nunknown = 1");
+    await button(en.reprocessing.start).click();
+    await card(page, en.reprocessing.title).getByRole("alert").waitFor();
+    await page.getByLabel(en.reprocessing.rules).fill(`[[pages]]\nreplace = '/user/\\d+'\nwith = "/user/:id"`);
+    await page.getByLabel(en.reprocessing.label).fill(hostileText);
     await checkView(page, "settings-reprocessing");
-    await button("Build new version").click();
-    await page.getByLabel("Group by").selectOption("Page");
-    await page.getByRole("row", { name: "/user/:id · Visitors 0 2" }).waitFor();
+    await button(en.reprocessing.start).click();
+    await page.getByLabel(en.difference.by).selectOption(en.common.dimensions["event:page"]);
+    await page.getByRole("row", { name: `/user/:id · ${en.difference.metrics.visitors} 0 2` }).waitFor();
     await checkView(page, "settings-difference");
     assert.deepEqual(await pages(), ["/user/1", "/user/2"]);
 
-    await button("Switch to new version").click();
+    await button(en.reprocessing.switch).click();
     await serves(2);
     assert.deepEqual(await pages(), ["/user/:id"]);
-    await button("Undo switch").click();
+    await button(en.reprocessing.undo).click();
     await serves(1);
     assert.deepEqual(await pages(), ["/user/1", "/user/2"]);
-    await button("Switch to new version").click();
+    await button(en.reprocessing.switch).click();
     await serves(2);
-    await confirm(page, "Accept current version", "Accept current version");
+    await confirm(page, en.reprocessing.accept, en.reprocessing.accept);
 
-    await button("Build new version").click();
-    await button("Pause").click();
-    await button("Resume").click();
-    await page.getByText("These numbers are the same in both versions.").waitFor();
-    await confirm(page, "Discard new version", "Discard new version");
-    await button("Build new version").waitFor();
+    await button(en.reprocessing.start).click();
+    await button(en.reprocessing.pause).click();
+    await button(en.reprocessing.resume).click();
+    await page.getByText(en.difference.none).waitFor();
+    await confirm(page, en.reprocessing.discard, en.reprocessing.discard);
+    await button(en.reprocessing.start).waitFor();
     assert.deepEqual(await pages(), ["/user/:id"]);
   });
+});
 
-  test("the erasure finishes, and only the other visitor remains", async () => {
-    await card(staff.owner.page, "Erase a person").getByText("Erased", { exact: true }).waitFor({ timeout: 240_000 });
-    assert.equal(await staff.total("erase.test", "pageviews"), 1);
+describe("imported history", () => {
+  let node, page;
+
+  before(async () => {
+    node = staff.node;
+    page = staff.editor.page;
+    for (const domain of ["history.test", "totals.test"]) await staff.addSite(domain);
+    await staff.editor.open("/history.test/-/settings/data");
   });
+
+  const form = () => card(page, en.fileImport.title);
+  const result = (name) => form().getByRole("row", { name, exact: true }).waitFor();
+  const orders = async () => (await node.query({ site_id: "history.test", date_range: "all", metrics: ["orders"] })).results[0].metrics[0];
+
+  async function start(chosen, action = en.logImport.start) {
+    await form().getByLabel(en.fileImport.files).setInputFiles(chosen);
+    await press(form(), action);
+  }
+
+  test("a compressed file of several chunks is imported once, and its bad line is named", async () => {
+    const line = (_, at) =>
+      JSON.stringify({
+        name: "purchase",
+        order_id: at + 1,
+        time: `${daysAgo(40)}T10:00:00Z`,
+        revenue: { amount: 5, currency: "EUR" },
+      }).padEnd(50_000);
+    const chosen = file(hostileText + ".gz", gzipSync(Array.from({ length: 100 }, line).with(94, "{broken}").join("\n")));
+    await page.route("**/imports/events?*cursor=*", (route) => route.abort(), { times: 1 });
+    await start(chosen);
+    await form().getByText(en.logImport.retrying).waitFor();
+    await form().getByText(`${en.logImport.done} ${en.fileImport.skipped}`).waitFor();
+    await result(`${en.fileImport.accepted} 99`);
+    await form().getByText(en.fileImport.line(95)).waitFor();
+    await card(page, en.fileImport.list.title).getByText(en.fileImport.list.events(99, "99")).waitFor();
+    await checkView(page, "import-events");
+    await start(chosen);
+    await form().getByText(en.logImport.duplicates).waitFor();
+    await form().getByText(en.logImport.done).waitFor();
+    assert.equal(await orders(), 99);
+  });
+
+  test("an ambiguous date names the field that settles it, and a preview stores nothing", async () => {
+    const chosen = file("orders.csv", "\ufefforder_id;date;amount;currency\nA1;03/04/2025;12,50;EUR\n");
+    await start(chosen, en.logImport.preview);
+    await alert(page, pattern(`orders.csv${any}“${en.upload.dateOrder}”`));
+    await form().getByText(en.fileImport.notation).click();
+    await form().getByLabel(en.upload.dateOrder).selectOption("dmy");
+    await start(chosen, en.logImport.preview);
+    await result(`${en.fileImport.wouldAccept} 1`);
+    assert.equal(await orders(), 99);
+  });
+
+  test("an import is undone in the background", async () => {
+    await confirm(page, pattern(en.records.actOn(en.fileImport.list.undo, any)), en.fileImport.list.undo);
+    await card(page, en.fileImport.list.title)
+      .getByText(oneOf(en.fileImport.list.states.undoing, en.fileImport.list.states.undone))
+      .waitFor();
+  });
+
+  test("daily totals are marked in the chart, and a filter that they cannot answer says so", async () => {
+    await page.goto(`${node.url}/totals.test/-/settings/data`);
+    await form().getByLabel(en.fileImport.kind).selectOption("plausible");
+    await start(
+      file(
+        "imported_visitors.csv",
+        `date,visitors,pageviews,bounces,visits,visit_duration\n${daysAgo(11)},10,30,4,12,600\n${daysAgo(10)},20,50,8,24,900\n`,
+      ),
+    );
+    await result(`${en.fileImport.days} 2`);
+    await card(page, en.fileImport.list.title).getByText("Plausible").waitFor();
+    await form().getByLabel(en.fileImport.kind).selectOption("ga4");
+    await start(file("report.csv", `Date,Total users,Sessions,Views\n${daysAgo(15).replaceAll("-", "")},5,6,20\n`));
+    await result(`${en.fileImport.days} 1`);
+    await form().getByText(en.logImport.done).waitFor();
+
+    await page.getByRole("link", { name: en.app.nav.dashboard }).click();
+    await tile(page, "pageviews", "100");
+    await page.getByTestId("imported").waitFor();
+    assert.equal(await page.getByRole("row", { name: en.common.imported.label }).count(), 3);
+    await checkView(page, "imported-days");
+    await page.goto(`${node.url}/totals.test?f=is,visit:country,DE&f=is,visit:device,Mobile`);
+    await page.getByTestId("import-gap").getByText(en.common.imported.query).waitFor();
+    assert.equal(await page.getByTestId("imported").count(), 0);
+  });
+
+  test("an undone import leaves no orders", async () => {
+    await page.goto(`${node.url}/history.test/-/settings/data`);
+    await card(page, en.fileImport.list.title).getByText(en.fileImport.list.states.undone, { exact: true }).waitFor();
+    assert.equal(await orders(), 0);
+  });
+});
+
+test("the erasure finishes, and only the other visitor remains", async () => {
+  await card(staff.owner.page, en.privacy.erasure.title)
+    .getByText(en.privacy.erasure.states.done, { exact: true })
+    .waitFor({ timeout: 240_000 });
+  assert.equal(await staff.total("erase.test", "pageviews"), 1);
 });

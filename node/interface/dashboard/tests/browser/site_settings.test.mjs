@@ -8,6 +8,7 @@ import { chromium } from "./support/browser.mjs";
 import { card, chooseAction, confirm, copyable, flip, saveField } from "./support/controls.mjs";
 import { startSmtp } from "./support/smtp.mjs";
 import { startStaff } from "./support/staff.mjs";
+import { any, de, en, oneOf, pattern, startsWith } from "./support/text.mjs";
 import { checkView, hostileName, hostileText } from "./support/views.mjs";
 
 describe("the settings of a site", () => {
@@ -35,12 +36,12 @@ describe("the settings of a site", () => {
     await smtp?.stop();
   });
 
-  const navigation = (page) => page.getByRole("navigation", { name: "Settings" });
+  const navigation = (page) => page.getByRole("navigation", { name: en.sections.title });
   const go = (name, on = page) => navigation(on).getByRole("link", { name, exact: true }).click();
   const button = (name, on = page) => on.getByRole("button", { name, exact: true });
   const dialog = () => page.getByRole("dialog").last();
   const item = (text) => page.getByRole("listitem").filter({ hasText: text });
-  const hostile = (verb) => new RegExp(`^${verb} “<img`);
+  const hostile = (verb) => startsWith(en.records.actOn(verb, `<img${any}`));
 
   async function assertStored(expected) {
     const site = await staff.node.api("GET", path);
@@ -58,57 +59,66 @@ describe("the settings of a site", () => {
     const editable = await sections(editor.page);
     assert.deepEqual(
       all.filter((name) => !editable.includes(name)),
-      ["Sources", "Access keys", "Transfer or delete"],
+      [en.sections.names.sources, en.sections.names.keys, en.sections.names.ownership],
     );
-    assert.equal(await editor.page.getByLabel("Aliases").isEditable(), false);
-    assert.equal(await button("Change domain", editor.page).count(), 0);
-    await go("Sharing", editor.page);
+    assert.equal(await editor.page.getByLabel(en.general.aliases.label).isEditable(), false);
+    assert.equal(await button(en.general.domain.change, editor.page).count(), 0);
+    await go(en.sections.names.sharing, editor.page);
     assert.ok(await editor.page.getByRole("switch").isDisabled());
-    await go("Privacy", editor.page);
-    await card(editor.page, "Retention").getByText("Only owners").waitFor();
-    assert.equal(await card(editor.page, "Erase a person").count(), 0);
-    await flip(editor.page, "Respect Do Not Track");
+    await go(en.sections.names.privacy, editor.page);
+    await card(editor.page, en.privacy.retention.title).getByText(en.sections.forOwners).waitFor();
+    assert.equal(await card(editor.page, en.privacy.erasure.title).count(), 0);
+    await flip(editor.page, en.privacy.doNotTrack.label);
     await assertStored({ obey_do_not_track: true });
-    await go("Members", editor.page);
-    await editor.page.getByText("Your role on this site is Editor.").waitFor();
-    assert.equal(await card(editor.page, "Members").count(), 0);
+    await go(en.sections.names.members, editor.page);
+    await editor.page.getByText(en.siteMembers.role(en.app.roles.editor)).waitFor();
+    assert.equal(await card(editor.page, en.members.members).count(), 0);
     assert.deepEqual(editor.problems, []);
     await editor.open(`/${domain}/-/settings/keys`);
-    await editor.page.getByText("These settings are not available to you").waitFor();
+    await editor.page.getByText(en.sections.unavailable).waitFor();
 
     await viewer.open(`/${domain}`);
     await viewer.page.getByTestId("headline-sales").waitFor();
     await viewer.idle();
-    assert.equal(await viewer.page.getByRole("button", { name: /Share|All events|a goal$/ }).count(), 0);
+    assert.equal(
+      await viewer.page
+        .getByRole("button", { name: oneOf(en.common.actions.share, en.common.report.events, en.common.panels.makeGoal(any)) })
+        .count(),
+      0,
+    );
     assert.deepEqual(viewer.problems, []);
     await viewer.open(`/${domain}/-/settings`);
-    await viewer.page.getByText("This page is for editors and owners").waitFor();
+    await viewer.page.getByText(en.app.forEditors).waitFor();
   });
 
   test("aliases, pausing and the time zone are stored", async () => {
-    await saveField(page, "Aliases", "second.test\nthird.test, second.test");
-    await flip(page, "Pause tracking");
+    await saveField(page, en.general.aliases.label, "second.test\nthird.test, second.test");
+    await flip(page, en.general.pause.label);
     await assertStored({ aliases: ["second.test", "third.test"], paused: true });
-    await flip(page, "Pause tracking");
+    await flip(page, en.general.pause.label);
     await checkView(page, "settings-general");
 
-    await page.getByLabel("Time zone of the site").selectOption("Europe/Berlin");
-    await card(page, "Time zone").getByRole("button", { name: "Save" }).click();
-    await card(page, "Time zone").getByText("Saved.").waitFor();
-    await page.getByText("being counted again (").waitFor({ state: "detached" });
+    await page.getByLabel(en.general.zone.label).selectOption("Europe/Berlin");
+    await card(page, en.general.zone.title).getByRole("button", { name: en.app.save }).click();
+    await card(page, en.general.zone.title).getByText(en.app.saved).waitFor();
+    await page.getByText(pattern(en.general.zone.changing(any, any))).waitFor({ state: "detached" });
     await assertStored({ timezone: "Europe/Berlin", paused: false });
   });
 
   test("tracking settings are stored", async () => {
-    await go("Tracking");
-    await saveField(page, "Visit timeout in minutes", "45");
-    await page.getByLabel("Query parameters to keep").fill("colour");
-    await flip(page, "Credit late sales");
-    assert.equal(await page.getByLabel("Query parameters to keep").inputValue(), "colour", "saving one setting keeps the input of another");
-    await saveField(page, "Query parameters to keep", "colour\nsize");
-    await saveField(page, "Properties with faster reports", "product");
-    await flip(page, "Accept events only from my hosts");
-    await saveField(page, "Allowed hosts", "pay.test");
+    await go(en.sections.names.tracking);
+    await saveField(page, en.tracking.timeout.label, "45");
+    await page.getByLabel(en.tracking.parameters.label).fill("colour");
+    await flip(page, en.tracking.keepSource.label);
+    assert.equal(
+      await page.getByLabel(en.tracking.parameters.label).inputValue(),
+      "colour",
+      "saving one setting keeps the input of another",
+    );
+    await saveField(page, en.tracking.parameters.label, "colour\nsize");
+    await saveField(page, en.tracking.propertyKeys.label, "product");
+    await flip(page, en.tracking.checkOrigin.label);
+    await saveField(page, en.tracking.allowedHosts.label, "pay.test");
     await assertStored({
       visit_timeout_minutes: 45,
       keep_source: true,
@@ -121,27 +131,27 @@ describe("the settings of a site", () => {
   });
 
   test("exclusions are stored, and an invalid entry is reported", async () => {
-    await go("Exclusions");
-    const addresses = card(page, "IP addresses");
-    await page.getByLabel("Excluded addresses").fill(hostileText);
-    await addresses.getByRole("button", { name: "Save" }).click();
+    await go(en.sections.names.exclusions);
+    const addresses = card(page, en.exclusions.addresses.title);
+    await page.getByLabel(en.exclusions.addresses.label).fill(hostileText);
+    await addresses.getByRole("button", { name: en.app.save }).click();
     await addresses.getByRole("alert").waitFor();
     await checkView(page, "settings-exclusions");
-    await page.getByLabel("Excluded addresses").fill("192.0.2.0/24");
-    await button("Add my current address").click();
+    await page.getByLabel(en.exclusions.addresses.label).fill("192.0.2.0/24");
+    await button(en.exclusions.addresses.addOwn).click();
     await page.waitForFunction(() => document.querySelector("textarea").value.endsWith("\n127.0.0.1"));
-    await saveField(page, "Excluded addresses", "192.0.2.0/24");
+    await saveField(page, en.exclusions.addresses.label, "192.0.2.0/24");
     for (const country of ["France", "Japan"]) {
-      await page.getByLabel("Country", { exact: true }).selectOption(country);
-      await button("Exclude").click();
+      await page.getByLabel(en.exclusions.countries.label, { exact: true }).selectOption(country);
+      await button(en.exclusions.countries.add).click();
       await item(country).waitFor();
     }
-    await button("Remove “France”").click();
+    await button(en.records.actOn(en.records.remove, "France")).click();
     await item("France").waitFor({ state: "detached" });
-    await saveField(page, "Excluded pages", "/admin/**\n/a,b");
-    await saveField(page, "Excluded hosts", "staging.settings.test");
-    await saveField(page, "Additional referrers to ignore", "bank.test");
-    await saveField(page, "Referrers to count anyway", "paypal.com");
+    await saveField(page, en.exclusions.pages.label, "/admin/**\n/a,b");
+    await saveField(page, en.exclusions.hosts.label, "staging.settings.test");
+    await saveField(page, en.exclusions.ignored.label, "bank.test");
+    await saveField(page, en.exclusions.counted.label, "paypal.com");
     await assertStored({
       excluded_addresses: ["192.0.2.0/24"],
       excluded_countries: ["JP"],
@@ -153,45 +163,48 @@ describe("the settings of a site", () => {
   });
 
   test("goals, segments and notes can be created and removed, and their names stay text", async () => {
-    await go("Goals and segments");
-    await button("New goal").click();
-    await dialog().getByLabel("Event", { exact: true }).fill("Purchase");
-    await dialog().getByLabel("Name").fill(hostileName);
-    await button("Create goal").click();
-    await card(page, "Goals").getByText(hostileText).waitFor();
+    await go(en.sections.names.goals);
+    await button(en.records.goals.add).click();
+    await dialog().getByLabel(en.records.goals.targets.event, { exact: true }).fill("Purchase");
+    await dialog().getByLabel(en.records.optionalName).fill(hostileName);
+    await button(en.records.goals.create).click();
+    await card(page, en.goals.goals).getByText(hostileText).waitFor();
 
-    await button("New segment").click();
-    await dialog().getByLabel("Name").fill(hostileName);
-    await button("Add filter").click();
-    await dialog().getByLabel("Filter by").selectOption("event:page");
+    await button(en.goals.newSegment).click();
+    await dialog().getByLabel(en.common.segment.label).fill(hostileName);
+    await button(en.goals.addFilter).click();
+    await dialog().getByLabel(en.common.filter.by).selectOption("event:page");
     await dialog().getByRole("checkbox", { name: "/shoes" }).check();
-    await button("Apply").click();
+    await button(en.common.filter.apply).click();
     await checkView(page, "settings-segment");
-    await dialog().getByRole("button", { name: "Save" }).click();
-    await item("Page is /shoes").waitFor();
+    await dialog().getByRole("button", { name: en.app.save }).click();
+    await item(en.common.filter.sentence("is", en.common.dimensions["event:page"], "/shoes")).waitFor();
 
-    await button("New note").click();
-    await dialog().getByLabel("Note").fill(hostileName);
-    await dialog().getByLabel("Link").fill("javascript:alert(1)");
-    await button("Add note").click();
+    await button(en.records.notes.new).click();
+    await dialog().getByLabel(en.records.notes.text).fill(hostileName);
+    await dialog().getByLabel(en.records.notes.link).fill("javascript:alert(1)");
+    await button(en.records.notes.add).click();
     await dialog().getByRole("alert").waitFor();
-    await dialog().getByLabel("Link").fill("https://settings.test/sale");
-    await button("Add note").click();
-    await card(page, "Notes").getByRole("link", { name: "https://settings.test/sale" }).waitFor();
+    await dialog().getByLabel(en.records.notes.link).fill("https://settings.test/sale");
+    await button(en.records.notes.add).click();
+    await card(page, en.records.notes.title).getByRole("link", { name: "https://settings.test/sale" }).waitFor();
     await checkView(page, "settings-goals");
 
     await staff.viewer.open(`/${domain}?f=is,segment,${(await staff.node.api("GET", `${path}/segments`)).segments[0].id}`);
     await staff.viewer.page.getByTestId("panel-goals").getByText(hostileText).waitFor();
     await checkView(staff.viewer.page, "dashboard-hostile");
 
-    await page.getByRole("button", { name: hostile("Edit") }).click();
-    await dialog().getByLabel("Name").fill("Shoes");
+    await page.getByRole("button", { name: hostile(en.goals.edit) }).click();
+    await dialog().getByLabel(en.common.segment.label).fill("Shoes");
     await page.keyboard.press("Enter");
     await item("Shoes").filter({ hasNotText: hostileText }).waitFor();
-    for (const [name, kind] of Object.entries({ Goals: "goals", Notes: "annotations" })) {
-      await card(page, name).getByRole("button", { name: "Remove" }).click();
-      await dialog().getByRole("button", { name: "Remove" }).click();
-      await card(page, name).getByText("There are no").waitFor();
+    for (const [name, kind, empty] of [
+      [en.goals.goals, "goals", en.goals.noGoals],
+      [en.records.notes.title, "annotations", en.records.notes.none],
+    ]) {
+      await card(page, name).getByRole("button", { name: en.records.remove }).click();
+      await dialog().getByRole("button", { name: en.records.remove }).click();
+      await card(page, name).getByText(empty).waitFor();
       assert.deepEqual((await staff.node.api("GET", `${path}/${kind}`))[kind], []);
     }
   });
@@ -204,89 +217,91 @@ describe("the settings of a site", () => {
     await once(receiver.listen(0, "127.0.0.1"), "listening");
     context.after(() => receiver.close().closeAllConnections());
 
-    await go("Alerts and reports");
-    await button("New alert").click();
-    await dialog().getByLabel("Name").fill(hostileName);
-    await dialog().getByLabel("Metric").selectOption("Sales");
-    await dialog().getByLabel("Segment").selectOption("Shoes");
-    await dialog().getByLabel("Webhook").fill(`http://127.0.0.1:${receiver.address().port}/hook`);
-    await dialog().getByText("More options").click();
-    await dialog().getByLabel("Smallest change").fill("35");
-    await dialog().getByLabel("Currency").fill("eur");
+    await go(en.sections.names.alerts);
+    await button(en.alerts.new.alerts).click();
+    await dialog().getByLabel(en.records.optionalName).fill(hostileName);
+    await dialog().getByLabel(en.common.metrics.label).selectOption(en.common.metrics.sales);
+    await dialog().getByLabel(en.alerts.segment).selectOption("Shoes");
+    await dialog().getByLabel(en.records.alerts.webhook).fill(`http://127.0.0.1:${receiver.address().port}/hook`);
+    await dialog().getByText(en.records.moreOptions).click();
+    await dialog().getByLabel(en.records.alerts.percent).fill("35");
+    await dialog().getByLabel(en.records.alerts.currency).fill("eur");
     await checkView(page, "settings-new-alert");
-    await button("Add").click();
+    await button(en.records.alerts.add).click();
     const posted = once(receiver, "posted");
-    await page.getByRole("button", { name: hostile("Test") }).click();
+    await page.getByRole("button", { name: hostile(en.records.alerts.test) }).click();
     assert.equal((await posted)[0].is_test, true);
-    await page.getByText("The test message was delivered.").waitFor();
-    await page.getByText("Details and history").click();
-    await button("Mute for 24 hours").click();
-    await page.getByText("Muted until").waitFor();
+    await page.getByText(en.records.alerts.testSent).waitFor();
+    await page.getByText(en.records.alerts.details).click();
+    await button(en.records.alerts.muteForDay).click();
+    await page.getByText(pattern(en.records.alerts.mutedUntil(any))).waitFor();
     const [alert] = (await staff.node.api("GET", `${path}/alerts`)).alerts;
     assert.deepEqual([alert.metric, alert.change_percent_min, alert.currency, alert.state], ["total_revenue", 35, "EUR", "muted"]);
     assert.match(JSON.stringify(alert.filters), /\/shoes/);
-    assert.equal(await copyable(page, "Signing secret"), alert.webhook_secret);
+    assert.equal(await copyable(page, en.records.alerts.secret), alert.webhook_secret);
 
-    await button("New email report").click();
-    await dialog().getByLabel("Email addresses").fill("boss@staff.test");
-    await button("Add").click();
+    await button(en.alerts.new.reports).click();
+    await dialog().getByLabel(en.records.alerts.mail).fill("boss@staff.test");
+    await button(en.records.alerts.add).click();
     assert.match((await smtp.next("boss@staff.test")).text, /settings\.test/);
-    await card(page, "Email reports")
-      .getByText(/^Sent /)
+    await card(page, en.alerts.reports)
+      .getByText(startsWith(en.records.alerts.sent(any)))
       .waitFor();
     await checkView(page, "settings-alerts");
-    await confirm(page, "Remove “Weekly report”", "Remove");
-    await page.getByText("There are no email reports yet.").waitFor();
+    await confirm(page, en.records.actOn(en.records.remove, en.records.alerts.kinds.week), en.records.remove);
+    await page.getByText(en.alerts.noReports).waitFor();
   });
 
   test("a key is shown once, works until it is revoked, and a long list is paged", async () => {
-    await go("Access keys");
-    await button("New access key").click();
-    await dialog().getByLabel("Name").fill(hostileName);
-    await dialog().getByLabel("Permission").selectOption("Read");
-    await dialog().getByLabel("Expires").selectOption("In 30 days");
-    await button("Create key").click();
-    const secret = await copyable(page, "Your new access key");
+    await go(en.sections.names.keys);
+    await button(en.keys.new).click();
+    await dialog().getByLabel(en.keys.name).fill(hostileName);
+    await dialog().getByLabel(en.keys.scope).selectOption(en.keys.scopes.read);
+    await dialog().getByLabel(en.records.links.expiry).selectOption(en.records.links.inDays(30));
+    await button(en.keys.create).click();
+    const secret = await copyable(page, en.keys.secret);
     const status = async () => (await fetch(staff.node.url + path, { headers: { Authorization: `Bearer ${secret}` } })).status;
     assert.equal(await status(), 200);
-    await item(hostileText).filter({ hasText: "Expires on" }).waitFor();
+    await item(hostileText)
+      .filter({ hasText: pattern(en.records.links.expires(any)) })
+      .waitFor();
     await checkView(page, "settings-keys");
-    await confirm(page, hostile("Revoke"), "Revoke");
-    await item(hostileText).filter({ hasText: "Revoked" }).waitFor();
+    await confirm(page, hostile(en.records.revoke), en.records.revoke);
+    await item(hostileText).filter({ hasText: en.keys.revoked }).waitFor();
     assert.equal(await status(), 401);
 
     await Promise.all(
       Array.from({ length: 26 }, (_, at) => staff.node.post("/api/v1/keys", { site: domain, scope: "write", name: `Till ${at}` })),
     );
     await page.reload();
-    await button("Show more").click();
+    await button(en.app.showMore).click();
     await item("Till").nth(25).waitFor();
     assert.ok(!(await page.content()).includes(secret));
   });
 
   test("privacy settings are stored, and a shorter retention needs confirmation", async () => {
-    await go("Privacy");
-    await flip(page, "Require consent");
+    await go(en.sections.names.privacy);
+    await flip(page, en.privacy.consent.label);
     const { mask_urls } = await staff.node.api("GET", path);
-    await flip(page, "Mask personal data");
-    await page.getByLabel("Days to keep events").fill("400");
+    await flip(page, en.privacy.mask.label);
+    await page.getByLabel(en.privacy.retention.label).fill("400");
     await page.keyboard.press("Enter");
-    await dialog().getByText("This cannot be undone.").waitFor();
+    await dialog().getByText(en.privacy.retention.warning).waitFor();
     await assertStored({ require_consent: true, mask_urls: !mask_urls, archive_days: 0 });
-    await button("Delete older events").click();
-    await page.getByText("are kept for 400 days").waitFor();
+    await button(en.privacy.retention.confirm).click();
+    await page.getByText(en.privacy.retention.current(400)).waitFor();
     await checkView(page, "settings-privacy");
-    await saveField(page, "Days to keep events", "");
+    await saveField(page, en.privacy.retention.label, "");
     await assertStored({ archive_days: 0 });
   });
 
   test("the usage shows the share of the monthly limit", async () => {
     await staff.node.api("PATCH", `${path}/quota`, { events_per_month: 10 });
-    await go("Usage");
-    await page.getByText("30% of the monthly limit of 10 events is used.").waitFor();
-    await page.getByRole("row", { name: "Events per month 10" }).waitFor();
+    await go(en.sections.names.usage);
+    await page.getByText(en.usage.share("30%", 10)).waitFor();
+    await page.getByRole("row", { name: `${en.usage.limits.events_per_month} 10` }).waitFor();
     await checkView(page, "settings-usage");
-    await page.getByLabel("Month", { exact: true }).selectOption({ index: 1 });
+    await page.getByLabel(en.usage.month, { exact: true }).selectOption({ index: 1 });
     await page.getByTestId("usage-events").filter({ hasText: /^0$/ }).waitFor();
   });
 
@@ -294,9 +309,9 @@ describe("the settings of a site", () => {
     await page.evaluate(() => localStorage.setItem("ringtail.language", "de"));
     await page.setViewportSize({ width: 390, height: process.env.SCREENSHOTS ? 1700 : 844 });
     await page.reload();
-    const links = page.getByRole("navigation", { name: "Einstellungen" }).getByRole("link");
+    const links = page.getByRole("navigation", { name: de.sections.title }).getByRole("link");
     await links.first().waitFor();
-    for (const link of [...(await links.all()), page.getByRole("link", { name: "Einrichtung" })]) {
+    for (const link of [...(await links.all()), page.getByRole("link", { name: de.app.nav.setup })]) {
       const name = (await link.getAttribute("href")).split("/").at(-1);
       await link.click();
       await page.locator(".box").first().waitFor();
@@ -310,15 +325,15 @@ describe("the settings of a site", () => {
 
   test("members are listed, and an editor and a viewer can leave", async () => {
     await staff.owner.open(`/${domain}/-/settings/members`);
-    await card(page, "Members").getByText(staff.editor.email).waitFor();
-    assert.equal(await button("Leave site").count(), 0, "a member of the team leaves the team instead");
+    await card(page, en.members.members).getByText(staff.editor.email).waitFor();
+    assert.equal(await button(en.records.leave.confirm).count(), 0, "a member of the team leaves the team instead");
     await checkView(page, "settings-members");
     const { editor, viewer } = staff;
     await editor.open(`/${domain}/-/settings/members`);
-    await confirm(editor.page, "Leave site", "Leave site");
+    await confirm(editor.page, en.records.leave.confirm, en.records.leave.confirm);
     await viewer.open(`/${domain}`);
-    await chooseAction(viewer.page, "Leave site");
-    await viewer.page.getByRole("dialog").getByRole("button", { name: "Leave site" }).click();
+    await chooseAction(viewer.page, en.common.actions.leave);
+    await viewer.page.getByRole("dialog").getByRole("button", { name: en.records.leave.confirm }).click();
     await viewer.page.waitForURL(staff.node.url + "/");
     assert.deepEqual((await staff.node.api("GET", `${path}/members`)).members, []);
   });
@@ -328,15 +343,15 @@ describe("the settings of a site", () => {
     await staff.node.post("/api/v1/sites", { domain: "teamless.test" });
     const { page, close } = await chromium.merchant();
     await page.goto(`${staff.node.url}/teamless.test/-/settings/ownership#token=${staff.node.token}`);
-    await page.getByLabel("Search teams").fill("agen");
+    await page.getByLabel(en.ownership.teams.search).fill("agen");
     await page.getByRole("listitem").filter({ hasText: staff.owner.email }).waitFor({ state: "detached" });
     await page.waitForFunction(() => !document.querySelector(".is-loading"));
-    await confirm(page, "Move here “Agency”", "Move site");
+    await confirm(page, en.records.actOn(en.ownership.teams.move, "Agency"), en.ownership.teams.confirm);
     assert.equal((await staff.viewer.api("GET", "/api/v1/sites/teamless.test")).role, "owner");
-    await button("Start transfer", page).click();
-    await page.getByLabel("Email address").fill(staff.editor.email);
-    await button("Send invitation", page).click();
-    await page.getByText("The invitation was sent").waitFor();
+    await button(en.ownership.person.start, page).click();
+    await page.getByLabel(en.ownership.person.email).fill(staff.editor.email);
+    await button(en.ownership.person.send, page).click();
+    await page.getByText(en.ownership.person.sent(staff.editor.email)).waitFor();
     const token = new URL(await smtp.nextLink(staff.editor.email)).hash.slice(1);
     assert.equal((await staff.node.post("/api/v1/account-links/inspect", { token })).offer.transfer, true);
     await close();
@@ -346,32 +361,32 @@ describe("the settings of a site", () => {
     await staff.owner.api("POST", "/api/v1/teams", { name: hostileName });
     await staff.addSite("old.test");
     await staff.owner.open("/old.test/-/settings");
-    await button("Change domain").click();
-    await dialog().getByLabel("New domain").fill("new.test");
+    await button(en.general.domain.change).click();
+    await dialog().getByLabel(en.general.domain.label).fill("new.test");
     await page.keyboard.press("Enter");
     await page.waitForURL("**/new.test/-/settings");
-    assert.equal(await page.getByLabel("Aliases").inputValue(), "old.test");
+    assert.equal(await page.getByLabel(en.general.aliases.label).inputValue(), "old.test");
 
-    await go("Transfer or delete");
+    await go(en.sections.names.ownership);
     const { team } = await staff.node.api("GET", "/api/v1/sites/new.test");
-    await confirm(page, /^Move here/, "Move site");
-    await page.getByText("The site now belongs to").waitFor();
+    await confirm(page, pattern(en.records.actOn(en.ownership.teams.move, any)), en.ownership.teams.confirm);
+    await page.getByText(pattern(en.ownership.teams.moved(any))).waitFor();
     assert.notEqual((await staff.node.api("GET", "/api/v1/sites/new.test")).team.id, team.id);
-    await button("Start transfer").click();
-    await dialog().getByLabel("Email address").waitFor();
-    await button("Create link").click();
-    const link = await copyable(page, "Transfer link");
+    await button(en.ownership.person.start).click();
+    await dialog().getByLabel(en.ownership.person.email).waitFor();
+    await button(en.ownership.person.createLink).click();
+    const link = await copyable(page, en.ownership.person.link);
     await checkView(page, "settings-ownership");
     await staff.editor.api("POST", "/api/v1/account/invitations", { token: new URL(link).hash.slice(1) });
     await page.reload();
-    await page.getByText("Site “new.test” not found").waitFor();
+    await page.getByText(en.app.noSuchSite("new.test")).waitFor();
 
     const heir = staff.editor.page;
     await staff.editor.open("/new.test/-/settings/ownership");
-    await button("Delete site", heir).click();
-    assert.ok(await button("Delete permanently", heir).isDisabled());
-    await heir.getByLabel("Type new.test to confirm").fill("new.test");
-    await button("Delete permanently", heir).click();
+    await button(en.ownership.delete.title, heir).click();
+    assert.ok(await button(en.ownership.delete.confirm, heir).isDisabled());
+    await heir.getByLabel(en.app.typeToConfirm("new.test")).fill("new.test");
+    await button(en.ownership.delete.confirm, heir).click();
     await heir.waitForURL(staff.node.url + "/");
     await assert.rejects(staff.node.api("GET", "/api/v1/sites/new.test"), /404/);
   });

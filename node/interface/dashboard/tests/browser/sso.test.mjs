@@ -6,6 +6,7 @@ import { chromium } from "./support/browser.mjs";
 import { freePort, startNode } from "./support/node.mjs";
 import { startProvider } from "./support/oidc.mjs";
 import { startSite } from "./support/site.mjs";
+import { en } from "./support/text.mjs";
 import { alert, checkView, heading, press } from "./support/views.mjs";
 
 describe("single sign-on", () => {
@@ -21,7 +22,7 @@ describe("single sign-on", () => {
 
   after(() => Promise.all([node?.kill(), provider?.stop()]));
 
-  const start = (page) => page.getByRole("link", { name: "Continue with Example ID" }).click();
+  const start = (page) => page.getByRole("link", { name: en.signIn.sso("Example ID") }).click();
   const assertSignedOut = (page) => assert.rejects(sessionApi(page, node)("GET", "/api/v1/session"), /401/);
 
   async function logIn(page, email) {
@@ -34,7 +35,7 @@ describe("single sign-on", () => {
     await page.goto(`${node.url}/-/account/sessions`);
     await start(page);
     await logIn(page, "known@shop.test");
-    await page.getByText("This device").waitFor();
+    await page.getByText(en.account.current).waitFor();
     assert.equal(page.url(), `${node.url}/-/account/sessions`);
     await close();
   });
@@ -45,7 +46,7 @@ describe("single sign-on", () => {
       await page.goto(node.url);
       await start(page);
       await logIn(page, email);
-      await alert(page, "No account matches your email address");
+      await alert(page, en.signIn.problems.no_account);
       await checkView(page, "sign-in-sso");
       await assertSignedOut(page);
       await close();
@@ -61,12 +62,12 @@ describe("single sign-on", () => {
     changed.searchParams.set("state", "another-state");
     await first.page.goto(changed.href);
     await logIn(first.page, "known@shop.test");
-    await alert(first.page, "Single sign-on failed");
+    await alert(first.page, en.signIn.problems.failed);
     await assertSignedOut(first.page);
 
     await second.page.goto((await authorization(first)).href);
     await logIn(second.page, "known@shop.test");
-    await alert(second.page, "Single sign-on failed");
+    await alert(second.page, en.signIn.problems.failed);
     await assertSignedOut(second.page);
     await Promise.all([first.close(), second.close()]);
   });
@@ -80,7 +81,7 @@ describe("single sign-on", () => {
       await page.context().clearCookies();
       await page.goto(`${node.url}/api/v1/sso?next=${encodeURIComponent(next)}`);
       await logIn(page, "known@shop.test");
-      await heading(page, "Welcome to Ringtail");
+      await heading(page, en.home.welcome);
       assert.equal(page.url(), `${node.url}/`, next);
     }
     assert.ok(requested.every((url) => new URL(url).hostname === "127.0.0.1"));
@@ -100,16 +101,16 @@ describe("single sign-on", () => {
     await page.goto(`${node.url}/-/teams`);
     await start(page);
     await logIn(page, email);
-    await page.getByLabel("Authentication code").fill(usedCode);
-    await press(page, "Verify");
-    await alert(page, "The code is incorrect");
+    await page.getByLabel(en.signIn.code).fill(usedCode);
+    await press(page, en.signIn.verify);
+    await alert(page, en.errors.codes.wrong_totp);
     await assertSignedOut(page);
     const link = page.url();
-    await page.getByLabel("Authentication code").fill(nextCode());
-    await press(page, "Verify");
-    await heading(page, "Your teams");
+    await page.getByLabel(en.signIn.code).fill(nextCode());
+    await press(page, en.signIn.verify);
+    await heading(page, en.team.yours);
     await page.goto(link);
-    await heading(page, "This link is no longer valid");
+    await heading(page, en.link.invalidTitle);
     await close();
   });
 
@@ -118,11 +119,11 @@ describe("single sign-on", () => {
     const { url } = await node.post(`/api/v1/teams/${team.id}/invitations`, { role: "owner" });
     const { page, requested, close } = await chromium.merchant();
     await page.goto(url);
-    await heading(page, "You are invited");
-    await press(page, "Sign in");
+    await heading(page, en.link.titles.invitation);
+    await press(page, en.signIn.submit);
     await start(page);
     await logIn(page, "known@shop.test");
-    await press(page, "Accept invitation");
+    await press(page, en.link.accept);
     await page.waitForURL(`${node.url}/`);
     assert.equal((await sessionApi(page, node)("GET", `/api/v1/teams/${team.id}`)).role, "owner");
     assert.ok(requested.every((request) => !request.split("#")[0].includes(new URL(url).hash.slice(1))));
@@ -137,9 +138,9 @@ describe("single sign-on", () => {
     await page.goto(`${creating.url}/-/account/security`);
     await start(page);
     await logIn(page, "new@shop.test");
-    await page.getByLabel("New password").fill(password);
-    await press(page, "Set password");
-    await page.getByLabel("Current password").waitFor();
+    await page.getByLabel(en.signIn.newPassword).fill(password);
+    await press(page, en.account.setPassword);
+    await page.getByLabel(en.account.currentPassword).waitFor();
     await signIn(page, creating, "new@shop.test");
     await close();
   });

@@ -5,6 +5,7 @@ import { addMember, addUser, chooseFromMenu, password, sessionApi, signIn, submi
 import { chromium } from "./support/browser.mjs";
 import { freePort, startNode } from "./support/node.mjs";
 import { startSmtp } from "./support/smtp.mjs";
+import { any, en, pattern } from "./support/text.mjs";
 import { alert, checkView, confirm, copyField, heading, hostileName, hostileText, press } from "./support/views.mjs";
 
 describe("teams", () => {
@@ -31,92 +32,107 @@ describe("teams", () => {
   /** Invites by email, or else with a copied link. Returns the link. */
   async function invite(role, email) {
     const dialog = owner.page.getByRole("dialog");
-    await press(owner.page, "Invite");
-    if (email) await dialog.getByLabel("Email address").fill(email);
-    else await dialog.getByLabel("Method").selectOption("Create a link to copy");
-    await dialog.getByLabel("Role").selectOption(role);
-    await press(dialog, email ? "Send invitation" : "Create link");
-    const link = email ? await smtp.nextLink(email) : await copyField(dialog, "Invitation link");
-    await confirm(owner.page, "Done");
+    await press(owner.page, en.members.invite);
+    if (email) await dialog.getByLabel(en.members.email).fill(email);
+    else await dialog.getByLabel(en.members.method).selectOption(en.members.methods.link);
+    await dialog.getByLabel(en.members.role).selectOption(role);
+    await press(dialog, email ? en.members.submit.mail : en.members.submit.link);
+    const link = email ? await smtp.nextLink(email) : await copyField(dialog, en.members.link);
+    await confirm(owner.page, en.members.done);
     return link;
   }
 
-  const tabs = (page) => page.getByRole("navigation", { name: "Site", exact: true }).getByRole("link").allInnerTexts();
+  const tabs = (page) => page.getByRole("navigation", { name: en.app.nav.site, exact: true }).getByRole("link").allInnerTexts();
 
   test("a team is created, renamed, given a site and deleted", async () => {
     const { page } = owner;
     await api("POST", "/api/v1/teams", { name: "Agency" });
     await page.goto(node.url);
-    await chooseFromMenu(page, "Teams");
-    await press(page, "Create team");
-    await page.getByLabel("Team name").fill("Clients");
-    await confirm(page, "Create team");
+    await chooseFromMenu(page, en.app.nav.teams);
+    await press(page, en.team.create);
+    await page.getByLabel(en.team.name).fill("Clients");
+    await confirm(page, en.team.create);
     await heading(page, "Clients");
     const teamUrl = page.url().replace("/members", "");
 
-    await page.getByRole("link", { name: "Sites", exact: true }).click();
-    await page.getByText("This team has no sites yet.").waitFor();
-    await page.getByRole("link", { name: "Add site" }).click();
-    await page.getByLabel("Website address").waitFor();
-    assert.deepEqual(await page.getByLabel("Team").locator("option").allInnerTexts(), ["Clients", "Agency"]);
-    await page.getByLabel("Website address").fill("client.test");
-    await press(page, "Add site");
+    await page.getByRole("link", { name: en.team.sections.sites, exact: true }).click();
+    await page.getByText(en.team.noSites).waitFor();
+    await page.getByRole("link", { name: en.app.nav.addSite }).click();
+    await page.getByLabel(en.home.address).waitFor();
+    assert.deepEqual(await page.getByLabel(en.home.team).locator("option").allInnerTexts(), ["Clients", "Agency"]);
+    await page.getByLabel(en.home.address).fill("client.test");
+    await press(page, en.app.nav.addSite);
     await page.waitForURL("**/client.test/-/setup");
     await page.goto(teamUrl);
     await page.getByRole("link", { name: "client.test", exact: true }).waitFor();
     await checkView(page, "team-sites");
 
-    await page.getByRole("link", { name: "Settings", exact: true }).click();
-    await page.getByLabel("Team name").fill(hostileName);
-    await press(page, "Save");
+    await page.getByRole("link", { name: en.team.sections.settings, exact: true }).click();
+    await page.getByLabel(en.team.name).fill(hostileName);
+    await press(page, en.app.save);
     await page.getByRole("heading", { name: hostileText }).waitFor();
     await checkView(page, "team-settings");
-    await press(page, "Leave team");
-    await press(page.getByRole("dialog"), "Leave team");
-    await alert(page, "A team needs an owner");
-    await confirm(page, "Cancel");
-    await press(page, "Delete team");
-    await press(page.getByRole("dialog"), "Delete team");
-    await alert(page, "The team still has sites");
+    await press(page, en.team.leave);
+    await press(page.getByRole("dialog"), en.team.leave);
+    await alert(page, en.errors.codes.last_owner);
+    await confirm(page, en.app.cancel);
+    await press(page, en.team.delete);
+    await press(page.getByRole("dialog"), en.team.delete);
+    await alert(page, en.errors.codes.team_has_sites);
     await api("DELETE", "/api/v1/sites/client.test");
-    await confirm(page, "Delete team");
+    await confirm(page, en.team.delete);
     await page.getByRole("link", { name: "Agency" }).waitFor();
     await page.goto(teamUrl);
-    await heading(page, "Team not found");
+    await heading(page, en.team.notFound);
   });
 
   test("a mailed invitation creates an account, whose role can be changed and removed", async () => {
     const email = "editor@agency.test";
     await openTeam(hostileName, "mailed.test");
-    const link = await invite("Editor", email);
+    const link = await invite(en.app.roles.editor, email);
     const { page, close } = await chromium.merchant();
     await page.goto(link);
-    await page.getByText(`Join the team “${hostileText}`).waitFor();
-    assert.equal(await page.getByLabel("Email address").inputValue(), email);
+    await page.getByText(pattern(en.link.toTeam(hostileText + any, en.app.roles.editor))).waitFor();
+    assert.equal(await page.getByLabel(en.signIn.email).inputValue(), email);
     await checkView(page, "link-invitation");
-    await page.getByLabel("Password").fill(password);
-    await page.getByLabel("Your name").fill(hostileName);
-    await press(page, "Create account and accept");
+    await page.getByLabel(en.signIn.password).fill(password);
+    await page.getByLabel(en.link.name).fill(hostileName);
+    await press(page, en.link.submit.invitation);
     await page.getByRole("link", { name: "mailed.test" }).click();
     await heading(page, "mailed.test");
-    assert.deepEqual(await tabs(page), ["Overview", "Sales", "Audience", "Content", "Explore", "Visits", "Setup", "Settings"]);
+    assert.deepEqual(await tabs(page), [
+      en.app.nav.dashboard,
+      en.app.nav.sales,
+      en.app.nav.audience,
+      en.app.nav.content,
+      en.app.nav.explore,
+      en.app.nav.visits,
+      en.app.nav.setup,
+      en.app.nav.settings,
+    ]);
 
-    await invite("Viewer", "pending@agency.test");
+    await invite(en.app.roles.viewer, "pending@agency.test");
     await owner.page.getByRole("listitem").filter({ hasText: email }).getByText(hostileText).waitFor();
     await checkView(owner.page, "team-members");
     const changed = owner.page.waitForResponse((response) => response.request().method() === "PATCH");
-    await owner.page.getByLabel(`Role of ${email}`).selectOption("Viewer");
+    await owner.page.getByLabel(en.members.roleOf(email)).selectOption(en.app.roles.viewer);
     await changed;
     await page.goto(`${node.url}/mailed.test/-/settings`);
-    await heading(page, "This page is for editors and owners");
-    assert.deepEqual(await tabs(page), ["Overview", "Sales", "Audience", "Content", "Explore"]);
+    await heading(page, en.app.forEditors);
+    assert.deepEqual(await tabs(page), [
+      en.app.nav.dashboard,
+      en.app.nav.sales,
+      en.app.nav.audience,
+      en.app.nav.content,
+      en.app.nav.explore,
+    ]);
 
-    await press(owner.page, `Remove ${email}`);
-    await confirm(owner.page, "Remove");
+    await press(owner.page, en.members.removeLabel(email));
+    await confirm(owner.page, en.members.remove);
     await page.goto(`${node.url}/mailed.test`);
-    await heading(page, "Site “mailed.test” not found");
+    await heading(page, en.app.noSuchSite("mailed.test"));
     await page.goto(link);
-    await heading(page, "This link is no longer valid");
+    await heading(page, en.link.invalidTitle);
     await close();
   });
 
@@ -124,36 +140,36 @@ describe("teams", () => {
     const email = "viewer@agency.test";
     await addUser(node, email);
     await openTeam("Copied", "copied.test");
-    await press(owner.page, "Invite");
-    await owner.page.getByLabel("Method").waitFor();
+    await press(owner.page, en.members.invite);
+    await owner.page.getByLabel(en.members.method).waitFor();
     await checkView(owner.page, "team-invite");
-    await confirm(owner.page, "Close");
-    const revoked = await invite("Owner");
-    await press(owner.page, "Revoke the invitation link");
-    await confirm(owner.page, "Revoke");
-    const link = await invite("Viewer");
+    await confirm(owner.page, en.app.close);
+    const revoked = await invite(en.app.roles.owner);
+    await press(owner.page, en.members.revokeLabel(null));
+    await confirm(owner.page, en.members.revoke);
+    const link = await invite(en.app.roles.viewer);
 
     const { page, close } = await chromium.merchant();
     await page.goto(revoked);
-    await heading(page, "This link is no longer valid");
+    await heading(page, en.link.invalidTitle);
     await page.goto(link);
-    await heading(page, "You are invited");
-    await press(page, "Sign in");
+    await heading(page, en.link.titles.invitation);
+    await press(page, en.signIn.submit);
     await submitSignIn(page, email);
-    await page.getByText(`Signed in as ${email}`).waitFor();
+    await page.getByText(en.app.signedIn(email)).waitFor();
     await checkView(page, "link-accept");
-    await press(page, "Accept invitation");
+    await press(page, en.link.accept);
     await page.getByRole("link", { name: "copied.test" }).waitFor();
 
-    await chooseFromMenu(page, "Teams");
+    await chooseFromMenu(page, en.app.nav.teams);
     await page.getByRole("link", { name: "Copied", exact: true }).click();
-    await page.getByRole("link", { name: "Members" }).click();
+    await page.getByRole("link", { name: en.team.sections.members }).click();
     await page.getByText("Agency Owner").waitFor();
     assert.equal(await page.getByRole("main").locator("button, select").count(), 0, "a viewer cannot manage members");
-    await page.getByRole("link", { name: "Settings" }).click();
-    await press(page, "Leave team");
-    await confirm(page, "Leave team");
-    await page.getByText("No teams yet").waitFor();
+    await page.getByRole("link", { name: en.team.sections.settings }).click();
+    await press(page, en.team.leave);
+    await confirm(page, en.team.leave);
+    await page.getByText(en.team.none).waitFor();
     await close();
   });
 
@@ -162,12 +178,12 @@ describe("teams", () => {
     const id = await openTeam("Handover", "handover.test");
     await addUser(node, "successor@agency.test");
     await addMember(node, `/api/v1/teams/${id}`, "successor@agency.test", "owner");
-    await page.getByLabel("Role of owner@agency.test").selectOption("Editor");
-    await confirm(page, "Cancel");
-    assert.equal(await page.getByLabel("Role of owner@agency.test").inputValue(), "owner");
-    await page.getByLabel("Role of owner@agency.test").selectOption("Editor");
-    await confirm(page, "Change my role");
-    await page.getByRole("button", { name: "Invite" }).waitFor({ state: "detached" });
+    await page.getByLabel(en.members.roleOf("owner@agency.test")).selectOption(en.app.roles.editor);
+    await confirm(page, en.app.cancel);
+    assert.equal(await page.getByLabel(en.members.roleOf("owner@agency.test")).inputValue(), "owner");
+    await page.getByLabel(en.members.roleOf("owner@agency.test")).selectOption(en.app.roles.editor);
+    await confirm(page, en.members.demote);
+    await page.getByRole("button", { name: en.members.invite }).waitFor({ state: "detached" });
     assert.equal((await api("GET", `/api/v1/teams/${id}`)).role, "editor");
   });
 
@@ -178,21 +194,21 @@ describe("teams", () => {
     const { page, close } = await chromium.merchant();
     await signIn(page, node, "other@client.test");
     await page.goto(await smtp.nextLink(email));
-    await page.getByText(`This invitation is for ${email}`).waitFor();
-    assert.ok(await page.getByRole("button", { name: "Accept invitation" }).isDisabled());
-    await press(page, "Switch account");
-    await page.getByLabel("Email address").waitFor();
-    assert.equal(await page.getByLabel("Email address").inputValue(), email);
+    await page.getByText(en.link.otherRecipient(email, "other@client.test")).waitFor();
+    assert.ok(await page.getByRole("button", { name: en.link.accept }).isDisabled());
+    await press(page, en.app.switchAccount);
+    await page.getByLabel(en.signIn.email).waitFor();
+    assert.equal(await page.getByLabel(en.signIn.email).inputValue(), email);
     await submitSignIn(page, email);
-    await press(page, "Accept invitation");
+    await press(page, en.link.accept);
     await heading(page, "single.test");
 
-    await chooseFromMenu(page, "Teams");
+    await chooseFromMenu(page, en.app.nav.teams);
     await page.getByRole("link", { name: "single.test" }).waitFor();
     await checkView(page, "teams");
-    await press(page, "Leave single.test");
-    await confirm(page, "Leave");
-    await page.getByText("No sites are shared with you.").waitFor();
+    await press(page, en.team.leaveSiteLabel("single.test"));
+    await confirm(page, en.team.leaveSite);
+    await page.getByText(en.team.noShared).waitFor();
     await close();
   });
 
@@ -201,15 +217,15 @@ describe("teams", () => {
     const offer = async (api) => (await api("POST", "/api/v1/sites/sold.test/invitations", { role: "owner", transfer: true })).url;
     const { page, close } = await chromium.merchant();
     await page.goto(await offer(api));
-    await page.getByText("Take over sold.test").waitFor();
-    await page.getByLabel("Email address").fill("buyer@sold.test");
-    await page.getByLabel("Password").fill(password);
-    await press(page, "Create account and accept");
+    await page.getByText(en.link.toTransfer("sold.test")).waitFor();
+    await page.getByLabel(en.signIn.email).fill("buyer@sold.test");
+    await page.getByLabel(en.signIn.password).fill(password);
+    await press(page, en.link.submit.invitation);
     await heading(page, "sold.test");
     await assert.rejects(api("GET", "/api/v1/sites/sold.test"), /404/);
 
     await owner.page.goto(await offer(sessionApi(page, node)));
-    await press(owner.page, "Accept invitation");
+    await press(owner.page, en.link.accept);
     await heading(owner.page, "sold.test");
     assert.equal((await api("GET", "/api/v1/sites/sold.test")).team.role, "owner");
     await close();

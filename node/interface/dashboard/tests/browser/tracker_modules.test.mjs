@@ -1,8 +1,18 @@
-// Orders, cookies and the tracker's other modules, in a real browser and against a real node.
+// The tracker's modules and its npm package, in a real browser and against a real node.
 import assert from "node:assert/strict";
-import { describe, test } from "node:test";
-import { node } from "./support/shared.mjs";
-import { eventually, openTrackedSite } from "./support/tracked_site.mjs";
+import { execFile } from "node:child_process";
+import { existsSync, readFileSync } from "node:fs";
+import { cp, mkdtemp, readdir, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, before, describe, test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import { node } from "./support/default_node.mjs";
+import { importEvents } from "./support/past_events.mjs";
+import { userAgent } from "./support/staff.mjs";
+import { openTrackedSite } from "./support/tracked_site.mjs";
+import { eventually } from "./support/wait.mjs";
 
 const head = (domain, attributes, source = `${node.url}/js/ringtail.js`) => `<!doctype html><link rel="icon" href="data:,">
   <script>window.ringtail = window.ringtail || function () { (ringtail.q = ringtail.q || []).push(arguments) }</script>
@@ -36,9 +46,9 @@ describe("the tracker's modules", () => {
     await page.reload();
     assert.equal((await consent()).visitor, visitor);
 
-    // A browser cannot set an event's time, so the earlier visit comes from the API.
+    // A browser cannot set an event's time, so the earlier visit is imported.
     const time = new Date(Date.now() - 86_400_000).toISOString();
-    await node.post("/api/v1/events", { site: "return.test", events: [{ name: "pageview", url, visitor, time }] });
+    await importEvents(node, "return.test", [{ url, visitor, time, user_agent: userAgent }]);
     await expectReport(
       ["pageviews"],
       ["visit:visitor_type"],
@@ -161,5 +171,48 @@ describe("the tracker's modules", () => {
       assert.equal("visitor" in (await eventAfter("pageview", () => page.goto(url))), name === "ringtail.full.js");
     }
     for (const name of ["ringtail.unknown.js", "ringtail.js.gz"]) assert.equal((await fetch(`${node.url}/js/${name}`)).status, 404);
+  });
+});
+
+const tracker = fileURLToPath(new URL("../../../../tracker", import.meta.url));
+const tool = (name) => fileURLToPath(new URL(`../../node_modules/.bin/${name}`, import.meta.url));
+const run = (cwd, program, ...words) =>
+  promisify(execFile)(program, words, { cwd, env: { ...process.env, VITE_API: `${node.url}/api/event` } });
+
+describe("the tracker's npm package", () => {
+  let app;
+  before(async () => {
+    app = await mkdtemp(join(tmpdir(), "ringtail-package-"));
+    await run(tracker, "npm", "pack", "--offline", "--pack-destination", app);
+    const [tarball] = await readdir(app);
+    await cp(join(tracker, "tests/app"), app, { recursive: true });
+    await run(app, "npm", "install", "--offline", "--no-audit", `./${tarball}`);
+  });
+  after(() => rm(app, { recursive: true, force: true }));
+
+  test("its types accept the app and reject its marked mistakes", async () => {
+    for (const module of ["preserve", "nodenext"]) assert.equal((await run(app, tool("tsc"), "--module", module)).stdout, "");
+  });
+
+  test("it does nothing during server rendering", async () => {
+    assert.equal((await run(app, process.execPath, "server.mjs")).stdout, "https://pay.test/ undefined\n");
+  });
+
+  test("the built app counts a user and an order", async (t) => {
+    await run(app, tool("vite"), "build");
+    const { url, page, context, eventAfter, expectReport } = await openTrackedSite(t, "package.test", (path) => {
+      const file = join(app, "dist", path === "/" ? "index.html" : path);
+      return existsSync(file) ? { body: readFileSync(file), type: path === "/" ? "text/html" : "text/javascript" } : { status: 404 };
+    });
+    const requested = [];
+    page.on("request", (request) => requested.push(request.url()));
+    await page.goto(url);
+    assert.match(await page.textContent("output"), /needs the setting `api`/);
+    assert.deepEqual(await context.cookies(), []);
+    const order = await eventAfter("purchase", () => page.click("button"));
+    assert.equal(order.user_id, "ann");
+    assert.equal(order.visitor, (await context.cookies()).find(({ name }) => name === "ringtail_id").value);
+    await expectReport(["pageviews", "users", "orders", "gross_revenue"], [], [[1, 1, 1, 24]]);
+    assert.deepEqual(requested.flatMap((each) => /cookie|vitals|ecommerce/.exec(each) ?? []).sort(), ["cookie", "vitals"]);
   });
 });

@@ -1,6 +1,7 @@
 // Creates accounts and signs browsers in, for tests whose subject is not the sign-in form.
 import assert from "node:assert/strict";
 import { createHmac } from "node:crypto";
+import { en } from "./text.mjs";
 
 export const password = "violet tundra kettle 58";
 
@@ -28,15 +29,15 @@ export const sessionApi = (page, node) => async (method, path, data) => {
 
 /** Fills in and submits the sign-in form on the open page. */
 export async function submitSignIn(page, email, secret = password) {
-  await page.getByLabel("Email address").fill(email);
-  await page.getByLabel("Password", { exact: true }).fill(secret);
-  await page.getByRole("button", { name: "Sign in", exact: true }).click();
+  await page.getByLabel(en.signIn.email).fill(email);
+  await page.getByLabel(en.signIn.password, { exact: true }).fill(secret);
+  await page.getByRole("button", { name: en.signIn.submit, exact: true }).click();
 }
 
 /** Opens the account menu and clicks one of its entries. */
 export async function chooseFromMenu(page, name) {
-  await page.getByRole("button", { name: "Account menu" }).click();
-  await page.getByRole("navigation", { name: "Account menu" }).getByText(name, { exact: true }).click();
+  await page.getByRole("button", { name: en.app.nav.menu }).click();
+  await page.getByRole("navigation", { name: en.app.nav.menu }).getByText(name, { exact: true }).click();
 }
 
 /** Returns a function that yields TOTP codes (RFC 6238) for a Base32 secret. Each code is for a later time step than the previous one. */

@@ -1,4 +1,4 @@
-// The browser that all suites share. A suite that starts its own nodes imports it from here, so that the shared node is not started.
+// The browser of the test file that imports this module.
 
 import { after } from "node:test";
 import { startChromium } from "./chromium.mjs";

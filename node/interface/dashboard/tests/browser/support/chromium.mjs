@@ -1,14 +1,12 @@
 // Starts Chromium and creates browser contexts for site visitors and dashboard users.
 import assert from "node:assert/strict";
 import { chromium } from "playwright-core";
+import { eventually, waitMsMax } from "./wait.mjs";
 
 /** The default user agent of headless Chromium would be classified as a bot. */
 const userAgent = (version, isPhone) =>
   `Mozilla/5.0 (${isPhone ? "Linux; Android 10; K" : "X11; Linux x86_64"}) AppleWebKit/537.36 (KHTML, like Gecko) ` +
   `Chrome/${version}.0.0.0 ${isPhone ? "Mobile " : ""}Safari/537.36`;
-
-/** The timeout is long because other tests may keep the machine busy. */
-const waitMsMax = Number(process.env.BROWSER_TIMEOUT_MS ?? 120_000);
 
 /** All host names that end in `.test` resolve to the loopback address. */
 export async function startChromium() {
@@ -23,6 +21,8 @@ export async function startChromium() {
       "--disable-background-networking",
       "--disable-component-update",
       "--disable-sync",
+      // Pages live too briefly to repay the optimizing compilers.
+      "--js-flags=--no-turbofan --no-maglev --single-threaded",
       "--host-resolver-rules=MAP *.test 127.0.0.1",
       // The user agent of a context does not apply to the requests of a page that is unloading.
       `--user-agent=${userAgent(131, false)}`,
@@ -38,7 +38,7 @@ export async function startChromium() {
     },
     /**
      * Opens a page for a dashboard user. `problems` collects page and console errors, and `requested` collects request URLs. `close`
-     * fails if the page threw an uncaught error.
+     * and `reset` fail if the page threw an uncaught error.
      */
     async merchant(options = {}) {
       // Animations cost CPU time without a GPU, and contrast must be measured on the final colours.
@@ -63,18 +63,33 @@ export async function startChromium() {
 
       /** Waits until no report is loading and no API request is in flight. */
       const idle = async () => {
-        const deadline = Date.now() + waitMsMax;
-        do {
-          assert.ok(Date.now() < deadline, `requests are still pending: ${[...pending].map((request) => request.url())}`);
-          await page.evaluate(() => new Promise(requestAnimationFrame));
-        } while (pending.size > 0 || (await page.locator(".is-loading").count()) > 0);
+        const isLoading = async () => {
+          await new Promise(requestAnimationFrame);
+          return document.querySelector(".is-loading") !== null;
+        };
+        const pendingUrls = () => [...pending].map((request) => request.url());
+        const state = async () => ({ isLoading: pending.size > 0 || (await page.evaluate(isLoading)), pending: pendingUrls() });
+        await eventually(state, { isLoading: false, pending: [] });
+      };
+      const assertNoUncaughtError = () => {
+        const uncaught = problems.splice(0).filter((problem) => problem.startsWith("error:"));
+        assert.deepEqual(uncaught, []);
+      };
+      /** Leaves the current document, and undoes what a test did to the page. The cookies stay. */
+      const reset = async () => {
+        if (page.url() === "about:blank") return;
+        await page.evaluate(() => localStorage.clear());
+        await page.goto("about:blank");
+        await page.unrouteAll({ behavior: "ignoreErrors" });
+        await page.emulateMedia({ colorScheme: "light" });
+        requested.length = 0;
+        assertNoUncaughtError();
       };
       const close = async () => {
         await context.close();
-        const uncaught = problems.filter((problem) => problem.startsWith("error:"));
-        assert.deepEqual(uncaught, []);
+        assertNoUncaughtError();
       };
-      return { page, problems, requested, idle, close };
+      return { page, problems, requested, idle, reset, close };
     },
     stop: () => browser.close(),
   };

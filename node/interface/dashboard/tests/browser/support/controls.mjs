@@ -1,8 +1,9 @@
 // Operates the controls of a site's pages.
+import { en } from "./text.mjs";
 
 /** Opens the dashboard's menu of actions and clicks one. */
 export async function chooseAction(page, name) {
-  await page.getByRole("button", { name: "More actions" }).click();
+  await page.getByRole("button", { name: en.common.actions.menu }).click();
   await page.getByRole("button", { name, exact: true }).click();
 }
 
@@ -22,8 +23,8 @@ export async function saveField(page, label, value) {
   const field = page.getByLabel(label, { exact: true });
   const form = page.locator("form", { has: field });
   await field.fill(value);
-  await form.getByRole("button", { name: "Save" }).click();
-  await form.getByText("Saved.").waitFor();
+  await form.getByRole("button", { name: en.app.save }).click();
+  await form.getByText(en.app.saved).waitFor();
 }
 
 /** Clicks a switch and waits until the node has stored its new state. */

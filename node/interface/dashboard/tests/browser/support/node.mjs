@@ -1,5 +1,6 @@
 // Runs a real node in a temporary directory.
 import { execFile, spawn } from "node:child_process";
+import { randomInt } from "node:crypto";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
@@ -21,13 +22,23 @@ function binary() {
   return path;
 }
 
-/** Returns a loopback port that is free now, for a server whose URL must be known before it starts. */
+/**
+ * Returns a loopback port that is free now, for a server whose URL must be known before it starts. It is below the range from which the
+ * kernel assigns ports, so that other tests do not get it in the meantime.
+ */
 export async function freePort() {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address();
-  await once(server.close(), "close");
-  return port;
+  for (;;) {
+    const port = randomInt(20_000, 32_000);
+    const server = createServer().listen(port, "127.0.0.1");
+    try {
+      await once(server, "listening");
+    } catch (error) {
+      if (error.code === "EADDRINUSE") continue;
+      throw error;
+    }
+    await once(server.close(), "close");
+    return port;
+  }
 }
 
 /**
@@ -41,8 +52,11 @@ export async function startNode({ joins, settings, port = 0 } = {}) {
   const joining = joins ? ["--join", joins.peer, "--token", (await joins.cli("token", "create")).token] : [];
   const process_ = spawn(program, ["serve", "--data-dir", directory, ...addresses, ...joining], {
     stdio: ["ignore", "pipe", "pipe"],
-    env: { ...process.env, ...(port && { RINGTAIL_PUBLIC_URL: `http://127.0.0.1:${port}` }), ...settings },
+    // Each partition costs CPU time even while it is idle.
+    env: { ...process.env, RINGTAIL_PARTITIONS: "2", ...(port && { RINGTAIL_PUBLIC_URL: `http://127.0.0.1:${port}` }), ...settings },
   });
+  // A test file that fails before its hooks are registered must not leave the node running.
+  process.once("exit", () => process_.kill("SIGKILL"));
   let log = "";
   process_.stderr.on("data", (data) => (log = (log + data).slice(-20_000)));
   const exited = once(process_, "exit");

@@ -16,6 +16,14 @@ export async function cells(row, expected) {
   }
 }
 
+/** Returns the value and visitors of each row in a list. */
+export async function listed(page, panel) {
+  await row(page, panel).first().waitFor();
+  return row(page, panel).evaluateAll((rows) =>
+    rows.map((row) => [row.dataset.value, Number(row.querySelector("[data-column=visitors]").title.replaceAll(",", ""))]),
+  );
+}
+
 export const openReport = (page, name) => page.locator(".appbar-tabs").getByRole("link", { name }).click();
 
 /** Returns a file for `setInputFiles`. */

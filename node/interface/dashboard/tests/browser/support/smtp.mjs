@@ -2,8 +2,7 @@
 import { EventEmitter, once } from "node:events";
 import { createServer } from "node:net";
 import { createInterface } from "node:readline";
-
-const waitMsMax = 120_000;
+import { waitMsMax } from "./wait.mjs";
 
 export async function startSmtp() {
   const unread = [];

@@ -1,15 +1,14 @@
-// A site on the shared node, with a web server and one visitor.
+// A site on the default node, with a web server and one visitor.
 import assert from "node:assert/strict";
-import { setTimeout } from "node:timers/promises";
-import { isDeepStrictEqual } from "node:util";
-import { chromium, node } from "./shared.mjs";
+import { chromium } from "./browser.mjs";
+import { node } from "./default_node.mjs";
+import { noonClock } from "./past_events.mjs";
 import { startSite } from "./site.mjs";
+import { eventually } from "./wait.mjs";
 
-const waitMsMax = Number(process.env.BROWSER_TIMEOUT_MS ?? 120_000);
-
-/** Creates a site that accepts visitor IDs. `content(path)` is as for `startSite`. Everything is removed when the test ends. */
+/** Creates a site that accepts visitor IDs. `content(path)` is as for `startSite`. The visitor and the server stop when the test ends. */
 export async function openTrackedSite(test, domain, content) {
-  await node.cli("site", "add", domain, "--timezone", "UTC");
+  await node.post("/api/v1/sites", { domain, timezone: noonClock().timezone });
   await node.api("PATCH", `/api/v1/sites/${domain}`, { client_ids: true });
   const server = await startSite(domain, content);
   const context = await chromium.visitor();
@@ -18,7 +17,6 @@ export async function openTrackedSite(test, domain, content) {
   test.after(async () => {
     await context.close();
     await server.stop();
-    await node.delete(`/api/v1/sites/${domain}`);
     assert.deepEqual(errors, []);
   });
   const page = await context.newPage();
@@ -45,13 +43,4 @@ export async function openTrackedSite(test, domain, content) {
     },
     expectReport: (metrics, dimensions, rows) => eventually(() => report(metrics, dimensions), rows),
   };
-}
-
-/** Waits until `read` returns the expected value. */
-export async function eventually(read, expected) {
-  const deadline = Date.now() + waitMsMax;
-  while (!isDeepStrictEqual(await read(), expected)) {
-    if (Date.now() > deadline) assert.deepEqual(await read(), expected);
-    await setTimeout(25);
-  }
 }

@@ -3,6 +3,7 @@
 // Each week has six days with visits. A day has 20 orders in the first week and 7 in the second, and today has one. Each is for €50.
 import { importEvents, noonClock } from "./past_events.mjs";
 import { userAgent } from "./staff.mjs";
+import { any } from "./text.mjs";
 import { hostileName } from "./views.mjs";
 
 export const domain = "kitchen.test";
@@ -55,6 +56,12 @@ function* visits() {
     purchase("1400", "today"),
   ];
   yield { visitor: "today", age: 0, isPhone: false, events };
+}
+
+/** Returns the cause that the explanation of the second week names, in the language of `texts`. */
+export function googleFell({ changes, common }, share) {
+  const subject = `${changes.inSentence(common.metrics.visitors)} ${changes.segments.source} Google${any}`;
+  return changes.moved(subject, false, changes.by(share));
 }
 
 export async function addTroubledShop({ node, owner }) {

@@ -16,36 +16,60 @@ export async function screenshot(page, name) {
   if (screenshots) await page.screenshot({ path: join(screenshots, `${name}.png`) });
 }
 
-const checked = [
+/** The colour schemes and widths in which a view is checked. The last one is that of a new page. */
+const usualAppearances = [
+  ...(screenshots
+    ? [
+        ["light", 390],
+        ["dark", 1280],
+      ]
+    : []),
   ["dark", 390],
   ["light", 1280],
 ];
-const appearances = screenshots ? [["light", 390], ["dark", 1280], ...checked] : checked;
+
+/** The appearances for the views that people use most. */
+export const allAppearances = [
+  ["light", 390],
+  ["light", 768],
+  ["dark", 1280],
+  ["light", 1280],
+];
+
+/** axe-core takes most of the time of a check, so it runs in one appearance of each view unless this variable is set. */
+const isSweep = Boolean(process.env.EVERY_APPEARANCE);
 
 /**
  * Asserts that the open page is accessible, does not scroll sideways, has not interpreted `hostileName` as markup, and uses no internal
  * terms unless it is `forOperators`. The page is left in the light scheme at 1280 pixels.
  */
-export async function checkView(page, name, { forOperators = false } = {}) {
+export async function checkView(page, name, { forOperators = false, appearances = usualAppearances } = {}) {
   await page.waitForFunction(() => !document.querySelector(".is-loading"));
   assert.equal(await page.locator('img[src="x"], a[href^="javascript:" i]').count(), 0, `${name} interprets a name as markup`);
   if (!forOperators) {
     const words = `${await page.title()}\n${await page.locator("body").innerText()}`;
     assert.doesNotMatch(words, /\b(node|ring|beacon|knoten)s?\b/i, name);
   }
-  for (const [colorScheme, width] of appearances) {
-    await page.emulateMedia({ colorScheme });
+  // The name selects the sample, so that a failure repeats.
+  const sample = Buffer.from(name).reduce((sum, byte) => sum + byte) % appearances.length;
+  for (const [at, [colorScheme, width]] of appearances.entries()) {
+    const isAudited = isSweep || at === sample;
+    // The colour scheme does not affect the layout, and changing it redraws the whole page.
+    await page.emulateMedia({ colorScheme: isAudited || screenshots ? colorScheme : "light" });
     await page.setViewportSize({ width, height: width < 720 ? 844 : 900 });
-    await page.evaluate(() => new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve))));
-    await screenshot(page, `${name}-${width}-${colorScheme}`);
     const where = `${name}, ${colorScheme}, ${width} pixels wide`;
-    const overflows = await page.evaluate(() =>
-      [document.documentElement, ...document.querySelectorAll("dialog")].some((element) => element.scrollWidth > element.clientWidth),
-    );
-    assert.ok(!overflows, `${where} scrolls sideways`);
-    assert.deepEqual(await violations(page), [], where);
+    assert.ok(!(await scrollsSideways(page)), `${where} scrolls sideways`);
+    await screenshot(page, `${name}-${width}-${colorScheme}`);
+    if (isAudited) assert.deepEqual(await violations(page), [], where);
   }
 }
+
+export const scrollsSideways = (page) =>
+  page.evaluate(async () => {
+    // Resize observers run after the first frame callback, so the layout is final at the second.
+    await new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve)));
+    return [document.documentElement, ...document.querySelectorAll("dialog")].some((element) => element.scrollWidth > element.clientWidth);
+  });
 
 export const heading = (page, name) => page.getByRole("heading", { name, exact: true }).first().waitFor();
 
