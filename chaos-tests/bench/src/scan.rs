@@ -1,13 +1,14 @@
-//! Filtered queries over a month of one large site compared with DuckDB, from the bench of `node/engine/analytics`.
+//! Filtered queries over a month of one large site compared with DuckDB, from the bench of `node/engine/scan`.
 
 use anyhow::Context;
 use serde_json::Value;
 
 use super::{Figure, FigureGoal, log::cargo_bench};
 
-/// Runs the crate's own bench.
+/// Runs the crate's own benches.
 pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
-    let document = cargo_bench("ringtail-analytics", "scan").await?;
+    let document = cargo_bench("ringtail-scan", "scan").await?;
+    let hot_hour = cargo_bench("ringtail-scan", "hot_hour").await?;
     let queries = document
         .get("ms_on_1_and_2_threads")
         .and_then(Value::as_object);
@@ -24,7 +25,8 @@ pub(super) async fn measure() -> anyhow::Result<Vec<Figure>> {
     Ok(vec![
         Figure::new("scan", slowest, "ms, slowest query")
             .goal(FigureGoal::AtMost(500.0))
-            .detail("bench", document),
+            .detail("bench", document)
+            .detail("hot_hour_of_100000_visitors", hot_hour),
         Figure::new(
             "scan_beside_duckdb",
             ratio,

@@ -1,5 +1,5 @@
 //! Measures applying events: the single-core throughput and memory usage for 1,000 Zipf-distributed sites, in batches
-//! like those of the router. Also measures reports over a hot hour with 100,000 visitors.
+//! like those of the router.
 //!
 //! Prints one line of JSON. `RINGTAIL_BENCH_EVENTS` sets the number of events (default 1,000,000).
 
@@ -15,19 +15,16 @@
 
 mod support;
 
-use std::{fs, sync::Arc, time::Instant};
+use std::{fs, time::Instant};
 
 use bytes::Bytes;
-use ringtail_analytics::{
-    Dimension, Field, Filter, HOUR_MS, Measure, Scan, ScanLimits, ScanQuery, Shard, SiteState,
-    SiteView, SiteVisits, VisitBlock,
-};
+use ringtail_analytics::SiteState;
 use ringtail_proto::{
-    Event, HourStart, LogIndex, SiteId, SiteRow, UnixMillis,
-    stored::{BatchWriter, PartitionEntry, partition_entry::Body},
+    LogIndex, SiteId, UnixMillis,
+    stored::{PartitionEntry, partition_entry::Body},
 };
 
-use support::{NO_ROWS, Pool, Random, SITES, START_MS, entries, event_count};
+use support::{NO_ROWS, SITES, entries, event_count};
 
 fn main() {
     let entries = entries(event_count(1_000_000));
@@ -78,14 +75,13 @@ fn main() {
     println!(
         "{{\"apply_us_per_event\":{:.3},\"decode_us_per_event\":{:.3},\"checkpoint_us_per_event\":{:.3},\
          \"events\":{accepted},\"sites\":{SITES},\"logged_bytes_per_event\":{:.1},\"checkpoint_bytes_per_event\":{:.1},\
-         \"memory_bytes_per_event\":{:.0},\"hot_hour_of_100000_visitors_ms\":{{{}}}}}",
+         \"memory_bytes_per_event\":{:.0}}}",
         apply_us / accepted as f64,
         decode_us / accepted as f64,
         checkpoint_us / accepted as f64,
         logged_bytes as f64 / accepted as f64,
         written_bytes as f64 / accepted as f64,
         state_bytes as f64 / accepted as f64,
-        hot_hour_ms(),
     );
 }
 
@@ -95,68 +91,4 @@ fn resident_bytes() -> usize {
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
     let kilobytes = line.and_then(|line| line.split_whitespace().next()?.parse().ok());
     kilobytes.unwrap_or(0) * 1_024
-}
-
-/// Times the totals and pages reports, both from sums and by an exact scan, taking the best of five runs.
-fn hot_hour_ms() -> String {
-    let view = hot_hour();
-    let best = |work: &dyn Fn()| {
-        let times = (0..5).map(|_| {
-            let started = Instant::now();
-            work();
-            started.elapsed().as_secs_f64() * 1e3
-        });
-        times.fold(f64::INFINITY, f64::min)
-    };
-    let figures = [("totals", Dimension::Total), ("pages", Dimension::Page)].map(|(name, by)| {
-        let (sums, visits) = (best(&|| sum(&view, by)), best(&|| scan(&view, by)));
-        format!("\"{name}_from_sums\":{sums:.1},\"{name}_from_visits\":{visits:.1}")
-    });
-    figures.join(",")
-}
-
-fn sum(view: &SiteView, by: Dimension) {
-    let table = view.fold_hour(HourStart(START_MS), by);
-    assert!(!table.cells().is_empty());
-}
-
-fn scan(view: &SiteView, by: Dimension) {
-    let range = (UnixMillis(START_MS), UnixMillis(START_MS + HOUR_MS));
-    let read = |_: SiteRow, row: &Bytes| Ok(Arc::new(VisitBlock::decode(row).unwrap()));
-    let visits = SiteVisits::load(view, range, &NO_ROWS, &read, usize::MAX);
-    let visits = visits.unwrap().unwrap();
-    let query = ScanQuery {
-        filter: Filter::everything(),
-        group_by: Vec::from_iter((by != Dimension::Total).then_some(Field::Dimension(by))),
-        buckets: vec![range.0..range.1],
-        goals: Vec::new(),
-        measures: vec![Measure::WholeVisits],
-    };
-    let limits = ScanLimits {
-        rows_max: usize::MAX,
-        is_cancelled: &|| false,
-    };
-    let result = Scan::new(&visits, &query).count(Shard::WHOLE, &limits);
-    let visitors = result.unwrap().rows.into_iter().map(|row| row.visitors);
-    assert_eq!(visitors.sum::<u64>(), 100_000);
-}
-
-/// Builds an in-memory hour with 100,000 visitors.
-fn hot_hour() -> SiteView {
-    let mut state = SiteState::new(SiteId(1));
-    let mut random = Random(7);
-    let pool = Pool::new(&mut random);
-    for round in 0..100 {
-        let events: Vec<Event> = (0..1_000)
-            .map(|n| pool.event(round * 1_000 + n, START_MS + n as i64, &mut random))
-            .collect();
-        let mut writer = BatchWriter::new();
-        writer.add(SiteId(1), &events, None);
-        let batch = writer.finish();
-        let at = UnixMillis(START_MS + 1_000);
-        state
-            .apply_events(LogIndex(round + 1), at, &batch, &batch.sites[0], &NO_ROWS)
-            .unwrap();
-    }
-    state.view()
 }

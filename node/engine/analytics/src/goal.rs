@@ -88,7 +88,7 @@ impl Goal {
     }
 
     /// Returns whether an event with this name meets the goal. Always `false` for page goals.
-    pub(crate) fn matches_name(&self, name: &str, rules: GoalRules) -> bool {
+    pub fn matches_name(&self, name: &str, rules: GoalRules) -> bool {
         match &self.condition {
             GoalTrigger::EventName(expected) if rules == GoalRules::Lenient => {
                 expected.trim() == name.trim()
@@ -99,7 +99,7 @@ impl Goal {
     }
 
     /// Returns whether a view of this page meets the goal. Always `false` for event goals.
-    pub(crate) fn matches_page(&self, page: &str, rules: GoalRules) -> bool {
+    pub fn matches_page(&self, page: &str, rules: GoalRules) -> bool {
         let GoalTrigger::PagePattern(pattern) = &self.condition else {
             return false;
         };
@@ -117,7 +117,7 @@ impl Goal {
 /// The rules for matching goals. Replicas of different versions must agree, so an event is applied under the rules that
 /// all nodes supported when it arrived. Reports always use the newest rules.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum GoalRules {
+pub enum GoalRules {
     /// Patterns match only as written.
     Literal,
     /// Patterns also match in the normalized spelling of pages (feature level 5).

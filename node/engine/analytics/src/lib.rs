@@ -3,6 +3,7 @@
 //! This crate implements the *aggregate* stage (events → site state → rows and rollups) and the arithmetic of the
 //! *query* stage (rows and rollups → cells). It deliberately does not depend on Raft, actors, stores or the network.
 
+pub mod block;
 mod cell;
 mod compression;
 mod daily_totals;
@@ -10,13 +11,13 @@ mod dedup;
 mod dimension;
 mod goal;
 mod growth;
+mod id_hash;
 mod interner;
 mod ledger;
 mod money;
 mod rows;
 mod rule_file;
 mod rules;
-mod scan;
 mod settings;
 mod state;
 mod values;
@@ -31,7 +32,7 @@ pub use cell::{
 };
 pub use daily_totals::{DailyTotals, Tally, TotalsAccuracy, TotalsColumn, TotalsRow};
 pub use dimension::Dimension;
-pub use goal::{Goal, GoalTrigger};
+pub use goal::{Goal, GoalRules, GoalTrigger};
 pub use ledger::{ReportingCurrency, Sale, SaleOrigin, TOTALS_ID_BITS, TotalsCatalog};
 pub use money::Money;
 pub use ringtail_proto::VisitTotals;
@@ -45,11 +46,6 @@ pub use rules::{
     ExclusionSubject, FirstCopies, GenerationState, GoalRule, PageRewrite, Pattern,
     RewrittenEvents, RuleSet, RuleSetError, SettingsRules, ZoneRule,
 };
-pub use scan::{
-    Field, Filter, HistoryField, ItemField, Matcher, Measure, People, PeopleSource, ReadHours,
-    Scan, ScanError, ScanLimits, ScanQuery, ScanResult, ScanRow, Shard, SiteVisits, StoredHoursKey,
-    UserCount, VisitBlock, VitalSamples, analysis::*,
-};
 pub use settings::AppliedSettings;
 pub use state::{
     DICTIONARY_BYTES_MAX, ErasedEventSearch, ErasurePlan, ErasurePlanner, ExpiryBounds,
@@ -58,6 +54,6 @@ pub use state::{
     SiteState, SiteView, StateError, VisitSpan, discard_unreadable_hot_state,
 };
 pub use values::Values;
-pub use visit::sums::SEGMENT_HITS_MAX;
+pub use visit::{extras::ItemField, sums::SEGMENT_HITS_MAX};
 pub use visit_hour::{DimensionHit, NO_VALUE, REMAINDER, ValueId, VisitHour};
 pub use zone::{DAY_MS, HOUR_MS, Zone};

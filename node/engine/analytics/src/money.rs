@@ -16,7 +16,7 @@ pub struct Money {
 
 impl Money {
     /// Formats the amount as the shortest decimal string, such as `19.9`.
-    pub(crate) fn amount(self) -> String {
+    pub fn amount(self) -> String {
         let sign = if self.amount_micros < 0 { "-" } else { "" };
         let micros = self.amount_micros.unsigned_abs();
         let text = format!("{sign}{}.{:06}", micros / 1_000_000, micros % 1_000_000);

@@ -74,6 +74,7 @@ pub struct Values {
 impl Values {
     /// Returns the string with this id: a page, hostname, event name, goal or property value.
     #[must_use]
+    #[inline]
     pub fn text(&self, value: ValueId) -> Option<&Text> {
         self.texts.get(value)
     }
@@ -97,6 +98,7 @@ impl Values {
     }
 
     /// Returns the properties, goals and revenue with this id.
+    #[inline]
     pub(crate) fn details(&self, value: ValueId) -> Option<&Details> {
         self.details.get(value)
     }

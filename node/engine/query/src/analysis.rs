@@ -1,4 +1,4 @@
-//! Analyses such as funnels and cohorts. This module validates their requests, runs them in `ringtail-analytics` within
+//! Analyses such as funnels and cohorts. This module validates their requests, runs them in `ringtail-scan` within
 //! the limits of a scan lane, and labels their results.
 
 mod attribution;

@@ -7,8 +7,9 @@ use quick_cache::{
     DefaultHashBuilder, OptionsBuilder, Weighter,
     sync::{Cache, DefaultLifecycle, GuardResult},
 };
-use ringtail_analytics::{CellTable, ReadHours, StateError, StoredHoursKey, VisitBlock};
+use ringtail_analytics::{CellTable, StateError, block::VisitBlock};
 use ringtail_proto::{Generation, SiteId, SiteRow};
+use ringtail_scan::{ReadHours, StoredHoursKey};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::source::SiteInfo;

@@ -5,8 +5,9 @@ use std::{
     sync::Arc,
 };
 
-use ringtail_analytics::{Cell, Field, Precision, TotalsRow};
+use ringtail_analytics::{Cell, Precision, TotalsRow};
 use ringtail_proto::Text;
+use ringtail_scan::Field;
 
 use crate::{
     cells::CellReader,

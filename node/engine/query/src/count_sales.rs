@@ -9,8 +9,9 @@ use std::{
     sync::Arc,
 };
 
-use ringtail_analytics::{Field, Filter, HOUR_MS, Sale};
+use ringtail_analytics::{HOUR_MS, Sale};
 use ringtail_proto::{EventItem, UnixMillis};
+use ringtail_scan::{Field, Filter};
 
 use crate::{
     count::{CountedRow, Labeler, RowValue, SpanResult},

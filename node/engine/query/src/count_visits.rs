@@ -3,12 +3,13 @@
 
 use std::{ops::Range, sync::Arc};
 
-use ringtail_analytics::{
-    Field, Filter, Matcher, Measure, People, PeopleSource, Precision, SEGMENT_HITS_MAX, Scan,
-    ScanError, ScanLimits, ScanQuery, ScanResult, SiteVisits,
-};
+use ringtail_analytics::{Precision, SEGMENT_HITS_MAX};
 use ringtail_proto::{RowReader, UnixMillis};
 use ringtail_runtime::pause_for_urgent;
+use ringtail_scan::{
+    Field, Filter, Matcher, Measure, People, PeopleSource, Scan, ScanError, ScanLimits, ScanQuery,
+    ScanResult, SiteVisits,
+};
 
 use crate::{
     cache::{BlockCache, SiteBlocks},

@@ -1,7 +1,8 @@
 //! Query dimensions and their names in the API.
 
-use ringtail_analytics::{Dimension, Field, HistoryField, ItemField};
+use ringtail_analytics::{Dimension, ItemField};
 use ringtail_proto::Text;
+use ringtail_scan::{Field, HistoryField};
 
 use crate::{
     countries::country_name,

@@ -1,6 +1,7 @@
 //! Parses the filter language of Plausible's Stats API v2 into scan filters.
 
-use ringtail_analytics::{Dimension, Field, Filter, Matcher};
+use ringtail_analytics::Dimension;
+use ringtail_scan::{Field, Filter, Matcher};
 use serde_json::Value;
 
 use crate::{

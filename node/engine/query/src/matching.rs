@@ -7,8 +7,9 @@ use std::{
 };
 
 use regex::{Captures, Regex, RegexSet, RegexSetBuilder};
-use ringtail_analytics::{Dimension, Field};
+use ringtail_analytics::Dimension;
 use ringtail_proto::page_name;
+use ringtail_scan::Field;
 
 use crate::{
     dimension::ValueDimension,

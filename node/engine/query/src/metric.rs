@@ -1,6 +1,7 @@
 //! The metrics of a report and their computation from a cell. They are defined in `ops/docs/definitions.md`.
 
-use ringtail_analytics::{Cell, Measure, RevenueSum};
+use ringtail_analytics::{Cell, RevenueSum};
+use ringtail_scan::Measure;
 use serde::{Serialize, Serializer};
 
 use crate::{

@@ -1,8 +1,9 @@
 //! Validates a query and turns it into a plan that is ready to be counted.
 
 use jiff::civil::Date;
-use ringtail_analytics::{DAY_MS, Dimension, Field, RecentTable, TotalsCatalog};
+use ringtail_analytics::{DAY_MS, Dimension, RecentTable, TotalsCatalog};
 use ringtail_proto::UnixMillis;
+use ringtail_scan::Field;
 
 use crate::{
     buckets::{Bucket, buckets, default_interval},

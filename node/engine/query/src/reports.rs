@@ -2,9 +2,10 @@
 
 use std::{collections::HashMap, num::NonZeroU64};
 
-use ringtail_analytics::{Field, TotalsCatalog};
+use ringtail_analytics::TotalsCatalog;
 use ringtail_proto::UnixMillis;
 use ringtail_runtime::{run_in_background, run_urgent};
+use ringtail_scan::Field;
 
 use crate::{
     cache::{BlockCache, TableCache},

@@ -2,7 +2,7 @@
 
 use std::{panic::resume_unwind, thread::scope};
 
-use ringtail_analytics::Shard;
+use ringtail_scan::Shard;
 
 /// Runs `work` for each shard on its own thread. Returns all results or the first error.
 pub(crate) fn map_shards<T: Send, E: Send>(

@@ -1,12 +1,13 @@
 //! The interface through which reports read a site's hot state. Tests can implement it without a server.
 
 use ringtail_analytics::{
-    CellTable, Dimension, Goal, GoalTrigger, Minute, RangeVersion, ReadHours, RecentCell,
-    RecentTable, ReportingCurrency, SiteView, SiteVisits, Zone, fold_dimension,
+    CellTable, Dimension, Goal, GoalTrigger, Minute, RangeVersion, RecentCell, RecentTable,
+    ReportingCurrency, SiteView, Zone, fold_dimension,
 };
 use ringtail_proto::{
     Generation, HourStart, LogIndex, RowReader, SiteId, Text, UnixMillis, page_name,
 };
+use ringtail_scan::{ReadHours, SiteVisits};
 
 use crate::{error::QueryError, replica_position::ReplicaPosition};
 

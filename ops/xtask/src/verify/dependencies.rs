@@ -57,7 +57,14 @@ const OWNERS: [(&str, &[&str]); 17] = [
 /// The name of the folders whose crates only tests may import.
 const TESTKIT: &str = "/testkit";
 
-/// Crates that the pure core must not use, in addition to all workspace crates other than proto.
+/// The crates of the pure core, each with the only workspace crates that it may use. The replicated state in
+/// `analytics` therefore cannot depend on scans.
+const PURE_CORE: [(&str, &[&str]); 2] = [
+    ("node/engine/analytics", &["proto"]),
+    ("node/engine/scan", &["proto", "node/engine/analytics"]),
+];
+
+/// Third-party crates that the pure core must not use.
 const NOT_IN_THE_PURE_CORE: [&str; 6] =
     ["tokio", "actix", "actix-rt", "futures", "reqwest", "tonic"];
 
@@ -114,9 +121,13 @@ fn check_internal(package: &Package, target: &Package) -> Option<String> {
     if to.ends_with(TESTKIT) && !is_for_tests {
         return Some(format!("{from} may import {to} only as a dev-dependency"));
     }
-    let only_proto = from.starts_with("ops/") || from == "node/engine/analytics";
-    if only_proto && to != "proto" {
-        return Some(format!("{from} may import only proto, but depends on {to}"));
+    if let Some(allowed) = only_imports(from)
+        && !allowed.contains(&to.as_str())
+    {
+        let allowed = allowed.join(" and ");
+        return Some(format!(
+            "{from} may import only {allowed}, but depends on {to}"
+        ));
     }
     if from.starts_with("ops/") {
         return None;
@@ -134,9 +145,19 @@ fn check_internal(package: &Package, target: &Package) -> Option<String> {
     }
 }
 
+/// Returns the only workspace crates that a folder may import, or `None` if its layer decides.
+fn only_imports(folder: &str) -> Option<&'static [&'static str]> {
+    if folder.starts_with("ops/") {
+        return Some(&["proto"]);
+    }
+    let (_, allowed) = PURE_CORE.iter().find(|(pure, _)| *pure == folder)?;
+    Some(allowed)
+}
+
 fn check_external(package: &Package, dependency: &str) -> Option<String> {
     let from = package.folder.as_str();
-    if from == "node/engine/analytics" && NOT_IN_THE_PURE_CORE.contains(&dependency) {
+    let is_pure = PURE_CORE.iter().any(|(pure, _)| *pure == from);
+    if is_pure && NOT_IN_THE_PURE_CORE.contains(&dependency) {
         return Some(format!("{from} is pure and may not import {dependency}"));
     }
     let (_, owners) = OWNERS.iter().find(|(name, _)| *name == dependency)?;
@@ -229,6 +250,21 @@ mod tests {
             "node/engine/analytics",
             "tokio",
             &["node/engine/analytics is pure and may not import tokio"],
+        );
+    }
+
+    #[test]
+    fn scans_depend_on_the_replicated_state_and_not_the_reverse() {
+        let packages = [
+            package("node/engine/analytics", &["node-engine-scan"]),
+            package("node/engine/scan", &["node-engine-analytics", "tokio"]),
+        ];
+        assert_eq!(
+            violations(&packages),
+            [
+                "node/engine/analytics may import only proto, but depends on node/engine/scan",
+                "node/engine/scan is pure and may not import tokio",
+            ]
         );
     }
 

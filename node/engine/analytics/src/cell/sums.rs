@@ -98,7 +98,9 @@ impl Cell {
         self.visitors.merge(&other.visitors);
     }
 
-    pub(crate) fn add_entrance(&mut self, totals: &VisitTotals) {
+    /// Adds a visit that starts in the cell.
+    #[inline]
+    pub fn add_entrance(&mut self, totals: &VisitTotals) {
         self.entrances += 1;
         self.bounces += u64::from(totals.is_bounce);
         self.duration_ms += totals.duration_ms;
@@ -106,7 +108,8 @@ impl Cell {
         self.engaged_visits += u64::from(totals.is_engaged);
     }
 
-    pub(crate) fn add_money(&mut self, amounts: &[Money]) {
+    /// Adds amounts to the revenue in their currencies.
+    pub fn add_money(&mut self, amounts: &[Money]) {
         for money in amounts {
             self.add_sum(RevenueSum {
                 currency: money.currency,
@@ -133,6 +136,7 @@ impl Cell {
 }
 
 /// Adds with saturation. Only a corrupt rollup can cause an overflow.
+#[inline]
 fn add(sum: &mut u64, addend: u64) {
     *sum = sum.saturating_add(addend);
 }

@@ -16,7 +16,7 @@ use super::{
     id_rows::{self, IdRows},
     imported_lines,
 };
-use crate::state::{error::StateError, id_hash::IdSet};
+use crate::{id_hash::IdSet, state::error::StateError};
 
 /// The ids of erased events, grouped as the store groups them.
 #[derive(Default, Serialize, Deserialize)]

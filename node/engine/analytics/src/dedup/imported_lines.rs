@@ -9,8 +9,9 @@ use ringtail_proto::{
 };
 
 use crate::{
+    id_hash::IdSet,
     rows::stored_hour::{RowError, damaged, strip_version},
-    state::{error::StateError, id_hash::IdSet},
+    state::error::StateError,
     zone::HOUR_MS,
 };
 

@@ -5,10 +5,7 @@ use std::ops::ControlFlow;
 use ringtail_proto::{HourStart, LogIndex, RowReader, RowWrite, SiteRow};
 
 use super::id_rows::{self, IdRows, for_each_id_row};
-use crate::{
-    state::{error::StateError, id_hash::IdMap},
-    values::ChunkedVec,
-};
+use crate::{id_hash::IdMap, state::error::StateError, values::ChunkedVec};
 
 /// The number of rows that a [`SavedId`] can distinguish.
 const ROW_NUMBERS: usize = 1 << u8::BITS;

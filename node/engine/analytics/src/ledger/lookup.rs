@@ -1,13 +1,27 @@
-//! Reads of single orders and hours, for readers that list orders instead of summing them.
+//! Reads of users, single orders and hours, for readers that do not just sum the sales.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, ops::ControlFlow};
 
 use ringtail_proto::{EventId, HourStart, RowReader, SiteRow, UnixMillis};
 
-use super::{Sale, key_of, sales_row};
+use super::{Sale, VisitorLink, key_of, sales_row};
 use crate::{SiteView, StateError};
 
 impl SiteView {
+    /// Visits the key of each user with the links to its visitors, in no particular order, until `each` breaks.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a row cannot be read.
+    pub fn for_each_user(
+        &self,
+        rows: &dyn RowReader,
+        each: &mut dyn FnMut(u64, &[VisitorLink]) -> ControlFlow<()>,
+    ) -> Result<(), StateError> {
+        self.ledger
+            .for_each_person(rows, &mut |key, person| each(key, &person.links))
+    }
+
     /// Returns the UTC hours that overlap `first..=last` and may have orders or refunds.
     ///
     /// # Errors

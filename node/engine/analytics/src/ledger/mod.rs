@@ -17,7 +17,8 @@ pub(crate) use erasure::{LedgerErasure, LedgerKeys};
 use imported::ImportedRows;
 pub use imported::{TOTALS_ID_BITS, TotalsCatalog};
 pub(crate) use order::{Order, OrderEvent, SenderKind};
-pub(crate) use person::{Join, Person, UserEvent, VisitorLink};
+pub use person::VisitorLink;
+pub(crate) use person::{Join, Person, UserEvent};
 pub use sale::{ReportingCurrency, Sale, SaleOrigin};
 use table::Table;
 
@@ -51,7 +52,7 @@ pub(crate) struct Ledger {
 }
 
 /// Returns the key of an order id or a user id.
-pub(crate) fn key_of(id: &[u8]) -> u64 {
+pub fn key_of(id: &[u8]) -> u64 {
     xxhash_rust::xxh3::xxh3_64(id)
 }
 

@@ -34,11 +34,14 @@ pub(crate) struct Person {
 
 /// A visitor id that occurred together with the user id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct VisitorLink {
-    pub(crate) visitor: u64,
+pub struct VisitorLink {
+    /// The visitor id.
+    pub visitor: u64,
     is_lasting: bool,
-    pub(crate) first_ms: i64,
-    pub(crate) last_ms: i64,
+    /// The time of the first event with both ids.
+    pub first_ms: i64,
+    /// The time of the last event with both ids.
+    pub last_ms: i64,
 }
 
 /// The time and visitor of an event with the user id.

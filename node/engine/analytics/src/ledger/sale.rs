@@ -44,7 +44,7 @@ pub struct SaleOrigin {
     pub time: UnixMillis,
     /// The visitor of the event.
     pub visitor: VisitorId,
-    /// The event's value of [`Field::OrderMark`](crate::Field::OrderMark), which is this number in decimal.
+    /// Identifies the event among those of its visit. Its details hold this number in decimal.
     pub mark: u64,
 }
 

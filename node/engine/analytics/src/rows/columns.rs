@@ -78,7 +78,7 @@ impl<'a> ColumnReader<'a> {
 
 /// A column in its stored form. Numbers are assembled from the planes on access.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct PackedColumn {
+pub struct PackedColumn {
     /// The byte planes. There is always at least one.
     planes: Bytes,
     /// Computed on first use, because each condition on the column needs it.
@@ -115,7 +115,7 @@ impl PackedColumn {
 
     /// Returns the number at a position.
     #[inline]
-    pub(crate) fn get(&self, position: usize) -> Option<u32> {
+    pub fn get(&self, position: usize) -> Option<u32> {
         if position >= self.len {
             return None;
         }
@@ -130,7 +130,7 @@ impl PackedColumn {
 
     /// Returns the numbers in a range of positions.
     #[inline]
-    pub(crate) fn numbers(&self, positions: Range<usize>) -> impl Iterator<Item = u32> {
+    pub fn numbers(&self, positions: Range<usize>) -> impl Iterator<Item = u32> {
         let (planes, len): (&[u8], _) = (&self.planes, self.len);
         (positions.start..positions.end.min(len)).map(move |position| {
             let byte = |plane: usize| {
@@ -146,7 +146,7 @@ impl PackedColumn {
     }
 
     /// Returns all numbers.
-    pub(crate) fn to_vec(&self) -> Vec<u32> {
+    pub fn to_vec(&self) -> Vec<u32> {
         let mut numbers = vec![0; self.len];
         for (byte, plane) in self.planes.chunks(self.len.max(1)).enumerate() {
             numbers
@@ -206,7 +206,7 @@ impl PackedColumn {
     }
 
     /// Returns a bitmap, least significant bit first, of the positions with a number that fits the column's width.
-    pub(crate) fn bitmap_of(&self, number: u32) -> Vec<u64> {
+    pub fn bitmap_of(&self, number: u32) -> Vec<u64> {
         let mut differences = vec![0; self.len];
         for (plane, expected) in self
             .planes
@@ -222,7 +222,7 @@ impl PackedColumn {
     }
 
     /// Returns the distinct numbers in ascending order.
-    pub(crate) fn occurring(&self) -> &[u32] {
+    pub fn occurring(&self) -> &[u32] {
         self.occurring.get_or_init(|| self.find_occurring())
     }
 
@@ -257,10 +257,12 @@ impl PackedColumn {
     }
 
     /// Returns the lowest byte of each number.
+    #[inline]
     pub(crate) fn low_bytes(&self, positions: &Range<usize>) -> &[u8] {
         self.plane(0, positions)
     }
 
+    #[inline]
     fn plane(&self, number: usize, positions: &Range<usize>) -> &[u8] {
         let start = number * self.len;
         let plane = self.planes.get(start..start + self.len).unwrap_or_default();

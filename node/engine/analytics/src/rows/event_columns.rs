@@ -16,16 +16,22 @@ pub(super) const BUSY_EVENTS_MIN: usize = 2_048;
 
 /// A column with one number per event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum EventColumn {
+pub enum EventColumn {
     /// The offset from the start of the hour, stored as the difference from the previous event.
     Time,
-    /// See [`kind_of`].
+    /// The [`kind_code`].
     Kind,
+    /// The id of the event's name.
     Name,
+    /// The id of the page's path.
     Page,
+    /// The id of the page's host.
     Hostname,
+    /// The id of the event's [`Details`](crate::block::Details).
     Details,
+    /// The engaged time in milliseconds.
     Engaged,
+    /// The scroll depth in percent plus one, or 0 if there is none.
     Scroll,
 }
 
@@ -153,7 +159,8 @@ impl EventColumn {
 }
 
 /// Returns the code of a kind in [`EventColumn::Kind`].
-pub(crate) const fn kind_code(kind: EventKind) -> u8 {
+#[inline]
+pub const fn kind_code(kind: EventKind) -> u8 {
     match kind {
         EventKind::Pageview => 0,
         EventKind::Engagement => 1,

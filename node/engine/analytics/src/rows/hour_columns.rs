@@ -406,8 +406,9 @@ pub(super) const fn encode_id(value: ValueId) -> u64 {
     value.wrapping_add(2) as u64
 }
 
-/// Reverses [`encode_id`].
-pub(crate) const fn decode_id(stored: u32) -> ValueId {
+/// Converts a stored number of a column to a value id.
+#[inline]
+pub const fn decode_id(stored: u32) -> ValueId {
     stored.wrapping_sub(2)
 }
 

@@ -125,7 +125,7 @@ pub(crate) fn unpack_values(bytes: &[u8]) -> Result<(StoredDictionary, Remainder
 
 /// A dictionary that is read in place from the row's bytes.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct PackedValues {
+pub struct PackedValues {
     pub(super) text: Text,
     /// The end offset of each string.
     pub(super) ends: Vec<u32>,
@@ -153,10 +153,12 @@ impl PackedValues {
         })
     }
 
+    #[inline]
     pub(crate) fn text(&self, id: ValueId) -> &str {
         text_at(&self.text, &self.ends, id)
     }
 
+    #[inline]
     pub(crate) fn details(&self, id: ValueId) -> Option<&Details> {
         self.details.get(id as usize)
     }

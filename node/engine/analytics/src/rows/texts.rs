@@ -6,7 +6,7 @@ use hashbrown::{DefaultHashBuilder, HashTable};
 
 /// Distinct strings, concatenated so that consecutive lookups touch little memory.
 #[derive(Default)]
-pub(crate) struct TextTable {
+pub struct TextTable {
     all: String,
     /// The end offset of each string.
     ends: Vec<u32>,
@@ -16,19 +16,21 @@ pub(crate) struct TextTable {
 
 impl TextTable {
     /// Appends a string without indexing it for lookup.
-    pub(crate) fn push(&mut self, text: &str) -> u32 {
+    pub fn push(&mut self, text: &str) -> u32 {
         let number = self.ends.len() as u32;
         self.all.push_str(text);
         self.ends.push(self.all.len() as u32);
         number
     }
 
-    pub(crate) fn get(&self, number: u32) -> &str {
+    /// Returns the string with this number, or an empty string if there is none.
+    #[inline]
+    pub fn get(&self, number: u32) -> &str {
         text_at(&self.all, &self.ends, number)
     }
 
     /// Returns the number of a string, adding the string if it is new.
-    pub(crate) fn intern(&mut self, needle: &str) -> u32 {
+    pub fn intern(&mut self, needle: &str) -> u32 {
         let hash = self.hasher.hash_one(needle);
         let is_match = |number: &u32| self.get(*number) == needle;
         if let Some(known) = self.numbers.find(hash, is_match) {
@@ -48,6 +50,7 @@ impl TextTable {
 }
 
 /// Returns one of the concatenated strings, or an empty string if the number is out of range.
+#[inline]
 pub(crate) fn text_at<'a>(all: &'a str, ends: &[u32], number: u32) -> &'a str {
     let number = number as usize;
     let start = number.checked_sub(1).and_then(|before| ends.get(before));

@@ -5,9 +5,9 @@ use std::{hash::BuildHasher, sync::Arc};
 use ringtail_proto::HourStart;
 use smallvec::SmallVec;
 
-use super::id_hash::{IdHash, IdMap};
 use crate::{
     Values,
+    id_hash::{IdHash, IdMap},
     visit::{
         applied_event::AppliedEvent, derive::visits, event_run::EventRun, origin::Origin,
         segment::Remap,

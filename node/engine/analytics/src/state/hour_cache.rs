@@ -5,9 +5,10 @@ use std::{collections::BTreeMap, rc::Rc};
 use hashbrown::HashMap;
 use ringtail_proto::{HourStart, RowReader, SiteRow};
 
-use super::{error::StateError, id_hash::IdMap};
+use super::error::StateError;
 use crate::{
     Zone,
+    id_hash::IdMap,
     interner::Interner,
     rows::{
         stored_hour::{StoredHour, StoredRow},

@@ -14,12 +14,12 @@ use super::{
     error::StateError,
     hot_runs::RunLocation,
     hour_cache::{HourCache, read_hour},
-    id_hash::IdMap,
     site_state::SiteState,
 };
 use crate::{
     Dimension, NO_VALUE, ValueId,
     dedup::IdFilter,
+    id_hash::IdMap,
     rows::{HitSelection, stored_hour::StoredHour, stored_values::ValueTransfer},
     visit::{
         derive::visits,

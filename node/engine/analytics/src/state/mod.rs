@@ -9,7 +9,6 @@ mod expiry;
 pub(crate) mod hot_runs;
 mod hour_cache;
 mod hour_sums;
-pub(crate) mod id_hash;
 mod imports;
 mod journal;
 mod kept_sources;

@@ -2,9 +2,9 @@
 
 use hashbrown::{HashMap, HashSet};
 
-use super::id_hash::IdSet;
 use crate::{
     NO_VALUE, REMAINDER, ValueId, Values,
+    id_hash::IdSet,
     interner::Interner,
     rows::{HitSelection, hour_rows::RemainderCounts},
     visit::{

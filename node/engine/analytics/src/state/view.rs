@@ -20,7 +20,7 @@ use super::{
     site_state::SiteState,
 };
 use crate::{
-    AppliedSettings, Dimension, Sale, StoredHoursKey, ValueId, Values, Zone,
+    AppliedSettings, Dimension, Sale, ValueId, Values, Zone,
     dedup::DedupView,
     ledger::Ledger,
     rows::{
@@ -32,8 +32,7 @@ use crate::{
         event_run::EventRun,
         segment::VisitSegment,
     },
-    zone::HOUR_MS,
-    zone::MINUTE_MS,
+    zone::{HOUR_MS, MINUTE_MS},
 };
 
 /// A snapshot of the state at one log index. It is cheap to take because it shares the state's chunks until they
@@ -225,13 +224,17 @@ impl SiteView {
         self.ledger.for_each_sale((from.0, to.0), rows, each)
     }
 
-    /// Returns the cache key of a range of stored hours.
-    pub(crate) fn stored_hours(&self, from: HourStart, to: HourStart) -> StoredHoursKey {
-        StoredHoursKey {
-            written: self.rewrite_log.last_rewrite_before(to),
-            from,
-            to,
-        }
+    /// Returns a log index that changes whenever a stored hour before `end` is rewritten.
+    #[must_use]
+    pub fn last_rewrite_before(&self, end: HourStart) -> LogIndex {
+        self.rewrite_log.last_rewrite_before(end)
+    }
+
+    /// Returns the time before which the site has no stored visits.
+    #[must_use]
+    pub fn visits_from_ms(&self) -> i64 {
+        self.first_hour()
+            .map_or(i64::MAX, |hour| hour.max(self.expiry().expired_before).0)
     }
 
     /// Returns the number of dropped events by reason.

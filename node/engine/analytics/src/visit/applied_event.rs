@@ -9,11 +9,14 @@ use crate::{NO_VALUE, ValueId, Zone, ledger::Join};
 
 /// The kind of an event, which determines its effect on a visit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) enum EventKind {
+pub enum EventKind {
+    /// A page view.
     Pageview,
     /// Joins or extends a visit but never creates one.
     Engagement,
+    /// An event with any other name.
     Custom {
+        /// Whether the event keeps its visit from being a bounce.
         is_interactive: bool,
     },
 }

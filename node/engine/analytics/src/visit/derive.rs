@@ -20,7 +20,7 @@ use crate::{NO_VALUE, ValueId, Values, VisitTotals, rows::HitSelection, zone::HO
 /// new visit.
 ///
 /// The limit is in whole hours rather than event times, so the split depends only on the set of hours with events.
-pub(crate) const VISIT_HOURS_MAX: i64 = 24;
+pub const VISIT_HOURS_MAX: i64 = 24;
 
 /// A visit with at least this much engaged time, or else duration, counts as engaged.
 const ENGAGED_MS_MIN: u64 = 10_000;
@@ -91,12 +91,17 @@ pub(crate) struct StartFacts {
 
 /// A segment's contribution to the totals of its visit.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct SegmentTotals {
-    pub(crate) events: u32,
-    pub(crate) pageviews: u32,
-    pub(crate) interactions: u32,
-    pub(crate) goals: u32,
-    pub(crate) engaged_ms: u64,
+pub struct SegmentTotals {
+    /// The number of events, excluding engagement events.
+    pub events: u32,
+    /// The number of page views.
+    pub pageviews: u32,
+    /// The number of interactive events other than page views.
+    pub interactions: u32,
+    /// The number of goals met.
+    pub goals: u32,
+    /// The engaged time.
+    pub engaged_ms: u64,
 }
 
 impl From<&EventSums> for SegmentTotals {
@@ -146,7 +151,19 @@ impl StartFacts {
     }
 }
 
+/// Returns the totals of a visit, from the time of its first non-engagement event, the time of its last event and its
+/// segments.
+#[inline]
+pub fn visit_totals(
+    first_ms: i64,
+    last_ms: i64,
+    segments: impl Iterator<Item = SegmentTotals>,
+) -> VisitTotals {
+    StartFacts::new(first_ms, last_ms, segments).into()
+}
+
 impl From<StartFacts> for VisitTotals {
+    #[inline]
     fn from(facts: StartFacts) -> Self {
         Self {
             pageviews: facts.pageviews,

@@ -8,19 +8,22 @@ use crate::{Money, NO_VALUE, ValueId};
 
 /// The data of an event besides its name and page. Equal details within a site share one dictionary entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize)]
-pub(crate) struct Details {
+pub struct Details {
     /// The goals that the event met when it was applied, its properties with distinct keys, and its extras.
-    pub(crate) values: SmallVec<[Detail; 2]>,
-    pub(crate) revenue: Option<Money>,
+    pub values: SmallVec<[Detail; 2]>,
+    /// The revenue of the event.
+    pub revenue: Option<Money>,
 }
 
 /// A property, a goal or an extra. Only a property has a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize)]
-pub(crate) struct Detail {
-    /// The dimension in which it is counted, or [`HitKind::UNCOUNTED`] for a property without a slot.
-    pub(crate) kind: HitKind,
-    pub(crate) key: ValueId,
-    pub(crate) value: ValueId,
+pub struct Detail {
+    /// The dimension in which it is counted. Properties without a slot share a kind that is not counted.
+    pub kind: HitKind,
+    /// The id of the key of a property.
+    pub key: ValueId,
+    /// The id of the value.
+    pub value: ValueId,
 }
 
 impl Details {
@@ -41,7 +44,9 @@ impl Details {
         self.values.retain(|detail| detail.kind != kind);
     }
 
-    pub(crate) fn values_of(&self, kind: HitKind) -> impl Iterator<Item = ValueId> {
+    /// Returns the ids of the values of one kind.
+    #[inline]
+    pub fn values_of(&self, kind: HitKind) -> impl Iterator<Item = ValueId> {
         let details = self.values.iter();
         details
             .filter(move |detail| detail.kind == kind)

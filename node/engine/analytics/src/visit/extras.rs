@@ -3,10 +3,38 @@
 use ringtail_proto::{EventExtras, EventItem};
 
 use super::{applied_event::EventKind, details::Details, hit_sum::HitKind};
-use crate::{ItemField, interner::Interner};
+use crate::interner::Interner;
 
 /// The ASCII unit separator, which divides the fields of an item.
 const SEPARATOR: &str = "\u{1f}";
+
+/// A text field of an item.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ItemField {
+    /// The shop's id of the product.
+    Id,
+    /// The name of the product.
+    Name,
+    /// The category of the product.
+    Category,
+    /// The variant of the product.
+    Variant,
+}
+
+impl ItemField {
+    const ALL: [Self; 4] = [Self::Id, Self::Name, Self::Category, Self::Variant];
+
+    /// Returns this field of an item.
+    #[must_use]
+    pub fn of(self, item: &EventItem) -> &str {
+        match self {
+            Self::Id => &item.id,
+            Self::Name => &item.name,
+            Self::Category => &item.category,
+            Self::Variant => &item.variant,
+        }
+    }
+}
 
 impl Details {
     /// Adds the extras that reports on visits need. Prices and quantities are in the ledger.
@@ -45,8 +73,8 @@ pub(crate) fn item_text(item: &EventItem) -> String {
     fields.join(SEPARATOR)
 }
 
-/// Returns one field of the output of [`item_text`].
-pub(crate) fn item_field(text: &str, field: ItemField) -> &str {
+/// Returns one field of the dictionary value of an item.
+pub fn item_field(text: &str, field: ItemField) -> &str {
     text.split(SEPARATOR)
         .nth(field as usize)
         .unwrap_or_default()

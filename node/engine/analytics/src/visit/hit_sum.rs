@@ -6,26 +6,29 @@ use crate::{Dimension, Money, ValueId, money};
 
 /// An event dimension, encoded in one byte. Hits in a segment are sorted by it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub(crate) struct HitKind(pub(crate) u8);
+pub struct HitKind(pub(crate) u8);
 
 impl HitKind {
     pub(crate) const PAGE: Self = Self(0);
     pub(crate) const HOSTNAME: Self = Self(1);
     pub(crate) const EVENT_NAME: Self = Self(2);
-    pub(crate) const GOAL: Self = Self(3);
+    /// A goal that the event met.
+    pub const GOAL: Self = Self(3);
     /// A property without a slot, which has no cells.
     pub(crate) const UNCOUNTED: Self = Self::property(Dimension::PROPERTY_SLOTS);
     // The following kinds are extras. They have neither keys nor cells, so only scans read them.
-    pub(crate) const TITLE: Self = Self(64);
-    pub(crate) const SEARCH_TERM: Self = Self(65);
-    /// One product; see [`super::extras::item_text`].
-    pub(crate) const ITEM: Self = Self(66);
+    /// The title of the page.
+    pub const TITLE: Self = Self(64);
+    /// The text that the visitor searched the site for.
+    pub const SEARCH_TERM: Self = Self(65);
+    /// One product, whose fields [`item_field`](super::extras::item_field) reads.
+    pub const ITEM: Self = Self(66);
     /// The mark of the event that represents an order.
-    pub(crate) const ORDER: Self = Self(67);
+    pub const ORDER: Self = Self(67);
     /// The event's visitor id lasts across days. This kind has no value.
-    pub(crate) const LASTING: Self = Self(68);
+    pub const LASTING: Self = Self(68);
     /// LCP, INP and CLS as decimal integers.
-    pub(crate) const WEB_VITALS: [Self; 3] = [Self(69), Self(70), Self(71)];
+    pub const WEB_VITALS: [Self; 3] = [Self(69), Self(70), Self(71)];
 
     pub(crate) const fn has_cells(self) -> bool {
         self.0 < Self::UNCOUNTED.0

@@ -14,11 +14,13 @@ use crate::{ValueId, Values};
 
 /// A page view. Views are ordered by time and then by a hash of the page, so every replica picks the same one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct PageView {
-    pub(crate) time_ms: i64,
+pub struct PageView {
+    /// The time of the view.
+    pub time_ms: i64,
     /// The hash of the page path, or of the event id in sums that predate event lists.
     pub(crate) hash: u64,
-    pub(crate) page: ValueId,
+    /// The id of the page's path.
+    pub page: ValueId,
 }
 
 impl PageView {
@@ -33,9 +35,11 @@ impl PageView {
 
 /// The first and last page view of a set of events.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct EntryExitViews {
-    pub(crate) entry: Option<PageView>,
-    pub(crate) exit: Option<PageView>,
+pub struct EntryExitViews {
+    /// The first view.
+    pub entry: Option<PageView>,
+    /// The last view.
+    pub exit: Option<PageView>,
 }
 
 impl EntryExitViews {
@@ -101,7 +105,7 @@ impl EntryExitViews {
 }
 
 /// Returns the hash of a page path, which breaks ties between views at the same instant.
-pub(crate) fn page_hash(page: &str) -> u64 {
+pub fn page_hash(page: &str) -> u64 {
     match page {
         "" => 0,
         page => xxh3_64(page.as_bytes()),

@@ -1,4 +1,4 @@
-//! Tests of a site's state: arrival order, visits, deduplication, imports, caps, time zones, stored formats and scans.
+//! Tests of a site's state: arrival order, visits, deduplication, imports, caps, time zones and stored formats.
 
 mod arrival_order;
 mod caps;
@@ -12,11 +12,9 @@ mod journal;
 mod kept_sources;
 mod late;
 mod ledger;
-mod range_versions;
 mod rule_set;
 mod rules;
 mod rules_model;
-mod scans;
 mod support;
 mod visits;
 mod zones;

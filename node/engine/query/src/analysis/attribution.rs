@@ -1,11 +1,10 @@
 //! Attribution.
 
-use ringtail_analytics::{
-    AttributionCounts, AttributionQuery, CONVERSION_PARTS, Credit, DAY_MS, TouchModel,
-};
+use ringtail_analytics::DAY_MS;
 use ringtail_api_model::{
     AttributionCredit, AttributionModel, AttributionOptions, AttributionResult, AttributionRow,
 };
+use ringtail_scan::{AttributionCounts, AttributionQuery, CONVERSION_PARTS, Credit, TouchModel};
 
 use super::{
     context::AnalysisContext,

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use ringtail_analytics::{CohortCell, FunnelCell, VisitKey};
 use ringtail_api_model::AnalysisCell;
+use ringtail_scan::{CohortCell, FunnelCell, VisitKey};
 
 use super::{context::AnalysisContext, journeys::step_of, request::bounded};
 use crate::{QueryError, error::invalid, period::TimeRange};

@@ -1,10 +1,11 @@
 //! Explanations of the difference between two periods.
 
-use ringtail_analytics::{Cause, ChangeExplanation, ChangeQuery, PeriodFigures, TotalsCatalog};
+use ringtail_analytics::TotalsCatalog;
 use ringtail_api_model::{
     BeforeAndAfter, ChangeCause, ChangeFigures, ChangeKind, ChangesOptions, ChangesResult,
 };
 use ringtail_proto::{CurrencyCode, UnixMillis};
+use ringtail_scan::{Cause, ChangeExplanation, ChangeQuery, PeriodFigures};
 use serde_json::{Value, json};
 
 use super::{

@@ -2,11 +2,12 @@
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-use ringtail_analytics::{Field, Filter, Grouping, RevenueTotals, TotalsCatalog};
+use ringtail_analytics::TotalsCatalog;
 use ringtail_api_model::{
     AnalysisInterval, AnalysisMetadata, AnalysisOptions, AnalysisRequest, MoneyCell,
 };
 use ringtail_proto::UnixMillis;
+use ringtail_scan::{Field, Filter, Grouping, RevenueTotals};
 use serde::Serialize;
 use serde_json::{Value, json};
 

@@ -1,7 +1,7 @@
 //! A/B tests and their confidence intervals.
 
-use ringtail_analytics::{ExperimentCounts, ExperimentQuery, VariantCounts};
 use ringtail_api_model::{ExperimentOptions, ExperimentResult, ExperimentVariant, RateInterval};
+use ringtail_scan::{ExperimentCounts, ExperimentQuery, VariantCounts};
 
 use super::{context::AnalysisContext, runner::Needs};
 use crate::{QueryError, error::invalid, period::TimeRange};

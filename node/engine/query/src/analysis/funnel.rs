@@ -2,13 +2,13 @@
 
 use std::cmp::Reverse;
 
-use ringtail_analytics::{
-    Field, Filter, FunnelCell, FunnelCounts, FunnelQuery, Matcher, StepCounts, SuggestedStep,
-    VisitStep,
-};
 use ringtail_api_model::{
     FunnelExit, FunnelOptions, FunnelResult, FunnelRow, FunnelStep, SuggestedFunnel,
     SuggestionOptions,
+};
+use ringtail_scan::{
+    Field, Filter, FunnelCell, FunnelCounts, FunnelQuery, Matcher, StepCounts, SuggestedStep,
+    VisitStep,
 };
 use serde_json::json;
 

@@ -1,9 +1,9 @@
 //! Journeys.
 
-use ringtail_analytics::{JourneyCounts, JourneyQuery, VisitStep};
 use ringtail_api_model::{
     JourneyLink, JourneyNode, JourneyPoint, JourneysOptions, JourneysResult, PointKind,
 };
+use ringtail_scan::{JourneyCounts, JourneyQuery, VisitStep};
 
 use super::{context::AnalysisContext, request::bounded, runner::Needs};
 use crate::{QueryError, period::TimeRange};

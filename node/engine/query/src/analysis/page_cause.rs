@@ -3,7 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use ringtail_analytics::{Cause, Dimension, PeriodFigures};
+use ringtail_analytics::Dimension;
+use ringtail_scan::{Cause, PeriodFigures};
 use serde_json::json;
 
 use super::context::AnalysisContext;

@@ -2,10 +2,10 @@
 
 use std::ops::RangeInclusive;
 
-use ringtail_analytics::{FUNNEL_STEPS_MAX, Filter};
 use ringtail_api_model::{
     AnalysisCell, AnalysisKind, AnalysisOptions, AnalysisRequest, FunnelOptions,
 };
+use ringtail_scan::{FUNNEL_STEPS_MAX, Filter};
 use serde_json::{Value, json};
 
 use crate::{

@@ -1,7 +1,7 @@
 //! Retention cohorts.
 
-use ringtail_analytics::{CohortCell, CohortCounts, CohortQuery, CohortTable};
 use ringtail_api_model::{AnalysisInterval, CohortBasis, CohortRow, CohortsOptions, CohortsResult};
+use ringtail_scan::{CohortCell, CohortCounts, CohortQuery, CohortTable};
 
 use super::{context::AnalysisContext, request::row_limit, runner::Needs};
 use crate::{QueryError, buckets::Bucket, error::invalid, period::TimeRange};

@@ -7,12 +7,12 @@ use std::{
 };
 
 use bytes::Bytes;
-use ringtail_analytics::{
-    AnalysisSource, Analyzer, DAY_MS, Field, Filter, Grouping, HOUR_MS, People, ReadHours as _,
-    ScanError,
-};
+use ringtail_analytics::{DAY_MS, HOUR_MS};
 use ringtail_proto::{SiteRow, UnixMillis};
 use ringtail_runtime::{run_in_background, run_urgent};
+use ringtail_scan::{
+    AnalysisSource, Analyzer, Field, Filter, Grouping, People, ReadHours as _, ScanError,
+};
 
 use super::context::AnalysisContext;
 use crate::{

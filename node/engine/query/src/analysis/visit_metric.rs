@@ -2,10 +2,9 @@
 
 use std::collections::HashMap;
 
-use ringtail_analytics::{
-    Contribution, MetricPeriod, MetricShape, ReportingCurrency, Sale, ScanRow, VisitMetric,
-};
+use ringtail_analytics::{ReportingCurrency, Sale};
 use ringtail_proto::{CurrencyCode, EventItem};
+use ringtail_scan::{Contribution, MetricPeriod, MetricShape, ScanRow, VisitMetric};
 
 use super::context::AnalysisContext;
 use crate::{

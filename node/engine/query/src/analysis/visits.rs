@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use ringtail_analytics::{
-    DescribedEvent, DescribedVisit, Field, Filter, Grouping, Matcher, VisitKey, VisitList,
-    VisitListQuery, VisitSelection,
-};
 use ringtail_api_model::{
     LeftOutCount, VisitDocument, VisitEventDocument, VisitEventStatus, VisitsOptions, VisitsResult,
 };
 use ringtail_proto::UnixMillis;
+use ringtail_scan::{
+    DescribedEvent, DescribedVisit, Field, Filter, Grouping, Matcher, VisitKey, VisitList,
+    VisitListQuery, VisitSelection,
+};
 
 use super::{context::AnalysisContext, request::bounded, runner::Needs};
 use crate::{QueryError, error::invalid, metric::Metric, money::MoneyValue, period::TimeRange};

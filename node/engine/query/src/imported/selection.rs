@@ -1,9 +1,8 @@
 //! Selects and groups the imported rows that a query counts.
 
-use ringtail_analytics::{
-    DailyTotals, Dimension, Field, Filter, Goal, GoalTrigger, TotalsAccuracy, TotalsColumn,
-};
+use ringtail_analytics::{DailyTotals, Dimension, Goal, GoalTrigger, TotalsAccuracy, TotalsColumn};
 use ringtail_proto::Text;
+use ringtail_scan::{Field, Filter};
 
 use super::{
     ImportedSums, add_visitors,

@@ -23,11 +23,10 @@ use super::{
 use crate::{
     AppliedSettings, CompiledRules, GenerationState, RewrittenEvents, SiteState, Values,
     dedup::ErasedIds,
+    id_hash::IdSet,
     ledger::{LedgerErasure, LedgerKeys, key_of},
     rows::minute::minute_number,
-    state::{
-        BatchTables, effective_time, event_fields::EventFields, hot_runs::HotRuns, id_hash::IdSet,
-    },
+    state::{BatchTables, effective_time, event_fields::EventFields, hot_runs::HotRuns},
     visit::{event_run::EventRun, hit_sum::HitKind},
     zone::MINUTE_MS,
 };

@@ -14,9 +14,10 @@ use ringtail_proto::{
     },
 };
 
-use super::{
-    arrival_order::{any_settings, arrival, arrive_at, hit, with_unique_ids},
-    support::{HOUR, Hit, MINUTE, MONDAY, SITE, TestSite, custom, keeping_sources, settings, view},
+use super::support::{
+    HOUR, Hit, MINUTE, MONDAY, SITE, TestSite, custom, keeping_sources, settings,
+    traffic::{any_settings, arrival, arrive_at, hit, with_unique_ids},
+    view,
 };
 
 const DAY: i64 = 24 * HOUR;

@@ -4,9 +4,8 @@ use bytes::Bytes;
 use ringtail_analytics::Dimension;
 use ringtail_proto::{HourStart, SiteRow, UnixMillis, stored::site_command::Change};
 
-use super::{
-    scans::busy_hour,
-    support::{HOUR, Hit, MINUTE, MONDAY, TestSite, custom, engagement, settings, view},
+use super::support::{
+    HOUR, Hit, MINUTE, MONDAY, TestSite, custom, engagement, settings, traffic::busy_hour, view,
 };
 
 /// Builds a site with every kind of row, from the events of a ring below feature level 5 or of a newer one.

@@ -9,9 +9,10 @@ use ringtail_analytics::{
 };
 use ringtail_proto::{RowWrite, SiteRow, Text, UnixMillis, Verdict, stored::SiteSettings};
 
-use super::{
-    arrival_order::{any_settings, hit, with_unique_ids},
-    support::{HOUR, Hit, MINUTE, MONDAY, SITE, TestSite, settings, view},
+use super::support::{
+    HOUR, Hit, MINUTE, MONDAY, SITE, TestSite, settings,
+    traffic::{any_settings, hit, with_unique_ids},
+    view,
 };
 
 const NOON: i64 = MONDAY + 12 * HOUR;

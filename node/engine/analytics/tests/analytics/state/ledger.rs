@@ -8,10 +8,13 @@ use ringtail_proto::{
 };
 
 use super::{
-    arrival_order::{any_settings, arrival, arrive_at, hit, with_unique_ids},
     erasure::{assert_equals_replay, erase, without},
     golden,
-    support::{HOUR, Hit, MINUTE, MONDAY, TestSite, custom, engagement, settings, view},
+    support::{
+        HOUR, Hit, MINUTE, MONDAY, TestSite, custom, engagement, settings,
+        traffic::{any_settings, arrival, arrive_at, hit, with_unique_ids},
+        view,
+    },
 };
 
 fn lasting(hit: Hit) -> Hit {

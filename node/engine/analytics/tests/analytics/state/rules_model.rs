@@ -8,9 +8,9 @@ use ringtail_analytics::{
 };
 use ringtail_proto::{DropReason, UnixMillis, VisitorId, stored::SiteSettings};
 
-use super::{
-    arrival_order::{arrival, arrive_at, hit, with_unique_ids},
-    support::{HOUR, Hit, MONDAY, TestSite, settings},
+use super::support::{
+    HOUR, Hit, MONDAY, TestSite, settings,
+    traffic::{arrival, arrive_at, hit, with_unique_ids},
 };
 
 /// Generates a hit with every field that rules use.

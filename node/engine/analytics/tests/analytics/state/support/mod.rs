@@ -1,6 +1,7 @@
 //! Test helpers for applying hits to a site and printing its reports as tables.
 
 pub mod reference;
+pub mod traffic;
 
 use std::{collections::BTreeMap, sync::Arc};
 

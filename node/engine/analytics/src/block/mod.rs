@@ -1,0 +1,34 @@
+//! Blocks: the visits of one or more hours by column, which is the form in which `ringtail-scan` reads them.
+//!
+//! A block hides where its visits come from: the hot state, or a stored row of any version. This module also exports
+//! the types that describe a block's events. Nothing in it changes a site's state.
+
+mod hot_blocks;
+mod joined;
+mod unlisted;
+mod visit_block;
+mod writer;
+
+pub use hot_blocks::HotBlocks;
+pub use unlisted::UnlistedEvents;
+pub use visit_block::{BlockSegment, BlockValues, ColumnSet, ENGAGEMENT, PAGEVIEW, VisitBlock};
+
+pub use crate::{
+    id_hash::{IdHash, IdHasher, IdMap, IdSet},
+    ledger::{VisitorLink, key_of},
+    rows::{
+        columns::PackedColumn,
+        event_columns::{EventColumn, kind_code},
+        hour_columns::decode_id,
+        packed_values::PackedValues,
+        texts::TextTable,
+    },
+    visit::{
+        applied_event::EventKind,
+        derive::{SegmentTotals, VISIT_HOURS_MAX, visit_totals},
+        details::{Detail, Details},
+        extras::item_field,
+        hit_sum::HitKind,
+        views::{EntryExitViews, PageView, page_hash},
+    },
+};

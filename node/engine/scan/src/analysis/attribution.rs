@@ -1,0 +1,245 @@
+//! Attribution: the division of each conversion among the visits that led to it.
+
+use std::{collections::BTreeSet, ops::Range};
+
+use hashbrown::HashMap;
+use ringtail_analytics::{Dimension, block::IdSet};
+
+use super::{
+    analyzer::Analyzer,
+    by_person::{VisitRecord, WindowRecords},
+    conversions::{Conversion, ConversionReader, RevenueTotals},
+    labels::{GroupLabeler, Grouping, Labels},
+    matcher::EventMatcher,
+    visit::VisitKey,
+    window::Window,
+};
+use crate::{Field, Filter, Matcher, ScanError};
+
+/// A conversion is counted as this many parts, so that sums of fractions do not depend on their order.
+pub const CONVERSION_PARTS: i128 = 1_000_000_000_000;
+/// The number of latest visits that share a conversion. It bounds the work for a user id that many people share.
+const TOUCHES_MAX: usize = 1_000;
+
+/// The conversions to attribute.
+pub struct AttributionQuery<'a> {
+    /// The period of the conversions.
+    pub period: Range<i64>,
+    /// Selects the events that are conversions.
+    pub conversion: Filter,
+    /// How long before a conversion a credited visit may start.
+    pub lookback_ms: i64,
+    /// A field of visits.
+    pub grouping: Grouping<'a>,
+    /// The model and group whose credited visits are returned.
+    pub cell: Option<(TouchModel, String)>,
+}
+
+/// A rule that selects the visits that share a conversion.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TouchModel {
+    /// The earliest visit.
+    First,
+    /// The visit of the conversion.
+    Last,
+    /// The latest visit with a source, or else the visit of the conversion.
+    LastNonDirect,
+    /// All visits.
+    Linear,
+}
+
+/// The result of an attribution.
+#[derive(Default)]
+pub struct AttributionCounts {
+    /// The credit of each group under each [`TouchModel`], in the order of its variants.
+    pub groups: Vec<(String, [Credit; 4])>,
+    /// All conversions.
+    pub total: Credit,
+    /// The conversions with several touches.
+    pub multi_touch: u64,
+    /// The visits of the query's cell.
+    pub cell_visits: BTreeSet<VisitKey>,
+}
+
+/// Conversions and their revenue.
+#[derive(Default)]
+pub struct Credit {
+    /// The conversions multiplied by [`CONVERSION_PARTS`].
+    pub parts: i128,
+    /// Their revenue.
+    pub revenue: RevenueTotals,
+}
+
+struct Touch {
+    group: u32,
+    has_source: bool,
+    conversions: Box<[Conversion]>,
+}
+
+#[derive(Default)]
+struct AttributionFold {
+    groups: HashMap<u32, [Credit; 4]>,
+    counts: AttributionCounts,
+}
+
+impl Analyzer<'_> {
+    /// Attributes conversions under all models.
+    pub fn attribution(
+        &self,
+        query: &AttributionQuery<'_>,
+    ) -> Result<AttributionCounts, ScanError> {
+        let labels = Labels::new(self);
+        let windows = self.read_with_history(
+            &query.period,
+            query.period.start - query.lookback_ms,
+            |touch: &Touch| !touch.conversions.is_empty(),
+            |window, people| read_touches(window, query, &labels, people),
+        )?;
+        let cell = query
+            .cell
+            .clone()
+            .map(|(model, label)| (model, labels.number(label)));
+        let folds = self.fold_people(&windows, |fold: &mut AttributionFold, visits| {
+            let groups = fold.groups.len();
+            for (index, visit) in visits.iter().enumerate() {
+                // One user id can have very many visits. The caller repeats the check and returns its error.
+                if index % 64 == 63 && self.check().is_err() {
+                    return;
+                }
+                for conversion in &visit.record.conversions {
+                    let first = visits.partition_point(|it| {
+                        it.key.start_ms < conversion.event.time_ms - query.lookback_ms
+                    });
+                    let first = first.clamp(index.saturating_sub(TOUCHES_MAX - 1), index);
+                    fold.add(
+                        conversion,
+                        visits.get(first..=index).unwrap_or_default(),
+                        cell,
+                    );
+                }
+            }
+            self.track_rows(fold.groups.len() - groups);
+        })?;
+        let AttributionFold { groups, counts } = folds
+            .into_iter()
+            .reduce(AttributionFold::merge)
+            .unwrap_or_default();
+        Ok(AttributionCounts {
+            groups: labels.name_rows(groups),
+            ..counts
+        })
+    }
+}
+
+fn read_touches(
+    window: &mut Window<'_>,
+    query: &AttributionQuery<'_>,
+    labels: &Labels<'_, String>,
+    people: Option<&IdSet<u64>>,
+) -> Result<WindowRecords<Touch>, ScanError> {
+    let is_direct = Filter::Value(
+        Field::Dimension(Dimension::Source),
+        Matcher::new(str::is_empty),
+    );
+    let (mut scope, mut is_direct) = (
+        EventMatcher::for_scope(window),
+        EventMatcher::new(window, &is_direct),
+    );
+    let mut conversions = ConversionReader::new(window, &query.conversion);
+    let mut labeler = GroupLabeler::new(window, &query.grouping, labels);
+    let mut kept = WindowRecords::new();
+    window.for_each_visit(|visit| {
+        let person = visit.person();
+        if people.is_none_or(|people| people.contains(&person)) {
+            let conversions = if scope.search(visit) {
+                conversions.read(visit, &query.period)?
+            } else {
+                Box::default()
+            };
+            let bytes = size_of_val(&*conversions);
+            let touch = Touch {
+                group: labeler.group(visit, None),
+                has_source: !is_direct.search(visit),
+                conversions,
+            };
+            kept.push(person, visit.key, touch, bytes);
+        }
+        Ok(())
+    })?;
+    Ok(kept.finish(window.analyzer))
+}
+
+impl AttributionFold {
+    /// Credits a conversion, which occurred in the last of the touches.
+    fn add(
+        &mut self,
+        conversion: &Conversion,
+        touches: &[&VisitRecord<Touch>],
+        cell: Option<(TouchModel, u32)>,
+    ) {
+        self.counts.total.add_share(conversion, 0, 1);
+        self.counts.multi_touch += u64::from(touches.len() > 1);
+        let last = touches.len().saturating_sub(1);
+        let with_source = touches
+            .iter()
+            .rposition(|touch| touch.record.has_source)
+            .unwrap_or(last);
+        for (model, credited) in [
+            (TouchModel::First, 0..=0),
+            (TouchModel::Last, last..=last),
+            (TouchModel::LastNonDirect, with_source..=with_source),
+            (TouchModel::Linear, 0..=last),
+        ] {
+            let credited = touches.get(credited).unwrap_or_default();
+            for (index, touch) in (0..).zip(credited) {
+                if let Some(credit) = self
+                    .groups
+                    .entry(touch.record.group)
+                    .or_default()
+                    .get_mut(model as usize)
+                {
+                    credit.add_share(conversion, index, credited.len() as i128);
+                }
+                if cell == Some((model, touch.record.group)) {
+                    self.counts.cell_visits.insert(touch.key);
+                }
+            }
+        }
+    }
+
+    fn merge(mut self, other: Self) -> Self {
+        for (group, credits) in other.groups {
+            for (sum, credit) in self
+                .groups
+                .entry(group)
+                .or_default()
+                .iter_mut()
+                .zip(credits)
+            {
+                sum.merge(credit);
+            }
+        }
+        self.counts.total.merge(other.counts.total);
+        self.counts.multi_touch += other.counts.multi_touch;
+        self.counts.cell_visits.extend(other.counts.cell_visits);
+        self
+    }
+}
+
+impl Credit {
+    /// Adds one of `count` nearly equal shares of a conversion. Together they are exactly the whole.
+    fn add_share(&mut self, conversion: &Conversion, index: i128, count: i128) {
+        let share = |whole: i128| whole * (index + 1) / count - whole * index / count;
+        self.parts += share(CONVERSION_PARTS);
+        self.revenue.add(
+            conversion
+                .amount
+                .map(|(currency, micros)| (currency, share(micros))),
+        );
+    }
+
+    fn merge(&mut self, other: Self) {
+        self.parts += other.parts;
+        self.revenue.add(other.revenue.0);
+    }
+}

@@ -1,0 +1,136 @@
+//! The segments that can explain a change.
+//!
+//! A visit has one label for each of four profiles. Every segment is a set of labels of one profile, so a pass over the
+//! visits updates four sums instead of one for each facet.
+
+use std::collections::BTreeMap;
+
+use ringtail_analytics::Dimension::{
+    self, Browser, BrowserVersion, Channel, Country, Device, EntryPage, Os, Source, UtmCampaign,
+};
+use ringtail_proto::Text;
+
+use super::super::{labels::Labels, visit::Visit, window::Window};
+use crate::{
+    Field, Filter, goals::GoalMatcher, groups::Groups, refs::EventRef, value_cache::ValueCache,
+};
+
+/// The dimensions of each profile. They are stored in one dictionary entry.
+const PROFILES: [&[Dimension]; 4] = [
+    &[Source, Channel, UtmCampaign],
+    &[Os, Device, Browser, BrowserVersion],
+    &[Country],
+    &[EntryPage],
+];
+
+/// The dimensions that define segments, each with a factor on its score. The factors make the more useful name win if two
+/// segments have nearly the same visits, as "iPhone" and "Safari 18" can.
+pub(super) const FACETS: [(&[Dimension], f64); 11] = [
+    (&[Source], 1.2),
+    (&[Source, Channel], 1.15),
+    (&[Channel], 1.0),
+    (&[UtmCampaign], 1.1),
+    (&[Os, Device], 1.18),
+    (&[Os], 1.0),
+    (&[Device], 1.05),
+    (&[Browser], 0.98),
+    (&[BrowserVersion], 0.9),
+    (&[Country], 1.02),
+    (&[EntryPage], 1.01),
+];
+
+/// The index of a profile and its values. A value is `None` if it was folded into the remainder.
+pub(super) type Profile = (usize, Vec<Option<Text>>);
+
+/// The visits that have certain values.
+pub(super) struct Segment {
+    pub(super) values: Vec<(Dimension, Text)>,
+    pub(super) preference: f64,
+    /// The labels of the profiles that have the values.
+    pub(super) labels: Vec<usize>,
+}
+
+/// Returns the segments of all facets, in an order that does not depend on the labels' numbers.
+pub(super) fn segments(profiles: &[Profile]) -> Vec<Segment> {
+    let mut ordered: Vec<_> = profiles.iter().zip(0..).collect();
+    ordered.sort_unstable();
+    let mut segments = Vec::new();
+    for (dimensions, preference) in FACETS {
+        let mut members: BTreeMap<Vec<Text>, Vec<usize>> = BTreeMap::new();
+        for ((profile, values), label) in &ordered {
+            let value_of = |dimension: &Dimension| {
+                let value = values
+                    .get(
+                        PROFILES
+                            .get(*profile)?
+                            .iter()
+                            .position(|it| it == dimension)?,
+                    )?
+                    .clone()?;
+                // Direct traffic is a cause that a reader can act on, but a missing campaign or country is not.
+                (!value.is_empty() || matches!(dimension, Source | Channel)).then_some(value)
+            };
+            if let Some(values) = dimensions.iter().map(value_of).collect() {
+                members.entry(values).or_default().push(*label);
+            }
+        }
+        segments.extend(members.into_iter().map(|(values, labels)| Segment {
+            values: dimensions.iter().copied().zip(values).collect(),
+            preference,
+            labels,
+        }));
+    }
+    segments
+}
+
+/// Finds one profile of a window's visits.
+pub(super) struct ProfileLabeler {
+    index: usize,
+    fields: Vec<Field>,
+    groups: Groups,
+    goals: GoalMatcher,
+    known: Vec<u32>,
+    cache: ValueCache<u32>,
+}
+
+impl ProfileLabeler {
+    /// Creates a labeler for each profile.
+    pub(super) fn all(window: &mut Window<'_>) -> [Self; 4] {
+        std::array::from_fn(|index| {
+            let dimensions = PROFILES.get(index).copied().unwrap_or_default();
+            let fields: Vec<_> = dimensions.iter().copied().map(Field::Dimension).collect();
+            window.require_fields(&fields);
+            let goals = window.goal_matcher();
+            let groups = Groups::new(&fields, &Filter::everything(), &goals);
+            Self {
+                index,
+                fields,
+                groups,
+                goals,
+                known: Vec::new(),
+                cache: ValueCache::default(),
+            }
+        })
+    }
+
+    #[inline]
+    pub(super) fn label(&mut self, visit: &Visit<'_, '_>, labels: &Labels<'_, Profile>) -> u32 {
+        let event = EventRef::placeholder(None);
+        let field = self.fields.first().expect("every profile has a dimension");
+        self.cache.get_or_insert_with(
+            field.value_ref(&visit.attributes, &event, visit.blocks()),
+            || {
+                let groups = self.groups.for_event(
+                    &visit.attributes,
+                    &event,
+                    &mut self.goals,
+                    visit.blocks(),
+                );
+                let group = groups.first().copied().unwrap_or_default();
+                labels.translate(&mut self.known, group, || {
+                    (self.index, self.groups.values(group))
+                })
+            },
+        )
+    }
+}

@@ -1,0 +1,180 @@
+//! The conversions of a visit and their revenue.
+
+use std::{
+    collections::BTreeMap,
+    ops::{ControlFlow, Range},
+};
+
+use ringtail_analytics::{DAY_MS, Sale, block::IdMap};
+use ringtail_proto::{CurrencyCode, UnixMillis};
+
+use super::{
+    analyzer::AnalysisSource,
+    matcher::EventMatcher,
+    visit::{Visit, VisitEvent},
+    window::Window,
+};
+use crate::{Field, Filter, Matcher, ScanError};
+
+/// The ledger files an order under its earliest copy, which can precede the event in the visit. It is searched this far
+/// back.
+const ORDER_LEAD_MS_MAX: i64 = 3 * DAY_MS;
+
+/// An amount in millionths of a currency.
+pub(super) type Amount = (CurrencyCode, i128);
+
+/// Sums in millionths, by currency.
+#[derive(Clone, Debug, Default)]
+pub struct RevenueTotals(pub BTreeMap<CurrencyCode, i128>);
+
+impl RevenueTotals {
+    pub(super) fn add(&mut self, amounts: impl IntoIterator<Item = Amount>) {
+        for (currency, micros) in amounts {
+            *self.0.entry(currency).or_default() += micros;
+        }
+    }
+}
+
+impl Filter {
+    /// Returns the filter for the events that represent an order.
+    #[must_use]
+    pub fn orders() -> Self {
+        Self::Value(Field::OrderMark, Matcher::new(|_| true))
+    }
+
+    /// Returns the filter for orders and other events with positive revenue.
+    #[must_use]
+    pub fn purchases() -> Self {
+        let is_positive = Matcher::new(|amount| amount != "0" && !amount.starts_with('-'));
+        Self::Any(vec![
+            Self::orders(),
+            Self::Value(Field::Revenue, is_positive),
+        ])
+    }
+}
+
+/// Looks up the orders and amounts of a window's events.
+pub(super) struct OrderReader<'a> {
+    source: &'a AnalysisSource<'a>,
+    range: Range<i64>,
+    /// The orders by mark. They are read on first use.
+    orders: Option<IdMap<u64, Sale>>,
+}
+
+impl<'a> OrderReader<'a> {
+    pub(super) fn new(window: &Window<'a>) -> Self {
+        let range = window.range.start - ORDER_LEAD_MS_MAX..window.range.end.saturating_add(DAY_MS);
+        Self {
+            source: &window.analyzer.source,
+            range,
+            orders: None,
+        }
+    }
+
+    pub(super) fn order(
+        &mut self,
+        visit: &Visit<'_, '_>,
+        event: &VisitEvent,
+    ) -> Result<Option<&Sale>, ScanError> {
+        let Some(mark) = visit.order_mark(event) else {
+            return Ok(None);
+        };
+        if self.orders.is_none() {
+            let orders = self.orders.insert(IdMap::default());
+            let range = (UnixMillis(self.range.start), UnixMillis(self.range.end));
+            self.source
+                .view
+                .for_each_sale(range, self.source.rows, &mut |sale| {
+                    orders.extend(
+                        sale.origin
+                            .filter(|_| !sale.is_refund)
+                            .map(|origin| (origin.mark, sale.clone())),
+                    );
+                    ControlFlow::Continue(())
+                })?;
+        }
+        Ok(self.orders.as_ref().and_then(|orders| orders.get(&mark)))
+    }
+
+    /// Returns an event's revenue, in the reporting currency if there is a rate.
+    pub(super) fn amount(
+        &mut self,
+        visit: &Visit<'_, '_>,
+        event: &VisitEvent,
+    ) -> Result<Option<Amount>, ScanError> {
+        let Some(money) = visit.revenue(event) else {
+            return Ok(None);
+        };
+        let own = (money.currency, i128::from(money.amount_micros));
+        let Some(target) = self
+            .source
+            .currency
+            .filter(|target| target.code != money.currency)
+        else {
+            return Ok(Some(own));
+        };
+        let converted = match self.order(visit, event)? {
+            Some(order) => order.reported_amount(Some(target)),
+            None => {
+                let rate = target.rates.rate(
+                    money.currency,
+                    target.code,
+                    event.time_ms.div_euclid(DAY_MS),
+                );
+                rate.and_then(|rate| Some((target.code, rate.convert(own.1)?)))
+            }
+        };
+        // The limit is far above any real amount, and keeps sums from overflowing.
+        let (currency, micros) = converted.unwrap_or(own);
+        Ok(Some((currency, micros.clamp(-1 << 80, 1 << 80))))
+    }
+}
+
+/// An event that matches the conversion filter.
+#[derive(Clone, Copy)]
+pub(super) struct Conversion {
+    pub(super) event: VisitEvent,
+    pub(super) amount: Option<Amount>,
+}
+
+/// Finds the conversions of a window's visits.
+pub(super) struct ConversionReader<'a> {
+    matcher: EventMatcher<'a>,
+    orders: OrderReader<'a>,
+    events: Vec<VisitEvent>,
+}
+
+impl<'a> ConversionReader<'a> {
+    pub(super) fn new(window: &mut Window<'a>, filter: &Filter) -> Self {
+        window.require_fields(&[Field::Revenue]);
+        Self {
+            matcher: EventMatcher::new(window, filter),
+            orders: OrderReader::new(window),
+            events: Vec::new(),
+        }
+    }
+
+    /// Returns a visit's conversions in a period, in order.
+    pub(super) fn read(
+        &mut self,
+        visit: &Visit<'_, '_>,
+        period: &Range<i64>,
+    ) -> Result<Box<[Conversion]>, ScanError> {
+        if !self.matcher.search(visit) {
+            return Ok(Box::default());
+        }
+        visit.list_events(period, &mut self.events)?;
+        let events = self
+            .events
+            .iter()
+            .filter(|event| self.matcher.matches(event));
+        events
+            .map(|event| {
+                Ok(Conversion {
+                    event: *event,
+                    amount: self.orders.amount(visit, event)?,
+                })
+            })
+            .collect()
+    }
+}

@@ -1,0 +1,295 @@
+//! Retention: the returns and purchases of people after their first visit or order.
+
+use std::{iter::repeat_n, ops::Range};
+
+use hashbrown::HashMap;
+use ringtail_analytics::block::IdSet;
+
+use super::{
+    analyzer::{Analyzer, add_counts, bucket_of},
+    by_person::{VisitRecord, WindowRecords},
+    conversions::{Conversion, ConversionReader, RevenueTotals},
+    labels::{GroupLabeler, Grouping, Labels},
+    matcher::EventMatcher,
+    visit::{ALL_TIME, VisitKey},
+    window::Window,
+};
+use crate::{Filter, ScanError, groups::GroupList};
+
+/// The cohorts to count.
+pub struct CohortQuery<'a> {
+    /// The period of the cohorts and their returns.
+    pub period: Range<i64>,
+    /// The start of each interval.
+    pub bucket_starts: Vec<i64>,
+    /// Whether the activity is a purchase instead of a visit.
+    pub is_by_order: bool,
+    /// Groups people by their first activity.
+    pub grouping: Option<Grouping<'a>>,
+    /// Whether the grouping refers to the first visit even if the activity is a purchase.
+    pub groups_by_first_visit: bool,
+    /// The cell whose visits are returned.
+    pub cell: Option<CohortCell>,
+}
+
+/// A number in a table of cohorts.
+#[derive(Clone, Debug)]
+pub struct CohortCell {
+    /// The index of a cohort, or `None` for all.
+    pub cohort: Option<usize>,
+    /// The label of a group, or `None` for all.
+    pub group: Option<String>,
+    /// The number of intervals since the first activity.
+    pub offset: usize,
+    /// The index of a purchase of each person, whose visit is returned regardless of `offset`.
+    pub purchase: Option<usize>,
+}
+
+/// The result of a retention analysis.
+pub struct CohortTable {
+    /// One cohort for each interval.
+    pub cohorts: Vec<CohortCounts>,
+    /// The groups, in no particular order.
+    pub groups: Vec<(String, CohortCounts)>,
+    /// All cohorts together.
+    pub total: CohortCounts,
+    /// The people who are left out because they cannot be recognized on another day.
+    pub unidentified: u64,
+    /// The visits of the query's cell.
+    pub cell_visits: Vec<VisitKey>,
+}
+
+/// The activity of a group of people. The lists are indexed by the intervals since the first activity, and may omit
+/// trailing zeros.
+#[derive(Clone, Default)]
+pub struct CohortCounts {
+    /// The people who were active.
+    pub returned: Vec<u64>,
+    /// The people for whom the interval is within the period.
+    pub eligible: Vec<u64>,
+    /// The people with a purchase.
+    pub customers: u64,
+    /// The people with several purchases.
+    pub repeat_customers: u64,
+    /// The number of purchases.
+    pub purchases: u64,
+    /// Their revenue.
+    pub revenue: RevenueTotals,
+}
+
+struct CohortVisit {
+    is_identified: bool,
+    is_in_scope: bool,
+    groups: GroupList,
+    purchases: Box<[Conversion]>,
+}
+
+#[derive(Default)]
+struct CohortFold {
+    cohorts: HashMap<u32, CohortCounts>,
+    groups: HashMap<u32, CohortCounts>,
+    unidentified: u64,
+    cell_visits: Vec<VisitKey>,
+    /// Scratch space for one person: the time and visit of each activity, and the resulting counts.
+    activities: Vec<(i64, usize)>,
+    person: CohortCounts,
+}
+
+impl Analyzer<'_> {
+    /// Counts cohorts. It reads the site's whole history up to the end of the period.
+    pub fn cohorts(&self, query: &CohortQuery<'_>) -> Result<CohortTable, ScanError> {
+        let labels = Labels::new(self);
+        let is_active = |visit: &CohortVisit| {
+            visit.is_identified && (!query.is_by_order || !visit.purchases.is_empty())
+        };
+        let windows =
+            self.read_with_history(&query.period, i64::MIN, is_active, |window, people| {
+                read_window(window, query, &labels, people)
+            })?;
+        let cell_group = query
+            .cell
+            .as_ref()
+            .and_then(|cell| Some(labels.number(cell.group.clone()?)));
+        let mut sum = CohortFold::default();
+        let mut total = CohortCounts::default();
+        for fold in self.fold_people(&windows, |fold: &mut CohortFold, visits| {
+            let groups = fold.groups.len();
+            fold.add_person(query, visits, cell_group);
+            self.track_rows(fold.groups.len() - groups);
+        })? {
+            fold.cohorts.values().for_each(|counts| total.add(counts));
+            for (sums, rows) in [
+                (&mut sum.cohorts, fold.cohorts),
+                (&mut sum.groups, fold.groups),
+            ] {
+                rows.iter()
+                    .for_each(|(key, counts)| sums.entry(*key).or_default().add(counts));
+            }
+            sum.unidentified += fold.unidentified;
+            sum.cell_visits.extend(fold.cell_visits);
+        }
+        Ok(CohortTable {
+            cohorts: (0..query.bucket_starts.len() as u32)
+                .map(|cohort| sum.cohorts.remove(&cohort).unwrap_or_default())
+                .collect(),
+            groups: labels.name_rows(sum.groups),
+            total,
+            unidentified: sum.unidentified,
+            cell_visits: sum.cell_visits,
+        })
+    }
+}
+
+fn read_window(
+    window: &mut Window<'_>,
+    query: &CohortQuery<'_>,
+    labels: &Labels<'_, String>,
+    people: Option<&IdSet<u64>>,
+) -> Result<WindowRecords<CohortVisit>, ScanError> {
+    let mut scope = EventMatcher::for_scope(window);
+    let mut purchases = ConversionReader::new(window, &Filter::purchases());
+    let mut labeler = query
+        .grouping
+        .as_ref()
+        .map(|grouping| GroupLabeler::new(window, grouping, labels));
+    let needs_first_event = !query.is_by_order
+        && query
+            .grouping
+            .as_ref()
+            .is_some_and(|it| it.field.is_event_field());
+    let (mut kept, mut events) = (WindowRecords::new(), Vec::new());
+    window.for_each_visit(|visit| {
+        let person = visit.person();
+        if people.is_some_and(|people| !people.contains(&person)) {
+            return Ok(());
+        }
+        let purchases = purchases.read(visit, &(i64::MIN..query.period.end))?;
+        if query.is_by_order && purchases.is_empty() && !query.groups_by_first_visit {
+            return Ok(());
+        }
+        if needs_first_event {
+            visit.list_events(&ALL_TIME, &mut events)?;
+        }
+        let event = events
+            .first()
+            .or(purchases.first().map(|purchase| &purchase.event));
+        let groups = labeler
+            .as_mut()
+            .map(|labeler| labeler.groups(visit, event))
+            .unwrap_or_default();
+        let bytes = size_of_val(&*purchases);
+        let record = CohortVisit {
+            is_identified: visit.is_identified(),
+            is_in_scope: scope.search(visit),
+            groups,
+            purchases,
+        };
+        kept.push(person, visit.key, record, bytes);
+        Ok(())
+    })?;
+    Ok(kept.finish(window.analyzer))
+}
+
+impl CohortFold {
+    fn add_person(
+        &mut self,
+        query: &CohortQuery<'_>,
+        visits: &[&VisitRecord<CohortVisit>],
+        cell_group: Option<u32>,
+    ) {
+        self.find_activities(query, visits);
+        let first = self.activities.first();
+        let first = first.and_then(|(time_ms, index)| {
+            bucket_of(&query.bucket_starts, *time_ms).zip(visits.get(*index))
+        });
+        let Some((cohort, first)) = first.filter(|(_, first)| first.record.is_in_scope) else {
+            return;
+        };
+        if !visits.iter().any(|visit| visit.record.is_identified) {
+            self.unidentified += 1;
+            return;
+        }
+        let groups = &visits
+            .first()
+            .filter(|_| query.groups_by_first_visit)
+            .unwrap_or(first)
+            .record
+            .groups;
+        let cell = query.cell.as_ref().filter(|cell| {
+            cell.cohort.is_none_or(|only| only == cohort)
+                && cell_group.is_none_or(|only| groups.contains(&only))
+        });
+        if let Some(purchase) = cell.and_then(|cell| cell.purchase) {
+            let mut keys = visits
+                .iter()
+                .flat_map(|visit| repeat_n(visit.key, visit.record.purchases.len()));
+            self.cell_visits.extend(keys.nth(purchase));
+        }
+        let person = &mut self.person;
+        person.reset(query.bucket_starts.len() - cohort, visits);
+        for (time_ms, index) in &self.activities {
+            let offset = bucket_of(&query.bucket_starts, *time_ms).unwrap_or(cohort) - cohort;
+            if person.returned.len() <= offset {
+                person.returned.resize(offset, 0);
+                person.returned.push(1);
+                if cell.is_some_and(|cell| cell.offset == offset && cell.purchase.is_none()) {
+                    self.cell_visits
+                        .extend(visits.get(*index).map(|visit| visit.key));
+                }
+            }
+        }
+        self.cohorts.entry(cohort as u32).or_default().add(person);
+        for group in groups {
+            self.groups.entry(*group).or_default().add(person);
+        }
+    }
+
+    fn find_activities(&mut self, query: &CohortQuery<'_>, visits: &[&VisitRecord<CohortVisit>]) {
+        self.activities.clear();
+        for (index, visit) in visits.iter().enumerate() {
+            if query.is_by_order {
+                self.activities.extend(
+                    visit
+                        .record
+                        .purchases
+                        .iter()
+                        .map(|purchase| (purchase.event.time_ms, index)),
+                );
+            } else if visit.key.start_ms < query.period.end {
+                self.activities.push((visit.key.start_ms, index));
+            }
+        }
+        self.activities.sort_unstable();
+    }
+}
+
+impl CohortCounts {
+    /// Sets the counts to those of one person, without any returns.
+    fn reset(&mut self, intervals: usize, visits: &[&VisitRecord<CohortVisit>]) {
+        self.returned.clear();
+        self.eligible.clear();
+        self.eligible.extend(repeat_n(1, intervals));
+        (self.purchases, self.revenue) = Default::default();
+        for purchase in visits.iter().flat_map(|visit| &visit.record.purchases) {
+            self.purchases += 1;
+            self.revenue.add(purchase.amount);
+        }
+        (self.customers, self.repeat_customers) =
+            (u64::from(self.purchases > 0), u64::from(self.purchases > 1));
+    }
+
+    fn add(&mut self, other: &Self) {
+        add_counts(&mut self.returned, other.returned.iter().copied());
+        add_counts(&mut self.eligible, other.eligible.iter().copied());
+        self.customers += other.customers;
+        self.repeat_customers += other.repeat_customers;
+        self.purchases += other.purchases;
+        self.revenue.add(
+            other
+                .revenue
+                .0
+                .iter()
+                .map(|(currency, micros)| (*currency, *micros)),
+        );
+    }
+}

@@ -1,0 +1,247 @@
+//! One visit and the order of its events.
+
+use std::{ops::Range, sync::Arc};
+
+use ringtail_analytics::{
+    Money, NO_VALUE,
+    block::{ColumnSet, Details, ENGAGEMENT, EventColumn, HitKind, PAGEVIEW, VisitBlock},
+};
+
+use crate::{
+    ScanError, SiteVisits,
+    people::has_lasting_id,
+    refs::{EventRef, ValueRef, VisitRef},
+    site_visits::row_error_for,
+    whole_visits::SegmentRef,
+};
+
+/// The period that contains every event.
+pub(super) const ALL_TIME: Range<i64> = i64::MIN..i64::MAX;
+
+/// Identifies a visit. Keys are ordered by start.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct VisitKey {
+    /// The time of the first event that is not an engagement event.
+    pub start_ms: i64,
+    /// The visitor to whom the visit is attributed.
+    pub visitor: u64,
+}
+
+/// A whole visit. `'w` is the lifetime of its window.
+pub(super) struct Visit<'v, 'w> {
+    pub(super) key: VisitKey,
+    pub(super) attributes: VisitRef,
+    pub(super) segments: &'v [SegmentRef<'w>],
+    user: Option<u64>,
+    visits: &'w SiteVisits,
+}
+
+/// An event that is not an engagement event.
+#[derive(Clone, Copy)]
+pub(super) struct VisitEvent {
+    pub(super) time_ms: i64,
+    pub(super) block: u32,
+    pub(super) position: u32,
+    pub(super) is_pageview: bool,
+}
+
+impl VisitEvent {
+    pub(super) const fn reference(&self) -> EventRef {
+        EventRef::at(self.block, self.position as usize)
+    }
+}
+
+impl<'v, 'w> Visit<'v, 'w> {
+    /// Returns `None` if the segments have only engagement events.
+    #[inline]
+    pub(super) fn new(
+        visits: &'w SiteVisits,
+        segments: &'v [SegmentRef<'w>],
+        user: Option<u64>,
+    ) -> Option<Self> {
+        let attributes = VisitRef::from_segments(segments)?;
+        let key = VisitKey {
+            start_ms: attributes.first_ms,
+            visitor: segments.first()?.segment.visitor,
+        };
+        Some(Self {
+            key,
+            attributes,
+            segments,
+            user,
+            visits,
+        })
+    }
+
+    pub(super) fn blocks(&self) -> &'w [Arc<VisitBlock>] {
+        &self.visits.blocks
+    }
+
+    /// Returns the time of the last event, which may be an engagement event.
+    pub(super) fn end_ms(&self) -> i64 {
+        self.segments
+            .last()
+            .map_or(self.key.start_ms, |last| last.time_ms(last.segment.last))
+    }
+
+    /// Makes the history fields available.
+    pub(super) fn find_history(&mut self) {
+        if let Some((people, first)) = self.visits.people.as_ref().zip(self.segments.first()) {
+            self.attributes.history = ValueRef {
+                block: self.blocks().len() as u32 - 1,
+                id: people.history(first.segment),
+            };
+        }
+    }
+
+    /// Returns the key of the user, or else the visitor.
+    pub(super) fn person(&self) -> u64 {
+        self.user.unwrap_or(self.key.visitor)
+    }
+
+    /// Returns whether the person can be recognized on another day. It needs the events' details.
+    pub(super) fn is_identified(&self) -> bool {
+        self.segments
+            .iter()
+            .any(|it| has_lasting_id(it.block, it.segment))
+            || self.user.is_some()
+    }
+
+    /// Decompresses all columns that describe the visit's events.
+    pub(super) fn unpack_texts(&self) -> Result<(), ScanError> {
+        let mut columns = ColumnSet::default();
+        columns.add(&[
+            EventColumn::Name,
+            EventColumn::Page,
+            EventColumn::Hostname,
+            EventColumn::Details,
+        ]);
+        for segment in self.segments {
+            segment
+                .block
+                .unpack(&columns)
+                .map_err(row_error_for(segment.block))?;
+        }
+        Ok(())
+    }
+
+    /// Replaces the contents of `events` with the visit's events in a period, in order.
+    pub(super) fn list_events(
+        &self,
+        period: &Range<i64>,
+        events: &mut Vec<VisitEvent>,
+    ) -> Result<(), ScanError> {
+        events.clear();
+        let (mut has_ties, mut previous_ms) = (false, i64::MIN);
+        for part in self.segments {
+            let Some(times) = part.block.column(EventColumn::Time) else {
+                continue;
+            };
+            let kinds = (part.segment.events.0..).zip(part.block.kinds(part.segment));
+            let mut time_ms = part.time_ms(part.segment.first);
+            for ((position, kind), step_ms) in kinds.zip(times.numbers(part.segment.positions())) {
+                time_ms += i64::from(step_ms as i32);
+                if *kind != ENGAGEMENT && period.contains(&time_ms) {
+                    has_ties |= time_ms == previous_ms;
+                    previous_ms = time_ms;
+                    events.push(VisitEvent {
+                        time_ms,
+                        block: part.block_index,
+                        position,
+                        is_pageview: *kind == PAGEVIEW,
+                    });
+                }
+            }
+        }
+        if has_ties {
+            self.order_ties(events)?;
+        }
+        Ok(())
+    }
+
+    /// Orders events with equal times by their content. Their stored order follows dictionary ids, which can differ
+    /// between replicas.
+    #[inline(never)]
+    fn order_ties(&self, events: &mut [VisitEvent]) -> Result<(), ScanError> {
+        self.unpack_texts()?;
+        for tied in events.chunk_by_mut(|one, other| one.time_ms == other.time_ms) {
+            tied.sort_by_cached_key(|event| {
+                let texts = [EventColumn::Name, EventColumn::Page, EventColumn::Hostname]
+                    .map(|column| self.text(event, column));
+                let extras = [
+                    HitKind::ITEM,
+                    HitKind::SEARCH_TERM,
+                    HitKind::TITLE,
+                    HitKind::ORDER,
+                ];
+                let extras = extras.map(|kind| self.extras(event, kind).collect::<Vec<_>>());
+                (
+                    !event.is_pageview,
+                    texts,
+                    self.properties(event),
+                    self.revenue(event),
+                    extras,
+                )
+            });
+        }
+        Ok(())
+    }
+
+    /// Returns an event's name, page or host.
+    pub(super) fn text(&self, event: &VisitEvent, column: EventColumn) -> &'w str {
+        self.dictionary_text(event, event.reference().value(column, self.blocks()).id)
+    }
+
+    /// Returns an event's properties, ordered by name.
+    pub(super) fn properties(&self, event: &VisitEvent) -> Vec<(&'w str, &'w str)> {
+        let details = self
+            .details(event)
+            .into_iter()
+            .flat_map(|details| &details.values);
+        let mut properties: Vec<_> = details
+            .filter(|detail| detail.key != NO_VALUE)
+            .map(|detail| {
+                (
+                    self.dictionary_text(event, detail.key),
+                    self.dictionary_text(event, detail.value),
+                )
+            })
+            .collect();
+        properties.sort_unstable();
+        properties
+    }
+
+    pub(super) fn extras(
+        &self,
+        event: &VisitEvent,
+        kind: HitKind,
+    ) -> impl Iterator<Item = &'w str> {
+        let ids = self
+            .details(event)
+            .into_iter()
+            .flat_map(move |details| details.values_of(kind));
+        ids.map(|id| self.dictionary_text(event, id))
+    }
+
+    pub(super) fn revenue(&self, event: &VisitEvent) -> Option<Money> {
+        self.details(event)?.revenue
+    }
+
+    /// Returns the mark of the order that an event represents.
+    pub(super) fn order_mark(&self, event: &VisitEvent) -> Option<u64> {
+        self.extras(event, HitKind::ORDER).next()?.parse().ok()
+    }
+
+    fn details(&self, event: &VisitEvent) -> Option<&'w Details> {
+        event.reference().details(self.blocks())
+    }
+
+    fn dictionary_text(&self, event: &VisitEvent, id: u32) -> &'w str {
+        let values = ValueRef {
+            block: event.block,
+            id,
+        }
+        .values(self.blocks());
+        values.map_or("", |values| values.text(id))
+    }
+}

@@ -1,0 +1,214 @@
+//! The visits that start in one part of a period.
+
+use std::{ops::Range, sync::atomic::Ordering::Relaxed};
+
+use ringtail_analytics::block::{BlockSegment, ColumnSet};
+
+use super::{analyzer::Analyzer, visit::Visit};
+use crate::{
+    Field, Filter, ScanError, ScanQuery, SiteVisits,
+    fold::ScanFold,
+    goals::GoalMatcher,
+    site_visits::row_error_for,
+    whole_visits::{SegmentLocation, SegmentRef, for_each_visit},
+};
+
+/// The number of visits between two checks of the limits.
+const VISITS_PER_CHECK: u64 = 256;
+
+/// The loaded visits of a window. Matchers and labelers register the fields that they read when they are created.
+pub(super) struct Window<'a> {
+    pub(super) analyzer: &'a Analyzer<'a>,
+    pub(super) visits: &'a SiteVisits,
+    pub(super) range: Range<i64>,
+    /// Whether the window also takes the visits that started before it.
+    is_first: bool,
+    /// Whether unlisted events affect the result.
+    pub(super) is_in_period: bool,
+    /// The number of skipped visits that have only engagement events.
+    pub(super) empty_visits: u64,
+    /// A query with all registered fields and measures, which determines the columns to decompress.
+    needs: ScanQuery,
+}
+
+impl<'a> Window<'a> {
+    pub(super) const fn new(
+        analyzer: &'a Analyzer<'a>,
+        visits: &'a SiteVisits,
+        range: Range<i64>,
+        is_first: bool,
+    ) -> Self {
+        let needs = ScanQuery {
+            filter: Filter::everything(),
+            group_by: Vec::new(),
+            buckets: Vec::new(),
+            goals: Vec::new(),
+            measures: Vec::new(),
+        };
+        Self {
+            analyzer,
+            visits,
+            range,
+            is_first,
+            is_in_period: false,
+            empty_visits: 0,
+            needs,
+        }
+    }
+
+    pub(super) fn require_fields(&mut self, fields: &[Field]) {
+        self.needs.group_by.extend_from_slice(fields);
+    }
+
+    pub(super) fn require_filter(&mut self, filter: &Filter) {
+        filter.for_each_field(&mut |field| self.needs.group_by.push(field.clone()));
+    }
+
+    /// Creates the fold that reports use for a query.
+    pub(super) fn fold<'q>(&mut self, query: &'q ScanQuery) -> ScanFold<'q>
+    where
+        'a: 'q,
+    {
+        self.require_filter(&query.filter);
+        self.needs.measures.extend(&query.measures);
+        ScanFold::new(query, self.visits, self.analyzer.source.is_cancelled)
+    }
+
+    pub(super) fn goal_matcher(&self) -> GoalMatcher {
+        GoalMatcher::new(&self.analyzer.source.view.settings().goals)
+    }
+
+    /// Calls `each` for every visit, in no particular order.
+    pub(super) fn for_each_visit(
+        &mut self,
+        mut each: impl FnMut(&Visit<'_, 'a>) -> Result<(), ScanError>,
+    ) -> Result<(), ScanError> {
+        let mut columns = self.needs.columns(&self.range);
+        columns.add_times();
+        let needs = |predicate: fn(&Field) -> bool| self.needs.group_by.iter().any(predicate);
+        let (with_entry, with_exit) = (
+            needs(Field::is_entry_or_exit_field),
+            needs(Field::is_exit_field),
+        );
+        let with_history = needs(Field::is_history_field);
+        // A missing value, such as the entry page of a visit without page views, refers to the first block.
+        if let Some(first) = self.visits.blocks.first() {
+            first.unpack(&columns).map_err(row_error_for(first))?;
+        }
+        let mut is_unpacked = vec![false; self.visits.blocks.len()];
+        let (mut seen, mut empty) = (0, 0);
+        self.assemble_visits(|segments, user| {
+            if !self.owns(segments) {
+                return Ok(());
+            }
+            seen += 1;
+            if seen % VISITS_PER_CHECK == 0 {
+                self.analyzer.check()?;
+            }
+            for segment in segments {
+                if let Some(is_unpacked @ false) = is_unpacked.get_mut(segment.block_index as usize)
+                {
+                    segment
+                        .block
+                        .unpack(&columns)
+                        .map_err(row_error_for(segment.block))?;
+                    *is_unpacked = true;
+                }
+                self.count_unlisted(segment)?;
+            }
+            let Some(mut visit) = Visit::new(self.visits, segments, user) else {
+                empty += 1;
+                return Ok(());
+            };
+            if with_entry {
+                visit.attributes.find_pages(segments, with_exit);
+            }
+            if with_history {
+                visit.find_history();
+            }
+            each(&visit)
+        })?;
+        self.empty_visits = empty;
+        self.analyzer.check()
+    }
+
+    /// Calls `each` with the segments and the user of every visit whose run overlaps the window.
+    fn assemble_visits(
+        &self,
+        mut each: impl FnMut(&[SegmentRef<'a>], Option<u64>) -> Result<(), ScanError>,
+    ) -> Result<(), ScanError> {
+        let user_of = |segment: &BlockSegment| self.visits.people.as_ref()?.user(segment);
+        let (mut partial, mut users) = (Vec::new(), Vec::new());
+        let mut blocks: Vec<_> = self.visits.blocks.iter().enumerate().collect();
+        blocks.sort_by_key(|(_, block)| block.hour);
+        let next_hours = blocks
+            .iter()
+            .skip(1)
+            .map(|(_, block)| block.hour.0)
+            .chain([i64::MAX]);
+        for (&(index, block), next_hour_ms) in blocks.iter().zip(next_hours) {
+            self.analyzer.check()?;
+            block
+                .unpack(&ColumnSet::default())
+                .map_err(row_error_for(block))?;
+            // A separate loop lets the memory loads of the users overlap.
+            users.clear();
+            users.extend(block.segments().iter().map(user_of));
+            for ((number, segment), user) in (0..).zip(block.segments()).zip(&users) {
+                let overlaps = segment.run.0 < self.range.end && segment.run.1 >= self.range.start;
+                if !overlaps || !self.visits.is_current(index, segment) {
+                    continue;
+                }
+                if segment.has_whole_run() {
+                    each(
+                        SegmentRef::new(index as u32, block, number).as_slice(),
+                        *user,
+                    )?
+                } else {
+                    partial.push((segment.run.1, SegmentLocation::new(segment, index, number)))
+                }
+            }
+            // A run is assembled as soon as it is complete, while its blocks are still in the CPU cache.
+            let complete = partial.extract_if(.., |(last_ms, _)| *last_ms < next_hour_ms);
+            let mut complete: Vec<_> = complete.map(|(_, location)| location).collect();
+            complete.sort_unstable();
+            for locations in complete.chunk_by(|one, other| one.visitor == other.visitor) {
+                for_each_visit(&self.visits.blocks, locations, |segments| {
+                    each(
+                        segments,
+                        segments.first().and_then(|first| user_of(first.segment)),
+                    )
+                })?;
+            }
+        }
+        Ok(())
+    }
+
+    fn owns(&self, segments: &[SegmentRef<'_>]) -> bool {
+        let Some((first, last)) = segments.first().zip(segments.last()) else {
+            return false;
+        };
+        let (first_ms, last_ms) = (
+            first.time_ms(first.segment.first),
+            last.time_ms(last.segment.last),
+        );
+        first_ms < self.range.end
+            && self.range.start <= if self.is_first { last_ms } else { first_ms }
+    }
+
+    /// Counts a segment's unlisted events. Fails if they were stored before event lists existed.
+    fn count_unlisted(&self, segment: &SegmentRef<'_>) -> Result<(), ScanError> {
+        let Some(unlisted) = segment.unlisted().filter(|_| self.is_in_period) else {
+            return Ok(());
+        };
+        self.analyzer
+            .unlisted_events
+            .fetch_add(unlisted.totals.events.into(), Relaxed);
+        match unlisted.legacy_hour {
+            Some(_) if segment.time_ms(segment.segment.last) >= self.range.start => {
+                Err(ScanError::OnlyTotals)
+            }
+            _ => Ok(()),
+        }
+    }
+}

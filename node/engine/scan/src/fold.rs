@@ -1,0 +1,485 @@
+//! Aggregation of visits into metrics, with filters and grouped by several fields. The metrics are defined in
+//! `ops/docs/definitions.md`.
+
+mod engagement;
+mod visit_metrics;
+mod web_vitals;
+
+use std::{hint::black_box, ops::BitXor, sync::Arc};
+
+use ringtail_analytics::{
+    Dimension, HOUR_MS,
+    block::{ENGAGEMENT, PAGEVIEW, SegmentTotals, UnlistedEvents, VisitBlock},
+};
+use ringtail_proto::HourStart;
+
+use crate::{
+    evaluator::{FilterContext, FilterEvaluator, PrefilterResult, SegmentMatch},
+    event_set::EventSet,
+    field::Field,
+    field_values::FieldValues,
+    goals::GoalMatcher,
+    groups::{GroupList, Groups},
+    people::People,
+    query::{Measure, ScanError, ScanLimits, ScanQuery, ScanResult, ScanRow},
+    refs::{EventRef, ValueRef, VisitRef},
+    rows::RowAccumulator,
+    site_visits::{SiteVisits, row_error_for},
+    whole_visits::SegmentRef,
+};
+use engagement::EngagementScratch;
+use visit_metrics::VisitMetricOptions;
+
+/// Aggregates the visits of a shard.
+pub(crate) struct ScanFold<'a> {
+    query: &'a ScanQuery,
+    blocks: &'a [Arc<VisitBlock>],
+    /// For each block once it is opened: whether a bucket boundary falls inside one of its hours.
+    is_split: Vec<Option<bool>>,
+    goals: GoalMatcher,
+    /// The visit-level and the event-level part of the filter.
+    visit_filter: FilterEvaluator<'a>,
+    event_filter: FilterEvaluator<'a>,
+    groups: Groups,
+    /// Whether all events of a visit are in the same groups.
+    shares_groups: bool,
+    pages: FieldValues,
+    /// Whether entry and exit pages are needed.
+    with_pages: bool,
+    with_exits: bool,
+    /// Whether the filter needs them too.
+    tests_entries: bool,
+    with_revenue: bool,
+    with_users: bool,
+    with_vitals: bool,
+    /// The users and visit histories. The last block is their dictionary.
+    people: Option<&'a People>,
+    visit_metrics: Option<VisitMetricOptions>,
+    engagement: Option<EngagementScratch>,
+    /// Whether there is no filter.
+    counts_all: bool,
+    /// Whether the query needs individual events rather than only sums.
+    needs_events: bool,
+    /// Whether only the filter can need individual events, and no grouping, revenue or engagement measure does.
+    counts_segments: bool,
+    rows: RowAccumulator<'a>,
+    unlisted_events: u64,
+    last_unlisted_hour: Option<HourStart>,
+    /// Scratch space for the matching events of a visit, each set paired with the index of its segment.
+    passing: Vec<(usize, EventSet)>,
+}
+
+impl<'a> ScanFold<'a> {
+    pub(crate) fn new(
+        query: &'a ScanQuery,
+        visits: &'a SiteVisits,
+        is_cancelled: &'a dyn Fn() -> bool,
+    ) -> Self {
+        let blocks = &visits.blocks;
+        let goals = GoalMatcher::new(&query.goals);
+        let shares_groups = !query.group_by.iter().any(Field::is_event_field);
+        let needs_events = !shares_groups || query.filter.needs_events();
+        let measures = [
+            Measure::Revenue,
+            Measure::Engagement,
+            Measure::EngagedVisits,
+            Measure::WebVitals,
+        ];
+        let (visit_filter, event_filter) = query.filter.with_combined_items().split();
+        Self {
+            is_split: vec![None; blocks.len()],
+            visit_filter: FilterEvaluator::new(&visit_filter, &goals, is_cancelled),
+            event_filter: FilterEvaluator::new(&event_filter, &goals, is_cancelled),
+            groups: Groups::new(&query.group_by, &query.filter, &goals),
+            shares_groups,
+            pages: FieldValues::new(Field::Dimension(Dimension::Page), &goals),
+            with_pages: query.needs_entry_or_exit_pages(),
+            with_exits: query.group_by.iter().any(Field::is_exit_field)
+                || query.filter.uses_field(Field::is_exit_field),
+            tests_entries: query.filter.uses_field(Field::is_entry_or_exit_field),
+            with_revenue: query.has_measure(Measure::Revenue),
+            with_users: query.has_measure(Measure::Users),
+            with_vitals: query.has_measure(Measure::WebVitals),
+            people: visits.people.as_deref(),
+            visit_metrics: VisitMetricOptions::for_query(query),
+            engagement: query
+                .has_measure(Measure::Engagement)
+                .then(EngagementScratch::default),
+            counts_all: !query.filter.uses_field(|_| true),
+            needs_events,
+            counts_segments: shares_groups && !measures.iter().any(|it| query.has_measure(*it)),
+            rows: RowAccumulator::new(&query.buckets),
+            query,
+            blocks,
+            goals,
+            unlisted_events: 0,
+            last_unlisted_hour: None,
+            passing: Vec::new(),
+        }
+    }
+
+    /// Decompresses the needed columns of a block and returns the prefilter result for each segment.
+    pub(crate) fn prefilter(&mut self, block_index: usize) -> Result<Vec<SegmentMatch>, ScanError> {
+        let Some(block) = self.blocks.get(block_index) else {
+            return Ok(Vec::new());
+        };
+        let columns = self.query.columns(&block.span());
+        block.unpack(&columns).map_err(row_error_for(block))?;
+        let visit_filter = self
+            .visit_filter
+            .prefilter(block_index, self.blocks, &mut self.goals);
+        let event_filter = self
+            .event_filter
+            .prefilter(block_index, self.blocks, &mut self.goals);
+        let mut by_segment = match visit_filter.and(event_filter, block.segments()) {
+            PrefilterResult::Uniform(passes) => vec![passes; block.segments().len()],
+            PrefilterResult::BySegment(by_segment) => by_segment,
+        };
+        // Keep these segments so that the result can report how many events it could not inspect.
+        for segment in block.segments_with_unlisted() {
+            if let Some(passes) = by_segment.get_mut(segment) {
+                *passes = SegmentMatch::Maybe;
+            }
+        }
+        Ok(by_segment)
+    }
+
+    /// Fails when a limit is reached.
+    pub(crate) fn check(&self, limits: &ScanLimits<'_>) -> Result<(), ScanError> {
+        limits.check(self.rows.len())
+    }
+
+    /// Prepares a block on its first use.
+    #[inline(always)]
+    fn open(&mut self, segment: &SegmentRef<'_>) {
+        if let Some(is_split @ None) = self.is_split.get_mut(segment.block_index as usize) {
+            *is_split = Some(self.query.splits_an_hour(&segment.block.span()));
+            if self.counts_all {
+                self.groups.preload(segment.block_index, self.blocks);
+            }
+        }
+    }
+
+    /// Returns whether a bucket boundary falls inside the segment's hour.
+    #[inline(always)]
+    fn is_split(&self, segment: &SegmentRef<'_>) -> bool {
+        let start = segment.time_ms(0);
+        let is_hour_split = || self.query.splits_an_hour(&(start..start + HOUR_MS));
+        self.is_split.get(segment.block_index as usize) == Some(&Some(true))
+            && (!segment.block.is_joined() || is_hour_split())
+    }
+
+    /// Prefetches segments, given by block and index, and then their events into the CPU cache. Short loops let the
+    /// loads overlap, whereas counting would wait for each in turn.
+    pub(crate) fn prefetch(&self, locations: impl Iterator<Item = (u32, u32)> + Clone) {
+        let segments = locations.filter_map(|(block_index, number)| {
+            SegmentRef::new(block_index, self.blocks.get(block_index as usize)?, number)
+        });
+        let fetched = segments
+            .clone()
+            .map(|segment| segment.segment.events.0 ^ segment.segment.origin().unwrap_or_default());
+        black_box(fetched.fold(0, BitXor::bitxor));
+        let fetched = segments.map(|segment| {
+            let first = segment.segment.positions().start;
+            let values = self.groups.column(segment.block_index, self.blocks);
+            let value = values.and_then(|values| values.get(first));
+            let kind = segment.block.kinds(segment.segment).first().copied();
+            u32::from(kind.unwrap_or_default()) ^ value.unwrap_or_default()
+        });
+        black_box(fetched.fold(0, BitXor::bitxor));
+    }
+
+    /// Counts a visit. All visits of a visitor must be counted consecutively.
+    pub(crate) fn count(&mut self, segments: &[SegmentRef<'_>]) {
+        self.count_visit(segments, false);
+    }
+
+    /// Returns the sums of one visit, without its visitor. The query must have one bucket and no groups.
+    #[inline]
+    pub(crate) fn count_alone(&mut self, segments: &[SegmentRef<'_>]) -> ScanRow {
+        self.count_visit(
+            segments,
+            self.counts_all && segments.iter().all(|it| it.unlisted().is_none()),
+        );
+        self.rows.take_total()
+    }
+
+    /// Like [`Self::count`], for the common case of a single segment whose events all match.
+    pub(crate) fn count_passing(&mut self, segment: SegmentRef<'_>) {
+        self.count_visit(&[segment], true);
+    }
+
+    /// Counts a visit. It is inlined with its steps, so the common case needs no loops or filter tests.
+    #[inline(always)]
+    fn count_visit(&mut self, segments: &[SegmentRef<'_>], all_match: bool) {
+        segments.iter().for_each(|segment| self.open(segment));
+        let (Some(mut visit), Some(first)) = (VisitRef::from_segments(segments), segments.first())
+        else {
+            return;
+        };
+        let mut person = None;
+        if let Some(people) = self.people {
+            visit.history = ValueRef {
+                block: self.blocks.len() as u32 - 1,
+                id: people.history(first.segment),
+            };
+            person = people.user(first.segment).filter(|_| self.with_users);
+        }
+        if self.tests_entries {
+            visit.find_pages(segments, self.with_exits);
+        }
+        let mut context = FilterContext {
+            blocks: self.blocks,
+            visit: &visit,
+            segments,
+            page: None,
+            goals: &mut self.goals,
+        };
+        if !all_match
+            && self
+                .visit_filter
+                .matching(EventSet::UNKNOWN, &mut context)
+                .is_empty()
+        {
+            return;
+        }
+        if self.needs_events && !all_match {
+            self.record_unlisted(&visit, segments);
+        }
+        let counts_segments = self.counts_segments
+            && (all_match || !self.needs_events)
+            && !segments.iter().any(|segment| self.is_split(segment));
+        if !counts_segments {
+            self.find_passing(&visit, segments, all_match);
+            if self.needs_events && self.passing.iter().all(|(_, events)| events.is_empty()) {
+                return;
+            }
+        }
+        if self.with_pages && !self.tests_entries {
+            visit.find_pages(segments, self.with_exits);
+        }
+        self.rows.begin_visit(first.segment.visitor, person);
+        let shared = self.shares_groups;
+        let shared = shared.then(|| self.groups(&visit, &EventRef::placeholder(None)));
+        let mut is_counted = if counts_segments {
+            self.count_segments(segments, shared.as_deref().unwrap_or_default())
+        } else {
+            self.count_events(&visit, segments, shared.as_deref())
+        };
+        if let Some(groups) = shared
+            .as_deref()
+            .filter(|_| !self.needs_events && !all_match)
+        {
+            is_counted |= self.count_unlisted(&visit, segments, groups);
+        }
+        if is_counted {
+            self.count_visit_metrics(&visit, segments, all_match);
+        }
+        if self.with_vitals {
+            self.collect_vitals(&visit, segments);
+        }
+        if self.engagement.is_some() {
+            self.count_engagement(&visit, segments, shared.as_ref());
+        }
+    }
+
+    #[inline(always)]
+    fn find_passing(&mut self, visit: &VisitRef, segments: &[SegmentRef<'_>], all_match: bool) {
+        self.passing.clear();
+        self.event_filter.begin_visit();
+        let mut context = FilterContext {
+            blocks: self.blocks,
+            visit,
+            segments,
+            page: None,
+            goals: &mut self.goals,
+        };
+        for (number, segment) in segments.iter().enumerate() {
+            let events = segment.events();
+            let passing = events.map(|events| {
+                if all_match {
+                    events
+                } else {
+                    self.event_filter.matching(events, &mut context)
+                }
+            });
+            self.passing.extend(passing.map(|events| (number, events)));
+        }
+    }
+
+    /// Counts the matching events, each in its own groups unless `shared` is given. Returns whether any were counted.
+    fn count_events(
+        &mut self,
+        visit: &VisitRef,
+        segments: &[SegmentRef<'_>],
+        shared: Option<&[u32]>,
+    ) -> bool {
+        let mut is_counted = false;
+        for (number, events) in &self.passing {
+            let Some(segment) = segments.get(*number) else {
+                continue;
+            };
+            let times = EventTimes::new(segment, self.is_split(segment));
+            let hour = self.rows.bucket(segment.time_ms(0));
+            let kinds = segment.block.kinds(segment.segment);
+            let first = segment.segment.positions().start;
+            let values = self.groups.column(events.block, self.blocks);
+            for position in events.positions() {
+                let kind = kinds.get(position - first).copied();
+                if kind == Some(ENGAGEMENT) {
+                    continue;
+                }
+                let bucket = match times.get(position) {
+                    Some(time_ms) => self.rows.bucket(time_ms),
+                    None => hour,
+                };
+                let counted = (1, u32::from(kind == Some(PAGEVIEW)));
+                if let Some(values) = values.filter(|_| !self.with_revenue) {
+                    let value = values.get(position).unwrap_or_default();
+                    let group = self.groups.for_value(events.block, value, self.blocks);
+                    self.rows.count(bucket, group, counted);
+                    is_counted = true;
+                    continue;
+                }
+                let event = EventRef::at(events.block, position);
+                let details = self.with_revenue.then(|| event.details(self.blocks));
+                let revenue = details.flatten().and_then(|details| details.revenue);
+                let own = match shared {
+                    Some(_) => GroupList::new(),
+                    None => self
+                        .groups
+                        .for_event(visit, &event, &mut self.goals, self.blocks),
+                };
+                for group in shared.unwrap_or(&own) {
+                    is_counted = true;
+                    self.rows.count(bucket, *group, counted);
+                    if let Some(money) = revenue
+                        && let Some(extra) = self.rows.extra(bucket, *group)
+                    {
+                        extra.cell.add_money(&[money]);
+                    }
+                }
+            }
+        }
+        is_counted
+    }
+
+    /// Returns the groups of an event.
+    #[inline(always)]
+    fn groups(&mut self, visit: &VisitRef, event: &EventRef) -> GroupList {
+        self.groups
+            .for_event(visit, event, &mut self.goals, self.blocks)
+    }
+
+    /// Records the unlisted events, which a query on individual events cannot inspect.
+    fn record_unlisted(&mut self, visit: &VisitRef, segments: &[SegmentRef<'_>]) {
+        for (unlisted, time_ms) in unlisted(visit, segments) {
+            if self.rows.bucket(time_ms).is_some() {
+                self.unlisted_events += u64::from(unlisted.totals.events);
+                self.last_unlisted_hour = self.last_unlisted_hour.max(unlisted.legacy_hour);
+            }
+        }
+    }
+
+    /// Counts a visit from its segment sums, which suffice if all of its events are in the same groups. Returns whether
+    /// any events were counted.
+    #[inline(always)]
+    fn count_segments(&mut self, segments: &[SegmentRef<'_>], groups: &[u32]) -> bool {
+        let mut is_counted = false;
+        for segment in segments {
+            is_counted |= self.count_sums(
+                segment.time_ms(0),
+                &segment.block.counts(segment.segment),
+                groups,
+            );
+        }
+        is_counted
+    }
+
+    /// Counts the unlisted events of a visit whose events are all in the same groups. Returns whether any were counted.
+    fn count_unlisted(
+        &mut self,
+        visit: &VisitRef,
+        segments: &[SegmentRef<'_>],
+        groups: &[u32],
+    ) -> bool {
+        let mut is_counted = false;
+        for (unlisted, time_ms) in unlisted(visit, segments) {
+            is_counted |= self.count_sums(time_ms, &unlisted.totals, groups);
+            if self.with_revenue && !unlisted.revenue.is_empty() {
+                let bucket = self.rows.bucket(time_ms);
+                for group in groups {
+                    if let Some(extra) = self.rows.extra(bucket, *group) {
+                        extra.cell.add_money(&unlisted.revenue);
+                    }
+                }
+            }
+        }
+        is_counted
+    }
+
+    /// Counts the events of one visit in one hour. Returns whether any were counted.
+    #[inline(always)]
+    fn count_sums(&mut self, time_ms: i64, totals: &SegmentTotals, groups: &[u32]) -> bool {
+        if totals.events == 0 {
+            return false;
+        }
+        let bucket = self.rows.bucket(time_ms);
+        for group in groups {
+            let counts = (totals.events, totals.pageviews);
+            self.rows.count(bucket, *group, counts);
+        }
+        !groups.is_empty()
+    }
+
+    pub(crate) fn finish(self, limits: &ScanLimits<'_>) -> Result<ScanResult, ScanError> {
+        self.check(limits)?;
+        let rows = self.rows.finish(&self.groups);
+        let rows = rows
+            .zip(1..)
+            .map(|(row, rows)| limits.check(rows).map(|()| row));
+        Ok(ScanResult {
+            rows: rows.collect::<Result<_, _>>()?,
+            unlisted_events: self.unlisted_events,
+            last_unlisted_hour: self.last_unlisted_hour,
+        })
+    }
+}
+
+/// The event times of a segment. They are loaded only if a bucket boundary falls inside its hour.
+struct EventTimes {
+    hour_ms: i64,
+    /// Position of the first event.
+    first: usize,
+    offsets_ms: Vec<u32>,
+}
+
+impl EventTimes {
+    fn new(segment: &SegmentRef<'_>, is_split: bool) -> Self {
+        let times = is_split.then(|| segment.block.times(segment.segment).collect());
+        Self {
+            hour_ms: segment.time_ms(0),
+            first: segment.segment.positions().start,
+            offsets_ms: times.unwrap_or_default(),
+        }
+    }
+
+    /// Returns the time of an event, or `None` if the whole hour is in one bucket.
+    fn get(&self, position: usize) -> Option<i64> {
+        let offset_ms = self.offsets_ms.get(position - self.first)?;
+        Some(self.hour_ms + i64::from(*offset_ms))
+    }
+}
+
+/// Returns the unlisted events of a visit. Their exact times are unknown, so each gets the start of its hour or of the
+/// visit, whichever is later.
+fn unlisted<'a>(
+    visit: &'a VisitRef,
+    segments: &'a [SegmentRef<'a>],
+) -> impl Iterator<Item = (&'a UnlistedEvents, i64)> {
+    segments.iter().filter_map(|segment| {
+        let unlisted = segment.unlisted()?;
+        let time_ms = segment.time_ms(0).max(visit.first_ms);
+        (unlisted.totals.events > 0).then_some((unlisted, time_ms))
+    })
+}

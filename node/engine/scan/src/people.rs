@@ -1,0 +1,346 @@
+//! The user of each visit, and the visit's place in that person's history.
+//!
+//! Both are computed for each query, from the links and the earlier visits. Storing them in the visits would make one
+//! late event or link rewrite all of the person's later hours.
+
+use std::{num::NonZeroU64, ops::ControlFlow, sync::Arc};
+
+use hashbrown::{HashMap, HashSet};
+use ringtail_analytics::{
+    DAY_MS, Dimension, NO_VALUE, REMAINDER, SiteView, StateError, ValueId,
+    block::{
+        BlockSegment, ColumnSet, EventColumn, HitKind, IdMap, IdSet, TextTable, VisitBlock,
+        VisitorLink,
+    },
+};
+use ringtail_proto::{HourStart, RowReader, SiteRow, Text, UnixMillis};
+use smallvec::SmallVec;
+
+use crate::{
+    field::HistoryField,
+    query::ScanError,
+    site_visits::{SiteVisits, row_error_for},
+    stored_hours::ReadHours,
+};
+
+/// The length of the parts in which the history is read. They are aligned, so that queries share their cached blocks.
+const WINDOW_MS: i64 = 7 * DAY_MS;
+/// The approximate memory that a link takes.
+const LINK_BYTES: usize = 80;
+
+/// The attributed visitor and the start time of an event run.
+type RunKey = (u64, i64);
+
+/// The users and histories of the visits in a scan.
+#[derive(Debug, Default)]
+pub struct People {
+    /// The links of the visitors who have several users, with the key of each user.
+    links: IdMap<u64, SmallVec<[(VisitorLink, u64); 1]>>,
+    /// The user of each visitor, or `None` if there are several. It is small enough for a lookup per visit.
+    only_users: IdMap<u64, Option<NonZeroU64>>,
+    /// The entry in `dictionary` for each visit that has a history.
+    histories: HashMap<RunKey, ValueId>,
+    /// A block without visits. Each of its strings is a visit number, a space and the first source.
+    pub(crate) dictionary: Arc<VisitBlock>,
+}
+
+/// The data from which [`People`] are loaded, and the limits of loading them.
+pub struct PeopleSource<'a> {
+    /// The site's state.
+    pub view: &'a SiteView,
+    /// The site's rows.
+    pub rows: &'a dyn RowReader,
+    /// Decodes the stored hours.
+    pub hours: &'a dyn ReadHours,
+    /// The maximum memory for each of the links, a week of visits and the histories.
+    pub bytes_max: usize,
+    /// The maximum number of earlier events to read.
+    pub events_max: usize,
+    /// Polled periodically. Returning `true` cancels the loading.
+    pub is_cancelled: &'a dyn Fn() -> bool,
+}
+
+/// The start of a visit, or of its part in one hour.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct VisitStart {
+    person: u64,
+    run_first_ms: i64,
+    visitor: u64,
+    time_ms: i64,
+    source: u32,
+}
+
+impl People {
+    /// Loads the site's links, and the histories of the visits in `with_history`. Returns `None` if that exceeds a limit.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a row cannot be read or the query is cancelled.
+    pub fn load(
+        source: &PeopleSource<'_>,
+        with_history: &[SiteVisits],
+    ) -> Result<Option<Self>, ScanError> {
+        let (mut bytes, mut links) = (0, Vec::new());
+        source
+            .view
+            .for_each_user(source.rows, &mut |user, own_links| {
+                links.extend(own_links.iter().map(|link| (*link, user)));
+                bytes += own_links.len() * LINK_BYTES;
+                if bytes > source.bytes_max || (source.is_cancelled)() {
+                    ControlFlow::Break(())
+                } else {
+                    ControlFlow::Continue(())
+                }
+            })?;
+        source.check()?;
+        if bytes > source.bytes_max {
+            return Ok(None);
+        }
+        let mut people = Self::from_links(&links);
+        let (mut runs, mut person_keys, mut end_ms) = (HashSet::new(), IdSet::default(), i64::MIN);
+        for visits in with_history {
+            source.for_each_start(
+                visits,
+                &[EventColumn::Details],
+                |block, segment, time_ms| {
+                    if people.only_users.contains_key(&segment.visitor)
+                        || has_lasting_id(block, segment)
+                    {
+                        runs.insert((segment.visitor, segment.run.0));
+                        person_keys.insert(people.person(segment));
+                        end_ms = end_ms.max(time_ms + 1);
+                    }
+                },
+            )?;
+        }
+        let mut sources = TextTable::default();
+        let Some(starts) = people.find_starts(source, &person_keys, end_ms, &mut sources)? else {
+            return Ok(None);
+        };
+        people.number_visits(starts, &runs, &sources);
+        Ok(Some(people))
+    }
+
+    fn from_links(links: &[(VisitorLink, u64)]) -> Self {
+        let mut people = Self::default();
+        people.only_users.reserve(links.len());
+        for (link, user) in links {
+            people
+                .only_users
+                .entry(link.visitor)
+                .and_modify(|only| *only = None)
+                .or_insert(NonZeroU64::new(*user));
+        }
+        for (link, user) in links
+            .iter()
+            .filter(|(link, _)| people.only_users.get(&link.visitor) == Some(&None))
+        {
+            people
+                .links
+                .entry(link.visitor)
+                .or_default()
+                .push((*link, *user));
+        }
+        people
+    }
+
+    /// Returns the starts of these people's visits, at least up to `end_ms`, or `None` if that exceeds a limit.
+    fn find_starts(
+        &self,
+        source: &PeopleSource<'_>,
+        person_keys: &IdSet<u64>,
+        end_ms: i64,
+        sources: &mut TextTable,
+    ) -> Result<Option<Vec<VisitStart>>, ScanError> {
+        let (mut starts, mut events) = (Vec::new(), 0_usize);
+        let mut next_ms = source.view.first_hour().map_or(i64::MAX, |hour| hour.0);
+        while next_ms < end_ms {
+            let from_ms = next_ms.div_euclid(WINDOW_MS) * WINDOW_MS;
+            let window = from_ms..from_ms + WINDOW_MS;
+            let range = (UnixMillis(window.start), UnixMillis(window.end));
+            let Some(visits) = SiteVisits::load(
+                source.view,
+                range,
+                source.rows,
+                source.hours,
+                source.bytes_max,
+            )?
+            else {
+                return Ok(None);
+            };
+            events = events.saturating_add(visits.events());
+            if events > source.events_max || size_of_val(starts.as_slice()) > source.bytes_max {
+                return Ok(None);
+            }
+            source.for_each_start(&visits, &[], |block, segment, time_ms| {
+                let person = self.person(segment);
+                if window.contains(&time_ms) && person_keys.contains(&person) {
+                    starts.push(VisitStart {
+                        person,
+                        run_first_ms: segment.run.0,
+                        visitor: segment.visitor,
+                        time_ms,
+                        source: intern_source(block, segment, sources),
+                    });
+                }
+            })?;
+            next_ms = source.next_data(window.end)?;
+        }
+        Ok(Some(starts))
+    }
+
+    fn number_visits(
+        &mut self,
+        mut starts: Vec<VisitStart>,
+        runs: &HashSet<RunKey>,
+        sources: &TextTable,
+    ) {
+        starts.sort_unstable();
+        starts.dedup_by_key(|start| (start.visitor, start.run_first_ms));
+        let (mut texts, mut entries) = (Vec::new(), HashMap::new());
+        for visits in starts.chunk_by(|one, other| one.person == other.person) {
+            let first_source = visits.first().map_or(0, |first| first.source);
+            for (number, visit) in (1_u32..).zip(visits) {
+                let run = (visit.visitor, visit.run_first_ms);
+                if runs.contains(&run) {
+                    let intern = || {
+                        texts.push(Text::from(format!(
+                            "{number} {}",
+                            sources.get(first_source)
+                        )));
+                        (texts.len() - 1) as ValueId
+                    };
+                    self.histories.insert(
+                        run,
+                        *entries.entry((number, first_source)).or_insert_with(intern),
+                    );
+                }
+            }
+        }
+        self.dictionary = Arc::new(VisitBlock::from_texts(texts));
+    }
+
+    /// Returns the key of a visit's user. If a device has several users, it is the one whose time on the device is
+    /// nearest to the visit, and the newer one in a tie.
+    #[inline]
+    pub(crate) fn user(&self, segment: &BlockSegment) -> Option<u64> {
+        let only = self.only_users.get(&segment.visitor)?;
+        only.map(NonZeroU64::get)
+            .or_else(|| self.nearest_user(segment))
+    }
+
+    #[cold]
+    fn nearest_user(&self, segment: &BlockSegment) -> Option<u64> {
+        let (first_ms, last_ms) = segment.run;
+        let nearest = self
+            .links
+            .get(&segment.visitor)?
+            .iter()
+            .min_by_key(|(link, user)| {
+                let distance_ms = (link.first_ms - last_ms)
+                    .max(first_ms - link.last_ms)
+                    .max(0);
+                (distance_ms, -link.first_ms, *user)
+            });
+        nearest.map(|(_, user)| *user)
+    }
+
+    /// Returns the keys of all users who were seen with a visitor id.
+    pub(crate) fn users_of(&self, visitor: u64) -> impl Iterator<Item = u64> {
+        let several = self
+            .links
+            .get(&visitor)
+            .into_iter()
+            .flatten()
+            .map(|(_, user)| *user);
+        several.chain(
+            self.only_users
+                .get(&visitor)
+                .copied()
+                .flatten()
+                .map(NonZeroU64::get),
+        )
+    }
+
+    fn person(&self, segment: &BlockSegment) -> u64 {
+        self.user(segment).unwrap_or(segment.visitor)
+    }
+
+    /// Returns a visit's entry in the dictionary.
+    pub(crate) fn history(&self, segment: &BlockSegment) -> ValueId {
+        let entry = self.histories.get(&(segment.visitor, segment.run.0));
+        entry.copied().unwrap_or(NO_VALUE)
+    }
+}
+
+impl PeopleSource<'_> {
+    fn check(&self) -> Result<(), ScanError> {
+        if (self.is_cancelled)() {
+            Err(ScanError::Cancelled)
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Calls `each` for every segment that has a counted event, with the time of the first one.
+    fn for_each_start(
+        &self,
+        visits: &SiteVisits,
+        columns: &[EventColumn],
+        mut each: impl FnMut(&VisitBlock, &BlockSegment, i64),
+    ) -> Result<(), ScanError> {
+        let mut needed = ColumnSet::default();
+        needed.add(columns);
+        for (index, block) in visits.blocks.iter().enumerate() {
+            self.check()?;
+            block.unpack(&needed).map_err(row_error_for(block))?;
+            for segment in block.segments() {
+                if let Some(offset_ms) = segment
+                    .origin()
+                    .filter(|_| visits.is_current(index, segment))
+                {
+                    each(block, segment, segment.hour.0 + i64::from(offset_ms));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the first time from `from_ms` on at which the site can have a visit.
+    fn next_data(&self, from_ms: i64) -> Result<i64, StateError> {
+        let first = SiteRow::Rows(self.view.zone().hour_of(UnixMillis(from_ms)));
+        let hour = match self.rows.first(first, SiteRow::Rows(HourStart(i64::MAX)))? {
+            Some(SiteRow::Rows(hour)) => hour,
+            _ => self.view.hot_from(),
+        };
+        Ok(hour.0.max(from_ms))
+    }
+}
+
+pub(crate) fn has_lasting_id(block: &VisitBlock, segment: &BlockSegment) -> bool {
+    let ids = block.segment_values(EventColumn::Details, segment);
+    let mut details = ids.filter_map(|id| block.values()?.details(id));
+    details.any(|details| details.values_of(HitKind::LASTING).next().is_some())
+}
+
+/// Interns the label of a segment's source. It is never empty, because an empty history field means "unknown".
+fn intern_source(block: &VisitBlock, segment: &BlockSegment, sources: &mut TextTable) -> u32 {
+    let values = block.values().filter(|_| segment.acquisition != REMAINDER);
+    let source = values.map(|values| values.value(Dimension::Source, segment.acquisition));
+    sources.intern(match source.as_deref() {
+        None => "(other)",
+        Some("") => "Direct / None",
+        Some(source) => source,
+    })
+}
+
+/// Returns one field of an entry in the dictionary of [`People`].
+pub(crate) fn history_field(entry: &str, field: HistoryField) -> &str {
+    match (entry.split_once(' '), field) {
+        (None, _) => "",
+        (Some(("1", _)), HistoryField::VisitorType) => "new",
+        (Some(_), HistoryField::VisitorType) => "returning",
+        (Some((number, _)), HistoryField::VisitNumber) => number,
+        (Some((_, source)), HistoryField::FirstSource) => source,
+    }
+}
