@@ -20,7 +20,7 @@ use ringtail_api_model::SignUpMode;
 use ringtail_archive::StoreLocation;
 use ringtail_gateway::{Network, TrustedProxies};
 use ringtail_metadata::FEATURE_LEVEL;
-use ringtail_outbound::AllowedTargets;
+use ringtail_notify::AllowedTargets;
 use serde::{Deserialize, Serialize};
 
 use crate::{

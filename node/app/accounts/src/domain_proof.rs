@@ -10,7 +10,7 @@ use hickory_resolver::{
 };
 use reqwest::{Url, header::LOCATION};
 use ringtail_metadata::{ClusterId, Domain};
-use ringtail_outbound::{AllowedTargets, read_body};
+use ringtail_notify::{AllowedTargets, read_body};
 use tokio::time::timeout;
 
 use crate::secrets::hash_hex;

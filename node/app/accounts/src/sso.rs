@@ -216,7 +216,7 @@ impl SsoClient {
         let mut converted = HttpResponse::default();
         *converted.status_mut() = response.status();
         *converted.headers_mut() = response.headers().clone();
-        *converted.body_mut() = ringtail_outbound::read_body(response, RESPONSE_BYTES_MAX).await?;
+        *converted.body_mut() = ringtail_notify::read_body(response, RESPONSE_BYTES_MAX).await?;
         Ok(converted)
     }
 }

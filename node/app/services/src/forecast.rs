@@ -5,10 +5,10 @@ use std::{sync::Arc, time::Duration};
 use async_trait::async_trait;
 use ringtail_api_model::{AnalysisKind, NodeFeature};
 use ringtail_forecast::{
-    ForecastError, Forecaster, NotificationSender, NotificationTransport, ReportSource,
-    SenderOptions,
+    ForecastError, Forecaster, NotificationSender, ReportSource, SenderOptions,
 };
 use ringtail_metadata::Site;
+use ringtail_notify::{NotificationTransport, NotifyError};
 use ringtail_proto::{ErrorKind, UnixMillis};
 use ringtail_runtime::{Clock, JobRunner};
 
@@ -127,5 +127,11 @@ impl From<ForecastError> for ApiError {
             ErrorKind::Internal => Self::internal(error),
             kind => Self::new(kind, error),
         }
+    }
+}
+
+impl From<NotifyError> for ApiError {
+    fn from(error: NotifyError) -> Self {
+        ForecastError::from(error).into()
     }
 }

@@ -5,13 +5,14 @@ mod incident;
 use async_trait::async_trait;
 use jiff::{SignedDuration, Timestamp, civil::DateTime};
 use ringtail_metadata::{Alert, Interval, Notice, Outbox, Stored, Trigger};
-use ringtail_proto::{ErrorKind, SiteId};
+use ringtail_notify::{Email, EmailBlock, EmailLine, sanitize};
+use ringtail_proto::{ErrorKind, SiteId, UnixMillis};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use self::incident::Incident;
 use crate::{
-    Email, EmailBlock, EmailLine, ForecastError, Forecaster, Notification, ReportSource,
+    ForecastError, Forecaster, Notification, ReportSource,
     forecaster::{ForecastQuery, with_timeout},
     format,
     grid::Grid,
@@ -137,7 +138,16 @@ impl Notification for Alert {
 }
 
 /// Returns a notice that has all fields of a real one, and `is_test`.
-pub(crate) fn test_notice(site: SiteId, alert: &Stored<Alert>, now: Timestamp) -> Notice {
+///
+/// # Errors
+///
+/// Fails if `now` is outside the calendar.
+pub fn test_notice(
+    site: SiteId,
+    alert: &Stored<Alert>,
+    now: UnixMillis,
+) -> Result<Notice, ForecastError> {
+    let now = Timestamp::from_millisecond(now.0)?;
     let mut content = json!(AlertContent {
         on: alert.record.on,
         is_firing: false,
@@ -150,13 +160,13 @@ pub(crate) fn test_notice(site: SiteId, alert: &Stored<Alert>, now: Timestamp) -
     if let Value::Object(content) = &mut content {
         content.insert("is_test".to_owned(), true.into());
     }
-    Notice {
+    Ok(Notice {
         id: format!("{site}-{}-{}-test", alert.id, now.as_millisecond()),
         at: now,
         reason: "This is a test. The alert has not fired.".to_owned(),
         content,
         deliveries: Vec::new(),
-    }
+    })
 }
 
 fn measure(alert: &Alert) -> Result<Measure, ForecastError> {
@@ -352,7 +362,7 @@ fn finding(
         on: alert.on,
         is_firing: outbox.is_firing,
         metric: measure.metric.clone(),
-        currency: measure.currency.as_deref().map(format::sanitize),
+        currency: measure.currency.as_deref().map(sanitize),
         odd: anomaly,
         internal: InternalContent {
             first_fired,

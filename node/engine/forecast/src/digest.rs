@@ -3,13 +3,13 @@
 use async_trait::async_trait;
 use jiff::{ToSpan as _, civil::Weekday};
 use ringtail_metadata::{Interval, MailedReport, Notice, Outbox, Period};
+use ringtail_notify::{Email, EmailBlock, EmailFigure, EmailLine, sanitize};
 use ringtail_proto::ErrorKind;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use crate::{
-    Email, EmailBlock, EmailFigure, EmailLine, ForecastError, Forecaster, Notification,
-    ReportSource,
+    ForecastError, Forecaster, Notification, ReportSource,
     explain::change_blocks,
     forecaster::{ForecastQuery, with_timeout},
     format,
@@ -289,7 +289,7 @@ impl Digest<'_> {
             .await?;
         let values = rows
             .iter()
-            .map(|row| (format::sanitize(row.label()), row.number(0)));
+            .map(|row| (sanitize(row.label()), row.number(0)));
         Ok(list(title, values.collect()))
     }
 }

@@ -3,6 +3,7 @@
 use std::fmt::Display;
 
 use ringtail_metadata::MetadataError;
+use ringtail_notify::NotifyError;
 use ringtail_proto::ErrorKind;
 
 /// An error from this crate or from a report that it requested. Retrying is always safe.
@@ -41,5 +42,11 @@ impl From<jiff::Error> for ForecastError {
 impl From<MetadataError> for ForecastError {
     fn from(error: MetadataError) -> Self {
         Self::new(error.kind(), error)
+    }
+}
+
+impl From<NotifyError> for ForecastError {
+    fn from(NotifyError { kind, message }: NotifyError) -> Self {
+        Self { kind, message }
     }
 }

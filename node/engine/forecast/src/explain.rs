@@ -2,11 +2,12 @@
 
 use jiff::civil::DateTime;
 use ringtail_api_model::ChangeCause;
+use ringtail_notify::{EmailBlock, one_line, sanitize};
 use serde_json::{Value, json};
 
 use crate::{
-    EmailBlock, ForecastError, ReportSource, format, grid::Grid, measure::Measure,
-    response::AnomalyCause, schedule::ReportPeriod,
+    ForecastError, ReportSource, grid::Grid, measure::Measure, response::AnomalyCause,
+    schedule::ReportPeriod,
 };
 
 /// An anomalous period and the ordinary periods that it is compared with. Periods are identified by their last buckets.
@@ -75,8 +76,8 @@ fn per_bucket(cause: ChangeCause, buckets: f64, all_shares: f64) -> Option<Anoma
     let rounded = |number: f64| (number * 100.0).round() / 100.0;
     Some(AnomalyCause {
         dimension: cause.dimensions.first()?.clone(),
-        name: format::sanitize(cause.values.first()?),
-        label: Some(format::sanitize(&cause.label)),
+        name: sanitize(cause.values.first()?),
+        label: Some(sanitize(&cause.label)),
         filters: cause.filters,
         value: rounded(cause.figures.value.after.unwrap_or_default() / buckets),
         usual: cause
@@ -125,7 +126,7 @@ pub(crate) async fn change_blocks(
                     .is_some_and(|before| before != 0.0)
             })
         {
-            blocks.push(EmailBlock::Text(format::one_line(&change.summary)));
+            blocks.push(EmailBlock::Text(one_line(&change.summary)));
             if change.currency.is_some() {
                 break;
             }

@@ -2,6 +2,7 @@
 
 use jiff::civil::DateTime;
 use ringtail_metadata::Interval;
+use ringtail_notify::{quoted, sanitize};
 
 use crate::{
     grid::Grid,
@@ -9,35 +10,6 @@ use crate::{
     model::{MetricKind, PredictionBand, UnavailableReason},
     response::AnomalyCause,
 };
-
-/// The maximum length of untrusted text that is quoted in a message.
-const QUOTED_BYTES_MAX: usize = 200;
-
-/// Truncates untrusted text to one short line without control characters.
-pub(crate) fn sanitize(text: &str) -> String {
-    let kept = text.get(..text.floor_char_boundary(QUOTED_BYTES_MAX));
-    let ellipsis = if text.len() > QUOTED_BYTES_MAX {
-        "…"
-    } else {
-        ""
-    };
-    one_line(kept.unwrap_or_default()) + ellipsis
-}
-
-/// Replaces control and text direction characters with spaces.
-pub(crate) fn one_line(text: &str) -> String {
-    let is_control = |character: char| {
-        character.is_control()
-            || matches!(character, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
-    };
-    text.replace(is_control, " ")
-}
-
-/// Escapes text for HTML content and quoted attributes.
-pub(crate) fn escape_html(text: &str) -> String {
-    let text = one_line(text).replace('&', "&amp;").replace('"', "&quot;");
-    text.replace('<', "&lt;").replace('>', "&gt;")
-}
 
 /// Formats an integer with thousands separators, such as `12,345`.
 pub(crate) fn integer(number: f64) -> String {
@@ -164,11 +136,6 @@ pub(crate) fn causes(measure: &Measure, causes: &[AnomalyCause]) -> String {
     Vec::from_iter(sentences).join(" ")
 }
 
-/// Encloses text that a visitor chose in quotation marks that it cannot contain. Webhooks rely on them to find that text.
-pub(crate) fn quoted(text: &str) -> String {
-    format!("“{}”", text.replace(['“', '”'], "\""))
-}
-
 pub(crate) fn unavailable_reason(reason: UnavailableReason, grid: Grid) -> String {
     let unit = grid.name();
     match reason {
@@ -192,11 +159,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_and_quotes_are_readable() {
+    fn numbers_are_readable() {
         let formatted = [0.2, 999.0, 1000.0, -123_456.7, 1_234_567.0].map(integer);
         assert_eq!(formatted, ["0", "999", "1,000", "-123,457", "1,234,567"]);
         assert_eq!([59.4, 65.0].map(duration), ["59s", "1m 05s"]);
-        assert_eq!(sanitize("a\r\nb\u{202e}c"), "a  b c");
-        assert_eq!(sanitize(&"€".repeat(99)), "€".repeat(66) + "…");
     }
 }

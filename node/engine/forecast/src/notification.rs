@@ -2,9 +2,10 @@
 
 use async_trait::async_trait;
 use ringtail_metadata::{Notice, Notifier, Outbox};
+use ringtail_notify::Email;
 use serde_json::Value;
 
-use crate::{Email, ForecastError, Forecaster, ReportSource};
+use crate::{ForecastError, Forecaster, ReportSource};
 
 /// A record that the [`NotificationSender`](crate::NotificationSender) evaluates and delivers.
 #[async_trait]

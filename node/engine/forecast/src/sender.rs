@@ -3,12 +3,12 @@
 //! Only the leader of the metadata group runs it, but that is only an optimization. The outbox prevents duplicate
 //! deliveries: each step replaces it in the log with a compare-and-swap.
 
-mod deliveries;
 mod round;
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
 use ringtail_metadata::{Actor, Alert, MailedReport, Metadata, Site};
+use ringtail_notify::{NotificationTransport, SigningKey};
 use ringtail_proto::SiteId;
 use ringtail_runtime::{boxed, spawn_blocking, ticker};
 use tokio::{
@@ -17,10 +17,7 @@ use tokio::{
 };
 
 use self::round::RecordRound;
-use crate::{
-    ForecastError, Forecaster, Notification, NotificationTransport, ReportProvider, ReportSource,
-    SigningKey,
-};
+use crate::{ForecastError, Forecaster, Notification, ReportProvider, ReportSource};
 
 /// The maximum number of sites processed concurrently. Most of them are waiting for a recipient.
 const SITES_MAX: usize = 64;

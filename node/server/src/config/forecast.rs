@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path, time::Duration};
 
-use ringtail_forecast::{MailOptions, Mailer, NotificationTransport, SmtpSecurity, WebhookClient};
+use ringtail_notify::{MailOptions, Mailer, NotificationTransport, SmtpSecurity, WebhookClient};
 use ringtail_services::forecast::ForecastService;
 
 use super::Config;

@@ -49,7 +49,7 @@ const OWNERS: [(&str, &[&str]); 17] = [
     ),
     ("consistent_hash", &["cluster/ring"]),
     ("augurs", &["node/engine/forecast"]),
-    ("lettre", &["node/engine/forecast"]),
+    ("lettre", &["node/app/notify"]),
     ("openidconnect", &["node/app/accounts"]),
     ("hickory-resolver", &["node/app/accounts"]),
 ];

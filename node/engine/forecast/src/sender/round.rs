@@ -2,13 +2,11 @@
 
 use jiff::Timestamp;
 use ringtail_metadata::{Delivery, DeliveryState, Notice, Outbox, Stored};
+use ringtail_notify::{DeliveryError, Email, OutgoingNotice, SigningKey, deliveries, sanitize};
 use ringtail_proto::{ErrorKind, UnixMillis};
 
-use super::{NotificationSender, deliveries, record_failure};
-use crate::{
-    Email, ForecastError, Notification, ReportSource, SigningKey, format,
-    transport::{DeliveryError, OutgoingNotice},
-};
+use super::{NotificationSender, record_failure};
+use crate::{ForecastError, Notification, ReportSource};
 
 pub(super) struct RecordRound<'a, T> {
     pub(super) sender: &'a NotificationSender,
@@ -71,9 +69,7 @@ impl<T: Notification> RecordRound<'_, T> {
             Err(error) => {
                 next = self.outbox.clone();
                 match error.kind {
-                    ErrorKind::InvalidRequest => {
-                        next.problem = Some(format::sanitize(&error.message))
-                    }
+                    ErrorKind::InvalidRequest => next.problem = Some(sanitize(&error.message)),
                     _ => record_failure(&source.site, &error),
                 }
             }
@@ -92,7 +88,7 @@ impl<T: Notification> RecordRound<'_, T> {
         for (delivery_index, delivery) in notice.deliveries.iter().enumerate() {
             let now = self.now()?;
             if !deliveries::is_due(&self.outbox, notice_index, delivery, now)
-                || !transport.quota.try_acquire(self.source.site.id, now)
+                || !transport.try_count_attempt(self.source.site.id, now)
             {
                 continue;
             }

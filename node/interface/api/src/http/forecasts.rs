@@ -8,8 +8,9 @@ use ringtail_api_model::{
     ApiRoute, DeliveryDocument, DeliveryOutcome, NotificationDocument, NotifierActivity,
     NotifierState, WebhookTestResult,
 };
-use ringtail_forecast::{ForecastRequest, Notification, SigningKey};
+use ringtail_forecast::{ForecastRequest, Notification, test_notice};
 use ringtail_metadata::{Alert, DeliveryState, MailedReport, Muted, Scope, Site, Stored};
+use ringtail_notify::{OutgoingNotice, SigningKey};
 use ringtail_services::{
     ApiError,
     access::ApiCaller,
@@ -171,10 +172,13 @@ async fn send_test(
     admin.metadata.read_barrier().await?;
     let alert = admin.metadata_view.records(site.id).get::<Alert>(id)?;
     let key = SigningKey::load_or_create(&admin.metadata, &caller.actor()).await?;
-    let transport = &forecast_service.transport;
-    let error = transport
-        .send_test(&site, &alert, key.as_ref(), admin.clock.now())
-        .await?;
+    let outgoing = OutgoingNotice {
+        site: &site,
+        owner: &alert,
+        notice: &test_notice(site.id, &alert, admin.clock.now())?,
+        key: key.as_ref(),
+    };
+    let error = forecast_service.transport.send_test(&outgoing).await?;
     Ok(HttpResponse::Ok().json(WebhookTestResult {
         is_sent: error.is_none(),
         error,

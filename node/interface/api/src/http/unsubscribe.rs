@@ -5,7 +5,7 @@ use actix_web::{
     http::{StatusCode, header},
     web,
 };
-use ringtail_forecast::{ForecastError, UnsubscribeLink};
+use ringtail_notify::{NotifyError, UnsubscribeLink};
 use ringtail_proto::ErrorKind;
 use ringtail_services::admin::AdminService;
 
@@ -37,7 +37,7 @@ pub(super) async fn unsubscribe(
     page(unsubscribe.await.map(|()| DONE))
 }
 
-fn page(content: Result<&'static str, ForecastError>) -> HttpResponse {
+fn page(content: Result<&'static str, NotifyError>) -> HttpResponse {
     let (status, content) = match content {
         Ok(content) => (StatusCode::OK, content),
         Err(error) if error.kind == ErrorKind::NotFound => (StatusCode::NOT_FOUND, INVALID),

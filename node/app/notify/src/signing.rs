@@ -9,7 +9,7 @@ use ringtail_proto::SiteId;
 use serde::{Deserialize, Serialize};
 use sha2::Sha256;
 
-use crate::ForecastError;
+use crate::NotifyError;
 
 const KEY_NAME: &str = "notifications";
 
@@ -46,7 +46,7 @@ impl SigningKey {
     /// # Errors
     ///
     /// Fails if the stored key cannot be decoded.
-    pub fn load(view: &MetadataView) -> Result<Option<Self>, ForecastError> {
+    pub fn load(view: &MetadataView) -> Result<Option<Self>, NotifyError> {
         let stored = view.cluster_records().by_name::<Self>(KEY_NAME)?;
         Ok(stored.map(|stored| stored.record))
     }
@@ -59,13 +59,13 @@ impl SigningKey {
     pub async fn load_or_create(
         metadata: &Metadata,
         by: &Actor,
-    ) -> Result<Option<Self>, ForecastError> {
+    ) -> Result<Option<Self>, NotifyError> {
         let existing = Self::load(&metadata.view())?;
         if existing.is_some() || !metadata.view().is_feature_level_enabled(Self::LEVEL) {
             return Ok(existing);
         }
         let mut bytes = [0; 32];
-        getrandom::fill(&mut bytes).map_err(ForecastError::internal)?;
+        getrandom::fill(&mut bytes).map_err(NotifyError::internal)?;
         match metadata.insert_cluster_record(Self { bytes }, by, "").await {
             Ok(stored) => Ok(Some(stored.record)),
             // Another task or node may have created the key first.

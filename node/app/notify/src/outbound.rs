@@ -14,7 +14,7 @@ use reqwest::{
 use ringtail_access_log::is_public;
 
 /// The end of the error message for an address that may not be reached.
-pub const NOT_PUBLIC: &str =
+pub(crate) const NOT_PUBLIC: &str =
     "is not on the public internet and is not allowed by the node's webhook_networks";
 
 /// The addresses that requests may reach: the public internet and any that the operator allows.

@@ -4,7 +4,7 @@ use reqwest::Url;
 use ringtail_metadata::{Notice, Notifier, Stored, WebhookFormat};
 use serde_json::{Value, json};
 
-use crate::format::one_line;
+use crate::untrusted_text::one_line;
 
 /// The key of the part of a notice's content that webhooks do not receive.
 const INTERNAL_KEY: &str = "internal";
@@ -113,7 +113,7 @@ fn adaptive_card(text: &str, link: Option<&str>) -> Value {
 
 /// Makes the parts of a reason that a visitor chose inert, and encloses each in `delimiter`.
 ///
-/// [`format::quoted`](crate::format::quoted) writes those parts between quotation marks. A code span
+/// [`quoted`](crate::quoted) writes those parts between quotation marks. A code span
 /// alone is not enough, because some services link bare host names even there. All characters that can form a mention,
 /// a link or the end of the span are therefore replaced by similar ones.
 fn neutralize_quote(reason: &str, delimiter: &str) -> String {
@@ -171,7 +171,7 @@ mod tests {
         let notice = Notice {
             id: "1".to_owned(),
             at: Timestamp::UNIX_EPOCH,
-            reason: format!("Source {} explains it", crate::format::quoted(source)),
+            reason: format!("Source {} explains it", crate::quoted(source)),
             content: json!({"is_firing": true, "internal": {}}),
             deliveries: Vec::new(),
         };

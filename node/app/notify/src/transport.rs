@@ -1,16 +1,12 @@
 //! Delivery of notices by email and webhook.
 
-use std::{fmt::Display, time::Duration};
-
 use jiff::Timestamp;
 use ringtail_metadata::{Alert, MetadataError, Notice, Notifier, Site, Stored};
-use ringtail_proto::{ErrorKind, UnixMillis};
-use tokio::time::timeout;
+use ringtail_proto::{ErrorKind, SiteId};
 
 use crate::{
-    Email, EmailLinks, ForecastError, Mailer, SigningKey, WebhookClient,
-    alerting::test_notice,
-    format,
+    Email, EmailLinks, Mailer, NotifyError, SigningKey, WebhookClient,
+    delivery_error::DeliveryError,
     mail::{MailHeaders, parse_address},
     quota::SendQuota,
     unsubscribe, webhook_body,
@@ -25,44 +21,19 @@ pub struct NotificationTransport {
     pub mailer: Option<Mailer>,
     webhooks: WebhookClient,
     public_url: Option<String>,
-    pub(crate) quota: SendQuota,
+    quota: SendQuota,
 }
 
 /// A notice together with its origin.
-pub(crate) struct OutgoingNotice<'a, T> {
-    pub(crate) site: &'a Site,
-    pub(crate) owner: &'a Stored<T>,
-    pub(crate) notice: &'a Notice,
-    /// `None` while a node of the ring is below feature level 7.
-    pub(crate) key: Option<&'a SigningKey>,
-}
-
-/// The reason why a delivery attempt failed.
-#[derive(Clone, Debug)]
-pub(crate) struct DeliveryError {
-    pub(crate) message: String,
-    /// True if retrying would fail in the same way.
-    pub(crate) is_permanent: bool,
-    /// The delay that the receiver requested before the next attempt.
-    pub(crate) retry_after: Duration,
-}
-
-impl DeliveryError {
-    pub(crate) fn temporary(message: impl Display) -> Self {
-        let message = format::sanitize(&message.to_string());
-        Self {
-            message,
-            is_permanent: false,
-            retry_after: Duration::ZERO,
-        }
-    }
-
-    pub(crate) fn permanent(message: impl Display) -> Self {
-        Self {
-            is_permanent: true,
-            ..Self::temporary(message)
-        }
-    }
+pub struct OutgoingNotice<'a, T> {
+    /// The site that the notice is about.
+    pub site: &'a Site,
+    /// The alert or email report that produced it.
+    pub owner: &'a Stored<T>,
+    /// The notice.
+    pub notice: &'a Notice,
+    /// The ring's key, or `None` while a node is too old to store one.
+    pub key: Option<&'a SigningKey>,
 }
 
 impl NotificationTransport {
@@ -86,7 +57,7 @@ impl NotificationTransport {
     /// # Errors
     ///
     /// Fails if there is no recipient, if an address is invalid or not allowed, or if there are email recipients but no SMTP server.
-    pub fn check(&self, record: &impl Notifier) -> Result<(), ForecastError> {
+    pub fn check(&self, record: &impl Notifier) -> Result<(), NotifyError> {
         if record.mail().is_empty() && record.webhook().is_none() {
             return Err(MetadataError::InvalidField {
                 field: "mail".to_owned(),
@@ -101,44 +72,44 @@ impl NotificationTransport {
             parse_address(to)?;
         }
         if self.mailer.is_none() && !record.mail().is_empty() {
-            Err(ForecastError::new(ErrorKind::Conflict, NO_MAIL))
+            Err(NotifyError::new(ErrorKind::Conflict, NO_MAIL))
         } else {
             Ok(())
         }
     }
 
-    /// Posts a test notification to an alert's webhook, once. Returns the reason if the delivery failed.
+    /// Counts an attempt and returns true, or returns false if the site has used up its attempts for this hour.
+    pub fn try_count_attempt(&self, site: SiteId, now: Timestamp) -> bool {
+        self.quota.try_acquire(site, now)
+    }
+
+    /// Posts a test notice to an alert's webhook, once. Returns the reason if the delivery failed.
     ///
     /// # Errors
     ///
     /// Fails if the alert has no webhook, or if the site has used up its attempts for this hour.
     pub async fn send_test(
         &self,
-        site: &Site,
-        alert: &Stored<Alert>,
-        key: Option<&SigningKey>,
-        now: UnixMillis,
-    ) -> Result<Option<String>, ForecastError> {
-        if alert.record.webhook.is_none() {
-            return Err(ForecastError::invalid("the alert has no webhook"));
+        outgoing: &OutgoingNotice<'_, Alert>,
+    ) -> Result<Option<String>, NotifyError> {
+        if outgoing.owner.record.webhook.is_none() {
+            return Err(NotifyError::invalid("the alert has no webhook"));
         }
-        let now = Timestamp::from_millisecond(now.0)?;
-        if !self.quota.try_acquire(site.id, now) {
+        let now = outgoing.notice.at;
+        if !self.try_count_attempt(outgoing.site.id, now) {
             let message = "the site has sent too many notifications in this hour";
-            return Err(ForecastError::new(ErrorKind::RateLimited, message));
+            return Err(NotifyError::new(ErrorKind::RateLimited, message));
         }
-        let outgoing = OutgoingNotice {
-            site,
-            owner: alert,
-            notice: &test_notice(site.id, alert, now),
-            key,
-        };
-        let sent = self.send_webhook(&outgoing, now).await;
+        let sent = self.send_webhook(outgoing, now).await;
         Ok(sent.err().map(|error| error.message))
     }
 
     /// Sends an email to the recipient with this index in the notice's deliveries.
-    pub(crate) async fn send_email<T>(
+    ///
+    /// # Errors
+    ///
+    /// Fails if no SMTP server is configured, or if it does not accept the email.
+    pub async fn send_email<T>(
         &self,
         outgoing: &OutgoingNotice<'_, T>,
         email: &Email,
@@ -165,7 +136,12 @@ impl NotificationTransport {
         mailer.send(email, &links, &headers).await
     }
 
-    pub(crate) async fn send_webhook<T: Notifier>(
+    /// Posts a notice to the webhook of its record.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the webhook may not be reached, or if it does not respond with a success.
+    pub async fn send_webhook<T: Notifier>(
         &self,
         outgoing: &OutgoingNotice<'_, T>,
         now: Timestamp,
@@ -206,13 +182,4 @@ impl NotificationTransport {
         let base = self.public_url.as_deref()?;
         Some(format!("{}{path}", base.trim_end_matches('/')))
     }
-}
-
-/// Runs one step of an attempt, which fails temporarily if it exceeds its time limit.
-pub(crate) async fn within<T>(
-    limit: Duration,
-    step: impl Future<Output = T>,
-) -> Result<T, DeliveryError> {
-    let result = timeout(limit, step).await;
-    result.map_err(|_elapsed| DeliveryError::temporary(format!("no response within {limit:?}")))
 }

@@ -7,12 +7,12 @@ use reqwest::{
     Client, StatusCode, Url,
     header::{CONTENT_TYPE, RETRY_AFTER},
 };
-use ringtail_outbound::AllowedTargets;
 use serde_json::Value;
 
 use crate::{
-    ForecastError, WebhookSecret,
-    transport::{DeliveryError, within},
+    NotifyError, WebhookSecret,
+    delivery_error::{DeliveryError, within},
+    outbound::AllowedTargets,
 };
 
 /// The time limit for one attempt.
@@ -28,16 +28,16 @@ pub struct WebhookClient {
 }
 
 /// Validates a URL without network access. Host names are checked when they are resolved.
-fn check_url(targets: &AllowedTargets, address: &str) -> Result<Url, ForecastError> {
+fn check_url(targets: &AllowedTargets, address: &str) -> Result<Url, NotifyError> {
     let url = Url::parse(address)
         .ok()
         .filter(|url| matches!(url.scheme(), "http" | "https"));
     let url = url.ok_or_else(|| {
-        ForecastError::invalid("webhook must be a URL that starts with https:// or http://")
+        NotifyError::invalid("webhook must be a URL that starts with https:// or http://")
     })?;
     targets
         .check_literal_address(&url)
-        .map_err(|reason| ForecastError::invalid(format!("webhook: {reason}")))?;
+        .map_err(|reason| NotifyError::invalid(format!("webhook: {reason}")))?;
     Ok(url)
 }
 
@@ -56,7 +56,7 @@ impl WebhookClient {
             .map_err(|error| DeliveryError::temporary(root_cause(&error)))
     }
 
-    pub(crate) fn check(&self, address: &str) -> Result<Url, ForecastError> {
+    pub(crate) fn check(&self, address: &str) -> Result<Url, NotifyError> {
         check_url(&self.targets, address)
     }
 
@@ -127,7 +127,7 @@ fn root_cause(error: &dyn Error) -> String {
 mod tests {
     use std::net::Ipv4Addr;
 
-    use ringtail_outbound::NOT_PUBLIC;
+    use crate::outbound::NOT_PUBLIC;
 
     use super::*;
 

@@ -1,6 +1,6 @@
 //! Renders an email as plain text and HTML. All of its text may be untrusted and is escaped here, in one place.
 
-use crate::format::{escape_html, one_line};
+use crate::untrusted_text::{escape_html, one_line};
 
 const MUTED: &str = "color:#6b6a65;font-size:13px";
 const HEADING: &str = "margin:26px 0 8px;font-size:15px";

@@ -1,4 +1,4 @@
-//! The state transitions of a delivery, as pure functions.
+//! The state transitions of a delivery, as pure functions over a record's outbox.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use ringtail_metadata::{Delivery, DeliveryState, Notice, Outbox, RECORD_BYTES_MAX};
 use ringtail_runtime::Backoff;
 
-use crate::{mail, transport::DeliveryError, webhook};
+use crate::{delivery_error::DeliveryError, mail, webhook};
 
 /// The time allowed for storing the start and the outcome of an attempt.
 const STORE_TIME: Duration = Duration::from_secs(15);
@@ -19,7 +19,7 @@ const ERROR_BYTES_MAX: usize = 450;
 const HEAD_BYTES_MAX: usize = 1_000;
 
 /// Inserts a notice at the front, and evicts the oldest ones to keep the outbox record small.
-pub(super) fn add(outbox: &mut Outbox, mut notice: Notice, recipients: &[String]) {
+pub fn add(outbox: &mut Outbox, mut notice: Notice, recipients: &[String]) {
     let waiting = |to: &String| Delivery {
         to: to.clone(),
         state: DeliveryState::Waiting,
@@ -53,7 +53,7 @@ pub(super) fn add(outbox: &mut Outbox, mut notice: Notice, recipients: &[String]
 }
 
 /// Cancels waiting deliveries to anyone who is not in `recipients`.
-pub(super) fn cancel_others(outbox: &mut Outbox, recipients: &[String]) {
+pub fn cancel_others(outbox: &mut Outbox, recipients: &[String]) {
     for delivery in outbox
         .notices
         .iter_mut()
@@ -66,7 +66,7 @@ pub(super) fn cancel_others(outbox: &mut Outbox, recipients: &[String]) {
 }
 
 /// Returns true if the delivery is due and no older notice is waiting for the same recipient.
-pub(super) fn is_due(outbox: &Outbox, index: usize, delivery: &Delivery, now: Timestamp) -> bool {
+pub fn is_due(outbox: &Outbox, index: usize, delivery: &Delivery, now: Timestamp) -> bool {
     let mut older = outbox
         .notices
         .iter()
@@ -79,7 +79,7 @@ pub(super) fn is_due(outbox: &Outbox, index: usize, delivery: &Delivery, now: Ti
 
 /// Returns the state to store before an attempt. If the node fails before storing the outcome, another node retries
 /// after a delay.
-pub(super) fn before_attempt(delivery: &Delivery, now: Timestamp) -> Delivery {
+pub fn before_attempt(delivery: &Delivery, now: Timestamp) -> Delivery {
     let mut next = delivery.clone();
     if next.attempts >= ATTEMPTS_MAX {
         next.state = DeliveryState::Failed;
@@ -93,7 +93,7 @@ pub(super) fn before_attempt(delivery: &Delivery, now: Timestamp) -> Delivery {
 
 /// Returns the state to store after an attempt. Retry delays start at `first_wait` and double each time,
 /// unless the receiver requests a longer one.
-pub(super) fn after_attempt(
+pub fn after_attempt(
     mut delivery: Delivery,
     outcome: Result<(), DeliveryError>,
     now: Timestamp,
@@ -118,7 +118,7 @@ pub(super) fn after_attempt(
 }
 
 /// Records the outcome of an attempt in the metrics.
-pub(super) fn record_metric(delivery: &Delivery) {
+pub fn record_metric(delivery: &Delivery) {
     let channel = if delivery.to == Delivery::WEBHOOK {
         "webhook"
     } else {

@@ -15,7 +15,7 @@ use lettre::{
 use tokio::time::timeout;
 
 use super::SmtpSecurity;
-use crate::transport::{DeliveryError, within};
+use crate::delivery_error::{DeliveryError, within};
 
 /// The time limit for connecting and logging in, and again for the envelope.
 const SETUP_MAX: Duration = Duration::from_secs(60);

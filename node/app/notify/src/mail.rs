@@ -17,9 +17,12 @@ use lettre::{
 };
 use reqwest::Url;
 
-pub(crate) use self::smtp::ATTEMPT_MAX;
 use self::smtp::SmtpClient;
-use crate::{Email, EmailLinks, ForecastError, format::one_line, transport::DeliveryError};
+use crate::{
+    Email, EmailLinks, NotifyError, delivery_error::DeliveryError, untrusted_text::one_line,
+};
+
+pub(crate) use self::smtp::ATTEMPT_MAX;
 
 /// The encryption of the connection to the SMTP server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,9 +73,9 @@ impl Mailer {
     /// # Errors
     ///
     /// Fails if the sender address or the certificates are invalid, or if a password would be sent unencrypted.
-    pub fn new(options: MailOptions) -> Result<Self, ForecastError> {
+    pub fn new(options: MailOptions) -> Result<Self, NotifyError> {
         let mut from: Mailbox = options.from.parse().map_err(|error| {
-            ForecastError::invalid(format!(
+            NotifyError::invalid(format!(
                 "mail_from {:?} is not a valid sender address: {error}",
                 options.from
             ))
@@ -83,7 +86,7 @@ impl Mailer {
             SmtpSecurity::None if options.login.is_some() => {
                 let message = "smtp_user requires smtp_security starttls or tls; otherwise the password would be sent \
                      unencrypted";
-                return Err(ForecastError::invalid(message));
+                return Err(NotifyError::invalid(message));
             }
             SmtpSecurity::None => None,
         };
@@ -133,7 +136,7 @@ impl Mailer {
             .map_err(|error| error.message)
     }
 
-    fn builder(&self, to: &str, subject: &str) -> Result<MessageBuilder, ForecastError> {
+    fn builder(&self, to: &str, subject: &str) -> Result<MessageBuilder, NotifyError> {
         Ok(Message::builder()
             .from(self.from.clone())
             .to(parse_address(to)?.into())
@@ -147,7 +150,7 @@ impl Mailer {
         email: &Email,
         links: &EmailLinks,
         headers: &MailHeaders<'_>,
-    ) -> Result<Message, ForecastError> {
+    ) -> Result<Message, NotifyError> {
         let mut message = self
             .builder(headers.to, &email.subject)?
             .date(headers.date.into())
@@ -172,7 +175,7 @@ impl Mailer {
             }
         }
         let bodies = MultiPart::alternative_plain_html(email.text(links), email.html(links));
-        message.multipart(bodies).map_err(ForecastError::internal)
+        message.multipart(bodies).map_err(NotifyError::internal)
     }
 }
 
@@ -200,21 +203,21 @@ fn with_ascii_domain(address: &Address) -> Option<Address> {
 }
 
 /// Parses one bare address. Rejects the quoted forms, which can contain arbitrary text.
-pub(crate) fn parse_address(text: &str) -> Result<Address, ForecastError> {
+pub(crate) fn parse_address(text: &str) -> Result<Address, NotifyError> {
     let is_forbidden = |character: char| {
         character.is_whitespace() || character.is_control() || "\"<>[],;:".contains(character)
     };
     let address = text.parse().ok().filter(|_| !text.contains(is_forbidden));
     address.as_ref().and_then(with_ascii_domain).ok_or_else(|| {
-        ForecastError::invalid(format!(
+        NotifyError::invalid(format!(
             "{text:?} is not a valid email address such as name@example.org"
         ))
     })
 }
 
-fn tls(options: &MailOptions) -> Result<TlsParameters, ForecastError> {
+fn tls(options: &MailOptions) -> Result<TlsParameters, NotifyError> {
     let ca_error =
-        |error: &dyn std::fmt::Display| ForecastError::invalid(format!("smtp_ca_file: {error}"));
+        |error: &dyn std::fmt::Display| NotifyError::invalid(format!("smtp_ca_file: {error}"));
     let mut tls = TlsParameters::builder(options.host.clone());
     if let Some(pem) = &options.authorities {
         if !String::from_utf8_lossy(pem).contains("BEGIN CERTIFICATE") {

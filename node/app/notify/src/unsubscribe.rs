@@ -5,7 +5,7 @@ use hmac::Mac as _;
 use ringtail_metadata::{Actor, Alert, MailedReport, Metadata, MetadataError, Notifier, Stored};
 use ringtail_proto::{ErrorKind, SiteId};
 
-use crate::{ForecastError, SigningKey};
+use crate::{NotifyError, SigningKey};
 
 /// The route of the links, without the token.
 pub(crate) const PATH: &str = "/api/v1/unsubscribe";
@@ -70,7 +70,7 @@ impl UnsubscribeLink {
     /// # Errors
     ///
     /// Fails if this ring did not sign the token, or if the metadata is unavailable.
-    pub async fn verify(metadata: &Metadata, token: &str) -> Result<Self, ForecastError> {
+    pub async fn verify(metadata: &Metadata, token: &str) -> Result<Self, NotifyError> {
         // The key may have been created just before the email was sent.
         if SigningKey::load(&metadata.view())?.is_none() {
             metadata.read_barrier().await?;
@@ -83,7 +83,7 @@ impl UnsubscribeLink {
             })
         });
         link.ok_or_else(|| {
-            ForecastError::new(ErrorKind::NotFound, "the link is incomplete or not valid")
+            NotifyError::new(ErrorKind::NotFound, "the link is incomplete or not valid")
         })
     }
 
@@ -92,13 +92,13 @@ impl UnsubscribeLink {
     /// # Errors
     ///
     /// Fails if the metadata cannot be written.
-    pub async fn unsubscribe(&self, metadata: &Metadata) -> Result<(), ForecastError> {
+    pub async fn unsubscribe(&self, metadata: &Metadata) -> Result<(), NotifyError> {
         metadata.read_barrier().await?;
         self.remove_from::<Alert>(metadata).await?;
         self.remove_from::<MailedReport>(metadata).await
     }
 
-    async fn remove_from<T: Notifier>(&self, metadata: &Metadata) -> Result<(), ForecastError> {
+    async fn remove_from<T: Notifier>(&self, metadata: &Metadata) -> Result<(), NotifyError> {
         let Claim {
             site,
             record,
