@@ -11,7 +11,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     ROLLUP_VALUES_MAX, RowError,
-    rows::stored_hour::{damaged, pack_plain, strip_version},
+    rows::{
+        error::damaged,
+        framing::{pack_plain, strip_version},
+    },
 };
 
 const VERSION: u8 = 1;

@@ -37,7 +37,7 @@ pub use ledger::{ReportingCurrency, Sale, SaleOrigin, TOTALS_ID_BITS, TotalsCata
 pub use money::Money;
 pub use ringtail_proto::VisitTotals;
 pub use rows::{
-    FoundVisit, HitSelection, HourRows, HourVisits, Minute, RowError, VisitFinder, archived_visits,
+    FoundVisit, HourRows, HourVisits, Minute, RowError, VisitFinder, archived_visits,
     decode_minutes, fold_row, has_unlisted_events,
 };
 pub use rule_file::{RuleFile, RuleFileError};
@@ -54,6 +54,6 @@ pub use state::{
     SiteState, SiteView, StateError, VisitSpan, discard_unreadable_hot_state,
 };
 pub use values::Values;
-pub use visit::{extras::ItemField, sums::SEGMENT_HITS_MAX};
+pub use visit::{extras::ItemField, hit_sum::HitSelection, sums::SEGMENT_HITS_MAX};
 pub use visit_hour::{DimensionHit, NO_VALUE, REMAINDER, ValueId, VisitHour};
 pub use zone::{DAY_MS, HOUR_MS, Zone};

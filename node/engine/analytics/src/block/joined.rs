@@ -14,7 +14,7 @@ use crate::{
         columns::PackedColumn, event_columns::EventColumn, joined_values::JoinedValues,
         stored_values::IdTranslation,
     },
-    visit::segment::Remap,
+    visit::remap::Remap,
     zone::HOUR_MS,
 };
 

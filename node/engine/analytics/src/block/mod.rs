@@ -17,16 +17,15 @@ pub use crate::{
     id_hash::{IdHash, IdHasher, IdMap, IdSet},
     ledger::{VisitorLink, key_of},
     rows::{
-        columns::PackedColumn,
+        columns::{PackedColumn, decode_id},
         event_columns::{EventColumn, kind_code},
-        hour_columns::decode_id,
         packed_values::PackedValues,
         texts::TextTable,
     },
     visit::{
-        applied_event::EventKind,
         derive::{SegmentTotals, VISIT_HOURS_MAX, visit_totals},
         details::{Detail, Details},
+        event_kind::EventKind,
         extras::item_field,
         hit_sum::HitKind,
         views::{EntryExitViews, PageView, page_hash},

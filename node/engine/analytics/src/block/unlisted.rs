@@ -8,7 +8,7 @@ use crate::{
     Money, money,
     rows::event_columns::{EventColumn, kind_code},
     visit::{
-        applied_event::EventKind, derive::SegmentTotals, hit_sum::HitKind, sums::SegmentSums,
+        derive::SegmentTotals, event_kind::EventKind, hit_sum::HitKind, sums::SegmentSums,
         views::EntryExitViews,
     },
 };

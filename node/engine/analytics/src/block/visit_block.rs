@@ -15,16 +15,15 @@ use crate::{
     Dimension, NO_VALUE, RowError, ValueId, Values,
     cell::value_text,
     rows::{
-        columns::PackedColumn,
+        columns::{PackedColumn, decode_id},
         event_columns::{EventColumn, kind_code},
-        hour_columns::{
-            HourHeader, HourSection, SHORT_DICTIONARY, SegmentColumns, decode_id, read_sums,
-        },
+        hour_columns::{SHORT_DICTIONARY, read_sums},
+        hour_layout::{HourHeader, HourSection, SegmentColumns},
         packed_values::PackedValues,
         sections::Sections,
         stored_hour::{StoredHour, is_by_column, split_minutes_and_visits},
     },
-    visit::{applied_event::EventKind, derive::SegmentTotals, details::Details, sums::SegmentSums},
+    visit::{derive::SegmentTotals, details::Details, event_kind::EventKind, sums::SegmentSums},
     zone::HOUR_MS,
 };
 

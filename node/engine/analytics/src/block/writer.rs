@@ -5,7 +5,10 @@ use std::sync::OnceLock;
 use super::visit_block::{BlockSegment, BlockValues, NO_ORIGIN, VisitBlock};
 use crate::{
     NO_VALUE, Values,
-    rows::{columns::PackedColumn, event_columns::EventsWriter, hour_columns::elapsed_ms},
+    rows::{
+        columns::{PackedColumn, elapsed_ms},
+        event_columns::EventsWriter,
+    },
     visit::{segment::VisitSegment, sums::SegmentSums},
 };
 

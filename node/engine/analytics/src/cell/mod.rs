@@ -14,8 +14,8 @@ mod sums;
 mod table;
 mod uniques;
 mod uniques_stored;
+mod wire;
 
-pub use codec::RollupDecodeError;
 pub(crate) use expired_totals::expired_totals;
 pub use fold::{Dictionary, fold_dimension, fold_hour};
 pub(crate) use fold::{DimensionFold, value_text, with_version};
@@ -24,3 +24,4 @@ pub use rollup::{DimensionRollup, HourRollup, rollup_dimensions};
 pub use sums::{Cell, RevenueSum};
 pub use table::{CellTable, ROLLUP_VALUES_MAX, Remainder};
 pub use uniques::{Precision, Uniques};
+pub use wire::RollupDecodeError;

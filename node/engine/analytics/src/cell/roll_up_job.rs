@@ -7,10 +7,10 @@ use bytes::Bytes;
 use ringtail_proto::{HourStart, RowReadError, RowReader, RowWrite, SiteRow, UnixMillis};
 
 use super::{
-    codec::RollupDecodeError,
     fold::fold_hour,
     rollup::{DimensionRollup, HourRollup, rollup_dimensions},
     table::CellTable,
+    wire::RollupDecodeError,
 };
 use crate::{Dimension, HourRows, RowError, Zone, zone::DAY_MS};
 

@@ -6,8 +6,9 @@ use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{
-    codec::{ByteReader, ByteWriter, RollupDecodeError, decode_table, encode_table},
+    codec::{decode_table, encode_table},
     table::{CellTable, ROLLUP_VALUES_MAX},
+    wire::{ByteReader, ByteWriter, RollupDecodeError},
 };
 use crate::{
     Dimension,

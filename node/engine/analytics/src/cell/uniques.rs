@@ -5,8 +5,8 @@ use smallvec::SmallVec;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::{
-    codec::{ByteReader, ByteWriter, RollupDecodeError},
     registers::Registers,
+    wire::{ByteReader, ByteWriter, RollupDecodeError},
 };
 
 /// The number of registers that a set uses once it becomes a sketch.

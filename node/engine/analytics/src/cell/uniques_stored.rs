@@ -1,8 +1,8 @@
 //! A standalone encoding of visitor sets, used for the minutes in the state's rows.
 
 use super::{
-    codec::{ByteReader, ByteWriter},
     uniques::{Precision, Uniques},
+    wire::{ByteReader, ByteWriter},
 };
 
 impl Uniques {

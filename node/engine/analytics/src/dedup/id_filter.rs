@@ -3,7 +3,10 @@
 use bytes::Bytes;
 use xorf::{BinaryFuse16, BinaryFuse16Ref, DmaSerializable, Filter, FilterRef};
 
-use crate::rows::stored_hour::{RowError, damaged, strip_version};
+use crate::rows::{
+    error::{RowError, damaged},
+    framing::strip_version,
+};
 
 const FILTER_VERSION: u8 = 1;
 /// Up to this many ids are stored as a list, because a fuse filter has a minimum size.

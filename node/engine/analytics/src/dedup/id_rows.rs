@@ -9,7 +9,10 @@ use bytes::Bytes;
 use ringtail_proto::{HourStart, LogIndex, RowReader, SiteRow};
 
 use crate::{
-    rows::stored_hour::{RowError, damaged, strip_version},
+    rows::{
+        error::{RowError, damaged},
+        framing::strip_version,
+    },
     state::error::StateError,
 };
 

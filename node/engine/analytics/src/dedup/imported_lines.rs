@@ -10,7 +10,10 @@ use ringtail_proto::{
 
 use crate::{
     id_hash::IdSet,
-    rows::stored_hour::{RowError, damaged, strip_version},
+    rows::{
+        error::{RowError, damaged},
+        framing::strip_version,
+    },
     state::error::StateError,
     zone::HOUR_MS,
 };

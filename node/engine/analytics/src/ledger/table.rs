@@ -14,7 +14,10 @@ use serde::{Serialize, de::DeserializeOwned};
 
 use crate::{
     StateError,
-    rows::stored_hour::{damaged, pack_bytes, pack_plain, strip_version, unpack},
+    rows::{
+        error::damaged,
+        framing::{pack_bytes, pack_plain, strip_version, unpack},
+    },
 };
 
 const PLAIN_VERSION: u8 = 1;

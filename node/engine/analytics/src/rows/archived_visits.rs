@@ -4,10 +4,9 @@ use ringtail_proto::{
     HourStart, Text, UnixMillis, VisitAttributes, VisitPart, VisitTotals, VisitorId,
 };
 
-use super::stored_hour::{RowError, StoredHour};
+use super::{error::RowError, stored_hour::StoredHour};
 use crate::{
-    Dimension, SiteView, ValueId, Values,
-    rows::HitSelection,
+    Dimension, HitSelection, SiteView, ValueId, Values,
     visit::{
         derive::{VisitFacts, visits},
         segment::VisitSegment,

@@ -8,7 +8,8 @@ use std::{
 
 use bytes::Bytes;
 
-use super::stored_hour::{RowError, damaged};
+use super::error::{RowError, damaged};
+use crate::ValueId;
 
 /// Writes columns of equal length.
 #[derive(Debug, Default)]
@@ -323,6 +324,22 @@ fn bits(bytes: &[u8], is_set: impl Fn(u8) -> bool) -> Vec<u64> {
         )
     });
     words.collect()
+}
+
+/// Returns the time from one instant to a later one.
+pub(crate) fn elapsed_ms(from_ms: i64, to_ms: i64) -> u64 {
+    to_ms.saturating_sub(from_ms).max(0) as u64
+}
+
+/// Encodes a value id for storage. "No value" and the remainder are the two largest ids and become 0 and 1.
+pub(super) const fn encode_id(value: ValueId) -> u64 {
+    value.wrapping_add(2) as u64
+}
+
+/// Converts a stored number of a column to a value id.
+#[inline]
+pub const fn decode_id(stored: u32) -> ValueId {
+    stored.wrapping_sub(2)
 }
 
 #[cfg(test)]

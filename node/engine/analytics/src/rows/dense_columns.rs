@@ -6,9 +6,8 @@
 use bytes::Bytes;
 
 use super::{
-    columns::ColumnWriter,
-    hour_columns::encode_id,
-    stored_hour::{RowError, damaged},
+    columns::{ColumnWriter, encode_id},
+    error::{RowError, damaged},
 };
 use crate::NO_VALUE;
 

@@ -3,13 +3,13 @@
 use bytes::Bytes;
 
 use super::{
-    columns::{ColumnReader, ColumnWriter, PackedColumn},
+    columns::{ColumnReader, ColumnWriter, PackedColumn, elapsed_ms, encode_id},
     dense_columns::{encode_sparse, encode_two_bit, expand},
-    hour_columns::{HourHeader, HourSection, SegmentColumns, elapsed_ms, encode_id},
+    error::RowError,
+    hour_layout::{HourHeader, HourSection, SegmentColumns},
     sections::Sections,
-    stored_hour::RowError,
 };
-use crate::visit::{applied_event::EventKind, event_list::ListedEvent, segment::VisitSegment};
+use crate::visit::{event_kind::EventKind, event_list::ListedEvent, segment::VisitSegment};
 
 /// An hour that lists at least this many events uses [dense columns](super::dense_columns).
 pub(super) const BUSY_EVENTS_MIN: usize = 2_048;

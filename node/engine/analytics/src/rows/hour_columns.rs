@@ -1,15 +1,18 @@
 //! The columnar encoding of an hour's visits, sorted by visitor. A query decompresses only the columns that it needs.
 
 use ringtail_proto::HourStart;
-use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
 use super::{
-    columns::{ColumnReader, ColumnWriter},
+    columns::{ColumnReader, ColumnWriter, elapsed_ms, encode_id},
+    error::{RowError, damaged},
     event_columns::{EventColumn, EventsWriter, read_events},
+    framing::pack_plain,
+    hour_layout::{HourHeader, HourSection, SegmentColumns, unpack_or_default},
     packed_values::DictionaryBytes,
     sections::Sections,
-    stored_hour::{RowError, StoredRow, damaged, pack_plain},
+    stored_row::StoredRow,
 };
 use crate::{
     NO_VALUE, ValueId,
@@ -22,61 +25,9 @@ use crate::{
     },
 };
 
-/// The sections of an hour's rows that precede those of [`EventColumn`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum HourSection {
-    /// The [`HourHeader`].
-    HourHeader,
-    Dictionary,
-    /// The [`SegmentColumns`].
-    Segments,
-    /// The segment fields that only merging needs.
-    Merging,
-    /// The [`TruncatedSegment`] entries, which few segments have.
-    Sums,
-    /// The [`RareFields`].
-    RareFields,
-}
-
 /// The index of the section after the event columns, which holds [`DictionaryBytes::short`].
 pub(crate) const SHORT_DICTIONARY: usize =
     HourSection::RareFields as usize + 1 + EventColumn::ALL.len();
-
-/// The counts of an hour and the time span of its event runs.
-#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct HourHeader {
-    pub(crate) hour: i64,
-    pub(crate) segments: u32,
-    pub(crate) events: u32,
-    /// The times of the earliest and the latest event of the event runs.
-    pub(crate) run_span: (i64, i64),
-    /// The exclusive upper bound of all value ids.
-    values_end: u32,
-}
-
-/// The columns with one number per visit segment.
-#[derive(Debug)]
-pub(crate) struct SegmentColumns {
-    /// The visitor of the first event.
-    pub(crate) visitor: Vec<u64>,
-    /// The time from the start of the hour to the first event.
-    pub(crate) first: Vec<u32>,
-    /// The time from the first to the last event.
-    pub(crate) duration: Vec<u32>,
-    /// The time from the run's first event to the segment's, and from the segment's last event to the run's.
-    pub(crate) before: Vec<u64>,
-    pub(crate) after: Vec<u64>,
-    /// One plus the time from the first event to the event that supplies the visit's attributes, or 0 if there is none.
-    pub(crate) origin: Vec<u32>,
-    pub(crate) client: Vec<ValueId>,
-    pub(crate) geo: Vec<ValueId>,
-    /// The visit's effective acquisition.
-    pub(crate) acquisition: Vec<ValueId>,
-    /// The number of listed events.
-    pub(crate) listed: Vec<u32>,
-    /// The visitor to whom the run is attributed, for segments where that is a different id.
-    pub(crate) attributed_visitors: Vec<(u32, u64)>,
-}
 
 /// A segment whose event list was truncated: its index, the time offset at which the list ends, and the sums over all
 /// of its events.
@@ -178,78 +129,6 @@ pub(crate) fn read_rows(sections: &Sections) -> Result<Vec<StoredRow>, RowError>
     rows.extend(numbers);
     add_rare(sections, &mut rows)?;
     Ok(rows)
-}
-
-impl HourHeader {
-    pub(crate) fn read(sections: &Sections) -> Result<Self, RowError> {
-        let bytes = sections.unpack(HourSection::HourHeader as usize)?;
-        let header: Self = postcard::from_bytes(&bytes).map_err(damaged)?;
-        // Each value takes at least one byte.
-        if header.values_end as usize <= sections.plain_len(HourSection::Dictionary as usize) {
-            Ok(header)
-        } else {
-            Err(damaged(
-                "the header counts more values than the dictionary can hold",
-            ))
-        }
-    }
-
-    /// Validates [`encode_id`] numbers and converts them back to value ids.
-    pub(super) fn values(&self, mut stored: Vec<u32>) -> Result<Vec<ValueId>, RowError> {
-        let mut largest = 0;
-        for value in &mut stored {
-            largest = largest.max(*value);
-            *value = decode_id(*value);
-        }
-        self.check_value(largest).map(|()| stored)
-    }
-
-    /// Fails if `largest`, the largest [`encode_id`] number of a column, is not in the dictionary.
-    pub(super) fn check_value(&self, largest: u32) -> Result<(), RowError> {
-        // "No value" and the remainder come first.
-        if largest < self.values_end.saturating_add(2) {
-            Ok(())
-        } else {
-            Err(damaged("a value id is not in the dictionary"))
-        }
-    }
-}
-
-impl SegmentColumns {
-    pub(crate) fn read(sections: &Sections, header: &HourHeader) -> Result<Self, RowError> {
-        let bytes = sections.unpack(HourSection::Segments as usize)?;
-        // Reject a count that the section cannot hold before allocating for it.
-        let segments = header.segments as usize;
-        if segments > bytes.len() {
-            return Err(RowError::Truncated);
-        }
-        let mut columns = ColumnReader::new(&bytes, segments);
-        let mut visitor: Vec<u64> = columns.next()?;
-        let mut last = 0_u64;
-        for visitor in &mut visitor {
-            last = last.wrapping_add(*visitor);
-            *visitor = last;
-        }
-        let found = Self {
-            visitor,
-            first: columns.next()?,
-            duration: columns.next()?,
-            before: columns.next()?,
-            after: columns.next()?,
-            origin: columns.next()?,
-            client: header.values(columns.next()?)?,
-            geo: header.values(columns.next()?)?,
-            acquisition: header.values(columns.next()?)?,
-            listed: columns.next()?,
-            attributed_visitors: unpack_or_default(columns.rest())?,
-        };
-        let listed: u64 = found.listed.iter().map(|listed| u64::from(*listed)).sum();
-        if listed == u64::from(header.events) {
-            Ok(found)
-        } else {
-            Err(damaged("the event count does not match the visits"))
-        }
-    }
 }
 
 fn segment_columns(rows: &[StoredRow]) -> Vec<u8> {
@@ -396,35 +275,11 @@ fn row(rows: &mut [StoredRow], number: u32) -> Result<&mut StoredRow, RowError> 
     row.ok_or_else(|| damaged("a visit index is out of range"))
 }
 
-/// Returns the time from one instant to a later one.
-pub(crate) fn elapsed_ms(from_ms: i64, to_ms: i64) -> u64 {
-    to_ms.saturating_sub(from_ms).max(0) as u64
-}
-
-/// Encodes a value id for storage. "No value" and the remainder are the two largest ids and become 0 and 1.
-pub(super) const fn encode_id(value: ValueId) -> u64 {
-    value.wrapping_add(2) as u64
-}
-
-/// Converts a stored number of a column to a value id.
-#[inline]
-pub const fn decode_id(stored: u32) -> ValueId {
-    stored.wrapping_sub(2)
-}
-
 /// Serializes a value, or returns no bytes if it is the default.
 fn pack_unless_default<T: Serialize + Default + PartialEq>(value: &T) -> Vec<u8> {
     if *value == T::default() {
         Vec::new()
     } else {
         pack_plain(value)
-    }
-}
-
-fn unpack_or_default<T: DeserializeOwned + Default>(bytes: &[u8]) -> Result<T, RowError> {
-    if bytes.is_empty() {
-        Ok(T::default())
-    } else {
-        postcard::from_bytes(bytes).map_err(damaged)
     }
 }

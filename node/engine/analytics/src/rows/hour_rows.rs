@@ -3,8 +3,8 @@
 use ringtail_proto::{Acquisition, ClientInfo, Geo, Text, VisitorId};
 
 use crate::{
-    Dimension, DimensionHit, Money, ValueId, Values, VisitHour, VisitTotals, cell,
-    visit::{derive::VisitFacts, hit_sum::HitKind, sums::EventSums},
+    Dimension, DimensionHit, HitSelection, Money, ValueId, Values, VisitHour, VisitTotals, cell,
+    visit::{derive::VisitFacts, sums::EventSums},
 };
 
 /// The rows of one local hour with their dictionary. Both hot state and stored rows are converted to this form for
@@ -16,25 +16,6 @@ pub struct HourRows {
     visits: Vec<VisitRow>,
     hits: Vec<DimensionHit>,
     money: Vec<Money>,
-}
-
-/// Selects the dimension hits that a fold needs. Skipping the others makes a single-dimension query of a hot hour
-/// cheap.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum HitSelection {
-    /// The hits of all dimensions.
-    All,
-    /// The hits of one dimension. A visit dimension has none.
-    Of(Dimension),
-}
-
-impl HitSelection {
-    pub(crate) fn include(self, kind: HitKind) -> bool {
-        match self {
-            Self::All => true,
-            Self::Of(dimension) => dimension == kind.dimension(),
-        }
-    }
 }
 
 #[derive(Clone, Copy, Debug)]

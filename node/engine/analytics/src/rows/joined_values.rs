@@ -6,8 +6,8 @@ use hashbrown::HashMap;
 use ringtail_proto::Text;
 
 use super::{
+    columns::{decode_id, encode_id},
     event_columns::EventColumn,
-    hour_columns::{decode_id, encode_id},
     packed_values::PackedValues,
     stored_values::{IdTranslation, look_up},
     texts::TextTable,

@@ -7,8 +7,9 @@ use ringtail_proto::Text;
 use serde::{Deserialize, Serialize};
 
 use super::{
+    error::{RowError, damaged},
+    framing::pack_plain,
     hour_rows::RemainderCounts,
-    stored_hour::{RowError, damaged, pack_plain},
     stored_values::{StoredDetails, StoredDictionary, StoredValues},
     texts::text_at,
 };

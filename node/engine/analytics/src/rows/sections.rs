@@ -2,7 +2,10 @@
 
 use bytes::Bytes;
 
-use super::stored_hour::{RowError, damaged, pack_plain};
+use super::{
+    error::{RowError, damaged},
+    framing::pack_plain,
+};
 use crate::compression::{compress, decompress};
 
 /// Shorter sections are not compressed because they barely shrink.

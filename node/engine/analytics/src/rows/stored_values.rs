@@ -10,7 +10,7 @@ use crate::{
     visit::{
         details::{Detail, Details},
         hit_sum::HitKind,
-        segment::Remap,
+        remap::Remap,
     },
 };
 

@@ -6,12 +6,11 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
 use super::{
-    stored_hour::{StoredRow, StoredRun},
+    stored_row::{StoredRow, StoredRun},
     stored_values::StoredValues,
 };
 use crate::{
-    Money, ValueId, Values,
-    rows::HitSelection,
+    HitSelection, Money, ValueId, Values,
     visit::{
         derive::{HitFacts, StartFacts, VisitFacts},
         event_list::EventList,

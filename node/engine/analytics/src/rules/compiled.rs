@@ -293,3 +293,14 @@ fn check_zone(zone: &ZoneRule) -> Result<(), RuleSetError> {
         None => Ok(()),
     }
 }
+
+impl RuleSet {
+    /// Validates every rule.
+    ///
+    /// # Errors
+    ///
+    /// Returns the error of the first rule that exceeds a limit or does not compile.
+    pub fn check(&self) -> Result<(), RuleSetError> {
+        CompiledRules::compile(self, RegexBudget::Strict).map(|_| ())
+    }
+}

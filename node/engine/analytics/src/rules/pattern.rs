@@ -3,7 +3,10 @@
 use regex::bytes::{Regex, RegexBuilder, RegexSet, RegexSetBuilder};
 use serde::{Deserialize, Serialize};
 
-use super::{RuleSet, RuleSetError, error::check_text_len};
+use super::{RuleSetError, error::check_text_len};
+
+/// The maximum length of a pattern or an expression.
+pub(super) const PATTERN_BYTES_MAX: usize = 1_000;
 
 /// A text pattern. All variants ignore ASCII case.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -67,11 +70,11 @@ impl Pattern {
         match self {
             Self::Whole(text) if text.is_empty() => Ok("^$".to_owned()),
             Self::Contains(text) => {
-                check_text_len(path, text, RuleSet::PATTERN_BYTES_MAX)?;
+                check_text_len(path, text, PATTERN_BYTES_MAX)?;
                 Ok(regex::escape(text))
             }
             Self::Whole(text) => {
-                check_text_len(path, text, RuleSet::PATTERN_BYTES_MAX)?;
+                check_text_len(path, text, PATTERN_BYTES_MAX)?;
                 let literals: Vec<String> = text.split('*').map(regex::escape).collect();
                 Ok(format!("^(?s:{})$", literals.join(".*")))
             }
@@ -139,7 +142,7 @@ fn compile(
 }
 
 fn check_expression(path: &str, text: &str) -> Result<(), RuleSetError> {
-    check_text_len(path, text, RuleSet::PATTERN_BYTES_MAX)?;
+    check_text_len(path, text, PATTERN_BYTES_MAX)?;
     if enables_unicode(text) {
         Err(RuleSetError::Pattern {
             path: path.to_owned(),

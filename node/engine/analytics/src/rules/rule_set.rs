@@ -2,10 +2,11 @@
 
 #[cfg(doc)]
 use ringtail_proto::EventFlags;
+
 use ringtail_proto::{UnixMillis, VisitorId, subject_hash};
 use serde::{Deserialize, Serialize};
 
-use super::{CompiledRules, Pattern, RuleSetError, pattern::RegexBudget};
+use super::{Pattern, pattern};
 use crate::GoalTrigger;
 
 /// The rules of one generation of a site. The empty set changes nothing.
@@ -204,7 +205,7 @@ impl RuleSet {
     /// The maximum size of an encoded rule set.
     pub const ENCODED_BYTES_MAX: usize = 256 << 10;
     /// The maximum length of a pattern or an expression.
-    pub const PATTERN_BYTES_MAX: usize = 1_000;
+    pub const PATTERN_BYTES_MAX: usize = pattern::PATTERN_BYTES_MAX;
     /// The maximum number of patterns in each bot list.
     pub const BOT_PATTERNS_MAX: usize = 2_000;
     /// The maximum number of rows in the channel table.
@@ -268,14 +269,5 @@ impl RuleSet {
             ExclusionSubject::Import(source) => Some(source),
             _ => None,
         })
-    }
-
-    /// Validates every rule.
-    ///
-    /// # Errors
-    ///
-    /// Returns the error of the first rule that exceeds a limit or does not compile.
-    pub fn check(&self) -> Result<(), RuleSetError> {
-        CompiledRules::compile(self, RegexBudget::Strict).map(|_| ())
     }
 }

@@ -12,13 +12,12 @@ use super::{
     site_state::{REBUILD_BYTES_MIN, SiteState},
 };
 use crate::{
-    Dimension,
+    Dimension, HitSelection,
     cell::{HourRollup, fold_dimension, fold_hour, remove_rollups_covering},
     interner::Interner,
     ledger::Ledger,
     rows::{
-        hour_rows::HitSelection,
-        stored_hour::{StoredHour, StoredRuns, rows_of_run},
+        stored_hour::StoredHour, stored_row::rows_of_run, stored_runs::StoredRuns,
         stored_values::ValueTransfer,
     },
     visit::event_run::EventRun,

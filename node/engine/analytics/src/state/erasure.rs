@@ -14,6 +14,7 @@
 //! and an event that was a duplicate of an erased one stays uncounted.
 
 mod apply;
+mod error;
 mod excerpt;
 mod planner;
 mod search;
@@ -28,7 +29,9 @@ use serde::{Deserialize, Serialize};
 use super::site_state::SiteState;
 use crate::{Exclusion, RuleSet};
 
-pub use planner::{ErasurePlan, ErasurePlanner, HistoryItem, PlanError};
+pub use error::PlanError;
+pub use excerpt::HistoryItem;
+pub use planner::{ErasurePlan, ErasurePlanner};
 pub use search::ErasedEventSearch;
 
 /// The people who were erased from a generation in place, and the progress of the current erasure.

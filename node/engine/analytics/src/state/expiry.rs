@@ -19,7 +19,7 @@ use super::{error::StateError, site_state::SiteState, view::SiteView};
 use crate::{
     DAY_MS, Dimension, HOUR_MS, HourRollup, RollUpError,
     cell::{expired_totals, remove_rollups_covering},
-    rows::stored_hour::StoredRow,
+    rows::stored_row::StoredRow,
 };
 
 const FIRST: HourStart = HourStart(i64::MIN);

@@ -10,7 +10,7 @@ use crate::{
     id_hash::{IdHash, IdMap},
     visit::{
         applied_event::AppliedEvent, derive::visits, event_run::EventRun, origin::Origin,
-        segment::Remap,
+        remap::Remap,
     },
 };
 

@@ -10,10 +10,7 @@ use crate::{
     Zone,
     id_hash::IdMap,
     interner::Interner,
-    rows::{
-        stored_hour::{StoredHour, StoredRow},
-        stored_values::ValueTransfer,
-    },
+    rows::{stored_hour::StoredHour, stored_row::StoredRow, stored_values::ValueTransfer},
     visit::event_run::EventRun,
 };
 

@@ -25,7 +25,7 @@ use super::{
     site_row::{decode_journal, encode_journal},
     site_state::SiteState,
 };
-use crate::{ledger::Ledger, rows::stored_hour::damaged};
+use crate::{ledger::Ledger, rows::error::damaged};
 
 /// A site with fewer events in its hot state is not unloaded, because one small row is cheaper than a journal.
 const UNLOAD_EVENTS_MIN: usize = 4;

@@ -17,14 +17,15 @@ use super::{
     site_state::SiteState,
 };
 use crate::{
-    Dimension, NO_VALUE, ValueId,
+    Dimension, HitSelection, NO_VALUE, ValueId,
     dedup::IdFilter,
     id_hash::IdMap,
-    rows::{HitSelection, stored_hour::StoredHour, stored_values::ValueTransfer},
+    rows::{stored_hour::StoredHour, stored_values::ValueTransfer},
     visit::{
         derive::visits,
         event_run::EventRun,
-        segment::{FirstEvent, Remap, VisitSegment},
+        remap::Remap,
+        segment::{FirstEvent, VisitSegment},
     },
     zone::{DAY_MS, HOUR_MS},
 };

@@ -21,7 +21,7 @@ use crate::{
     dedup::Dedup,
     interner::Interner,
     ledger::Ledger,
-    rows::{minute::Minutes, stored_hour::damaged},
+    rows::{error::damaged, minute::Minutes},
 };
 
 /// The information about a site that background jobs on its rows need.

@@ -13,10 +13,8 @@ use crate::{
     interner::Interner,
     ledger::{OrderEvent, SenderKind, key_of},
     visit::{
-        applied_event::{AppliedEvent, EventKind},
-        event_list::ListedEvent,
-        extras::item_text,
-        hit_sum::HitKind,
+        applied_event::AppliedEvent, event_kind::EventKind, event_list::ListedEvent,
+        extras::item_text, hit_sum::HitKind,
     },
 };
 

@@ -15,11 +15,7 @@ use crate::{
     cell::{Precision, Uniques},
     growth::reserve_one,
     rows::stored_values::{StoredValues, ValuesWriter},
-    visit::{
-        applied_event::{AppliedEvent, EventKind},
-        hit_sum::HitKind,
-        segment::Remap,
-    },
+    visit::{applied_event::AppliedEvent, event_kind::EventKind, hit_sum::HitKind, remap::Remap},
     zone::MINUTE_MS,
 };
 

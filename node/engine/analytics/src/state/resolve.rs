@@ -11,8 +11,9 @@ use crate::{
     goal::GoalRules,
     interner::Interner,
     visit::{
-        applied_event::{AppliedEvent, EventKind},
+        applied_event::AppliedEvent,
         details::{Detail, Details},
+        event_kind::EventKind,
         hit_sum::HitKind,
     },
 };

@@ -16,9 +16,11 @@ use crate::{
     dedup::StoredDedup,
     goal::{Goal, GoalTrigger},
     rows::{
+        error::{RowError, damaged},
+        framing::{pack, pack_bytes, strip_version, unpack},
         hour_rows::RemainderCounts,
         minute::StoredMinute,
-        stored_hour::{RowError, StoredRuns, damaged, pack, pack_bytes, strip_version, unpack},
+        stored_runs::StoredRuns,
         stored_values::StoredValues,
         version_1::RunsV1,
     },

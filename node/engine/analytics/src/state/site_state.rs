@@ -35,7 +35,7 @@ use crate::{
     interner::Interner,
     ledger::Ledger,
     rows::minute::minute_number,
-    visit::applied_event::{AppliedEvent, EventKind},
+    visit::{applied_event::AppliedEvent, event_kind::EventKind},
     zone::MINUTE_MS,
 };
 

@@ -8,7 +8,7 @@ use ringtail_proto::{HourStart, RowReader, SiteRow};
 use super::{error::StateError, site_state::SiteState};
 use crate::{
     ledger::LEDGER_ROWS,
-    rows::stored_hour::{StoredHour, rows_of_run},
+    rows::{stored_hour::StoredHour, stored_row::rows_of_run},
 };
 
 impl SiteState {

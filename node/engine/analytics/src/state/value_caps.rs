@@ -3,14 +3,13 @@
 use hashbrown::{HashMap, HashSet};
 
 use crate::{
-    NO_VALUE, REMAINDER, ValueId, Values,
+    HitSelection, NO_VALUE, REMAINDER, ValueId, Values,
     id_hash::IdSet,
     interner::Interner,
-    rows::{HitSelection, hour_rows::RemainderCounts},
+    rows::hour_rows::RemainderCounts,
     visit::{
-        applied_event::{AppliedEvent, EventKind},
-        hit_sum::HitKind,
-        segment::{Remap, VisitSegment},
+        applied_event::AppliedEvent, event_kind::EventKind, hit_sum::HitKind, remap::Remap,
+        segment::VisitSegment,
     },
 };
 

@@ -20,12 +20,12 @@ use super::{
     site_state::SiteState,
 };
 use crate::{
-    AppliedSettings, Dimension, Sale, ValueId, Values, Zone,
+    AppliedSettings, Dimension, HitSelection, Sale, ValueId, Values, Zone,
     dedup::DedupView,
     ledger::Ledger,
     rows::{
-        HitSelection, HourRows, Minute, decode_minutes, hour_rows::RemainderCounts,
-        minute::Minutes, stored_hour::StoredHour,
+        HourRows, Minute, decode_minutes, hour_rows::RemainderCounts, minute::Minutes,
+        stored_hour::StoredHour,
     },
     visit::{
         derive::{VISIT_HOURS_MAX, visits},

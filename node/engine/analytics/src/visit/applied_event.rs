@@ -1,25 +1,10 @@
 //! An event in the form that the state uses: validated, with its effective time and interned values.
 
 use ringtail_proto::{HourStart, UnixMillis};
-use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
-use super::event_list::ListedEvent;
+use super::{event_kind::EventKind, event_list::ListedEvent};
 use crate::{NO_VALUE, ValueId, Zone, ledger::Join};
-
-/// The kind of an event, which determines its effect on a visit.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum EventKind {
-    /// A page view.
-    Pageview,
-    /// Joins or extends a visit but never creates one.
-    Engagement,
-    /// An event with any other name.
-    Custom {
-        /// Whether the event keeps its visit from being a bounce.
-        is_interactive: bool,
-    },
-}
 
 /// An accepted event.
 #[derive(Clone, Debug)]

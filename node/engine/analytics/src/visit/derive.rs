@@ -8,13 +8,14 @@ use smallvec::SmallVec;
 
 use super::{
     event_run::EventRun,
-    hit_sum::{HitKind, HitSum},
+    hit_sum::{HitKind, HitSelection, HitSum},
     origin::Origin,
-    segment::{Remap, VisitSegment},
+    remap::Remap,
+    segment::VisitSegment,
     sums::EventSums,
     views::{EntryExitViews, PageView},
 };
-use crate::{NO_VALUE, ValueId, Values, VisitTotals, rows::HitSelection, zone::HOUR_MS};
+use crate::{NO_VALUE, ValueId, Values, VisitTotals, zone::HOUR_MS};
 
 /// The maximum number of consecutive hours in a visit. A segment that starts this many hours after the first opens a
 /// new visit.

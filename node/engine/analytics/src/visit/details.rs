@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use smallvec::SmallVec;
 
-use super::{hit_sum::HitKind, segment::Remap};
+use super::{hit_sum::HitKind, remap::Remap};
 use crate::{Money, NO_VALUE, ValueId};
 
 /// The data of an event besides its name and page. Equal details within a site share one dictionary entry.

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{applied_event::EventKind, hit_sum::HitKind, segment::Remap};
+use super::{event_kind::EventKind, hit_sum::HitKind, remap::Remap};
 use crate::{ValueId, growth::reserve_one};
 
 /// The maximum number of events that a segment lists. In practice only bots exceed it.

@@ -159,8 +159,8 @@ mod tests {
         Money, NO_VALUE,
         interner::Interner,
         visit::{
-            applied_event::EventKind,
             details::{Detail, Details},
+            event_kind::EventKind,
             hit_sum::HitKind,
         },
         zone::HOUR_MS,

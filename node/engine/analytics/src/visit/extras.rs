@@ -2,7 +2,7 @@
 
 use ringtail_proto::{EventExtras, EventItem};
 
-use super::{applied_event::EventKind, details::Details, hit_sum::HitKind};
+use super::{details::Details, event_kind::EventKind, hit_sum::HitKind};
 use crate::interner::Interner;
 
 /// The ASCII unit separator, which divides the fields of an item.

@@ -114,3 +114,22 @@ impl HitSum {
         self.revenue.as_ref().map_or(&[], |revenue| &revenue.sums)
     }
 }
+
+/// Selects the dimension hits that a fold needs. Skipping the others makes a single-dimension query of a hot hour
+/// cheap.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum HitSelection {
+    /// The hits of all dimensions.
+    All,
+    /// The hits of one dimension. A visit dimension has none.
+    Of(Dimension),
+}
+
+impl HitSelection {
+    pub(crate) fn include(self, kind: HitKind) -> bool {
+        match self {
+            Self::All => true,
+            Self::Of(dimension) => dimension == kind.dimension(),
+        }
+    }
+}

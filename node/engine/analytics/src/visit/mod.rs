@@ -7,11 +7,13 @@
 pub(crate) mod applied_event;
 pub(crate) mod derive;
 pub(crate) mod details;
+pub(crate) mod event_kind;
 pub(crate) mod event_list;
 pub(crate) mod event_run;
 pub(crate) mod extras;
 pub(crate) mod hit_sum;
 pub(crate) mod origin;
+pub(crate) mod remap;
 pub(crate) mod segment;
 pub(crate) mod sums;
 pub(crate) mod views;

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
-use super::{applied_event::AppliedEvent, segment::Remap};
+use super::{applied_event::AppliedEvent, remap::Remap};
 use crate::{NO_VALUE, ValueId};
 
 /// In the stored form, this bit of the acquisition means that an inherited acquisition follows. Rows without such an

@@ -6,14 +6,16 @@ use ringtail_proto::HourStart;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    applied_event::{AppliedEvent, EventKind},
+    applied_event::AppliedEvent,
+    event_kind::EventKind,
     event_list::{EventList, LISTED_EVENTS_MAX},
-    hit_sum::HitKind,
+    hit_sum::HitSelection,
     origin::Origin,
+    remap::Remap,
     sums::{EventSums, SegmentSums},
-    views::{self, EntryExitViews},
+    views::{self, EntryExitViews, earlier},
 };
-use crate::{ValueId, Values, rows::HitSelection};
+use crate::Values;
 
 /// The events of a run in one local hour. It is a commutative monoid, so the result does not depend on the order or
 /// grouping of arrival.
@@ -171,21 +173,5 @@ impl VisitSegment {
         if let Some(sums) = &self.sums {
             sums.collect(values);
         }
-    }
-}
-
-/// Maps each value id to another one.
-pub(crate) trait Remap {
-    fn text(&mut self, kind: HitKind, value: ValueId) -> ValueId;
-    fn client(&mut self, value: ValueId) -> ValueId;
-    fn geo(&mut self, value: ValueId) -> ValueId;
-    fn acquisition(&mut self, value: ValueId) -> ValueId;
-    fn details(&mut self, value: ValueId) -> ValueId;
-}
-
-pub(super) fn earlier<T: Ord>(one: Option<T>, other: Option<T>) -> Option<T> {
-    match (one, other) {
-        (Some(one), Some(other)) => Some(one.min(other)),
-        (one, other) => one.or(other),
     }
 }

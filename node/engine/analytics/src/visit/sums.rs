@@ -3,13 +3,13 @@
 use serde::{Deserialize, Serialize};
 
 use super::{
-    applied_event::EventKind,
+    event_kind::EventKind,
     event_list::ListedEvent,
-    hit_sum::{HitKind, HitSum},
-    segment::Remap,
+    hit_sum::{HitKind, HitSelection, HitSum},
+    remap::Remap,
     views::EntryExitViews,
 };
-use crate::{Money, REMAINDER, ValueId, Values, money, rows::HitSelection};
+use crate::{Money, REMAINDER, ValueId, Values, money};
 
 /// The maximum number of distinct event dimension values in one segment. Further values share one remainder per
 /// dimension.

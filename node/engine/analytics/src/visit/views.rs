@@ -4,12 +4,7 @@ use ringtail_proto::HourStart;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{
-    applied_event::EventKind,
-    event_list::ListedEvent,
-    hit_sum::HitKind,
-    segment::{Remap, earlier},
-};
+use super::{event_kind::EventKind, event_list::ListedEvent, hit_sum::HitKind, remap::Remap};
 use crate::{ValueId, Values};
 
 /// A page view. Views are ordered by time and then by a hash of the page, so every replica picks the same one.
@@ -109,5 +104,12 @@ pub fn page_hash(page: &str) -> u64 {
     match page {
         "" => 0,
         page => xxh3_64(page.as_bytes()),
+    }
+}
+
+pub(super) fn earlier<T: Ord>(one: Option<T>, other: Option<T>) -> Option<T> {
+    match (one, other) {
+        (Some(one), Some(other)) => Some(one.min(other)),
+        (one, other) => one.or(other),
     }
 }

@@ -16,7 +16,7 @@ use ringtail_proto::{
 };
 
 use super::{
-    HistoryItem, PlanError,
+    PlanError,
     apply::without_drops,
     step::{MinuteChange, RunOutline},
 };
@@ -343,4 +343,20 @@ fn without_stored_data(command: &SiteCommand) -> SiteCommand {
         site: command.site,
         change,
     }
+}
+
+/// A site's part of one log entry.
+#[derive(Clone, Copy, Debug)]
+pub enum HistoryItem<'a> {
+    /// Events of the site.
+    Events {
+        /// The batch with the tables that the events refer to.
+        batch: &'a EventBatch,
+        /// The events.
+        events: &'a SiteEvents,
+        /// The recorded verdict code of each event. Empty if they are unknown.
+        codes: &'a [u8],
+    },
+    /// A command of the site.
+    Command(&'a SiteCommand),
 }

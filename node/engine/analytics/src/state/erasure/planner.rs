@@ -6,18 +6,16 @@ use std::{
 };
 
 use bytes::Bytes;
-use ringtail_proto::{
-    HourStart, LogIndex, RowReadError, RowReader, SiteRow, UnixMillis,
-    stored::{EventBatch, SiteCommand, SiteEvents},
-};
+use ringtail_proto::{HourStart, LogIndex, RowReadError, RowReader, SiteRow, UnixMillis};
 
 use super::{
-    excerpt::Excerpt,
+    error::PlanError,
+    excerpt::{Excerpt, HistoryItem},
     step::{Completion, ErasureStep, RunOutline},
 };
 use crate::{
-    RuleSetError, SiteState, StateError,
-    rows::stored_hour::StoredRuns,
+    SiteState, StateError,
+    rows::stored_runs::StoredRuns,
     state::{hot_runs::HotRuns, hour_cache::HourCache, kept_sources::ChangedVisits},
     visit::event_run::EventRun,
 };
@@ -28,42 +26,6 @@ const STEP_ROW_BYTES: usize = 1 << 20;
 const STEP_RUNS: usize = 100;
 /// The maximum size of an encoded step.
 const STEP_BYTES_MAX: usize = 2 << 20;
-
-/// The reason why people cannot be erased in place. A new generation must then be built without them.
-#[derive(Debug, thiserror::Error)]
-pub enum PlanError {
-    /// The rules cannot be compiled.
-    #[error(transparent)]
-    Rules(#[from] RuleSetError),
-    /// The rows cannot be read.
-    #[error(transparent)]
-    State(#[from] StateError),
-    /// The result could be wrong, or would need too much memory.
-    #[error("{0}")]
-    Unsupported(&'static str),
-}
-
-impl From<RowReadError> for PlanError {
-    fn from(error: RowReadError) -> Self {
-        Self::State(error.into())
-    }
-}
-
-/// A site's part of one log entry.
-#[derive(Clone, Copy, Debug)]
-pub enum HistoryItem<'a> {
-    /// Events of the site.
-    Events {
-        /// The batch with the tables that the events refer to.
-        batch: &'a EventBatch,
-        /// The events.
-        events: &'a SiteEvents,
-        /// The recorded verdict code of each event. Empty if they are unknown.
-        codes: &'a [u8],
-    },
-    /// A command of the site.
-    Command(&'a SiteCommand),
-}
 
 /// The changes that erase people from a generation.
 #[derive(Clone, Debug)]

@@ -12,8 +12,9 @@ use crate::{
     dedup::ErasedIds,
     ledger::LedgerErasure,
     rows::{
+        framing::{pack, strip_version, unpack},
         minute::StoredMinute,
-        stored_hour::{StoredRuns, pack, strip_version, unpack},
+        stored_runs::StoredRuns,
         stored_values::StoredValues,
     },
     state::recent::StoredRecent,

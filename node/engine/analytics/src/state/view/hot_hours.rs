@@ -6,9 +6,9 @@ use ringtail_proto::HourStart;
 
 use super::SiteView;
 use crate::{
-    CellTable, Dimension,
+    CellTable, Dimension, HitSelection,
     cell::DimensionFold,
-    rows::{HitSelection, HourRows},
+    rows::HourRows,
     visit::{derive::visit_of_hour, event_run::EventRun, segment::VisitSegment},
 };
 
