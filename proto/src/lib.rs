@@ -8,6 +8,7 @@ mod error_kind;
 mod event;
 mod exchange_rate;
 mod extras;
+mod feature;
 mod ids;
 mod import_period;
 mod page_name;
@@ -31,6 +32,7 @@ pub use event::{
 };
 pub use exchange_rate::{ExchangeRate, RateTable};
 pub use extras::{EventExtras, EventItem, EventRate, EventRole};
+pub use feature::{FEATURE_LEVEL, Feature};
 pub use ids::{
     EventId, Generation, GroupId, HourStart, LogIndex, NodeId, SiteGeneration, SiteId, Slot,
     UnixMillis, VisitorId,

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-use crate::CurrencyCode;
+use crate::{CurrencyCode, Feature};
 
 /// The settings of a site that need no stored command. Every new setting is a field here.
 ///
@@ -69,7 +69,10 @@ const ENTRIES_MAX: usize = 50;
 const ENTRY_BYTES_MAX: usize = 200;
 
 impl SettingsSchema for SiteConfig {
-    const LEVELS: &'static [(&'static str, u32)] = &[("client_ids", 7), ("currency", 7)];
+    const LEVELS: &'static [(&'static str, u32)] = &[
+        ("client_ids", Feature::ClientIds.level()),
+        ("currency", Feature::ExchangeRates.level()),
+    ];
 
     fn validate(&self) -> Result<(), InvalidSetting> {
         if !self.currency.is_empty() && self.reporting_currency().is_none() {

@@ -31,7 +31,6 @@
 mod access;
 mod domain;
 mod error;
-mod feature_level;
 mod fields;
 mod handle;
 mod ids;
@@ -51,7 +50,6 @@ pub use access::{
 };
 pub use domain::{DOMAIN_BYTES_MAX, Domain};
 pub use error::MetadataError;
-pub use feature_level::{FEATURE_LEVEL, LEVEL_5, LEVEL_6, LEVEL_7};
 pub use fields::{NAME_BYTES_MAX, check_name, check_text};
 pub use handle::{
     consensus::{AppliedMetadataEntry, Consensus},
@@ -99,6 +97,7 @@ pub use ring::{
     node::{Node, NodeAddresses, NodeInfo, PeerReachability},
     placement_map::PlacementMap,
 };
+pub use ringtail_proto::FEATURE_LEVEL;
 pub use ringtail_raft::Channels;
 pub use site::{
     GoalCondition, OptionsChange, Site, SiteGoal, SiteOptions,

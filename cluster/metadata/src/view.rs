@@ -17,7 +17,7 @@ use std::{
 
 use arc_swap::{ArcSwap, ArcSwapOption, Guard};
 use parking_lot::Mutex;
-use ringtail_proto::{GroupId, NodeId, SiteConfig, SiteGeneration, SiteId, UnixMillis};
+use ringtail_proto::{Feature, GroupId, NodeId, SiteConfig, SiteGeneration, SiteId, UnixMillis};
 use ringtail_ring::SlotTable;
 
 use crate::{
@@ -28,7 +28,6 @@ use crate::{
     },
     domain::Domain,
     error::MetadataError,
-    feature_level::LEVEL_7,
     ids::{ErasureId, JoinTokenId, KeyId},
     records::{cluster_record::ClusterRow, record::SiteRecords, stored_config::StoredConfig},
     ring::{
@@ -173,21 +172,25 @@ impl MetadataView {
         self.tables().domains.get(domain)
     }
 
-    /// Returns true if every node that will ever read the log supports the given [feature level](crate::FEATURE_LEVEL).
+    /// Returns true if every node that will ever read the log supports a feature.
     #[must_use]
-    pub fn is_feature_level_enabled(&self, level: u32) -> bool {
-        self.feature_gate() >= level
+    pub fn has_feature(&self, feature: Feature) -> bool {
+        self.feature_gate() >= feature.level()
     }
 
-    /// Checks that all nodes support the given feature level.
+    /// Checks that all nodes support a feature.
     ///
     /// # Errors
     /// Fails with [`MetadataError::FeatureNotReady`] otherwise.
-    pub fn check_feature_level(&self, needed: u32) -> Result<(), MetadataError> {
-        if self.is_feature_level_enabled(needed) {
+    pub fn check_feature(&self, feature: Feature) -> Result<(), MetadataError> {
+        self.check_level(feature.level())
+    }
+
+    pub(crate) fn check_level(&self, needed: u32) -> Result<(), MetadataError> {
+        let gate = self.feature_gate();
+        if gate >= needed {
             Ok(())
         } else {
-            let gate = self.feature_gate();
             Err(MetadataError::FeatureNotReady { needed, gate })
         }
     }
@@ -280,10 +283,10 @@ impl MetadataView {
         self.keys_after(Some(site), KeyId(0), usize::MAX).0
     }
 
-    /// Returns the key that an actor stands for. Returns `None` below level 7, because older nodes ignore that key when
+    /// Returns the key that an actor stands for. Returns `None` without parent keys, because older nodes ignore that key when
     /// they apply a command.
     pub(crate) fn key_of_actor(&self, actor: &str) -> Option<Arc<Key>> {
-        let id = Key::id_of_actor(actor).filter(|_| self.is_feature_level_enabled(LEVEL_7));
+        let id = Key::id_of_actor(actor).filter(|_| self.has_feature(Feature::ParentKeys));
         self.stored_key(id?)
     }
 

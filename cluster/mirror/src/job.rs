@@ -9,9 +9,9 @@ use std::{
 use futures::{StreamExt as _, stream::FuturesUnordered};
 use parking_lot::Mutex;
 use ringtail_cassandra::{Mirror, MirrorState};
-use ringtail_metadata::{LEVEL_5, MetadataView};
+use ringtail_metadata::MetadataView;
 use ringtail_partition::{MirrorRoundInput, Partitions};
-use ringtail_proto::GroupId;
+use ringtail_proto::{Feature, GroupId};
 use ringtail_runtime::{boxed, ticker};
 use tokio::{sync::Semaphore, time::timeout};
 
@@ -158,7 +158,7 @@ impl MirrorJob {
         let leader_state = LeaderState::begin(input).await?;
         let metadata_view = self.metadata_view.as_ref();
         let keeps_change_records =
-            metadata_view.is_none_or(|ring| ring.is_feature_level_enabled(LEVEL_5));
+            metadata_view.is_none_or(|ring| ring.has_feature(Feature::MirrorByCheckpoint));
         if input.recorded_since.is_none() && keeps_change_records {
             self.partitions
                 .set_recorded_since(group, leader_state.since)

@@ -95,7 +95,7 @@ impl Metadata {
         by: &Actor,
         why: &str,
     ) -> Result<u64, MetadataError> {
-        self.view().check_feature_level(T::LEVEL)?;
+        self.view().check_feature(T::FEATURE)?;
         let command = MetadataCommand::WriteClusterRecord {
             kind: T::KIND.to_owned(),
             write,

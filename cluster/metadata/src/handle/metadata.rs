@@ -170,7 +170,7 @@ impl Metadata {
         let view = self.view();
         let at = self.deps.now();
         let rules = CommandRules { view: &view, at };
-        rules.check_feature_level(command)?;
+        rules.check_feature(command)?;
         validate_records::check(&view, command)
     }
 

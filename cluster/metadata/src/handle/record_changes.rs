@@ -219,7 +219,7 @@ impl Metadata {
                 .iter()
                 .filter(|(name, _)| patch.contains_key(*name))
             {
-                self.view().check_feature_level(*level)?;
+                self.view().check_level(*level)?;
             }
             let stored = Stored {
                 id: StoredConfig::ID,

@@ -3,7 +3,7 @@
 use std::{fmt, sync::Arc};
 
 use bytes::Bytes;
-use ringtail_proto::{GroupId, NodeId, SiteId, UnixMillis};
+use ringtail_proto::{Feature, GroupId, NodeId, SiteId, UnixMillis};
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -13,7 +13,6 @@ use crate::{
     },
     domain::Domain,
     error::MetadataError,
-    feature_level::{LEVEL_5, LEVEL_7},
     ids::{ClusterId, ErasureId, GoalId, JoinTokenId, KeyId},
     node_state::NodeState,
     records::{cluster_record::ClusterRecordWrite, record::RecordRow},
@@ -359,38 +358,40 @@ impl MetadataCommand {
         )
     }
 
-    /// Returns the feature level that every binary in the ring must support before the command enters the log; an older
-    /// binary would stop at the command. A new variant needs a new level. Every node checks these levels during apply,
-    /// so they must never change.
+    /// Returns the feature that every binary in the ring must support before the command enters the log; an older
+    /// binary would stop at the command. A new variant needs a feature of a new level. Every node checks these levels
+    /// during apply, so they must never change.
     #[must_use]
-    pub const fn feature_level(&self) -> u32 {
-        match self {
-            Self::Erase {
-                subject: ErasureSubject::Imports(_),
-                ..
-            } => LEVEL_7,
-            Self::SetReplicationFactor { .. } => 1,
+    pub const fn feature(&self) -> Option<Feature> {
+        Some(match self {
+            Self::SetReplicationFactor { .. } => Feature::Replication,
             Self::Reprocess { .. }
             | Self::PauseReprocess { .. }
             | Self::CancelReprocess { .. }
             | Self::SwitchGeneration { .. }
-            | Self::AcceptGeneration { .. } => 2,
-            Self::SetArchiveDays { .. }
-            | Self::RecordBackup { .. }
-            | Self::Erase { .. }
+            | Self::AcceptGeneration { .. } => Feature::Generations,
+            Self::SetArchiveDays { .. } => Feature::ArchiveRetention,
+            Self::RecordBackup { .. } => Feature::BackupRecords,
+            Self::Erase {
+                subject: ErasureSubject::Imports(_),
+                ..
+            } => Feature::ImportRecords,
+            Self::Erase { .. }
             | Self::DeleteSite { .. }
             | Self::ResolveErasure { .. }
             | Self::RejectErasure { .. }
             | Self::BeginErasure { .. }
             | Self::ActivateErasure { .. }
-            | Self::RecordCleared { .. } => 3,
-            Self::SetKeepsSource { .. } | Self::WriteRecords { .. } => LEVEL_5,
-            Self::WriteClusterRecord { .. }
-            | Self::SetTimezone { .. }
-            | Self::RecordErasedInPlace { .. }
-            | Self::ConfirmErasedInPlace { .. } => LEVEL_7,
-            _ => 0,
-        }
+            | Self::RecordCleared { .. } => Feature::Erasures,
+            Self::SetKeepsSource { .. } => Feature::KeptSources,
+            Self::WriteRecords { .. } => Feature::SiteRecords,
+            Self::WriteClusterRecord { .. } => Feature::ClusterRecords,
+            Self::SetTimezone { .. } => Feature::TimezoneChanges,
+            Self::RecordErasedInPlace { .. } | Self::ConfirmErasedInPlace { .. } => {
+                Feature::ErasureInPlace
+            }
+            _ => return None,
+        })
     }
 
     /// Returns true if the command is idempotent, so that it can be resent after an unknown outcome.

@@ -3,14 +3,13 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use ringtail_proto::SiteId;
+use ringtail_proto::{Feature, SiteId};
 use ringtail_ring::SlotTable;
 
 use crate::{
     access::key::Key,
     domain::Domain,
     error::MetadataError,
-    feature_level::{LEVEL_5, LEVEL_7},
     ids::{ClusterId, GoalId, KeyId},
     machine::{
         command::{CommandOutcome, MetadataCommand},
@@ -38,7 +37,7 @@ pub(crate) fn decide(
     command: MetadataCommand,
 ) -> Result<Decision, MetadataError> {
     let rules = CommandRules { view, at: head.at };
-    rules.check_feature_level(&command)?;
+    rules.check_feature(&command)?;
     match command {
         MetadataCommand::InitCluster {
             cluster,
@@ -232,14 +231,13 @@ pub(crate) fn decide(
 impl CommandRules<'_> {
     /// Fails unless all nodes support the command. This is also checked before the command enters the log, because an
     /// older binary could not even decode it in order to reject it.
-    pub(crate) fn check_feature_level(
-        &self,
-        command: &MetadataCommand,
-    ) -> Result<(), MetadataError> {
+    pub(crate) fn check_feature(&self, command: &MetadataCommand) -> Result<(), MetadataError> {
         if self.view.cluster().is_none() {
             return Ok(());
         }
-        self.view.check_feature_level(command.feature_level())
+        command
+            .feature()
+            .map_or(Ok(()), |feature| self.view.check_feature(feature))
     }
 
     fn init(&self, id: ClusterId, groups: u32, limits: Limits) -> Result<Decision, MetadataError> {
@@ -357,7 +355,7 @@ impl CommandRules<'_> {
             condition,
         });
         site.settings.revision += 1;
-        if self.view.is_feature_level_enabled(LEVEL_5) {
+        if self.view.has_feature(Feature::GoalCreators) {
             site.goal_creators.insert(id, actor.to_owned());
         }
         Decision::change(CommandOutcome::Goal(id), Change::Site(Arc::new(site)))
@@ -474,7 +472,7 @@ impl CommandRules<'_> {
         domain: &Domain,
         owner: Option<SiteId>,
     ) -> Result<(), MetadataError> {
-        let site = if self.view.is_feature_level_enabled(LEVEL_7) {
+        let site = if self.view.has_feature(Feature::UniqueWwwNames) {
             self.view.site_by_domain(domain.as_str())
         } else {
             self.view.site_by_exact_domain(domain)

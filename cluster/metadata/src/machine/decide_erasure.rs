@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use ringtail_proto::{NodeId, SiteId, UnixMillis};
+use ringtail_proto::{Feature, NodeId, SiteId, UnixMillis};
 
 use crate::{
     error::MetadataError,
@@ -322,7 +322,7 @@ impl CommandRules<'_> {
             let oldest = done.next();
             // The operator must be able to delete a site however many erasures are open.
             let is_exempt = subject == ErasureSubject::Site
-                && self.view.is_feature_level_enabled(crate::LEVEL_7);
+                && self.view.has_feature(Feature::UnlimitedSiteDeletion);
             if oldest.is_none() && !is_exempt {
                 let max = ERASURES_MAX as u32;
                 return Err(MetadataError::TooManyErasures { max });

@@ -45,10 +45,10 @@ pub(crate) fn check(view: &MetadataView, command: &MetadataCommand) -> Result<()
             continue;
         }
         let known = KINDS.iter().find(|(kind, ..)| *kind == row.kind);
-        let (_, level, check) = known.ok_or_else(|| {
+        let (_, feature, check) = known.ok_or_else(|| {
             MetadataError::invalid("kind", format!("{:?} is not a known kind", row.kind))
         })?;
-        view.check_feature_level(*level)?;
+        view.check_feature(*feature)?;
         check(&after, row.id)?;
     }
     Ok(())

@@ -2,14 +2,13 @@
 
 use std::{collections::BTreeSet, fmt, sync::Arc};
 
-use ringtail_proto::{GroupId, NodeId};
+use ringtail_proto::{Feature, GroupId, NodeId};
 use ringtail_ring::{
     GroupMove, Placement, PlacementOptions, PlacementPlan, RingNode, replication_factor,
 };
 
 use super::{available_nodes::AvailableNodes, replica_count::desired_replicas};
 use crate::{
-    feature_level::LEVEL_7,
     ring::{
         group_placement::{GroupPlacement, METADATA_GROUP, METADATA_VOTERS_DEFAULT},
         node::Node,
@@ -45,12 +44,11 @@ impl PlanOptions {
     /// otherwise each version would report the other's placement as unfinished.
     #[must_use]
     pub fn for_ring(mut self, view: &MetadataView) -> Self {
-        let is_level_7 = view.is_feature_level_enabled(LEVEL_7);
-        if !is_level_7 {
+        if !view.has_feature(Feature::ZonePlacement) {
             self.placement = PlacementOptions::BELOW_LEVEL_7;
         }
         self.placement.replicas_max = view.replicas_max();
-        self.metadata_voters_max = if is_level_7 {
+        self.metadata_voters_max = if view.has_feature(Feature::FiveMetadataVoters) {
             view.replicas_max().max(METADATA_VOTERS_DEFAULT)
         } else {
             METADATA_VOTERS_DEFAULT

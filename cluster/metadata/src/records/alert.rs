@@ -2,12 +2,12 @@
 
 use std::ops::RangeInclusive;
 
+use ringtail_proto::Feature;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::{
     error::MetadataError,
-    feature_level::{LEVEL_6, LEVEL_7},
     fields::{NAME_BYTES_MAX, check_name, check_text},
     records::{
         recipients::{Muted, Notifier, check_recipients},
@@ -102,7 +102,7 @@ pub enum Interval {
 impl Record for Alert {
     const KIND: &'static str = "alert";
     const COUNT_MAX: usize = 20;
-    const LEVEL: u32 = LEVEL_6;
+    const FEATURE: Feature = Feature::Notifications;
 
     fn name(&self) -> &str {
         &self.name
@@ -138,8 +138,9 @@ impl Notifier for Alert {
         self.webhook_format
     }
 
-    fn feature_level(&self) -> u32 {
-        self.webhook_format.map_or(Self::LEVEL, |_| LEVEL_7)
+    fn feature(&self) -> Feature {
+        self.webhook_format
+            .map_or(Self::FEATURE, |_| Feature::WebhookFormats)
     }
 
     fn webhook(&self) -> Option<&str> {

@@ -6,10 +6,10 @@
 use std::{fmt, sync::Arc};
 
 use bytes::Bytes;
-use ringtail_proto::SiteId;
+use ringtail_proto::{Feature, SiteId};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-use crate::{error::MetadataError, feature_level::LEVEL_7, records::record::Stored};
+use crate::{error::MetadataError, records::record::Stored};
 
 /// The longest name of a cluster record. Any email address fits.
 pub const CLUSTER_RECORD_NAME_BYTES_MAX: usize = 320;
@@ -17,14 +17,14 @@ pub const CLUSTER_RECORD_NAME_BYTES_MAX: usize = 320;
 /// A kind of record that belongs to the whole ring. Implementing this trait is all that a new kind needs.
 ///
 /// Records are stored as JSON, so a field with a default can be added later. An older node drops such a field when it
-/// updates the record; raise [`Self::LEVEL`] if that matters.
+/// updates the record; give it a new [`Self::FEATURE`] if that matters.
 pub trait ClusterRecord: Serialize + DeserializeOwned {
     /// The name of the kind. It is stored, and no other kind may have it.
     const KIND: &'static str;
     /// The most records of this kind in a ring.
     const COUNT_MAX: u32;
-    /// The feature level that all nodes need before a record of this kind is written.
-    const LEVEL: u32 = LEVEL_7;
+    /// The feature that all nodes need before a record of this kind is written.
+    const FEATURE: Feature = Feature::ClusterRecords;
     /// Whether writes appear in the audit log, with the name of the record.
     const IS_AUDITED: bool = true;
 

@@ -1,11 +1,11 @@
 //! A site's saved funnels.
 
+use ringtail_proto::Feature;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::{
     error::MetadataError,
-    feature_level::LEVEL_7,
     fields::check_name,
     records::{
         record::{Record, Stored, check_name_unique},
@@ -31,7 +31,7 @@ pub struct SavedFunnel {
 impl Record for SavedFunnel {
     const KIND: &'static str = "funnel";
     const COUNT_MAX: usize = 100;
-    const LEVEL: u32 = LEVEL_7;
+    const FEATURE: Feature = Feature::SavedFunnels;
 
     fn name(&self) -> &str {
         &self.name

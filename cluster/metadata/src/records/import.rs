@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use ringtail_proto::UnixMillis;
+use ringtail_proto::{Feature, UnixMillis};
 use serde::{Deserialize, Serialize};
 
 use crate::{
     error::MetadataError,
-    feature_level::LEVEL_7,
     fields::{NAME_BYTES_MAX, check_list_length, check_text},
     records::record::{Record, Stored},
 };
@@ -75,7 +74,7 @@ impl ImportRecord {
 impl Record for ImportRecord {
     const KIND: &'static str = "import";
     const COUNT_MAX: usize = IMPORTS_MAX;
-    const LEVEL: u32 = LEVEL_7;
+    const FEATURE: Feature = Feature::ImportRecords;
 
     fn name(&self) -> &str {
         &self.name

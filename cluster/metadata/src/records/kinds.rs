@@ -1,5 +1,7 @@
 //! The list of all record kinds.
 
+use ringtail_proto::Feature;
+
 use crate::{
     error::MetadataError,
     records::{
@@ -17,7 +19,7 @@ use crate::{
 };
 
 /// All record kinds. To add one, create a file with its type and validation, and list it here.
-pub(crate) const KINDS: [(&str, u32, Check); 9] = [
+pub(crate) const KINDS: [(&str, Feature, Check); 9] = [
     kind::<Segment>(),
     kind::<Annotation>(),
     kind::<SharedLink>(),
@@ -29,8 +31,8 @@ pub(crate) const KINDS: [(&str, u32, Check); 9] = [
     kind::<SavedFunnel>(),
 ];
 
-const fn kind<T: Record>() -> (&'static str, u32, Check) {
-    (T::KIND, T::LEVEL, check_kind::<T>)
+const fn kind<T: Record>() -> (&'static str, Feature, Check) {
+    (T::KIND, T::FEATURE, check_kind::<T>)
 }
 
 pub(crate) type Check = fn(&SiteRecords, u64) -> Result<(), MetadataError>;

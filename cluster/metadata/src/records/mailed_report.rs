@@ -1,11 +1,11 @@
 //! Reports that are mailed after each week or month.
 
+use ringtail_proto::Feature;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::{
     error::MetadataError,
-    feature_level::LEVEL_6,
     fields::check_name,
     records::{
         recipients::{Muted, Notifier, check_recipients},
@@ -45,7 +45,7 @@ pub enum Period {
 impl Record for MailedReport {
     const KIND: &'static str = "report";
     const COUNT_MAX: usize = 10;
-    const LEVEL: u32 = LEVEL_6;
+    const FEATURE: Feature = Feature::Notifications;
 
     fn name(&self) -> &str {
         &self.name

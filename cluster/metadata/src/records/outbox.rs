@@ -2,12 +2,12 @@
 //! the delivery.
 
 use jiff::{Timestamp, civil::DateTime};
+use ringtail_proto::Feature;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::{
     error::MetadataError,
-    feature_level::LEVEL_6,
     records::{
         alert::Alert,
         mailed_report::MailedReport,
@@ -81,7 +81,7 @@ impl Delivery {
 impl Record for Outbox {
     const KIND: &'static str = "outbox";
     const COUNT_MAX: usize = Alert::COUNT_MAX + MailedReport::COUNT_MAX;
-    const LEVEL: u32 = LEVEL_6;
+    const FEATURE: Feature = Feature::Notifications;
 
     fn name(&self) -> &str {
         ""

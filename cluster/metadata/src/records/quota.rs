@@ -1,6 +1,6 @@
 //! The stored quotas: one record with the ring's defaults, and one for each site that overrides some of them.
 
-use ringtail_proto::{Quota, SiteId};
+use ringtail_proto::{Feature, Quota, SiteId};
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -28,6 +28,7 @@ impl ClusterRecord for QuotaRecord {
     const KIND: &'static str = "quota";
     /// The limit on sites bounds the number of these records.
     const COUNT_MAX: u32 = u32::MAX;
+    const FEATURE: Feature = Feature::Quotas;
 
     fn key(&self) -> ClusterRecordKey {
         ClusterRecordKey {

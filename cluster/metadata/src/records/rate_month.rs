@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use jiff::civil::Date;
-use ringtail_proto::CurrencyCode;
+use ringtail_proto::{CurrencyCode, Feature};
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -83,6 +83,7 @@ impl RateMonth {
 impl ClusterRecord for RateMonth {
     const KIND: &'static str = "exchange rate table";
     const COUNT_MAX: u32 = 200 * 12;
+    const FEATURE: Feature = Feature::ExchangeRates;
 
     fn key(&self) -> ClusterRecordKey {
         ClusterRecordKey {

@@ -1,7 +1,7 @@
 //! The recipients and muting of alerts and mailed reports.
 
 use jiff::Timestamp;
-use ringtail_proto::UnixMillis;
+use ringtail_proto::{Feature, UnixMillis};
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -29,9 +29,9 @@ pub trait Notifier: Record + PartialEq + Send + Sync + 'static {
         None
     }
 
-    /// Returns the feature level that all nodes need in order to read this record.
-    fn feature_level(&self) -> u32 {
-        Self::LEVEL
+    /// Returns the feature that all nodes need in order to read this record.
+    fn feature(&self) -> Feature {
+        Self::FEATURE
     }
 
     /// Returns the webhook URL.

@@ -8,10 +8,10 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use ringtail_proto::UnixMillis;
+use ringtail_proto::{Feature, UnixMillis};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-use crate::{error::MetadataError, feature_level::LEVEL_5, versioned::FORMAT_VERSION};
+use crate::{error::MetadataError, versioned::FORMAT_VERSION};
 
 /// The maximum stored size of a record, in bytes.
 pub const RECORD_BYTES_MAX: usize = 32 << 10;
@@ -23,8 +23,8 @@ pub trait Record: Clone + Serialize + DeserializeOwned {
     const KIND: &'static str;
     /// The maximum number of records of this kind per site.
     const COUNT_MAX: usize;
-    /// The feature level that introduced the kind. An older leader would reject it.
-    const LEVEL: u32 = LEVEL_5;
+    /// The feature that introduced the kind. An older leader would reject it.
+    const FEATURE: Feature = Feature::SiteRecords;
 
     /// Returns the record's display name.
     fn name(&self) -> &str;

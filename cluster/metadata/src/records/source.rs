@@ -1,6 +1,6 @@
 //! Sources: the ids and secrets by which the clients of other analytics products name a site.
 
-use ringtail_proto::{SecretPlacement, SiteId, Vendor};
+use ringtail_proto::{Feature, SecretPlacement, SiteId, Vendor};
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -78,6 +78,7 @@ impl ClusterRecord for VendorSource {
     const KIND: &'static str = "source";
     /// The limits on sites and on sources per site bound the number of these records.
     const COUNT_MAX: u32 = u32::MAX;
+    const FEATURE: Feature = Feature::Sources;
 
     fn key(&self) -> ClusterRecordKey {
         let name = if self.is_shared {
@@ -143,6 +144,7 @@ impl SourceSecret {
 impl ClusterRecord for SourceSecret {
     const KIND: &'static str = "source secret";
     const COUNT_MAX: u32 = u32::MAX;
+    const FEATURE: Feature = Feature::Sources;
     /// The audit log would show the hash.
     const IS_AUDITED: bool = false;
 

@@ -1,13 +1,12 @@
 //! The settings record of a site.
 
 use bytes::Bytes;
-use ringtail_proto::{SettingsSchema, SiteConfig};
+use ringtail_proto::{Feature, SettingsSchema, SiteConfig};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use crate::{
     error::MetadataError,
-    feature_level::LEVEL_7,
     fields::NAME_BYTES_MAX,
     records::record::{Record, SiteRecords, Stored},
 };
@@ -84,7 +83,7 @@ impl StoredConfig {
 impl Record for StoredConfig {
     const KIND: &'static str = "config";
     const COUNT_MAX: usize = 1;
-    const LEVEL: u32 = LEVEL_7;
+    const FEATURE: Feature = Feature::SiteConfig;
 
     fn name(&self) -> &str {
         ""

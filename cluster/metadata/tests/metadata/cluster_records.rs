@@ -2,8 +2,8 @@
 
 use ringtail_metadata::{
     CLUSTER_RECORD_NAME_BYTES_MAX, ClusterRecord, ClusterRecordKey, ClusterRecordWrite,
-    CommandOutcome, FEATURE_LEVEL, LEVEL_6, LEVEL_7, Limits, Metadata, MetadataCommand,
-    MetadataError, RECORD_BYTES_MAX, Stored,
+    CommandOutcome, FEATURE_LEVEL, Limits, Metadata, MetadataCommand, MetadataError,
+    RECORD_BYTES_MAX, Stored,
 };
 use ringtail_proto::{ErrorKind, SiteId, UnixMillis};
 use serde::{Deserialize, Serialize};
@@ -273,12 +273,9 @@ async fn limits_are_enforced() {
 
 #[tokio::test(start_paused = true)]
 async fn no_write_enters_the_log_of_a_ring_with_an_older_node() {
-    let [node, ..] = ring_at_level(LEVEL_6).await;
+    let [node, ..] = ring_at_level(6).await;
     let applied = *node.changes().borrow();
-    let not_ready = MetadataError::FeatureNotReady {
-        needed: LEVEL_7,
-        gate: LEVEL_6,
-    };
+    let not_ready = MetadataError::FeatureNotReady { needed: 7, gate: 6 };
     assert_eq!(insert(&node, user("ada")).await, Err(not_ready.clone()));
     assert_eq!(
         node.execute(stored_insert(), &admin(), "").await,

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use ringtail_metadata::{
     CommandOutcome, Erasure, ErasureId, ErasureLocation, ErasureStage, ErasureSubject,
-    InPlaceChange, JoinAttempt, JoinTokenId, LEVEL_7, Limits, MetadataCommand, MetadataError,
-    NodeAddresses, NodeState, RedactedRules, Scope,
+    InPlaceChange, JoinAttempt, JoinTokenId, Limits, MetadataCommand, MetadataError, NodeAddresses,
+    NodeState, RedactedRules, Scope,
 };
 use ringtail_proto::{ErrorKind, HourStart, LogIndex, NodeId, SiteId, UnixMillis};
 
@@ -430,7 +430,7 @@ fn erasure_in_place_keeps_the_generation_and_forgets_its_hours_when_done() {
         },
     };
     let hours = |replica: &Replica| erasure(replica, 1).in_place.as_ref().unwrap().hours.len();
-    let mut replica = replica_at_level(LEVEL_7);
+    let mut replica = replica_at_level(7);
     replica.run(erase(USER)).unwrap();
     let erasure_id = ErasureId(1);
     assert_eq!(

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use ringtail_metadata::{
-    Alert, Annotation, CommandOutcome, FEATURE_LEVEL, GoalCondition, GoalId, LEVEL_5, LEVEL_6,
-    Metadata, MetadataCommand, MetadataEntry, MetadataError, Muted, NodeAddresses, Notifier as _,
-    Outbox, Record as _, RecordRow, SEGMENT_FILTERS_BYTES_MAX, SEGMENT_FILTERS_DEPTH_MAX, Segment,
+    Alert, Annotation, CommandOutcome, FEATURE_LEVEL, GoalCondition, GoalId, Metadata,
+    MetadataCommand, MetadataEntry, MetadataError, Muted, NodeAddresses, Notifier as _, Outbox,
+    Record as _, RecordRow, SEGMENT_FILTERS_BYTES_MAX, SEGMENT_FILTERS_DEPTH_MAX, Segment,
     SharedLink, SharedLinkRef, Stored,
 };
 use ringtail_proto::{ErrorKind, NodeId, SiteId, UnixMillis};
@@ -171,10 +171,7 @@ async fn records_are_rejected_below_their_feature_level() {
         nodes[0].execute(command, &admin(), "").await.unwrap();
     }
     let before = ring.len();
-    let not_ready = MetadataError::FeatureNotReady {
-        needed: LEVEL_5,
-        gate: 4,
-    };
+    let not_ready = MetadataError::FeatureNotReady { needed: 5, gate: 4 };
     let rejected = put(&nodes[1], segment("Buyers")).await;
     assert_eq!(rejected, Err(not_ready));
     assert_eq!(ring.len(), before);
@@ -189,17 +186,14 @@ fn alert() -> Alert {
 async fn alerts_are_rejected_until_all_nodes_are_upgraded() {
     let (_ring, _link, nodes) = three_nodes().await;
     let [register, newer, raise, site] = setup_commands();
-    let older = MetadataCommand::RaiseFeatureGate { level: LEVEL_5 };
-    for command in [register, describe(LEVEL_5), older, site] {
+    let older = MetadataCommand::RaiseFeatureGate { level: 5 };
+    for command in [register, describe(5), older, site] {
         nodes[0].execute(command, &admin(), "").await.unwrap();
     }
     put(&nodes[1], segment("Buyers")).await.unwrap();
     let actor = admin();
     let add = || nodes[1].put_record(SITE, None, alert(), &actor, "");
-    let not_ready = MetadataError::FeatureNotReady {
-        needed: LEVEL_6,
-        gate: LEVEL_5,
-    };
+    let not_ready = MetadataError::FeatureNotReady { needed: 6, gate: 5 };
     assert_eq!(add().await, Err(not_ready));
     for command in [newer, raise] {
         nodes[0].execute(command, &actor, "").await.unwrap();

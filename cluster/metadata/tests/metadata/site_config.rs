@@ -3,8 +3,7 @@
 use std::sync::Arc;
 
 use ringtail_metadata::{
-    FEATURE_LEVEL, LEVEL_6, LEVEL_7, Metadata, MetadataCommand, MetadataError, RECORD_BYTES_MAX,
-    Segment,
+    FEATURE_LEVEL, Metadata, MetadataCommand, MetadataError, RECORD_BYTES_MAX, Segment,
 };
 use ringtail_proto::{InvalidSetting, SettingsSchema, SiteConfig, SiteId};
 use serde::{Deserialize, Serialize};
@@ -142,11 +141,8 @@ async fn concurrent_patches_of_different_settings_are_both_kept() {
 #[tokio::test(start_paused = true)]
 async fn settings_wait_for_their_feature_level() {
     let not_ready = |needed, gate| Err::<Newer, _>(MetadataError::FeatureNotReady { needed, gate });
-    let [node, ..] = ring_at_level(LEVEL_6).await;
-    assert_eq!(
-        patch(&node, json!({"label": "a"})).await,
-        not_ready(LEVEL_7, LEVEL_6)
-    );
+    let [node, ..] = ring_at_level(6).await;
+    assert_eq!(patch(&node, json!({"label": "a"})).await, not_ready(7, 6));
     let [node, ..] = ring_at_level(FEATURE_LEVEL).await;
     assert_eq!(
         patch(&node, json!({"is_gated": true})).await,

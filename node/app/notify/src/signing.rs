@@ -61,7 +61,7 @@ impl SigningKey {
         by: &Actor,
     ) -> Result<Option<Self>, NotifyError> {
         let existing = Self::load(&metadata.view())?;
-        if existing.is_some() || !metadata.view().is_feature_level_enabled(Self::LEVEL) {
+        if existing.is_some() || !metadata.view().has_feature(Self::FEATURE) {
             return Ok(existing);
         }
         let mut bytes = [0; 32];

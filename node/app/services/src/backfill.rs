@@ -12,12 +12,10 @@ use std::{collections::BTreeSet, ops::ControlFlow, sync::Arc, time::Duration};
 use parking_lot::Mutex;
 use ringtail_analytics::{RowError, RuleSet, RuleSetError, has_unlisted_events};
 use ringtail_checkpoint::{CheckpointStore, FreeSpace, SiteReader, StoreError};
-use ringtail_metadata::{
-    Actor, LEVEL_5, Metadata, MetadataCommand, MetadataView, Site, SiteGenerationSet,
-};
+use ringtail_metadata::{Actor, Metadata, MetadataCommand, MetadataView, Site, SiteGenerationSet};
 use ringtail_partition::Partitions;
 use ringtail_proto::{
-    ErrorKind, HourStart, RowReadError, RowReader as _, SiteGeneration, SiteId, SiteRow,
+    ErrorKind, Feature, HourStart, RowReadError, RowReader as _, SiteGeneration, SiteId, SiteRow,
 };
 use ringtail_runtime::spawn_background;
 use tokio::time::{Instant, sleep};
@@ -74,7 +72,7 @@ impl BackfillJob {
             }
             led_before = led;
             // Older nodes do not support the rules that store individual events.
-            if self.metadata.view().is_feature_level_enabled(LEVEL_5) {
+            if self.metadata.view().has_feature(Feature::EventLists) {
                 if searched.is_none_or(|searched| searched.elapsed() >= SEARCH_INTERVAL) {
                     let backfill_job = Arc::clone(&self);
                     let search = spawn_background(move || backfill_job.search());

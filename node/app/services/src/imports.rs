@@ -19,9 +19,9 @@ use ringtail_access_log::ImportPosition;
 use ringtail_api_model::ImportChunkReceipt;
 use ringtail_gateway::{Gateway, ImportOptions, Importer, LogPattern, SiteRules};
 use ringtail_membership::NodeLifecycle;
-use ringtail_metadata::{ImportKind, LEVEL_5, Scope, Site};
+use ringtail_metadata::{ImportKind, Scope, Site};
 use ringtail_proto::{
-    ErrorKind, SiteId,
+    ErrorKind, Feature, SiteId,
     stored::{SiteCommand, site_command::Change},
 };
 use ringtail_router::{Router, Submission};
@@ -250,7 +250,7 @@ impl ImportService {
         let options = ImportOptions {
             format: chunk.format.clone(),
             takes_all_hosts: chunk.takes_all_hosts,
-            has_line_ids: self.access.metadata_view.is_feature_level_enabled(LEVEL_5),
+            has_line_ids: self.access.metadata_view.has_feature(Feature::LineIds),
         };
         if chunk.is_dry_run {
             return Ok(self.gateway.dry_run_importer(rules, options));

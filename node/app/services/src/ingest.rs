@@ -11,8 +11,8 @@ use ringtail_gateway::{
     SiteLookup, SiteRules, SiteRulesInput, SourceMatch,
 };
 use ringtail_membership::SaltStore;
-use ringtail_metadata::{LEVEL_5, LEVEL_7, MetadataView, Scope, Site};
-use ringtail_proto::{Event, EventFlags, Quota, SiteId, UnixMillis, Vendor, Verdict};
+use ringtail_metadata::{FEATURE_LEVEL, MetadataView, Scope, Site};
+use ringtail_proto::{Event, EventFlags, Feature, Quota, SiteId, UnixMillis, Vendor, Verdict};
 use ringtail_router::{Applied, Durability, RouteError, Router, Submission};
 
 /// The maximum number of sites with cached rules. Evicted rules are rebuilt on the site's next event.
@@ -46,15 +46,13 @@ impl MetadataSites {
         }
     }
 
-    /// Returns the highest of the feature levels that affect the rules and that all nodes support.
+    /// Returns the feature level that all nodes support. Once that is this binary's level, it takes no lock.
     fn feature_level(&self) -> u32 {
         let known = self.feature_level.load(Ordering::Relaxed);
-        if known == LEVEL_7 {
+        if known >= FEATURE_LEVEL {
             return known;
         }
-        let mut levels = [LEVEL_7, LEVEL_5].into_iter();
-        let level = levels.find(|level| self.metadata_view.is_feature_level_enabled(*level));
-        let level = level.unwrap_or_default().max(known);
+        let level = self.metadata_view.feature_gate().max(known);
         self.feature_level.store(level, Ordering::Relaxed);
         level
     }
@@ -157,9 +155,9 @@ fn rules_input(site: &Site, feature_level: u32, quota: &Quota) -> SiteRulesInput
         requires_consent: settings.require_consent,
         obeys_do_not_track: settings.obey_do_not_track,
         allowed_query_parameters: settings.allowed_query_parameters.clone(),
-        escapes_pages: feature_level < LEVEL_5,
-        hashes_whole_addresses: feature_level < LEVEL_7,
-        lacks_extras: feature_level < LEVEL_7,
+        escapes_pages: feature_level < Feature::NormalizedPages.level(),
+        hashes_whole_addresses: feature_level < Feature::NetworkHashes.level(),
+        lacks_extras: feature_level < Feature::Extras.level(),
         sketch_key: settings.sketch_key,
         config: Arc::clone(&site.config),
         is_suspended: quota.suspended,
@@ -178,13 +176,13 @@ pub struct RouterSink {
 
 /// Flags the events with the newest counting rules that all replicas support at the time of ingestion.
 pub(crate) fn mark_rules(events: &mut [Event], metadata_view: &MetadataView) {
-    let levels = [
-        (LEVEL_5, EventFlags::LEVEL_5),
-        (LEVEL_7, EventFlags::LEVEL_7),
+    let rules = [
+        (Feature::EventLists, EventFlags::LEVEL_5),
+        (Feature::Extras, EventFlags::LEVEL_7),
     ];
-    let enabled = levels
+    let enabled = rules
         .into_iter()
-        .filter(|(level, _)| metadata_view.is_feature_level_enabled(*level));
+        .filter(|(feature, _)| metadata_view.has_feature(*feature));
     let flags = enabled.fold(0, |flags, (_, flag)| flags | flag);
     for event in events {
         event.flags.0 |= flags;

@@ -11,10 +11,10 @@ use std::{
 
 use ringtail_api_model::{GroupMirrorDocument, MirrorDocument};
 use ringtail_cassandra::{CassandraOptions, Mirror, MirrorState};
-use ringtail_metadata::{LEVEL_5, METADATA_GROUP, Metadata, MetadataView};
+use ringtail_metadata::{METADATA_GROUP, Metadata, MetadataView};
 use ringtail_mirror::{MirrorJob, MirrorJobOptions, MirroredRows, RingMirror};
 use ringtail_partition::Partitions;
-use ringtail_proto::{Generation, SiteId, UnixMillis};
+use ringtail_proto::{Feature, Generation, SiteId, UnixMillis};
 use ringtail_raft::RaftNode;
 use ringtail_runtime::JobRunner;
 use tokio::{runtime::Handle, time::sleep};
@@ -178,7 +178,7 @@ impl ConfiguredMirror {
     /// Drops the tables of older versions once no node writes to them.
     async fn drop_old_tables(self: Arc<Self>, metadata_view: Arc<MetadataView>) {
         loop {
-            if metadata_view.is_feature_level_enabled(LEVEL_5) {
+            if metadata_view.has_feature(Feature::MirrorByCheckpoint) {
                 match self.mirror.remove_old_tables().await {
                     Ok(()) => {
                         self.has_dropped_old_tables.store(true, Ordering::Relaxed);

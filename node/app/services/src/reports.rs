@@ -10,9 +10,9 @@ use bytes::Bytes;
 use ringtail_analytics::ReportingCurrency;
 use ringtail_api_model::AnalysisRequest;
 use ringtail_membership::NodeLifecycle;
-use ringtail_metadata::{LEVEL_7, Metadata, Scope, Site, SiteGenerationSet};
+use ringtail_metadata::{Metadata, Scope, Site, SiteGenerationSet};
 use ringtail_partition::PartitionError;
-use ringtail_proto::{CurrencyCode, ErrorKind, Generation, SiteId, UnixMillis};
+use ringtail_proto::{CurrencyCode, ErrorKind, Feature, Generation, SiteId, UnixMillis};
 use ringtail_query::{
     ConsistencyToken, QueryError, QueryRequest, ReadPosition, SiteInfo, resolve_analysis_segments,
 };
@@ -24,13 +24,14 @@ use serde_json::{Value, json};
 use tracing::Instrument as _;
 
 use self::forwarder::ReportForwarder;
-pub(crate) use self::{execution::ReadPolicy, request::ReadRequest};
 use crate::{
     access::{AccessControl, ApiCaller},
     admin::segment_filters,
     error::ApiError,
     read_path::{Freshness, LocalReplicas, MergePolicy, PeerReplicas},
 };
+
+pub(crate) use self::{execution::ReadPolicy, request::ReadRequest};
 
 /// Runs report queries.
 #[derive(Clone)]
@@ -169,7 +170,12 @@ impl ReportService {
     fn remove_newer_options(&self, request: &mut QueryRequest) -> bool {
         let include = &mut request.include;
         let is_used = include.unrounded || include.empty_buckets;
-        if !is_used || self.access.metadata_view.is_feature_level_enabled(LEVEL_7) {
+        if !is_used
+            || self
+                .access
+                .metadata_view
+                .has_feature(Feature::UnroundedReports)
+        {
             return false;
         }
         (include.unrounded, include.empty_buckets) = (false, false);

@@ -18,10 +18,10 @@ use std::{
 
 use parking_lot::Mutex;
 use ringtail_analytics::{DAY_MS, ExpiryBounds, SiteView};
-use ringtail_metadata::{LEVEL_7, Metadata, MetadataView, Site};
+use ringtail_metadata::{Metadata, MetadataView, Site};
 use ringtail_partition::{Partitions, ViewAt};
 use ringtail_proto::{
-    Generation, SiteGeneration, SiteId, UnixMillis,
+    Feature, Generation, SiteGeneration, SiteId, UnixMillis,
     stored::{SiteCommand, site_command::Change},
 };
 use ringtail_router::Router;
@@ -113,7 +113,7 @@ impl RetentionJob {
         loop {
             ticks.tick().await;
             // Older nodes do not know the expiry command.
-            if self.metadata.view().is_feature_level_enabled(LEVEL_7) {
+            if self.metadata.view().has_feature(Feature::VisitRetention) {
                 checks = self.round(checks).await;
             }
         }

@@ -2,7 +2,7 @@
 
 use ringtail_api_model::MemberRole;
 use ringtail_metadata::{ClusterRecord, ClusterRecordKey, MetadataError};
-use ringtail_proto::UnixMillis;
+use ringtail_proto::{Feature, UnixMillis};
 use serde::{Deserialize, Serialize};
 
 use super::key;
@@ -82,6 +82,7 @@ pub struct AccountLink {
 impl ClusterRecord for AccountLink {
     const KIND: &'static str = "account link";
     const COUNT_MAX: u32 = 1_000_000;
+    const FEATURE: Feature = Feature::Accounts;
     /// Anonymous requests create these links, and must not be able to fill the audit log.
     const IS_AUDITED: bool = false;
 
@@ -124,6 +125,7 @@ pub struct Invitation {
 impl ClusterRecord for Invitation {
     const KIND: &'static str = "invitation";
     const COUNT_MAX: u32 = 5_000_000;
+    const FEATURE: Feature = Feature::Accounts;
 
     fn key(&self) -> ClusterRecordKey {
         let unique: String = self.token.secret_hash.chars().take(16).collect();

@@ -1,7 +1,7 @@
 //! The sessions of accounts, and the value of their cookie.
 
 use ringtail_metadata::{ClusterRecord, ClusterRecordKey, MetadataError, Stored};
-use ringtail_proto::UnixMillis;
+use ringtail_proto::{Feature, UnixMillis};
 use serde::{Deserialize, Serialize};
 
 use super::key;
@@ -86,6 +86,7 @@ impl Session {
 impl ClusterRecord for Session {
     const KIND: &'static str = "session";
     const COUNT_MAX: u32 = 20_000_000;
+    const FEATURE: Feature = Feature::Accounts;
     const IS_AUDITED: bool = false;
 
     fn key(&self) -> ClusterRecordKey {

@@ -4,7 +4,7 @@ use std::fmt;
 
 use ringtail_api_model::MemberRole;
 use ringtail_metadata::{ClusterRecord, ClusterRecordKey, KeyId, MetadataError, check_name};
-use ringtail_proto::SiteId;
+use ringtail_proto::{Feature, SiteId};
 use serde::{Deserialize, Serialize};
 
 use super::key;
@@ -33,6 +33,7 @@ impl Team {
 impl ClusterRecord for Team {
     const KIND: &'static str = "team";
     const COUNT_MAX: u32 = 5_000_000;
+    const FEATURE: Feature = Feature::Accounts;
 
     fn key(&self) -> ClusterRecordKey {
         key(
@@ -59,6 +60,7 @@ impl ClusterRecord for TeamSite {
     const KIND: &'static str = "ownership";
     /// The limit on sites bounds the number of these records.
     const COUNT_MAX: u32 = u32::MAX;
+    const FEATURE: Feature = Feature::Accounts;
 
     fn key(&self) -> ClusterRecordKey {
         let name = format!(
@@ -133,6 +135,7 @@ impl Membership {
 impl ClusterRecord for Membership {
     const KIND: &'static str = "member";
     const COUNT_MAX: u32 = 20_000_000;
+    const FEATURE: Feature = Feature::Accounts;
 
     fn key(&self) -> ClusterRecordKey {
         ClusterRecordKey {
@@ -167,6 +170,7 @@ impl ClusterRecord for KeyCreator {
     const KIND: &'static str = "key creator";
     /// The limit on keys bounds the number of these records.
     const COUNT_MAX: u32 = u32::MAX;
+    const FEATURE: Feature = Feature::Accounts;
     const IS_AUDITED: bool = false;
 
     fn key(&self) -> ClusterRecordKey {

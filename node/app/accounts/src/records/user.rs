@@ -4,6 +4,7 @@ use ringtail_api_model::UserLanguage;
 use ringtail_metadata::{
     ClusterRecord, ClusterRecordKey, MetadataError, NAME_BYTES_MAX, check_text,
 };
+use ringtail_proto::Feature;
 use serde::{Deserialize, Serialize};
 
 use super::key;
@@ -54,6 +55,7 @@ impl User {
 impl ClusterRecord for User {
     const KIND: &'static str = "user";
     const COUNT_MAX: u32 = 5_000_000;
+    const FEATURE: Feature = Feature::Accounts;
 
     fn key(&self) -> ClusterRecordKey {
         key(self.email.as_str(), None)
@@ -76,6 +78,7 @@ pub struct TotpUse {
 impl ClusterRecord for TotpUse {
     const KIND: &'static str = "totp use";
     const COUNT_MAX: u32 = User::COUNT_MAX;
+    const FEATURE: Feature = Feature::Accounts;
     const IS_AUDITED: bool = false;
 
     fn key(&self) -> ClusterRecordKey {
@@ -109,6 +112,7 @@ impl SsoIdentity {
 impl ClusterRecord for SsoIdentity {
     const KIND: &'static str = "sso identity";
     const COUNT_MAX: u32 = User::COUNT_MAX;
+    const FEATURE: Feature = Feature::Accounts;
 
     fn key(&self) -> ClusterRecordKey {
         key(&Self::name(&self.issuer, &self.subject), Some(self.user))

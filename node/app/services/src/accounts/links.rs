@@ -5,8 +5,8 @@ use ringtail_api_model::{
     AccountLinkDocument, AccountLinkKind, AccountLinkResult, AccountLinkUse, EmailLinkRequest,
     ErrorCode, MemberRole, SignUpMode,
 };
-use ringtail_metadata::{ClusterRecord, LEVEL_7, Stored};
-use ringtail_proto::{ErrorKind, UnixMillis};
+use ringtail_metadata::{ClusterRecord, Stored};
+use ringtail_proto::{ErrorKind, Feature, UnixMillis};
 
 use super::{
     AccountService, RequestOrigin, actor_of, anonymous_actor, mail::AccountEmail, parse_email,
@@ -23,10 +23,7 @@ impl AccountService {
     /// link appears in the log, so a ring that is in use must not print a new one.
     pub async fn create_setup_link(&self, base_url: &str) -> Result<Option<String>, ApiError> {
         let view = &self.admin.metadata_view;
-        if !view.never_had_a_site()
-            || !view.is_feature_level_enabled(LEVEL_7)
-            || self.has_operator()
-        {
+        if !view.never_had_a_site() || !view.has_feature(Feature::Accounts) || self.has_operator() {
             return Ok(None);
         }
         let token = self

@@ -2,10 +2,10 @@
 
 use ringtail_api_model::{ApiTime, FunnelOptions, LinkDocument, NewSharedLink, RecordOrigin};
 use ringtail_metadata::{
-    Annotation, GoalCondition, LEVEL_7, Record, SavedFunnel, Scope, Segment, SharedLink,
-    SharedLinkRef, Site, SiteRecords, Stored,
+    Annotation, GoalCondition, Record, SavedFunnel, Scope, Segment, SharedLink, SharedLinkRef,
+    Site, SiteRecords, Stored,
 };
-use ringtail_proto::{ErrorKind, UnixMillis};
+use ringtail_proto::{ErrorKind, Feature, UnixMillis};
 use ringtail_query::{GoalInfo, QueryError, check_funnel, check_segment};
 use serde::Serialize;
 use serde_json::Value;
@@ -169,7 +169,7 @@ impl AdminService {
         let expires = expiry(&link, self.clock.now())?;
         let mut password_hash = None;
         if let Some(password) = &link.password {
-            self.metadata_view.check_feature_level(LEVEL_7)?;
+            self.metadata_view.check_feature(Feature::LinkPasswords)?;
             password_hash = Some(self.passwords.hash_new(password, &[domain]).await?);
         }
         let (link, random) = SharedLink::new(link.name, expires, self.metadata.random());

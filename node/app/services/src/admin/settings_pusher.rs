@@ -4,8 +4,8 @@
 use std::sync::Arc;
 
 use futures::{StreamExt as _, stream};
-use ringtail_metadata::{Actor, LEVEL_5, Metadata, MetadataView, SettingsPush, settings_of};
-use ringtail_proto::{ErrorKind, SiteId, stored::site_command::Change};
+use ringtail_metadata::{Actor, Metadata, MetadataView, SettingsPush, settings_of};
+use ringtail_proto::{ErrorKind, Feature, SiteId, stored::site_command::Change};
 use ringtail_router::{RouteError, Router};
 
 use crate::error::ApiError;
@@ -92,7 +92,8 @@ impl SettingsPusher {
 
     async fn send(&self, mut push: SettingsPush) -> Result<(SiteId, u64), RouteError> {
         if let Some(Change::Settings(settings)) = &mut push.command.change {
-            settings.keeps_property_slots = self.metadata_view.is_feature_level_enabled(LEVEL_5);
+            settings.keeps_property_slots =
+                self.metadata_view.has_feature(Feature::StablePropertySlots);
         }
         self.router
             .command(push.site, push.command)?

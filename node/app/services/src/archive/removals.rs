@@ -3,8 +3,8 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use ringtail_history::{Removal, RemovalSource, RemovedRows};
-use ringtail_metadata::{Erasure, LEVEL_7, MetadataView};
-use ringtail_proto::{SiteId, UnixMillis};
+use ringtail_metadata::{Erasure, MetadataView};
+use ringtail_proto::{Feature, SiteId, UnixMillis};
 
 use super::erased_rows::removal;
 use crate::retention::ExpiredSites;
@@ -38,7 +38,7 @@ impl MetadataRemovals {
     fn site_removals(&self, site: SiteId, open: &[Arc<Erasure>], now: UnixMillis) -> Vec<Removal> {
         let cutoff = self.metadata_view.archive_days(site);
         let cutoff = cutoff.map(|days| retention_cutoff(now, days));
-        let retention = if self.metadata_view.is_feature_level_enabled(LEVEL_7) {
+        let retention = if self.metadata_view.has_feature(Feature::VisitRetention) {
             let deleted_before = self.expired_sites.deleted_before(site, &self.metadata_view);
             let before = cutoff
                 .zip(deleted_before)

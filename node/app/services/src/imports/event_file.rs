@@ -10,8 +10,8 @@ use ringtail_api_model::{
 };
 use ringtail_event_file::FileOptions;
 use ringtail_gateway::{EventFileChunk, EventFileImporter};
-use ringtail_metadata::{ImportKind, LEVEL_7, Scope, Site};
-use ringtail_proto::{CurrencyCode, ErrorKind, Event};
+use ringtail_metadata::{ImportKind, Scope, Site};
+use ringtail_proto::{CurrencyCode, ErrorKind, Event, Feature};
 use ringtail_router::Submission;
 use ringtail_table::{Notation, TableError};
 
@@ -46,7 +46,9 @@ impl ImportService {
     ) -> Result<EventChunkReceipt, ApiError> {
         self.health.require_ready()?;
         let site = self.access.site(caller, Scope::Write, &request.site)?;
-        self.access.metadata_view.check_feature_level(LEVEL_7)?;
+        self.access
+            .metadata_view
+            .check_feature(Feature::EventFiles)?;
         let shares = &self.access.shares;
         let _queued = shares.acquire(SharedResource::QueuedImportChunks, caller)?;
         let _permit = shares.wait_for(SharedResource::ImportChunks, caller).await;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use ringtail_api_model::{ImportDocument, ImportList, ImportedFileKind};
-use ringtail_metadata::{ImportKind, ImportRecord, LEVEL_7, Scope, Stored};
-use ringtail_proto::{Event, SiteId, UnixMillis};
+use ringtail_metadata::{ImportKind, ImportRecord, Scope, Stored};
+use ringtail_proto::{Event, Feature, SiteId, UnixMillis};
 
 use super::{ImportService, undo::UndoProgress};
 use crate::{access::ApiCaller, error::ApiError, wire::api_time};
@@ -138,7 +138,11 @@ impl ImportService {
         site: SiteId,
         update: ImportUpdate<'_>,
     ) -> Result<Option<String>, ApiError> {
-        if !self.access.metadata_view.is_feature_level_enabled(LEVEL_7) {
+        if !self
+            .access
+            .metadata_view
+            .has_feature(Feature::ImportRecords)
+        {
             return Ok(None);
         }
         let mut imports = self.records(site)?.into_iter();
@@ -158,7 +162,10 @@ impl ImportService {
         site: SiteId,
         update: ImportUpdate<'_>,
     ) {
-        if self.access.metadata_view.is_feature_level_enabled(LEVEL_7)
+        if self
+            .access
+            .metadata_view
+            .has_feature(Feature::ImportRecords)
             && let Err(error) = self.record_progress(caller, site, update).await
         {
             tracing::warn!(%site, %error, "cannot update the list of imports");

@@ -5,9 +5,9 @@ use jiff::{Timestamp, civil::Date, tz::TimeZone};
 use ringtail_analytics::Dimension;
 use ringtail_api_model::{TotalsParameters, TotalsReceipt};
 use ringtail_gateway::ImportedNames;
-use ringtail_metadata::{ImportKind, LEVEL_7, Scope, Site};
+use ringtail_metadata::{ImportKind, Scope, Site};
 use ringtail_proto::{
-    ErrorKind, SiteId, UnixMillis,
+    ErrorKind, Feature, SiteId, UnixMillis,
     stored::{SiteCommand, site_command::Change},
 };
 use ringtail_query::dimension_name;
@@ -31,7 +31,9 @@ impl ImportService {
     ) -> Result<TotalsReceipt, ApiError> {
         self.health.require_ready()?;
         let site = self.access.site(caller, Scope::Write, &parameters.site)?;
-        self.access.metadata_view.check_feature_level(LEVEL_7)?;
+        self.access
+            .metadata_view
+            .check_feature(Feature::ImportedTotals)?;
         let reader = self.export_reader(&site, parameters)?;
         let permit = self
             .access

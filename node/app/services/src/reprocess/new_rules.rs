@@ -2,8 +2,8 @@
 
 use jiff::{Timestamp, civil::Date, tz::TimeZone};
 use ringtail_analytics::{PageRewrite, RuleFile, RuleSet, RuleSetError, SettingsRules, ZoneRule};
-use ringtail_metadata::{LEVEL_5, MetadataView, Site, zone};
-use ringtail_proto::{ErrorKind, UnixMillis};
+use ringtail_metadata::{MetadataView, Site, zone};
+use ringtail_proto::{ErrorKind, Feature, UnixMillis};
 
 use super::NewReprocess;
 use crate::error::ApiError;
@@ -54,10 +54,13 @@ pub(super) fn encode_rules(
     rules.exclusions = serving.exclusions;
     // The log has the site's original zone, to which rules without a zone would return.
     rules.settings.zone = rules.settings.zone.or(serving.settings.zone);
-    if rules.pages.contains(&PageRewrite::Decode) || rules.settings.keeps_source.is_some() {
-        metadata_view.check_feature_level(LEVEL_5)?;
+    if rules.pages.contains(&PageRewrite::Decode) {
+        metadata_view.check_feature(Feature::NormalizedPages)?;
     }
-    rules.is_of_level_5 = metadata_view.is_feature_level_enabled(LEVEL_5);
+    if rules.settings.keeps_source.is_some() {
+        metadata_view.check_feature(Feature::KeptSources)?;
+    }
+    rules.is_of_level_5 = metadata_view.has_feature(Feature::EventLists);
     rules.encode().map_err(ApiError::invalid)
 }
 
@@ -113,7 +116,7 @@ fn zone_rule(name: String) -> Result<ZoneRule, ApiError> {
 
 /// Returns the serving rules for a new generation, upgraded to store all events individually if all nodes support that.
 fn upgraded_rules(serving: &[u8], metadata_view: &MetadataView) -> Result<Vec<u8>, RuleSetError> {
-    if !metadata_view.is_feature_level_enabled(LEVEL_5) {
+    if !metadata_view.has_feature(Feature::EventLists) {
         return Ok(serving.to_vec());
     }
     let mut rules = RuleSet::decode_or_default(serving)?;

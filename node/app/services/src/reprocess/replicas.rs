@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use ringtail_api_model::{BuildDocument, ReplicaBuildDocument, TextId};
-use ringtail_metadata::{LEVEL_7, MetadataView, Site};
+use ringtail_metadata::{MetadataView, Site};
 use ringtail_proto::{
-    ErrorKind, GroupId, NodeId, SiteId, UnixMillis,
+    ErrorKind, Feature, GroupId, NodeId, SiteId, UnixMillis,
     wire::peer::{GenerationLook, GroupLook},
 };
 
@@ -44,7 +44,7 @@ impl SiteReplicas {
             site,
             group,
             needs_all: metadata_view.archive_days(site).is_some()
-                && !metadata_view.is_feature_level_enabled(LEVEL_7),
+                && !metadata_view.has_feature(Feature::VisitRetention),
             statuses: hosts
                 .into_iter()
                 .flatten()

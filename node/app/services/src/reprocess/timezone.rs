@@ -3,8 +3,8 @@
 //! Stored hours and days depend on the zone, so a site with events changes it through a new generation. The site's own
 //! zone, which the dashboard, salts, forecasts and SQL use, follows that of its serving generation.
 
-use ringtail_metadata::{Actor, LEVEL_7, MetadataCommand, Site, SiteGenerationSet, zone};
-use ringtail_proto::{ErrorKind, SiteId};
+use ringtail_metadata::{Actor, MetadataCommand, Site, SiteGenerationSet, zone};
+use ringtail_proto::{ErrorKind, Feature, SiteId};
 use serde::Deserialize;
 use serde_json::json;
 
@@ -54,7 +54,9 @@ impl ReprocessService {
         settings: &SettingsPusher,
     ) -> Result<(), ApiError> {
         let (name, actor) = (zone::canonical_name(name)?, caller.actor());
-        self.metadata.view().check_feature_level(LEVEL_7)?;
+        self.metadata
+            .view()
+            .check_feature(Feature::TimezoneChanges)?;
         // The latest request replaces a change that is still being built.
         self.metadata.read_barrier().await?;
         let generations = self.metadata.view().generation_set(site.id);
@@ -100,7 +102,7 @@ impl ReprocessService {
         site: &Site,
         rules: impl IntoIterator<Item = &mut Vec<u8>>,
     ) -> Result<(), ApiError> {
-        if !self.metadata.view().is_feature_level_enabled(LEVEL_7) {
+        if !self.metadata.view().has_feature(Feature::TimezoneChanges) {
             return Ok(());
         }
         let meta = self.event_total(site, "day").await?.meta;
@@ -121,7 +123,7 @@ impl ReprocessService {
         let view = self.metadata.view();
         let Some(site) = view
             .site(site)
-            .filter(|_| view.is_feature_level_enabled(LEVEL_7))
+            .filter(|_| view.has_feature(Feature::TimezoneChanges))
         else {
             return Ok(());
         };

@@ -125,9 +125,7 @@ async fn put<T: Notification>(
     forecast_service.transport.check(&record)?;
     // The record may refer to a goal or segment that was just created on another node.
     admin.metadata.read_barrier().await?;
-    admin
-        .metadata_view
-        .check_feature_level(record.feature_level())?;
+    admin.metadata_view.check_feature(record.feature())?;
     record
         .check_reports(&source(&reports, &admin, Arc::clone(&site))?)
         .await?;

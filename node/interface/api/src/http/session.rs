@@ -11,8 +11,7 @@ use actix_web::{
 use ringtail_accounts::{SESSION_SECONDS_MAX, SessionCookie};
 use ringtail_api_model::SessionDocument;
 use ringtail_gateway::Gateway;
-use ringtail_metadata::LEVEL_7;
-use ringtail_proto::ErrorKind;
+use ringtail_proto::{ErrorKind, Feature};
 use ringtail_services::{
     ApiError,
     access::{AccessControl, ApiCaller},
@@ -118,7 +117,7 @@ fn cookie(request: &HttpRequest, secret: &str) -> Result<String, ApiError> {
     let view = &service::<AccessControl>(request)?.metadata_view;
     let (suffix, secure) = match was_secure || is_encrypted(request) {
         // Older nodes cannot decode a value with the suffix.
-        true if view.is_feature_level_enabled(LEVEL_7) => (SECURE_SUFFIX, "; Secure"),
+        true if view.has_feature(Feature::SecureSessionMarker) => (SECURE_SUFFIX, "; Secure"),
         true => ("", "; Secure"),
         false => ("", ""),
     };

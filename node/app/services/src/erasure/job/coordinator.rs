@@ -6,10 +6,10 @@ use std::{collections::BTreeSet, time::Duration};
 
 use ringtail_analytics::{RuleSet, RuleSetError};
 use ringtail_metadata::{
-    ERASED_VISITORS_MAX, Erasure, ErasureId, ErasureStage, LEVEL_5, MetadataCommand,
-    REASON_BYTES_MAX, RedactedRules, Site, SiteGenerationSet,
+    ERASED_VISITORS_MAX, Erasure, ErasureId, ErasureStage, MetadataCommand, REASON_BYTES_MAX,
+    RedactedRules, Site, SiteGenerationSet,
 };
-use ringtail_proto::{ErrorKind, SiteId};
+use ringtail_proto::{ErrorKind, Feature, SiteId};
 use tokio::time::Instant;
 
 use super::{ErasureError, ErasureJob, identity::AHEAD_MS_MAX, log_failure};
@@ -154,7 +154,7 @@ impl ErasureJob {
         mut known: Vec<&Erasure>,
     ) -> Result<(), ErasureError> {
         let (site, metadata_view) = (site_record.id, self.metadata.view());
-        let is_of_level_5 = metadata_view.is_feature_level_enabled(LEVEL_5);
+        let is_of_level_5 = metadata_view.has_feature(Feature::EventLists);
         let redacted = match redacted_rules(generation_set, &known, is_of_level_5) {
             // The rules may still have capacity for one of the subjects.
             Err(_) if known.len() > 1 => {

@@ -8,11 +8,11 @@ use ringtail_analytics::{
 };
 use ringtail_history::HistoryError;
 use ringtail_metadata::{
-    ERASED_HOURS_MAX, Erasure, InPlaceChange, LEVEL_7, MetadataCommand, Site, SiteGenerationSet,
+    ERASED_HOURS_MAX, Erasure, InPlaceChange, MetadataCommand, Site, SiteGenerationSet,
 };
 use ringtail_partition::{ReplaySlice, SiteChange, ViewAt};
 use ringtail_proto::{
-    Generation, SiteGeneration,
+    Feature, Generation, SiteGeneration,
     stored::{SiteCommand, SiteErasure, site_command::Change, site_erasure::Stage},
 };
 use ringtail_runtime::spawn_background;
@@ -146,7 +146,7 @@ impl ErasureJob {
         site: &Site,
         generations: Option<&SiteGenerationSet>,
     ) -> Result<(), PlanError> {
-        if !self.metadata.view().is_feature_level_enabled(LEVEL_7) {
+        if !self.metadata.view().has_feature(Feature::ErasureInPlace) {
             return Err(PlanError::Unsupported("the ring is below feature level 7"));
         }
         let Some(set) = generations else {

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use datafusion::arrow::datatypes::Field;
-use ringtail_metadata::LEVEL_7;
+use ringtail_proto::Feature;
 use serde_json::json;
 
 use super::{Report, ReportResponse, ReportRow};
@@ -56,12 +56,7 @@ impl Report {
         reader: &TableReader,
         page: &mut ReportResponse,
     ) -> Result<()> {
-        if self.daily_sales.is_empty()
-            || !reader
-                .scanner
-                .ring
-                .metadata
-                .is_feature_level_enabled(LEVEL_7)
+        if self.daily_sales.is_empty() || !reader.scanner.ring.metadata.has_feature(Feature::Extras)
         {
             return Ok(());
         }

@@ -1,0 +1,126 @@
+//! Features and their levels, which let nodes of two versions run together.
+//!
+//! A binary supports all features up to its level, and a ring uses a feature only once all of its nodes support it.
+
+/// Declares [`Feature`], [`Feature::level`] and [`FEATURE_LEVEL`] from one table, whose levels ascend.
+macro_rules! features {
+    ($($level:literal => { $($(#[$doc:meta])* $name:ident,)+ })+) => {
+        /// A behaviour that older nodes do not know, and that a ring therefore enables only once all nodes support it.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub enum Feature {
+            $($($(#[$doc])* $name,)+)+
+        }
+
+        impl Feature {
+            /// Returns the level that every node needs before the ring uses this feature.
+            #[must_use]
+            pub const fn level(self) -> u32 {
+                match self {
+                    $($(Self::$name)|+ => $level,)+
+                }
+            }
+        }
+
+        /// The highest feature level that this binary supports.
+        pub const FEATURE_LEVEL: u32 = *[$($level),+].last().expect("the table has a level");
+    };
+}
+
+// Nodes check these levels while they apply the log, so a released level never changes and gains no feature.
+features! {
+    1 => {
+        /// Groups with several replicas.
+        Replication,
+    }
+    2 => {
+        /// Generations of a site's history.
+        Generations,
+    }
+    3 => {
+        /// Erasures and the deletion of sites.
+        Erasures,
+        /// A limit on the days that the archive keeps.
+        ArchiveRetention,
+        /// Audit records of backups.
+        BackupRecords,
+    }
+    4 => {
+        /// The removal of a group's replica from a node that no longer hosts it.
+        ReplicaRemoval,
+    }
+    5 => {
+        /// Visits that list their events, and the other rules of [`EventFlags::LEVEL_5`](crate::EventFlags::LEVEL_5).
+        EventLists,
+        /// Normalized page names, also in goals and rules.
+        NormalizedPages,
+        /// The deduplication of imported log lines across files.
+        LineIds,
+        /// Property keys that keep their slots when the settings change.
+        StablePropertySlots,
+        /// Sales that are attributed to the source of the previous visit.
+        KeptSources,
+        /// The records of a site, such as segments, annotations and shared links.
+        SiteRecords,
+        /// The creator of each goal.
+        GoalCreators,
+        /// A mirror that is written from change records, into its current tables only.
+        MirrorByCheckpoint,
+    }
+    6 => {
+        /// Alerts and email reports, with their outboxes.
+        Notifications,
+    }
+    7 => {
+        /// Placement that puts zones before load, with a lower load limit.
+        ZonePlacement,
+        /// A metadata group with five voters.
+        FiveMetadataVoters,
+        /// The settings record of a site.
+        SiteConfig,
+        /// Records that belong to the whole ring.
+        ClusterRecords,
+        /// Quotas for one site or for all sites.
+        Quotas,
+        /// Keys that expire and are revoked with the key that created them.
+        ParentKeys,
+        /// Site names that are unique regardless of `www.`.
+        UniqueWwwNames,
+        /// Changes of a site's time zone.
+        TimezoneChanges,
+        /// The retention of visits, after which daily totals remain.
+        VisitRetention,
+        /// Erasures that change a generation instead of building a new one.
+        ErasureInPlace,
+        /// The deletion of a site regardless of the number of open erasures.
+        UnlimitedSiteDeletion,
+        /// Accounts and teams.
+        Accounts,
+        /// Session cookies that record that they were set over HTTPS.
+        SecureSessionMarker,
+        /// Shared links with a password.
+        LinkPasswords,
+        /// Saved funnels.
+        SavedFunnels,
+        /// Other products' ids for a site, and their secrets.
+        Sources,
+        /// Webhooks in the format of a chat service.
+        WebhookFormats,
+        /// Orders, users, titles and Web Vitals, and the other rules of
+        /// [`EventFlags::LEVEL_7`](crate::EventFlags::LEVEL_7).
+        Extras,
+        /// A site's reporting currency and the operator's exchange rates.
+        ExchangeRates,
+        /// Visitor ids that the tracker keeps in a cookie.
+        ClientIds,
+        /// Visitor hashes that cover the network of an IPv6 address instead of the whole address.
+        NetworkHashes,
+        /// The list of a site's imports, and undoing one.
+        ImportRecords,
+        /// Imports of event files.
+        EventFiles,
+        /// Imports of other products' daily totals.
+        ImportedTotals,
+        /// The report options `unrounded` and `empty_buckets`.
+        UnroundedReports,
+    }
+}
