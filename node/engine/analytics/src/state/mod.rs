@@ -1,11 +1,14 @@
 //! A site's state: applying log entries, storing the state in rows, and the views that queries read.
 
+mod apply_command;
+mod apply_events;
 mod batch_tables;
 mod checkpoint;
 mod erasure;
 pub(crate) mod error;
 mod event_fields;
 mod expiry;
+mod hot_events;
 pub(crate) mod hot_runs;
 mod hour_cache;
 mod hour_sums;
