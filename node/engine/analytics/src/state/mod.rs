@@ -25,6 +25,7 @@ mod repair;
 mod resolve;
 mod rewrite_log;
 mod row_changes;
+mod run_lookup;
 mod site_row;
 mod site_state;
 mod state_hash;

@@ -90,11 +90,7 @@ impl SiteState {
         self.merge_late(rows)?;
         let mut store = HourCache::new(rows);
         for OrderUpdate { origin, order } in updates {
-            if let Some(run) = self.find_run(origin.visitor.0, origin.time.0, &mut store)?
-                && !self.runs.covers(&run.ids, run.first_ms(), run.last_ms())
-            {
-                self.runs.adopt(run);
-            }
+            self.load_run_of(origin.visitor.0, origin.time.0, &mut store)?;
             self.update_listed_order(*origin, order);
         }
         Ok(())

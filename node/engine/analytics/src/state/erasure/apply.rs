@@ -5,7 +5,7 @@ use std::{
     sync::Arc,
 };
 
-use ringtail_proto::{HourStart, RowReader, SiteRow, UnixMillis};
+use ringtail_proto::{HourStart, RowReader, SiteRow};
 
 use super::{
     merged,
@@ -88,27 +88,6 @@ impl SiteState {
             }
         }
         Ok(Some(removed))
-    }
-
-    /// Returns the run that contains a visitor's event. An event that was dropped or has expired is in no run.
-    pub(in crate::state) fn find_run(
-        &mut self,
-        visitor: u64,
-        time_ms: i64,
-        store: &mut HourCache<'_>,
-    ) -> Result<Option<EventRun>, StateError> {
-        let ids = [visitor];
-        let is_hit = |run: &&EventRun| run.covers(&ids, time_ms, time_ms);
-        if let Some(run) = self.runs.for_visitor(&ids).find(is_hit) {
-            return Ok(Some(run.clone()));
-        }
-        let settings = Arc::clone(&self.settings);
-        let hour = store.get(settings.zone.hour_of(UnixMillis(time_ms)))?;
-        let mut candidates = hour.rows_of(visitor);
-        let row = candidates.find(|row| (row.run_first_ms..=row.run_last_ms).contains(&time_ms));
-        let row = row.filter(|row| self.can_load_run(row));
-        row.map(|row| store.load_run(row, &settings.zone, &mut self.interner))
-            .transpose()
     }
 
     fn find_outlined_run(
@@ -231,10 +210,8 @@ impl SiteState {
     fn load_sales(&mut self, sales: &[RunOutline], rows: &dyn RowReader) -> Result<(), StateError> {
         let mut store = HourCache::new(rows);
         for sale in sales {
-            if let Some(run) = self.find_outlined_run(sale, &mut store)?
-                && !self.runs.covers(&run.ids, run.first_ms(), run.last_ms())
-            {
-                self.runs.adopt(run);
+            if let Some(first) = sale.first() {
+                self.load_run_of(first.visitor, first.time_ms, &mut store)?;
             }
             for hour in sale.hours() {
                 if self.is_stored(hour) && !store.get(hour)?.hour.rows.is_empty() {
