@@ -32,19 +32,35 @@ const LISTED_MAX: usize = 512;
 pub enum RecentTable {
     /// Path of the page.
     Pages,
-    /// Traffic source.
-    Sources,
     /// Country, as an ISO 3166-1 alpha-2 code.
     Countries,
 }
 
-impl RecentTable {
-    const ALL: [Self; 3] = [Self::Pages, Self::Sources, Self::Countries];
+/// The tables that a minute keeps, in their stored order.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum MinuteTable {
+    Pages,
+    /// No query reads this table. It is part of the site row and of erasure steps, which older nodes also decode.
+    Acquisitions,
+    Countries,
+}
+
+impl From<RecentTable> for MinuteTable {
+    fn from(table: RecentTable) -> Self {
+        match table {
+            RecentTable::Pages => Self::Pages,
+            RecentTable::Countries => Self::Countries,
+        }
+    }
+}
+
+impl MinuteTable {
+    const ALL: [Self; 3] = [Self::Pages, Self::Acquisitions, Self::Countries];
 
     fn remap(self, value: ValueId, remap: &mut dyn Remap) -> ValueId {
         match self {
             Self::Pages => remap.text(HitKind::PAGE, value),
-            Self::Sources => remap.acquisition(value),
+            Self::Acquisitions => remap.acquisition(value),
             Self::Countries => remap.geo(value),
         }
     }
@@ -100,7 +116,7 @@ pub(crate) struct RecentMinute {
 enum MinuteBreakdown {
     /// In arrival order.
     Events(Vec<RecentEvent>),
-    /// In the order of [`RecentTable::ALL`].
+    /// In the order of [`MinuteTable::ALL`].
     Cells(Box<[ValueCells; 3]>),
 }
 
@@ -113,7 +129,7 @@ impl Default for MinuteBreakdown {
 #[derive(Clone, Copy, Debug)]
 struct RecentEvent {
     visitor_hash: u64,
-    /// In the order of [`RecentTable::ALL`].
+    /// In the order of [`MinuteTable::ALL`].
     values: [ValueId; 3],
 }
 
@@ -210,7 +226,7 @@ impl RecentMinutes {
     pub(crate) fn to_stored(&self, values: &Values) -> (StoredRecent, StoredValues) {
         let minutes = self.minutes.values();
         let tables =
-            minutes.map(|minute| RecentTable::ALL.map(|table| (table, minute.table(table))));
+            minutes.map(|minute| MinuteTable::ALL.map(|table| (table, minute.table(table))));
         let tables: Vec<_> = tables.collect();
         let mut writer = ValuesWriter::new(values);
         for (table, cells) in tables.iter().flatten() {
@@ -247,7 +263,7 @@ impl RecentMinutes {
 
 impl RecentMinute {
     /// Returns the cells of a table.
-    pub(crate) fn table(&self, table: RecentTable) -> Cow<'_, ValueCells> {
+    pub(crate) fn table(&self, table: MinuteTable) -> Cow<'_, ValueCells> {
         match &self.by_value {
             MinuteBreakdown::Cells(tables) => Cow::Borrowed(select_table(tables, table)),
             MinuteBreakdown::Events(events) => {
@@ -264,7 +280,7 @@ impl RecentMinute {
     fn add(&mut self, event: RecentEvent) {
         self.total.add(event.visitor_hash);
         if matches!(&self.by_value, MinuteBreakdown::Events(events) if events.len() >= LISTED_MAX) {
-            let tables = RecentTable::ALL.map(|table| self.table(table).into_owned());
+            let tables = MinuteTable::ALL.map(|table| self.table(table).into_owned());
             self.by_value = MinuteBreakdown::Cells(Box::new(tables));
         }
         match &mut self.by_value {
@@ -284,13 +300,13 @@ impl RecentMinute {
         match &mut self.by_value {
             MinuteBreakdown::Events(events) => {
                 for event in events {
-                    for (table, value) in RecentTable::ALL.into_iter().zip(&mut event.values) {
+                    for (table, value) in MinuteTable::ALL.into_iter().zip(&mut event.values) {
                         *value = table.remap(*value, remap);
                     }
                 }
             }
             MinuteBreakdown::Cells(tables) => {
-                for (table, cells) in RecentTable::ALL.into_iter().zip(tables.iter_mut()) {
+                for (table, cells) in MinuteTable::ALL.into_iter().zip(tables.iter_mut()) {
                     cells.remap(|value| table.remap(value, remap));
                 }
             }
@@ -298,11 +314,11 @@ impl RecentMinute {
     }
 }
 
-const fn select_table<T>([pages, sources, countries]: &[T; 3], table: RecentTable) -> &T {
+const fn select_table<T>([pages, acquisitions, countries]: &[T; 3], table: MinuteTable) -> &T {
     match table {
-        RecentTable::Pages => pages,
-        RecentTable::Sources => sources,
-        RecentTable::Countries => countries,
+        MinuteTable::Pages => pages,
+        MinuteTable::Acquisitions => acquisitions,
+        MinuteTable::Countries => countries,
     }
 }
 
@@ -385,7 +401,7 @@ mod tests {
                 values: [number * 7 % 300, number % 9, 1],
             };
             minute.add(event);
-            for (table, value) in RecentTable::ALL.into_iter().zip(event.values) {
+            for (table, value) in MinuteTable::ALL.into_iter().zip(event.values) {
                 expect[table as usize].add(value, event.visitor_hash);
                 assert_eq!(*minute.table(table), expect[table as usize], "{number}");
             }

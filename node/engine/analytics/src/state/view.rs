@@ -375,7 +375,7 @@ impl SiteView {
             .minutes(now)
             .filter(|(start, _)| *start >= since)
         {
-            let values = minute.table(table);
+            let values = minute.table(table.into());
             remainder.merge(&values.remainder);
             for (value, cell) in &values.cells {
                 let text = self.recent_text(table, *value);
@@ -465,10 +465,7 @@ impl SiteView {
     fn recent_text(&self, table: RecentTable, value: ValueId) -> Text {
         let text = match table {
             RecentTable::Pages => self.values.text(value).cloned(),
-            RecentTable::Sources => self
-                .values
-                .acquisition(value)
-                .map(|acquisition| acquisition.source.clone()),
+
             RecentTable::Countries => self.values.geo(value).map(|geo| geo.country.clone()),
         };
         text.unwrap_or_default()
