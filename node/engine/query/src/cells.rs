@@ -5,7 +5,7 @@ use std::{ops::ControlFlow, sync::Arc};
 use bytes::Bytes;
 use ringtail_analytics::{
     Cell, CellTable, DAY_MS, Dimension, DimensionRollup, HourRollup, Precision, ROLLUP_VALUES_MAX,
-    RollupDecodeError, StateError, Zone, fold_row,
+    RollupDecodeError, SiteView, StateError, Zone, fold_dimension, fold_row,
 };
 use ringtail_proto::{HourStart, RowReader, SiteId, SiteRow, UnixMillis};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
@@ -13,13 +13,12 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 use crate::{
     cache::{CacheKey, TableCache},
     error::QueryError,
-    source::SiteSource,
 };
 
 /// Reads the cells for one query.
 pub(crate) struct CellReader<'a> {
     pub(crate) site: SiteId,
-    pub(crate) source: &'a dyn SiteSource,
+    pub(crate) source: &'a SiteView,
     pub(crate) rows: &'a dyn RowReader,
     pub(crate) cache: &'a TableCache,
 }
@@ -48,7 +47,7 @@ impl CellReader<'_> {
         if last.0 == to.0 {
             return Ok(full_hours);
         }
-        let part = self.source.fold_until(last, to, dimension, self.rows)?;
+        let part = self.fold_until(last, to, dimension)?;
         let precision = CellTable::precision_of(dimension);
         Ok(Arc::new(CellTable::merge_all(
             precision,
@@ -62,9 +61,7 @@ impl CellReader<'_> {
         let full_hours = self.hours(HourStart(from.0), last, Dimension::Total)?;
         let mut full_hours = total_of(&full_hours);
         if last.0 < to.0 {
-            let part = self
-                .source
-                .fold_until(last, to, Dimension::Total, self.rows)?;
+            let part = self.fold_until(last, to, Dimension::Total)?;
             let mut part = total_of(&part);
             // The folded visits include events after `to`, so take these two counts from the minutes instead.
             (part.events, part.pageviews) = (0, 0);
@@ -101,6 +98,33 @@ impl CellReader<'_> {
         Ok(minutes.iter().map(|(_, minute)| minute.events).sum())
     }
 
+    /// Folds the hot hours in `from..to` into cells of a dimension.
+    fn fold_hot_hours(&self, from: HourStart, to: HourStart, dimension: Dimension) -> CellTable {
+        let hours = self
+            .source
+            .hot_hours()
+            .filter(|hour| (from..to).contains(hour));
+        let tables: Vec<CellTable> = hours
+            .map(|hour| self.source.fold_hour(hour, dimension))
+            .collect();
+        CellTable::merge_all(CellTable::precision_of(dimension), &tables)
+    }
+
+    /// Folds the visits of a hot or stored hour that began before `until`. The sums include the later events of those
+    /// visits in that hour.
+    fn fold_until(
+        &self,
+        hour: HourStart,
+        until: UnixMillis,
+        dimension: Dimension,
+    ) -> Result<CellTable, QueryError> {
+        let visits = self
+            .source
+            .hour_rows_until(hour, until, dimension, self.rows)?;
+        let key = self.source.settings().sketch_key;
+        Ok(fold_dimension(visits.iter(), &visits, dimension, key))
+    }
+
     /// Returns the cells of whole local hours.
     fn hours(
         &self,
@@ -114,7 +138,7 @@ impl CellReader<'_> {
         if hot_start >= to {
             return Ok(cold);
         }
-        let hot = self.source.fold(hot_start, to, dimension);
+        let hot = self.fold_hot_hours(hot_start, to, dimension);
         if hot.is_empty() {
             return Ok(cold);
         }
@@ -311,7 +335,7 @@ impl CellReader<'_> {
         let table = match row {
             SiteRow::Rows(_) => {
                 let rows = self.rows.get(row)?.unwrap_or_default();
-                fold_row(&rows, dimension, self.source.sketch_key())
+                fold_row(&rows, dimension, self.source.settings().sketch_key)
                     .map_err(|source| StateError::Row { row, source })?
             }
             _ => decode_rollup(row, value, dimension)

@@ -2,9 +2,10 @@
 
 use std::{fmt, str::FromStr};
 
+use ringtail_analytics::SiteView;
 use ringtail_proto::{LogIndex, SiteId, UnixMillis};
 
-use crate::{error::QueryError, source::SiteSource};
+use crate::error::QueryError;
 
 /// The format version, which is the first field of a token.
 const FORMAT_VERSION: &str = "2";
@@ -38,7 +39,7 @@ pub struct ReadPosition {
 impl ReadPosition {
     /// Returns the read position of a site whose partition has applied the log up to `index`.
     #[must_use]
-    pub fn new(index: LogIndex, source: &dyn SiteSource) -> Self {
+    pub fn new(index: LogIndex, source: &SiteView) -> Self {
         let incomplete = source.incomplete_since();
         Self {
             index,

@@ -5,7 +5,7 @@ use std::{
     sync::Arc,
 };
 
-use ringtail_analytics::{Cell, Precision, TotalsRow};
+use ringtail_analytics::{Cell, Precision, SiteView, TotalsRow};
 use ringtail_proto::Text;
 use ringtail_scan::Field;
 
@@ -18,7 +18,7 @@ use crate::{
     imported::{ImportCoverage, TotalsCounter, tallies},
     metric::{Denominators, MetricInputs, MetricValue, VisitorCount},
     plan::{Grain, QueryPlan, Span},
-    source::{GoalInfo, SiteSource},
+    source::GoalInfo,
 };
 
 /// The maximum number of rows that a query may produce before pagination.
@@ -304,8 +304,8 @@ pub(crate) struct Labeler<'a> {
 }
 
 impl<'a> Labeler<'a> {
-    pub(crate) fn new(plan: &'a QueryPlan, source: &dyn SiteSource) -> Self {
-        let goals = source.goals();
+    pub(crate) fn new(plan: &'a QueryPlan, source: &SiteView) -> Self {
+        let goals = GoalInfo::all(source);
         Self { plan, goals }
     }
 

@@ -43,7 +43,7 @@ impl SalesCounter<'_> {
     pub(crate) fn add_to(&self, result: &mut SpanResult) -> Result<(), QueryError> {
         let currency = self.visits.site.currency.as_ref();
         let currency = currency.map(|currency| (currency.code, currency.rates.revision()));
-        let view = self.visits.source.view();
+        let view = self.visits.source;
         let ledger = view.ledger_version();
         // The visit of an order can lie on either side of the span.
         let needs_visits = !self.plan.filters.is_empty()
@@ -212,7 +212,6 @@ impl SalesCounter<'_> {
         let (range, mut outcome) = ((self.span.range.start, self.span.range.end), Ok(()));
         visits
             .source
-            .view()
             .for_each_sale(range, visits.rows, &mut |sale| {
                 outcome = visit(sale);
                 match outcome {

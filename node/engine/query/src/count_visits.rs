@@ -3,7 +3,7 @@
 
 use std::{ops::Range, sync::Arc};
 
-use ringtail_analytics::{Precision, SEGMENT_HITS_MAX};
+use ringtail_analytics::{Precision, SEGMENT_HITS_MAX, SiteView};
 use ringtail_proto::{RowReader, UnixMillis};
 use ringtail_runtime::pause_for_urgent;
 use ringtail_scan::{
@@ -21,13 +21,13 @@ use crate::{
     plan::{QueryPlan, Span},
     result_cache::ResultCache,
     shards::map_shards,
-    source::{SiteInfo, SiteSource},
+    source::SiteInfo,
 };
 
 /// Counts spans by scanning visits.
 pub(crate) struct VisitCounter<'a> {
     pub(crate) site: &'a SiteInfo,
-    pub(crate) source: &'a dyn SiteSource,
+    pub(crate) source: &'a SiteView,
     pub(crate) rows: &'a dyn RowReader,
     pub(crate) blocks: &'a BlockCache,
     pub(crate) results: &'a ResultCache,
@@ -57,9 +57,7 @@ impl VisitCounter<'_> {
 
     /// Returns a key that identifies the query and the version of the data that a scan of the span reads.
     pub(crate) fn cache_key(&self, plan: &QueryPlan, span: &Span) -> String {
-        let ledger = plan
-            .needs_people()
-            .then(|| self.source.view().ledger_version());
+        let ledger = plan.needs_people().then(|| self.source.ledger_version());
         let start = if plan.needs_history() {
             UnixMillis(i64::MIN)
         } else {
@@ -75,7 +73,7 @@ impl VisitCounter<'_> {
             plan.metrics,
             plan.rounding(),
             plan.imports.is_empty(),
-            self.source.goal_conditions(),
+            self.source.settings().goals,
             span.buckets,
         )
     }
@@ -151,7 +149,8 @@ impl VisitCounter<'_> {
     ) -> Result<Option<Vec<SiteVisits>>, QueryError> {
         let (mut loaded, mut bytes_left) = (Vec::new(), self.lane.limits.visits_bytes_max);
         for range in ranges {
-            let Some(visits) = self.source.visits(
+            let Some(visits) = SiteVisits::load(
+                self.source,
                 (range.start, range.end),
                 self.rows,
                 &self.site_blocks(),
@@ -172,7 +171,7 @@ impl VisitCounter<'_> {
         with_history: &[SiteVisits],
     ) -> Result<Option<Arc<People>>, QueryError> {
         let source = PeopleSource {
-            view: self.source.view(),
+            view: self.source,
             rows: self.rows,
             hours: &self.site_blocks(),
             bytes_max: self.lane.limits.visits_bytes_max,
@@ -195,7 +194,7 @@ impl VisitCounter<'_> {
             filter,
             group_by: by.to_vec(),
             buckets,
-            goals: self.source.goal_conditions().to_vec(),
+            goals: self.source.settings().goals.to_vec(),
             measures,
         };
         let LaneLimits {

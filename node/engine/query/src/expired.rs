@@ -1,7 +1,7 @@
 //! Reports on days that have expired under the site's retention. Only the site's total for each hour and each single
 //! dimension for each day remain of them.
 
-use ringtail_analytics::{ExpiryBounds, Zone};
+use ringtail_analytics::{ExpiryBounds, SiteView, Zone};
 use ringtail_proto::{HourStart, RowReader, SiteRow, UnixMillis};
 
 use crate::{
@@ -10,25 +10,20 @@ use crate::{
     error::{QueryError, invalid},
     period::TimeRange,
     plan::{Grain, QueryPlan, Span},
-    source::SiteSource,
 };
 
 /// Added when a result includes expired days.
 pub(crate) const EXPIRED_NOTE: &str = "only totals remain of the days before expired_before: goals count from their creation, and the visitors of a dimension's value may be summed over those days";
 
 /// Returns the start of the first day that has not expired, or `None` if no day has.
-pub(crate) fn expired_before(source: &dyn SiteSource) -> Option<UnixMillis> {
+pub(crate) fn expired_before(source: &SiteView) -> Option<UnixMillis> {
     let before = source.expired_before();
     (before != ExpiryBounds::NONE.expired_before).then_some(UnixMillis(before.0))
 }
 
 /// Extends a comparison range that was truncated within an expired day to the end of the hour, or of the day if the
 /// query has a dimension.
-pub(crate) fn round_end(
-    range: TimeRange,
-    has_dimension: bool,
-    source: &dyn SiteSource,
-) -> TimeRange {
+pub(crate) fn round_end(range: TimeRange, has_dimension: bool, source: &SiteView) -> TimeRange {
     if !range.is_truncated || range.end.0 >= source.expired_before().0 {
         return range;
     }
@@ -45,7 +40,7 @@ pub(crate) fn round_end(
 /// Returns whether a range includes expired hours that had events.
 pub(crate) fn has_expired_data(
     range: &TimeRange,
-    source: &dyn SiteSource,
+    source: &SiteView,
     rows: &dyn RowReader,
 ) -> Result<bool, QueryError> {
     let (first, end) = (

@@ -2,7 +2,7 @@
 //!
 //! A request in the format of Plausible's Stats API v2 is validated and turned into a plan. The plan's spans are
 //! counted from rollups and hot rows, and the resulting rows are sorted and labelled. The crate deliberately does not
-//! depend on HTTP, gRPC, keys, clocks, actors or stores: the caller passes in a site's state ([`SiteSource`]), a reader
+//! depend on HTTP, gRPC, keys, clocks, actors or stores: the caller passes in a site's state ([`ReplicaView`]), a reader
 //! for its rows, and the current time.
 
 mod analysis;
@@ -62,5 +62,5 @@ pub use reports::ReportEngine;
 pub use request::{Include, Pagination, QueryRequest};
 pub use response::QueryResponse;
 pub use segments::check_segment;
-pub use source::{GoalInfo, ReplicaView, SiteInfo, SiteSource};
+pub use source::{GoalInfo, ReplicaView, SiteInfo};
 pub use stats_v1::{StatsV1, StatsV1Endpoint};

@@ -1,7 +1,7 @@
 //! Validates a query and turns it into a plan that is ready to be counted.
 
 use jiff::civil::Date;
-use ringtail_analytics::{DAY_MS, Dimension, RecentTable, TotalsCatalog};
+use ringtail_analytics::{DAY_MS, Dimension, RecentTable, SiteView, TotalsCatalog};
 use ringtail_proto::UnixMillis;
 use ringtail_scan::Field;
 
@@ -18,7 +18,7 @@ use crate::{
     paired_buckets::PairedBuckets,
     period::{Period, PeriodContext, TimeRange, parse_date},
     request::{Include, Pagination, QueryRequest},
-    source::{SiteInfo, SiteSource},
+    source::{GoalInfo, SiteInfo},
 };
 
 /// Minutes are kept for three days.
@@ -127,11 +127,11 @@ impl QueryPlan {
     pub(crate) fn new(
         request: &QueryRequest,
         site: &SiteInfo,
-        source: &dyn SiteSource,
+        source: &SiteView,
         imports: TotalsCatalog,
         now: UnixMillis,
     ) -> Result<Self, QueryError> {
-        let calendar = Calendar::new(source.timezone().unwrap_or(&site.timezone))?;
+        let calendar = Calendar::new(site.timezone_in(source))?;
         let dimensions = parse_dimensions(&request.dimensions, source)?;
         let values: Vec<ValueDimension> = dimensions
             .iter()
@@ -140,8 +140,8 @@ impl QueryPlan {
                 QueryDimension::Time(_) => None,
             })
             .collect();
-        let property_slot = |key: &str| source.property_slot(key);
-        let filters = Filters::parse(&request.filters, &source.goals(), &property_slot)?;
+        let property_slot = |key: &str| source.settings().property_slot(key.as_bytes());
+        let filters = Filters::parse(&request.filters, &GoalInfo::all(source), &property_slot)?;
         let check_metric = |metric| incompatibility(metric, &dimensions, &values, &filters);
         let metrics = parse_metrics(&request.metrics, &values, check_metric)?;
 
@@ -315,7 +315,7 @@ fn parse_metrics(
 
 fn parse_dimensions(
     names: &[String],
-    source: &dyn SiteSource,
+    source: &SiteView,
 ) -> Result<Vec<QueryDimension>, QueryError> {
     // Reject oversized lists before parsing any name.
     if names.len() > DIMENSIONS_MAX {
@@ -325,7 +325,7 @@ fn parse_dimensions(
     }
     let mut dimensions: Vec<QueryDimension> = Vec::with_capacity(names.len());
     for name in names {
-        let property_slot = |key: &str| source.property_slot(key);
+        let property_slot = |key: &str| source.settings().property_slot(key.as_bytes());
         dimensions.push(QueryDimension::parse(name, &property_slot)?);
     }
     let times = dimensions

@@ -1,12 +1,11 @@
 //! The number of current visitors.
 
-use ringtail_analytics::{Precision, Uniques};
+use ringtail_analytics::{Precision, SiteView, Uniques};
 use ringtail_proto::{RowReader, UnixMillis};
 
 use crate::{
     error::QueryError,
     period::{MINUTE_MS, minute_start},
-    source::SiteSource,
 };
 
 /// The window for current visitors, in minutes.
@@ -19,7 +18,7 @@ pub(crate) const CURRENT_MINUTES: i64 = 5;
 ///
 /// Fails if one of the minutes is in a stored hour whose rows cannot be read.
 pub fn realtime_visitors(
-    source: &dyn SiteSource,
+    source: &SiteView,
     rows: &dyn RowReader,
     now: UnixMillis,
 ) -> Result<u64, QueryError> {

@@ -2,7 +2,7 @@
 
 use std::{collections::HashMap, num::NonZeroU64};
 
-use ringtail_analytics::TotalsCatalog;
+use ringtail_analytics::{SiteView, TotalsCatalog};
 use ringtail_proto::UnixMillis;
 use ringtail_runtime::{run_in_background, run_urgent};
 use ringtail_scan::Field;
@@ -29,7 +29,7 @@ use crate::{
         ResponseMeta, ResultRow,
     },
     result_cache::ResultCache,
-    source::{ReplicaView, SiteInfo, SiteSource},
+    source::{GoalInfo, ReplicaView, SiteInfo},
 };
 
 /// Added when visitors are counted over more than one local day.
@@ -104,7 +104,7 @@ impl ReportEngine {
     ) -> Result<QueryResponse, QueryError> {
         let imports = match request.include.imports {
             Some(false) => TotalsCatalog::default(),
-            _ => TotalsCatalog::load(replica.source.view(), replica.rows)?,
+            _ => TotalsCatalog::load(replica.source, replica.rows)?,
         };
         let plan = QueryPlan::new(request, site, replica.source, imports, now)?;
         match run_urgent(|| self.execute(&plan, site, replica, false, is_cancelled)) {
@@ -290,7 +290,7 @@ impl ResponseBuilder<'_> {
 
     fn meta(
         &self,
-        source: &dyn SiteSource,
+        source: &SiteView,
         result: &SpanResult,
         compared: Option<&SpanResult>,
     ) -> ResponseMeta {
@@ -318,7 +318,7 @@ impl ResponseBuilder<'_> {
             generation: self.site.generation.0,
             is_fresh: self.position.is_fresh,
             session: self.consistency_token(source).to_string(),
-            pending_late: source.pending_late(),
+            pending_late: source.pending_late() as u64,
             is_exact: approximate.is_empty()
                 && overflow_events.is_none()
                 && !lacks_visits
@@ -340,7 +340,7 @@ impl ResponseBuilder<'_> {
     }
 
     /// Returns the consistency token for this response.
-    fn consistency_token(&self, source: &dyn SiteSource) -> ConsistencyToken {
+    fn consistency_token(&self, source: &SiteView) -> ConsistencyToken {
         ConsistencyToken {
             site: self.site.id,
             position: ReadPosition::new(self.position.index, source),
@@ -358,10 +358,10 @@ impl ResponseBuilder<'_> {
         })
     }
 
-    fn goals(&self, source: &dyn SiteSource) -> Option<Vec<GoalMeta>> {
+    fn goals(&self, source: &SiteView) -> Option<Vec<GoalMeta>> {
         let mut values = self.plan.values.iter();
         values.find(|value| value.field == Field::Goal)?;
-        let goals = source.goals().into_iter();
+        let goals = GoalInfo::all(source).into_iter();
         let goal_metas = goals.map(|goal| GoalMeta {
             name: goal.name,
             since: self.plan.calendar.rfc3339(goal.since),

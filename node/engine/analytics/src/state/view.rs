@@ -179,6 +179,12 @@ impl SiteView {
         self.expiry
     }
 
+    /// Returns the hour before which only totals remain.
+    #[must_use]
+    pub const fn expired_before(&self) -> HourStart {
+        self.expiry.expired_before
+    }
+
     /// Returns the number of accepted events that are not visible yet because they belong to stored hours.
     #[must_use]
     pub const fn pending_late(&self) -> usize {

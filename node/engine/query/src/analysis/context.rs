@@ -77,7 +77,7 @@ impl<'a> AnalysisContext<'a> {
             is_cancelled,
             report,
             plan,
-            goals: replica.source.goals(),
+            goals: GoalInfo::all(replica.source),
             unlisted_events: AtomicU64::new(0),
         })
     }
@@ -117,7 +117,7 @@ impl<'a> AnalysisContext<'a> {
             is_fresh: position.is_fresh,
             generation: self.site.generation.0,
             session: session.to_string(),
-            pending_late: source.pending_late(),
+            pending_late: source.pending_late() as u64,
             unlisted_events: self.unlisted_events.load(Relaxed),
             date_range: bounds(&plan.main.range),
             comparison_date_range: plan.comparison.as_ref().map(|span| bounds(&span.range)),

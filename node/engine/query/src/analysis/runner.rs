@@ -95,7 +95,7 @@ impl AnalysisContext<'_> {
                 });
             };
             let analyzer = Analyzer::new(AnalysisSource {
-                view: self.replica.source.view(),
+                view: self.replica.source,
                 rows: self.replica.rows,
                 hours: &hours,
                 people: self.people(needs, &ranges, &counter)?,
@@ -125,7 +125,7 @@ impl AnalysisContext<'_> {
     /// Returns the ranges to read, without the time before the site's first visit. Fails if a period has expired.
     fn stored_ranges(&self, needs: &Needs<'_>) -> Result<Vec<Range<UnixMillis>>, QueryError> {
         let source = self.replica.source;
-        let first_ms = source.view().visits_from_ms();
+        let first_ms = source.visits_from_ms();
         let mut ranges = Vec::new();
         for period in &needs.periods {
             if has_expired_data(period, source, self.replica.rows)? {

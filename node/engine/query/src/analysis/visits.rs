@@ -131,11 +131,7 @@ impl AnalysisContext<'_> {
         let equals = |field, expected: String| {
             Filter::Value(field, Matcher::new(move |value| value == expected))
         };
-        let order = self
-            .replica
-            .source
-            .view()
-            .order(order_id, self.replica.rows)?;
+        let order = self.replica.source.order(order_id, self.replica.rows)?;
         let (range, filter) = match order.and_then(|order| order.origin) {
             Some(origin) => (
                 TimeRange::from_instants(origin.time, UnixMillis(origin.time.0 + 1)),
@@ -183,7 +179,7 @@ impl AnalysisContext<'_> {
             ),
             (
                 "pending_late",
-                self.replica.source.pending_late(),
+                self.replica.source.pending_late() as u64,
                 true,
                 "They arrived late and will appear within about 10 minutes.",
             ),

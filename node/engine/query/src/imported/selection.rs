@@ -1,6 +1,8 @@
 //! Selects and groups the imported rows that a query counts.
 
-use ringtail_analytics::{DailyTotals, Dimension, Goal, GoalTrigger, TotalsAccuracy, TotalsColumn};
+use ringtail_analytics::{
+    DailyTotals, Dimension, Goal, GoalTrigger, SiteView, TotalsAccuracy, TotalsColumn,
+};
 use ringtail_proto::Text;
 use ringtail_scan::{Field, Filter};
 
@@ -9,7 +11,7 @@ use super::{
     day::ImportedDay,
     metrics::{column_of, is_conversion_rate},
 };
-use crate::{count::RowValue, error::QueryError, plan::QueryPlan, source::SiteSource};
+use crate::{count::RowValue, error::QueryError, plan::QueryPlan};
 
 /// The tables that answer a query.
 pub(super) struct TotalsSelection<'a> {
@@ -21,7 +23,7 @@ pub(super) struct TotalsSelection<'a> {
 
 impl<'a> TotalsSelection<'a> {
     /// Returns `None` if no imported totals can answer the query, for example because it combines two dimensions.
-    pub(super) fn new(plan: &'a QueryPlan, source: &'a dyn SiteSource) -> Option<Self> {
+    pub(super) fn new(plan: &'a QueryPlan, source: &'a SiteView) -> Option<Self> {
         let field = match plan.values.as_slice() {
             [] => plan.filters.event_fields().pop(),
             [value] => Some(value.field.clone()),
@@ -36,7 +38,7 @@ impl<'a> TotalsSelection<'a> {
         let selects_goals = plan.filters.is_empty() || !filter.matches_value("");
         let tables = match field {
             Field::Dimension(dimension) => vec![(dimension, Vec::new())],
-            Field::Goal if selects_goals => goal_tables(source.goal_conditions(), &filter),
+            Field::Goal if selects_goals => goal_tables(&source.settings().goals, &filter),
             _ => return None,
         };
         Some(Self {
