@@ -19,6 +19,29 @@ pub(crate) struct ComparisonRange {
     pub(crate) shift: Shift,
 }
 
+/// The words with which errors refer to the option that requests a comparison.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct CompareOption {
+    name: &'static str,
+    /// The comparison itself, which an analysis can also make without the option.
+    subject: &'static str,
+}
+
+impl CompareOption {
+    pub(crate) const REPORT: Self = Self {
+        name: "include.compare",
+        subject: "include.compare",
+    };
+    pub(crate) const ANALYSIS: Self = Self {
+        name: "compare",
+        subject: "a comparison",
+    };
+
+    fn invalid<T>(self, problem: &str) -> Result<T, QueryError> {
+        invalid(format!("{} {problem}", self.name))
+    }
+}
+
 /// Returns the comparison range. If the queried range includes the present, the comparison range ends at the
 /// corresponding time: today until 14:30 is compared with yesterday until 14:30.
 pub(crate) fn comparison_range(
@@ -26,11 +49,13 @@ pub(crate) fn comparison_range(
     period: Period,
     range: &TimeRange,
     now: &PeriodContext<'_>,
+    option: CompareOption,
 ) -> Result<ComparisonRange, QueryError> {
     if range.is_realtime || period == Period::All {
-        return invalid(
-            "include.compare cannot be used with the date ranges realtime, realtime_30m and all",
-        );
+        return invalid(format!(
+            "{} cannot be used with the date ranges realtime, realtime_30m and all",
+            option.subject
+        ));
     }
     match compare {
         Value::String(name) if name == "previous_period" => previous_period(period, range, now),
@@ -38,7 +63,7 @@ pub(crate) fn comparison_range(
             Some(dates) => {
                 shifted_range(period, range, dates, DateShift::Months(-YEAR_MONTHS), now)
             }
-            None => invalid("include.compare year_over_year requires a range of whole days"),
+            None => option.invalid("year_over_year requires a range of whole days"),
         },
         Value::Array(ends) => match ends.as_slice() {
             [Value::String(first), Value::String(last)] => {
@@ -46,12 +71,12 @@ pub(crate) fn comparison_range(
                     (Some(first), Some(last)) if first <= last => {
                         explicit_range(range, (first, last), now)
                     }
-                    _ => invalid("include.compare requires two dates, the earlier one first"),
+                    _ => option.invalid("requires two dates, the earlier one first"),
                 }
             }
-            _ => invalid("include.compare must contain two dates when it is a list"),
+            _ => option.invalid("must contain two dates when it is a list"),
         },
-        _ => invalid("include.compare must be previous_period, year_over_year or [date, date]"),
+        _ => option.invalid("must be previous_period, year_over_year or [date, date]"),
     }
 }
 

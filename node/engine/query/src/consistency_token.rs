@@ -5,7 +5,7 @@ use std::{fmt, str::FromStr};
 use ringtail_analytics::SiteView;
 use ringtail_proto::{LogIndex, SiteId, UnixMillis};
 
-use crate::error::QueryError;
+use crate::{error::QueryError, source::SiteInfo};
 
 /// The format version, which is the first field of a token.
 const FORMAT_VERSION: &str = "2";
@@ -55,6 +55,21 @@ impl ReadPosition {
 }
 
 impl ConsistencyToken {
+    /// Returns the token of a response that is computed from a site's state at the log position `index`.
+    pub(crate) fn for_response(
+        site: &SiteInfo,
+        source: &SiteView,
+        index: LogIndex,
+        now: UnixMillis,
+    ) -> Self {
+        Self {
+            site: site.id,
+            position: ReadPosition::new(index, source),
+            now,
+            switches: site.switches,
+        }
+    }
+
     /// Parses the consistency token of a query for `site`.
     ///
     /// # Errors

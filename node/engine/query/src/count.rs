@@ -13,6 +13,7 @@ use crate::{
     cells::CellReader,
     count_sales::SalesCounter,
     count_visits::{ScanOutcome, VisitCounter},
+    dimension::ValueDimension,
     error::QueryError,
     groups::GroupVisitors,
     imported::{ImportCoverage, TotalsCounter, tallies},
@@ -311,11 +312,26 @@ impl<'a> Labeler<'a> {
 
     pub(crate) fn labels(&self, values: &[RowValue]) -> Vec<String> {
         let dimensions = self.plan.values.iter().zip(values);
-        let labels = dimensions.map(|(dimension, value)| match (value, &dimension.field) {
-            (RowValue::Remainder, _) => REMAINDER_LABEL.to_owned(),
-            (RowValue::Text(value), Field::Goal) => GoalInfo::name_of(&self.goals, value),
-            (RowValue::Text(value), _) => dimension.label(value),
+        let labels = dimensions.map(|(dimension, value)| {
+            let text = match value {
+                RowValue::Remainder => None,
+                RowValue::Text(text) => Some(text.as_str()),
+            };
+            value_label(dimension, text, &self.goals)
         });
         labels.collect()
+    }
+}
+
+/// Returns the label of a dimension's value, or of its remainder if `value` is `None`.
+pub(crate) fn value_label(
+    dimension: &ValueDimension,
+    value: Option<&str>,
+    goals: &[GoalInfo],
+) -> String {
+    match value {
+        None => REMAINDER_LABEL.to_owned(),
+        Some(id) if dimension.field == Field::Goal => GoalInfo::name_of(goals, id),
+        Some(value) => dimension.label(value),
     }
 }

@@ -8,7 +8,7 @@ use ringtail_proto::{RowReader, UnixMillis};
 use ringtail_runtime::pause_for_urgent;
 use ringtail_scan::{
     Field, Filter, Matcher, Measure, People, PeopleSource, Scan, ScanError, ScanLimits, ScanQuery,
-    ScanResult, SiteVisits,
+    ScanResult, SiteVisits, UserLinks,
 };
 
 use crate::{
@@ -123,8 +123,11 @@ impl VisitCounter<'_> {
             return Ok(None);
         }
         if plan.needs_people() {
+            let Some(links) = self.load_user_links()? else {
+                return Ok(None);
+            };
             let Some(people) =
-                self.load_people(if plan.needs_history() { &loaded } else { &[] })?
+                self.load_people(links, if plan.needs_history() { &loaded } else { &[] })?
             else {
                 return Ok(None);
             };
@@ -165,9 +168,17 @@ impl VisitCounter<'_> {
         Ok(Some(loaded))
     }
 
-    /// Loads the site's users and the histories of some visits. Returns `None` if that exceeds the lane's limits.
+    /// Loads the links between the site's visitors and users. Returns `None` if they exceed the lane's memory limit.
+    pub(crate) fn load_user_links(&self) -> Result<Option<Arc<UserLinks>>, QueryError> {
+        let bytes_max = self.lane.limits.visits_bytes_max;
+        let links = UserLinks::load(self.source, self.rows, bytes_max, &|| self.poll());
+        Ok(links.map_err(|error| self.scan_error(error))?.map(Arc::new))
+    }
+
+    /// Loads the histories of some visits. Returns `None` if that exceeds the lane's limits.
     pub(crate) fn load_people(
         &self,
+        links: Arc<UserLinks>,
         with_history: &[SiteVisits],
     ) -> Result<Option<Arc<People>>, QueryError> {
         let source = PeopleSource {
@@ -178,7 +189,8 @@ impl VisitCounter<'_> {
             events_max: self.lane.limits.tests_max,
             is_cancelled: &|| self.poll(),
         };
-        let people = People::load(&source, with_history).map_err(|error| self.scan_error(error))?;
+        let people =
+            People::load(&source, links, with_history).map_err(|error| self.scan_error(error))?;
         Ok(people.map(Arc::new))
     }
 
@@ -214,10 +226,7 @@ impl VisitCounter<'_> {
         match error {
             ScanError::TooManyRows => QueryError::TooManyRows(self.lane.limits.rows_max),
             ScanError::TooManyEvents => QueryError::TooManyEvents,
-            ScanError::OnlyTotals => QueryError::Invalid(
-                "some events of the period were stored only as totals; query a later period, or wait for the backfill from the \
-                 archive (`ringtail status` shows its progress)".to_owned(),
-            ),
+            ScanError::OnlyTotals => only_totals("some events of the period", "a later period"),
             ScanError::Cancelled => QueryError::TimedOut,
             ScanError::Rows(error) => error.into(),
         }
@@ -256,10 +265,8 @@ impl SpanScan<'_> {
         if let Some(hour) = scan_result.last_unlisted_hour {
             let zone = self.counter.source.zone();
             let first = plan.calendar.rfc3339(UnixMillis(zone.hour_end(hour).0));
-            return Ok(ScanOutcome::Unavailable(QueryError::Invalid(format!(
-                "events before {first} were stored only as totals; query from that time on, or wait for the \
-                 backfill from the archive (`ringtail status` shows its progress)"
-            ))));
+            let error = only_totals(&format!("events before {first}"), "from that time on");
+            return Ok(ScanOutcome::Unavailable(error));
         }
         let range_shares = Denominators {
             range: self.visitors(Metric::Percentage, || plan.filters.to_filter())?,
@@ -395,4 +402,12 @@ fn exceeds_exact_sums(scan_result: &ScanResult, denominators: &Denominators) -> 
             row.visitors > value_visitors_max || range_visitors > exact_max(Precision::Total)
         }
     })
+}
+
+/// Returns the error for `events` that predate event lists. `alternative` names the range to query instead.
+fn only_totals(events: &str, alternative: &str) -> QueryError {
+    QueryError::Invalid(format!(
+        "{events} were stored only as totals; query {alternative}, or wait for the backfill from the archive \
+         (`ringtail status` shows its progress)"
+    ))
 }

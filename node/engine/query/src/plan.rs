@@ -8,7 +8,7 @@ use ringtail_scan::Field;
 use crate::{
     buckets::{Bucket, buckets, default_interval},
     calendar::Calendar,
-    comparison::comparison_range,
+    comparison::{CompareOption, comparison_range},
     dimension::{Interval, QueryDimension, ValueDimension},
     error::{QueryError, invalid},
     expired,
@@ -124,12 +124,18 @@ impl QueryPlan {
         }
     }
 
+    /// Returns the start and the end of a span as a response shows them.
+    pub(crate) fn bounds(&self, span: &Span) -> [String; 2] {
+        [span.range.start, span.range.end].map(|end| self.calendar.rfc3339(end))
+    }
+
     pub(crate) fn new(
         request: &QueryRequest,
         site: &SiteInfo,
         source: &SiteView,
         imports: TotalsCatalog,
         now: UnixMillis,
+        compare_option: CompareOption,
     ) -> Result<Self, QueryError> {
         let calendar = Calendar::new(site.timezone_in(source))?;
         let dimensions = parse_dimensions(&request.dimensions, source)?;
@@ -169,7 +175,8 @@ impl QueryPlan {
         });
         let other_range = match &request.include.compare {
             Some(compare) => {
-                let mut other = comparison_range(compare, period, &range, &context)?;
+                let mut other =
+                    comparison_range(compare, period, &range, &context, compare_option)?;
                 let has_dimension = cell_dimension(&values, &filters).is_some();
                 other.range = expired::round_end(other.range, has_dimension, source);
                 Some(other)

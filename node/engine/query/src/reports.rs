@@ -11,7 +11,8 @@ use crate::{
     cache::{BlockCache, TableCache},
     cells::CellReader,
     change::change,
-    consistency_token::{ConsistencyToken, ReadPosition},
+    comparison::CompareOption,
+    consistency_token::ConsistencyToken,
     count::{CountedRow, REMAINDER_LABEL, RowValue, SpanResult},
     count_visits::VisitCounter,
     dimension::{Interval, QueryDimension},
@@ -106,7 +107,14 @@ impl ReportEngine {
             Some(false) => TotalsCatalog::default(),
             _ => TotalsCatalog::load(replica.source, replica.rows)?,
         };
-        let plan = QueryPlan::new(request, site, replica.source, imports, now)?;
+        let plan = QueryPlan::new(
+            request,
+            site,
+            replica.source,
+            imports,
+            now,
+            CompareOption::REPORT,
+        )?;
         match run_urgent(|| self.execute(&plan, site, replica, false, is_cancelled)) {
             // A large query runs at low priority, so that it does not slow down ingest or small queries.
             Err(QueryError::TooManyEvents | QueryError::TooManyRows(_)) => {
@@ -317,7 +325,13 @@ impl ResponseBuilder<'_> {
             as_of_unix_ms: self.position.leader_time.0,
             generation: self.site.generation.0,
             is_fresh: self.position.is_fresh,
-            session: self.consistency_token(source).to_string(),
+            session: ConsistencyToken::for_response(
+                self.site,
+                source,
+                self.position.index,
+                plan.now,
+            )
+            .to_string(),
             pending_late: source.pending_late() as u64,
             is_exact: approximate.is_empty()
                 && overflow_events.is_none()
@@ -326,9 +340,9 @@ impl ResponseBuilder<'_> {
             expired_before: expired_before(source).map(|at| plan.calendar.rfc3339(at)),
             unlisted_events: overflow_events,
             approximate,
-            date_range: self.bounds(&plan.main),
+            date_range: plan.bounds(&plan.main),
             timezone: plan.calendar.name().to_owned(),
-            comparison_date_range: plan.comparison.as_ref().map(|span| self.bounds(span)),
+            comparison_date_range: plan.comparison.as_ref().map(|span| plan.bounds(span)),
             interval: plan.interval.map(Interval::name),
             time_labels: has_time_labels.then(|| labels(&plan.main)),
             total_rows: None,
@@ -336,16 +350,6 @@ impl ResponseBuilder<'_> {
             goals: self.goals(source),
             imports,
             notes,
-        }
-    }
-
-    /// Returns the consistency token for this response.
-    fn consistency_token(&self, source: &SiteView) -> ConsistencyToken {
-        ConsistencyToken {
-            site: self.site.id,
-            position: ReadPosition::new(self.position.index, source),
-            now: self.plan.now,
-            switches: self.site.switches,
         }
     }
 
@@ -412,10 +416,6 @@ impl ResponseBuilder<'_> {
             (Metric::Sales(_), None) => (amounts.len() > 1).then_some(NO_CURRENCY_NOTE),
             _ => (amounts.len() > 1).then_some(CURRENCIES_NOTE),
         }
-    }
-
-    fn bounds(&self, span: &Span) -> [String; 2] {
-        [span.range.start, span.range.end].map(|end| self.plan.calendar.rfc3339(end))
     }
 
     fn echo(&self) -> QueryEcho {

@@ -6,6 +6,7 @@
 
 mod analyzer;
 mod attribution;
+mod bins;
 mod by_person;
 mod changes;
 mod conversions;

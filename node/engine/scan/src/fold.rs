@@ -223,7 +223,7 @@ impl<'a> ScanFold<'a> {
                 block: self.blocks.len() as u32 - 1,
                 id: people.history(first.segment),
             };
-            person = people.user(first.segment).filter(|_| self.with_users);
+            person = people.links.user(first.segment).filter(|_| self.with_users);
         }
         if self.tests_entries {
             visit.find_pages(segments, self.with_exits);

@@ -3,41 +3,32 @@
 //! Both are computed for each query, from the links and the earlier visits. Storing them in the visits would make one
 //! late event or link rewrite all of the person's later hours.
 
-use std::{num::NonZeroU64, ops::ControlFlow, sync::Arc};
+use std::sync::Arc;
 
 use hashbrown::{HashMap, HashSet};
 use ringtail_analytics::{
     DAY_MS, Dimension, NO_VALUE, REMAINDER, SiteView, StateError, ValueId,
-    block::{
-        BlockSegment, ColumnSet, EventColumn, HitKind, IdMap, IdSet, TextTable, VisitBlock,
-        VisitorLink,
-    },
+    block::{BlockSegment, ColumnSet, EventColumn, HitKind, IdSet, TextTable, VisitBlock},
 };
 use ringtail_proto::{HourStart, RowReader, SiteRow, Text, UnixMillis};
-use smallvec::SmallVec;
 
 use crate::{
     field::HistoryField,
     query::ScanError,
     site_visits::{SiteVisits, row_error_for},
     stored_hours::ReadHours,
+    user_links::UserLinks,
 };
 
 /// The length of the parts in which the history is read. They are aligned, so that queries share their cached blocks.
 const WINDOW_MS: i64 = 7 * DAY_MS;
-/// The approximate memory that a link takes.
-const LINK_BYTES: usize = 80;
-
 /// The attributed visitor and the start time of an event run.
 type RunKey = (u64, i64);
 
 /// The users and histories of the visits in a scan.
 #[derive(Debug, Default)]
 pub struct People {
-    /// The links of the visitors who have several users, with the key of each user.
-    links: IdMap<u64, SmallVec<[(VisitorLink, u64); 1]>>,
-    /// The user of each visitor, or `None` if there are several. It is small enough for a lookup per visit.
-    only_users: IdMap<u64, Option<NonZeroU64>>,
+    pub(crate) links: Arc<UserLinks>,
     /// The entry in `dictionary` for each visit that has a history.
     histories: HashMap<RunKey, ValueId>,
     /// A block without visits. Each of its strings is a visit number, a space and the first source.
@@ -52,7 +43,7 @@ pub struct PeopleSource<'a> {
     pub rows: &'a dyn RowReader,
     /// Decodes the stored hours.
     pub hours: &'a dyn ReadHours,
-    /// The maximum memory for each of the links, a week of visits and the histories.
+    /// The maximum memory for a week of visits, and again for the histories.
     pub bytes_max: usize,
     /// The maximum number of earlier events to read.
     pub events_max: usize,
@@ -71,41 +62,27 @@ struct VisitStart {
 }
 
 impl People {
-    /// Loads the site's links, and the histories of the visits in `with_history`. Returns `None` if that exceeds a limit.
+    /// Loads the histories of the visits in `with_history`. Returns `None` if that exceeds a limit.
     ///
     /// # Errors
     ///
     /// Fails if a row cannot be read or the query is cancelled.
     pub fn load(
         source: &PeopleSource<'_>,
+        links: Arc<UserLinks>,
         with_history: &[SiteVisits],
     ) -> Result<Option<Self>, ScanError> {
-        let (mut bytes, mut links) = (0, Vec::new());
-        source
-            .view
-            .for_each_user(source.rows, &mut |user, own_links| {
-                links.extend(own_links.iter().map(|link| (*link, user)));
-                bytes += own_links.len() * LINK_BYTES;
-                if bytes > source.bytes_max || (source.is_cancelled)() {
-                    ControlFlow::Break(())
-                } else {
-                    ControlFlow::Continue(())
-                }
-            })?;
-        source.check()?;
-        if bytes > source.bytes_max {
-            return Ok(None);
-        }
-        let mut people = Self::from_links(&links);
+        let mut people = Self {
+            links,
+            ..Self::default()
+        };
         let (mut runs, mut person_keys, mut end_ms) = (HashSet::new(), IdSet::default(), i64::MIN);
         for visits in with_history {
             source.for_each_start(
                 visits,
                 &[EventColumn::Details],
                 |block, segment, time_ms| {
-                    if people.only_users.contains_key(&segment.visitor)
-                        || has_lasting_id(block, segment)
-                    {
+                    if people.links.has_user(segment.visitor) || has_lasting_id(block, segment) {
                         runs.insert((segment.visitor, segment.run.0));
                         person_keys.insert(people.person(segment));
                         end_ms = end_ms.max(time_ms + 1);
@@ -119,29 +96,6 @@ impl People {
         };
         people.number_visits(starts, &runs, &sources);
         Ok(Some(people))
-    }
-
-    fn from_links(links: &[(VisitorLink, u64)]) -> Self {
-        let mut people = Self::default();
-        people.only_users.reserve(links.len());
-        for (link, user) in links {
-            people
-                .only_users
-                .entry(link.visitor)
-                .and_modify(|only| *only = None)
-                .or_insert(NonZeroU64::new(*user));
-        }
-        for (link, user) in links
-            .iter()
-            .filter(|(link, _)| people.only_users.get(&link.visitor) == Some(&None))
-        {
-            people
-                .links
-                .entry(link.visitor)
-                .or_default()
-                .push((*link, *user));
-        }
-        people
     }
 
     /// Returns the starts of these people's visits, at least up to `end_ms`, or `None` if that exceeds a limit.
@@ -220,50 +174,8 @@ impl People {
         self.dictionary = Arc::new(VisitBlock::from_texts(texts));
     }
 
-    /// Returns the key of a visit's user. If a device has several users, it is the one whose time on the device is
-    /// nearest to the visit, and the newer one in a tie.
-    #[inline]
-    pub(crate) fn user(&self, segment: &BlockSegment) -> Option<u64> {
-        let only = self.only_users.get(&segment.visitor)?;
-        only.map(NonZeroU64::get)
-            .or_else(|| self.nearest_user(segment))
-    }
-
-    #[cold]
-    fn nearest_user(&self, segment: &BlockSegment) -> Option<u64> {
-        let (first_ms, last_ms) = segment.run;
-        let nearest = self
-            .links
-            .get(&segment.visitor)?
-            .iter()
-            .min_by_key(|(link, user)| {
-                let distance_ms = (link.first_ms - last_ms)
-                    .max(first_ms - link.last_ms)
-                    .max(0);
-                (distance_ms, -link.first_ms, *user)
-            });
-        nearest.map(|(_, user)| *user)
-    }
-
-    /// Returns the keys of all users who were seen with a visitor id.
-    pub(crate) fn users_of(&self, visitor: u64) -> impl Iterator<Item = u64> {
-        let several = self
-            .links
-            .get(&visitor)
-            .into_iter()
-            .flatten()
-            .map(|(_, user)| *user);
-        several.chain(
-            self.only_users
-                .get(&visitor)
-                .copied()
-                .flatten()
-                .map(NonZeroU64::get),
-        )
-    }
-
     fn person(&self, segment: &BlockSegment) -> u64 {
-        self.user(segment).unwrap_or(segment.visitor)
+        self.links.user(segment).unwrap_or(segment.visitor)
     }
 
     /// Returns a visit's entry in the dictionary.

@@ -15,8 +15,8 @@ use super::{
     summary::{segment_name, summary},
 };
 use crate::{
-    QueryError, QueryRequest, count_visits::is_conversion_field, dimension_name, error::invalid,
-    metric::Metric, period::TimeRange, plan::QueryPlan,
+    QueryError, QueryRequest, comparison::CompareOption, count_visits::is_conversion_field,
+    dimension_name, error::invalid, metric::Metric, period::TimeRange, plan::QueryPlan,
 };
 
 const BASELINE_PERIODS_MAX: usize = 8;
@@ -121,6 +121,7 @@ impl AnalysisContext<'_> {
                     self.replica.source,
                     TotalsCatalog::default(),
                     plan.now,
+                    CompareOption::ANALYSIS,
                 )?
                 .main
                 .range,

@@ -1,22 +1,26 @@
 //! The site, periods and filters that all analyses share, and the envelope of their responses.
 
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::{
+    Arc, OnceLock,
+    atomic::{AtomicU64, Ordering::Relaxed},
+};
 
 use ringtail_analytics::TotalsCatalog;
 use ringtail_api_model::{
     AnalysisInterval, AnalysisMetadata, AnalysisOptions, AnalysisRequest, MoneyCell,
 };
 use ringtail_proto::UnixMillis;
-use ringtail_scan::{Field, Filter, Grouping, RevenueTotals};
+use ringtail_scan::{Filter, Grouping, RevenueTotals, UserLinks};
 use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::request::parse_condition;
 use crate::{
     ConsistencyToken, GoalInfo, Include, Pagination, QueryError, QueryRequest, QueryResponse,
-    ReadPosition, ReplicaView, ReportEngine, SiteInfo,
+    ReplicaView, ReportEngine, SiteInfo,
     buckets::{Bucket, buckets},
-    count::REMAINDER_LABEL,
+    comparison::CompareOption,
+    count::value_label,
     dimension::{Interval, QueryDimension},
     error::invalid,
     filter::FilterParser,
@@ -36,6 +40,8 @@ pub(super) struct AnalysisContext<'a> {
     pub(super) plan: QueryPlan,
     pub(super) goals: Vec<GoalInfo>,
     pub(super) unlisted_events: AtomicU64,
+    /// Loaded by the first run that needs them, and shared with the later runs of the request.
+    pub(super) user_links: OnceLock<Arc<UserLinks>>,
 }
 
 #[derive(Serialize)]
@@ -56,17 +62,14 @@ impl<'a> AnalysisContext<'a> {
         is_cancelled: &'a (dyn Fn() -> bool + Sync),
     ) -> Result<Self, QueryError> {
         let report = equivalent_report(request);
-        let plan = QueryPlan::new(&report, site, replica.source, TotalsCatalog::default(), now)
-            .map_err(|error| match error {
-                QueryError::Invalid(message) if message.starts_with("include.compare") => {
-                    QueryError::Invalid(
-                        message
-                            .replacen("include.compare cannot", "a comparison cannot", 1)
-                            .replacen("include.", "", 1),
-                    )
-                }
-                other => other,
-            })?;
+        let plan = QueryPlan::new(
+            &report,
+            site,
+            replica.source,
+            TotalsCatalog::default(),
+            now,
+            CompareOption::ANALYSIS,
+        )?;
         if plan.metrics.len() != 1 {
             return invalid("metric must name a single metric");
         }
@@ -79,6 +82,7 @@ impl<'a> AnalysisContext<'a> {
             plan,
             goals: GoalInfo::all(replica.source),
             unlisted_events: AtomicU64::new(0),
+            user_links: OnceLock::new(),
         })
     }
 
@@ -104,14 +108,7 @@ impl<'a> AnalysisContext<'a> {
                 source, position, ..
             },
         ) = (&self.plan, self.replica);
-        let bounds =
-            |range: &TimeRange| [range.start, range.end].map(|end| plan.calendar.rfc3339(end));
-        let session = ConsistencyToken {
-            site: self.site.id,
-            position: ReadPosition::new(position.index, source),
-            now: plan.now,
-            switches: self.site.switches,
-        };
+        let session = ConsistencyToken::for_response(self.site, source, position.index, plan.now);
         let meta = AnalysisMetadata {
             as_of: plan.calendar.rfc3339(position.leader_time),
             is_fresh: position.is_fresh,
@@ -119,8 +116,8 @@ impl<'a> AnalysisContext<'a> {
             session: session.to_string(),
             pending_late: source.pending_late() as u64,
             unlisted_events: self.unlisted_events.load(Relaxed),
-            date_range: bounds(&plan.main.range),
-            comparison_date_range: plan.comparison.as_ref().map(|span| bounds(&span.range)),
+            date_range: plan.bounds(&plan.main),
+            comparison_date_range: plan.comparison.as_ref().map(|span| plan.bounds(span)),
             timezone: plan.calendar.name().to_owned(),
         };
         json!(Envelope {
@@ -164,11 +161,7 @@ impl<'a> AnalysisContext<'a> {
         let goals = &self.goals;
         Ok(Grouping {
             field: dimension.field.clone(),
-            label: Box::new(move |value| match value {
-                None => REMAINDER_LABEL.to_owned(),
-                Some(id) if dimension.field == Field::Goal => GoalInfo::name_of(goals, id),
-                Some(value) => dimension.label(value),
-            }),
+            label: Box::new(move |value| value_label(&dimension, value, goals)),
         })
     }
 

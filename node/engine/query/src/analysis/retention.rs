@@ -3,7 +3,11 @@
 use ringtail_api_model::{AnalysisInterval, CohortBasis, CohortRow, CohortsOptions, CohortsResult};
 use ringtail_scan::{CohortCell, CohortCounts, CohortQuery, CohortTable};
 
-use super::{context::AnalysisContext, request::row_limit, runner::Needs};
+use super::{
+    context::AnalysisContext,
+    request::row_limit,
+    runner::{Lookback, Needs},
+};
 use crate::{QueryError, buckets::Bucket, error::invalid, period::TimeRange};
 
 const COHORTS_MAX: usize = 120;
@@ -79,7 +83,7 @@ impl AnalysisContext<'_> {
             cell,
         };
         let needs = Needs {
-            lookback_ms: i64::MAX,
+            lookback: Lookback::WholeHistory,
             grouping: query.grouping.as_ref(),
             ..Needs::period(range)
         };

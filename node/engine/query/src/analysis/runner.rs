@@ -11,7 +11,7 @@ use ringtail_analytics::{DAY_MS, HOUR_MS};
 use ringtail_proto::{SiteRow, UnixMillis};
 use ringtail_runtime::{run_in_background, run_urgent};
 use ringtail_scan::{
-    AnalysisSource, Analyzer, Field, Filter, Grouping, People, ReadHours as _, ScanError,
+    AnalysisSource, Analyzer, Field, Filter, Grouping, People, ReadHours as _, ScanError, UserLinks,
 };
 
 use super::context::AnalysisContext;
@@ -29,11 +29,17 @@ const CACHED_EVENTS_MAX: u64 = 2_000_000;
 const WINDOW_MS_MIN: i64 = 3 * HOUR_MS;
 const WINDOW_MS_MAX: i64 = 7 * DAY_MS;
 
+/// How far before each period an analysis reads visits.
+#[derive(Clone, Copy)]
+pub(super) enum Lookback {
+    Millis(i64),
+    WholeHistory,
+}
+
 /// The data that an analysis reads.
 pub(super) struct Needs<'a> {
     pub(super) periods: Vec<TimeRange>,
-    /// How far before each period visits are read.
-    pub(super) lookback_ms: i64,
+    pub(super) lookback: Lookback,
     /// The filters other than those of the scope.
     pub(super) filters: &'a [Filter],
     pub(super) grouping: Option<&'a Grouping<'a>>,
@@ -45,7 +51,7 @@ impl Needs<'_> {
     pub(super) fn period(range: &TimeRange) -> Self {
         Self {
             periods: vec![*range],
-            lookback_ms: 0,
+            lookback: Lookback::Millis(0),
             filters: &[],
             grouping: None,
             links_users: true,
@@ -137,13 +143,12 @@ impl AnalysisContext<'_> {
                     "the visits before {date} were deleted under the site's retention; query from that date on"
                 ));
             }
-            let start = UnixMillis(
-                period
-                    .start
-                    .0
-                    .saturating_sub(needs.lookback_ms)
-                    .max(first_ms),
-            );
+            let start = UnixMillis(match needs.lookback {
+                Lookback::Millis(lookback_ms) => {
+                    period.start.0.saturating_sub(lookback_ms).max(first_ms)
+                }
+                Lookback::WholeHistory => first_ms,
+            });
             ranges.extend((start < period.end).then_some(start..period.end));
         }
         Ok(ranges)
@@ -192,23 +197,30 @@ impl AnalysisContext<'_> {
         if !needs_history && !needs.links_users {
             return Ok(None);
         }
-        let ranges = match (needs_history, needs.lookback_ms) {
+        let ranges = match (needs_history, needs.lookback) {
             (false, _) => Vec::new(),
             // An analysis that reads the whole history tests fields only within its period.
-            (true, i64::MAX) => needs
+            (true, Lookback::WholeHistory) => needs
                 .periods
                 .iter()
                 .map(|period| period.start..period.end)
                 .collect(),
-            (true, _) => ranges.to_vec(),
+            (true, Lookback::Millis(_)) => ranges.to_vec(),
         };
         let with_history = counter
             .load_visits(&ranges)?
             .ok_or(QueryError::TooManyEvents)?;
-        Ok(Some(
-            counter
-                .load_people(&with_history)?
-                .ok_or(QueryError::TooManyEvents)?,
-        ))
+        let people = counter.load_people(self.user_links(counter)?, &with_history)?;
+        people.ok_or(QueryError::TooManyEvents).map(Some)
+    }
+
+    fn user_links(&self, counter: &VisitCounter<'_>) -> Result<Arc<UserLinks>, QueryError> {
+        if let Some(links) = self.user_links.get() {
+            return Ok(Arc::clone(links));
+        }
+        let links = counter
+            .load_user_links()?
+            .ok_or(QueryError::TooManyEvents)?;
+        Ok(Arc::clone(self.user_links.get_or_init(|| links)))
     }
 }

@@ -4,11 +4,14 @@ use std::ops::Range;
 
 use ringtail_analytics::block::IdSet;
 
-use super::{analyzer::Analyzer, visit::VisitKey, window::Window};
+use super::{
+    analyzer::Analyzer,
+    bins::{BINS, bin_of},
+    visit::VisitKey,
+    window::Window,
+};
 use crate::ScanError;
 
-/// People are divided among this many bins, so that each bin is sorted and folded within the CPU cache.
-const BINS: usize = 64;
 /// The approximate memory of a row with revenue or with a count for each interval.
 const ROW_BYTES: usize = 1_500;
 
@@ -36,7 +39,7 @@ impl<T> WindowRecords<T> {
     /// Adds a record that owns `heap_bytes` of further memory.
     pub(super) fn push(&mut self, person: u64, key: VisitKey, record: T, heap_bytes: usize) {
         self.heap_bytes += heap_bytes;
-        if let Some(bin) = self.bins.get_mut(person as usize % BINS) {
+        if let Some(bin) = self.bins.get_mut(bin_of(person)) {
             bin.push(VisitRecord {
                 person,
                 key,
@@ -98,10 +101,10 @@ impl Analyzer<'_> {
         windows: &[WindowRecords<T>],
         each: impl Fn(&mut S, &[&VisitRecord<T>]) + Sync,
     ) -> Result<Vec<S>, ScanError> {
-        self.map(&Vec::from_iter(0..BINS), |bin| {
+        self.map_bins(|bin| {
             let records = windows
                 .iter()
-                .filter_map(|window| window.bins.get(*bin))
+                .filter_map(|window| window.bins.get(bin))
                 .flatten();
             let mut records: Vec<_> = records.map(|visit| (visit.person, visit)).collect();
             records.sort_unstable_by_key(|(person, _)| *person);

@@ -9,11 +9,10 @@ use std::{cmp::Reverse, iter::repeat_n, ops::Range};
 
 use hashbrown::HashMap;
 
-pub use self::attempts::FUNNEL_STEPS_MAX;
 use self::{
     attempts::{AttemptRules, FunnelEvent},
     recorder::read_window,
-    records::{BINS, FunnelRecords, RecordedVisit},
+    records::{FunnelRecords, RecordedVisit},
 };
 use super::{
     analyzer::{Analyzer, add_counts, bucket_of},
@@ -21,6 +20,8 @@ use super::{
     visit::VisitKey,
 };
 use crate::{Filter, ScanError};
+
+pub use self::attempts::FUNNEL_STEPS_MAX;
 
 /// A funnel to count.
 pub struct FunnelQuery<'a> {
@@ -113,8 +114,8 @@ impl Analyzer<'_> {
         let only_exit = query.cell.as_ref().and_then(|cell| cell.exit.clone());
         let only_exit =
             only_exit.map(|step| step.map_or(NO_LABEL, |step| exit_labels.number(step)));
-        let folds = self.map(&Vec::from_iter(0..BINS), |bin| {
-            let records = FunnelRecords::concat(windows.iter().filter_map(|bins| bins.get(*bin)));
+        let folds = self.map_bins(|bin| {
+            let records = FunnelRecords::concat(windows.iter().filter_map(|bins| bins.get(bin)));
             let mut fold = FunnelFold::default();
             records.for_each_person(|visits| {
                 fold.find_attempts(query, &records, visits, only_group);

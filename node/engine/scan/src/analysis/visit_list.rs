@@ -181,7 +181,7 @@ impl Analyzer<'_> {
         );
         let users = person
             .zip(self.source.people.as_ref())
-            .map(|(visitor, people)| people.users_of(visitor));
+            .map(|(visitor, people)| people.links.users_of(visitor));
         let people: Vec<u64> = users.into_iter().flatten().chain(person).collect();
         let contributes =
             |it: &Contribution| it.value != 0.0 || query.includes_base && it.base > 0.0;

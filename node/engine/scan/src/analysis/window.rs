@@ -137,7 +137,7 @@ impl<'a> Window<'a> {
         &self,
         mut each: impl FnMut(&[SegmentRef<'a>], Option<u64>) -> Result<(), ScanError>,
     ) -> Result<(), ScanError> {
-        let user_of = |segment: &BlockSegment| self.visits.people.as_ref()?.user(segment);
+        let user_of = |segment: &BlockSegment| self.visits.people.as_ref()?.links.user(segment);
         let (mut partial, mut users) = (Vec::new(), Vec::new());
         let mut blocks: Vec<_> = self.visits.blocks.iter().enumerate().collect();
         blocks.sort_by_key(|(_, block)| block.hour);

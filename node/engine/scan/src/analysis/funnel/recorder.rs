@@ -2,13 +2,14 @@
 
 use super::{
     super::{
+        bins::BINS,
         labels::{GroupLabeler, Labels, NO_LABEL, StepLabeler, VisitStep},
         matcher::EventMatcher,
         visit::{Visit, VisitEvent},
         window::Window,
     },
     FunnelQuery,
-    records::{BINS, FunnelRecords, RecordedEvent, RecordedVisit},
+    records::{FunnelRecords, RecordedEvent, RecordedVisit},
     step_matcher::{CHUNK_EVENTS, StepMasks, StepMatcher},
 };
 use crate::ScanError;

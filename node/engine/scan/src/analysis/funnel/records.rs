@@ -1,9 +1,6 @@
 //! The records that a funnel keeps of visits. Most visits have one, so they are more compact than those of other analyses.
 
-use super::super::visit::VisitKey;
-
-/// People are divided among this many bins, so that each bin is sorted and folded within the CPU cache.
-pub(super) const BINS: usize = 64;
+use super::super::{bins::bin_of, visit::VisitKey};
 
 /// The recorded visits of one bin.
 #[derive(Default)]
@@ -57,7 +54,7 @@ impl FunnelRecords {
     pub(super) fn move_to(&mut self, bins: &mut [Self]) {
         let (mut events, mut groups) = (self.events.drain(..), self.groups.drain(..).peekable());
         for visit in self.visits.drain(..) {
-            let Some(bin) = bins.get_mut(visit.person as usize % BINS) else {
+            let Some(bin) = bins.get_mut(bin_of(visit.person)) else {
                 continue;
             };
             let (first_event, end) = (
