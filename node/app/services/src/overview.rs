@@ -74,12 +74,20 @@ impl ReportService {
     }
 
     async fn site_overview(&self, site: &Site, days: u32) -> Result<SiteOverview, ApiError> {
-        let totals = match self.totals(site, days, "net_revenue").await {
-            Ok(totals) if matches!(totals.metrics.get(1), Some(Some(_))) => totals,
-            Err(error) if error.kind != ErrorKind::InvalidRequest => return Err(error),
-            // The site has no orders, or its retention has deleted some.
-            _ => self.totals(site, days, "total_revenue").await?,
+        let totals = match self
+            .totals(site, days, &["visitors", "total_revenue", "net_revenue"])
+            .await
+        {
+            // The site's retention has deleted some of its orders.
+            Err(error) if error.kind == ErrorKind::InvalidRequest => {
+                self.totals(site, days, &["visitors", "total_revenue"])
+                    .await?
+            }
+            totals => totals?,
         };
+        // A site without orders shows the revenue of its events.
+        let has_orders = matches!(totals.metrics.get(2), Some(Some(_)));
+        let revenue_column = if has_orders { 2 } else { 1 };
         let range = self.last_days(site, days.max(HISTORY_DAYS))?;
         let daily =
             json!({"metrics": ["visitors"], "date_range": range, "dimensions": ["time:day"]});
@@ -107,10 +115,10 @@ impl ReportService {
         Ok(SiteOverview {
             domain: site.domain.to_string(),
             tracking,
-            current: figures(&totals.metrics),
+            current: figures(&totals.metrics, revenue_column),
             previous: totals
                 .comparison
-                .map(|it| figures(&it.metrics))
+                .map(|it| figures(&it.metrics, revenue_column))
                 .unwrap_or_default(),
             series: history
                 .iter()
@@ -120,10 +128,10 @@ impl ReportService {
         })
     }
 
-    /// Returns the visitors and a revenue metric, compared with the previous period.
-    async fn totals(&self, site: &Site, days: u32, revenue: &str) -> Result<StatsRow, ApiError> {
+    /// Returns the totals of some metrics, compared with the previous period.
+    async fn totals(&self, site: &Site, days: u32, metrics: &[&str]) -> Result<StatsRow, ApiError> {
         let query = json!({
-            "metrics": ["visitors", revenue],
+            "metrics": metrics,
             "date_range": self.last_days(site, days)?,
             "include": {"compare": "previous_period"},
         });
@@ -187,8 +195,8 @@ fn count(metrics: &[Option<MetricCell>]) -> u64 {
     }
 }
 
-fn figures(metrics: &[Option<MetricCell>]) -> OverviewFigures {
-    let amounts = match metrics.get(1) {
+fn figures(metrics: &[Option<MetricCell>], revenue_column: usize) -> OverviewFigures {
+    let amounts = match metrics.get(revenue_column) {
         Some(Some(MetricCell::Money(amount))) => std::slice::from_ref(amount),
         Some(Some(MetricCell::Currencies(amounts))) => amounts,
         _ => &[],
