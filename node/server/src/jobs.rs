@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use ringtail_checkpoint::FreeSpace;
-use ringtail_membership::{PeerHealth, follow_addresses};
+use ringtail_membership::follow_addresses;
 use ringtail_metadata::{
     MetadataCommand,
     reconcile::{
@@ -64,11 +64,7 @@ pub(crate) fn start(
 /// Starts the jobs for ring membership and replica placement.
 fn start_ring_jobs(jobs: &mut JobRunner, node: &RunningNode) {
     let metadata = &node.metadata;
-    let health: Arc<dyn NodeHealthSource> = Arc::new(PeerHealth {
-        node: node.identity.node,
-        peers: node.peers.clone(),
-        node_health: Arc::clone(&node.node_health),
-    });
+    let health: Arc<dyn NodeHealthSource> = Arc::new(node.services.peer_health());
     let groups: OpenGroups = {
         let raft = Arc::clone(&node.raft);
         Arc::new(move || {

@@ -259,6 +259,11 @@ impl NodeServices {
             None => routes,
         }
     }
+
+    /// Returns the health of the other nodes, as this node sees it.
+    pub fn peer_health(&self) -> PeerHealth {
+        peer_health(&self.deps)
+    }
 }
 
 fn admin(deps: &ServiceDeps, access: &AccessControl, reprocess: &ReprocessService) -> AdminService {
@@ -319,6 +324,14 @@ fn subscriptions(deps: &ServiceDeps, access: &AccessControl) -> SubscriptionServ
     }
 }
 
+fn peer_health(deps: &ServiceDeps) -> PeerHealth {
+    PeerHealth {
+        node: deps.identity.node,
+        peers: deps.peers.clone(),
+        node_health: Arc::clone(&deps.node_health),
+    }
+}
+
 fn poller(deps: &ServiceDeps) -> ClusterPoller {
     ClusterPoller {
         node: deps.identity.node,
@@ -361,11 +374,7 @@ fn status(deps: &ServiceDeps, access: AccessControl) -> StatusService {
         ring: ClusterOverview {
             router: deps.router.clone(),
             metadata: deps.metadata.clone(),
-            health: PeerHealth {
-                node: deps.identity.node,
-                peers: deps.peers.clone(),
-                node_health: Arc::clone(&deps.node_health),
-            },
+            health: peer_health(deps),
             raft: Arc::clone(&deps.raft),
             archive_service: deps.archive.clone(),
             mirror_service: deps.mirror.clone(),
