@@ -63,8 +63,8 @@ features! {
         SiteRecords,
         /// The creator of each goal.
         GoalCreators,
-        /// A mirror that is written from change records, into its current tables only.
-        MirrorByCheckpoint,
+        /// Change records that are kept for the mirror, and the removal of the mirror's old tables.
+        MirroredChanges,
     }
     6 => {
         /// Alerts and email reports, with their outboxes.
@@ -110,9 +110,9 @@ features! {
         Extras,
         /// A site's reporting currency and the operator's exchange rates.
         ExchangeRates,
-        /// Visitor ids that the tracker keeps in a cookie.
+        /// Visitor ids that senders without a write key choose.
         ClientIds,
-        /// Visitor hashes that cover the network of an IPv6 address instead of the whole address.
+        /// Visitor hashes that cover only the stable part of an IPv6 address.
         NetworkHashes,
         /// The list of a site's imports, and undoing one.
         ImportRecords,

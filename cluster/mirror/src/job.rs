@@ -158,7 +158,7 @@ impl MirrorJob {
         let leader_state = LeaderState::begin(input).await?;
         let metadata_view = self.metadata_view.as_ref();
         let keeps_change_records =
-            metadata_view.is_none_or(|ring| ring.has_feature(Feature::MirrorByCheckpoint));
+            metadata_view.is_none_or(|ring| ring.has_feature(Feature::MirroredChanges));
         if input.recorded_since.is_none() && keeps_change_records {
             self.partitions
                 .set_recorded_since(group, leader_state.since)

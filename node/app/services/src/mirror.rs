@@ -178,7 +178,7 @@ impl ConfiguredMirror {
     /// Drops the tables of older versions once no node writes to them.
     async fn drop_old_tables(self: Arc<Self>, metadata_view: Arc<MetadataView>) {
         loop {
-            if metadata_view.has_feature(Feature::MirrorByCheckpoint) {
+            if metadata_view.has_feature(Feature::MirroredChanges) {
                 match self.mirror.remove_old_tables().await {
                     Ok(()) => {
                         self.has_dropped_old_tables.store(true, Ordering::Relaxed);

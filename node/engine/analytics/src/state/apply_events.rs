@@ -157,7 +157,7 @@ impl SiteState {
             // Older events depend on the property keys of their time, so they cannot be replayed from a journal.
             self.load_hot_state(rows)?;
         }
-        self.has_seen_level_7 |= EventFlags(event.flags).is_level_7();
+        self.may_use_journal |= EventFlags(event.flags).is_level_7();
         let Some(fields) = EventFields::validate(event, id, flags, tables, time_ms) else {
             return Ok(self.drop_event(DropReason::Malformed));
         };

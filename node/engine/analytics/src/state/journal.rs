@@ -78,7 +78,7 @@ impl SiteState {
     #[must_use]
     pub fn can_unload(&self) -> bool {
         // Older binaries cannot read a journal, and an erasure is planned from an ordinary site row.
-        self.has_seen_level_7 && !self.erasures.is_pending() && self.hot_events >= UNLOAD_EVENTS_MIN
+        self.may_use_journal && !self.erasures.is_pending() && self.hot_events >= UNLOAD_EVENTS_MIN
     }
 
     /// Appends an event to the journal of a cold site. Returns false if the event needs the hot state.

@@ -70,7 +70,7 @@ impl SiteState {
         state.ever_kept_source = body.trailer.keeps_source.is_some();
         state.hot_from = body.hot_from;
         state.journal = body.journal.take();
-        state.has_seen_level_7 = state.is_cold();
+        state.may_use_journal = state.is_cold();
         if state.is_cold() {
             state.hot_slots = body.hot_slots
         } else {

@@ -81,7 +81,7 @@ pub struct SiteState {
     /// Present while the site is cold. `interner`, `runs`, `hours` and `recent`, the hot state, are then empty.
     pub(super) journal: Option<Box<Journal>>,
     /// Whether the ring is known to have feature level 7, which journals require.
-    pub(super) has_seen_level_7: bool,
+    pub(super) may_use_journal: bool,
 }
 
 impl SiteState {
@@ -120,7 +120,7 @@ impl SiteState {
             rebuild_at_bytes: REBUILD_BYTES_MIN,
             hot_events: 0,
             journal: None,
-            has_seen_level_7: false,
+            may_use_journal: false,
         }
     }
 
