@@ -152,6 +152,11 @@ impl ActiveSegment {
         Ok(())
     }
 
+    /// Returns true if all written data is durable.
+    pub(crate) const fn is_synced(&self) -> bool {
+        self.synced_up_to == self.bytes
+    }
+
     /// Writes the end marker, which records that all earlier data is durable and that nothing follows.
     pub(crate) fn finalize(&mut self) -> Result<(), LogError> {
         self.write(&[&LogRecord::end_marker()])?;

@@ -70,6 +70,10 @@ impl LogWriter {
         if let Err(error) = &result {
             self.shared.fail(error);
         }
+        assert!(
+            result.is_err() || self.active.is_synced(),
+            "a write must be synced before it is acknowledged"
+        );
         for request in batch {
             request.complete(result.clone());
         }
@@ -214,6 +218,10 @@ impl LogWriter {
     ///
     /// A failure only costs disk space: the segment stays in the log, and the next commit tries again.
     pub(crate) fn retire_segments(&mut self) {
+        assert!(
+            self.active.is_synced(),
+            "a purge must be synced before segments move"
+        );
         let plan = {
             let segments = self.shared.segments.lock();
             let keeps_purged = self.shared.options.keeps_purged;

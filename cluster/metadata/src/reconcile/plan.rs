@@ -158,6 +158,11 @@ pub fn plan(
         &unconverged,
         options.moves_max,
     );
+    let mut new_hosts = next.iter().flat_map(|change| &change.add);
+    assert!(
+        new_hosts.all(|node| reachable.contains(node)),
+        "a new replica must be on a reachable node"
+    );
     ReconcilePlan {
         all,
         next,

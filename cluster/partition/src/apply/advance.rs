@@ -51,6 +51,12 @@ impl Partition {
     pub(crate) fn advance(&self, batch: AppliedBatch) -> bool {
         let mut progress = self.progress.lock();
         for position in batch.positions {
+            assert!(
+                progress
+                    .applied
+                    .is_none_or(|applied| applied.index < position.index),
+                "each entry must be applied once and in order"
+            );
             progress.positions.record(position);
             progress.applied = Some(position);
         }

@@ -123,6 +123,10 @@ impl Partition {
             }
             _ => highest,
         };
+        assert!(
+            needed.is_none_or(|needed| durable_index.position.index < needed),
+            "the log must keep the entries that the archive still needs"
+        );
         (Some(durable_index.position.index) > written).then_some(durable_index)
     }
 
@@ -153,6 +157,16 @@ impl Partition {
     /// Updates the in-memory state after the durable index has been written to disk.
     fn set_durable_index(&self, durable_index: DurableIndexRow) {
         let mut progress = self.progress.lock();
+        let index = Some(durable_index.position.index);
+        let previous = progress
+            .durable_index
+            .as_ref()
+            .map(|row| row.position.index);
+        assert!(previous < index, "the durable index must advance");
+        assert!(
+            index <= progress.applied.map(|applied| applied.index),
+            "the durable index must cover only applied entries"
+        );
         progress
             .positions
             .forget_below(durable_index.position.index);

@@ -60,6 +60,11 @@ impl SiteState {
         self.write_hot(&mut writes);
         writes.push(self.site_row_write());
         self.count_hot_events();
+        // No row holds pending late events, so a restart would lose them.
+        assert!(
+            self.late.is_empty(),
+            "a checkpoint must merge all late events"
+        );
         self.dirty_since = None;
         self.incomplete_since = None;
         self.is_checkpoint_requested = false;

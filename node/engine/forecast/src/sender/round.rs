@@ -100,6 +100,11 @@ impl<T: Notification> RecordRound<'_, T> {
             let started = deliveries::before_attempt(delivery, now);
             self.write_delivery((notice_index, delivery_index), &started)
                 .await?;
+            let stored = self.outbox.notices.get(notice_index);
+            assert!(
+                stored.and_then(|notice| notice.deliveries.get(delivery_index)) == Some(&started),
+                "an attempt must be committed before it is made"
+            );
             let outgoing = OutgoingNotice {
                 site: &self.source.site,
                 owner: &self.owner,
