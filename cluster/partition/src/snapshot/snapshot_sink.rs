@@ -43,6 +43,7 @@ impl StoreSink {
         let (store, group) = (partition.deps.store.clone(), partition.group);
         let result = spawn_blocking(move || store.replace_group(group)).await;
         let replacement = result.map_err(|_| PartitionError::Stopping(group))??;
+        tracing::debug!(%group, "checkpoint: receiving a snapshot");
         Ok(Self {
             received_bytes: partition.begin_receiving(),
             partition,
@@ -83,9 +84,13 @@ impl StoreSink {
                 }
             }
         }
+        let complete_rows = rows.len();
         self.write(rows).await?;
-        self.received_bytes
-            .fetch_add(bytes as u64, Ordering::Relaxed);
+        let total_bytes = self
+            .received_bytes
+            .fetch_add(bytes as u64, Ordering::Relaxed)
+            + bytes as u64;
+        tracing::debug!(group = %self.partition.group, complete_rows, bytes, total_bytes, "checkpoint: staged a snapshot part");
         metrics::counter!("ringtail_replicate_snapshot_received_bytes_total")
             .increment(bytes as u64);
         Ok(())
@@ -153,6 +158,7 @@ impl StoreSink {
             return Err(self.reject("an earlier part was rejected".to_owned()));
         };
         let (store, group) = (self.partition.deps.store.clone(), self.partition.group);
+        tracing::debug!(%group, durable_index = %durable_index.position, "checkpoint: installing a snapshot");
         let switch = move || {
             replacement.finish()?;
             store.group(group)
@@ -174,6 +180,7 @@ impl SnapshotSink for StoreSink {
     async fn put(&mut self, part: SnapshotPart) -> Result<(), MachineError> {
         let result = self.receive_part(part).await;
         result.map_err(|error| {
+            tracing::debug!(group = %self.partition.group, %error, "checkpoint: cannot stage a snapshot part");
             self.replacement = None;
             self.partition.report_store_failure(&error);
             error.into()
@@ -187,6 +194,7 @@ impl SnapshotSink for StoreSink {
         let completed = tokio::spawn(self.complete()).await;
         let completed = completed.unwrap_or(Err(PartitionError::Stopping(partition.group)));
         completed.map_err(|error| {
+            tracing::debug!(group = %partition.group, %error, "checkpoint: cannot install a snapshot");
             partition.report_store_failure(&error);
             error.into()
         })

@@ -5,6 +5,7 @@ use std::{sync::Arc, time::Duration};
 use async_trait::async_trait;
 use bytes::Bytes;
 use ringtail_checkpoint::{GroupSnapshot, RawRow};
+use ringtail_proto::GroupId;
 use ringtail_raft::{MachineError, SNAPSHOT_PART_BYTES_MAX, SnapshotPart, SnapshotSource};
 use ringtail_runtime::{Clock, spawn_blocking};
 
@@ -12,6 +13,7 @@ use crate::{snapshot::snapshot_row::chunk_key, state::node_state::SharedNodeStat
 
 /// Reads a snapshot of the store in key order, throttled to the node's rate limit.
 pub(crate) struct StoreSource {
+    group: GroupId,
     snapshot: Arc<dyn GroupSnapshot>,
     node: Arc<SharedNodeState>,
     clock: Arc<dyn Clock>,
@@ -25,11 +27,13 @@ pub(crate) struct StoreSource {
 
 impl StoreSource {
     pub(crate) fn new(
+        group: GroupId,
         snapshot: Arc<dyn GroupSnapshot>,
         node: Arc<SharedNodeState>,
         clock: Arc<dyn Clock>,
     ) -> Self {
         Self {
+            group,
             snapshot,
             node,
             clock,
@@ -79,11 +83,13 @@ impl SnapshotSource for StoreSource {
         }
         let rows = self.next_rows().await?;
         if rows.is_empty() {
+            tracing::debug!(group = %self.group, "checkpoint: read the last part of a snapshot");
             return Ok(None);
         }
         let bytes = rows.iter().map(|(key, value)| key.len() + value.len());
         let bytes = bytes.sum::<usize>() as u64;
         self.pause = self.node.throttle.spend(self.clock.monotonic_ms(), bytes);
+        tracing::debug!(group = %self.group, rows = rows.len(), bytes, pause = ?self.pause, "checkpoint: read a snapshot part");
         Ok(Some(SnapshotPart { rows }))
     }
 

@@ -24,7 +24,7 @@ impl Partition {
         let (snapshot, durable_index) = self.rows_with_durable_index().await?;
         tracing::info!(%group, durable_index = %durable_index.position, "checkpoint: sending a snapshot to a peer");
         let clock = self.deps.clock.clone();
-        let source = StoreSource::new(snapshot, self.node.clone(), clock);
+        let source = StoreSource::new(group, snapshot, self.node.clone(), clock);
         Ok((durable_index.into(), source))
     }
 
@@ -56,6 +56,7 @@ impl Partition {
         if self.durable_index().is_some() {
             return Ok(());
         }
+        tracing::debug!(group = %self.group, "checkpoint: writing the first durable index for a snapshot");
         let mut statuses = self.sites.statuses();
         statuses.sort_unstable_by_key(|(site, _)| *site);
         for (site, status) in statuses {
