@@ -58,7 +58,7 @@ pub struct RestoredGroup {
 #[derive(Default)]
 struct RestoredSite {
     /// The highest index at which one of the site's rows was written.
-    at: LogIndex,
+    written_index: LogIndex,
     bytes: u64,
     broken: Vec<(SiteGeneration, String)>,
 }
@@ -133,7 +133,7 @@ impl MirrorRestorer {
                 continue;
             };
             sites.insert(site);
-            through.index = through.index.max(found.at);
+            through.index = through.index.max(found.written_index);
             restored.bytes += found.bytes;
             restored.broken.extend(found.broken);
         }
@@ -214,8 +214,12 @@ impl MirrorRestorer {
         while let Some(chunk) = found.next().await {
             let mut batch = GroupBatch::new();
             for row in chunk {
-                let MirroredRow { row, value, at } = row?;
-                restored.at = restored.at.max(at);
+                let MirroredRow {
+                    row,
+                    value,
+                    written_index,
+                } = row?;
+                restored.written_index = restored.written_index.max(written_index);
                 match value {
                     Some(value) => batch.put(&GroupKey::Site(site, row), value),
                     None => restored.broken.push((site, format!("{row:?}"))),

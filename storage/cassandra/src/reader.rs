@@ -1,4 +1,4 @@
-//! Reading from the mirror.
+//! Reading from the mirror. The write time of each cell is the log index at which it was written.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -35,7 +35,7 @@ pub struct MirroredRow {
     /// `None` if the row is incomplete because its write was interrupted.
     pub value: Option<Bytes>,
     /// The log index at which the row was written.
-    pub at: LogIndex,
+    pub written_index: LogIndex,
 }
 
 impl MirrorReader {
@@ -56,8 +56,10 @@ impl MirrorReader {
         let generation = site.generation.0 as i32;
         let values = (partition.site, partition.day.column(), generation, SITE);
         let link = self.mirror.link();
-        let rows: Vec<(i64,)> = link.rows(|at| &at.written, &values).await?;
-        Ok(rows.first().map(|(at,)| LogIndex(*at as u64)))
+        let rows: Vec<(i64,)> = link.rows(|statements| &statements.written, &values).await?;
+        Ok(rows
+            .first()
+            .map(|(write_time,)| LogIndex(*write_time as u64)))
     }
 
     /// Returns the slots of a site's hot rows, including incomplete ones.
@@ -85,7 +87,9 @@ impl MirrorReader {
         let partition = PartitionKey::for_site(site, UtcDay::NONE);
         let values = (partition.site, partition.day.column());
         let link = self.mirror.link();
-        let rows: Vec<(i32,)> = link.rows(|at| &at.generations, &values).await?;
+        let rows: Vec<(i32,)> = link
+            .rows(|statements| &statements.generations, &values)
+            .await?;
         Ok(rows
             .into_iter()
             .map(|(number,)| Generation(number as u32))
@@ -123,23 +127,25 @@ impl MirrorReader {
         let generation = site.generation.0 as i32;
         let is_same_generation = move |found: &AssembledRow| found.name.generation == generation;
         let rows = async move {
-            let first = PartitionKey::for_site(site.site, UtcDay::NONE);
-            let first: Vec<AssembledRow> = Arc::clone(&link).partition(first).try_collect().await?;
-            let first: Vec<AssembledRow> = first.into_iter().filter(is_same_generation).collect();
-            let is_complete = first.iter().any(|found| found.name.kind == SITE);
-            let days = first.iter().filter(|found| found.name.kind == DAY);
+            let partition = PartitionKey::for_site(site.site, UtcDay::NONE);
+            let undated: Vec<AssembledRow> =
+                Arc::clone(&link).partition(partition).try_collect().await?;
+            let undated: Vec<AssembledRow> =
+                undated.into_iter().filter(is_same_generation).collect();
+            let is_complete = undated.iter().any(|found| found.name.kind == SITE);
+            let days = undated.iter().filter(|found| found.name.kind == DAY);
             let days = days.map(AssembledRow::day);
             let days = days.filter(|day| *day != UtcDay::NONE && is_complete);
             let days: Vec<UtcDay> = days.collect();
-            let later = stream::iter(days)
+            let dated = stream::iter(days)
                 .map(move |day| {
                     let partition = PartitionKey::for_site(site.site, day);
                     Arc::clone(&link).partition(partition)
                 })
                 .flatten_unordered(CONCURRENT_DAYS)
                 .try_filter(move |found| std::future::ready(is_same_generation(found)));
-            let first = if is_complete { first } else { Vec::new() };
-            Ok::<_, MirrorError>(stream::iter(first.into_iter().map(Ok)).chain(later))
+            let undated = if is_complete { undated } else { Vec::new() };
+            Ok::<_, MirrorError>(stream::iter(undated.into_iter().map(Ok)).chain(dated))
         };
         let rows = stream::once(rows).try_flatten();
         rows.try_filter_map(|found| std::future::ready(Ok(mirrored(found))))
@@ -153,6 +159,6 @@ fn mirrored(found: AssembledRow) -> Option<MirroredRow> {
     Some(MirroredRow {
         row: row_from_columns(&name.kind, name.hour, name.number)?,
         value: found.value,
-        at: LogIndex(found.write_time as u64),
+        written_index: LogIndex(found.write_time as u64),
     })
 }

@@ -162,7 +162,7 @@ impl MirrorLink {
         kind: &str,
     ) -> Result<Vec<AssembledRow>, MirrorError> {
         let values = (partition.site, partition.day.column(), generation, kind);
-        let cells: Vec<CellColumns> = self.rows(|at| &at.kind, &values).await?;
+        let cells: Vec<CellColumns> = self.rows(|statements| &statements.kind, &values).await?;
         let mut assembler = RowAssembler::default();
         let cells = cells.into_iter().map(read_cell);
         let mut found: Vec<AssembledRow> = cells.filter_map(|cell| assembler.push(cell)).collect();
@@ -178,7 +178,7 @@ impl MirrorLink {
         kind: &str,
     ) -> Result<Vec<(i64, i32, i32, i64)>, MirrorError> {
         let values = (partition.site, partition.day.column(), generation, kind);
-        self.rows(|at| &at.chunks, &values).await
+        self.rows(|statements| &statements.chunks, &values).await
     }
 
     /// Returns all rows of a query, from all result pages.

@@ -91,7 +91,7 @@ impl MirrorWriter {
         for day in days {
             let partition = PartitionKey::for_site(site.site, day);
             let values = (through, partition.site, day.column(), generation);
-            link.run(|at| &at.remove, &values).await?;
+            link.run(|statements| &statements.remove, &values).await?;
         }
         Ok(())
     }

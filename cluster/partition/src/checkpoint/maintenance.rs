@@ -131,7 +131,7 @@ impl Maintenance {
             match result {
                 Ok(written) => {
                     report.checkpoints += 1;
-                    if written.has_pages {
+                    if written.has_hour_rollups {
                         partition.roll_ups.lock().push(site);
                     }
                 }

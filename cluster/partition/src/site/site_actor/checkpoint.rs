@@ -97,8 +97,8 @@ impl SiteActor {
         &mut self,
         EncodedCheckpoint { state, writes }: EncodedCheckpoint,
     ) -> Result<CheckpointSummary, SiteError> {
-        let is_page = |write: &RowWrite| matches!(write.row, SiteRow::HourRollup(..));
-        let (rows, has_pages) = (writes.len(), writes.iter().any(is_page));
+        let is_hour_rollup = |write: &RowWrite| matches!(write.row, SiteRow::HourRollup(..));
+        let (rows, has_hour_rollups) = (writes.len(), writes.iter().any(is_hour_rollup));
         let record = self.verdicts.to_change_record();
         let value_bytes = self.commit(Some((record, state.applied())), writes)?;
         self.state = Some(state);
@@ -110,7 +110,7 @@ impl SiteActor {
         Ok(CheckpointSummary {
             rows,
             value_bytes,
-            has_pages,
+            has_hour_rollups,
         })
     }
 }

@@ -8,7 +8,7 @@ use ringtail_proto::{LogIndex, RowWrite, UnixMillis};
 
 use crate::{error::SiteError, site::entry::Slice};
 
-/// Applies slices in order and returns one code for each event.
+/// Applies slices in order and returns one verdict code for each event.
 #[derive(Clone)]
 pub(crate) struct Apply {
     /// Shared, so that the message can be resent to a new actor if this one has stopped.
@@ -72,7 +72,7 @@ pub struct CheckpointSummary {
     /// The total size of the written values.
     pub value_bytes: u64,
     /// Whether hourly rollups were written, in which case day or month rollups may need an update.
-    pub has_pages: bool,
+    pub has_hour_rollups: bool,
 }
 
 impl CheckpointSummary {
@@ -80,11 +80,11 @@ impl CheckpointSummary {
     pub(crate) fn add(&mut self, other: Self) {
         self.rows += other.rows;
         self.value_bytes += other.value_bytes;
-        self.has_pages |= other.has_pages;
+        self.has_hour_rollups |= other.has_hour_rollups;
     }
 }
 
-/// Requests the rows that background work starts from, and their revision.
+/// Requests the rows from which background work, such as a day rollup, is computed, and the revision of those rows.
 pub(crate) struct BeginRewrite;
 
 impl Message for BeginRewrite {
@@ -110,7 +110,7 @@ impl Message for Passivate {
     type Result = bool;
 }
 
-/// Requests the canonical hash.
+/// Requests the canonical hash of the site's state, which is equal on all replicas.
 pub(crate) struct Hash;
 
 impl Message for Hash {

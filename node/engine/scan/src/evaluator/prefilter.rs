@@ -1,7 +1,19 @@
-//! A prefilter that evaluates a filter over all segments of a block at once, before visits are assembled.
+//! The prefilter, which rules out most visits before a scan assembles them.
 //!
-//! If an event of a visit matches, at least one segment of that visit is not [`SegmentMatch::No`]. For a visit with
-//! several segments, this is the only guarantee.
+//! A *run* is a visitor's events without a gap longer than the timeout, and is usually one visit. A *segment* is the part
+//! of a run in one hour. A *block* holds the segments of one or more hours, and their events by column.
+//!
+//! Testing a column of a whole block is much cheaper than collecting each visit from several blocks. The prefilter
+//! therefore gives every segment of a block a [`SegmentMatch`]. For `country = DE and page = /cart`:
+//!
+//! | Segment | `country = DE` | `page = /cart` | Result |
+//! |---|---|---|---|
+//! | from France, views `/cart` | `No` | `Maybe` | `No`: the scan skips the visit |
+//! | from Germany, views `/` | `Yes` | `No` | `No` |
+//! | from Germany, views `/` and `/cart` | `Yes` | `Maybe` | `Maybe`: the scan tests each event |
+//!
+//! This holds for a segment that is a whole run. A visit with several segments takes its attributes from only one of
+//! them, so there is a weaker guarantee: if an event of the visit matches, at least one of its segments is not `No`.
 
 use std::sync::Arc;
 
@@ -10,10 +22,12 @@ use ringtail_analytics::block::{BlockSegment, VisitBlock};
 use super::{FilterEvaluator, FilterNode, ValueTest};
 use crate::{event_set::EventSet, goals::GoalMatcher, refs::ValueRef};
 
-/// Whether the events of a segment match the filter.
+/// Whether the events of a segment match the filter. The order makes `min` a logical AND and `max` a logical OR.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum SegmentMatch {
+    /// No event matches.
     No,
+    /// Some events may match, so each must be tested.
     Maybe,
     /// All events match because of the visit's attributes, regardless of their pages.
     Yes,
@@ -21,7 +35,9 @@ pub(crate) enum SegmentMatch {
 
 /// The prefilter's result for a block. The variant depends only on the filter.
 pub(crate) enum PrefilterResult {
+    /// The same result for all segments.
     Uniform(SegmentMatch),
+    /// One result for each segment of the block, in order.
     BySegment(Vec<SegmentMatch>),
 }
 
@@ -62,9 +78,12 @@ impl PrefilterResult {
     }
 }
 
+/// The result for a condition that only the assembled visit can decide.
 const UNKNOWN: PrefilterResult = PrefilterResult::Uniform(SegmentMatch::Maybe);
 
+/// The evaluation of one filter on one block.
 struct Prefilter<'a, 't> {
+    /// The index of the block in `blocks`.
     block: u32,
     blocks: &'a [Arc<VisitBlock>],
     segments: &'a [BlockSegment],
@@ -92,23 +111,24 @@ impl FilterEvaluator<'_> {
 }
 
 impl Prefilter<'_, '_> {
-    /// Finds the segments where a node can evaluate to `expected`.
-    fn evaluate_node(&mut self, node: &FilterNode, expected: bool) -> PrefilterResult {
+    /// Finds the segments where a node can evaluate to `outcome`. A `Not` flips the outcome that is searched for, because
+    /// the negation of `Maybe` rules nothing out.
+    fn evaluate_node(&mut self, node: &FilterNode, outcome: bool) -> PrefilterResult {
         let (block, blocks, segments) = (self.block, self.blocks, self.segments);
-        match (node, expected) {
+        match (node, outcome) {
             (FilterNode::All(nodes), true) | (FilterNode::Any(nodes), false) => {
-                let each = nodes.iter().map(|node| self.evaluate_node(node, expected));
+                let each = nodes.iter().map(|node| self.evaluate_node(node, outcome));
                 each.fold(PrefilterResult::Uniform(SegmentMatch::Yes), |all, one| {
                     all.and(one, segments)
                 })
             }
             (FilterNode::Any(nodes), true) | (FilterNode::All(nodes), false) => {
-                let each = nodes.iter().map(|node| self.evaluate_node(node, expected));
+                let each = nodes.iter().map(|node| self.evaluate_node(node, outcome));
                 each.fold(PrefilterResult::Uniform(SegmentMatch::No), |any, one| {
                     any.combine(one, SegmentMatch::max)
                 })
             }
-            (FilterNode::Not(node), _) => self.evaluate_node(node, !expected),
+            (FilterNode::Not(node), _) => self.evaluate_node(node, !outcome),
             (FilterNode::HasDone(_, node), true) => {
                 self.evaluate_node(node, true).and(UNKNOWN, segments)
             }
@@ -123,17 +143,18 @@ impl Prefilter<'_, '_> {
                     any.combine(one, SegmentMatch::max)
                 })
             }
-            (FilterNode::Value(test), _) => self.evaluate_test(*test, expected).unwrap_or(UNKNOWN),
+            (FilterNode::Value(test), _) => self.evaluate_test(*test, outcome).unwrap_or(UNKNOWN),
         }
     }
 
-    fn evaluate_test(&mut self, test: usize, expected: bool) -> Option<PrefilterResult> {
+    /// Tests a field of events or a visit attribute. Returns `None` if that needs the assembled visit or would exclude little.
+    fn evaluate_test(&mut self, test: usize, outcome: bool) -> Option<PrefilterResult> {
         let (block, blocks) = (self.block, self.blocks);
         let test = self.tests.get_mut(test)?;
         if let Some(column) = test.condition.field.column() {
             let matching = |events| test.matching_in_column(column, events, blocks);
             // Nearly every visit has an event with another value, so a negated test would exclude little.
-            return expected.then(|| segments_with_match(self.segments, block, matching));
+            return outcome.then(|| segments_with_match(self.segments, block, matching));
         }
         let attribute = test.condition.field.attribute()?;
         let each = self.segments.iter().map(|segment| {
@@ -142,7 +163,7 @@ impl Prefilter<'_, '_> {
                 id: attribute.of(segment),
             };
             let decide = || test.condition.matches(value_ref, blocks);
-            if test.cache.get_or_insert_with(value_ref, decide) == expected {
+            if test.cache.get_or_insert_with(value_ref, decide) == outcome {
                 SegmentMatch::Yes
             } else {
                 SegmentMatch::No
@@ -156,19 +177,19 @@ impl Prefilter<'_, '_> {
 fn segments_with_match(
     segments: &[BlockSegment],
     block: u32,
-    expected: impl FnMut(EventSet) -> EventSet,
+    keep_matching: impl FnMut(EventSet) -> EventSet,
 ) -> PrefilterResult {
-    let all = 0..segments.last().map_or(0, |last| last.positions().end);
-    let mut expected = EventSet::for_range(block, all)
-        .map(expected)
+    let all_events = 0..segments.last().map_or(0, |last| last.positions().end);
+    let mut matching_positions = EventSet::for_range(block, all_events)
+        .map(keep_matching)
         .flat_map(EventSet::positions);
-    let mut next = expected.next();
+    let mut next_match = matching_positions.next();
     let each = segments.iter().map(|segment| {
         let end = segment.positions().end;
-        if next.is_none_or(|next| next >= end) {
+        if next_match.is_none_or(|next_match| next_match >= end) {
             return SegmentMatch::No;
         }
-        next = expected.find(|position| *position >= end);
+        next_match = matching_positions.find(|position| *position >= end);
         SegmentMatch::Maybe
     });
     PrefilterResult::BySegment(each.collect())
