@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ringtail_analytics::SiteView;
 use ringtail_partition::ViewAt;
 use ringtail_proto::{Generation, LogIndex, SiteGeneration, SiteId, UnixMillis};
-use ringtail_query::{QueryRequest, ReplicaPosition, ReplicaView, ReportEngine, SiteInfo};
+use ringtail_query::{ReplicaPosition, ReplicaView, ReportEngine, SiteInfo, parse_query};
 use serde_json::Value;
 
 use super::{clock::EPOCH_MS, ring::RunningSimNode};
@@ -72,7 +72,7 @@ impl<'a> SimSiteView<'a> {
     fn query(&self, metrics: &[&str], dimensions: &[&str]) -> anyhow::Result<Value> {
         let days = DAYS.map(str::to_owned);
         let query = report_queries::report_query(self.site, &days, metrics, dimensions);
-        let request = QueryRequest::parse(query.to_string().as_bytes())?;
+        let request = parse_query(query.to_string().as_bytes())?;
         let now = UnixMillis(EPOCH_MS);
         let ViewAt {
             view,

@@ -2,8 +2,8 @@
 
 use std::{net::TcpListener, sync::Arc, time::Duration};
 
-use bytes::Bytes;
 use futures::future::BoxFuture;
+use ringtail_api_model::{StatsRequest, StatsResponse};
 use ringtail_archive::Archive;
 use ringtail_membership::MemberInterceptor;
 use ringtail_metadata::Scope;
@@ -172,7 +172,7 @@ impl ringtail_sql::SqlCaller for AuthenticatedReader {
             .map_err(sql_error)
     }
 
-    fn report(&self, query: Bytes) -> BoxFuture<'_, Result<Bytes, SqlError>> {
+    fn report(&self, query: StatsRequest) -> BoxFuture<'_, Result<StatsResponse, SqlError>> {
         Box::pin(async {
             self.reports
                 .query(&self.caller, query)

@@ -163,6 +163,28 @@ async fn json_needs_a_content_type_only_with_a_cookie() {
     }
 }
 
+#[tokio::test]
+async fn catalog_needs_no_key_and_reports_accept_its_dimensions() {
+    let node = node_with_site().await;
+    let (status, catalog) = node.send(Method::GET, "/api/v2/catalog", None, "").await;
+    assert_eq!(status, StatusCode::OK);
+    let catalog: model::CatalogDocument = serde_json::from_value(catalog).unwrap();
+    let lcp = catalog
+        .metrics
+        .iter()
+        .find(|metric| metric.name == "lcp_p75");
+    assert_eq!(
+        lcp.map(|lcp| lcp.unit),
+        Some(model::MetricUnit::Milliseconds)
+    );
+    assert_eq!(catalog.dimensions.len(), model::StatsDimension::ALL.len());
+    for dimension in catalog.dimensions {
+        let query = json!({"site_id": "shop.test", "date_range": "day", "metrics": ["events"], "dimensions": [dimension.name]});
+        let report = node.admin(Method::POST, "/api/v2/query", query).await;
+        assert_eq!(report["query"]["dimensions"], json!([dimension.name]));
+    }
+}
+
 /// Posts a request of the type `Request`, and checks that `Response` holds exactly the fields of the response.
 async fn assert_types<Request, Response>(node: &TestNode, path: &str, request: Value)
 where

@@ -137,17 +137,13 @@ impl ReportBackend for SiteBackend<'_> {
     }
 
     async fn query(&self, query: StatsRequest) -> Result<StatsResponse, DataApiError> {
-        let body = serde_json::to_vec(&query).map_err(ApiError::internal)?;
-        let report = traced(
-            self.site.id,
-            self.reports.query_internal(&self.site, body.into()),
-        );
+        let report = traced(self.site.id, self.reports.query_internal(&self.site, query));
         let Ok(report) = timeout_at(self.deadline, report).await else {
             let message =
                 format!("the call did not finish within {CALL_TIMEOUT:?}; narrow the date range");
             return Err(DataApiError::new(Code::DeadlineExceeded, message));
         };
-        Ok(serde_json::from_slice(&report?).map_err(ApiError::internal)?)
+        Ok(report?)
     }
 }
 

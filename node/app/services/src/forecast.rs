@@ -3,7 +3,9 @@
 use std::{sync::Arc, time::Duration};
 
 use async_trait::async_trait;
-use ringtail_api_model::{AnalysisKind, NodeFeature};
+use ringtail_api_model::{
+    AnalysisRequest, ChangesResult, NodeFeature, StatsRequest, StatsResponse,
+};
 use ringtail_forecast::{
     ForecastError, Forecaster, NotificationSender, ReportSource, SenderOptions,
 };
@@ -92,20 +94,24 @@ pub fn source(
 
 #[async_trait]
 impl ringtail_forecast::ReportProvider for ReportAdapter {
-    async fn report(&self, site: &Site, query: Vec<u8>) -> Result<Vec<u8>, ForecastError> {
-        let report = self.reports.query_internal(site, query.into()).await;
-        report
-            .map(Vec::from)
-            .map_err(|error| ForecastError::new(error.kind, error.message))
+    async fn report(
+        &self,
+        site: &Site,
+        query: StatsRequest,
+    ) -> Result<StatsResponse, ForecastError> {
+        let report = self.reports.query_internal(site, query).await;
+        report.map_err(|error| ForecastError::new(error.kind, error.message))
     }
 
-    async fn changes(&self, site: &Site, request: Vec<u8>) -> Result<Vec<u8>, ForecastError> {
-        let request = ringtail_query::parse_analysis(AnalysisKind::Changes, &request)
-            .map_err(|error| ForecastError::new(error.kind(), error.to_string()))?;
-        let response = self.reports.analyze_internal(site, request).await;
-        response
-            .map(Vec::from)
-            .map_err(|error| ForecastError::new(error.kind, error.message))
+    async fn changes(
+        &self,
+        site: &Site,
+        request: AnalysisRequest,
+    ) -> Result<ChangesResult, ForecastError> {
+        let json = self.reports.analyze_internal(site, request).await;
+        let result =
+            json.and_then(|json| serde_json::from_slice(&json).map_err(ApiError::internal));
+        result.map_err(|error| ForecastError::new(error.kind, error.message))
     }
 
     fn now(&self) -> UnixMillis {

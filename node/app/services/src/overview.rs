@@ -3,12 +3,11 @@
 use futures::{StreamExt as _, stream};
 use jiff::{Timestamp, ToSpan as _, civil::Date, tz::TimeZone};
 use ringtail_api_model::{
-    MetricCell, OverviewFigures, OverviewPage, OverviewParameters, PageParameters, SiteOverview,
-    StatsResponse, StatsRow, TrackingState,
+    DateRangeSpec, Metric, MetricCell, OverviewFigures, OverviewPage, OverviewParameters,
+    PageParameters, SiteOverview, StatsDimension, StatsRequest, StatsRow, TrackingState,
 };
 use ringtail_metadata::Site;
 use ringtail_proto::ErrorKind;
-use serde_json::{Value, json};
 
 use crate::{access::ApiCaller, error::ApiError, paging::PageRequest, reports::ReportService};
 
@@ -75,29 +74,39 @@ impl ReportService {
 
     async fn site_overview(&self, site: &Site, days: u32) -> Result<SiteOverview, ApiError> {
         let totals = match self
-            .totals(site, days, &["visitors", "total_revenue", "net_revenue"])
+            .totals(
+                site,
+                days,
+                &[Metric::Visitors, Metric::TotalRevenue, Metric::NetRevenue],
+            )
             .await
         {
             // The site's retention has deleted some of its orders.
             Err(error) if error.kind == ErrorKind::InvalidRequest => {
-                self.totals(site, days, &["visitors", "total_revenue"])
+                self.totals(site, days, &[Metric::Visitors, Metric::TotalRevenue])
                     .await?
             }
             totals => totals?,
         };
         // A site without orders shows the revenue of its events.
-        let has_orders = matches!(totals.metrics.get(2), Some(Some(_)));
+        let has_orders = totals.cell(2).is_some();
         let revenue_column = if has_orders { 2 } else { 1 };
         let range = self.last_days(site, days.max(HISTORY_DAYS))?;
-        let daily =
-            json!({"metrics": ["visitors"], "date_range": range, "dimensions": ["time:day"]});
-        let daily = self.rows(site, daily).await?;
+        let daily = StatsRequest::new(
+            site.domain.as_str(),
+            &[Metric::Visitors],
+            DateRangeSpec::between(range),
+        );
+        let daily = self
+            .query_internal(site, daily.by(StatsDimension::Day))
+            .await?
+            .results;
         let visitors_on = |day: Date| {
             let day = [day.to_string()];
             daily
                 .iter()
                 .find(|row| row.dimensions == day)
-                .map_or(0, |row| count(&row.metrics))
+                .map_or(0, |row| row.count(0))
         };
         let [first, last] = range;
         let history: Vec<u64> = first
@@ -109,7 +118,9 @@ impl ReportService {
             _ if site.is_paused => TrackingState::Paused,
             true if has_stopped(&history) => TrackingState::Stopped,
             true => TrackingState::Active,
-            false if self.events(site, json!("all")).await? > 0 => TrackingState::Stopped,
+            false if self.events(site, DateRangeSpec::named("all")).await? > 0 => {
+                TrackingState::Stopped
+            }
             false => TrackingState::Waiting,
         };
         Ok(SiteOverview {
@@ -129,25 +140,31 @@ impl ReportService {
     }
 
     /// Returns the totals of some metrics, compared with the previous period.
-    async fn totals(&self, site: &Site, days: u32, metrics: &[&str]) -> Result<StatsRow, ApiError> {
-        let query = json!({
-            "metrics": metrics,
-            "date_range": self.last_days(site, days)?,
-            "include": {"compare": "previous_period"},
-        });
-        let totals = self.rows(site, query).await?.pop();
+    async fn totals(
+        &self,
+        site: &Site,
+        days: u32,
+        metrics: &[Metric],
+    ) -> Result<StatsRow, ApiError> {
+        let range = DateRangeSpec::between(self.last_days(site, days)?);
+        let mut query = StatsRequest::new(site.domain.as_str(), metrics, range);
+        query.include.compare = Some(DateRangeSpec::named("previous_period"));
+        let totals = self.query_internal(site, query).await?.results.pop();
         totals.ok_or_else(|| ApiError::internal("a report without dimensions has no row"))
     }
 
     /// Returns the number of counted events in a period.
-    pub(crate) async fn events(&self, site: &Site, date_range: Value) -> Result<u64, ApiError> {
+    pub(crate) async fn events(
+        &self,
+        site: &Site,
+        date_range: DateRangeSpec,
+    ) -> Result<u64, ApiError> {
+        let query = StatsRequest::new(site.domain.as_str(), &[Metric::Events], date_range);
         let rows = self
-            .rows(
-                site,
-                json!({"metrics": ["events"], "date_range": date_range, "include": {"imports": false}}),
-            )
-            .await?;
-        Ok(rows.first().map_or(0, |row| count(&row.metrics)))
+            .query_internal(site, query.without_imports())
+            .await?
+            .results;
+        Ok(rows.first().map_or(0, |row| row.count(0)))
     }
 
     /// Returns the first and last day of a period that ends today in the site's time zone.
@@ -158,15 +175,6 @@ impl ReportService {
             .to_datetime(now)
             .date();
         Ok([today.saturating_sub((i64::from(days) - 1).days()), today])
-    }
-
-    async fn rows(&self, site: &Site, mut query: Value) -> Result<Vec<StatsRow>, ApiError> {
-        if let Some(query) = query.as_object_mut() {
-            query.insert("site_id".to_owned(), site.domain.as_str().into());
-        }
-        let report = self.query_internal(site, query.to_string().into()).await?;
-        let report: StatsResponse = serde_json::from_slice(&report).map_err(ApiError::internal)?;
-        Ok(report.results)
     }
 }
 
@@ -188,21 +196,13 @@ fn has_stopped(history: &[u64]) -> bool {
     expected >= STOPPED_VISITORS_MIN
 }
 
-fn count(metrics: &[Option<MetricCell>]) -> u64 {
-    match metrics.first() {
-        Some(Some(MetricCell::Number(number))) => number.as_u64().unwrap_or_default(),
-        _ => 0,
-    }
-}
-
 fn figures(metrics: &[Option<MetricCell>], revenue_column: usize) -> OverviewFigures {
-    let amounts = match metrics.get(revenue_column) {
-        Some(Some(MetricCell::Money(amount))) => std::slice::from_ref(amount),
-        Some(Some(MetricCell::Currencies(amounts))) => amounts,
-        _ => &[],
-    };
+    let cell = |index: usize| metrics.get(index)?.as_ref();
+    let amounts = cell(revenue_column)
+        .map(MetricCell::amounts)
+        .unwrap_or_default();
     OverviewFigures {
-        visitors: count(metrics),
+        visitors: cell(0).and_then(MetricCell::count).unwrap_or_default(),
         sales: amounts
             .iter()
             .map(|amount| (amount.currency.clone(), amount.value))

@@ -2,28 +2,31 @@
 
 mod execution;
 mod forwarder;
+mod output;
 mod request;
 
 use std::{collections::BTreeMap, sync::Arc};
 
 use bytes::Bytes;
 use ringtail_analytics::ReportingCurrency;
-use ringtail_api_model::AnalysisRequest;
+use ringtail_api_model::{
+    AnalysisRequest, DateRangeSpec, Metric, StatsDimension, StatsRequest, StatsResponse,
+};
 use ringtail_membership::NodeLifecycle;
 use ringtail_metadata::{Metadata, Scope, Site, SiteGenerationSet};
 use ringtail_partition::PartitionError;
 use ringtail_proto::{CurrencyCode, ErrorKind, Feature, Generation, SiteId, UnixMillis};
 use ringtail_query::{
-    ConsistencyToken, QueryError, QueryRequest, ReadPosition, SiteInfo, resolve_analysis_segments,
+    ConsistencyToken, QueryError, ReadPosition, SiteInfo, parse_query, resolve_analysis_segments,
+    resolve_segments,
 };
 use ringtail_runtime::{
     Clock, stage_span,
     trace::{self, TraceParent},
 };
-use serde_json::{Value, json};
 use tracing::Instrument as _;
 
-use self::forwarder::ReportForwarder;
+use self::{forwarder::ReportForwarder, output::ReadOutput};
 use crate::{
     access::{AccessControl, ApiCaller},
     admin::segment_filters,
@@ -79,12 +82,27 @@ impl ReportService {
         }
     }
 
-    /// Runs a report query and returns the result as JSON. Dropping the future cancels the query, including any work on
-    /// other nodes.
-    pub async fn query(&self, caller: &ApiCaller, body: Bytes) -> Result<Bytes, ApiError> {
-        let request = QueryRequest::parse(&body)?;
+    /// Runs a report query. Dropping the future cancels the query, including any work on other nodes.
+    pub async fn query(
+        &self,
+        caller: &ApiCaller,
+        request: StatsRequest,
+    ) -> Result<StatsResponse, ApiError> {
+        self.query_as(caller, request).await
+    }
+
+    /// Like [`Self::query`], for a client that sends and receives JSON.
+    pub async fn query_json(&self, caller: &ApiCaller, body: &[u8]) -> Result<Bytes, ApiError> {
+        self.query_as(caller, parse_query(body)?).await
+    }
+
+    async fn query_as<T: ReadOutput>(
+        &self,
+        caller: &ApiCaller,
+        request: StatsRequest,
+    ) -> Result<T, ApiError> {
         let site = self.authorize(caller, &request.site_id, request.generation)?;
-        traced(site.id, self.query_site(&site, request, body)).await
+        traced(site.id, self.query_site(&site, request)).await
     }
 
     /// Returns the site if the caller may view this generation of it.
@@ -111,42 +129,32 @@ impl ReportService {
         self.health.require_ready()?;
         let records = self.access.metadata_view.records(site.id);
         resolve_analysis_segments(&mut request, &|id| segment_filters(&records, id))?;
-        let body = request::encode_analysis(&request)?;
-        self.read(site, ReadRequest::Analysis(request), body).await
+        self.read(site, ReadRequest::Analysis(request)).await
     }
 
     /// Runs a report query without authorization, for one of the node's own jobs or an already authorized caller.
-    pub(crate) async fn query_internal(&self, site: &Site, body: Bytes) -> Result<Bytes, ApiError> {
-        self.health.require_ready()?;
-        self.query_site(site, QueryRequest::parse(&body)?, body)
-            .await
-    }
-
-    async fn query_site(
+    pub(crate) async fn query_internal(
         &self,
         site: &Site,
-        mut request: QueryRequest,
-        body: Bytes,
-    ) -> Result<Bytes, ApiError> {
-        let has_segments = self.resolve_segments(&mut request, site.id)?;
-        let has_newer_options = self.remove_newer_options(&mut request);
-        let body = if has_segments || has_newer_options {
-            serde_json::to_vec(&request)
-                .map_err(ApiError::internal)?
-                .into()
-        } else {
-            body
-        };
-        self.read(site, ReadRequest::Report(request), body).await
+        request: StatsRequest,
+    ) -> Result<StatsResponse, ApiError> {
+        self.health.require_ready()?;
+        self.query_site(site, request).await
+    }
+
+    async fn query_site<T: ReadOutput>(
+        &self,
+        site: &Site,
+        mut request: StatsRequest,
+    ) -> Result<T, ApiError> {
+        let records = self.access.metadata_view.records(site.id);
+        resolve_segments(&mut request.filters, &|id| segment_filters(&records, id))?;
+        self.remove_newer_options(&mut request);
+        self.read(site, ReadRequest::Report(request)).await
     }
 
     /// Runs a request, whose segments are resolved, at the generation and position that it asks for.
-    async fn read(
-        &self,
-        site: &Site,
-        request: ReadRequest,
-        body: Bytes,
-    ) -> Result<Bytes, ApiError> {
+    async fn read<T: ReadOutput>(&self, site: &Site, request: ReadRequest) -> Result<T, ApiError> {
         let consistency = request
             .session()
             .map(|token| ConsistencyToken::parse(token, site.id))
@@ -162,34 +170,19 @@ impl ReportService {
                 .unwrap_or_default(),
             now: consistency.map_or(clock, |consistency| consistency.now(clock)),
         };
-        self.execute(&query, &body).await
+        self.execute(&query).await
     }
 
     /// Removes the dashboard's options that an older node would reject if the query were forwarded to it. They only
-    /// refine the presentation. Returns `true` if any was removed.
-    fn remove_newer_options(&self, request: &mut QueryRequest) -> bool {
-        let include = &mut request.include;
-        let is_used = include.unrounded || include.empty_buckets;
-        if !is_used
-            || self
-                .access
-                .metadata_view
-                .has_feature(Feature::UnroundedReports)
+    /// refine the presentation.
+    fn remove_newer_options(&self, request: &mut StatsRequest) {
+        if !self
+            .access
+            .metadata_view
+            .has_feature(Feature::UnroundedReports)
         {
-            return false;
+            (request.include.unrounded, request.include.empty_buckets) = (false, false);
         }
-        (include.unrounded, include.empty_buckets) = (false, false);
-        true
-    }
-
-    /// Replaces segment references with their filters. Returns `true` if the request had any.
-    fn resolve_segments(
-        &self,
-        request: &mut QueryRequest,
-        site: SiteId,
-    ) -> Result<bool, QueryError> {
-        let records = self.access.metadata_view.records(site);
-        request.resolve_segments(&|id| segment_filters(&records, id))
     }
 
     /// Returns the site with the requested generation, or else the serving one. If the caller has seen more generation
@@ -241,15 +234,13 @@ impl ReportService {
         site: &Site,
         generation: u32,
     ) -> Result<BTreeMap<String, u64>, ApiError> {
-        let request = json!({
-            "site_id": site.domain.to_string(),
-            "metrics": ["events"],
-            "date_range": "all",
-            "include": {"imports": false},
-            "dimensions": ["time:day"],
-        });
+        let request = StatsRequest::new(
+            site.domain.as_str(),
+            &[Metric::Events],
+            DateRangeSpec::named("all"),
+        );
         let query = AuthorizedQuery {
-            request: ReadRequest::Report(QueryRequest::parse(request.to_string().as_bytes())?),
+            request: ReadRequest::Report(request.by(StatsDimension::Day).without_imports()),
             site: self.site_info(site, Some(generation), 0).await?,
             read_position: ReadPosition::default(),
             now: self.clock.now(),
@@ -258,22 +249,20 @@ impl ReportService {
             freshness: Freshness::Any,
             merge_policy: MergePolicy::Never,
         };
-        let report = self.report_local(query, policy).await?;
-        let report: Value = serde_json::from_slice(&report).map_err(ApiError::internal)?;
-        let days = report.get("results").and_then(Value::as_array);
-        let days = days.into_iter().flatten().filter_map(|row| {
-            let day = row.pointer("/dimensions/0")?.as_str()?;
-            Some((day.to_owned(), row.pointer("/metrics/0")?.as_u64()?))
-        });
+        let report: StatsResponse = self.report_local(query, policy).await?;
+        let days = report
+            .results
+            .iter()
+            .map(|row| (row.label().to_owned(), row.count(0)));
         Ok(days.collect())
     }
 }
 
 /// Runs a client's query in a trace span.
-pub(crate) async fn traced(
+pub(crate) async fn traced<T>(
     site: SiteId,
-    query: impl Future<Output = Result<Bytes, ApiError>>,
-) -> Result<Bytes, ApiError> {
+    query: impl Future<Output = Result<T, ApiError>>,
+) -> Result<T, ApiError> {
     let span = stage_span!(TraceParent::sample(|| None), "query", site = site.0);
     let report = query.instrument(span.clone()).await;
     report.inspect_err(|error| trace::record_error(&span, error.kind.name()))

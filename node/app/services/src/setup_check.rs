@@ -3,7 +3,7 @@
 use std::{cmp::Reverse, collections::BTreeMap, sync::Arc, time::Duration};
 
 use futures::future::join_all;
-use ringtail_api_model::{IgnoredEventsDocument, SetupCheckDocument};
+use ringtail_api_model::{DateRangeSpec, IgnoredEventsDocument, SetupCheckDocument};
 use ringtail_gateway::Gateway;
 use ringtail_metadata::Scope;
 use ringtail_peers::Peers;
@@ -44,7 +44,10 @@ impl SetupCheckService {
         let ignored = self.ignored(site.id).await;
         let counted = self
             .reports
-            .events(&site, json!(self.reports.last_days(&site, 2)?))
+            .events(
+                &site,
+                DateRangeSpec::between(self.reports.last_days(&site, 2)?),
+            )
             .await?;
         Ok(SetupCheckDocument { counted, ignored })
     }

@@ -4,6 +4,7 @@ mod incident;
 
 use async_trait::async_trait;
 use jiff::{SignedDuration, Timestamp, civil::DateTime};
+use ringtail_api_model::{DateRangeSpec, Metric, StatsDimension, StatsFilter, StatsRequest};
 use ringtail_metadata::{Alert, Interval, Notice, Outbox, Stored, Trigger};
 use ringtail_notify::{Email, EmailBlock, EmailLine, sanitize};
 use ringtail_proto::{ErrorKind, SiteId, UnixMillis};
@@ -55,7 +56,7 @@ type Finding = Option<(String, Value)>;
 #[async_trait]
 impl Notification for Alert {
     async fn check_reports(&self, source: &ReportSource) -> Result<(), ForecastError> {
-        let query = measure(self)?.query(&json!("day"), "time:day", 1);
+        let query = measure(self)?.query(source, DateRangeSpec::named("day"), Grid(Interval::Day));
         source.run_query(query).await.map(drop)
     }
 
@@ -92,7 +93,7 @@ impl Notification for Alert {
     ) -> Result<Email, ForecastError> {
         let content =
             AlertContent::deserialize(&notice.content).map_err(ForecastError::internal)?;
-        let measure = Measure::new(&content.metric, &[], content.currency.as_deref())?;
+        let measure = Measure::parse(&content.metric, Vec::new(), content.currency.as_deref())?;
         let mut blocks = vec![EmailBlock::Text(notice.reason.clone())];
         let rows = content
             .odd
@@ -151,8 +152,10 @@ pub fn test_notice(
     let mut content = json!(AlertContent {
         on: alert.record.on,
         is_firing: false,
-        metric: measure(&alert.record)
-            .map_or_else(|_| alert.record.metric.clone(), |measure| measure.metric),
+        metric: measure(&alert.record).map_or_else(
+            |_| alert.record.metric.clone(),
+            |measure| measure.metric.into()
+        ),
         currency: alert.record.currency.clone(),
         odd: None,
         internal: InternalContent::default(),
@@ -171,10 +174,14 @@ pub fn test_notice(
 
 fn measure(alert: &Alert) -> Result<Measure, ForecastError> {
     let metric = match alert.on {
-        Trigger::Silence => "events",
+        Trigger::Silence => Metric::Events.name(),
         _ => &alert.metric,
     };
-    Measure::new(metric, &alert.filters, alert.currency.as_deref())
+    Measure::parse(
+        metric,
+        StatsFilter::from_stored(&alert.filters),
+        alert.currency.as_deref(),
+    )
 }
 
 /// Returns the end of the last bucket that is ready to be evaluated.
@@ -279,11 +286,13 @@ async fn evaluate_silence(
     let since = source
         .now
         .checked_sub(SignedDuration::from_mins(alert.silence_minutes.into()))?;
-    let query =
-        json!({"metrics": ["events"], "date_range": [since, source.now], "filters": alert.filters});
-    let report = source.run_query(query).await?;
+    let query = source.query(
+        &[Metric::Events],
+        DateRangeSpec::between([since, source.now]),
+    );
+    let report = source.run_query(query.filtered(&measure.filters)).await?;
     require_fresh(report.meta.is_fresh)?;
-    let is_silent = report.results.iter().all(|row| row.number(0) == 0.0);
+    let is_silent = report.results.iter().all(|row| row.count(0) == 0);
     if !is_silent || outbox.is_firing {
         outbox.problem = None;
     }
@@ -325,17 +334,19 @@ async fn last_hour_with_events(
 ) -> Result<Option<DateTime>, ForecastError> {
     let days =
         [source.now.checked_sub(SILENCE_LOOKBACK)?, source.now].map(|at| source.local(at).date());
-    let query = |days: &serde_json::Value| {
-        json!({
-            "metrics": ["events"],
-            "date_range": days,
-            "dimensions": ["time:hour"],
-            "filters": alert.filters,
-            "order_by": [["time:hour", "desc"]],
-        })
+    let (hour, filters) = (
+        StatsDimension::Hour,
+        StatsFilter::from_stored(&alert.filters),
+    );
+    let query = |days| StatsRequest {
+        order_by: Some(vec![(hour.into(), "desc".to_owned())]),
+        ..source
+            .query(&[Metric::Events], days)
+            .by(hour)
+            .filtered(&filters)
     };
     let (report, _) = source.run_history_query(days, query).await?;
-    let last = report.results.iter().find(|row| row.number(0) > 0.0);
+    let last = report.results.iter().find(|row| row.count(0) > 0);
     Ok(last.map(|row| row.label().parse()).transpose()?)
 }
 
@@ -361,7 +372,7 @@ fn finding(
     let content = AlertContent {
         on: alert.on,
         is_firing: outbox.is_firing,
-        metric: measure.metric.clone(),
+        metric: measure.metric.into(),
         currency: measure.currency.as_deref().map(sanitize),
         odd: anomaly,
         internal: InternalContent {

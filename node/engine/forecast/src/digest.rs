@@ -2,9 +2,12 @@
 
 use async_trait::async_trait;
 use jiff::{ToSpan as _, civil::Weekday};
+use ringtail_api_model::{
+    DateRangeSpec, Metric, StatsDimension, StatsFilter, StatsRow, format_count,
+};
 use ringtail_metadata::{Interval, MailedReport, Notice, Outbox, Period};
 use ringtail_notify::{Email, EmailBlock, EmailFigure, EmailLine, sanitize};
-use ringtail_proto::ErrorKind;
+use ringtail_proto::{CurrencyCode, ErrorKind};
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
@@ -12,26 +15,24 @@ use crate::{
     ForecastError, Forecaster, Notification, ReportSource,
     explain::change_blocks,
     forecaster::{ForecastQuery, with_timeout},
-    format,
     grid::Grid,
-    measure::{Measure, amounts},
+    measure::Measure,
     response::Anomaly,
     schedule::ReportPeriod,
-    source::ReportRow,
 };
 
-const TOTALS: [&str; 5] = [
-    "visitors",
-    "pageviews",
-    "bounce_rate",
-    "visit_duration",
-    "total_revenue",
+const TOTALS: [Metric; 5] = [
+    Metric::Visitors,
+    Metric::Pageviews,
+    Metric::BounceRate,
+    Metric::VisitDuration,
+    Metric::TotalRevenue,
 ];
-const LISTS: [(&str, &str); 4] = [
-    ("Sources", "visit:source"),
-    ("Pages", "event:page"),
-    ("Countries", "visit:country_name"),
-    ("Goals", "event:goal"),
+const LISTS: [(&str, StatsDimension); 4] = [
+    ("Sources", StatsDimension::Source),
+    ("Pages", StatsDimension::Page),
+    ("Countries", StatsDimension::CountryName),
+    ("Goals", StatsDimension::Goal),
 ];
 const LINES_MAX: usize = 5;
 /// The text for a figure without a value.
@@ -42,7 +43,9 @@ const DAYS: Grid = Grid(Interval::Day);
 #[async_trait]
 impl Notification for MailedReport {
     async fn check_reports(&self, source: &ReportSource) -> Result<(), ForecastError> {
-        let query = json!({"metrics": TOTALS, "date_range": "day", "filters": self.filters});
+        let query = source
+            .query(&TOTALS, DateRangeSpec::named("day"))
+            .filtered(&StatsFilter::from_stored(&self.filters));
         source.run_query(query).await.map(drop)
     }
 
@@ -75,9 +78,10 @@ impl Notification for MailedReport {
         notice: &Notice,
     ) -> Result<Email, ForecastError> {
         let period = ReportPeriod::deserialize(&notice.content).map_err(ForecastError::internal)?;
+        let filters = StatsFilter::from_stored(&self.filters);
         let digest = Digest {
             source,
-            filters: &self.filters,
+            filters: &filters,
             days: period,
         };
         let (summary, figures) = digest.totals().await?;
@@ -85,7 +89,7 @@ impl Notification for MailedReport {
             EmailBlock::Text(format!("{summary}.")),
             EmailBlock::Figures(figures),
         ];
-        match with_timeout(change_blocks(source, &self.filters, period)).await {
+        match with_timeout(change_blocks(source, &filters, period)).await {
             Ok(change_blocks) => blocks.extend(change_blocks),
             Err(error) => {
                 tracing::warn!(site = %source.site.id, %error, "cannot explain the change; sending the report without it")
@@ -124,7 +128,7 @@ impl Notification for MailedReport {
 
 struct Digest<'a> {
     source: &'a ReportSource,
-    filters: &'a [Value],
+    filters: &'a [StatsFilter],
     days: ReportPeriod,
 }
 
@@ -132,57 +136,54 @@ impl Digest<'_> {
     async fn rows(
         &self,
         period: ReportPeriod,
-        metrics: &[&str],
-        dimensions: &[&str],
+        metrics: &[Metric],
+        dimension: Option<StatsDimension>,
         limit: usize,
-    ) -> Result<Vec<ReportRow>, ForecastError> {
-        let query = json!({
-            "metrics": metrics,
-            "date_range": [period.first, period.last],
-            "dimensions": dimensions,
-            "filters": self.filters,
-            "pagination": {"limit": limit},
-        });
+    ) -> Result<Vec<StatsRow>, ForecastError> {
+        let days = DateRangeSpec::between([period.first, period.last]);
+        let mut query = self.source.query(metrics, days).filtered(self.filters);
+        query.dimensions.extend(dimension.map(String::from));
+        query.pagination.limit = limit as u64;
         Ok(self.source.run_query(query).await?.results)
     }
 
     /// Returns the net sales of this period and the previous one. Returns `None` if this period has none, or if the
     /// filters or the site's retention rule the metric out.
-    async fn net_sales(&self) -> Result<Option<[Option<ReportRow>; 2]>, ForecastError> {
+    async fn net_sales(&self) -> Result<Option<[Option<StatsRow>; 2]>, ForecastError> {
         let mut totals = [None, None];
         for (total, period) in totals.iter_mut().zip([self.days, self.days.previous()]) {
-            *total = match self.rows(period, &["net_revenue"], &[], 1).await {
+            *total = match self.rows(period, &[Metric::NetRevenue], None, 1).await {
                 Err(error) if error.kind == ErrorKind::InvalidRequest => return Ok(None),
                 rows => rows?.pop(),
             };
         }
-        let has_sales = matches!(&totals, [Some(now), _] if !now.metric(0).is_null());
+        let has_sales = matches!(&totals, [Some(now), _] if now.cell(0).is_some());
         Ok(has_sales.then_some(totals))
     }
 
     /// Returns a short summary of the visitors, and each total compared with the previous period.
     async fn totals(&self) -> Result<(String, Vec<EmailFigure>), ForecastError> {
-        let now = self.rows(self.days, &TOTALS, &[], 1).await?.pop();
+        let now = self.rows(self.days, &TOTALS, None, 1).await?.pop();
         let before = self
-            .rows(self.days.previous(), &TOTALS, &[], 1)
+            .rows(self.days.previous(), &TOTALS, None, 1)
             .await?
             .pop();
-        let pair =
-            |index| [&now, &before].map(|row| row.as_ref().map_or(0.0, |row| row.number(index)));
-        // A period in which no visit began has no averages.
-        let averages = |index| {
+        let pair = |index| {
             [&now, &before].map(|row| {
-                row.as_ref()?
-                    .metric(index)
-                    .as_f64()
-                    .filter(|_| row.iter().any(|row| row.number(0) > 0.0))
+                row.as_ref()
+                    .and_then(|row| row.number(index))
+                    .unwrap_or_default()
             })
         };
+        // A period in which no visit began has no averages.
+        let averages = |index| {
+            [&now, &before].map(|row| row.as_ref().filter(|row| row.count(0) > 0)?.number(index))
+        };
         let mut figures = vec![
-            figure("Visitors", pair(0), format::integer),
-            figure("Pageviews", pair(1), format::integer),
-            bounce_rate(averages(2)),
-            visit_duration(averages(3)),
+            figure(Metric::Visitors, pair(0).map(Some), None),
+            figure(Metric::Pageviews, pair(1).map(Some), None),
+            figure(Metric::BounceRate, averages(2), None),
+            figure(Metric::VisitDuration, averages(3), None),
         ];
         let net_sales = self.net_sales().await?;
         let (rows, column) = net_sales
@@ -190,7 +191,8 @@ impl Digest<'_> {
             .map_or(([&now, &before], 4), |rows| (rows.each_ref(), 0));
         let revenue = rows.map(|row| {
             row.iter()
-                .flat_map(|row| amounts(row.metric(column)))
+                .flat_map(|row| row.amounts(column))
+                .map(|amount| (amount.currency.as_str(), amount.value))
                 .collect()
         });
         figures.extend(revenue_figures(&revenue));
@@ -207,7 +209,7 @@ impl Digest<'_> {
         let [visitors, _] = pair(0);
         let plural = if visitors == 1.0 { "" } else { "s" };
         Ok((
-            format!("{} visitor{plural}{change}", format::integer(visitors)),
+            format!("{} visitor{plural}{change}", format_count(visitors)),
             figures,
         ))
     }
@@ -219,7 +221,7 @@ impl Digest<'_> {
         forecaster: &Forecaster,
     ) -> Result<Vec<EmailBlock>, ForecastError> {
         let query = ForecastQuery {
-            measure: Measure::new("visitors", self.filters, None)?,
+            measure: Measure::visitors(self.filters.to_vec()),
             grid: DAYS,
             first: self.days.first.into(),
             end: self.days.end(),
@@ -256,7 +258,7 @@ impl Digest<'_> {
         blocks.push(EmailBlock::Text(format!(
             "About {} visitors per day are expected over the next seven days. So far, daily forecasts have \
              been off by {:.0}% on average.",
-            format::integer(expected / 7.0),
+            format_count(expected / 7.0),
             error.relative * 100.0,
         )));
         Ok(blocks)
@@ -265,10 +267,12 @@ impl Digest<'_> {
     /// Returns the visitors per day for a weekly report, or per week for a monthly one.
     async fn time_series(&self) -> Result<EmailBlock, ForecastError> {
         let (title, dimension, date_format) = match self.days.every {
-            Period::Week => ("Day by day", "time:day", "%A"),
-            Period::Month => ("Week by week", "time:week", "From %-d %B"),
+            Period::Week => ("Day by day", StatsDimension::Day, "%A"),
+            Period::Month => ("Week by week", StatsDimension::Week, "From %-d %B"),
         };
-        let rows = self.rows(self.days, &["visitors"], &[dimension], 7).await?;
+        let rows = self
+            .rows(self.days, &[Metric::Visitors], Some(dimension), 7)
+            .await?;
         let days = self.days.first.series(1.day());
         let starts = days.take_while(|day| *day <= self.days.last).filter(|day| {
             self.days.every == Period::Week || day.day() == 1 || day.weekday() == Weekday::Monday
@@ -277,19 +281,23 @@ impl Digest<'_> {
             let row = rows.iter().find(|row| row.label() == day.to_string());
             (
                 day.strftime(date_format).to_string(),
-                row.map_or(0.0, |row| row.number(0)),
+                row.map_or(0.0, |row| row.count(0) as f64),
             )
         });
         Ok(list(title, values.collect()))
     }
 
-    async fn list(&self, title: &str, dimension: &str) -> Result<EmailBlock, ForecastError> {
+    async fn list(
+        &self,
+        title: &str,
+        dimension: StatsDimension,
+    ) -> Result<EmailBlock, ForecastError> {
         let rows = self
-            .rows(self.days, &["visitors"], &[dimension], LINES_MAX)
+            .rows(self.days, &[Metric::Visitors], Some(dimension), LINES_MAX)
             .await?;
         let values = rows
             .iter()
-            .map(|row| (sanitize(row.label()), row.number(0)));
+            .map(|row| (sanitize(row.label()), row.count(0) as f64));
         Ok(list(title, values.collect()))
     }
 }
@@ -298,7 +306,7 @@ fn list(title: &str, values: Vec<(String, f64)>) -> EmailBlock {
     let largest = values.iter().map(|(_, value)| *value).fold(1.0, f64::max);
     let lines = values.into_iter().map(|(name, value)| EmailLine {
         name,
-        value: format::integer(value),
+        value: format_count(value),
         bar: value / largest,
     });
     EmailBlock::List(title.to_owned(), lines.collect())
@@ -309,12 +317,37 @@ fn percent_change([now, before]: [f64; 2]) -> Option<i64> {
     (before != 0.0).then(|| ((now - before) / before.abs() * 100.0).round() as i64)
 }
 
-fn figure(name: &str, values: [f64; 2], format_value: impl Fn(f64) -> String) -> EmailFigure {
-    let ([now, _], change) = (values, percent_change(values).filter(|change| *change != 0));
+/// Builds the figure of a metric from its value in this period and in the previous one.
+fn figure(
+    metric: Metric,
+    [now, before]: [Option<f64>; 2],
+    currency: Option<CurrencyCode>,
+) -> EmailFigure {
+    let change = now.zip(before).and_then(|(now, before)| {
+        if metric.is_rate() {
+            Some((now - before).round() as i64)
+        } else {
+            percent_change([now, before])
+        }
+    });
+    let change = change.filter(|change| *change != 0).map(|change| {
+        let suffix = match change.abs() {
+            _ if !metric.is_rate() => "%",
+            1 => " point",
+            _ => " points",
+        };
+        (
+            format!("{change:+}{suffix}"),
+            (change < 0) == metric.is_lower_better(),
+        )
+    });
     EmailFigure {
-        name: name.to_owned(),
-        value: format_value(now),
-        change: change.map(|change| (format!("{change:+}%"), change > 0)),
+        name: metric.label().to_owned(),
+        value: now.map_or_else(
+            || NO_VALUE.to_owned(),
+            |now| metric.unit().format(now, currency),
+        ),
+        change,
     }
 }
 
@@ -326,39 +359,20 @@ fn revenue_figures(periods: &[Vec<(&str, f64)>; 2]) -> Vec<EmailFigure> {
             currencies.push(*currency);
         }
     }
-    let revenue = |currency| {
+    let revenue = |currency: &str| {
         let amount = |period: &Vec<(&str, f64)>| {
             period
                 .iter()
                 .find(|(other, _)| *other == currency)
                 .map_or(0.0, |(_, amount)| *amount)
         };
-        figure("Revenue", periods.each_ref().map(amount), |amount| {
-            format::money(amount, currency)
-        })
+        figure(
+            Metric::TotalRevenue,
+            periods.each_ref().map(amount).map(Some),
+            CurrencyCode::parse(currency.as_bytes()),
+        )
     };
     currencies.into_iter().map(revenue).collect()
-}
-
-fn visit_duration([now, before]: [Option<f64>; 2]) -> EmailFigure {
-    let name = "Visit duration";
-    match now {
-        Some(now) => figure(name, [now, before.unwrap_or_default()], format::duration),
-        None => figure(name, [0.0; 2], |_| NO_VALUE.to_owned()),
-    }
-}
-
-/// Builds the bounce rate figure. Its change is in percentage points, and lower is better.
-fn bounce_rate([now, before]: [Option<f64>; 2]) -> EmailFigure {
-    let points = now
-        .zip(before)
-        .map_or(0, |(now, before)| (now - before).round() as i64);
-    let plural = if points.abs() == 1 { "" } else { "s" };
-    EmailFigure {
-        name: "Bounce rate".to_owned(),
-        value: now.map_or_else(|| NO_VALUE.to_owned(), |now| format!("{now:.0}%")),
-        change: (points != 0).then(|| (format!("{points:+} point{plural}"), points < 0)),
-    }
 }
 
 #[cfg(test)]
@@ -378,11 +392,11 @@ mod tests {
             [Some(50.0), Some(40.0)],
         ];
         assert_eq!(
-            pairs.map(|pair| text(&bounce_rate(pair))),
+            pairs.map(|pair| text(&figure(Metric::BounceRate, pair, None))),
             ["–", "50%", "50% +10 points"]
         );
         assert_eq!(
-            pairs.map(|pair| text(&visit_duration(pair))),
+            pairs.map(|pair| text(&figure(Metric::VisitDuration, pair, None))),
             ["–", "50s", "50s +25%"]
         );
     }
@@ -394,6 +408,6 @@ mod tests {
             vec![("USD", 70.0), ("EUR", -80.0)],
         ]);
         let texts: Vec<String> = figures.iter().map(text).collect();
-        assert_eq!(texts, ["20.00 EUR +125%", "5.00 CHF", "0.00 USD -100%"]);
+        assert_eq!(texts, ["€20.00 +125%", "CHF 5.00", "$0.00 -100%"]);
     }
 }

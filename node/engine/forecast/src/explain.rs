@@ -1,9 +1,10 @@
 //! Explains anomalies and the periods of email reports with the same analysis that explains changes on the dashboard.
 
 use jiff::civil::DateTime;
-use ringtail_api_model::ChangeCause;
+use ringtail_api_model::{
+    AnalysisScope, ChangeCause, ChangesOptions, DateRangeSpec, Metric, StatsFilter,
+};
 use ringtail_notify::{EmailBlock, one_line, sanitize};
-use serde_json::{Value, json};
 
 use crate::{
     ForecastError, ReportSource, grid::Grid, measure::Measure, response::AnomalyCause,
@@ -38,14 +39,17 @@ pub(crate) async fn causes(
         .map(range)
         .collect::<Result<_, _>>()?;
     while !baseline.is_empty() {
-        let request = json!({
-            "date_range": range(&comparison.bucket)?,
-            "baseline": baseline,
-            "metric": measure.metric,
-            "currency": measure.currency,
-            "filters": measure.filters,
-        });
-        if let Some(change) = source.explain_change(request).await? {
+        let scope = AnalysisScope::new(
+            source.site.domain.as_str(),
+            range(&comparison.bucket)?,
+            measure.filters.clone(),
+        );
+        let options = ChangesOptions {
+            metric: Some(measure.metric.into()),
+            currency: measure.currency.clone(),
+            baseline: baseline.clone(),
+        };
+        if let Some(change) = source.explain_change(scope, options).await? {
             let buckets = if measure.kind().is_sum() {
                 comparison.length
             } else {
@@ -95,27 +99,29 @@ pub(crate) async fn has_no_visitors(
     grid: Grid,
     bucket: DateTime,
 ) -> Result<bool, ForecastError> {
-    let query =
-        json!({"metrics": ["visitors"], "date_range": grid.range(bucket, 1, &source.zone)?});
+    let query = source.query(&[Metric::Visitors], grid.range(bucket, 1, &source.zone)?);
     let report = source.run_query(query).await?;
-    Ok(report.results.iter().all(|row| row.number(0) == 0.0))
+    Ok(report.results.iter().all(|row| row.count(0) == 0))
 }
 
 /// Returns the section of an email report that explains the change in visitors, and in revenue if there is any.
 pub(crate) async fn change_blocks(
     source: &ReportSource,
-    filters: &[Value],
+    filters: &[StatsFilter],
     period: ReportPeriod,
 ) -> Result<Vec<EmailBlock>, ForecastError> {
     let (mut blocks, previous) = (Vec::new(), period.previous());
-    for metric in ["visitors", "net_revenue", "total_revenue"] {
-        let request = json!({
-            "date_range": [period.first, period.last],
-            "compare": [previous.first, previous.last],
-            "metric": metric,
-            "filters": filters,
-        });
-        let change = source.explain_change(request).await?;
+    for metric in [Metric::Visitors, Metric::NetRevenue, Metric::TotalRevenue] {
+        let days = DateRangeSpec::between([period.first, period.last]);
+        let scope = AnalysisScope {
+            compare: Some(DateRangeSpec::between([previous.first, previous.last])),
+            ..AnalysisScope::new(source.site.domain.as_str(), days, filters.to_vec())
+        };
+        let options = ChangesOptions {
+            metric: Some(metric.into()),
+            ..ChangesOptions::default()
+        };
+        let change = source.explain_change(scope, options).await?;
         if let Some(change) = change
             .filter(|change| change.visits_since.is_none())
             .filter(|change| {

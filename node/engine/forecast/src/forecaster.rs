@@ -3,11 +3,12 @@
 use std::{sync::Arc, time::Duration};
 
 use jiff::civil::DateTime;
+use ringtail_api_model::{DateRangeSpec, Metric, StatsFilter};
 use ringtail_metadata::Interval;
 use ringtail_proto::ErrorKind;
 use ringtail_runtime::{boxed, spawn_blocking};
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 use tokio::{sync::Semaphore, time::timeout};
 
 use crate::{
@@ -41,7 +42,7 @@ pub struct ForecastRequest {
     #[serde(default)]
     interval: Interval,
     #[serde(default)]
-    filters: Vec<Value>,
+    filters: Vec<StatsFilter>,
     currency: Option<String>,
     /// The number of buckets to forecast.
     horizon: Option<u32>,
@@ -173,7 +174,7 @@ impl Forecaster {
             buckets_min,
         }) = fit
         {
-            let mut site = Measure::new("visitors", &[], None)?;
+            let mut site = Measure::visitors(Vec::new());
             let visitors = site.series(source, grid, since, end).await?.observations;
             let since_first_visit = visitors
                 .iter()
@@ -200,9 +201,9 @@ async fn resolve_query(
     source: &ReportSource,
     request: &ForecastRequest,
 ) -> Result<ForecastQuery, ForecastError> {
-    let measure = Measure::new(
+    let measure = Measure::parse(
         &request.metric,
-        &request.filters,
+        request.filters.clone(),
         request.currency.as_deref(),
     )?;
     let grid = Grid(request.interval);
@@ -214,13 +215,12 @@ async fn resolve_query(
         return Err(ForecastError::invalid(message));
     }
     // Only the report engine can resolve a date range.
-    let range = json!({"metrics": ["events"], "date_range": request.date_range});
-    let [first, end] = source
-        .run_query(range)
-        .await?
-        .meta
-        .date_range
-        .map(|at| source.local(at));
+    let range = DateRangeSpec::from_json(&request.date_range).map_err(ForecastError::invalid)?;
+    let report = source
+        .run_query(source.query(&[Metric::Events], range))
+        .await?;
+    let [first, end] = &report.meta.date_range;
+    let (first, end) = (source.local(first.parse()?), source.local(end.parse()?));
     let end = grid.ceiling(end).min(grid.floor(source.local(source.now)));
     let first = grid.floor(first).min(end);
     if grid.between(first, end) > range_max {
@@ -248,7 +248,7 @@ impl FittedQuery {
         } = &self.query;
         let fit = self.fit.as_ref();
         let mut response = Forecast {
-            metric: measure.metric.clone(),
+            metric: measure.metric.into(),
             interval: grid.0,
             currency: measure.currency.clone(),
             level: model::LEVEL,

@@ -6,8 +6,8 @@ use jiff::{
     civil::DateTime,
     tz::{AmbiguousOffset, TimeZone},
 };
+use ringtail_api_model::{DateRangeSpec, StatsDimension};
 use ringtail_metadata::Interval;
-use serde_json::{Value, json};
 
 use crate::ForecastError;
 
@@ -28,6 +28,14 @@ impl Grid {
         match self.0 {
             Interval::Hour => "hour",
             Interval::Day => "day",
+        }
+    }
+
+    /// Returns the dimension that groups a report by these buckets.
+    pub(crate) const fn dimension(self) -> StatsDimension {
+        match self.0 {
+            Interval::Hour => StatsDimension::Hour,
+            Interval::Day => StatsDimension::Day,
         }
     }
 
@@ -79,14 +87,14 @@ impl Grid {
         last: DateTime,
         buckets: usize,
         zone: &TimeZone,
-    ) -> Result<Value, ForecastError> {
+    ) -> Result<DateRangeSpec, ForecastError> {
         let first = self.shift(last, 1 - buckets as i64);
         Ok(match self.0 {
-            Interval::Hour => json!([
+            Interval::Hour => DateRangeSpec::between([
                 zone.to_timestamp(first)?,
-                zone.to_timestamp(self.shift(last, 1))?
+                zone.to_timestamp(self.shift(last, 1))?,
             ]),
-            Interval::Day => json!([first.date(), last.date()]),
+            Interval::Day => DateRangeSpec::between([first.date(), last.date()]),
         })
     }
 }

@@ -3,20 +3,23 @@
 use std::collections::BTreeMap;
 
 use jiff::civil::DateTime;
-use serde_json::{Value, json};
+use ringtail_api_model::{
+    Aggregation, DateRangeSpec, Metric, MetricUnit, StatsFilter, StatsRequest, StatsResponse,
+    StatsRow,
+};
+use ringtail_proto::CurrencyCode;
 
 use crate::{
     ForecastError, ReportSource,
     grid::Grid,
     model::{MetricKind, Observation},
-    source::{ReportResponse, ReportRow},
 };
 
 /// A metric with its filters.
 #[derive(Clone, Debug)]
 pub(crate) struct Measure {
-    pub(crate) metric: String,
-    pub(crate) filters: Vec<Value>,
+    pub(crate) metric: Metric,
+    pub(crate) filters: Vec<StatsFilter>,
     /// Amounts in other currencies are ignored, because currencies cannot be summed.
     pub(crate) currency: Option<String>,
 }
@@ -58,70 +61,97 @@ impl Series {
 }
 
 impl Measure {
-    /// Creates a measure. The report engine validates the metric name later.
-    pub(crate) fn new(
-        metric: &str,
-        filters: &[Value],
+    /// Creates the measure of a metric that a request or an alert names.
+    pub(crate) fn parse(
+        name: &str,
+        filters: Vec<StatsFilter>,
         currency: Option<&str>,
     ) -> Result<Self, ForecastError> {
-        let metric = match metric {
-            "*" | "percentage" => {
-                let message =
-                    format!("metric {metric:?} cannot be forecast; use a metric such as visitors");
-                return Err(ForecastError::invalid(message));
-            }
+        if name == StatsRequest::ALL_METRICS || name == Metric::Percentage.name() {
+            let message =
+                format!("metric {name:?} cannot be forecast; use a metric such as visitors");
+            return Err(ForecastError::invalid(message));
+        }
+        let metric = match name.parse().map_err(ForecastError::invalid)? {
             // The rate must be relative to the visitors of each bucket, not to those of the whole history.
-            "conversion_rate" => "group_conversion_rate",
+            Metric::ConversionRate => Metric::GroupConversionRate,
             other => other,
         };
-        let is_money =
-            metric.ends_with("_revenue") || matches!(metric, "refunds" | "average_order_value");
         Ok(Self {
-            metric: metric.to_owned(),
-            filters: filters.to_vec(),
-            currency: currency.filter(|_| is_money).map(str::to_ascii_uppercase),
+            metric,
+            filters,
+            currency: currency
+                .filter(|_| metric.is_money())
+                .map(str::to_ascii_uppercase),
         })
     }
 
-    pub(crate) fn kind(&self) -> MetricKind {
-        match self.metric.as_str() {
-            "visitors" | "visits" | "pageviews" | "events" | "engaged_visits" | "bounces"
-            | "visit_pageviews" | "users" | "orders" | "item_quantity" => MetricKind::Count,
-            "total_revenue" | "gross_revenue" | "net_revenue" | "refunds" | "item_revenue" => {
-                MetricKind::Amount
-            }
-            "bounce_rate" | "scroll_depth" | "group_conversion_rate" => MetricKind::Percent,
-            _ => MetricKind::Mean,
+    pub(crate) const fn visitors(filters: Vec<StatsFilter>) -> Self {
+        Self {
+            metric: Metric::Visitors,
+            filters,
+            currency: None,
         }
     }
 
-    /// Builds the query for the metric and its visitors, grouped by one dimension.
-    pub(crate) fn query(&self, range: &Value, dimension: &str, rows_max: usize) -> Value {
-        let mut metrics = vec!["visitors", self.metric.as_str()];
-        metrics.dedup();
-        json!({
-            "metrics": metrics,
-            "date_range": range,
-            "dimensions": [dimension],
-            "filters": self.filters,
-            // Another product counts differently, so its totals would cause false alerts.
-            "include": {"imports": false},
-            "pagination": {"limit": rows_max},
-        })
+    pub(crate) fn kind(&self) -> MetricKind {
+        let unit = self.metric.unit();
+        match self.metric.aggregation() {
+            Aggregation::Sum | Aggregation::Distinct if unit == MetricUnit::Count => {
+                MetricKind::Count
+            }
+            Aggregation::Sum | Aggregation::Distinct => MetricKind::Amount,
+            Aggregation::Mean
+            | Aggregation::Rate
+            | Aggregation::Share
+            | Aggregation::Percentile => {
+                if unit == MetricUnit::Percent {
+                    MetricKind::Percent
+                } else {
+                    MetricKind::Mean
+                }
+            }
+        }
     }
 
-    fn cell<'a>(&self, row: &'a ReportRow) -> &'a Value {
-        row.metric(usize::from(self.metric != "visitors"))
+    /// Formats a value with its unit.
+    pub(crate) fn format(&self, value: f64) -> String {
+        let currency = self
+            .currency
+            .as_ref()
+            .and_then(|code| CurrencyCode::parse(code.as_bytes()));
+        self.metric.unit().format(value, currency)
+    }
+
+    /// Builds the query for the metric and its visitors in each bucket.
+    pub(crate) fn query(
+        &self,
+        source: &ReportSource,
+        range: DateRangeSpec,
+        grid: Grid,
+    ) -> StatsRequest {
+        let mut metrics = vec![Metric::Visitors, self.metric];
+        metrics.dedup();
+        let query = source.query(&metrics, range).by(grid.dimension());
+        // Another product counts differently, so its totals would cause false alerts.
+        query.filtered(&self.filters).without_imports()
+    }
+
+    /// Returns the index of the metric in the rows of [`Self::query`].
+    fn column(&self) -> usize {
+        usize::from(self.metric != Metric::Visitors)
     }
 
     /// Converts a row of [`Self::query`] to an observation. A missing row means that there were no visitors.
-    pub(crate) fn observation(&self, row: Option<&ReportRow>) -> Observation {
-        let cell = row.map_or(&Value::Null, |row| self.cell(row));
-        let is_selected = |(currency, _): &(&str, f64)| Some(*currency) == self.currency.as_deref();
-        let amount = amounts(cell).find(is_selected).map(|(_, amount)| amount);
-        let value = cell.as_f64().or(amount);
-        let visitors = row.map_or(0.0, |row| row.number(0));
-        if self.metric == "group_conversion_rate" {
+    pub(crate) fn observation(&self, row: Option<&StatsRow>) -> Observation {
+        let value = row.and_then(|row| {
+            let mut amounts = row.amounts(self.column()).iter();
+            let amount = amounts.find(|amount| Some(&amount.currency) == self.currency.as_ref());
+            row.number(self.column())
+                .or(amount.map(|amount| amount.value))
+        });
+        let visitors = row.and_then(|row| row.number(0)).unwrap_or_default();
+        if self.metric.is_share() {
             // The row only counts the visitors who converted, while the rate is based on all visitors.
             let rate = value.filter(|rate| *rate > 0.0);
             return Observation {
@@ -145,13 +175,13 @@ impl Measure {
         end: DateTime,
     ) -> Result<Series, ForecastError> {
         let days = [first.date(), grid.shift(end, -1).date()];
-        let query = |days: &Value| self.query(days, &format!("time:{}", grid.name()), 10_000);
+        let query = |days| self.query(source, days, grid);
         let (report, first_day) = source.run_history_query(days, query).await?;
         if self.currency.is_none() {
             self.currency = self.main_currency(&report);
         }
         let rows = report.results.iter().map(|row| (row.label(), row));
-        let rows: BTreeMap<&str, &ReportRow> = rows.collect();
+        let rows: BTreeMap<&str, &StatsRow> = rows.collect();
         let observe = |index| {
             let bucket = grid.shift(first, index);
             match grid.occurrences(bucket, &source.zone) {
@@ -170,27 +200,14 @@ impl Measure {
         })
     }
 
-    fn main_currency(&self, report: &ReportResponse) -> Option<String> {
+    fn main_currency(&self, report: &StatsResponse) -> Option<String> {
         let mut sums: BTreeMap<&str, f64> = BTreeMap::new();
         for row in &report.results {
-            for (currency, amount) in amounts(self.cell(row)) {
-                *sums.entry(currency).or_default() += amount;
+            for amount in row.amounts(self.column()) {
+                *sums.entry(&amount.currency).or_default() += amount.value;
             }
         }
         let largest = sums.into_iter().max_by(|a, b| a.1.total_cmp(&b.1));
         largest.map(|(currency, _)| currency.to_owned())
     }
-}
-
-/// Returns the currencies and amounts of a report's money value, which is one object or a list of them.
-pub(crate) fn amounts(cell: &Value) -> impl Iterator<Item = (&str, f64)> {
-    let all = cell
-        .as_array()
-        .map_or(std::slice::from_ref(cell), Vec::as_slice);
-    all.iter().filter_map(|money| {
-        Some((
-            money.get("currency")?.as_str()?,
-            money.get("value")?.as_f64()?,
-        ))
-    })
 }

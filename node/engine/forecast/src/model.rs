@@ -41,7 +41,7 @@ const RATE_VISITORS_MIN: f64 = 10.0;
 pub enum MetricKind {
     /// A count.
     Count,
-    /// A sum of money; refunds may make it negative.
+    /// A sum of money or time. Refunds may make it negative.
     Amount,
     /// A mean over visits or events.
     Mean,

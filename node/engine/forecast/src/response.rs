@@ -1,5 +1,6 @@
 //! The response of `POST /api/v1/forecast`.
 
+use ringtail_api_model::StatsFilter;
 use ringtail_metadata::Interval;
 use serde::{Deserialize, Serialize};
 
@@ -71,7 +72,7 @@ pub(crate) struct AnomalyCause {
     pub(crate) label: Option<String>,
     /// The segment, which can be narrower than `name`.
     #[serde(default)]
-    pub(crate) filters: Vec<serde_json::Value>,
+    pub(crate) filters: Vec<StatsFilter>,
     pub(crate) value: f64,
     /// The value in comparable earlier buckets, or `None` for the mean of a new row.
     pub(crate) usual: Option<f64>,

@@ -1,4 +1,4 @@
-//! Runs alerts over months of simulated time against generated reports.
+//! Runs alerts and forecasts over months of simulated time against generated reports.
 
 #![allow(clippy::unwrap_used, clippy::indexing_slicing)]
 
@@ -9,6 +9,10 @@ use jiff::{
     SignedDuration, Timestamp,
     civil::{DateTime, date},
     tz::Offset,
+};
+use ringtail_api_model::{
+    AnalysisRequest, ChangesResult, DateRangeSpec, Metric, StatsDimension, StatsMetadata,
+    StatsQueryEcho, StatsRequest, StatsResponse,
 };
 use ringtail_forecast::{
     ForecastError, Forecaster, Notification as _, ReportProvider, ReportSource,
@@ -39,33 +43,40 @@ impl Traffic {
 
 #[async_trait]
 impl ReportProvider for Traffic {
-    async fn changes(&self, _: &Site, _: Vec<u8>) -> Result<Vec<u8>, ForecastError> {
+    async fn changes(&self, _: &Site, _: AnalysisRequest) -> Result<ChangesResult, ForecastError> {
         Err(ForecastError::new(
             ringtail_proto::ErrorKind::InvalidRequest,
             "this traffic has only totals".to_owned(),
         ))
     }
 
-    async fn report(&self, _: &Site, query: Vec<u8>) -> Result<Vec<u8>, ForecastError> {
-        let query: Value = serde_json::from_slice(&query).unwrap();
-        let (width, format) = match query["dimensions"][0].as_str() {
-            Some("time:hour") => (1, "%F %T"),
-            Some("time:day") => (24, "%F"),
+    async fn report(&self, _: &Site, query: StatsRequest) -> Result<StatsResponse, ForecastError> {
+        let dimension = query
+            .dimensions
+            .first()
+            .and_then(|name| StatsDimension::from_name(name));
+        let (width, format, days) = match (dimension, &query.date_range) {
+            (Some(StatsDimension::Hour), DateRangeSpec::Between(days)) => (1, "%F %T", days),
+            (Some(StatsDimension::Day), DateRangeSpec::Between(days)) => (24, "%F", days),
             _ => return Ok(self.response(&[])),
         };
-        let [first, last] = [0, 1].map(|index| {
-            let day: DateTime = query["date_range"][index]
-                .as_str()
+        let [first, last] = days.each_ref().map(|day| {
+            day.parse::<DateTime>()
                 .unwrap()
-                .parse()
-                .unwrap();
-            day.duration_since(START).as_hours()
+                .duration_since(START)
+                .as_hours()
         });
         let rows = (first.max(0)..last + 24).step_by(width).map(|hour| {
             let visitors: f64 = (hour..).take(width).map(|hour| self.visitors(hour)).sum();
             let label = (START + SignedDuration::from_hours(hour)).strftime(format);
-            json!({"dimensions": [label.to_string()], "metrics": [visitors]})
+            let metrics = query
+                .metrics
+                .iter()
+                .map(|name| value(name.parse().unwrap(), visitors));
+            json!({"dimensions": [label.to_string()], "metrics": Vec::from_iter(metrics)})
         });
+        // Like a real report, this one has no rows for empty buckets.
+        let rows = rows.filter(|row| row["metrics"][0] != 0.0);
         Ok(self.response(&rows.collect::<Vec<_>>()))
     }
 
@@ -75,11 +86,31 @@ impl ReportProvider for Traffic {
 }
 
 impl Traffic {
-    fn response(&self, rows: &[Value]) -> Vec<u8> {
-        let meta = json!({"is_fresh": true, "date_range": [self.now, self.now]});
-        json!({"results": rows, "meta": meta})
-            .to_string()
-            .into_bytes()
+    /// Returns a response whose date range is the last week.
+    fn response(&self, rows: &[Value]) -> StatsResponse {
+        let week = [self.now - SignedDuration::from_hours(7 * 24), self.now];
+        StatsResponse {
+            results: serde_json::from_value(json!(rows)).unwrap(),
+            meta: StatsMetadata {
+                is_fresh: true,
+                date_range: week.map(|end| end.to_string()),
+                ..StatsMetadata::default()
+            },
+            query: StatsQueryEcho::default(),
+        }
+    }
+}
+
+/// Returns the value of a metric in a bucket. Pages load slowly and shift under heavy traffic.
+fn value(metric: Metric, visitors: f64) -> f64 {
+    let is_busy = visitors > 200.0;
+    match metric {
+        Metric::Lcp if is_busy => 4_800.0,
+        Metric::Lcp => 1_900.0 + visitors,
+        Metric::Cls if is_busy => 0.4,
+        Metric::Cls => visitors / 2_000.0,
+        Metric::TotalVisitDuration => 60.0 * visitors,
+        _ => visitors,
     }
 }
 
@@ -168,4 +199,49 @@ async fn outage_after_a_permanent_drop_is_reported_and_the_first_baseline_is_kep
     };
     let found = notices("day", (24 * 28..24 * 120).step_by(48), factor).await;
     assert_eq!(found, [(24 * 30, true), (24 * 70, true), (24 * 100, false)]);
+}
+
+/// Returns the anomalies of a metric in the week before day 60.
+async fn anomalies(metric: Metric, factor: fn(i64) -> f64) -> Vec<Value> {
+    let now = Offset::UTC
+        .to_timestamp(START + SignedDuration::from_hours(60 * 24))
+        .unwrap();
+    let reports: Arc<dyn ReportProvider> = Arc::new(Traffic { now, factor });
+    let source = ReportSource::new(&reports, site()).unwrap();
+    let request = json!({"site_id": "tea.example", "metric": metric.name(), "date_range": "7d"});
+    let forecast = Forecaster::default()
+        .forecast(&source, serde_json::from_value(request).unwrap())
+        .await;
+    json!(forecast.unwrap())["odd"].as_array().unwrap().clone()
+}
+
+#[tokio::test]
+async fn web_vitals_are_described_in_their_own_units() {
+    for (metric, value, expected) in [
+        (Metric::Lcp, "4,800 ms", " ms to 2,0"),
+        (Metric::Cls, "0.40", "0.05"),
+    ] {
+        let found = anomalies(metric, |hour| if hour / 24 == 59 { 3.0 } else { 1.0 }).await;
+        let reason = found.last().unwrap()["reason"].as_str().unwrap();
+        let (observed, band) = reason.split_once(" (").unwrap();
+        assert!(
+            observed.ends_with(value) && band.contains(expected),
+            "{reason}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn days_without_visitors_are_a_drop_of_the_total_visit_duration() {
+    let found = anomalies(Metric::TotalVisitDuration, |hour| f64::from(hour / 24 < 58)).await;
+    let found = found
+        .iter()
+        .map(|day| json!([day["time"], day["direction"], day["value"]]));
+    assert_eq!(
+        Vec::from_iter(found),
+        [
+            json!(["2025-03-05", "drop", 0.0]),
+            json!(["2025-03-06", "drop", 0.0])
+        ]
+    );
 }

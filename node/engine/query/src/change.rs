@@ -1,28 +1,31 @@
 //! The change of a metric between two ranges.
 
-use crate::metric::{Metric, MetricValue, Rounding};
+use ringtail_api_model::{Aggregation, Metric};
+
+use crate::{metric::Rounding, metric_value::MetricValue};
 
 /// Returns the change of a metric: percentage points for rates, otherwise whole percent of the magnitude of the earlier
-/// value. The result is absent if the values cannot be compared, or if only the earlier one is zero.
+/// value. Returns `None` if the values cannot be compared, or if only the earlier one is zero.
 pub(crate) fn change(
     metric: Metric,
     before: &MetricValue,
     after: &MetricValue,
     rounding: Rounding,
-) -> MetricValue {
+) -> Option<f64> {
     if let ([before], [after]) = (before.money(), after.money())
-        && before.currency != after.currency
+        && before.amount.currency != after.amount.currency
     {
-        return MetricValue::Absent;
+        return None;
     }
-    let number = |value: &MetricValue| match metric {
-        Metric::TotalRevenue if value.money().is_empty() => Some(0.0),
-        Metric::Sales(metric) if metric.is_sum_of_money() && value.money().is_empty() => Some(0.0),
-        _ => value.number(),
+    let is_sum_of_money = metric.is_money() && metric.aggregation() == Aggregation::Sum;
+    let number = |value: &MetricValue| {
+        if is_sum_of_money && value.money().is_empty() {
+            Some(0.0)
+        } else {
+            value.number()
+        }
     };
-    let (Some(before), Some(after)) = (number(before), number(after)) else {
-        return MetricValue::Absent;
-    };
+    let (before, after) = (number(before)?, number(after)?);
     let change = if metric.is_rate() {
         rounding.apply(after - before)
     } else if before != 0.0 {
@@ -30,8 +33,8 @@ pub(crate) fn change(
     } else if after == 0.0 {
         0.0
     } else {
-        return MetricValue::Absent;
+        return None;
     };
     // Adding zero turns a negative zero into a positive one.
-    MetricValue::Float(change + 0.0)
+    Some(change + 0.0)
 }

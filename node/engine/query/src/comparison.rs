@@ -1,8 +1,8 @@
 //! Resolves `include.compare` to a comparison range.
 
 use jiff::civil::Date;
+use ringtail_api_model::DateRangeSpec;
 use ringtail_proto::UnixMillis;
-use serde_json::Value;
 
 use crate::{
     error::{QueryError, invalid},
@@ -10,6 +10,7 @@ use crate::{
     shift::{DateShift, Shift},
 };
 
+pub(crate) const COMPARE_USAGE: &str = "must be previous_period, year_over_year or [date, date]";
 const YEAR_MONTHS: i32 = 12;
 
 /// A comparison range and its distance from the main range.
@@ -45,7 +46,7 @@ impl CompareOption {
 /// Returns the comparison range. If the queried range includes the present, the comparison range ends at the
 /// corresponding time: today until 14:30 is compared with yesterday until 14:30.
 pub(crate) fn comparison_range(
-    compare: &Value,
+    compare: &DateRangeSpec,
     period: Period,
     range: &TimeRange,
     now: &PeriodContext<'_>,
@@ -58,25 +59,20 @@ pub(crate) fn comparison_range(
         ));
     }
     match compare {
-        Value::String(name) if name == "previous_period" => previous_period(period, range, now),
-        Value::String(name) if name == "year_over_year" => match range.dates {
+        DateRangeSpec::Named(name) if name == "previous_period" => {
+            previous_period(period, range, now)
+        }
+        DateRangeSpec::Named(name) if name == "year_over_year" => match range.dates {
             Some(dates) => {
                 shifted_range(period, range, dates, DateShift::Months(-YEAR_MONTHS), now)
             }
             None => option.invalid("year_over_year requires a range of whole days"),
         },
-        Value::Array(ends) => match ends.as_slice() {
-            [Value::String(first), Value::String(last)] => {
-                match (parse_date(first), parse_date(last)) {
-                    (Some(first), Some(last)) if first <= last => {
-                        explicit_range(range, (first, last), now)
-                    }
-                    _ => option.invalid("requires two dates, the earlier one first"),
-                }
-            }
-            _ => option.invalid("must contain two dates when it is a list"),
+        DateRangeSpec::Named(_) => option.invalid(COMPARE_USAGE),
+        DateRangeSpec::Between([first, last]) => match (parse_date(first), parse_date(last)) {
+            (Some(first), Some(last)) if first <= last => explicit_range(range, (first, last), now),
+            _ => option.invalid("requires two dates, the earlier one first"),
         },
-        _ => option.invalid("must be previous_period, year_over_year or [date, date]"),
     }
 }
 

@@ -17,7 +17,8 @@ use crate::{
     error::QueryError,
     groups::GroupVisitors,
     imported::{ImportCoverage, TotalsCounter, tallies},
-    metric::{Denominators, MetricInputs, MetricValue, VisitorCount},
+    metric::{Denominators, MetricInputs, VisitorCount, compute, relative_error},
+    metric_value::MetricValue,
     plan::{Grain, QueryPlan, Span},
     source::GoalInfo,
 };
@@ -124,12 +125,9 @@ impl SpanResult {
             result.add_missing_total(plan);
             return Ok(result);
         }
-        let is_imprecise = plan
-            .metrics
-            .iter()
-            .any(|metric| metric.is_imprecise_in_sums());
+
         let grain = match &span.grain {
-            Ok(grain) if !plan.prefers_visits() && !is_imprecise => *grain,
+            Ok(grain) if !plan.prefers_visits() && !plan.is_imprecise_in_sums() => *grain,
             grain => {
                 return match (visits.count(plan, span)?, grain) {
                     (ScanOutcome::Counted(result), _) => Ok(Arc::unwrap_or_clone(result)),
@@ -219,7 +217,11 @@ impl SpanResult {
         let denominators = &self.denominators_of(bucket, &values);
         let metrics = labeler.plan.metrics.iter();
         for (metric, error) in metrics.zip(&mut self.errors) {
-            *error = error.max(metric.relative_error(inputs.capped_visitors, denominators));
+            *error = error.max(relative_error(
+                *metric,
+                inputs.capped_visitors,
+                denominators,
+            ));
         }
         let metrics = labeler.plan.metrics.iter();
         self.rows.push(CountedRow {
@@ -227,7 +229,7 @@ impl SpanResult {
             labels: labeler.labels(&values),
             values,
             metrics: metrics
-                .map(|metric| metric.compute(inputs, denominators, labeler.plan.rounding()))
+                .map(|metric| compute(*metric, inputs, denominators, labeler.plan.rounding()))
                 .collect(),
         });
         Ok(())
@@ -261,7 +263,7 @@ impl SpanResult {
         let denominators = self.denominators_of(bucket, values);
         let metrics = plan.metrics.iter();
         metrics
-            .map(|metric| metric.compute(inputs, &denominators, plan.rounding()))
+            .map(|metric| compute(*metric, inputs, &denominators, plan.rounding()))
             .collect()
     }
 

@@ -18,9 +18,10 @@ use crate::{
     count_visits::{ScanOutcome, VisitCounter},
     error::QueryError,
     groups::GroupVisitors,
-    metric::{Denominators, Metric, MetricValue},
+    metric::Denominators,
+    metric_value::MetricValue,
     plan::{QueryPlan, Span},
-    sales_metric::SalesSums,
+    sales_metric::{SalesSums, includes_refunds},
 };
 
 /// Hours outside the span are loaded together if at most this much time lies between them.
@@ -99,10 +100,10 @@ impl SalesCounter<'_> {
         let labeler = Labeler::new(plan, visits.source);
         let currency = visits.site.currency.as_ref().map(|currency| currency.code);
         for ((bucket, values), sums) in self.sums(&mut result.overflow_events)? {
-            let metrics = plan.metrics.iter().map(|metric| match metric {
-                Metric::Sales(metric) => metric.compute(&sums, currency),
-                _ => MetricValue::Absent,
-            });
+            let metrics = plan
+                .metrics
+                .iter()
+                .map(|metric| sums.value(*metric, currency));
             result.rows.push(CountedRow {
                 bucket,
                 labels: labeler.labels(&values),
@@ -192,7 +193,7 @@ impl SalesCounter<'_> {
             .plan
             .metrics
             .iter()
-            .any(|metric| matches!(metric, Metric::Sales(metric) if metric.includes_refunds()));
+            .any(|metric| includes_refunds(*metric));
         let mut budget = visits.lane.limits.tests_max;
         let mut visit = |sale: &Sale| {
             budget = budget

@@ -4,6 +4,7 @@
 use std::{ops::Range, sync::Arc};
 
 use ringtail_analytics::{Precision, SEGMENT_HITS_MAX, SiteView};
+use ringtail_api_model::Metric;
 use ringtail_proto::{RowReader, UnixMillis};
 use ringtail_runtime::pause_for_urgent;
 use ringtail_scan::{
@@ -17,7 +18,7 @@ use crate::{
     error::QueryError,
     groups::GroupVisitors,
     lane::{LaneLimits, ScanLane},
-    metric::{Denominators, Metric, MetricInputs, VisitorCount},
+    metric::{Denominators, MetricInputs, VisitorCount, measures},
     plan::{QueryPlan, Span},
     result_cache::ResultCache,
     shards::map_shards,
@@ -68,7 +69,7 @@ impl VisitCounter<'_> {
             "{:?} {:?} {version:?} {ledger:?} {:?} {:?} {:?} {:?} {:?} {:?} {:?}",
             self.site.id,
             self.site.generation,
-            plan.filters.json,
+            plan.filters.requested,
             plan.values,
             plan.metrics,
             plan.rounding(),
@@ -258,7 +259,7 @@ impl SpanScan<'_> {
             .iter()
             .map(|value| value.field.clone())
             .collect();
-        let metrics = plan.metrics.iter().flat_map(|metric| metric.measures());
+        let metrics = plan.metrics.iter().flat_map(|metric| measures(*metric));
         let measures = metrics.copied().collect();
         let filter = plan.filters.to_filter();
         let scan_result = self.scan(filter, &fields, self.buckets(), measures)?;

@@ -2,45 +2,40 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::Value;
+use ringtail_api_model::{MetricCell, StatsResponse, StatsRow};
+use serde::Deserialize as _;
+use serde_json::{Map, Number, Value};
 
-/// Converts a JSON query response to CSV (RFC 4180). The columns are the dimensions, the metrics (with one column per
+/// Converts a query response to CSV (RFC 4180). The columns are the dimensions, the metrics (with one column per
 /// currency for money) and the values in the comparison range.
 ///
 /// Text that a spreadsheet would treat as a formula is prefixed with a single quote.
 #[must_use]
-pub fn to_csv(response: &Value) -> String {
-    let list = |path: &str| response.pointer(path).and_then(Value::as_array);
-    let rows = list("/results").map(Vec::as_slice).unwrap_or_default();
-    let names = |path: &str| -> Vec<&str> {
-        let names = list(path).into_iter().flatten();
-        names.filter_map(Value::as_str).collect()
-    };
-    let (dimensions, metrics) = (names("/query/dimensions"), names("/query/metrics"));
-    let mut columns: Vec<Column> = Vec::new();
-    for (path, suffix) in [
-        ("/metrics", ""),
-        ("/comparison/metrics", "_before"),
-        ("/comparison/change", "_change"),
-    ] {
-        if suffix.is_empty() || rows.iter().any(|row| row.pointer(path).is_some()) {
-            for (position, metric) in metrics.iter().enumerate() {
-                let path = format!("{path}/{position}");
-                columns.extend(Column::for_metric(path, &format!("{metric}{suffix}"), rows));
-            }
-        }
+pub fn to_csv(StatsResponse { results, query, .. }: &StatsResponse) -> String {
+    let mut columns = Vec::new();
+    for (position, name) in query.dimensions.iter().enumerate() {
+        let labels = results.iter().map(|row| row.dimensions.get(position));
+        let labels =
+            labels.map(|label| label.map_or_else(String::new, |label| escape_formula(label)));
+        columns.push(column(name.clone(), labels));
     }
-    let header = dimensions.iter().copied();
-    let header = header.chain(columns.iter().map(|column| column.name.as_str()));
-    let header: Vec<String> = header.map(str::to_owned).collect();
-    let rows = rows.iter().map(|row| {
-        let texts = row.pointer("/dimensions").and_then(Value::as_array);
-        let texts = texts.into_iter().flatten();
-        let texts = texts.map(|text| escape_formula(text.as_str().unwrap_or_default()));
-        let values = columns.iter().map(|column| column.value(row));
-        texts.chain(values).collect()
-    });
-    table(std::iter::once(header).chain(rows))
+    let mut add_metrics = |suffix: &str, cell: &dyn Fn(&StatsRow, usize) -> Option<MetricCell>| {
+        for (position, metric) in query.metrics.iter().enumerate() {
+            let cells: Vec<_> = results.iter().map(|row| cell(row, position)).collect();
+            columns.extend(metric_columns(&format!("{metric}{suffix}"), &cells));
+        }
+    };
+    add_metrics("", &|row, position| row.cell(position).cloned());
+    if results.iter().any(|row| row.comparison.is_some()) {
+        add_metrics("_before", &|row, position| {
+            row.comparison.as_ref()?.metrics.get(position)?.clone()
+        });
+        add_metrics("_change", &|row, position| {
+            let change = (*row.comparison.as_ref()?.change.get(position)?)?;
+            Number::from_f64(change).map(MetricCell::Number)
+        });
+    }
+    columns_to_csv(columns, results.len())
 }
 
 /// Converts rows of named cells to CSV. There is a column for each name that occurs, and for money one per currency.
@@ -50,21 +45,25 @@ pub fn named_cells_to_csv(rows: Vec<Vec<(String, Value)>>) -> String {
     let mut seen = BTreeSet::new();
     let names = rows.iter().flatten().map(|(name, _)| name);
     let names: Vec<String> = names.filter(|name| seen.insert(*name)).cloned().collect();
-    let rows: Vec<Value> = rows.into_iter().map(Value::from_iter).collect();
-    let columns = names
-        .iter()
-        .flat_map(|name| Column::for_metric(format!("/{name}"), name, &rows));
-    let columns: Vec<Column> = columns.collect();
-    let header = columns.iter().map(|column| column.name.clone()).collect();
-    let cell = |column: &Column, row: &Value| match row.pointer(&column.path) {
-        Some(Value::String(text)) => escape_formula(text),
-        Some(Value::Bool(flag)) => flag.to_string(),
-        _ => column.value(row),
-    };
-    let rows = rows
-        .iter()
-        .map(|row| columns.iter().map(|column| cell(column, row)).collect());
-    table(std::iter::once(header).chain(rows))
+    let rows: Vec<_> = rows.into_iter().map(Map::from_iter).collect();
+    let mut columns = Vec::new();
+    for name in names {
+        let values = || rows.iter().map(|row| row.get(&name));
+        let cells: Vec<_> = values()
+            .map(|value| MetricCell::deserialize(value?).ok())
+            .collect();
+        if !currencies(&cells).is_empty() {
+            columns.extend(metric_columns(&name, &cells));
+            continue;
+        }
+        let texts = values().map(|value| match value {
+            Some(Value::String(text)) => escape_formula(text),
+            Some(value @ (Value::Bool(_) | Value::Number(_))) => value.to_string(),
+            Some(Value::Null | Value::Array(_) | Value::Object(_)) | None => String::new(),
+        });
+        columns.push(column(name.clone(), texts));
+    }
+    columns_to_csv(columns, rows.len())
 }
 
 /// Formats rows of cells as CSV (RFC 4180).
@@ -80,56 +79,42 @@ pub fn table(rows: impl Iterator<Item = Vec<String>>) -> String {
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
-/// The column of a metric, or of one currency of a money metric.
-struct Column {
-    name: String,
-    path: String,
-    currency: Option<String>,
+/// The header of a column, followed by its text in each row.
+type Column = Vec<String>;
+
+fn column(header: String, texts: impl Iterator<Item = String>) -> Column {
+    std::iter::once(header).chain(texts).collect()
 }
 
-impl Column {
-    fn for_metric(path: String, name: &str, rows: &[Value]) -> Vec<Self> {
-        let amounts = rows.iter().flat_map(|row| amounts(row.pointer(&path)));
-        let currencies: BTreeSet<&str> = amounts.map(|(currency, _)| currency).collect();
-        let column = |name: String, currency: Option<&str>| Self {
-            name,
-            path: path.clone(),
-            currency: currency.map(str::to_owned),
-        };
-        if currencies.is_empty() {
-            return vec![column(name.to_owned(), None)];
-        }
-        let by_currency = currencies.into_iter().map(|currency| {
-            column(
-                format!("{name}_{}", currency.to_lowercase()),
-                Some(currency),
-            )
+fn columns_to_csv(columns: Vec<Column>, rows: usize) -> String {
+    let mut columns: Vec<_> = columns.into_iter().map(Vec::into_iter).collect();
+    table((0..=rows).map(|_| columns.iter_mut().filter_map(Iterator::next).collect()))
+}
+
+/// Returns the column of a metric, or one column for each currency if it is money.
+fn metric_columns(name: &str, cells: &[Option<MetricCell>]) -> Vec<Column> {
+    let currencies = currencies(cells);
+    if currencies.is_empty() {
+        let numbers = cells.iter().map(|cell| match cell {
+            Some(MetricCell::Number(number)) => number.to_string(),
+            _ => String::new(),
         });
-        by_currency.collect()
+        return vec![column(name.to_owned(), numbers)];
     }
-
-    fn value(&self, row: &Value) -> String {
-        let value = row.pointer(&self.path);
-        let number = match &self.currency {
-            Some(column_currency) => {
-                let mut amounts = amounts(value);
-                amounts
-                    .find(|(currency, _)| currency == column_currency)
-                    .map(|(_, amount)| amount)
-            }
-            None => value.filter(|value| value.is_number()),
-        };
-        number.map_or_else(String::new, Value::to_string)
-    }
+    let columns = currencies.into_iter().map(|currency| {
+        let amounts = cells.iter().map(|cell| {
+            let mut amounts = cell.iter().flat_map(MetricCell::amounts);
+            let amount = amounts.find(|amount| amount.currency == currency);
+            amount.map_or_else(String::new, |amount| Value::from(amount.value).to_string())
+        });
+        column(format!("{name}_{}", currency.to_lowercase()), amounts)
+    });
+    columns.collect()
 }
 
-/// Returns the currency and amount of a money value, or of each item in a list of them.
-fn amounts(value: Option<&Value>) -> impl Iterator<Item = (&str, &Value)> {
-    let several = value.and_then(Value::as_array).into_iter().flatten();
-    let one = value.filter(|value| value.is_object());
-    several
-        .chain(one)
-        .filter_map(|money| Some((money.get("currency")?.as_str()?, money.get("value")?)))
+fn currencies(cells: &[Option<MetricCell>]) -> BTreeSet<&str> {
+    let amounts = cells.iter().flatten().flat_map(MetricCell::amounts);
+    amounts.map(|amount| amount.currency.as_str()).collect()
 }
 
 /// Escapes text so that spreadsheets do not evaluate it as a formula. A negative decimal number is unchanged.
@@ -150,28 +135,45 @@ fn is_negative_number(text: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use ringtail_api_model::{StatsMetadata, StatsQueryEcho};
     use serde_json::json;
 
     use super::*;
 
+    fn response(dimensions: &[&str], metrics: &[&str], rows: Value) -> StatsResponse {
+        let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
+        StatsResponse {
+            results: serde_json::from_value(rows).unwrap(),
+            meta: StatsMetadata::default(),
+            query: StatsQueryEcho {
+                dimensions: names(dimensions),
+                metrics: names(metrics),
+                ..StatsQueryEcho::default()
+            },
+        }
+    }
+
     #[test]
     fn csv_has_dimension_metric_and_comparison_columns() {
-        let response = json!({
-            "query": {"dimensions": ["event:page", "visit:source"], "metrics": ["visitors", "total_revenue"]},
-            "results": [
-                {
-                    "dimensions": ["/a, \"b\"", "=1+1"],
-                    "metrics": [3, [{"value": 2.5, "currency": "EUR"}, {"value": 1.0, "currency": "USD"}]],
-                    "comparison": {"metrics": [2, null], "change": [50, null]},
-                },
-                {"dimensions": ["@here", "Google"], "metrics": [1, {"value": 7.0, "currency": "USD"}]},
-            ],
-        });
+        let money = |value: f64, currency: &str| json!({"value": value, "currency": currency, "short": "", "long": ""});
+        let rows = json!([
+            {
+                "dimensions": ["/a, \"b\"", "=1+1"],
+                "metrics": [3, [money(2.5, "EUR"), money(1.0, "USD")]],
+                "comparison": {"dimensions": [], "metrics": [2, null], "change": [50.0, null]},
+            },
+            {"dimensions": ["@here", "Google"], "metrics": [1, money(7.0, "USD")]},
+        ]);
+        let response = response(
+            &["event:page", "visit:source"],
+            &["visitors", "total_revenue"],
+            rows,
+        );
         assert_eq!(
             to_csv(&response),
             "event:page,visit:source,visitors,total_revenue_eur,total_revenue_usd,visitors_before,\
              total_revenue_before,visitors_change,total_revenue_change\r\n\
-             \"/a, \"\"b\"\"\",'=1+1,3,2.5,1.0,2,,50,\r\n\
+             \"/a, \"\"b\"\"\",'=1+1,3,2.5,1.0,2,,50.0,\r\n\
              '@here,Google,1,,7.0,,,,\r\n"
         );
     }
@@ -188,7 +190,7 @@ mod tests {
 
     #[test]
     fn empty_result_has_only_a_header() {
-        let response = json!({"query": {"dimensions": [], "metrics": ["visitors"]}, "results": []});
+        let response = response(&[], &["visitors"], json!([]));
         assert_eq!(to_csv(&response), "visitors\r\n");
     }
 }

@@ -1,6 +1,7 @@
-//! Query dimensions and their names in the API.
+//! The stored data behind each dimension of the catalogue, and the labels of its values.
 
 use ringtail_analytics::{Dimension, ItemField};
+use ringtail_api_model::{DimensionScope, DimensionValues, StatsDimension};
 use ringtail_proto::Text;
 use ringtail_scan::{Field, HistoryField};
 
@@ -35,19 +36,84 @@ pub(crate) struct ValueDimension {
     pub(crate) dimension: Option<Dimension>,
     /// The name in the query.
     pub(crate) name: String,
-    /// True if country codes are displayed as names.
-    is_country_name: bool,
+    /// The dimension's entry in the catalogue.
+    entry: StatsDimension,
+}
+
+/// The origin of a dimension's values.
+enum Origin {
+    /// Consecutive time buckets.
+    Interval(Option<Interval>),
+    /// A dimension that has cells.
+    Cells(Dimension),
+    /// A field that only a scan can read.
+    Scan(Field),
+    /// The custom property that the dimension's name selects. It has cells if the site declares it.
+    Property,
+}
+
+const fn origin(entry: StatsDimension) -> Origin {
+    match entry {
+        StatsDimension::Time => Origin::Interval(None),
+        StatsDimension::Minute => Origin::Interval(Some(Interval::Minute)),
+        StatsDimension::Hour => Origin::Interval(Some(Interval::Hour)),
+        StatsDimension::Day => Origin::Interval(Some(Interval::Day)),
+        StatsDimension::Week => Origin::Interval(Some(Interval::Week)),
+        StatsDimension::Month => Origin::Interval(Some(Interval::Month)),
+        StatsDimension::Page => Origin::Cells(Dimension::Page),
+        StatsDimension::Hostname => Origin::Cells(Dimension::Hostname),
+        StatsDimension::EventName => Origin::Cells(Dimension::EventName),
+        StatsDimension::EntryPage => Origin::Cells(Dimension::EntryPage),
+        StatsDimension::ExitPage => Origin::Cells(Dimension::ExitPage),
+        StatsDimension::Referrer => Origin::Cells(Dimension::Referrer),
+        StatsDimension::Source => Origin::Cells(Dimension::Source),
+        StatsDimension::Channel => Origin::Cells(Dimension::Channel),
+        StatsDimension::UtmSource => Origin::Cells(Dimension::UtmSource),
+        StatsDimension::UtmMedium => Origin::Cells(Dimension::UtmMedium),
+        StatsDimension::UtmCampaign => Origin::Cells(Dimension::UtmCampaign),
+        StatsDimension::UtmContent => Origin::Cells(Dimension::UtmContent),
+        StatsDimension::UtmTerm => Origin::Cells(Dimension::UtmTerm),
+        StatsDimension::Browser => Origin::Cells(Dimension::Browser),
+        StatsDimension::BrowserVersion => Origin::Cells(Dimension::BrowserVersion),
+        StatsDimension::Os => Origin::Cells(Dimension::Os),
+        StatsDimension::OsVersion => Origin::Cells(Dimension::OsVersion),
+        StatsDimension::Device => Origin::Cells(Dimension::Device),
+        StatsDimension::Screen => Origin::Cells(Dimension::Screen),
+        StatsDimension::Language => Origin::Cells(Dimension::Language),
+        StatsDimension::Goal => Origin::Cells(Dimension::Goal),
+        StatsDimension::Country | StatsDimension::CountryName => Origin::Cells(Dimension::Country),
+        // Regions are stored by ISO 3166-2 code and cities by name, because the supported databases provide nothing
+        // else.
+        StatsDimension::Region | StatsDimension::RegionName => Origin::Cells(Dimension::Region),
+        StatsDimension::City | StatsDimension::CityName => Origin::Cells(Dimension::City),
+        StatsDimension::Property => Origin::Property,
+        StatsDimension::PropertyName => Origin::Scan(Field::PropertyName),
+        StatsDimension::EntryHostname => Origin::Scan(Field::EntryHostname),
+        StatsDimension::ExitHostname => Origin::Scan(Field::ExitHostname),
+        StatsDimension::Revenue => Origin::Scan(Field::Revenue),
+        StatsDimension::Currency => Origin::Scan(Field::Currency),
+        StatsDimension::Title => Origin::Scan(Field::Title),
+        StatsDimension::SearchTerm => Origin::Scan(Field::SearchTerm),
+        StatsDimension::ItemId => Origin::Scan(Field::Item(ItemField::Id)),
+        StatsDimension::ItemName => Origin::Scan(Field::Item(ItemField::Name)),
+        StatsDimension::ItemCategory => Origin::Scan(Field::Item(ItemField::Category)),
+        StatsDimension::ItemVariant => Origin::Scan(Field::Item(ItemField::Variant)),
+        StatsDimension::VisitorType => Origin::Scan(Field::History(HistoryField::VisitorType)),
+        StatsDimension::VisitNumber => Origin::Scan(Field::History(HistoryField::VisitNumber)),
+        StatsDimension::FirstSource => Origin::Scan(Field::History(HistoryField::FirstSource)),
+    }
 }
 
 impl Interval {
     pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::Minute => "time:minute",
-            Self::Hour => "time:hour",
-            Self::Day => "time:day",
-            Self::Week => "time:week",
-            Self::Month => "time:month",
-        }
+        let entry = match self {
+            Self::Minute => StatsDimension::Minute,
+            Self::Hour => StatsDimension::Hour,
+            Self::Day => StatsDimension::Day,
+            Self::Week => StatsDimension::Week,
+            Self::Month => StatsDimension::Month,
+        };
+        entry.name()
     }
 }
 
@@ -57,72 +123,46 @@ impl QueryDimension {
         name: &str,
         property_slot: &dyn Fn(&str) -> Option<u8>,
     ) -> Result<Self, QueryError> {
-        let interval = match name {
-            "time" => return Ok(Self::Time(None)),
-            "time:minute" => Some(Interval::Minute),
-            "time:hour" => Some(Interval::Hour),
-            "time:day" => Some(Interval::Day),
-            "time:week" => Some(Interval::Week),
-            "time:month" => Some(Interval::Month),
-            _ => None,
-        };
-        if let Some(interval) = interval {
-            return Ok(Self::Time(Some(interval)));
-        }
-        if let Some(key) = name.strip_prefix("event:props:") {
-            if key.is_empty() {
-                return invalid("a property dimension requires a name, such as event:props:plan");
-            }
-            return Ok(Self::Value(ValueDimension {
-                field: Field::Property(Text::from(key)),
-                dimension: property_slot(key).map(Dimension::Property),
-                name: name.to_owned(),
-                is_country_name: false,
-            }));
-        }
-        let without_cells = match name {
-            "visit:entry_page_hostname" => Some(Field::EntryHostname),
-            "visit:exit_page_hostname" => Some(Field::ExitHostname),
-            "event:props" => Some(Field::PropertyName),
-            "event:revenue" => Some(Field::Revenue),
-            "event:currency" => Some(Field::Currency),
-            "event:title" => Some(Field::Title),
-            "event:search_term" => Some(Field::SearchTerm),
-            "item:id" => Some(Field::Item(ItemField::Id)),
-            "item:name" => Some(Field::Item(ItemField::Name)),
-            "item:category" => Some(Field::Item(ItemField::Category)),
-            "item:variant" => Some(Field::Item(ItemField::Variant)),
-            "visit:visitor_type" => Some(Field::History(HistoryField::VisitorType)),
-            "visit:number" => Some(Field::History(HistoryField::VisitNumber)),
-            "visit:first_source" => Some(Field::History(HistoryField::FirstSource)),
-            _ => None,
-        };
-        if let Some(field) = without_cells {
-            return Ok(Self::Value(ValueDimension {
-                field,
-                dimension: None,
-                name: name.to_owned(),
-                is_country_name: false,
-            }));
-        }
-        let Some(dimension) = value_dimension(name) else {
+        let Some(entry) = StatsDimension::from_name(name) else {
             return invalid(format!("dimension {name:?} is unknown"));
         };
-        Ok(Self::Value(ValueDimension {
-            field: match dimension {
-                Dimension::Goal => Field::Goal,
-                dimension => Field::Dimension(dimension),
+        let (field, dimension) = match origin(entry) {
+            Origin::Interval(interval) => return Ok(Self::Time(interval)),
+            Origin::Cells(Dimension::Goal) => (Field::Goal, Some(Dimension::Goal)),
+            Origin::Cells(dimension) => (Field::Dimension(dimension), Some(dimension)),
+            Origin::Scan(field) => (field, None),
+            Origin::Property => match StatsDimension::short_name(name) {
+                "" => {
+                    return invalid(
+                        "a property dimension requires a name, such as event:props:plan",
+                    );
+                }
+                key => (
+                    Field::Property(Text::from(key)),
+                    property_slot(key).map(Dimension::Property),
+                ),
             },
-            dimension: Some(dimension),
+        };
+        Ok(Self::Value(ValueDimension {
+            field,
+            dimension,
             name: name.to_owned(),
-            is_country_name: name == "visit:country_name",
+            entry,
         }))
+    }
+
+    /// Returns the dimension if it describes visits, events or items, and `None` if it describes time.
+    pub(crate) fn into_attribute(self) -> Option<ValueDimension> {
+        match self {
+            Self::Value(value) => (value.entry.scope() != DimensionScope::Time).then_some(value),
+            Self::Time(_) => None,
+        }
     }
 
     /// Returns the name used in the query.
     pub(crate) fn name(&self) -> &str {
         match self {
-            Self::Time(None) => "time",
+            Self::Time(None) => StatsDimension::Time.name(),
             Self::Time(Some(interval)) => interval.name(),
             Self::Value(value) => &value.name,
         }
@@ -135,7 +175,7 @@ impl ValueDimension {
         if value.is_empty() {
             return self.empty_label().to_owned();
         }
-        if self.is_country_name {
+        if self.entry == StatsDimension::CountryName {
             return country_name(value).unwrap_or(value).to_owned();
         }
         value.to_owned()
@@ -158,6 +198,14 @@ impl ValueDimension {
             _ => (None, None),
         };
         [Some(value), name, plausible_name].into_iter().flatten()
+    }
+
+    /// Returns true if the values are sorted as numbers.
+    pub(crate) const fn is_numeric(&self) -> bool {
+        matches!(
+            self.entry.values(),
+            DimensionValues::Integer | DimensionValues::OptionalInteger
+        )
     }
 
     /// Returns true if the values are a browser or operating system with its version.
@@ -190,48 +238,12 @@ pub(crate) fn split_version(value: &str) -> Option<(&str, &str)> {
     parts.filter(|(_, version)| version.starts_with(|first: char| first.is_ascii_digit()))
 }
 
-const NAMES: &[(&str, Dimension)] = &[
-    ("event:page", Dimension::Page),
-    ("event:hostname", Dimension::Hostname),
-    ("event:name", Dimension::EventName),
-    ("event:goal", Dimension::Goal),
-    ("visit:entry_page", Dimension::EntryPage),
-    ("visit:exit_page", Dimension::ExitPage),
-    ("visit:referrer", Dimension::Referrer),
-    ("visit:source", Dimension::Source),
-    ("visit:channel", Dimension::Channel),
-    ("visit:utm_source", Dimension::UtmSource),
-    ("visit:utm_medium", Dimension::UtmMedium),
-    ("visit:utm_campaign", Dimension::UtmCampaign),
-    ("visit:utm_content", Dimension::UtmContent),
-    ("visit:utm_term", Dimension::UtmTerm),
-    ("visit:country", Dimension::Country),
-    ("visit:country_name", Dimension::Country),
-    // Regions are stored by ISO 3166-2 code and cities by name, because the supported databases provide nothing
-    // else.
-    ("visit:region", Dimension::Region),
-    ("visit:region_name", Dimension::Region),
-    ("visit:city", Dimension::City),
-    ("visit:city_name", Dimension::City),
-    ("visit:browser", Dimension::Browser),
-    ("visit:browser_version", Dimension::BrowserVersion),
-    ("visit:os", Dimension::Os),
-    ("visit:os_version", Dimension::OsVersion),
-    ("visit:device", Dimension::Device),
-    ("visit:screen", Dimension::Screen),
-    ("visit:language", Dimension::Language),
-];
-
-fn value_dimension(name: &str) -> Option<Dimension> {
-    NAMES
-        .iter()
-        .find_map(|&(known, dimension)| (known == name).then_some(dimension))
-}
-
 /// Returns the name of a dimension in queries. The site total and the properties have none.
 #[must_use]
 pub fn dimension_name(dimension: Dimension) -> Option<&'static str> {
-    NAMES
+    let has_cells = |entry: &&StatsDimension| matches!(origin(**entry), Origin::Cells(cells) if cells == dimension);
+    StatsDimension::ALL
         .iter()
-        .find_map(|&(name, known)| (known == dimension).then_some(name))
+        .find(has_cells)
+        .map(|entry| entry.name())
 }

@@ -1,6 +1,7 @@
 //! Query errors.
 
 use ringtail_analytics::{RollupDecodeError, StateError};
+use ringtail_api_model::{FilterSyntaxError, MetricNameError, SegmentReferenceError};
 use ringtail_proto::{ErrorKind, RowReadError, SiteRow};
 
 use crate::filter::DEPTH_MAX;
@@ -11,9 +12,6 @@ pub enum QueryError {
     /// The query is invalid. The message gives the reason.
     #[error("{0}")]
     Invalid(String),
-    /// The query is valid, but cells cannot answer it and no other method is implemented.
-    #[error("{0}: not supported yet")]
-    Unsupported(String),
     /// The range has more events than the scan limit.
     #[error("the range has too many events to scan; narrow the range")]
     TooManyEvents,
@@ -49,10 +47,9 @@ impl QueryError {
     #[must_use]
     pub const fn kind(&self) -> ErrorKind {
         match self {
-            Self::Invalid(_)
-            | Self::Unsupported(_)
-            | Self::TooManyEvents
-            | Self::TooManyRows(_) => ErrorKind::InvalidRequest,
+            Self::Invalid(_) | Self::TooManyEvents | Self::TooManyRows(_) => {
+                ErrorKind::InvalidRequest
+            }
             Self::TooManyConcurrent => ErrorKind::RateLimited,
             Self::Read(_) | Self::TimedOut => ErrorKind::Unavailable,
             Self::State(_) | Self::Rollup { .. } => ErrorKind::Internal,
@@ -63,6 +60,24 @@ impl QueryError {
 impl From<StateError> for QueryError {
     fn from(error: StateError) -> Self {
         Self::State(error.to_string())
+    }
+}
+
+impl From<MetricNameError> for QueryError {
+    fn from(error: MetricNameError) -> Self {
+        Self::Invalid(error.to_string())
+    }
+}
+
+impl From<FilterSyntaxError> for QueryError {
+    fn from(error: FilterSyntaxError) -> Self {
+        Self::Invalid(error.to_string())
+    }
+}
+
+impl From<SegmentReferenceError> for QueryError {
+    fn from(error: SegmentReferenceError) -> Self {
+        Self::Invalid(error.to_string())
     }
 }
 

@@ -99,12 +99,8 @@ impl SpanResult {
                 bucket.start.0 < expired_before.0
                     && bucket.end.0 > day_end(zone, HourStart(bucket.start.0)).0
             });
-        let is_imprecise = plan
-            .metrics
-            .iter()
-            .any(|metric| metric.is_imprecise_in_sums());
         result.has_expired_days = true;
-        result.lacks_visits = sums_visitors || is_imprecise || plan.prefers_visits();
+        result.lacks_visits = sums_visitors || plan.is_imprecise_in_sums() || plan.prefers_visits();
         Ok(Some(result))
     }
 }

@@ -1,8 +1,10 @@
-//! Parses the filter language of Plausible's Stats API v2 into scan filters.
+//! Validates the filters of a query and turns them into scan filters.
 
 use ringtail_analytics::Dimension;
+use ringtail_api_model::{
+    FilterCondition, FilterOperator, FilterSyntaxError, FilterValue, StatsFilter,
+};
 use ringtail_scan::{Field, Filter, Matcher};
-use serde_json::Value;
 
 use crate::{
     dimension::{QueryDimension, ValueDimension},
@@ -25,7 +27,7 @@ pub(crate) struct Filters {
     /// The number of conditions, including nested ones.
     pub(crate) conditions: usize,
     /// The filters as given in the request.
-    pub(crate) json: Vec<Value>,
+    pub(crate) requested: Vec<StatsFilter>,
     /// Set if the only filter selects a single value, which cells may be able to answer.
     pub(crate) single: Option<SingleValueFilter>,
 }
@@ -41,7 +43,7 @@ pub(crate) struct SingleValueFilter {
 impl Filters {
     /// Parses the filters for a site with these goals. `property_slot` returns the slot of a property that has cells.
     pub(crate) fn parse(
-        filters: &[Value],
+        filters: &[StatsFilter],
         goals: &[GoalInfo],
         property_slot: &dyn Fn(&str) -> Option<u8>,
     ) -> Result<Self, QueryError> {
@@ -57,7 +59,7 @@ impl Filters {
         Ok(Self {
             all,
             conditions: parser.conditions,
-            json: filters.to_vec(),
+            requested: filters.to_vec(),
             single: parser.single_value(filters),
         })
     }
@@ -176,7 +178,7 @@ impl<'a> FilterParser<'a> {
     }
 
     /// Parses each filter in the list.
-    pub(crate) fn parse_all(&mut self, filters: &[Value]) -> Result<Vec<Filter>, QueryError> {
+    pub(crate) fn parse_all(&mut self, filters: &[StatsFilter]) -> Result<Vec<Filter>, QueryError> {
         let filters = filters.iter().enumerate();
         let filters = filters.map(|(position, filter)| self.parse_at(&[position], filter, 0));
         filters.collect()
@@ -186,7 +188,7 @@ impl<'a> FilterParser<'a> {
     fn parse_at(
         &mut self,
         path: &[usize],
-        filter: &Value,
+        filter: &StatsFilter,
         depth: usize,
     ) -> Result<Filter, QueryError> {
         self.path.extend(path);
@@ -196,42 +198,38 @@ impl<'a> FilterParser<'a> {
     }
 
     /// Recognizes filters of the form `[["is", dimension, [value]]]`.
-    fn single_value(&self, filters: &[Value]) -> Option<SingleValueFilter> {
-        let [Value::Array(filter)] = filters else {
-            return None;
-        };
+    fn single_value(&self, filters: &[StatsFilter]) -> Option<SingleValueFilter> {
         let [
-            Value::String(operator),
-            Value::String(dimension),
-            Value::Array(values),
-        ] = filter.as_slice()
+            StatsFilter::Condition(
+                condition @ FilterCondition {
+                    operator: FilterOperator::Is,
+                    modifiers: None,
+                    ..
+                },
+            ),
+        ] = filters
         else {
             return None;
         };
-        let [Value::String(text)] = values.as_slice() else {
+        let [FilterValue::Text(text)] = condition.values.as_slice() else {
             return None;
         };
-        if operator != "is" {
+        let dimension = self.dimension(condition).ok()?;
+        // A screen filter also depends on the device, which the cells of screens lack.
+        if dimension.field == SCREEN {
             return None;
         }
-        let pattern = ValuePattern {
-            comparison: Comparison::Is,
-            values: vec![text.clone()],
-            case: Case::Sensitive,
-        };
-        match QueryDimension::parse(dimension, self.property_slot) {
-            // A screen filter also depends on the device, which the cells of screens lack.
-            Ok(QueryDimension::Value(dimension)) if dimension.field == SCREEN => None,
-            Ok(QueryDimension::Value(dimension)) => Some(SingleValueFilter {
-                predicate: pattern.predicate(&dimension, self.goals).ok()?,
-                text: text.clone(),
-                dimension,
-            }),
-            _ => None,
-        }
+        Some(SingleValueFilter {
+            predicate: pattern_of(condition)
+                .0
+                .predicate(&dimension, self.goals)
+                .ok()?,
+            text: text.clone(),
+            dimension,
+        })
     }
 
-    fn parse_filter(&mut self, filter: &Value, depth: usize) -> Result<Filter, QueryError> {
+    fn parse_filter(&mut self, filter: &StatsFilter, depth: usize) -> Result<Filter, QueryError> {
         if depth > DEPTH_MAX {
             return invalid(format!(
                 "filters are nested more than {DEPTH_MAX} levels deep"
@@ -241,89 +239,67 @@ impl<'a> FilterParser<'a> {
         if self.conditions > CONDITIONS_MAX {
             return invalid(format!("the query has more than {CONDITIONS_MAX} filters"));
         }
-        let parts = filter.as_array().map(Vec::as_slice).unwrap_or_default();
-        let Some((Value::String(operator), rest)) = parts.split_first() else {
-            return invalid(format!(
-                "filter {} must have the form [operator, dimension, [values]]",
-                shortened(filter)
-            ));
-        };
-        match (operator.as_str(), rest) {
-            ("and" | "or", [Value::Array(filters)]) if !filters.is_empty() => {
-                let filters = filters.iter().enumerate();
-                let filters = filters
-                    .map(|(position, filter)| self.parse_at(&[1, position], filter, depth + 1));
-                let filters = filters.collect::<Result<_, _>>()?;
-                Ok(match operator.as_str() {
-                    "and" => Filter::All(filters),
-                    _ => Filter::Any(filters),
-                })
+        match filter {
+            StatsFilter::Condition(condition) => self.condition(condition),
+            StatsFilter::And(filters) => self.parse_parts(filters, depth).map(Filter::All),
+            StatsFilter::Or(filters) => self.parse_parts(filters, depth).map(Filter::Any),
+            StatsFilter::Not(inner) => self.parse_at(&[1], inner, depth + 1).map(not),
+            StatsFilter::HasDone(inner) => self.has_done("has_done", inner, depth),
+            StatsFilter::HasNotDone(inner) => self.has_done("has_not_done", inner, depth).map(not),
+            StatsFilter::Segment { .. } => {
+                invalid("a filter on \"segment\" must be resolved before the query runs")
             }
-            ("and" | "or", _) => invalid(format!("{operator:?} requires a list of filters")),
-            ("not", [filter]) => Ok(not(self.parse_at(&[1], filter, depth + 1)?)),
-            ("has_done" | "has_not_done", [filter]) => {
-                let filter = self.parse_at(&[1], filter, depth + 1)?;
-                let is_event_field = |field: &Field| field.is_event_field();
-                if !filter.uses_field_directly(&is_event_field) {
-                    return invalid(format!("{operator:?} requires a filter on events"));
-                }
-                let done = Filter::HasDone(Box::new(filter));
-                Ok(match operator.as_str() {
-                    "has_done" => done,
-                    _ => not(done),
-                })
+            StatsFilter::List(_) => {
+                Err(FilterSyntaxError::NoOperator(filter.clone().into()).into())
             }
-            ("not" | "has_done" | "has_not_done", _) => {
-                invalid(format!("{operator:?} requires exactly one filter"))
-            }
-            (
-                _,
-                [
-                    Value::String(dimension),
-                    Value::Array(values),
-                    modifiers @ ..,
-                ],
-            ) if modifiers.len() <= 1 => {
-                self.values += values.len();
-                if values.is_empty() || self.values > VALUES_MAX {
-                    return invalid(format!(
-                        "each filter requires a value, and a query's filters must have 1 to {VALUES_MAX} \
-                         values in total"
-                    ));
-                }
-                let (comparison, is_negated) = parse_operator(operator)?;
-                let pattern = ValuePattern {
-                    comparison,
-                    case: parse_modifiers(modifiers.first())?,
-                    values: parse_values(values)?,
-                };
-                self.condition(dimension, &pattern, is_negated)
-            }
-            _ => {
-                parse_operator(operator)?;
-                invalid(format!(
-                    "filter {} must have the form [{operator:?}, dimension, [values]]",
-                    shortened(filter)
-                ))
-            }
+            StatsFilter::Invalid(_, error) => Err(error.clone().into()),
         }
     }
 
-    fn condition(
-        &self,
-        dimension: &str,
-        pattern: &ValuePattern,
-        is_negated: bool,
+    /// Parses the filters of an `and` or `or`.
+    fn parse_parts(
+        &mut self,
+        filters: &[StatsFilter],
+        depth: usize,
+    ) -> Result<Vec<Filter>, QueryError> {
+        let filters = filters.iter().enumerate();
+        filters
+            .map(|(position, filter)| self.parse_at(&[1, position], filter, depth + 1))
+            .collect()
+    }
+
+    fn has_done(
+        &mut self,
+        operator: &str,
+        inner: &StatsFilter,
+        depth: usize,
     ) -> Result<Filter, QueryError> {
-        let dimension = match QueryDimension::parse(dimension, self.property_slot)? {
-            QueryDimension::Value(dimension) => dimension,
-            QueryDimension::Time(_) => {
-                return invalid("time cannot be filtered; use date_range instead");
-            }
-        };
-        if dimension.field == Field::PropertyName {
-            return invalid("a property filter requires a property name, such as event:props:plan");
+        let filter = self.parse_at(&[1], inner, depth + 1)?;
+        if !filter.uses_field_directly(&Field::is_event_field) {
+            return invalid(format!("{operator:?} requires a filter on events"));
         }
+        Ok(Filter::HasDone(Box::new(filter)))
+    }
+
+    fn dimension(&self, condition: &FilterCondition) -> Result<ValueDimension, QueryError> {
+        match QueryDimension::parse(&condition.dimension, self.property_slot)?.into_attribute() {
+            None => invalid("time cannot be filtered; use date_range instead"),
+            Some(dimension) if dimension.field == Field::PropertyName => {
+                invalid("a property filter requires a property name, such as event:props:plan")
+            }
+            Some(dimension) => Ok(dimension),
+        }
+    }
+
+    fn condition(&mut self, condition: &FilterCondition) -> Result<Filter, QueryError> {
+        self.values += condition.values.len();
+        if condition.values.is_empty() || self.values > VALUES_MAX {
+            return invalid(format!(
+                "each filter requires a value, and a query's filters must have 1 to {VALUES_MAX} values in total"
+            ));
+        }
+        let dimension = self.dimension(condition)?;
+        let (pattern, is_negated) = pattern_of(condition);
         let predicate = pattern.predicate(&dimension, self.goals)?;
         let matches_none = predicate("");
         let is_exact = pattern.comparison == Comparison::Is;
@@ -374,52 +350,28 @@ fn not(filter: Filter) -> Filter {
     Filter::Not(Box::new(filter))
 }
 
-fn parse_operator(operator: &str) -> Result<(Comparison, bool), QueryError> {
-    Ok(match operator {
-        "is" => (Comparison::Is, false),
-        "is_not" => (Comparison::Is, true),
-        "contains" => (Comparison::Contains, false),
-        "contains_not" => (Comparison::Contains, true),
-        "matches" => (Comparison::Matches, false),
-        "matches_not" => (Comparison::Matches, true),
-        _ => {
-            return invalid(format!(
-                "unknown filter operator {operator:?}; expected is, is_not, contains, contains_not, matches, \
-                 matches_not, and, or, not, has_done or has_not_done"
-            ));
-        }
-    })
-}
-
-fn parse_modifiers(modifiers: Option<&Value>) -> Result<Case, QueryError> {
-    let Some(modifiers) = modifiers else {
-        return Ok(Case::Sensitive);
+/// Returns the pattern of a condition, and whether the condition negates it.
+fn pattern_of(condition: &FilterCondition) -> (ValuePattern, bool) {
+    let (comparison, is_negated) = match condition.operator {
+        FilterOperator::Is => (Comparison::Is, false),
+        FilterOperator::IsNot => (Comparison::Is, true),
+        FilterOperator::Contains => (Comparison::Contains, false),
+        FilterOperator::ContainsNot => (Comparison::Contains, true),
+        FilterOperator::Matches => (Comparison::Matches, false),
+        FilterOperator::MatchesNot => (Comparison::Matches, true),
     };
-    let object = modifiers.as_object().filter(|object| object.len() <= 1);
-    match object.map(|object| object.get("case_sensitive")) {
-        Some(Some(Value::Bool(false))) => Ok(Case::Insensitive),
-        Some(Some(Value::Bool(true))) => Ok(Case::Sensitive),
-        Some(None) if object.is_some_and(serde_json::Map::is_empty) => Ok(Case::Sensitive),
-        _ => invalid("the last element of a filter must be {\"case_sensitive\": true or false}"),
-    }
-}
-
-fn parse_values(values: &[Value]) -> Result<Vec<String>, QueryError> {
-    let texts = values.iter().map(|value| match value {
-        Value::String(text) => Ok(text.clone()),
-        // Properties can be sent as numbers and booleans, which are stored as text.
-        Value::Number(_) | Value::Bool(_) => Ok(value.to_string()),
-        _ => invalid(format!("filter value {} is not a string", shortened(value))),
-    });
-    texts.collect()
-}
-
-/// Truncates user input for use in an error message.
-pub(crate) fn shortened(value: &Value) -> String {
-    const CHARS_MAX: usize = 80;
-    let text = value.to_string();
-    match text.char_indices().nth(CHARS_MAX) {
-        Some((end, _)) => format!("{}…", text.get(..end).unwrap_or_default()),
-        None => text,
-    }
+    let pattern = ValuePattern {
+        comparison,
+        values: condition
+            .values
+            .iter()
+            .map(FilterValue::to_string)
+            .collect(),
+        case: if condition.is_case_sensitive() {
+            Case::Sensitive
+        } else {
+            Case::Insensitive
+        },
+    };
+    (pattern, is_negated)
 }

@@ -12,18 +12,15 @@ use std::collections::BTreeMap;
 
 use jiff::{ToSpan, civil::Date};
 use ringtail_analytics::{TotalsColumn, TotalsRow};
+use ringtail_api_model::Metric;
 
-pub(crate) use self::{
-    coverage::{ImportCoverage, ImportsMeta},
-    metrics::tallies,
-};
+pub(crate) use self::{coverage::ImportCoverage, metrics::tallies};
 use self::{day::ImportedDay, selection::TotalsSelection};
 use crate::{
     cells::CellReader,
     count::{CountedRow, Labeler, RowValue, SpanResult},
     count_visits::VisitCounter,
     error::QueryError,
-    metric::Metric,
     plan::{QueryPlan, Span},
 };
 

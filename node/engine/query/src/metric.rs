@@ -1,51 +1,25 @@
-//! The metrics of a report and their computation from a cell. They are defined in `ops/docs/definitions.md`.
+//! The computation of the catalogue's metrics from a cell. They are defined in `ops/docs/definitions.md`.
 
 use ringtail_analytics::{Cell, RevenueSum};
+use ringtail_api_model::{Metric, MoneyCell};
 use ringtail_scan::Measure;
-use serde::{Serialize, Serializer};
 
 use crate::{
-    money::MoneyValue,
-    sales_metric::{SalesMetric, SalesSums},
+    metric_value::{MetricValue, MoneyValue},
+    sales_metric::SalesSums,
 };
 
-/// A metric that a query can request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) enum Metric {
-    VisitorCount,
-    Visits,
-    Pageviews,
-    ViewsPerVisit,
-    BounceRate,
-    VisitDuration,
-    Events,
-    ScrollDepth,
-    Percentage,
-    ConversionRate,
-    AverageRevenue,
-    TotalRevenue,
-    TimeOnPage,
-    EngagedVisits,
-    GroupConversionRate,
-    Bounces,
-    VisitPageviews,
-    TotalVisitDuration,
-    Users,
-    Lcp,
-    Inp,
-    Cls,
-    Sales(SalesMetric),
-}
-
-/// The value of a metric in one row.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) enum MetricValue {
-    /// The divisor is zero, or nothing was measured.
-    Absent,
-    Integer(u64),
-    Float(f64),
-    /// Serialized as an object for one currency and as a list for several. Currencies are never summed.
-    Money(Vec<MoneyValue>),
+/// The stored sums from which a metric can be computed without a scan.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum StoredSums {
+    /// The sums of minutes and of hours. Realtime reports need the former.
+    Minutes,
+    /// The sums of hours.
+    Hours,
+    /// The sums of hours, although a scan is more accurate.
+    Imprecise,
+    /// Only a scan can compute the metric.
+    None,
 }
 
 /// The rounding of shares of visitors, and of their changes.
@@ -140,267 +114,133 @@ fn capped_visitors(cell: &Cell, visitors_max: Option<u64>, spans_day: bool) -> u
         .fold(estimate, u64::min)
 }
 
-impl Metric {
-    /// The metrics that `*` selects.
-    pub(crate) const ALL: [Self; 15] = [
-        Self::VisitorCount,
-        Self::Visits,
-        Self::Pageviews,
-        Self::ViewsPerVisit,
-        Self::BounceRate,
-        Self::VisitDuration,
-        Self::Events,
-        Self::ScrollDepth,
-        Self::Percentage,
-        Self::ConversionRate,
-        Self::AverageRevenue,
-        Self::TotalRevenue,
-        Self::TimeOnPage,
-        Self::EngagedVisits,
-        Self::GroupConversionRate,
-    ];
-
-    /// The numerators of the means per visit. Unlike the means, they can be summed over rows.
-    const NUMERATORS: [Self; 3] = [
-        Self::Bounces,
-        Self::VisitPageviews,
-        Self::TotalVisitDuration,
-    ];
-
-    /// The metrics that only a scan can compute.
-    pub(crate) const WITHOUT_SUMS: [Self; 4] = [Self::Users, Self::Lcp, Self::Inp, Self::Cls];
-
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::VisitorCount => "visitors",
-            Self::Visits => "visits",
-            Self::Pageviews => "pageviews",
-            Self::ViewsPerVisit => "views_per_visit",
-            Self::BounceRate => "bounce_rate",
-            Self::VisitDuration => "visit_duration",
-            Self::Events => "events",
-            Self::ScrollDepth => "scroll_depth",
-            Self::Percentage => "percentage",
-            Self::ConversionRate => "conversion_rate",
-            Self::AverageRevenue => "average_revenue",
-            Self::TotalRevenue => "total_revenue",
-            Self::TimeOnPage => "time_on_page",
-            Self::EngagedVisits => "engaged_visits",
-            Self::GroupConversionRate => "group_conversion_rate",
-            Self::Bounces => "bounces",
-            Self::VisitPageviews => "visit_pageviews",
-            Self::TotalVisitDuration => "total_visit_duration",
-            Self::Users => "users",
-            Self::Lcp => "lcp_p75",
-            Self::Inp => "inp_p75",
-            Self::Cls => "cls_p75",
-            Self::Sales(metric) => metric.name(),
+/// Returns the sums that are stored for a metric, and the measures that a scan must collect for it in addition to events
+/// and visitors.
+const fn requirements(metric: Metric) -> (StoredSums, &'static [Measure]) {
+    match metric {
+        Metric::Visitors | Metric::Pageviews | Metric::Events | Metric::Percentage => {
+            (StoredSums::Minutes, &[])
         }
-    }
-
-    pub(crate) fn parse(name: &str) -> Option<Self> {
-        let mut metrics = Self::ALL
-            .into_iter()
-            .chain(Self::NUMERATORS)
-            .chain(Self::WITHOUT_SUMS)
-            .chain(SalesMetric::ALL.map(Self::Sales));
-        metrics.find(|metric| metric.name() == name)
-    }
-
-    pub(crate) const fn is_money(self) -> bool {
-        match self {
-            Self::Sales(metric) => {
-                !matches!(metric, SalesMetric::Orders | SalesMetric::ItemQuantity)
-            }
-            _ => matches!(self, Self::TotalRevenue | Self::AverageRevenue),
-        }
-    }
-
-    pub(crate) const fn is_sales_metric(self) -> bool {
-        matches!(self, Self::Sales(_))
-    }
-
-    /// Returns true for metrics over visits that start in the range. Among events, only entry pages have them.
-    pub(crate) const fn is_entry_metric(self) -> bool {
-        matches!(
-            self,
-            Self::ViewsPerVisit
-                | Self::BounceRate
-                | Self::VisitDuration
-                | Self::EngagedVisits
-                | Self::Bounces
-                | Self::VisitPageviews
-                | Self::TotalVisitDuration
-        )
-    }
-
-    /// Returns true for metrics that are more accurate when computed from visits than from sums.
-    pub(crate) const fn is_imprecise_in_sums(self) -> bool {
-        matches!(self, Self::TimeOnPage | Self::EngagedVisits)
-    }
-
-    /// Returns the measures that a scan must collect in addition to events and visitors.
-    pub(crate) const fn measures(self) -> &'static [Measure] {
-        match self {
-            Self::ScrollDepth | Self::TimeOnPage => &[Measure::Engagement],
-            Self::TotalRevenue | Self::AverageRevenue => &[Measure::Revenue],
-            Self::ViewsPerVisit
-            | Self::BounceRate
-            | Self::VisitDuration
-            | Self::Bounces
-            | Self::VisitPageviews
-            | Self::TotalVisitDuration => &[Measure::WholeVisits],
-            Self::EngagedVisits => &[Measure::WholeVisits, Measure::EngagedVisits],
-            Self::Users => &[Measure::Users],
-            Self::Lcp | Self::Inp | Self::Cls => &[Measure::WebVitals],
-            _ => &[],
-        }
-    }
-
-    /// Returns true for metrics that are stored per minute and for realtime reports.
-    pub(crate) const fn is_stored_per_minute(self) -> bool {
-        matches!(
-            self,
-            Self::VisitorCount | Self::Pageviews | Self::Events | Self::Percentage
-        )
-    }
-
-    /// Returns true if the metric is a percentage, whose change is given in percentage points.
-    pub(crate) const fn is_rate(self) -> bool {
-        matches!(
-            self,
-            Self::BounceRate | Self::ConversionRate | Self::GroupConversionRate | Self::Percentage
-        )
-    }
-
-    /// Returns true if the metric is a number or a share of visitors.
-    pub(crate) const fn is_visitor_metric(self) -> bool {
-        matches!(self, Self::VisitorCount) || self.is_share()
-    }
-
-    /// Returns true if the metric needs the site's total visitors in addition to the row's cell.
-    pub(crate) const fn is_share(self) -> bool {
-        matches!(
-            self,
-            Self::Percentage | Self::ConversionRate | Self::GroupConversionRate
-        )
-    }
-
-    /// Computes the metric for one row.
-    pub(crate) fn compute(
-        self,
-        inputs: MetricInputs<'_>,
-        denominators: &Denominators,
-        rounding: Rounding,
-    ) -> MetricValue {
-        let MetricInputs {
-            cell,
-            capped_visitors: visitors,
-            vitals: [lcp, inp, cls],
-            ..
-        } = inputs;
-        let share_of = |total: VisitorCount| share(visitors.count, total.count, rounding);
-        match self {
-            Self::VisitorCount => MetricValue::Integer(visitors.count),
-            Self::Visits => MetricValue::Integer(cell.visits),
-            Self::Pageviews => MetricValue::Integer(cell.pageviews),
-            Self::Events => MetricValue::Integer(cell.events),
-            Self::EngagedVisits => MetricValue::Integer(cell.engaged_visits),
-            Self::Bounces => MetricValue::Integer(cell.bounces),
-            Self::VisitPageviews => MetricValue::Integer(cell.visit_pageviews),
-            Self::TotalVisitDuration => MetricValue::Float(ratio(cell.duration_ms, 1000)),
-            Self::ViewsPerVisit | Self::VisitDuration if cell.entrances == 0 => MetricValue::Absent,
-            Self::ViewsPerVisit => {
-                MetricValue::Float(two_decimals(ratio(cell.visit_pageviews, cell.entrances)))
-            }
-            Self::VisitDuration => {
-                rounded_integer(ratio(cell.duration_ms, cell.entrances) / 1000.0)
-            }
-            Self::BounceRate if inputs.entry_visits == 0 => MetricValue::Absent,
-            Self::BounceRate => rounded_integer(100.0 * ratio(cell.bounces, inputs.entry_visits)),
-            Self::ScrollDepth if cell.scroll_count == 0 => MetricValue::Absent,
-            Self::ScrollDepth => rounded_integer(ratio(cell.scroll_sum, cell.scroll_count)),
-            Self::TimeOnPage if cell.engaged_ms == 0 => MetricValue::Absent,
-            Self::TimeOnPage => rounded_integer(
-                ratio(cell.engaged_ms, inputs.visits_with_engagement.max(1)) / 1000.0,
-            ),
-            Self::Percentage => share_of(denominators.range),
-            Self::ConversionRate => share_of(denominators.converting),
-            Self::GroupConversionRate => share_of(denominators.group),
-            Self::TotalRevenue => MetricValue::Money(total_money(cell)),
-            Self::AverageRevenue => MetricValue::Money(average_money(cell)),
-            Self::Users => MetricValue::Integer(inputs.users),
-            Self::Lcp => lcp.map_or(MetricValue::Absent, |ms| MetricValue::Integer(ms.into())),
-            Self::Inp => inp.map_or(MetricValue::Absent, |ms| MetricValue::Integer(ms.into())),
-            Self::Cls => cls.map_or(MetricValue::Absent, |shift| {
-                MetricValue::Float(ratio(shift.into(), 1000))
-            }),
-            // Rows that have sales are filled in afterwards.
-            Self::Sales(metric) => metric.compute(&SalesSums::default(), None),
-        }
-    }
-
-    /// Returns the value that a total without any activity shows if the metric is undefined. Clients of Plausible's API
-    /// expect zeros there.
-    pub(crate) const fn empty_total(self) -> MetricValue {
-        match self {
-            Self::BounceRate | Self::VisitDuration => MetricValue::Integer(0),
-            Self::ViewsPerVisit
-            | Self::Percentage
-            | Self::ConversionRate
-            | Self::GroupConversionRate => MetricValue::Float(0.0),
-            _ => MetricValue::Absent,
-        }
-    }
-
-    /// Returns the relative standard error of the metric, or 0 if it is exact.
-    pub(crate) fn relative_error(self, visitors: VisitorCount, denominators: &Denominators) -> f64 {
-        let part = visitors.error;
-        match self {
-            Self::VisitorCount => part,
-            Self::Percentage => part.hypot(denominators.range.error),
-            Self::ConversionRate => part.hypot(denominators.converting.error),
-            Self::GroupConversionRate => part.hypot(denominators.group.error),
-            _ => 0.0,
-        }
+        Metric::Visits | Metric::ConversionRate => (StoredSums::Hours, &[]),
+        Metric::ViewsPerVisit
+        | Metric::BounceRate
+        | Metric::VisitDuration
+        | Metric::Bounces
+        | Metric::VisitPageviews
+        | Metric::TotalVisitDuration => (StoredSums::Hours, &[Measure::WholeVisits]),
+        Metric::TotalRevenue | Metric::AverageRevenue => (StoredSums::Hours, &[Measure::Revenue]),
+        Metric::ScrollDepth => (StoredSums::Hours, &[Measure::Engagement]),
+        Metric::TimeOnPage => (StoredSums::Imprecise, &[Measure::Engagement]),
+        Metric::EngagedVisits => (
+            StoredSums::Imprecise,
+            &[Measure::WholeVisits, Measure::EngagedVisits],
+        ),
+        Metric::GroupConversionRate => (StoredSums::None, &[]),
+        Metric::Users => (StoredSums::None, &[Measure::Users]),
+        Metric::Lcp | Metric::Inp | Metric::Cls => (StoredSums::None, &[Measure::WebVitals]),
+        // Sales come from the ledger, so they do not keep the other metrics of a query from using sums.
+        Metric::Orders
+        | Metric::AverageOrderValue
+        | Metric::GrossRevenue
+        | Metric::Refunds
+        | Metric::NetRevenue
+        | Metric::ItemQuantity
+        | Metric::ItemRevenue => (StoredSums::Hours, &[]),
     }
 }
 
-impl MetricValue {
-    /// Returns the number used for sorting and for computing changes. Money in several currencies has none.
-    pub(crate) fn number(&self) -> Option<f64> {
-        match self {
-            Self::Absent => None,
-            Self::Integer(value) => Some(*value as f64),
-            Self::Float(value) => Some(*value),
-            Self::Money(amounts) => match amounts.as_slice() {
-                [only] => Some(only.value),
-                _ => None,
-            },
-        }
-    }
+pub(crate) const fn stored_sums(metric: Metric) -> StoredSums {
+    requirements(metric).0
+}
 
-    /// Returns one amount per currency, or an empty slice if the value is not money.
-    pub(crate) fn money(&self) -> &[MoneyValue] {
-        match self {
-            Self::Money(amounts) => amounts,
-            _ => &[],
+pub(crate) const fn measures(metric: Metric) -> &'static [Measure] {
+    requirements(metric).1
+}
+
+/// Computes a metric for one row.
+pub(crate) fn compute(
+    metric: Metric,
+    inputs: MetricInputs<'_>,
+    denominators: &Denominators,
+    rounding: Rounding,
+) -> MetricValue {
+    let MetricInputs {
+        cell,
+        capped_visitors: visitors,
+        vitals: [lcp, inp, cls],
+        ..
+    } = inputs;
+    let share_of = |total: VisitorCount| share(visitors.count, total.count, rounding);
+    match metric {
+        Metric::Visitors => MetricValue::Integer(visitors.count),
+        Metric::Visits => MetricValue::Integer(cell.visits),
+        Metric::Pageviews => MetricValue::Integer(cell.pageviews),
+        Metric::Events => MetricValue::Integer(cell.events),
+        Metric::EngagedVisits => MetricValue::Integer(cell.engaged_visits),
+        Metric::Bounces => MetricValue::Integer(cell.bounces),
+        Metric::VisitPageviews => MetricValue::Integer(cell.visit_pageviews),
+        Metric::TotalVisitDuration => MetricValue::Float(ratio(cell.duration_ms, 1000)),
+        Metric::ViewsPerVisit | Metric::VisitDuration if cell.entrances == 0 => MetricValue::Absent,
+        Metric::ViewsPerVisit => {
+            MetricValue::Float(two_decimals(ratio(cell.visit_pageviews, cell.entrances)))
         }
+        Metric::VisitDuration => rounded_integer(ratio(cell.duration_ms, cell.entrances) / 1000.0),
+        Metric::BounceRate if inputs.entry_visits == 0 => MetricValue::Absent,
+        Metric::BounceRate => rounded_integer(100.0 * ratio(cell.bounces, inputs.entry_visits)),
+        Metric::ScrollDepth if cell.scroll_count == 0 => MetricValue::Absent,
+        Metric::ScrollDepth => rounded_integer(ratio(cell.scroll_sum, cell.scroll_count)),
+        Metric::TimeOnPage if cell.engaged_ms == 0 => MetricValue::Absent,
+        Metric::TimeOnPage => {
+            rounded_integer(ratio(cell.engaged_ms, inputs.visits_with_engagement.max(1)) / 1000.0)
+        }
+        Metric::Percentage => share_of(denominators.range),
+        Metric::ConversionRate => share_of(denominators.converting),
+        Metric::GroupConversionRate => share_of(denominators.group),
+        Metric::TotalRevenue => MetricValue::Money(total_money(cell)),
+        Metric::AverageRevenue => MetricValue::Money(average_money(cell)),
+        Metric::Users => MetricValue::Integer(inputs.users),
+        Metric::Lcp => lcp.map_or(MetricValue::Absent, |ms| MetricValue::Integer(ms.into())),
+        Metric::Inp => inp.map_or(MetricValue::Absent, |ms| MetricValue::Integer(ms.into())),
+        Metric::Cls => cls.map_or(MetricValue::Absent, |shift| {
+            MetricValue::Float(ratio(shift.into(), 1000))
+        }),
+        // Rows that have sales are filled in afterwards.
+        Metric::Orders
+        | Metric::AverageOrderValue
+        | Metric::GrossRevenue
+        | Metric::Refunds
+        | Metric::NetRevenue
+        | Metric::ItemQuantity
+        | Metric::ItemRevenue => SalesSums::default().value(metric, None),
     }
 }
 
-impl Serialize for MetricValue {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        match self {
-            Self::Absent => serializer.serialize_none(),
-            Self::Integer(value) => serializer.serialize_u64(*value),
-            Self::Float(value) => serializer.serialize_f64(*value),
-            Self::Money(amounts) => match amounts.as_slice() {
-                [] => serializer.serialize_none(),
-                [only] => only.serialize(serializer),
-                several => several.serialize(serializer),
-            },
-        }
+/// Returns the value that a total without any activity shows if the metric is undefined. Clients of Plausible's API
+/// expect zeros there.
+pub(crate) const fn empty_total(metric: Metric) -> MetricValue {
+    match metric {
+        Metric::BounceRate | Metric::VisitDuration => MetricValue::Integer(0),
+        Metric::ViewsPerVisit
+        | Metric::Percentage
+        | Metric::ConversionRate
+        | Metric::GroupConversionRate => MetricValue::Float(0.0),
+        _ => MetricValue::Absent,
+    }
+}
+
+/// Returns the relative standard error of a metric, or 0 if it is exact.
+pub(crate) fn relative_error(
+    metric: Metric,
+    visitors: VisitorCount,
+    denominators: &Denominators,
+) -> f64 {
+    let part = visitors.error;
+    match metric {
+        Metric::Visitors => part,
+        Metric::Percentage => part.hypot(denominators.range.error),
+        Metric::ConversionRate => part.hypot(denominators.converting.error),
+        Metric::GroupConversionRate => part.hypot(denominators.group.error),
+        _ => 0.0,
     }
 }
 
@@ -411,7 +251,8 @@ fn total_money(cell: &Cell) -> Vec<MoneyValue> {
     let total = |sums: &[RevenueSum]| {
         let micros = sums.iter().map(|sum| sum.amount_micros).sum();
         let sales = sums.iter().map(|sum| sum.events).sum();
-        Some(MoneyValue::new(sums.first()?.currency, micros, 1).with_sales(sales))
+        let amount = MoneyCell::new(sums.first()?.currency, micros, 1);
+        Some(MoneyValue { amount, sales })
     };
     by_currency.filter_map(total).collect()
 }
@@ -428,7 +269,10 @@ fn average_money(cell: &Cell) -> Vec<MoneyValue> {
             0 => cell.events,
             events => events,
         };
-        Some(MoneyValue::new(sum.currency, sum.amount_micros, events).with_sales(sum.events))
+        Some(MoneyValue {
+            amount: MoneyCell::new(sum.currency, sum.amount_micros, events),
+            sales: sum.events,
+        })
     };
     by_currency.filter_map(average).collect()
 }

@@ -4,8 +4,7 @@ use std::{cmp::Ordering, collections::BTreeMap};
 
 use crate::{
     count::{CountedRow, RowValue},
-    metric::MetricValue,
-    money::MoneyValue,
+    metric_value::{MetricValue, MoneyValue},
     plan::{OrderBy, OrderKey},
 };
 
@@ -35,9 +34,9 @@ fn currencies(rows: &[CountedRow]) -> Vec<String> {
     let mut totals: BTreeMap<&str, (u64, f64)> = BTreeMap::new();
     let metrics = rows.iter().flat_map(|row| &row.metrics);
     for money in metrics.flat_map(MetricValue::money) {
-        let (sales, sum) = totals.entry(&money.currency).or_default();
+        let (sales, sum) = totals.entry(&money.amount.currency).or_default();
         *sales += money.sales;
-        *sum += money.value;
+        *sum += money.amount.value;
     }
     let mut totals: Vec<(&str, (u64, f64))> = totals.into_iter().collect();
     totals.sort_by(|(_, left), (_, right)| {
@@ -99,8 +98,8 @@ impl RowOrder<'_> {
         let amount = |money: &[MoneyValue], currency: &str| {
             let mut money = money.iter();
             money
-                .find(|money| money.currency == currency)
-                .map_or(0.0, |money| money.value)
+                .find(|money| money.amount.currency == currency)
+                .map_or(0.0, |money| money.amount.value)
         };
         let has_money = (!left.is_empty()).cmp(&!right.is_empty());
         self.currencies

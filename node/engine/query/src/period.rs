@@ -2,8 +2,8 @@
 
 use jiff::{Timestamp, ToSpan, civil::Date};
 use ringtail_analytics::{HOUR_MS, RECENT_MINUTES, Zone};
+use ringtail_api_model::DateRangeSpec;
 use ringtail_proto::UnixMillis;
-use serde_json::Value;
 
 use crate::{
     calendar::Calendar,
@@ -63,14 +63,10 @@ const DAYS_MAX: i32 = 5_000;
 const MONTHS_MAX: i32 = 100;
 
 impl Period {
-    pub(crate) fn parse(value: &Value) -> Result<Self, QueryError> {
-        match value {
-            Value::String(name) => Self::parse_name(name),
-            Value::Array(ends) => match ends.as_slice() {
-                [Value::String(first), Value::String(last)] => Self::parse_ends(first, last),
-                _ => invalid("date_range must contain two dates or two instants when it is a list"),
-            },
-            _ => invalid("date_range must be a name, two dates or two instants"),
+    pub(crate) fn parse(range: &DateRangeSpec) -> Result<Self, QueryError> {
+        match range {
+            DateRangeSpec::Named(name) => Self::parse_name(name),
+            DateRangeSpec::Between([first, last]) => Self::parse_ends(first, last),
         }
     }
 

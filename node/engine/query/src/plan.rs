@@ -2,6 +2,7 @@
 
 use jiff::civil::Date;
 use ringtail_analytics::{DAY_MS, Dimension, RecentTable, SiteView, TotalsCatalog};
+use ringtail_api_model::{Metric, MetricScope, StatsOptions, StatsPagination, StatsRequest};
 use ringtail_proto::UnixMillis;
 use ringtail_scan::Field;
 
@@ -14,10 +15,9 @@ use crate::{
     expired,
     filter::Filters,
     imported::date_of,
-    metric::{Metric, Rounding},
+    metric::{Rounding, StoredSums, stored_sums},
     paired_buckets::PairedBuckets,
     period::{Period, PeriodContext, TimeRange, parse_date},
-    request::{Include, Pagination, QueryRequest},
     source::{GoalInfo, SiteInfo},
 };
 
@@ -25,6 +25,24 @@ use crate::{
 const MINUTES_KEPT_MS: i64 = 3 * DAY_MS;
 /// Generous: time and three other dimensions are enough for any report that fits on a page.
 const DIMENSIONS_MAX: usize = 8;
+const METRICS_MAX: usize = 32;
+/// The metrics that `*` selects. Clients rely on the columns, so new metrics are not added.
+const WILDCARD_METRICS: [Metric; 14] = [
+    Metric::Visitors,
+    Metric::Visits,
+    Metric::Pageviews,
+    Metric::ViewsPerVisit,
+    Metric::BounceRate,
+    Metric::VisitDuration,
+    Metric::Events,
+    Metric::ScrollDepth,
+    Metric::Percentage,
+    Metric::ConversionRate,
+    Metric::AverageRevenue,
+    Metric::TotalRevenue,
+    Metric::TimeOnPage,
+    Metric::EngagedVisits,
+];
 
 /// A validated query.
 pub(crate) struct QueryPlan {
@@ -40,10 +58,10 @@ pub(crate) struct QueryPlan {
     /// For each bucket of the main span, the index of the comparison span's bucket that it is compared with.
     pub(crate) partners: Vec<Option<usize>>,
     pub(crate) order: Vec<OrderKey>,
-    pub(crate) include: Include,
+    pub(crate) include: StatsOptions,
     /// Empty if the query excludes imported totals.
     pub(crate) imports: TotalsCatalog,
-    pub(crate) pagination: Pagination,
+    pub(crate) pagination: StatsPagination,
     /// The time at which the query was received.
     pub(crate) now: UnixMillis,
 }
@@ -99,6 +117,13 @@ impl QueryPlan {
         !self.filters.is_empty() || self.values.len() > 1 || self.values.iter().any(needs_visits)
     }
 
+    /// Returns true if a metric is more accurate when computed from visits than from sums.
+    pub(crate) fn is_imprecise_in_sums(&self) -> bool {
+        self.metrics
+            .iter()
+            .any(|metric| stored_sums(*metric) == StoredSums::Imprecise)
+    }
+
     pub(crate) fn has_sales(&self) -> bool {
         self.metrics.iter().any(|metric| metric.is_sales_metric())
     }
@@ -130,13 +155,19 @@ impl QueryPlan {
     }
 
     pub(crate) fn new(
-        request: &QueryRequest,
+        request: &StatsRequest,
         site: &SiteInfo,
         source: &SiteView,
         imports: TotalsCatalog,
         now: UnixMillis,
         compare_option: CompareOption,
     ) -> Result<Self, QueryError> {
+        let (limit, limit_max) = (request.pagination.limit, StatsRequest::ROWS_MAX);
+        if !(1..=limit_max).contains(&limit) {
+            return invalid(format!(
+                "pagination.limit is {limit}, but must be from 1 to {limit_max}"
+            ));
+        }
         let calendar = Calendar::new(site.timezone_in(source))?;
         let dimensions = parse_dimensions(&request.dimensions, source)?;
         let values: Vec<ValueDimension> = dimensions
@@ -273,9 +304,7 @@ fn has_cells(values: &[ValueDimension], filters: &Filters, metrics: &[Metric]) -
 fn has_sums(metric: Metric, values: &[ValueDimension]) -> bool {
     let is_hostname = |value: &ValueDimension| value.dimension == Some(Dimension::Hostname);
     let needs_whole_visits = metric.is_entry_metric() && values.iter().any(is_hostname);
-    metric != Metric::GroupConversionRate
-        && !Metric::WITHOUT_SUMS.contains(&metric)
-        && !needs_whole_visits
+    stored_sums(metric) != StoredSums::None && !needs_whole_visits
 }
 
 fn parse_metrics(
@@ -287,28 +316,20 @@ fn parse_metrics(
         return invalid("metrics must not be empty");
     }
     if let [name] = names
-        && name == QueryRequest::ALL_METRICS
+        && name == StatsRequest::ALL_METRICS
     {
-        let all = Metric::ALL.into_iter();
+        let all = WILDCARD_METRICS.into_iter();
         let all = all.filter(|metric| has_sums(*metric, values));
         return Ok(all
             .filter(|metric| incompatibility(*metric).is_none())
             .collect());
     }
-    if names.len() > QueryRequest::METRICS_MAX {
-        return invalid(format!(
-            "the query has more than {} metrics",
-            QueryRequest::METRICS_MAX
-        ));
+    if names.len() > METRICS_MAX {
+        return invalid(format!("the query has more than {METRICS_MAX} metrics"));
     }
     let mut metrics = Vec::with_capacity(names.len());
     for name in names {
-        if name == "exit_rate" {
-            return Err(QueryError::Unsupported(format!("metric {name:?}")));
-        }
-        let Some(metric) = Metric::parse(name) else {
-            return invalid(format!("unknown metric {name:?}"));
-        };
+        let metric: Metric = name.parse()?;
         if metrics.contains(&metric) {
             return invalid(format!("metric {name:?} is listed twice"));
         }
@@ -368,36 +389,27 @@ fn incompatibility(
     let is_requested = |predicate: &dyn Fn(&Field) -> bool| {
         values.iter().any(|value| predicate(&value.field)) || filters.tests_field(predicate)
     };
-    let mut fields = values.iter().map(|value| &value.field);
-    if metric.is_entry_metric()
-        && fields.any(|field| field.is_event_field() && !field.is_page_field())
-    {
-        return Some(format!(
-            "metric {name:?} cannot be used with event dimensions except event:page and event:hostname"
-        ));
-    }
-    if matches!(metric, Metric::Sales(metric) if !metric.applies_to_items())
-        && is_requested(&Field::is_item_field)
-    {
-        return Some(format!(
-            "metric {name:?} refers to whole orders; with items, use item_revenue or a has_done filter"
-        ));
-    }
-    let needed = match metric {
-        Metric::ScrollDepth | Metric::TimeOnPage => {
-            (!is_requested(&is_page), "dimension event:page")
+    let requirement = |needed: &str| format!("metric {name:?} requires {needed}");
+    match metric.scope() {
+        MetricScope::Event => (metric == Metric::Percentage && dimensions.is_empty()).then(|| requirement("a dimension")),
+        MetricScope::Visit => {
+            let mut fields = values.iter().map(|value| &value.field);
+            fields.any(|field| field.is_event_field() && !field.is_page_field()).then(|| {
+                format!("metric {name:?} cannot be used with event dimensions except event:page and event:hostname")
+            })
         }
-        // A filter by amount selects the sales of a site that has no goal.
-        Metric::AverageRevenue if is_requested(&|field| *field == Field::Revenue) => (false, ""),
-        Metric::ConversionRate | Metric::GroupConversionRate | Metric::AverageRevenue => {
+        MetricScope::Page => (!is_requested(&is_page)).then(|| requirement("dimension event:page")),
+        MetricScope::Goal => {
+            // A filter by amount selects the sales of a site that has no goal.
+            let selects_sales = metric.is_money() && is_requested(&|field| *field == Field::Revenue);
             let has_goal = is_requested(&is_goal) || filters.has_done_goal();
-            (!has_goal, "dimension event:goal")
+            (!has_goal && !selects_sales).then(|| requirement("dimension event:goal"))
         }
-        Metric::Percentage => (dimensions.is_empty(), "a dimension"),
-        _ => (false, ""),
-    };
-    let (is_missing, requirement) = needed;
-    is_missing.then(|| format!("metric {name:?} requires {requirement}"))
+        MetricScope::Order => is_requested(&Field::is_item_field).then(|| {
+            format!("metric {name:?} refers to whole orders; with items, use item_revenue or a has_done filter")
+        }),
+        MetricScope::Item => None,
+    }
 }
 
 fn choose_grain(
@@ -419,7 +431,10 @@ fn choose_grain(
              hour in the site's time zone"
         });
     }
-    if let Some(metric) = metrics.iter().find(|metric| !metric.is_stored_per_minute()) {
+    if let Some(metric) = metrics
+        .iter()
+        .find(|metric| stored_sums(**metric) != StoredSums::Minutes)
+    {
         return invalid(format!(
             "metric {:?} is stored per hour; use a range that starts and ends on a full hour in the site's \
              time zone, and do not use time:minute",
@@ -449,7 +464,7 @@ fn choose_grain(
 }
 
 fn parse_order(
-    request: &QueryRequest,
+    request: &StatsRequest,
     metrics: &[Metric],
     dimensions: &[QueryDimension],
     values: &[ValueDimension],
@@ -473,11 +488,14 @@ fn parse_order(
         let is_time = |dimension: &QueryDimension| {
             matches!(dimension, QueryDimension::Time(_)) && dimension.name() == name
         };
-        let value = values.iter().position(|value| value.name == *name);
+        let value = values
+            .iter()
+            .zip(0..)
+            .find(|(value, _)| value.name == *name);
         let by = match (metric, value) {
             (Some(position), _) => OrderBy::Metric(position),
-            (None, Some(position)) if name == "visit:number" => OrderBy::Number(position),
-            (None, Some(position)) => OrderBy::Value(position),
+            (None, Some((value, position))) if value.is_numeric() => OrderBy::Number(position),
+            (None, Some((_, position))) => OrderBy::Value(position),
             (None, None) if dimensions.iter().any(is_time) => OrderBy::Time,
             (None, None) => {
                 return invalid(format!(

@@ -1,8 +1,12 @@
 //! The report engine, which computes a response from a request and a site's state.
 
-use std::{collections::HashMap, num::NonZeroU64};
+use std::collections::HashMap;
 
 use ringtail_analytics::{SiteView, TotalsCatalog};
+use ringtail_api_model::{
+    Metric, MetricCell, MetricEstimate, StatsComparison, StatsDimension, StatsGoal, StatsMetadata,
+    StatsOptions, StatsQueryEcho, StatsRemainder, StatsRequest, StatsResponse, StatsRow,
+};
 use ringtail_proto::UnixMillis;
 use ringtail_runtime::{run_in_background, run_urgent};
 use ringtail_scan::Field;
@@ -18,17 +22,13 @@ use crate::{
     dimension::{Interval, QueryDimension},
     error::QueryError,
     expired::{EXPIRED_NOTE, expired_before},
-    imported::ImportsMeta,
+    imported::ImportCoverage,
     lane::ScanLane,
-    metric::{Metric, MetricValue},
+    metric::empty_total,
+    metric_value::MetricValue,
     order::sort_rows,
     plan::{OrderBy, QueryPlan, Span},
     replica_position::ReplicaPosition,
-    request::{Include, QueryRequest},
-    response::{
-        ApproximateMetric, ComparedRow, GoalMeta, QueryEcho, QueryResponse, RemainderMeta,
-        ResponseMeta, ResultRow,
-    },
     result_cache::ResultCache,
     source::{GoalInfo, ReplicaView, SiteInfo},
 };
@@ -97,12 +97,12 @@ impl ReportEngine {
     /// Fails if the query is invalid or unsupported, or if rows cannot be read.
     pub fn query(
         &self,
-        request: &QueryRequest,
+        request: &StatsRequest,
         site: &SiteInfo,
         replica: ReplicaView<'_>,
         now: UnixMillis,
         is_cancelled: &(dyn Fn() -> bool + Sync),
-    ) -> Result<QueryResponse, QueryError> {
+    ) -> Result<StatsResponse, QueryError> {
         let imports = match request.include.imports {
             Some(false) => TotalsCatalog::default(),
             _ => TotalsCatalog::load(replica.source, replica.rows)?,
@@ -164,7 +164,7 @@ impl ReportEngine {
         replica: ReplicaView<'_>,
         is_large: bool,
         is_cancelled: &(dyn Fn() -> bool + Sync),
-    ) -> Result<QueryResponse, QueryError> {
+    ) -> Result<StatsResponse, QueryError> {
         let cells = self.cell_reader(site, replica);
         let visits = self.visit_counter(site, replica, is_large, is_cancelled);
         let mut result = SpanResult::new(plan, &plan.main, &cells, &visits)?;
@@ -194,9 +194,9 @@ impl ReportEngine {
             .take(taken)
             .map(|row| response.row(row, &result, before.as_ref()))
             .collect();
-        Ok(QueryResponse {
+        Ok(StatsResponse {
             results,
-            meta: ResponseMeta {
+            meta: StatsMetadata {
                 total_rows: plan.include.total_rows.then_some(total_rows),
                 ..response.meta(
                     replica.source,
@@ -242,16 +242,16 @@ impl ResponseBuilder<'_> {
         row: &CountedRow,
         result: &SpanResult,
         before: Option<&ComparedSpan<'_>>,
-    ) -> ResultRow {
-        ResultRow {
-            metrics: self.shown(row.metrics.clone(), result),
+    ) -> StatsRow {
+        StatsRow {
+            metrics: self.shown(&row.metrics, result),
             dimensions: self.labels(&self.plan.main, row.bucket, row),
             comparison: before.and_then(|before| self.compared(row, before)),
         }
     }
 
     /// Returns the comparison for a row, or `None` if its time bucket has no partner.
-    fn compared(&self, row: &CountedRow, before: &ComparedSpan<'_>) -> Option<ComparedRow> {
+    fn compared(&self, row: &CountedRow, before: &ComparedSpan<'_>) -> Option<StatsComparison> {
         let plan = self.plan;
         let bucket = (*plan.partners.get(row.bucket)?)?;
         let metrics = match before.rows.get(&(bucket, row.values.as_slice())) {
@@ -262,23 +262,23 @@ impl ResponseBuilder<'_> {
         let changes = plan_metrics
             .zip(metrics.iter().zip(&row.metrics))
             .map(|(metric, (before, after))| change(*metric, before, after, plan.rounding()));
-        Some(ComparedRow {
+        Some(StatsComparison {
             change: changes.collect(),
             dimensions: self.labels(before.span, bucket, row),
-            metrics: self.shown(metrics, before.result),
+            metrics: self.shown(&metrics, before.result),
         })
     }
 
     /// Returns the metrics of one of the result's rows as the response shows them.
-    fn shown(&self, mut values: Vec<MetricValue>, result: &SpanResult) -> Vec<MetricValue> {
-        if result.is_empty_total {
-            for (metric, value) in self.plan.metrics.iter().zip(&mut values) {
-                if *value == MetricValue::Absent {
-                    *value = metric.empty_total();
-                }
+    fn shown(&self, values: &[MetricValue], result: &SpanResult) -> Vec<Option<MetricCell>> {
+        let cells = self.plan.metrics.iter().zip(values).map(|(metric, value)| {
+            if result.is_empty_total && *value == MetricValue::Absent {
+                empty_total(*metric).to_cell()
+            } else {
+                value.to_cell()
             }
-        }
-        values
+        });
+        cells.collect()
     }
 
     /// Returns the row's dimension labels, taking the time label from a bucket of `span`.
@@ -301,11 +301,12 @@ impl ResponseBuilder<'_> {
         source: &SiteView,
         result: &SpanResult,
         compared: Option<&SpanResult>,
-    ) -> ResponseMeta {
+    ) -> StatsMetadata {
         let plan = self.plan;
         let approximate = approximate_metrics(&plan.metrics, result, compared);
         let overflow_before = compared.map_or(0, |compared| compared.overflow_events);
-        let overflow_events = NonZeroU64::new(result.overflow_events + overflow_before);
+        let overflow_events =
+            Some(result.overflow_events + overflow_before).filter(|events| *events > 0);
         let labels = |span: &Span| {
             let buckets = span.buckets.iter();
             buckets.map(|bucket| bucket.label.clone()).collect()
@@ -316,10 +317,8 @@ impl ResponseBuilder<'_> {
         if results().any(|result| result.has_expired_days) {
             notes.push(EXPIRED_NOTE);
         }
-        let imports = ImportsMeta::new(plan, results().map(|result| &result.imports));
-        notes.extend(imports.note);
         let has_time_labels = plan.include.time_labels && plan.interval.is_some();
-        ResponseMeta {
+        let mut meta = StatsMetadata {
             index: self.position.index.0,
             as_of: plan.calendar.rfc3339(self.position.leader_time),
             as_of_unix_ms: self.position.leader_time.0,
@@ -333,44 +332,42 @@ impl ResponseBuilder<'_> {
             )
             .to_string(),
             pending_late: source.pending_late() as u64,
-            is_exact: approximate.is_empty()
-                && overflow_events.is_none()
-                && !lacks_visits
-                && imports.note.is_none(),
+            is_exact: approximate.is_empty() && overflow_events.is_none() && !lacks_visits,
             expired_before: expired_before(source).map(|at| plan.calendar.rfc3339(at)),
             unlisted_events: overflow_events,
             approximate,
             date_range: plan.bounds(&plan.main),
             timezone: plan.calendar.name().to_owned(),
             comparison_date_range: plan.comparison.as_ref().map(|span| plan.bounds(span)),
-            interval: plan.interval.map(Interval::name),
+            interval: plan.interval.map(|interval| interval.name().to_owned()),
             time_labels: has_time_labels.then(|| labels(&plan.main)),
-            total_rows: None,
             remainder: self.remainder(result),
             goals: self.goals(source),
-            imports,
-            notes,
-        }
+            notes: notes.into_iter().map(str::to_owned).collect(),
+            ..StatsMetadata::default()
+        };
+        ImportCoverage::describe(plan, results().map(|result| &result.imports), &mut meta);
+        meta
     }
 
-    fn remainder(&self, result: &SpanResult) -> Option<RemainderMeta> {
+    fn remainder(&self, result: &SpanResult) -> Option<StatsRemainder> {
         let value = self.plan.values.first()?;
-        (result.remainder_values > 0).then(|| RemainderMeta {
+        (result.remainder_values > 0).then(|| StatsRemainder {
             dimension: value.name.clone(),
-            label: REMAINDER_LABEL,
+            label: REMAINDER_LABEL.to_owned(),
             values_max: result.remainder_values,
         })
     }
 
-    fn goals(&self, source: &SiteView) -> Option<Vec<GoalMeta>> {
+    fn goals(&self, source: &SiteView) -> Option<Vec<StatsGoal>> {
         let mut values = self.plan.values.iter();
         values.find(|value| value.field == Field::Goal)?;
         let goals = GoalInfo::all(source).into_iter();
-        let goal_metas = goals.map(|goal| GoalMeta {
+        let goals = goals.map(|goal| StatsGoal {
             name: goal.name,
             since: self.plan.calendar.rfc3339(goal.since),
         });
-        Some(goal_metas.collect())
+        Some(goals.collect())
     }
 
     fn notes(&self, result: &SpanResult, has_overflow: bool) -> Vec<&'static str> {
@@ -406,25 +403,28 @@ impl ResponseBuilder<'_> {
 
     fn currency_note(&self, metric: Metric, value: &MetricValue) -> Option<&'static str> {
         let amounts = value.money();
-        match (metric, &self.site.currency) {
-            (Metric::Sales(_), Some(reporting)) => {
+        match (metric.is_sales_metric(), &self.site.currency) {
+            (true, Some(reporting)) => {
                 let is_converted = amounts
                     .iter()
-                    .all(|amount| amount.currency == reporting.code.as_str());
+                    .all(|money| money.amount.currency == reporting.code.as_str());
                 (!is_converted).then_some(UNCONVERTED_NOTE)
             }
-            (Metric::Sales(_), None) => (amounts.len() > 1).then_some(NO_CURRENCY_NOTE),
-            _ => (amounts.len() > 1).then_some(CURRENCIES_NOTE),
+            (true, None) => (amounts.len() > 1).then_some(NO_CURRENCY_NOTE),
+            (false, _) => (amounts.len() > 1).then_some(CURRENCIES_NOTE),
         }
     }
 
-    fn echo(&self) -> QueryEcho {
+    fn echo(&self) -> StatsQueryEcho {
         let plan = self.plan;
         let range = &plan.main.range;
         let dimensions = plan.dimensions.iter();
         let order = plan.order.iter().map(|key| {
             let name = match key.by {
-                OrderBy::Time => plan.interval.map_or("time", Interval::name).to_owned(),
+                OrderBy::Time => plan
+                    .interval
+                    .map_or(StatsDimension::Time.name(), Interval::name)
+                    .to_owned(),
                 OrderBy::Value(position) | OrderBy::Number(position) => plan
                     .values
                     .get(position)
@@ -434,20 +434,21 @@ impl ResponseBuilder<'_> {
                     .get(position)
                     .map_or_else(String::new, |metric| metric.name().to_owned()),
             };
-            (name, if key.is_descending { "desc" } else { "asc" })
+            let direction = if key.is_descending { "desc" } else { "asc" };
+            (name, direction.to_owned())
         });
-        QueryEcho {
+        StatsQueryEcho {
             site_id: self.site.domain.clone(),
-            metrics: plan.metrics.iter().map(|metric| metric.name()).collect(),
+            metrics: plan.metrics.iter().copied().map(String::from).collect(),
             // Plausible reports the last second of the range, not the first one after it.
             date_range: [range.start, UnixMillis(range.end.0 - 1_000)]
                 .map(|end| plan.calendar.rfc3339(end)),
             dimensions: dimensions
                 .map(|dimension| dimension.name().to_owned())
                 .collect(),
-            filters: plan.filters.json.clone(),
+            filters: plan.filters.requested.clone(),
             order_by: order.collect(),
-            include: Include {
+            include: StatsOptions {
                 imports: plan.include.imports.or(Some(!plan.imports.is_empty())),
                 ..plan.include.clone()
             },
@@ -461,14 +462,14 @@ fn approximate_metrics(
     metrics: &[Metric],
     result: &SpanResult,
     compared: Option<&SpanResult>,
-) -> Vec<ApproximateMetric> {
+) -> Vec<MetricEstimate> {
     let mut approximate = Vec::new();
     for (position, metric) in metrics.iter().enumerate() {
         let error = |result: &SpanResult| result.errors.get(position).copied().unwrap_or(0.0);
         let error = error(result).max(compared.map_or(0.0, error));
         if error > 0.0 {
-            approximate.push(ApproximateMetric {
-                metric: metric.name(),
+            approximate.push(MetricEstimate {
+                metric: metric.name().to_owned(),
                 relative_standard_error: (error * 1e6).round() / 1e6,
             });
         }

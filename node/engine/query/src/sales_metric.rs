@@ -3,21 +3,10 @@
 use std::collections::BTreeMap;
 
 use ringtail_analytics::{ReportingCurrency, Sale};
+use ringtail_api_model::{Aggregation, Metric, MoneyCell};
 use ringtail_proto::{CurrencyCode, EventItem};
 
-use crate::{metric::MetricValue, money::MoneyValue};
-
-/// A metric that is computed from the ledger instead of from visits.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) enum SalesMetric {
-    Orders,
-    AverageOrderValue,
-    GrossRevenue,
-    Refunds,
-    NetRevenue,
-    ItemQuantity,
-    ItemRevenue,
-}
+use crate::metric_value::{MetricValue, MoneyValue};
 
 /// The sums of one row.
 #[derive(Default)]
@@ -69,63 +58,39 @@ impl SalesSums {
                 .add(sale.reported_item_amount(item, currency));
         }
     }
-}
 
-impl SalesMetric {
-    pub(crate) const ALL: [Self; 7] = [
-        Self::Orders,
-        Self::AverageOrderValue,
-        Self::GrossRevenue,
-        Self::Refunds,
-        Self::NetRevenue,
-        Self::ItemQuantity,
-        Self::ItemRevenue,
-    ];
-
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::Orders => "orders",
-            Self::AverageOrderValue => "average_order_value",
-            Self::GrossRevenue => "gross_revenue",
-            Self::Refunds => "refunds",
-            Self::NetRevenue => "net_revenue",
-            Self::ItemQuantity => "item_quantity",
-            Self::ItemRevenue => "item_revenue",
-        }
-    }
-
-    /// Returns false for the amounts of whole orders, which cannot be divided among their items.
-    pub(crate) const fn applies_to_items(self) -> bool {
-        matches!(self, Self::Orders | Self::ItemQuantity | Self::ItemRevenue)
-    }
-
-    pub(crate) const fn includes_refunds(self) -> bool {
-        matches!(self, Self::Refunds | Self::NetRevenue)
-    }
-
-    pub(crate) const fn is_sum_of_money(self) -> bool {
-        matches!(
-            self,
-            Self::GrossRevenue | Self::Refunds | Self::NetRevenue | Self::ItemRevenue
-        )
-    }
-
-    /// Computes the metric for one row. An amount in the reporting currency comes first.
-    pub(crate) fn compute(self, sums: &SalesSums, reporting: Option<CurrencyCode>) -> MetricValue {
-        let amounts = match self {
-            Self::Orders => return MetricValue::Integer(sums.orders),
-            Self::ItemQuantity => return MetricValue::Integer(sums.item_quantity),
-            Self::AverageOrderValue | Self::GrossRevenue => &sums.gross,
-            Self::Refunds => &sums.refunds,
-            Self::NetRevenue => &sums.net,
-            Self::ItemRevenue => &sums.item_revenue,
+    /// Computes a metric, which is absent unless it is one of sales. An amount in the reporting currency comes first.
+    pub(crate) fn value(&self, metric: Metric, reporting: Option<CurrencyCode>) -> MetricValue {
+        let amounts = match metric {
+            Metric::Orders => return MetricValue::Integer(self.orders),
+            Metric::ItemQuantity => return MetricValue::Integer(self.item_quantity),
+            Metric::AverageOrderValue | Metric::GrossRevenue => &self.gross,
+            Metric::Refunds => &self.refunds,
+            Metric::NetRevenue => &self.net,
+            Metric::ItemRevenue => &self.item_revenue,
+            _ => {
+                debug_assert!(!metric.is_sales_metric(), "{metric} is not computed");
+                return MetricValue::Absent;
+            }
         };
         let mut amounts: Vec<_> = amounts.0.iter().collect();
         amounts.sort_by_key(|(currency, _)| Some(**currency) != reporting);
-        let values = amounts.into_iter().map(|(currency, (micros, count))| {
-            let divisor = if self.is_sum_of_money() { 1 } else { *count };
-            MoneyValue::new(*currency, *micros, divisor).with_sales(*count)
+        let values = amounts.into_iter().map(|(currency, &(micros, sales))| {
+            let divisor = if metric.aggregation() == Aggregation::Mean {
+                sales
+            } else {
+                1
+            };
+            MoneyValue {
+                amount: MoneyCell::new(*currency, micros, divisor),
+                sales,
+            }
         });
         MetricValue::Money(values.collect())
     }
+}
+
+/// Returns true if a metric depends on refunds.
+pub(crate) const fn includes_refunds(metric: Metric) -> bool {
+    matches!(metric, Metric::Refunds | Metric::NetRevenue)
 }

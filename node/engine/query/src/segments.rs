@@ -1,27 +1,32 @@
 //! Segments, which are saved filters. References to them are expanded before a query is planned.
 
-use serde_json::{Value, json};
+use ringtail_api_model::{FilterSyntaxError, FilterValue, SegmentReferenceError, StatsFilter};
+use serde_json::json;
 
 use crate::{
     error::{QueryError, invalid},
-    filter::{CONDITIONS_MAX, DEPTH_MAX, FilterParser, shortened},
-    request::QueryRequest,
+    filter::{CONDITIONS_MAX, DEPTH_MAX, FilterParser},
     source::GoalInfo,
 };
 
 /// Finds the filters of a segment by its id.
-pub(crate) type FindSegment<'a> = &'a dyn Fn(u64) -> Option<Vec<Value>>;
+pub(crate) type FindSegment<'a> = &'a dyn Fn(u64) -> Option<Vec<StatsFilter>>;
 
-impl QueryRequest {
-    /// Replaces each `["is", "segment", [id]]` with the segment's filters, recursively. Returns true if any was
-    /// replaced.
-    ///
-    /// # Errors
-    ///
-    /// Fails if a segment does not exist or segments refer to each other in a cycle.
-    pub fn resolve_segments(&mut self, find: FindSegment<'_>) -> Result<bool, QueryError> {
-        Ok(resolve(&mut self.filters, find)? > 0)
-    }
+/// Replaces each reference to a segment with the segment's filters, recursively.
+///
+/// # Errors
+///
+/// Fails if a segment does not exist or segments refer to each other in a cycle.
+pub fn resolve_segments(
+    filters: &mut [StatsFilter],
+    find: FindSegment<'_>,
+) -> Result<(), QueryError> {
+    let mut resolver = SegmentResolver {
+        find,
+        enclosing: Vec::new(),
+        resolved: 0,
+    };
+    resolver.resolve_all(filters)
 }
 
 /// Validates filters against a site's goals before they are saved as a segment.
@@ -30,55 +35,48 @@ impl QueryRequest {
 ///
 /// Fails if a filter is invalid. The message starts with its path, such as `filters[0][1][2]`.
 pub fn check_segment(
-    filters: &[Value],
+    filters: &[StatsFilter],
     goals: &[GoalInfo],
     find: FindSegment<'_>,
 ) -> Result<(), QueryError> {
     let mut resolved = filters.to_vec();
-    resolve(&mut resolved, find)?;
+    resolve_segments(&mut resolved, find)?;
     // Validity does not depend on whether a property has cells.
     let property_slot = |_: &str| None;
     let mut parser = FilterParser::new(goals, &property_slot);
     match parser.parse_all(&resolved) {
         Ok(_) => Ok(()),
-        Err(error) => invalid(format!("{}: {error}", format_path(filters, &parser.path))),
+        Err(error) => invalid(format!(
+            "filters{}: {error}",
+            format_path(filters, &parser.path)
+        )),
     }
 }
 
-/// Formats the path of a filter. An error inside another segment is reported at the reference to that segment.
-fn format_path(filters: &[Value], path: &[usize]) -> String {
-    let mut text = "filters".to_owned();
-    let mut parts = filters;
-    for position in path {
-        if segment_arguments(parts).is_some() {
-            break;
+/// Formats the path of a filter within a list. An error inside another segment is reported at the reference to that
+/// segment.
+fn format_path(filters: &[StatsFilter], path: &[usize]) -> String {
+    let Some((position, mut path)) = path.split_first() else {
+        return String::new();
+    };
+    let (mut text, mut filter) = (format!("[{position}]"), filters.get(*position));
+    while let Some((position, rest)) = path.split_first() {
+        match filter {
+            Some(StatsFilter::And(parts) | StatsFilter::Or(parts)) => {
+                return format!("{text}[{position}]{}", format_path(parts, rest));
+            }
+            Some(
+                StatsFilter::Not(inner)
+                | StatsFilter::HasDone(inner)
+                | StatsFilter::HasNotDone(inner),
+            ) => {
+                text += &format!("[{position}]");
+                (filter, path) = (Some(inner.as_ref()), rest);
+            }
+            _ => break,
         }
-        text += &format!("[{position}]");
-        let part = parts.get(*position).and_then(Value::as_array);
-        parts = part.map(Vec::as_slice).unwrap_or_default();
     }
     text
-}
-
-/// Returns the elements after `segment` if this is a segment filter.
-fn segment_arguments(parts: &[Value]) -> Option<&[Value]> {
-    match parts {
-        [Value::String(_), Value::String(dimension), rest @ ..] if dimension == "segment" => {
-            Some(rest)
-        }
-        _ => None,
-    }
-}
-
-/// Expands segment references in place and returns how many there were.
-pub(crate) fn resolve(filters: &mut [Value], find: FindSegment<'_>) -> Result<usize, QueryError> {
-    let mut resolver = SegmentResolver {
-        find,
-        enclosing: Vec::new(),
-        resolved: 0,
-    };
-    resolver.resolve_all(filters)?;
-    Ok(resolver.resolved)
 }
 
 struct SegmentResolver<'a> {
@@ -89,51 +87,47 @@ struct SegmentResolver<'a> {
 }
 
 impl SegmentResolver<'_> {
-    fn resolve_all(&mut self, filters: &mut [Value]) -> Result<(), QueryError> {
+    fn resolve_all(&mut self, filters: &mut [StatsFilter]) -> Result<(), QueryError> {
         filters
             .iter_mut()
             .try_for_each(|filter| self.resolve(filter))
     }
 
-    /// Expands one filter. Descends into nested filters and lists of filters, but not into the values of a dimension.
-    fn resolve(&mut self, filter: &mut Value) -> Result<(), QueryError> {
-        let Some(parts) = filter.as_array_mut() else {
-            return Ok(());
-        };
-        if let Some(rest) = segment_arguments(parts) {
-            let ids = match rest {
-                [Value::Array(ids)] if !ids.is_empty() => ids,
-                _ => {
-                    return invalid(
-                        "a segment filter must have the form [\"is\", \"segment\", [id, …]]",
-                    );
-                }
-            };
-            let any = ids.iter().map(|id| self.filters_of(id));
-            // Avoid a needless `or`, because conversion rates exclude an entire `or` if it contains a goal.
-            let any = match <[Value; 1]>::try_from(any.collect::<Result<Vec<_>, _>>()?) {
-                Ok([only]) => only,
-                Err(several) => json!(["or", several]),
-            };
-            *filter = match parts.first().and_then(Value::as_str) {
-                Some("is") => any,
-                Some("is_not") => json!(["not", any]),
-                _ => return invalid("a segment filter requires the operator \"is\" or \"is_not\""),
-            };
-            return Ok(());
-        }
-        match parts.as_slice() {
-            [Value::String(_), Value::String(_), ..] => Ok(()),
-            _ => self.resolve_all(parts),
+    fn resolve(&mut self, filter: &mut StatsFilter) -> Result<(), QueryError> {
+        match filter {
+            StatsFilter::Segment { ids, is_negated } => {
+                let any = ids.iter().map(|id| self.filters_of(id));
+                // Avoid a needless `or`, because conversion rates exclude an entire `or` if it contains a goal.
+                let any = match <[StatsFilter; 1]>::try_from(any.collect::<Result<Vec<_>, _>>()?) {
+                    Ok([only]) => only,
+                    Err(several) => StatsFilter::Or(several),
+                };
+                *filter = if *is_negated {
+                    StatsFilter::Not(Box::new(any))
+                } else {
+                    any
+                };
+                Ok(())
+            }
+            StatsFilter::And(parts) | StatsFilter::Or(parts) | StatsFilter::List(parts) => {
+                self.resolve_all(parts)
+            }
+            StatsFilter::Not(inner)
+            | StatsFilter::HasDone(inner)
+            | StatsFilter::HasNotDone(inner) => self.resolve(inner),
+            StatsFilter::Invalid(_, FilterSyntaxError::Segment(error)) => Err(error.clone().into()),
+            StatsFilter::Condition(_) | StatsFilter::Invalid(..) => Ok(()),
         }
     }
 
     /// Returns the expanded filters of a segment as a single filter.
-    fn filters_of(&mut self, id: &Value) -> Result<Value, QueryError> {
-        let found = id.as_u64().and_then(|id| Some((id, (self.find)(id)?)));
-        let Some((id, mut filters)) = found else {
-            return invalid(format!("unknown segment {}", shortened(id)));
+    fn filters_of(&mut self, id: &FilterValue) -> Result<StatsFilter, QueryError> {
+        let number = match id {
+            FilterValue::Number(number) => number.as_u64(),
+            FilterValue::Text(_) | FilterValue::Boolean(_) => None,
         };
+        let found = number.and_then(|id| Some((id, (self.find)(id)?)));
+        let (id, mut filters) = found.ok_or_else(|| SegmentReferenceError::Unknown(json!(id)))?;
         if self.enclosing.contains(&id) {
             return invalid(format!("segment {id} refers to itself"));
         }
@@ -144,6 +138,6 @@ impl SegmentResolver<'_> {
         self.enclosing.push(id);
         self.resolve_all(&mut filters)?;
         self.enclosing.pop();
-        Ok(json!(["and", filters]))
+        Ok(StatsFilter::And(filters))
     }
 }

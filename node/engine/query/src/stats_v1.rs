@@ -3,12 +3,15 @@
 
 use std::collections::BTreeMap;
 
+use ringtail_api_model::{
+    DateRangeSpec, FilterOperator, Metric, MetricCell, StatsDimension, StatsFilter, StatsRequest,
+    StatsResponse, StatsRow,
+};
 use serde_json::{Map, Value, json};
 
 use crate::{
     dimension::split_version,
     error::{QueryError, invalid, parse_error},
-    request::QueryRequest,
 };
 
 /// An endpoint of the Stats API v1.
@@ -28,27 +31,35 @@ pub enum StatsV1Endpoint {
 #[derive(Clone, Debug)]
 pub struct StatsV1 {
     endpoint: StatsV1Endpoint,
-    metrics: Vec<String>,
     property: String,
     page: usize,
     limit: usize,
-    query: Value,
+    query: StatsRequest,
 }
 
 const LIMIT_MAX: usize = 1_000;
 const LIMIT_DEFAULT: usize = 100;
 /// Breakdowns by these properties omit the row for visits without a value.
-const PROPERTIES_OMITTING_UNKNOWN: [&str; 10] = [
-    "visit:country",
-    "visit:region",
-    "visit:city",
-    "visit:utm_source",
-    "visit:utm_medium",
-    "visit:utm_campaign",
-    "visit:utm_content",
-    "visit:utm_term",
-    "visit:entry_page",
-    "visit:exit_page",
+const PROPERTIES_OMITTING_UNKNOWN: [StatsDimension; 10] = [
+    StatsDimension::Country,
+    StatsDimension::Region,
+    StatsDimension::City,
+    StatsDimension::UtmSource,
+    StatsDimension::UtmMedium,
+    StatsDimension::UtmCampaign,
+    StatsDimension::UtmContent,
+    StatsDimension::UtmTerm,
+    StatsDimension::EntryPage,
+    StatsDimension::ExitPage,
+];
+/// These metrics are 0 in an empty bucket, as in Plausible. The others are null there.
+const METRICS_FILLED_WITH_ZERO: [Metric; 6] = [
+    Metric::Visitors,
+    Metric::Visits,
+    Metric::Pageviews,
+    Metric::Events,
+    Metric::ViewsPerVisit,
+    Metric::ConversionRate,
 ];
 const UNKNOWN_LABEL: &str = "(not set)";
 
@@ -69,29 +80,24 @@ impl StatsV1 {
         let Some(site) = parameter("site_id") else {
             return invalid("parameter site_id is missing");
         };
-        let list = |names: &str| -> Vec<String> {
-            let names = names.split(',').map(|name| name.trim().to_owned());
-            names.collect()
-        };
         let mut request = Self {
             endpoint,
-            metrics: list(parameter("metrics").unwrap_or("visitors")),
             property: String::new(),
             page: 1,
             limit: LIMIT_DEFAULT,
-            query: json!({"site_id": site}),
+            query: StatsRequest::new(site, &[Metric::Visitors], DateRangeSpec::named("realtime")),
         };
-        if endpoint == StatsV1Endpoint::RealtimeVisitors {
-            request.metrics = vec!["visitors".to_owned()];
-            request.set("date_range", json!("realtime"));
-        } else {
+        if endpoint != StatsV1Endpoint::RealtimeVisitors {
+            if let Some(names) = parameter("metrics") {
+                request.query.metrics = names
+                    .split(',')
+                    .map(|name| name.trim().to_owned())
+                    .collect();
+            }
             let period = parameter("period").unwrap_or("30d");
             let ends = parameter("from").zip(parameter("to"));
             request.set_period(period, parameter("date"), ends)?;
-            request.set(
-                "filters",
-                parse_filters(parameter("filters").unwrap_or(""))?,
-            );
+            request.query.filters = parse_filters(parameter("filters").unwrap_or(""))?;
             match endpoint {
                 StatsV1Endpoint::Aggregate => request.set_comparison(parameter("compare"))?,
                 StatsV1Endpoint::Timeseries => {
@@ -104,53 +110,36 @@ impl StatsV1 {
             }
         }
         if parameter("with_imported") == Some("false") {
-            request.exclude_imports();
+            request.query.include.imports = Some(false);
         }
-        request.set("metrics", json!(request.metrics));
         Ok(request)
     }
 
-    /// Returns the body of the equivalent v2 query.
+    /// Returns the equivalent v2 query.
     #[must_use]
-    pub fn query(&self) -> String {
-        self.query.to_string()
+    pub fn query(&self) -> StatsRequest {
+        self.query.clone()
     }
 
     /// Converts a v2 response to the v1 format.
     #[must_use]
-    pub fn convert_response(&self, response: &Value) -> Value {
-        let rows = response.get("results").and_then(Value::as_array);
-        let rows = rows.map(Vec::as_slice).unwrap_or_default();
+    pub fn convert_response(&self, StatsResponse { results, meta, .. }: &StatsResponse) -> Value {
         let mut converted = match self.endpoint {
             StatsV1Endpoint::RealtimeVisitors => {
-                let visitors = rows.first().and_then(|row| row.pointer("/metrics/0"));
-                visitors.cloned().unwrap_or_else(|| json!(0))
+                json!(results.first().map_or(0, |row| row.count(0)))
             }
-            StatsV1Endpoint::Aggregate => json!({"results": self.totals(rows.first())}),
+            StatsV1Endpoint::Aggregate => json!({"results": self.totals(results.first())}),
             StatsV1Endpoint::Timeseries => {
-                json!({"results": self.series(response.pointer("/meta/time_labels"), rows)})
+                json!({"results": self.series(meta.time_labels.as_deref().unwrap_or_default(), results)})
             }
-            StatsV1Endpoint::Breakdown => json!({"results": self.breakdown(rows)}),
+            StatsV1Endpoint::Breakdown => json!({"results": self.breakdown(results)}),
         };
-        if let Some(warning) = response.pointer("/meta/imports_warning")
+        if let Some(warning) = &meta.imports_warning
             && let Some(fields) = converted.as_object_mut()
         {
-            fields.insert("warning".to_owned(), warning.clone());
+            fields.insert("warning".to_owned(), json!(warning));
         }
         converted
-    }
-
-    fn exclude_imports(&mut self) {
-        let include = self.query.get("include").and_then(Value::as_object);
-        let mut include = include.cloned().unwrap_or_default();
-        include.insert("imports".to_owned(), json!(false));
-        self.set("include", include.into());
-    }
-
-    fn set(&mut self, name: &str, value: Value) {
-        if let Some(query) = self.query.as_object_mut() {
-            query.insert(name.to_owned(), value);
-        }
     }
 
     fn set_period(
@@ -160,10 +149,8 @@ impl StatsV1 {
         ends: Option<(&str, &str)>,
     ) -> Result<(), QueryError> {
         if period != "custom" {
-            self.set("date_range", json!(period));
-            if let Some(date) = date.filter(|date| *date != "today") {
-                self.set("date", json!(date));
-            }
+            self.query.date_range = DateRangeSpec::named(period);
+            self.query.date = date.filter(|date| *date != "today").map(str::to_owned);
             return Ok(());
         }
         let Some((from, to)) = date.and_then(|date| date.split_once(',')).or(ends) else {
@@ -171,15 +158,15 @@ impl StatsV1 {
                 "period=custom requires date=2024-01-01,2024-01-31 or from=2024-01-01&to=2024-01-31",
             );
         };
-        self.set("date_range", json!([from.trim(), to.trim()]));
+        self.query.date_range = DateRangeSpec::between([from.trim(), to.trim()]);
         Ok(())
     }
 
     fn set_comparison(&mut self, compare: Option<&str>) -> Result<(), QueryError> {
         match compare {
             None => Ok(()),
-            Some("previous_period") => {
-                self.set("include", json!({"compare": "previous_period"}));
+            Some(name @ "previous_period") => {
+                self.query.include.compare = Some(DateRangeSpec::named(name));
                 Ok(())
             }
             Some(other) => invalid(format!("compare must be previous_period, not {other:?}")),
@@ -188,18 +175,18 @@ impl StatsV1 {
 
     fn set_interval(&mut self, period: &str, interval: Option<&str>) -> Result<(), QueryError> {
         let dimension = match (interval, period) {
-            (Some("date" | "day"), _) => "time:day",
-            (Some("month"), _) => "time:month",
+            (Some("date" | "day"), _) => StatsDimension::Day,
+            (Some("month"), _) => StatsDimension::Month,
             (Some(other), _) => {
                 return invalid(format!("interval must be day or month, not {other:?}"));
             }
-            (None, "day" | "24h") => "time:hour",
-            (None, "year") => "time:month",
-            (None, months) if months.ends_with("mo") => "time:month",
-            (None, _) => "time:day",
+            (None, "day" | "24h") => StatsDimension::Hour,
+            (None, "year") => StatsDimension::Month,
+            (None, months) if months.ends_with("mo") => StatsDimension::Month,
+            (None, _) => StatsDimension::Day,
         };
-        self.set("dimensions", json!([dimension]));
-        self.set("include", json!({"time_labels": true}));
+        self.query.dimensions.push(dimension.into());
+        self.query.include.time_labels = true;
         Ok(())
     }
 
@@ -215,7 +202,7 @@ impl StatsV1 {
             );
         }
         self.property = property.to_owned();
-        self.set("dimensions", json!([property]));
+        self.query.dimensions.push(property.to_owned());
         Ok(())
     }
 
@@ -228,7 +215,7 @@ impl StatsV1 {
             return invalid(format!("limit must be from 1 to {LIMIT_MAX}"));
         };
         // Request one extra row, because the row for unknown values may be filtered out.
-        let rows_max = QueryRequest::ROWS_MAX as usize;
+        let rows_max = StatsRequest::ROWS_MAX as usize;
         let Some((page, rows)) = number(page, 1)
             .and_then(|page| Some((page, page.checked_mul(limit)?.checked_add(1)?)))
             .filter(|(_, rows)| *rows <= rows_max)
@@ -239,50 +226,57 @@ impl StatsV1 {
             ));
         };
         (self.page, self.limit) = (page, limit);
-        self.set("pagination", json!({"limit": rows}));
+        self.query.pagination.limit = rows as u64;
         Ok(())
     }
 
-    fn totals(&self, row: Option<&Value>) -> Value {
-        let number = |path: String| row.and_then(|row| row.pointer(&path)).map(integer_if_whole);
-        let metrics = self.metrics.iter().enumerate().map(|(index, metric)| {
-            let mut total = Map::new();
-            let value = number(format!("/metrics/{index}"));
-            total.insert("value".to_owned(), value.unwrap_or(Value::Null));
-            if let Some(change) = number(format!("/comparison/change/{index}")) {
-                total.insert("change".to_owned(), change);
-            }
-            (metric.clone(), Value::Object(total))
-        });
+    fn totals(&self, row: Option<&StatsRow>) -> Value {
+        let comparison = row.and_then(|row| row.comparison.as_ref());
+        let metrics = self
+            .query
+            .metrics
+            .iter()
+            .enumerate()
+            .map(|(index, metric)| {
+                let mut total = Map::new();
+                total.insert(
+                    "value".to_owned(),
+                    cell_value(row.and_then(|row| row.cell(index))),
+                );
+                if let Some(change) = comparison.and_then(|comparison| comparison.change.get(index))
+                {
+                    total.insert(
+                        "change".to_owned(),
+                        change.map_or(Value::Null, integer_if_whole),
+                    );
+                }
+                (metric.clone(), Value::Object(total))
+            });
         Value::Object(metrics.collect())
     }
 
     /// Returns a row for each label. The v2 rows are in the same order but omit empty buckets.
-    fn series(&self, labels: Option<&Value>, rows: &[Value]) -> Vec<Value> {
+    fn series(&self, labels: &[String], rows: &[StatsRow]) -> Vec<Value> {
         let mut rows = rows.iter().peekable();
-        let labels = labels.and_then(Value::as_array).into_iter().flatten();
-        let series = labels.map(|label| {
-            let row = rows.next_if(|row| row.pointer("/dimensions/0") == Some(label));
-            let mut bucket = self.metrics_of(row);
-            bucket.insert("date".to_owned(), label.clone());
+        let series = labels.iter().map(|label| {
+            let mut bucket = self.metrics_of(rows.next_if(|row| row.label() == label));
+            bucket.insert("date".to_owned(), json!(label));
             Value::Object(bucket)
         });
         series.collect()
     }
 
-    fn breakdown(&self, rows: &[Value]) -> Vec<Value> {
-        let omits_unknown = PROPERTIES_OMITTING_UNKNOWN.contains(&self.property.as_str());
-        let label = |row: &Value| {
-            let label = row.pointer("/dimensions/0").and_then(Value::as_str);
-            label.unwrap_or_default().to_owned()
-        };
+    fn breakdown(&self, rows: &[StatsRow]) -> Vec<Value> {
+        let omits_unknown = PROPERTIES_OMITTING_UNKNOWN
+            .iter()
+            .any(|property| property.name() == self.property);
         let known = rows
             .iter()
-            .filter(|row| !omits_unknown || label(row) != UNKNOWN_LABEL);
+            .filter(|row| !omits_unknown || row.label() != UNKNOWN_LABEL);
         let shown = known.skip((self.page - 1) * self.limit).take(self.limit);
         let values = shown.map(|row| {
             let mut value = self.metrics_of(Some(row));
-            for (name, text) in self.label_fields(&label(row)) {
+            for (name, text) in self.label_fields(row.label()) {
                 value.insert(name.to_owned(), json!(text));
             }
             Value::Object(value)
@@ -292,65 +286,64 @@ impl StatsV1 {
 
     /// Returns the value keyed by its property name. A version is split into the product and its version number.
     fn label_fields<'a>(&'a self, label: &'a str) -> Vec<(&'a str, &'a str)> {
-        let prefixes = ["event:props:", "event:", "visit:"];
-        let mut names = prefixes
-            .iter()
-            .filter_map(|prefix| self.property.strip_prefix(prefix));
-        let name = names.next().unwrap_or(&self.property);
-        let family = match self.property.as_str() {
-            "visit:browser_version" => "browser",
-            "visit:os_version" => "os",
+        let name = StatsDimension::short_name(&self.property);
+        let family = match StatsDimension::from_name(&self.property) {
+            Some(StatsDimension::BrowserVersion) => "browser",
+            Some(StatsDimension::OsVersion) => "os",
             _ => return vec![(name, label)],
         };
         let (product, version) = split_version(label).unwrap_or((label, UNKNOWN_LABEL));
         vec![(family, product), (name, version)]
     }
 
-    fn metrics_of(&self, row: Option<&Value>) -> Map<String, Value> {
-        let metrics = self.metrics.iter().enumerate().map(|(index, metric)| {
+    fn metrics_of(&self, row: Option<&StatsRow>) -> Map<String, Value> {
+        let metrics = self.query.metrics.iter().enumerate().map(|(index, name)| {
             let value = match row {
-                Some(row) => row
-                    .pointer(&format!("/metrics/{index}"))
-                    .map(integer_if_whole),
-                None if is_count(metric) => Some(json!(0)),
-                None => None,
+                Some(row) => cell_value(row.cell(index)),
+                None if METRICS_FILLED_WITH_ZERO
+                    .iter()
+                    .any(|metric| metric.name() == name) =>
+                {
+                    json!(0)
+                }
+                None => Value::Null,
             };
-            (metric.clone(), value.unwrap_or(Value::Null))
+            (name.clone(), value)
         });
         metrics.collect()
     }
 }
 
-/// Returns true for metrics that are 0 in an empty bucket. The other metrics are null there.
-fn is_count(metric: &str) -> bool {
-    matches!(
-        metric,
-        "visitors" | "visits" | "pageviews" | "events" | "views_per_visit" | "conversion_rate"
-    )
+fn cell_value(cell: Option<&MetricCell>) -> Value {
+    match cell {
+        Some(MetricCell::Number(number)) if number.is_f64() => {
+            number.as_f64().map_or(Value::Null, integer_if_whole)
+        }
+        cell => json!(cell),
+    }
 }
 
 /// Converts a float without a fractional part to an integer.
-fn integer_if_whole(number: &Value) -> Value {
-    match number.as_f64() {
-        Some(value) if number.is_f64() && value.fract() == 0.0 && value.abs() < 1e15 => {
-            json!(value as i64)
-        }
-        _ => number.clone(),
+fn integer_if_whole(value: f64) -> Value {
+    if value.fract() == 0.0 && value.abs() < 1e15 {
+        json!(value as i64)
+    } else {
+        json!(value)
     }
 }
 
 /// Converts filters such as `visit:source==Google|Bing;event:page!=/blog/**` to the v2 format.
-fn parse_filters(text: &str) -> Result<Value, QueryError> {
+fn parse_filters(text: &str) -> Result<Vec<StatsFilter>, QueryError> {
     if text.starts_with('[') {
         return serde_json::from_str(text).map_err(|error| parse_error("filters", &error));
     }
     let conditions = split_unescaped(text, ';').into_iter();
     let conditions = conditions.filter(|condition| !condition.trim().is_empty());
     let filters = conditions.map(|condition| parse_condition(&condition));
-    Ok(Value::Array(filters.collect::<Result<_, _>>()?))
+    filters.collect()
 }
 
-fn parse_condition(text: &str) -> Result<Value, QueryError> {
+fn parse_condition(text: &str) -> Result<StatsFilter, QueryError> {
     let operators = [("==", false), ("!=", true)];
     let found = operators.into_iter().filter_map(|(operator, is_negated)| {
         let (property, values) = text.split_once(operator)?;
@@ -364,24 +357,26 @@ fn parse_condition(text: &str) -> Result<Value, QueryError> {
     };
     let (property, values) = (property.trim(), split_unescaped(values, '|'));
     // In a goal name, `*` is literal text.
-    let has_wildcard = |value: &String| property != "event:goal" && value.contains('*');
+    let has_wildcard =
+        |value: &String| property != StatsDimension::Goal.name() && value.contains('*');
     let (wildcards, literals): (Vec<_>, Vec<_>) = values.into_iter().partition(has_wildcard);
     let patterns: Vec<String> = wildcards
         .iter()
         .map(|value| wildcard_to_regex(value))
         .collect();
-    let (is, matches, combinator) = if is_negated {
-        ("is_not", "matches_not", "and")
+    let (is, matches) = if is_negated {
+        (FilterOperator::IsNot, FilterOperator::MatchesNot)
     } else {
-        ("is", "matches", "or")
+        (FilterOperator::Is, FilterOperator::Matches)
     };
     // Literals are not turned into patterns, because only `is` accepts a label such as `Direct / None`.
-    let is = json!([is, property, literals]);
-    let matches = json!([matches, property, patterns]);
+    let is = StatsFilter::condition(is, property, &literals);
+    let matches = StatsFilter::condition(matches, property, &patterns);
     Ok(match (literals.is_empty(), patterns.is_empty()) {
         (_, true) => is,
         (true, false) => matches,
-        (false, false) => json!([combinator, [is, matches]]),
+        (false, false) if is_negated => StatsFilter::And(vec![is, matches]),
+        (false, false) => StatsFilter::Or(vec![is, matches]),
     })
 }
 

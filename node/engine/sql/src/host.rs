@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use bytes::Bytes;
 use futures::future::BoxFuture;
+use ringtail_api_model::{StatsRequest, StatsResponse};
 use ringtail_archive::Archive;
 use ringtail_metadata::{MetadataView, Site};
 use ringtail_partition::Partitions;
@@ -59,8 +59,8 @@ pub trait SqlCaller: Send + Sync {
     /// Fails if the key was revoked or has expired.
     fn check(&self) -> Result<(), SqlError>;
 
-    /// Runs a report, given the body of a `POST /api/v2/query` request.
-    fn report(&self, query: Bytes) -> BoxFuture<'_, Result<Bytes, SqlError>>;
+    /// Runs a report query.
+    fn report(&self, query: StatsRequest) -> BoxFuture<'_, Result<StatsResponse, SqlError>>;
 }
 
 /// The SQL engine's access to the ring from one node.

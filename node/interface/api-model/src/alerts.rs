@@ -1,9 +1,8 @@
 //! Alerts and email reports.
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
-use crate::{BucketInterval, RecordOrigin};
+use crate::{BucketInterval, RecordOrigin, StatsFilter};
 
 /// The condition that fires an alert.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
@@ -83,7 +82,7 @@ pub struct NewAlert {
     pub metric: Option<String>,
     /// Filters as in reports.
     #[serde(default)]
-    pub filters: Vec<Value>,
+    pub filters: Vec<StatsFilter>,
     /// The currency of a revenue metric. The default is the one with the largest total.
     pub currency: Option<String>,
     /// The bucket size. The default is `day`.
@@ -125,7 +124,7 @@ pub struct AlertDocument {
     /// The watched metric.
     pub metric: String,
     /// Filters as in reports.
-    pub filters: Vec<Value>,
+    pub filters: Vec<StatsFilter>,
     /// The currency of a revenue metric.
     pub currency: Option<String>,
     /// The bucket size.
@@ -172,7 +171,7 @@ pub struct NewEmailReport {
     pub every: EmailPeriod,
     /// Filters as in reports.
     #[serde(default)]
-    pub filters: Vec<Value>,
+    pub filters: Vec<StatsFilter>,
     /// Up to 10 email addresses.
     pub mail: Vec<String>,
     /// Whether the emails are muted.
@@ -192,7 +191,7 @@ pub struct EmailReportDocument {
     /// The period that one email covers.
     pub every: EmailPeriod,
     /// Filters as in reports.
-    pub filters: Vec<Value>,
+    pub filters: Vec<StatsFilter>,
     /// The email recipients.
     pub mail: Vec<String>,
     /// Whether the emails are muted.

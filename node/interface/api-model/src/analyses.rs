@@ -20,7 +20,7 @@ pub use self::{
     attribution::*, changes::*, funnel::*, journeys::*, retention::*, segments::*, tables::*,
     visits::*,
 };
-use crate::DateRangeSpec;
+use crate::{DateRangeSpec, StatsFilter};
 
 /// The site, period and visits of an analysis.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
@@ -34,7 +34,7 @@ pub struct AnalysisScope {
     pub date: Option<String>,
     /// Filters as in reports. A visit matches if one of its events matches them all.
     #[serde(default)]
-    pub filters: Vec<Value>,
+    pub filters: Vec<StatsFilter>,
     /// `previous_period`, `year_over_year`, or two dates.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub compare: Option<DateRangeSpec>,
@@ -44,6 +44,22 @@ pub struct AnalysisScope {
     /// A generation other than the serving one. Requires an admin key.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub generation: Option<u32>,
+}
+
+impl AnalysisScope {
+    /// Creates the scope of a period without a comparison.
+    #[must_use]
+    pub fn new(site: &str, date_range: DateRangeSpec, filters: Vec<StatsFilter>) -> Self {
+        Self {
+            site_id: site.to_owned(),
+            date_range,
+            date: None,
+            filters,
+            compare: None,
+            session: None,
+            generation: None,
+        }
+    }
 }
 
 /// The period and freshness of an analysis.

@@ -1,9 +1,8 @@
 //! Forecasts and anomalies.
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
-use crate::DateRangeSpec;
+use crate::{DateRangeSpec, StatsFilter};
 
 /// The size of a time bucket, in the site's time zone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
@@ -41,7 +40,7 @@ pub struct ForecastRequestBody {
     pub interval: Option<BucketInterval>,
     /// Filters as in reports.
     #[serde(default)]
-    pub filters: Vec<Value>,
+    pub filters: Vec<StatsFilter>,
     /// The currency of a revenue metric. The default is the one with the largest total.
     pub currency: Option<String>,
     /// The number of buckets to forecast: 7 days or 24 hours by default, 35 days or 168 hours at most.
@@ -168,7 +167,7 @@ pub struct AnomalyCauseDocument {
     pub name: String,
     /// The segment as filters. It can be narrower than `name`, such as one channel of a source.
     #[serde(default)]
-    pub filters: Vec<Value>,
+    pub filters: Vec<StatsFilter>,
     /// The metric under those filters.
     pub value: f64,
     /// The metric in comparable earlier buckets.

@@ -1,10 +1,11 @@
-//! Generates `openapi.json`, and from it the HTTP reference and the dashboard's TypeScript types.
+//! Generates `openapi.json`, and from it and the catalogue the references and the dashboard's TypeScript types.
 
 #![allow(
     clippy::indexing_slicing,
     reason = "indexing a JSON value yields null instead of panicking"
 )]
 
+mod catalog;
 mod markdown;
 mod openapi;
 mod typescript;
@@ -26,7 +27,11 @@ fn generated_api_files_are_current() {
     );
     assert_current(
         "node/interface/dashboard/web/api/generated.ts",
-        &typescript::module(&document),
+        &(typescript::module(&document) + &catalog::typescript()),
+    );
+    assert_current(
+        "ops/docs/reference/catalog.md",
+        &catalog::reference(&document),
     );
 }
 

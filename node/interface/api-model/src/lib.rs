@@ -1,15 +1,17 @@
-//! The contract of the HTTP and gRPC APIs: the routes with their access policies, and the types of requests and responses.
+//! The contract of the HTTP and gRPC APIs: the routes with their access policies, the types of requests and responses, and
+//! the catalogue of metrics and dimensions.
 //!
 //! The server and the command line share these types, and `openapi.json`, the HTTP reference and the dashboard's
 //! TypeScript types are generated from them. Doc comments in this crate are therefore user documentation. To rewrite the
 //! generated files, run `RINGTAIL_UPDATE=1 cargo test -p ringtail-api-model`.
 //!
-//! This crate depends on no other part of Ringtail, so that the generator builds in seconds.
+//! Of the other crates it depends only on `ringtail-proto`, so that the generator builds quickly.
 
 mod accounts;
 mod alerts;
 mod analyses;
 mod archive;
+mod catalog;
 mod collect;
 mod common;
 mod data_api;
@@ -37,10 +39,10 @@ mod status;
 mod teams;
 
 pub use self::{
-    accounts::*, alerts::*, analyses::*, archive::*, collect::*, common::*, data_api::*,
-    erasures::*, events::*, forecast::*, imported_totals::*, imports::*, keys::*, overview::*,
-    policy::*, quotas::*, rates::*, records::*, reports::*, reprocess::*, ring::*, routes::*,
-    sites::*, sources::*, status::*, teams::*,
+    accounts::*, alerts::*, analyses::*, archive::*, catalog::*, collect::*, common::*,
+    data_api::*, erasures::*, events::*, forecast::*, imported_totals::*, imports::*, keys::*,
+    overview::*, policy::*, quotas::*, rates::*, records::*, reports::*, reprocess::*, ring::*,
+    routes::*, sites::*, sources::*, status::*, teams::*,
 };
 
 /// The OpenAPI document of the HTTP API.

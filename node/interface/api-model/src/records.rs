@@ -1,9 +1,8 @@
 //! Segments, saved funnels, annotations and shared links.
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
-use crate::ApiTime;
+use crate::{ApiTime, StatsFilter};
 
 /// The id and author of a stored record.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
@@ -30,7 +29,7 @@ pub struct NewSegment {
     /// A name of up to 120 bytes that is unique within the site.
     pub name: String,
     /// Filters as in reports: up to 8 KiB, nested up to 24 deep.
-    pub filters: Vec<Value>,
+    pub filters: Vec<StatsFilter>,
 }
 
 /// A named set of filters. A report refers to it as `["is", "segment", [ID]]`.
@@ -42,7 +41,7 @@ pub struct SegmentDocument {
     /// The name of the segment.
     pub name: String,
     /// Filters as in reports.
-    pub filters: Vec<Value>,
+    pub filters: Vec<StatsFilter>,
 }
 
 /// The segments of a site.
@@ -59,7 +58,7 @@ pub struct NewFunnel {
     /// A name of up to 120 bytes that is unique within the site.
     pub name: String,
     /// 2 to 10 steps as in a funnel request, of up to 8 KiB in total.
-    pub steps: Vec<Value>,
+    pub steps: Vec<StatsFilter>,
     /// The longest time from the first step to the last. Without it, all steps must be in one visit.
     pub within_seconds: Option<u64>,
     /// Allows no other events between the steps.
@@ -76,7 +75,7 @@ pub struct FunnelDocument {
     /// The name of the funnel.
     pub name: String,
     /// The steps as in a funnel request.
-    pub steps: Vec<Value>,
+    pub steps: Vec<StatsFilter>,
     /// The longest time from the first step to the last, or null if all steps must be in one visit.
     pub within_seconds: Option<u64>,
     /// Allows no other events between the steps.

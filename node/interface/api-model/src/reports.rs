@@ -1,11 +1,14 @@
 //! Report queries, in the format of Plausible's Stats API.
-//!
-//! `ringtail-query` parses and produces this JSON with its own types. The types here describe it for clients.
+
+mod filter;
+
+use std::fmt::Display;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Number, Value};
 
-use crate::ApiTime;
+pub use self::filter::*;
+use crate::{ApiTime, Metric, StatsDimension};
 
 /// A period in the site's time zone: a name, or the first and last date or time.
 ///
@@ -21,7 +24,43 @@ pub enum DateRangeSpec {
     Between([String; 2]),
 }
 
+/// The reason why a value is not a period.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum DateRangeShapeError {
+    /// The value is a list, but not of two strings.
+    #[error("date_range must contain two dates or two instants when it is a list")]
+    NotAPair,
+    /// The value is neither a string nor a list.
+    #[error("date_range must be a name, two dates or two instants")]
+    WrongType,
+}
+
 impl DateRangeSpec {
+    /// Creates a named period, such as `day`.
+    #[must_use]
+    pub fn named(name: &str) -> Self {
+        Self::Named(name.to_owned())
+    }
+
+    /// Creates the period from the first to the last date, or between two instants.
+    pub fn between(ends: [impl Display; 2]) -> Self {
+        Self::Between(ends.map(|end| end.to_string()))
+    }
+
+    /// Reads a period from JSON, with a more precise error than that of `Deserialize`.
+    ///
+    /// # Errors
+    ///
+    /// Fails unless the value is a string or a list of two strings.
+    pub fn from_json(json: &Value) -> Result<Self, DateRangeShapeError> {
+        let error = if json.is_array() {
+            DateRangeShapeError::NotAPair
+        } else {
+            DateRangeShapeError::WrongType
+        };
+        Self::deserialize(json).map_err(|_| error)
+    }
+
     /// Parses a name, or two dates separated by a comma.
     #[must_use]
     pub fn parse(text: &str) -> Self {
@@ -50,12 +89,11 @@ pub struct StatsRequest {
     pub dimensions: Vec<String>,
     /// Filters, all of which must match.
     #[serde(default)]
-    pub filters: Vec<Value>,
+    pub filters: Vec<StatsFilter>,
     /// Pairs of a metric or dimension and `asc` or `desc`. By default rows are ordered by time, or else by the
     /// first metric.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<Vec<(String, String)>>)]
-    pub order_by: Option<Vec<[String; 2]>>,
+    pub order_by: Option<Vec<(String, String)>>,
     /// Optional parts of the response.
     #[serde(default)]
     pub include: StatsOptions,
@@ -69,6 +107,63 @@ pub struct StatsRequest {
     /// A generation other than the serving one, while the site has two. Requires an admin key.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub generation: Option<u32>,
+}
+
+impl StatsRequest {
+    /// When given as the only metric, selects all metrics that fit the dimensions.
+    pub const ALL_METRICS: &str = "*";
+    /// The maximum number of rows in a response.
+    pub const ROWS_MAX: u64 = 10_000;
+
+    /// Creates a query without dimensions or filters.
+    #[must_use]
+    pub fn new(site: &str, metrics: &[Metric], date_range: DateRangeSpec) -> Self {
+        Self {
+            site_id: site.to_owned(),
+            metrics: metrics.iter().copied().map(String::from).collect(),
+            date_range,
+            date: None,
+            dimensions: Vec::new(),
+            filters: Vec::new(),
+            order_by: None,
+            include: StatsOptions::default(),
+            pagination: StatsPagination::default(),
+            session: None,
+            generation: None,
+        }
+    }
+
+    /// Adds a dimension.
+    #[must_use]
+    pub fn by(mut self, dimension: StatsDimension) -> Self {
+        self.dimensions.push(dimension.into());
+        self
+    }
+
+    /// Adds filters.
+    #[must_use]
+    pub fn filtered(mut self, filters: &[StatsFilter]) -> Self {
+        self.filters.extend_from_slice(filters);
+        self
+    }
+
+    /// Leaves out the imported daily totals.
+    #[must_use]
+    pub fn without_imports(mut self) -> Self {
+        self.include.imports = Some(false);
+        self
+    }
+
+    /// Orders the rows by their dimensions. New events can then move a row only to a later page, so no row is skipped.
+    #[must_use]
+    pub fn ordered_for_paging(mut self) -> Self {
+        let keys = self
+            .dimensions
+            .iter()
+            .map(|name| (name.clone(), "asc".to_owned()));
+        self.order_by = Some(keys.collect());
+        self
+    }
 }
 
 /// Optional parts of a report.
@@ -105,17 +200,22 @@ pub struct StatsOptions {
 }
 
 /// The rows of a report to return.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct StatsPagination {
     /// The number of rows, 1 to 10,000.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(nullable = false)]
-    pub limit: Option<u64>,
+    pub limit: u64,
     /// The number of rows to skip.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(nullable = false)]
-    pub offset: Option<u64>,
+    pub offset: u64,
+}
+
+impl Default for StatsPagination {
+    fn default() -> Self {
+        Self {
+            limit: StatsRequest::ROWS_MAX,
+            offset: 0,
+        }
+    }
 }
 
 /// A report.
@@ -140,6 +240,40 @@ pub struct StatsRow {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub comparison: Option<StatsComparison>,
+}
+
+impl StatsRow {
+    /// Returns the value of the first dimension, or an empty string if the query has none.
+    #[must_use]
+    pub fn label(&self) -> &str {
+        self.dimensions.first().map_or("", String::as_str)
+    }
+
+    /// Returns the metric at `index`, or `None` if it is undefined.
+    #[must_use]
+    pub fn cell(&self, index: usize) -> Option<&MetricCell> {
+        self.metrics.get(index)?.as_ref()
+    }
+
+    /// Returns the metric at `index`, or `None` if it is undefined or money.
+    #[must_use]
+    pub fn number(&self, index: usize) -> Option<f64> {
+        self.cell(index)?.number()
+    }
+
+    /// Returns the metric at `index`, or 0 if it is not a count.
+    #[must_use]
+    pub fn count(&self, index: usize) -> u64 {
+        self.cell(index)
+            .and_then(MetricCell::count)
+            .unwrap_or_default()
+    }
+
+    /// Returns the amounts of the metric at `index`, one for each currency.
+    #[must_use]
+    pub fn amounts(&self, index: usize) -> &[MoneyCell] {
+        self.cell(index).map_or(&[], MetricCell::amounts)
+    }
 }
 
 /// A row in the comparison period.
@@ -167,6 +301,36 @@ pub enum MetricCell {
     Currencies(Vec<MoneyCell>),
 }
 
+impl MetricCell {
+    /// Returns the value, unless it is money.
+    #[must_use]
+    pub fn number(&self) -> Option<f64> {
+        match self {
+            Self::Number(number) => number.as_f64(),
+            Self::Money(_) | Self::Currencies(_) => None,
+        }
+    }
+
+    /// Returns the value if it is a count.
+    #[must_use]
+    pub fn count(&self) -> Option<u64> {
+        match self {
+            Self::Number(number) => number.as_u64(),
+            Self::Money(_) | Self::Currencies(_) => None,
+        }
+    }
+
+    /// Returns one amount for each currency, or none if the value is not money.
+    #[must_use]
+    pub fn amounts(&self) -> &[MoneyCell] {
+        match self {
+            Self::Number(_) => &[],
+            Self::Money(amount) => std::slice::from_ref(amount),
+            Self::Currencies(amounts) => amounts,
+        }
+    }
+}
+
 /// An amount of money.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct MoneyCell {
@@ -181,7 +345,7 @@ pub struct MoneyCell {
 }
 
 /// The freshness and accuracy of a report.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct StatsMetadata {
     /// The index in the partition's log that the numbers reflect.
     pub index: u64,
@@ -293,7 +457,7 @@ pub struct StatsGoal {
 }
 
 /// A query after defaults and names were resolved.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct StatsQueryEcho {
     /// The domain of the site.
     pub site_id: String,
@@ -305,10 +469,9 @@ pub struct StatsQueryEcho {
     /// The dimensions.
     pub dimensions: Vec<String>,
     /// The filters.
-    pub filters: Vec<Value>,
+    pub filters: Vec<StatsFilter>,
     /// The sort order.
-    #[schema(value_type = Vec<(String, String)>)]
-    pub order_by: Vec<[String; 2]>,
+    pub order_by: Vec<(String, String)>,
     /// The optional parts of the response.
     pub include: StatsOptions,
     /// The returned rows.

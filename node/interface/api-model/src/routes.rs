@@ -111,6 +111,10 @@ routes! {
         Query: POST "/api/v2/query", ViewSite { body::<StatsRequest>(), json::<StatsResponse>(200), content(200, CSV) }
         /// Allows pages of any origin to run queries.
         QueryPreflight: OPTIONS "/api/v2/query", Public { empty(204) }
+        /// Lists the metrics and dimensions of reports.
+        ///
+        /// The response is the same for all sites. Pages of any origin may call this route.
+        Catalog: GET "/api/v2/catalog", Public { json::<CatalogDocument>(200) }
         /// Runs a report query in the format of Plausible's Stats API v1.
         ///
         /// The endpoint is `realtime/visitors`, `aggregate`, `timeseries` or `breakdown`. The response has Plausible's

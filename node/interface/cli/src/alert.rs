@@ -5,7 +5,7 @@ use jiff::{SignedDuration, Timestamp};
 use ringtail_api_model::{
     AlertDocument, AlertList, AlertTrigger, BucketInterval, EmailPeriod, EmailReportDocument,
     EmailReportList, MuteChange, MuteSetting, NewAlert, NewEmailReport, NotifierActivity,
-    WebhookBodyFormat, WebhookTestResult,
+    StatsFilter, WebhookBodyFormat, WebhookTestResult,
 };
 use serde::Serialize;
 use serde_json::Value;
@@ -120,7 +120,7 @@ impl Record for AlertArguments {
     type Document = AlertDocument;
     type List = AlertList;
 
-    fn filters_mut(&mut self) -> &mut [Value] {
+    fn filters_mut(&mut self) -> &mut [StatsFilter] {
         &mut self.filters.filters
     }
 
@@ -155,7 +155,7 @@ impl Record for EmailReportArguments {
     type Document = EmailReportDocument;
     type List = EmailReportList;
 
-    fn filters_mut(&mut self) -> &mut [Value] {
+    fn filters_mut(&mut self) -> &mut [StatsFilter] {
         &mut self.filters.filters
     }
 

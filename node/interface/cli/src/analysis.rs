@@ -8,16 +8,15 @@ use clap::{Args, builder::TypedValueParser};
 use reqwest::{Method, header::ACCEPT};
 use ringtail_api_model::{
     AnalysisInterval, AnalysisKind, AnalysisMetadata, AnalysisOptions, AnalysisRequest,
-    AnalysisScope, DateRangeSpec, VisitsResponse,
+    AnalysisScope, DateRangeSpec, StatsFilter, VisitsResponse,
 };
 use serde::Deserialize;
-use serde_json::{Value, json};
 
 use crate::{
     choice::choice,
     client::Client,
     exit::ExitError,
-    filter::Filters,
+    filter::{Filters, segment_filter},
     output::Output,
     query::{resolve_segment_names, warn_if_stale},
 };
@@ -84,11 +83,7 @@ impl ScopeArguments {
         client: &Client,
     ) -> Result<AnalysisRequest, ExitError> {
         let mut filters = self.filters.filters.clone();
-        filters.extend(
-            self.segments
-                .iter()
-                .map(|segment| json!(["is", "segment", [segment]])),
-        );
+        filters.extend(self.segments.iter().map(|segment| segment_filter(segment)));
         resolve_segment_names(&mut filters, &self.site, client).await?;
         resolve_segment_names(filters_of(&mut options), &self.site, client).await?;
         // `30d` excludes today, so it would miss the latest visits and orders.
@@ -114,7 +109,7 @@ fn path_of(request: &AnalysisRequest) -> String {
 }
 
 /// Returns the options that may refer to segments by name.
-fn filters_of(options: &mut AnalysisOptions) -> &mut [Value] {
+fn filters_of(options: &mut AnalysisOptions) -> &mut [StatsFilter] {
     match options {
         AnalysisOptions::Funnel(options) => &mut options.steps,
         AnalysisOptions::Segments(options) => &mut options.segments,

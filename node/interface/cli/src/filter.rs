@@ -1,17 +1,9 @@
 //! Filters as people type them: `visit:source is Google,Bing` (`ops/docs/reports.md`).
 
 use clap::Args;
+use ringtail_api_model::{FilterOperator, FilterValue, StatsDimension, StatsFilter};
 use serde::Serialize;
-use serde_json::{Value, json};
 
-const OPERATORS: [&str; 6] = [
-    "is",
-    "is_not",
-    "contains",
-    "contains_not",
-    "matches",
-    "matches_not",
-];
 const SYNTAX_HELP: &str = "use 'DIMENSION OPERATOR VALUE,…', for example 'visit:source is Google,Bing'; the operators are is, is-not, \
      contains, contains-not, matches and matches-not; put has-done or has-not-done before the dimension to filter \
      whole visits";
@@ -22,49 +14,60 @@ pub(super) struct Filters {
     /// A filter, for example `visit:source is Google,Bing`, or in the API's JSON syntax. Can be repeated; all filters
     /// must match.
     #[arg(long = "filter", value_name = "FILTER", value_parser = parse)]
-    pub(super) filters: Vec<Value>,
+    pub(super) filters: Vec<StatsFilter>,
 }
 
 /// Parses a filter in text or JSON syntax into the API's format.
-fn parse(text: &str) -> Result<Value, String> {
+fn parse(text: &str) -> Result<StatsFilter, String> {
     let text = text.trim();
     if text.starts_with('[') {
-        let filter: Value = serde_json::from_str(text)
+        let filter = serde_json::from_str(text)
             .map_err(|error| format!("the filter is not JSON: {error}"))?;
-        // A segment stores a list of filters.
-        let is_list = filter.get(0).is_some_and(Value::is_array);
-        return Ok(if is_list {
-            json!(["and", filter])
-        } else {
-            filter
+        return Ok(match filter {
+            // A segment stores a list of filters.
+            StatsFilter::List(filters) if !filters.is_empty() => StatsFilter::And(filters),
+            filter => filter,
         });
     }
     let (first, rest) = first_word(text);
-    match first.replace('-', "_") {
-        behaviour if matches!(behaviour.as_str(), "has_done" | "has_not_done") => {
-            Ok(json!([behaviour, parse_condition(rest)?]))
-        }
+    match first.replace('-', "_").as_str() {
+        "has_done" => Ok(StatsFilter::HasDone(Box::new(parse_condition(rest)?))),
+        "has_not_done" => Ok(StatsFilter::HasNotDone(Box::new(parse_condition(rest)?))),
         _ => parse_condition(text),
     }
 }
 
+/// Returns the filter for a segment, given its name or id.
+pub(super) fn segment_filter(segment: &str) -> StatsFilter {
+    segments_filter(vec![segment.to_owned()], false)
+}
+
+fn segments_filter(segments: Vec<String>, is_negated: bool) -> StatsFilter {
+    let ids = segments.into_iter().map(FilterValue::Text).collect();
+    StatsFilter::Segment { ids, is_negated }
+}
+
 /// Parses a filter for events. A path is short for `event:page is PATH`.
-pub(super) fn parse_step(text: &str) -> Result<Value, String> {
+pub(super) fn parse_step(text: &str) -> Result<StatsFilter, String> {
     if text.starts_with('/') {
-        Ok(json!(["is", "event:page", [text]]))
+        Ok(StatsFilter::is(StatsDimension::Page, [text]))
     } else {
         parse(text)
     }
 }
 
-fn parse_condition(text: &str) -> Result<Value, String> {
+fn parse_condition(text: &str) -> Result<StatsFilter, String> {
     let (dimension, rest) = first_word(text);
     let (operator, rest) = first_word(rest);
-    let normalized = operator.replace('-', "_");
-    if !OPERATORS.contains(&normalized.as_str()) {
+    let Some(operator) = FilterOperator::from_name(&operator.replace('-', "_")) else {
         return Err(format!("{operator:?} is not an operator; {SYNTAX_HELP}"));
-    }
-    Ok(json!([normalized, dimension, parse_values(rest)?]))
+    };
+    let values = parse_values(rest)?;
+    Ok(match (dimension, operator) {
+        ("segment", FilterOperator::Is) => segments_filter(values, false),
+        ("segment", FilterOperator::IsNot) => segments_filter(values, true),
+        _ => StatsFilter::condition(operator, dimension, values),
+    })
 }
 
 /// Returns the first word and the rest.
@@ -120,11 +123,14 @@ fn parse_quoted(mut text: &str) -> Result<(String, &str), String> {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::{Value, json};
+
     use super::*;
 
     #[test]
     fn text_syntax_is_converted_to_the_api_format() {
-        let check = |text: &str, expected: Value| assert_eq!(parse(text), Ok(expected), "{text}");
+        let check =
+            |text: &str, expected: Value| assert_eq!(parse(text), Ok(expected.into()), "{text}");
         check(
             "visit:source is Google, Bing",
             json!(["is", "visit:source", ["Google", "Bing"]]),

@@ -3,14 +3,15 @@
 use clap::Args;
 use reqwest::{Method, header::ACCEPT};
 use ringtail_api_model::{
-    DateRangeSpec, MetricCell, SegmentDocument, SegmentList, StatsMetadata, StatsOptions,
-    StatsPagination, StatsRequest, StatsResponse, StatsRow,
+    DateRangeSpec, FilterValue, MetricCell, SegmentDocument, SegmentList, StatsDimension,
+    StatsFilter, StatsMetadata, StatsOptions, StatsPagination, StatsRequest, StatsResponse,
+    StatsRow,
 };
 use serde_json::{Value, json};
 
 use super::{
     client::{Client, encoded},
-    filter::Filters,
+    filter::{Filters, segment_filter},
     output::{Output, print_note, table},
 };
 use crate::exit::{ExitError, ExitKind};
@@ -113,7 +114,7 @@ async fn build_request(arguments: QueryArguments, client: &Client) -> Result<Val
     let site = arguments.site.unwrap_or_default();
     let mut filters = arguments.filters.filters;
     let segments = arguments.segments.iter();
-    filters.extend(segments.map(|segment| json!(["is", "segment", [segment]])));
+    filters.extend(segments.map(|segment| segment_filter(segment)));
     resolve_segment_names(&mut filters, &site, client).await?;
     let order_by = arguments.order_by.iter().map(|text| order_key(text));
     let order_by: Vec<_> = order_by.collect();
@@ -131,8 +132,8 @@ async fn build_request(arguments: QueryArguments, client: &Client) -> Result<Val
             ..StatsOptions::default()
         },
         pagination: StatsPagination {
-            limit: arguments.limit.map(u64::from),
-            offset: arguments.offset.map(u64::from),
+            limit: arguments.limit.map_or(StatsRequest::ROWS_MAX, u64::from),
+            offset: arguments.offset.map_or(0, u64::from),
         },
         session: None,
         generation: None,
@@ -146,36 +147,38 @@ pub fn date_range(text: &str) -> Value {
 }
 
 /// Parses a sort key. By default, metrics are descending, and times and dimensions are ascending.
-fn order_key(text: &str) -> [String; 2] {
+fn order_key(text: &str) -> (String, String) {
     let text = text.trim();
     let key = match text.rsplit_once(' ') {
         Some((name, direction @ ("asc" | "desc"))) => [name.trim_end(), direction],
-        _ if text == "time" || text.contains(':') => [text, "asc"],
+        _ if text == StatsDimension::Time.name() || text.contains(':') => [text, "asc"],
         _ => [text, "desc"],
     };
-    key.map(str::to_owned)
+    key.map(str::to_owned).into()
 }
 
 /// Replaces segment names in filters with segment ids.
 pub(super) async fn resolve_segment_names(
-    filters: &mut [Value],
+    filters: &mut [StatsFilter],
     site: &str,
     client: &Client,
 ) -> Result<(), ExitError> {
-    let is_segment_filter =
-        |filter: &&mut Value| filter.get(1).is_some_and(|name| name == "segment");
-    let segment_filters = filters.iter_mut().filter(is_segment_filter);
-    let values = segment_filters.filter_map(|filter| filter.get_mut(2)?.as_array_mut());
-    let named = values.flatten().filter(|segment| segment.is_string());
-    let named: Vec<&mut Value> = named.collect();
+    let ids = filters.iter_mut().flat_map(|filter| match filter {
+        StatsFilter::Segment { ids, .. } => ids.as_mut_slice(),
+        _ => &mut [],
+    });
+    let named: Vec<_> = ids
+        .filter(|id| matches!(id, FilterValue::Text(_)))
+        .collect();
     if named.is_empty() {
         return Ok(());
     }
     let path = format!("/api/v1/sites/{}/segments", encoded(site));
     let segments = client.get::<SegmentList>(&path).await?.body.segments;
     for segment in named {
-        *segment = segment_id(&segments, segment).ok_or_else(|| {
-            let message = format!("{site} has no segment {segment}; see `ringtail segment list`");
+        let name = segment.to_string();
+        *segment = segment_id(&segments, &name).ok_or_else(|| {
+            let message = format!("{site} has no segment {name:?}; see `ringtail segment list`");
             ExitError::new(ExitKind::Usage, message)
         })?;
     }
@@ -183,16 +186,16 @@ pub(super) async fn resolve_segment_names(
 }
 
 /// Finds a segment's id. Names take precedence over ids, because a name may be a number.
-fn segment_id(segments: &[SegmentDocument], name_or_id: &Value) -> Option<Value> {
-    let by_name = segments.iter().find(|segment| *name_or_id == segment.name);
+fn segment_id(segments: &[SegmentDocument], name_or_id: &str) -> Option<FilterValue> {
+    let by_name = segments.iter().find(|segment| name_or_id == segment.name);
     let by_id = || {
         segments
             .iter()
-            .find(|segment| name_or_id.as_str() == Some(&segment.origin.id.to_string()))
+            .find(|segment| name_or_id == segment.origin.id.to_string())
     };
     by_name
         .or_else(by_id)
-        .map(|segment| segment.origin.id.into())
+        .map(|segment| FilterValue::Number(segment.origin.id.into()))
 }
 
 /// Renders a column for each dimension and metric. A compared metric also gets its previous value and the change.
@@ -270,7 +273,7 @@ mod tests {
             ("buyers", None),
         ] {
             assert_eq!(
-                segment_id(&segments, &json!(name_or_id)),
+                segment_id(&segments, name_or_id).map(|id| json!(id)),
                 expected,
                 "{name_or_id}"
             );

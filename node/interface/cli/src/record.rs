@@ -3,10 +3,9 @@
 use clap::{Args, Subcommand};
 use ringtail_api_model::{
     AnnotationDocument, AnnotationList, LinkDocument, LinkList, NewAnnotation, NewSegment,
-    NewSharedLink, RemovedRecord, SegmentDocument, SegmentList,
+    NewSharedLink, RemovedRecord, SegmentDocument, SegmentList, StatsFilter,
 };
 use serde::{Serialize, de::DeserializeOwned};
-use serde_json::Value;
 
 use super::{
     client::{Client, encoded},
@@ -26,7 +25,7 @@ pub(super) trait Record: Args {
     type List: DeserializeOwned;
 
     /// Returns the filters, whose segment names must be replaced by ids.
-    fn filters_mut(&mut self) -> &mut [Value] {
+    fn filters_mut(&mut self) -> &mut [StatsFilter] {
         &mut []
     }
 
@@ -106,7 +105,7 @@ impl Record for SegmentArguments {
     type Document = SegmentDocument;
     type List = SegmentList;
 
-    fn filters_mut(&mut self) -> &mut [Value] {
+    fn filters_mut(&mut self) -> &mut [StatsFilter] {
         &mut self.filters.filters
     }
 

@@ -1,6 +1,7 @@
 //! Google's time dimensions, and the buckets from which they are computed.
 
 use jiff::civil::{Date, DateTime};
+use ringtail_api_model::StatsDimension;
 
 /// A time dimension.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,13 +67,13 @@ impl TimeGrain {
     }
 
     /// Returns the report engine's dimension, or `None` if each bucket needs a query of its own.
-    pub(crate) const fn engine_name(self) -> Option<&'static str> {
+    pub(crate) const fn engine_dimension(self) -> Option<StatsDimension> {
         match self {
-            Self::Minute => Some("time:minute"),
-            Self::Hour => Some("time:hour"),
-            Self::Day => Some("time:day"),
-            Self::IsoWeek => Some("time:week"),
-            Self::Month => Some("time:month"),
+            Self::Minute => Some(StatsDimension::Minute),
+            Self::Hour => Some(StatsDimension::Hour),
+            Self::Day => Some(StatsDimension::Day),
+            Self::IsoWeek => Some(StatsDimension::Week),
+            Self::Month => Some(StatsDimension::Month),
             Self::Week | Self::Year => None,
         }
     }

@@ -1,10 +1,9 @@
 //! Google's dimensions, and the dimensions of the report engine that they are read from.
 
-use std::borrow::Cow;
-
 use jiff::civil::DateTime;
+use ringtail_api_model::{DimensionScope, StatsDimension};
 
-use self::DimensionSource::{Campaign, Joined, Stored, Time, Version};
+use self::DimensionSource::{Campaign, Joined, Property, Stored, Time, Version};
 use crate::{
     calendar::{
         TimeGrain::{Day, Hour, IsoWeek, Minute, Month, Year},
@@ -14,7 +13,6 @@ use crate::{
 };
 
 pub(crate) const NOT_SET: &str = "(not set)";
-pub(crate) const CHANNEL: &str = "visit:channel";
 pub(crate) const CUSTOM_PREFIX: &str = "customEvent:";
 pub(crate) const DATE_RANGE: &str = "dateRange";
 
@@ -25,11 +23,13 @@ pub(crate) type Spellings = &'static [(&'static str, &'static str)];
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum DimensionSource {
     /// A dimension of the engine. The spellings include the label of its missing value.
-    Stored(Cow<'static, str>, Spellings),
+    Stored(StatsDimension, Spellings),
+    /// A custom property, by the name of its dimension.
+    Property(String),
     /// A campaign parameter. If it is missing, the visit's channel selects the value.
-    Campaign(&'static str, Spellings),
+    Campaign(StatsDimension, Spellings),
     /// The number in a value such as `Firefox 130.0`.
-    Version(&'static str),
+    Version(StatsDimension),
     /// Two dimensions with a separator between them.
     Joined(&'static Self, &'static str, &'static Self),
     Time(TimePart),
@@ -55,7 +55,7 @@ pub(crate) struct EngineLabels<'a> {
 }
 
 const UNCHANGED: Spellings = &[(NOT_SET, NOT_SET)];
-const OPTIONAL: Spellings = &[("(none)", NOT_SET)];
+pub(crate) const OPTIONAL: Spellings = &[("(none)", NOT_SET)];
 #[rustfmt::skip]
 const SOURCES: Spellings = &[
     ("Direct / None", "(direct)"), ("(unknown)", NOT_SET), ("Google", "google"), ("Bing", "bing"),
@@ -76,14 +76,10 @@ const CAMPAIGNS_BY_CHANNEL: Spellings = &[
 #[rustfmt::skip]
 const DEVICES: Spellings = &[(NOT_SET, NOT_SET), ("Desktop", "desktop"), ("Mobile", "mobile"), ("Tablet", "tablet")];
 
-const SOURCE: DimensionSource = stored("visit:source", SOURCES);
-const MEDIUM: DimensionSource = Campaign("visit:utm_medium", MEDIA_BY_CHANNEL);
-const HOST: DimensionSource = stored("event:hostname", UNCHANGED);
-const PAGE: DimensionSource = stored("event:page", UNCHANGED);
-
-const fn stored(name: &'static str, spellings: Spellings) -> DimensionSource {
-    Stored(Cow::Borrowed(name), spellings)
-}
+const SOURCE: DimensionSource = Stored(StatsDimension::Source, SOURCES);
+const MEDIUM: DimensionSource = Campaign(StatsDimension::UtmMedium, MEDIA_BY_CHANNEL);
+const HOST: DimensionSource = Stored(StatsDimension::Hostname, UNCHANGED);
+const PAGE: DimensionSource = Stored(StatsDimension::Page, UNCHANGED);
 
 /// The API name, display name and source of each dimension of core reports.
 #[rustfmt::skip]
@@ -111,42 +107,42 @@ pub(crate) const DIMENSIONS: &[(&str, &str, DimensionSource)] = &[
     ("unifiedPagePathScreen", "Page path and screen class", PAGE),
     ("hostName", "Hostname", HOST),
     ("fullPageUrl", "Full page URL", Joined(&HOST, "", &PAGE)),
-    ("pageTitle", "Page title", stored("event:title", OPTIONAL)),
-    ("unifiedScreenName", "Page title and screen name", stored("event:title", OPTIONAL)),
-    ("eventName", "Event name", stored("event:name", &[("pageview", "page_view")])),
-    ("searchTerm", "Search term", stored("event:search_term", OPTIONAL)),
-    ("currencyCode", "Currency", stored("event:currency", OPTIONAL)),
-    ("landingPage", "Landing page", stored("visit:entry_page", UNCHANGED)),
-    ("landingPagePlusQueryString", "Landing page + query string", stored("visit:entry_page", UNCHANGED)),
+    ("pageTitle", "Page title", Stored(StatsDimension::Title, OPTIONAL)),
+    ("unifiedScreenName", "Page title and screen name", Stored(StatsDimension::Title, OPTIONAL)),
+    ("eventName", "Event name", Stored(StatsDimension::EventName, &[("pageview", "page_view")])),
+    ("searchTerm", "Search term", Stored(StatsDimension::SearchTerm, OPTIONAL)),
+    ("currencyCode", "Currency", Stored(StatsDimension::Currency, OPTIONAL)),
+    ("landingPage", "Landing page", Stored(StatsDimension::EntryPage, UNCHANGED)),
+    ("landingPagePlusQueryString", "Landing page + query string", Stored(StatsDimension::EntryPage, UNCHANGED)),
     ("sessionSource", "Session source", SOURCE),
     ("sessionMedium", "Session medium", MEDIUM),
     ("sessionSourceMedium", "Session source / medium", Joined(&SOURCE, " / ", &MEDIUM)),
-    ("sessionCampaignName", "Session campaign", Campaign("visit:utm_campaign", CAMPAIGNS_BY_CHANNEL)),
-    ("sessionDefaultChannelGroup", "Session default channel group", stored(CHANNEL, &[])),
-    ("sessionDefaultChannelGrouping", "Session default channel grouping", stored(CHANNEL, &[])),
-    ("sessionPrimaryChannelGroup", "Session primary channel group", stored(CHANNEL, &[])),
-    ("sessionManualSource", "Session manual source", stored("visit:utm_source", UNCHANGED)),
-    ("sessionManualMedium", "Session manual medium", stored("visit:utm_medium", UNCHANGED)),
-    ("sessionManualCampaignName", "Session manual campaign name", stored("visit:utm_campaign", UNCHANGED)),
-    ("sessionManualAdContent", "Session manual ad content", stored("visit:utm_content", UNCHANGED)),
-    ("sessionManualTerm", "Session manual term", stored("visit:utm_term", UNCHANGED)),
-    ("firstUserSource", "First user source", stored("visit:first_source", SOURCES)),
-    ("newVsReturning", "New / returning", stored("visit:visitor_type", &[("(unknown)", NOT_SET)])),
-    ("country", "Country", stored("visit:country_name", UNCHANGED)),
-    ("countryId", "Country ID", stored("visit:country", UNCHANGED)),
-    ("region", "Region", stored("visit:region", UNCHANGED)),
-    ("city", "City", stored("visit:city", UNCHANGED)),
-    ("languageCode", "Language code", stored("visit:language", UNCHANGED)),
-    ("deviceCategory", "Device category", stored("visit:device", DEVICES)),
-    ("browser", "Browser", stored("visit:browser", UNCHANGED)),
-    ("browserVersion", "Browser version", Version("visit:browser_version")),
-    ("operatingSystem", "Operating system", stored("visit:os", &[(NOT_SET, NOT_SET), ("macOS", "Macintosh")])),
-    ("operatingSystemVersion", "OS version", Version("visit:os_version")),
-    ("operatingSystemWithVersion", "Operating system with version", stored("visit:os_version", UNCHANGED)),
-    ("itemId", "Item ID", stored("item:id", UNCHANGED)),
-    ("itemName", "Item name", stored("item:name", UNCHANGED)),
-    ("itemCategory", "Item category", stored("item:category", UNCHANGED)),
-    ("itemVariant", "Item variant", stored("item:variant", UNCHANGED)),
+    ("sessionCampaignName", "Session campaign", Campaign(StatsDimension::UtmCampaign, CAMPAIGNS_BY_CHANNEL)),
+    ("sessionDefaultChannelGroup", "Session default channel group", Stored(StatsDimension::Channel, &[])),
+    ("sessionDefaultChannelGrouping", "Session default channel grouping", Stored(StatsDimension::Channel, &[])),
+    ("sessionPrimaryChannelGroup", "Session primary channel group", Stored(StatsDimension::Channel, &[])),
+    ("sessionManualSource", "Session manual source", Stored(StatsDimension::UtmSource, UNCHANGED)),
+    ("sessionManualMedium", "Session manual medium", Stored(StatsDimension::UtmMedium, UNCHANGED)),
+    ("sessionManualCampaignName", "Session manual campaign name", Stored(StatsDimension::UtmCampaign, UNCHANGED)),
+    ("sessionManualAdContent", "Session manual ad content", Stored(StatsDimension::UtmContent, UNCHANGED)),
+    ("sessionManualTerm", "Session manual term", Stored(StatsDimension::UtmTerm, UNCHANGED)),
+    ("firstUserSource", "First user source", Stored(StatsDimension::FirstSource, SOURCES)),
+    ("newVsReturning", "New / returning", Stored(StatsDimension::VisitorType, &[("(unknown)", NOT_SET)])),
+    ("country", "Country", Stored(StatsDimension::CountryName, UNCHANGED)),
+    ("countryId", "Country ID", Stored(StatsDimension::Country, UNCHANGED)),
+    ("region", "Region", Stored(StatsDimension::Region, UNCHANGED)),
+    ("city", "City", Stored(StatsDimension::City, UNCHANGED)),
+    ("languageCode", "Language code", Stored(StatsDimension::Language, UNCHANGED)),
+    ("deviceCategory", "Device category", Stored(StatsDimension::Device, DEVICES)),
+    ("browser", "Browser", Stored(StatsDimension::Browser, UNCHANGED)),
+    ("browserVersion", "Browser version", Version(StatsDimension::BrowserVersion)),
+    ("operatingSystem", "Operating system", Stored(StatsDimension::Os, &[(NOT_SET, NOT_SET), ("macOS", "Macintosh")])),
+    ("operatingSystemVersion", "OS version", Version(StatsDimension::OsVersion)),
+    ("operatingSystemWithVersion", "Operating system with version", Stored(StatsDimension::OsVersion, UNCHANGED)),
+    ("itemId", "Item ID", Stored(StatsDimension::ItemId, UNCHANGED)),
+    ("itemName", "Item name", Stored(StatsDimension::ItemName, UNCHANGED)),
+    ("itemCategory", "Item category", Stored(StatsDimension::ItemCategory, UNCHANGED)),
+    ("itemVariant", "Item variant", Stored(StatsDimension::ItemVariant, UNCHANGED)),
 ];
 
 impl ReportDimension {
@@ -160,7 +156,7 @@ impl ReportDimension {
             }
             (Some((.., source)), _) => source.clone(),
             (_, Some(key)) if !key.is_empty() => {
-                Stored(format!("event:props:{key}").into(), OPTIONAL)
+                Property(format!("{}{key}", StatsDimension::PROPERTY_PREFIX))
             }
             _ if name == DATE_RANGE => DimensionSource::RangeName,
             _ if name == "minutesAgo" && is_realtime => Time(TimePart::MinutesAgo),
@@ -179,18 +175,25 @@ impl DimensionSource {
     /// Returns the engine's dimensions that the value depends on, apart from time.
     pub(crate) fn engine_names(&self) -> Vec<&str> {
         match self {
-            Stored(name, _) => vec![name],
-            Campaign(name, _) => vec![name, CHANNEL],
-            Version(name) => vec![name],
+            Stored(dimension, _) | Version(dimension) => vec![dimension.name()],
+            Property(name) => vec![name],
+            Campaign(dimension, _) => vec![dimension.name(), StatsDimension::Channel.name()],
             Joined(left, _, right) => [left.engine_names(), right.engine_names()].concat(),
             Time(_) | Self::RangeName => Vec::new(),
         }
     }
 
+    /// Returns the catalogue's entry for each of the [`Self::engine_names`].
+    pub(crate) fn engine_dimensions(&self) -> impl Iterator<Item = StatsDimension> {
+        self.engine_names()
+            .into_iter()
+            .filter_map(StatsDimension::from_name)
+    }
+
     /// Returns true if one visit can have several values.
     pub(crate) fn is_event_scoped(&self) -> bool {
-        let names = self.engine_names();
-        names.iter().any(|name| !name.starts_with("visit:"))
+        self.engine_dimensions()
+            .any(|dimension| dimension.scope() != DimensionScope::Visit)
     }
 
     /// Returns the value of a row, in Google's spelling.
@@ -205,12 +208,18 @@ impl DimensionSource {
             pair.map(|(_, google)| *google)
         };
         let label = match self {
-            Stored(name, spellings) => spell(spellings, label_of(name)).unwrap_or(label_of(name)),
-            Campaign(name, by_channel) => match label_of(name) {
-                NOT_SET => spell(by_channel, label_of(CHANNEL)).unwrap_or(NOT_SET),
+            Stored(dimension, spellings) => {
+                let label = label_of(dimension.name());
+                spell(spellings, label).unwrap_or(label)
+            }
+            Property(name) => spell(OPTIONAL, label_of(name)).unwrap_or(label_of(name)),
+            Campaign(dimension, by_channel) => match label_of(dimension.name()) {
+                NOT_SET => {
+                    spell(by_channel, label_of(StatsDimension::Channel.name())).unwrap_or(NOT_SET)
+                }
                 label => label,
             },
-            Version(name) => match label_of(name).rsplit(' ').next() {
+            Version(dimension) => match label_of(dimension.name()).rsplit(' ').next() {
                 Some(last) if last.starts_with(|first: char| first.is_ascii_digit()) => last,
                 Some("(other)") => "(other)",
                 _ => NOT_SET,

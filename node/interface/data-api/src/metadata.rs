@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use jiff::Span;
-use ringtail_api_model::DateRangeSpec;
+use ringtail_api_model::{DateRangeSpec, DimensionScope, Metric, StatsDimension};
 use tonic::Code;
 
 use crate::{
@@ -38,11 +38,8 @@ impl CustomDefinitions {
         let mut reader = EngineReader::new(backend);
         let today = reader.property.now.date();
         let days = [today.saturating_sub(Span::new().days(RECENT_DAYS)), today];
-        let mut query = reader.query(
-            &["events"],
-            DateRangeSpec::Between(days.map(|day| day.to_string())),
-        );
-        query.dimensions.push("event:props".to_owned());
+        let mut query = reader.query(&[Metric::Events], DateRangeSpec::between(days));
+        query.dimensions.push(StatsDimension::PropertyName.into());
         let rows = match reader.read(query).await {
             // The days have too many events to scan, or have expired. Reports accept unlisted keys all the same.
             Err(error) if error.code == Code::InvalidArgument => return Ok(()),
@@ -75,21 +72,21 @@ pub fn list_fields(name: String, custom: &CustomDefinitions) -> Metadata {
         custom_definition: true,
         category: "Custom".to_owned(),
     });
-    let metrics = METRICS.iter().map(
-        |(api_name, ui_name, kind, formula, subset)| MetricMetadata {
+    let metrics = METRICS
+        .iter()
+        .map(|(api_name, ui_name, formula, subset)| MetricMetadata {
             api_name: (*api_name).to_owned(),
             ui_name: (*ui_name).to_owned(),
             description: describe_metric(*formula, subset),
-            r#type: (*kind).into(),
+            r#type: formula.value_type(subset).into(),
             custom_definition: false,
-            category: if *kind == MetricType::TypeCurrency {
+            category: if formula.value_type(subset) == MetricType::TypeCurrency {
                 "Revenue"
             } else {
                 "General"
             }
             .to_owned(),
-        },
-    );
+        });
     let goals = custom.goals.iter().map(|goal| MetricMetadata {
         api_name: format!("{KEY_EVENT_PREFIX}{goal}"),
         ui_name: goal.clone(),
@@ -108,11 +105,13 @@ pub fn list_fields(name: String, custom: &CustomDefinitions) -> Metadata {
 /// Returns the category and the description.
 fn describe_dimension(source: &DimensionSource) -> (&'static str, String) {
     let names = source.engine_names();
-    let category = match names.first().and_then(|name| name.split(':').next()) {
-        None => return ("Time", "Uses the time zone of the site.".to_owned()),
-        Some("event") => "Event",
-        Some("item") => "Ecommerce",
-        Some(_) => "Session",
+    let category = match source.engine_dimensions().next().map(StatsDimension::scope) {
+        None | Some(DimensionScope::Time) => {
+            return ("Time", "Uses the time zone of the site.".to_owned());
+        }
+        Some(DimensionScope::Event) => "Event",
+        Some(DimensionScope::Item) => "Ecommerce",
+        Some(DimensionScope::Visit) => "Session",
     };
     (category, format!("Ringtail's {}.", names.join(" with ")))
 }
@@ -128,6 +127,6 @@ fn describe_metric(formula: Formula, subset: &Subset) -> String {
         Formula::Ratio(numerator, denominator) => {
             format!("Ringtail's {numerator}{scope}, divided by {denominator}.")
         }
-        Formula::PerVisit(mean) => format!("Ringtail's {}.", mean.name),
+        Formula::PerVisit(mean) => format!("Ringtail's {}.", mean.metric),
     }
 }

@@ -1,6 +1,6 @@
 //! Google's metrics, as sums and quotients of the report engine's metrics.
 
-use serde_json::{Value, json};
+use ringtail_api_model::{FilterOperator, Metric, MetricUnit, StatsDimension, StatsFilter};
 
 use self::{
     Formula::{PerVisit, Ratio, Sum},
@@ -8,11 +8,10 @@ use self::{
 };
 use crate::{
     error::{DataApiError, invalid},
-    wire::MetricType::{self, TypeCurrency, TypeFloat, TypeInteger, TypeSeconds},
+    wire::MetricType,
 };
 
 pub(crate) const KEY_EVENT_PREFIX: &str = "keyEvents:";
-pub(crate) const VISITS: &str = "visits";
 
 /// A metric that a request names.
 #[derive(Clone, Debug)]
@@ -28,19 +27,17 @@ pub(crate) struct ReportMetric {
 /// The computation of a metric from the engine's metrics.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Formula {
-    Sum(&'static str),
-    Ratio(&'static str, &'static str),
+    Sum(Metric),
+    Ratio(Metric, Metric),
     PerVisit(RoundedMean),
 }
 
 /// A mean that the engine rounds, although Google's clients expect all digits.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct RoundedMean {
-    pub(crate) name: &'static str,
+    pub(crate) metric: Metric,
     /// The engine's metric for the numerator.
-    pub(crate) total: &'static str,
-    /// The engine's value for a mean of 1.
-    scale: f64,
+    pub(crate) total: Metric,
     /// The mean is rounded to a multiple of this number.
     step: f64,
 }
@@ -54,44 +51,45 @@ pub(crate) enum Subset {
     Goal(String),
 }
 
-/// The API name, display name, type and computation of each metric.
+/// The API name, display name and computation of each metric.
 #[rustfmt::skip]
-pub(crate) const METRICS: &[(&str, &str, MetricType, Formula, Subset)] = &[
-    ("totalUsers", "Total users", TypeInteger, Sum("visitors"), All),
-    ("activeUsers", "Active users", TypeInteger, Sum("visitors"), All),
-    ("newUsers", "New users", TypeInteger, Sum("visitors"), NewUsers),
-    ("sessions", "Sessions", TypeInteger, Sum(VISITS), All),
-    ("engagedSessions", "Engaged sessions", TypeInteger, Sum("engaged_visits"), All),
-    ("screenPageViews", "Views", TypeInteger, Sum("pageviews"), All),
-    ("eventCount", "Event count", TypeInteger, Sum("events"), All),
-    ("keyEvents", "Key events", TypeFloat, Sum("events"), KeyEvents),
-    ("conversions", "Conversions", TypeFloat, Sum("events"), KeyEvents),
-    ("bounceRate", "Bounce rate", TypeFloat, mean("bounce_rate", "bounces", 100.0, 0.01), All),
-    ("averageSessionDuration", "Average session duration", TypeSeconds, mean("visit_duration", "total_visit_duration", 1.0, 1.0), All),
-    ("screenPageViewsPerSession", "Views per session", TypeFloat, mean("views_per_visit", "visit_pageviews", 1.0, 0.01), All),
-    ("engagementRate", "Engagement rate", TypeFloat, Ratio("engaged_visits", VISITS), All),
-    ("sessionKeyEventRate", "Session key event rate", TypeFloat, Ratio(VISITS, VISITS), KeyEvents),
-    ("userKeyEventRate", "User key event rate", TypeFloat, Ratio("visitors", "visitors"), KeyEvents),
-    ("sessionsPerUser", "Sessions per user", TypeFloat, Ratio(VISITS, "visitors"), All),
-    ("screenPageViewsPerUser", "Views per user", TypeFloat, Ratio("pageviews", "visitors"), All),
-    ("eventsPerSession", "Events per session", TypeFloat, Ratio("events", VISITS), All),
-    ("eventCountPerUser", "Event count per user", TypeFloat, Ratio("events", "visitors"), All),
-    ("totalRevenue", "Total revenue", TypeCurrency, Sum("total_revenue"), All),
-    ("transactions", "Transactions", TypeInteger, Sum("orders"), All),
-    ("ecommercePurchases", "Ecommerce purchases", TypeInteger, Sum("orders"), All),
-    ("purchaseRevenue", "Purchase revenue", TypeCurrency, Sum("net_revenue"), All),
-    ("grossPurchaseRevenue", "Gross purchase revenue", TypeCurrency, Sum("gross_revenue"), All),
-    ("refundAmount", "Refund amount", TypeCurrency, Sum("refunds"), All),
-    ("averagePurchaseRevenue", "Average purchase revenue", TypeCurrency, Ratio("gross_revenue", "orders"), All),
-    ("itemsPurchased", "Items purchased", TypeInteger, Sum("item_quantity"), All),
-    ("itemRevenue", "Item revenue", TypeCurrency, Sum("item_revenue"), All),
+pub(crate) const METRICS: &[(&str, &str, Formula, Subset)] = &[
+    ("totalUsers", "Total users", Sum(Metric::Visitors), All),
+    ("activeUsers", "Active users", Sum(Metric::Visitors), All),
+    ("newUsers", "New users", Sum(Metric::Visitors), NewUsers),
+    ("sessions", "Sessions", Sum(Metric::Visits), All),
+    ("engagedSessions", "Engaged sessions", Sum(Metric::EngagedVisits), All),
+    ("screenPageViews", "Views", Sum(Metric::Pageviews), All),
+    ("eventCount", "Event count", Sum(Metric::Events), All),
+    ("keyEvents", "Key events", Sum(Metric::Events), KeyEvents),
+    ("conversions", "Conversions", Sum(Metric::Events), KeyEvents),
+    ("bounceRate", "Bounce rate", mean(Metric::BounceRate, 0.01), All),
+    ("averageSessionDuration", "Average session duration", mean(Metric::VisitDuration, 1.0), All),
+    ("screenPageViewsPerSession", "Views per session", mean(Metric::ViewsPerVisit, 0.01), All),
+    ("engagementRate", "Engagement rate", Ratio(Metric::EngagedVisits, Metric::Visits), All),
+    ("sessionKeyEventRate", "Session key event rate", Ratio(Metric::Visits, Metric::Visits), KeyEvents),
+    ("userKeyEventRate", "User key event rate", Ratio(Metric::Visitors, Metric::Visitors), KeyEvents),
+    ("sessionsPerUser", "Sessions per user", Ratio(Metric::Visits, Metric::Visitors), All),
+    ("screenPageViewsPerUser", "Views per user", Ratio(Metric::Pageviews, Metric::Visitors), All),
+    ("eventsPerSession", "Events per session", Ratio(Metric::Events, Metric::Visits), All),
+    ("eventCountPerUser", "Event count per user", Ratio(Metric::Events, Metric::Visitors), All),
+    ("totalRevenue", "Total revenue", Sum(Metric::TotalRevenue), All),
+    ("transactions", "Transactions", Sum(Metric::Orders), All),
+    ("ecommercePurchases", "Ecommerce purchases", Sum(Metric::Orders), All),
+    ("purchaseRevenue", "Purchase revenue", Sum(Metric::NetRevenue), All),
+    ("grossPurchaseRevenue", "Gross purchase revenue", Sum(Metric::GrossRevenue), All),
+    ("refundAmount", "Refund amount", Sum(Metric::Refunds), All),
+    ("averagePurchaseRevenue", "Average purchase revenue", Ratio(Metric::GrossRevenue, Metric::Orders), All),
+    ("itemsPurchased", "Items purchased", Sum(Metric::ItemQuantity), All),
+    ("itemRevenue", "Item revenue", Sum(Metric::ItemRevenue), All),
 ];
 
-const fn mean(name: &'static str, total: &'static str, scale: f64, step: f64) -> Formula {
+const fn mean(metric: Metric, step: f64) -> Formula {
     PerVisit(RoundedMean {
-        name,
-        total,
-        scale,
+        metric,
+        total: metric
+            .numerator()
+            .expect("a mean per visit has a numerator"),
         step,
     })
 }
@@ -99,10 +97,10 @@ const fn mean(name: &'static str, total: &'static str, scale: f64, step: f64) ->
 impl ReportMetric {
     pub(crate) fn parse(name: &str, is_visible: bool) -> Result<Self, DataApiError> {
         let known = METRICS.iter().find(|(known, ..)| *known == name);
-        let (kind, formula, subset) = match (known, name.strip_prefix(KEY_EVENT_PREFIX)) {
-            (Some((_, _, kind, formula, subset)), _) => (*kind, *formula, subset.clone()),
+        let (formula, subset) = match (known, name.strip_prefix(KEY_EVENT_PREFIX)) {
+            (Some((_, _, formula, subset)), _) => (*formula, subset.clone()),
             (_, Some(goal)) if !goal.is_empty() => {
-                (TypeFloat, Sum("events"), Subset::Goal(goal.to_owned()))
+                (Sum(Metric::Events), Subset::Goal(goal.to_owned()))
             }
             _ => {
                 return invalid(format!(
@@ -113,7 +111,7 @@ impl ReportMetric {
         let name = name.to_owned();
         Ok(Self {
             name,
-            kind,
+            kind: formula.value_type(&subset),
             formula,
             subset,
             is_visible,
@@ -121,11 +119,11 @@ impl ReportMetric {
     }
 
     /// Returns the engine's metrics that must be queried for a subset.
-    pub(crate) fn engine_names(&self, subset: &Subset) -> Vec<&'static str> {
+    pub(crate) fn engine_metrics(&self, subset: &Subset) -> Vec<Metric> {
         let (numerator, denominator) = match self.formula {
             Sum(name) => (vec![name], None),
             Ratio(numerator, denominator) => (vec![numerator], Some(denominator)),
-            PerVisit(mean) => (vec![mean.name, mean.total], Some(VISITS)),
+            PerVisit(mean) => (vec![mean.metric, mean.total], Some(Metric::Visits)),
         };
         let numerator = numerator.into_iter().filter(|_| *subset == self.subset);
         numerator
@@ -134,11 +132,31 @@ impl ReportMetric {
     }
 
     /// Returns true if the metric describes whole visits, which the engine cannot group by most event dimensions.
-    pub(crate) fn describes_whole_visits(&self) -> bool {
-        matches!(
-            self.formula,
-            PerVisit(_) | Sum("engaged_visits") | Ratio("engaged_visits", _)
-        )
+    pub(crate) const fn describes_whole_visits(&self) -> bool {
+        match self.formula {
+            Sum(metric) | Ratio(metric, _) | PerVisit(RoundedMean { metric, .. }) => {
+                metric.is_entry_metric()
+            }
+        }
+    }
+}
+
+impl Formula {
+    /// Returns Google's type for the values.
+    pub(crate) const fn value_type(self, subset: &Subset) -> MetricType {
+        let (Sum(metric) | Ratio(metric, _) | PerVisit(RoundedMean { metric, .. })) = self;
+        // Google divides the credit for key events, so their number is not an integer.
+        let is_whole = matches!((self, subset), (Sum(_), All | NewUsers));
+        match metric.unit() {
+            MetricUnit::Count if is_whole => MetricType::TypeInteger,
+            MetricUnit::Count
+            | MetricUnit::Number
+            | MetricUnit::Score
+            | MetricUnit::Percent
+            | MetricUnit::Milliseconds => MetricType::TypeFloat,
+            MetricUnit::Seconds => MetricType::TypeSeconds,
+            MetricUnit::Money => MetricType::TypeCurrency,
+        }
     }
 }
 
@@ -146,7 +164,11 @@ impl RoundedMean {
     /// Returns the numerator of the mean over `visits`. That is `total` if the quotient rounds to the engine's value.
     /// Otherwise the engine has used another denominator, such as the visits that enter on a page, and its value counts.
     pub(crate) fn numerator(self, rounded: f64, total: f64, visits: f64) -> f64 {
-        let mean = rounded / self.scale;
+        let mean = if self.metric.is_rate() {
+            rounded / 100.0
+        } else {
+            rounded
+        };
         if (total / visits - mean).abs() <= self.step / 2.0 + 1e-9 {
             total
         } else {
@@ -157,12 +179,16 @@ impl RoundedMean {
 
 impl Subset {
     /// Returns the engine's filter for these events.
-    pub(crate) fn filter(&self) -> Option<Value> {
+    pub(crate) fn filter(&self) -> Option<StatsFilter> {
         match self {
             All => None,
-            NewUsers => Some(json!(["is", "visit:visitor_type", ["new"]])),
-            KeyEvents => Some(json!(["matches", "event:goal", ["."]])),
-            Self::Goal(name) => Some(json!(["is", "event:goal", [name]])),
+            NewUsers => Some(StatsFilter::is(StatsDimension::VisitorType, ["new"])),
+            KeyEvents => Some(StatsFilter::condition(
+                FilterOperator::Matches,
+                StatsDimension::Goal,
+                ["."],
+            )),
+            Self::Goal(name) => Some(StatsFilter::is(StatsDimension::Goal, [name])),
         }
     }
 }

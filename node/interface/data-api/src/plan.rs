@@ -1,7 +1,7 @@
 //! Validates a report request.
 
+use ringtail_api_model::{StatsDimension, StatsFilter};
 use ringtail_proto::CurrencyCode;
-use serde_json::Value;
 
 use crate::{
     condition::Condition,
@@ -28,7 +28,7 @@ pub(crate) struct ReportPlan {
     /// The requested metrics, followed by those that only the metric filter names.
     pub(crate) metrics: Vec<ReportMetric>,
     /// The parts of the dimension filter that the report engine applies to events.
-    pub(crate) engine_filters: Vec<Value>,
+    pub(crate) engine_filters: Vec<StatsFilter>,
     /// The other parts, which are applied to the engine's rows.
     pub(crate) row_filters: Vec<Condition<ReportDimension>>,
     /// Conditions on positions in `metrics`.
@@ -174,9 +174,9 @@ fn check_compatible(
     dimensions: &[ReportDimension],
     metrics: &[ReportMetric],
 ) -> Result<(), DataApiError> {
-    let is_page = |name: &&str| matches!(*name, "event:page" | "event:hostname");
+    let is_page = |dimension| matches!(dimension, StatsDimension::Page | StatsDimension::Hostname);
     let dimension = dimensions.iter().find(|dimension| {
-        dimension.source.is_event_scoped() && !dimension.source.engine_names().iter().all(is_page)
+        dimension.source.is_event_scoped() && !dimension.source.engine_dimensions().all(is_page)
     });
     match (
         dimension,

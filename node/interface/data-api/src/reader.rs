@@ -4,11 +4,9 @@ use std::collections::{BTreeSet, HashSet};
 
 use jiff::Zoned;
 use ringtail_api_model::{
-    DateRangeSpec, StatsMetadata, StatsOptions, StatsPagination, StatsRequest, StatsResponse,
-    StatsRow,
+    DateRangeSpec, Metric, StatsMetadata, StatsRequest, StatsResponse, StatsRow,
 };
 use ringtail_proto::CurrencyCode;
-use ringtail_query::QueryRequest;
 use tonic::Code;
 
 use crate::error::{DataApiError, invalid};
@@ -72,37 +70,20 @@ impl<'a, B: ReportBackend> EngineReader<'a, B> {
     }
 
     /// Returns a query without dimensions or filters.
-    pub(crate) fn query(&self, metrics: &[&str], date_range: DateRangeSpec) -> StatsRequest {
-        StatsRequest {
-            site_id: self.property.domain.clone(),
-            metrics: metrics.iter().map(|name| (*name).to_owned()).collect(),
-            date_range,
-            date: None,
-            dimensions: Vec::new(),
-            filters: Vec::new(),
-            order_by: None,
-            include: StatsOptions::default(),
-            pagination: StatsPagination::default(),
-            session: None,
-            generation: None,
-        }
+    pub(crate) fn query(&self, metrics: &[Metric], date_range: DateRangeSpec) -> StatsRequest {
+        StatsRequest::new(&self.property.domain, metrics, date_range)
     }
 
     /// Returns the rows of all pages of a query.
     pub(crate) async fn read(
         &mut self,
-        mut query: StatsRequest,
+        query: StatsRequest,
     ) -> Result<Vec<StatsRow>, DataApiError> {
-        // In this order, new events can move a row only to a later page, so no row is skipped.
-        let order = query
-            .dimensions
-            .iter()
-            .map(|name| [name.clone(), "asc".to_owned()]);
-        query.order_by = Some(order.collect());
+        let mut query = query.ordered_for_paging();
         query.include.total_rows = true;
         let (mut rows, mut offset, mut first_total) = (Vec::<StatsRow>::new(), 0, None);
         loop {
-            query.pagination.offset = Some(offset);
+            query.pagination.offset = offset;
             query.session = self.session.take();
             let StatsResponse {
                 mut results, meta, ..
@@ -120,7 +101,7 @@ impl<'a, B: ReportBackend> EngineReader<'a, B> {
             rows.append(&mut results);
             self.findings.add(&meta);
             self.session = Some(meta.session);
-            offset += QueryRequest::ROWS_MAX;
+            offset += StatsRequest::ROWS_MAX;
             if offset >= total as u64 {
                 self.rows_read += total;
                 return Ok(rows);

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use jiff::civil::DateTime;
-use ringtail_api_model::{MetricCell, StatsRow};
+use ringtail_api_model::{Aggregation, Metric, MetricCell, StatsRow};
 use tonic::Code;
 
 use crate::{
@@ -11,7 +11,7 @@ use crate::{
     condition::Condition,
     dimensions::{DimensionSource, EngineLabels, ReportDimension},
     error::DataApiError,
-    metrics::{Formula, ReportMetric, Subset, VISITS},
+    metrics::{Formula, ReportMetric, Subset},
     plan::ReportPlan,
     ranges::NamedRange,
     reader::{EngineReader, Findings, ReportBackend},
@@ -100,16 +100,17 @@ impl<'a> RangeTable<'a> {
             .rows
             .entry(labels)
             .or_insert_with(|| vec![Fraction::default(); metrics.len()]);
-        let is_distinct = |name: &str| match name {
-            "visitors" => true,
-            VISITS | "engaged_visits" | "orders" => self.is_by_event,
-            _ => false,
+        // A visit or an order can have events with several values.
+        let is_distinct = |metric: Option<Metric>| match metric {
+            Some(Metric::Visits | Metric::EngagedVisits | Metric::Orders) => self.is_by_event,
+            Some(metric) => metric.aggregation() == Aggregation::Distinct,
+            None => false,
         };
         for ((metric, sum), fraction) in metrics.iter().zip(sums).zip(fractions) {
             let (numerator, denominator) = match metric.formula {
-                Formula::Sum(name) => (name, ""),
-                Formula::Ratio(numerator, denominator) => (numerator, denominator),
-                Formula::PerVisit(_) => ("", VISITS),
+                Formula::Sum(metric) => (Some(metric), None),
+                Formula::Ratio(numerator, denominator) => (Some(numerator), Some(denominator)),
+                Formula::PerVisit(_) => (None, Some(Metric::Visits)),
             };
             if is_distinct(numerator) && sum.0 * fraction.0 != 0.0
                 || is_distinct(denominator) && sum.1 * fraction.1 != 0.0
@@ -160,8 +161,8 @@ impl Grouping {
             _ => None,
         });
         let grain = grains.reduce(TimeGrain::common);
-        let time = grain.and_then(TimeGrain::engine_name);
-        let mut names = Vec::from_iter(time.map(str::to_owned));
+        let time = grain.and_then(TimeGrain::engine_dimension);
+        let mut names = Vec::from_iter(time.map(String::from));
         for name in sources.iter().flat_map(|source| source.engine_names()) {
             if !names.iter().any(|known| known == name) {
                 names.push(name.to_owned());
@@ -178,24 +179,24 @@ impl Grouping {
 }
 
 /// Returns each subset of events that needs a query, with the engine's metrics for it.
-fn engine_metrics(plan: &ReportPlan) -> Vec<(Subset, Vec<&'static str>)> {
-    let mut queries: Vec<(Subset, Vec<&str>)> = Vec::new();
+fn engine_metrics(plan: &ReportPlan) -> Vec<(Subset, Vec<Metric>)> {
+    let mut queries: Vec<(Subset, Vec<Metric>)> = Vec::new();
     for subset in
         std::iter::once(&Subset::All).chain(plan.metrics.iter().map(|metric| &metric.subset))
     {
-        let names = plan
+        let queried = plan
             .metrics
             .iter()
-            .flat_map(|metric| metric.engine_names(subset));
-        let mut names: Vec<&str> = names.collect();
+            .flat_map(|metric| metric.engine_metrics(subset));
+        let mut queried: Vec<Metric> = queried.collect();
         // Counting events yields a row for every value, also for those without sales or key events.
         if plan.keeps_empty_rows && *subset == Subset::All {
-            names.push("events");
+            queried.push(Metric::Events);
         }
-        names.sort_unstable();
-        names.dedup();
-        if !names.is_empty() && queries.iter().all(|(known, _)| known != subset) {
-            queries.push((subset.clone(), names));
+        queried.sort_unstable_by_key(|metric| metric.name());
+        queried.dedup();
+        if !queried.is_empty() && queries.iter().all(|(known, _)| known != subset) {
+            queries.push((subset.clone(), queried));
         }
     }
     queries
@@ -226,18 +227,17 @@ fn bucket_start(row: &StatsRow) -> Result<DateTime, DataApiError> {
 fn fractions(
     plan: &ReportPlan,
     subset: &Subset,
-    names: &[&str],
+    queried: &[Metric],
     row: &StatsRow,
     findings: &mut Findings,
 ) -> Vec<Fraction> {
-    let mut number = |name: &str| {
-        let position = names.iter().position(|known| *known == name);
-        let amounts = match position.and_then(|position| row.metrics.get(position)?.as_ref()) {
-            None => return 0.0,
-            Some(MetricCell::Number(number)) => return number.as_f64().unwrap_or(0.0),
-            Some(MetricCell::Money(amount)) => std::slice::from_ref(amount),
-            Some(MetricCell::Currencies(amounts)) => amounts.as_slice(),
-        };
+    let mut number = |counted: Metric| {
+        let position = queried.iter().position(|known| *known == counted);
+        let cell = position.and_then(|position| row.cell(position));
+        if let Some(number) = cell.and_then(MetricCell::number) {
+            return number;
+        }
+        let amounts = cell.map(MetricCell::amounts).unwrap_or_default();
         let amounts = amounts.iter().filter(|amount| amount.value != 0.0);
         findings
             .currencies
@@ -245,16 +245,17 @@ fn fractions(
         amounts.map(|amount| amount.value).next().unwrap_or(0.0)
     };
     let fractions = plan.metrics.iter().map(|metric| {
-        let mut number_if = |is_wanted: bool, name| if is_wanted { number(name) } else { 0.0 };
+        let mut number_if =
+            |is_wanted: bool, counted| if is_wanted { number(counted) } else { 0.0 };
         let (is_own, is_all) = (*subset == metric.subset, *subset == Subset::All);
         match metric.formula {
-            Formula::Sum(name) => Fraction(number_if(is_own, name), 0.0),
+            Formula::Sum(counted) => Fraction(number_if(is_own, counted), 0.0),
             Formula::Ratio(numerator, denominator) => {
                 Fraction(number_if(is_own, numerator), number_if(is_all, denominator))
             }
             Formula::PerVisit(mean) => {
-                let [rounded, total, visits] =
-                    [mean.name, mean.total, VISITS].map(|name| number_if(is_own, name));
+                let [rounded, total, visits] = [mean.metric, mean.total, Metric::Visits]
+                    .map(|counted| number_if(is_own, counted));
                 Fraction(mean.numerator(rounded, total, visits), visits)
             }
         }

@@ -8,7 +8,7 @@ use std::sync::Mutex;
 
 use futures::executor::block_on;
 use ringtail_api_model::{StatsRequest, StatsResponse};
-use ringtail_query::QueryRequest;
+use ringtail_query::parse_query;
 use serde_json::{Value, json};
 
 use crate::{
@@ -83,7 +83,7 @@ impl ReportBackend for ScriptedEngine {
     async fn query(&self, query: StatsRequest) -> Result<StatsResponse, DataApiError> {
         let (rows, changes) = (self.script)(&query);
         let query = json!(query);
-        QueryRequest::parse(query.to_string().as_bytes()).unwrap();
+        parse_query(query.to_string().as_bytes()).unwrap();
         self.queries.lock().unwrap().push(query);
         let rows = rows.as_array().unwrap().iter();
         let results: Vec<_> = rows

@@ -1,6 +1,8 @@
 //! The records that users store for a site: segments, funnels, annotations and shared links.
 
-use ringtail_api_model::{ApiTime, FunnelOptions, LinkDocument, NewSharedLink, RecordOrigin};
+use ringtail_api_model::{
+    ApiTime, FunnelOptions, LinkDocument, NewSharedLink, RecordOrigin, StatsFilter,
+};
 use ringtail_metadata::{
     Annotation, GoalCondition, Record, SavedFunnel, Scope, Segment, SharedLink, SharedLinkRef,
     Site, SiteRecords, Stored,
@@ -8,7 +10,6 @@ use ringtail_metadata::{
 use ringtail_proto::{ErrorKind, Feature, UnixMillis};
 use ringtail_query::{GoalInfo, QueryError, check_funnel, check_segment};
 use serde::Serialize;
-use serde_json::Value;
 
 use super::{AUDIT_REASON, AdminService, DAY_MS};
 use crate::{access::ApiCaller, error::ApiError, wire::api_time};
@@ -52,9 +53,10 @@ impl EditableRecord for Segment {
         site: &Site,
         records: &SiteRecords,
     ) -> Result<(), QueryError> {
-        check_segment(&self.filters, &goals(site), &|named| {
+        let filters = StatsFilter::from_stored(&self.filters);
+        check_segment(&filters, &goals(site), &|named| {
             if id == Some(named) {
-                Some(self.filters.clone())
+                Some(filters.clone())
             } else {
                 segment_filters(records, named)
             }
@@ -70,7 +72,7 @@ impl EditableRecord for SavedFunnel {
         records: &SiteRecords,
     ) -> Result<(), QueryError> {
         let options = FunnelOptions {
-            steps: self.steps.clone(),
+            steps: StatsFilter::from_stored(&self.steps),
             within_seconds: self.within_seconds,
             consecutive: self.consecutive,
             ..FunnelOptions::default()
@@ -93,9 +95,9 @@ fn goals(site: &Site) -> Vec<GoalInfo> {
 }
 
 /// Returns the filters of a segment, or `None` if it does not exist.
-pub(crate) fn segment_filters(records: &SiteRecords, segment: u64) -> Option<Vec<Value>> {
+pub(crate) fn segment_filters(records: &SiteRecords, segment: u64) -> Option<Vec<StatsFilter>> {
     let segment = records.get::<Segment>(segment).ok()?;
-    Some(segment.record.filters)
+    Some(StatsFilter::from_stored(&segment.record.filters))
 }
 
 impl AdminService {

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use jiff::Timestamp;
 use quick_cache::sync::Cache;
 use ringtail_analytics::{CompiledRules, RuleSet, RuleSetError};
-use ringtail_api_model::{VisitDocument, VisitsResponse};
+use ringtail_api_model::{StatsDimension, VisitDocument, VisitsResponse};
 use ringtail_gateway::Gateway;
 use ringtail_metadata::{MetadataView, Site};
 use ringtail_proto::{Acquisition, SiteId, Text, UnixMillis, stored};
@@ -123,17 +123,21 @@ impl RuleExplainer {
 }
 
 fn acquisition_of(visit: &VisitDocument) -> Acquisition {
-    let value = |dimension: &str| match visit.dimensions.get(dimension).map(String::as_str) {
+    let value = |dimension: StatsDimension| match visit
+        .dimensions
+        .get(dimension.name())
+        .map(String::as_str)
+    {
         None | Some("Direct / None") => Text::default(),
         Some(value) => Text::from(value),
     };
     Acquisition {
-        source: value("visit:source"),
-        channel: value("visit:channel"),
-        referrer: value("visit:referrer"),
-        utm_source: value("visit:utm_source"),
-        utm_medium: value("visit:utm_medium"),
-        utm_campaign: value("visit:utm_campaign"),
+        source: value(StatsDimension::Source),
+        channel: value(StatsDimension::Channel),
+        referrer: value(StatsDimension::Referrer),
+        utm_source: value(StatsDimension::UtmSource),
+        utm_medium: value(StatsDimension::UtmMedium),
+        utm_campaign: value(StatsDimension::UtmCampaign),
         ..Acquisition::default()
     }
 }

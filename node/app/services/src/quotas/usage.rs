@@ -4,12 +4,12 @@ use std::{sync::Arc, time::Duration};
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use jiff::{Timestamp, civil::Date, tz::TimeZone};
-use ringtail_api_model::{SiteUsage, UsagePage, UsageParameters};
+use ringtail_api_model::{
+    DateRangeSpec, Metric, SiteUsage, StatsRequest, UsagePage, UsageParameters,
+};
 use ringtail_gateway::{Gateway, MonthlyAllowance};
 use ringtail_metadata::{Scope, Site};
 use ringtail_proto::UnixMillis;
-use serde::Deserialize;
-use serde_json::json;
 
 use super::QuotaService;
 use crate::{access::ApiCaller, admin::page_size, error::ApiError};
@@ -19,16 +19,6 @@ const SITES_MAX: usize = 1_000;
 const CONCURRENT_REPORTS: usize = 4;
 /// The delay between a request for a count and the count. It lets the events that caused the request be applied.
 const COUNT_DELAY: Duration = Duration::from_millis(250);
-
-#[derive(Deserialize)]
-struct Totals {
-    results: [TotalsRow; 1],
-}
-
-#[derive(Deserialize)]
-struct TotalsRow {
-    metrics: [u64; 2],
-}
 
 impl QuotaService {
     /// Returns the usage of one page of the caller's sites.
@@ -98,28 +88,26 @@ impl QuotaService {
     }
 
     async fn site_usage(&self, site: &Site, month: Date) -> Result<SiteUsage, ApiError> {
-        let query = json!({
-            "site_id": site.domain.as_str(),
-            "metrics": ["events", "pageviews"],
-            "date_range": [month, month.last_of_month()],
-            "include": {"imports": false},
-        });
-        let report = self.reports.query_internal(site, query.to_string().into());
-        let totals = serde_json::from_slice(&report.await?).map_err(ApiError::internal)?;
-        let Totals {
-            results:
-                [
-                    TotalsRow {
-                        metrics: [events, pageviews],
-                    },
-                ],
-        } = totals;
+        let days = DateRangeSpec::between([month, month.last_of_month()]);
+        let query = StatsRequest::new(
+            site.domain.as_str(),
+            &[Metric::Events, Metric::Pageviews],
+            days,
+        );
+        let totals = self
+            .reports
+            .query_internal(site, query.without_imports())
+            .await?
+            .results
+            .pop();
+        let totals =
+            totals.ok_or_else(|| ApiError::internal("a report without dimensions has no row"))?;
         let quota = self.access.metadata_view.quota(Some(site.id));
         Ok(SiteUsage {
             site: site.domain.to_string(),
             month: month.strftime("%Y-%m").to_string(),
-            events,
-            pageviews,
+            events: totals.count(0),
+            pageviews: totals.count(1),
             events_per_month: quota.events_per_month,
             suspended: quota.suspended,
         })

@@ -2,7 +2,6 @@
 
 use std::{sync::Arc, time::Duration};
 
-use bytes::Bytes;
 use ringtail_proto::{ErrorKind, SiteGeneration};
 use ringtail_query::{ReadPosition, ReplicaView};
 use tokio::{
@@ -10,7 +9,7 @@ use tokio::{
     time::{Instant, timeout_at},
 };
 
-use super::{AuthorizedQuery, ReadRequest, ReportService};
+use super::{AuthorizedQuery, ReadOutput, ReadRequest, ReportService};
 use crate::{
     analyses::add_stored_drops,
     error::ApiError,
@@ -46,14 +45,13 @@ fn read_policies(read_position: ReadPosition) -> Vec<ReadPolicy> {
 }
 
 impl ReportService {
-    /// Runs the query within the time limit. `body` is the form in which it is forwarded.
-    pub(super) async fn execute(
+    /// Runs the query within the time limit.
+    pub(super) async fn execute<T: ReadOutput>(
         &self,
         query: &AuthorizedQuery,
-        body: &Bytes,
-    ) -> Result<Bytes, ApiError> {
+    ) -> Result<T, ApiError> {
         let deadline = Instant::now() + REPORT_TIMEOUT;
-        match timeout_at(deadline, self.try_replicas(query, body, deadline)).await {
+        match timeout_at(deadline, self.try_replicas(query, deadline)).await {
             Ok(response) => response,
             Err(_elapsed) => Err(timeout_error(&format!(
                 "the report did not finish within {REPORT_TIMEOUT:?}"
@@ -62,12 +60,11 @@ impl ReportService {
     }
 
     /// Tries each read policy, first on the local replica and then on remote ones.
-    async fn try_replicas(
+    async fn try_replicas<T: ReadOutput>(
         &self,
         query: &AuthorizedQuery,
-        body: &Bytes,
         deadline: Instant,
-    ) -> Result<Bytes, ApiError> {
+    ) -> Result<T, ApiError> {
         let (mut first_error, mut missing) = (None, None);
         for policy in read_policies(query.read_position) {
             // Rows that are missing locally are missing under every policy.
@@ -76,8 +73,8 @@ impl ReportService {
             {
                 return Ok(report);
             }
-            match self.forwarder.forward(query, body, policy, deadline).await {
-                Ok(report) => return Ok(report),
+            match self.forwarder.forward(query, policy, deadline).await {
+                Ok(json) => return T::from_json(json),
                 // Keep the first error, which comes from the replicas that should have responded.
                 Err(reason @ FailoverError::Exhausted(..)) => {
                     first_error.get_or_insert(reason);
@@ -94,12 +91,12 @@ impl ReportService {
 
     /// Runs the query on the local replica, or returns `None` if another replica should be tried. An error about
     /// locally missing rows is stored in `missing`.
-    async fn try_local(
+    async fn try_local<T: ReadOutput>(
         &self,
         query: &AuthorizedQuery,
         policy: ReadPolicy,
         missing: &mut Option<ApiError>,
-    ) -> Result<Option<Bytes>, ApiError> {
+    ) -> Result<Option<T>, ApiError> {
         let replica_view = match self.local_view(query, policy).await {
             Err(error) if error.allows_failover() => return Ok(None),
             replica_view => replica_view?,
@@ -115,11 +112,11 @@ impl ReportService {
     }
 
     /// Runs the query on the local replica.
-    pub(crate) async fn report_local(
+    pub(crate) async fn report_local<T: ReadOutput>(
         &self,
         query: AuthorizedQuery,
         policy: ReadPolicy,
-    ) -> Result<Bytes, ApiError> {
+    ) -> Result<T, ApiError> {
         let replica_view = self.local_view(&query, policy).await?;
         self.compute(replica_view, query).await
     }
@@ -144,11 +141,11 @@ impl ReportService {
     }
 
     /// Computes the report on a blocking thread.
-    async fn compute(
+    async fn compute<T: ReadOutput>(
         &self,
         replica_view: LocalView,
         query: AuthorizedQuery,
-    ) -> Result<Bytes, ApiError> {
+    ) -> Result<T, ApiError> {
         let engine = Arc::clone(&self.engine);
         // Dropping this future drops `alive`, which cancels the computation.
         let alive = Arc::new(());
@@ -163,22 +160,21 @@ impl ReportService {
                 request, site, now, ..
             } = &query;
             let is_cancelled = || weak_alive.strong_count() == 0;
-            let json = match request {
-                ReadRequest::Report(request) => serde_json::to_vec(&engine.query(
-                    request,
-                    site,
-                    replica,
-                    *now,
-                    &is_cancelled,
-                )?),
+            match request {
+                ReadRequest::Report(request) => {
+                    T::from_report(engine.query(request, site, replica, *now, &is_cancelled)?)
+                }
                 ReadRequest::Analysis(request) => {
                     let mut response =
                         engine.analyze(request, site, replica, *now, &is_cancelled)?;
                     add_stored_drops(&mut response, &replica_view.at.view);
-                    serde_json::to_vec(&response)
+                    T::from_json(
+                        serde_json::to_vec(&response)
+                            .map_err(ApiError::internal)?
+                            .into(),
+                    )
                 }
-            };
-            json.map(Bytes::from).map_err(ApiError::internal)
+            }
         });
         report.await.map_err(ApiError::internal)?
     }

@@ -37,7 +37,6 @@ impl ReportForwarder {
     pub(super) async fn forward(
         &self,
         query: &AuthorizedQuery,
-        body: &Bytes,
         policy: ReadPolicy,
         deadline: Instant,
     ) -> Result<Bytes, FailoverError> {
@@ -52,7 +51,7 @@ impl ReportForwarder {
             domain: query.site.domain.clone(),
             timezone: query.site.timezone.clone(),
             currency: currency.map_or_else(String::new, |currency| currency.code.to_string()),
-            request: body.clone(),
+            request: query.request.encode().map_err(FailoverError::Fatal)?,
             seen: Some(to_wire(query.read_position)),
             now_ms: query.now.0,
             may_be_stale: policy.freshness == Freshness::Any,

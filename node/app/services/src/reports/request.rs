@@ -1,9 +1,9 @@
 //! The requests that the report engine runs, and their form between nodes.
 
 use bytes::Bytes;
-use ringtail_api_model::{AnalysisKind, AnalysisRequest};
+use ringtail_api_model::{AnalysisKind, AnalysisRequest, StatsRequest};
 use ringtail_proto::ErrorKind;
-use ringtail_query::{QueryRequest, parse_analysis};
+use ringtail_query::{parse_analysis, parse_query};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use tonic::Status;
@@ -13,7 +13,7 @@ use crate::error::ApiError;
 /// A report query or an analysis.
 #[derive(Clone)]
 pub(crate) enum ReadRequest {
-    Report(QueryRequest),
+    Report(StatsRequest),
     Analysis(AnalysisRequest),
 }
 
@@ -28,13 +28,26 @@ impl ReadRequest {
     /// Parses a request that another node has forwarded.
     pub(crate) fn decode(body: &[u8]) -> Result<Self, ApiError> {
         let Ok(forwarded) = serde_json::from_slice::<ForwardedAnalysis<'_, &RawValue>>(body) else {
-            return Ok(Self::Report(QueryRequest::parse(body)?));
+            return Ok(Self::Report(parse_query(body)?));
         };
         let kind = AnalysisKind::from_name(forwarded.analysis).ok_or_else(unsupported)?;
         Ok(Self::Analysis(parse_analysis(
             kind,
             forwarded.request.get().as_bytes(),
         )?))
+    }
+
+    /// Returns the form in which the request is forwarded. Unused options are left out, because older nodes reject
+    /// those that they do not know.
+    pub(super) fn encode(&self) -> Result<Bytes, ApiError> {
+        let json = match self {
+            Self::Report(request) => serde_json::to_vec(request),
+            Self::Analysis(request) => {
+                let analysis = request.kind().name();
+                serde_json::to_vec(&ForwardedAnalysis { analysis, request })
+            }
+        };
+        json.map(Bytes::from).map_err(ApiError::internal)
     }
 
     pub(super) fn session(&self) -> Option<&str> {
@@ -50,12 +63,6 @@ impl ReadRequest {
             Self::Analysis(request) => request.scope.generation,
         }
     }
-}
-
-pub(super) fn encode_analysis(request: &AnalysisRequest) -> Result<Bytes, ApiError> {
-    let analysis = request.kind().name();
-    let json = serde_json::to_vec(&ForwardedAnalysis { analysis, request });
-    json.map(Bytes::from).map_err(ApiError::internal)
 }
 
 /// A node below feature level 7 rejects an analysis as an invalid report query. This makes that error retryable, so that
@@ -78,17 +85,32 @@ fn unsupported() -> ApiError {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
+    use serde_json::{Value, json};
     use tonic::Code;
 
     use super::*;
 
     #[test]
+    fn plain_report_is_forwarded_with_only_the_fields_of_the_oldest_release() {
+        let body = br#"{"site_id": "shop.test", "metrics": ["visitors"], "date_range": "day"}"#;
+        let forwarded = ReadRequest::decode(body).unwrap().encode().unwrap();
+        let expected = json!({
+            "site_id": "shop.test", "metrics": ["visitors"], "date_range": "day", "dimensions": [], "filters": [],
+            "include": {"time_labels": false, "total_rows": false}, "pagination": {"limit": 10_000, "offset": 0},
+        });
+        assert_eq!(
+            serde_json::from_slice::<Value>(&forwarded).unwrap(),
+            expected
+        );
+    }
+
+    #[test]
     fn node_that_only_parses_reports_is_skipped() {
         let body = br#"{"site_id": "shop.test", "date_range": "day"}"#;
         let request = parse_analysis(AnalysisKind::Journeys, body).unwrap();
-        let forwarded = encode_analysis(&request).unwrap();
+        let forwarded = ReadRequest::Analysis(request.clone()).encode().unwrap();
         let code = |body: &[u8]| {
-            let error = ApiError::from(QueryRequest::parse(body).unwrap_err());
+            let error = ApiError::from(parse_query(body).unwrap_err());
             skip_older_node(error.into()).code()
         };
         assert_eq!(code(&forwarded), Code::Unavailable);

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use ringtail_api_model::{DateRangeSpec, DiffDocument, DiffParameters, DiffRow, StatsResponse};
-use ringtail_query::QueryRequest;
+use ringtail_api_model::{
+    DateRangeSpec, DiffDocument, DiffParameters, DiffRow, StatsRequest, StatsResponse,
+};
 use serde_json::json;
 use tokio::try_join;
 
@@ -53,14 +54,12 @@ async fn report(
 ) -> Result<StatsResponse, ApiError> {
     let range = DateRangeSpec::parse(parameters.range.as_deref().unwrap_or("all"));
     let by = parameters.by.as_deref().unwrap_or_default();
-    let dimensions: Vec<&str> = by.split(',').filter(|name| !name.is_empty()).collect();
-    let request = json!({
-        "site_id": domain,
-        "metrics": [QueryRequest::ALL_METRICS],
-        "date_range": range,
-        "dimensions": dimensions,
-        "generation": generation,
-    });
-    let report = reports.query(caller, request.to_string().into()).await?;
-    serde_json::from_slice(&report).map_err(ApiError::internal)
+    let dimensions = by.split(',').filter(|name| !name.is_empty());
+    let request = StatsRequest {
+        metrics: vec![StatsRequest::ALL_METRICS.to_owned()],
+        dimensions: dimensions.map(str::to_owned).collect(),
+        generation: Some(generation),
+        ..StatsRequest::new(domain, &[], range)
+    };
+    reports.query(caller, request).await
 }

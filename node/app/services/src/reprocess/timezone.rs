@@ -3,10 +3,9 @@
 //! Stored hours and days depend on the zone, so a site with events changes it through a new generation. The site's own
 //! zone, which the dashboard, salts, forecasts and SQL use, follows that of its serving generation.
 
+use ringtail_api_model::{DateRangeSpec, Metric, StatsRequest, StatsResponse};
 use ringtail_metadata::{Actor, MetadataCommand, Site, SiteGenerationSet, zone};
 use ringtail_proto::{ErrorKind, Feature, SiteId};
-use serde::Deserialize;
-use serde_json::json;
 
 use super::{ReprocessService, new_rules};
 use crate::{
@@ -19,29 +18,8 @@ use crate::{
 /// automatically.
 const LABEL: &str = "change of time zone";
 
-/// The parts of a report that show whether a site has events, and in which zone they are counted.
-#[derive(Deserialize)]
-struct EventTotal {
-    results: Vec<EventTotalRow>,
-    meta: EventTotalMeta,
-}
-
-#[derive(Deserialize)]
-struct EventTotalRow {
-    metrics: [u64; 1],
-}
-
-#[derive(Deserialize)]
-struct EventTotalMeta {
-    timezone: String,
-    pending_late: u64,
-    expired_before: Option<String>,
-}
-
-impl EventTotal {
-    fn has_events(&self) -> bool {
-        self.meta.pending_late > 0 || self.results.iter().any(|row| row.metrics != [0])
-    }
+fn has_events(total: &StatsResponse) -> bool {
+    total.meta.pending_late > 0 || total.results.iter().any(|row| row.count(0) > 0)
 }
 
 impl ReprocessService {
@@ -70,12 +48,12 @@ impl ReprocessService {
             .await?;
         }
         let mut total = self.event_total(site, "all").await?;
-        if !total.has_events() {
+        if !has_events(&total) {
             self.set_timezone(site.id, &name, false, &actor).await?;
             settings.push(site.id).await?;
             // The partition keeps its zone if the first event has arrived in the meantime.
             total = self.event_total(site, "all").await?;
-            if !total.has_events() {
+            if !has_events(&total) {
                 return Ok(());
             }
         }
@@ -203,17 +181,14 @@ impl ReprocessService {
         Ok(())
     }
 
-    async fn event_total(&self, site: &Site, range: &str) -> Result<EventTotal, ApiError> {
-        let query = json!({
-            "site_id": site.domain.to_string(),
-            "date_range": range,
-            "metrics": ["events"],
-            "include": {"imports": false},
-        });
-        let report = self
-            .reports
-            .query_internal(site, query.to_string().into())
-            .await?;
-        serde_json::from_slice(&report).map_err(ApiError::internal)
+    async fn event_total(&self, site: &Site, range: &str) -> Result<StatsResponse, ApiError> {
+        let query = StatsRequest::new(
+            site.domain.as_str(),
+            &[Metric::Events],
+            DateRangeSpec::named(range),
+        );
+        self.reports
+            .query_internal(site, query.without_imports())
+            .await
     }
 }

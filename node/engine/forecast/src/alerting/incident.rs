@@ -45,7 +45,7 @@ impl Incident {
             return Ok(None);
         };
         let (grid, mut measure) = (Grid(alert.interval), measure(alert)?);
-        let is_same_metric = measure.metric == metric;
+        let is_same_metric = measure.metric.name() == metric;
         measure.currency = measure.currency.or(currency.filter(|_| is_same_metric));
         let (kind, per_day) = (measure.kind(), grid.per_day() as usize);
         let reported: DateTime = anomaly.time.parse()?;

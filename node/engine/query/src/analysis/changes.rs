@@ -2,21 +2,22 @@
 
 use ringtail_analytics::TotalsCatalog;
 use ringtail_api_model::{
-    BeforeAndAfter, ChangeCause, ChangeFigures, ChangeKind, ChangesOptions, ChangesResult,
+    Aggregation, BeforeAndAfter, ChangeCause, ChangeFigures, ChangeKind, ChangesOptions,
+    ChangesResult, Metric, StatsFilter, StatsRequest,
 };
 use ringtail_proto::{CurrencyCode, UnixMillis};
 use ringtail_scan::{Cause, ChangeExplanation, ChangeQuery, PeriodFigures};
-use serde_json::{Value, json};
 
 use super::{
     context::AnalysisContext,
     request::bounded,
     runner::Needs,
     summary::{segment_name, summary},
+    visit_metric::{by_visit, is_revenue_sum},
 };
 use crate::{
-    QueryError, QueryRequest, comparison::CompareOption, count_visits::is_conversion_field,
-    dimension_name, error::invalid, metric::Metric, period::TimeRange, plan::QueryPlan,
+    QueryError, comparison::CompareOption, count_visits::is_conversion_field, dimension_name,
+    error::invalid, period::TimeRange, plan::QueryPlan,
 };
 
 const BASELINE_PERIODS_MAX: usize = 8;
@@ -32,7 +33,7 @@ impl AnalysisContext<'_> {
             .map(|cause| self.describe_cause(cause))
             .collect::<Result<_, _>>()?;
         let mut volume_effect = found.volume_effect;
-        if matches!(self.metric(), Metric::Lcp | Metric::Inp | Metric::Cls) {
+        if self.metric().aggregation() == Aggregation::Percentile {
             // The search used means. Its shares carry over to the percentiles.
             let of_means = difference(&total);
             total.value = self.reported_values(&baseline, &[])?;
@@ -83,7 +84,7 @@ impl AnalysisContext<'_> {
     }
 
     /// Returns the report for each period of the option `baseline`.
-    fn baseline_reports(&self, options: &ChangesOptions) -> Result<Vec<QueryRequest>, QueryError> {
+    fn baseline_reports(&self, options: &ChangesOptions) -> Result<Vec<StatsRequest>, QueryError> {
         bounded(
             "the number of periods in baseline",
             options.baseline.len(),
@@ -92,8 +93,8 @@ impl AnalysisContext<'_> {
         Ok(options
             .baseline
             .iter()
-            .map(|period| QueryRequest {
-                date_range: json!(period),
+            .map(|period| StatsRequest {
+                date_range: period.clone(),
                 ..self.report.clone()
             })
             .collect())
@@ -102,7 +103,7 @@ impl AnalysisContext<'_> {
     fn explain_change(
         &self,
         options: &ChangesOptions,
-        baseline: &[QueryRequest],
+        baseline: &[StatsRequest],
     ) -> Result<ChangeExplanation, QueryError> {
         let (plan, metric) = (&self.plan, self.metric());
         let currency = match &options.currency {
@@ -141,7 +142,7 @@ impl AnalysisContext<'_> {
         needs.periods.extend(&before);
         let mut found = self.run_with_counter(&needs, |analyzer, counter| {
             let query = ChangeQuery {
-                metric: metric.by_visit(),
+                metric: by_visit(metric),
                 currency,
                 population: selects_conversions.then(|| {
                     plan.filters
@@ -172,7 +173,7 @@ impl AnalysisContext<'_> {
         for (dimension, value) in &cause.values {
             let name = dimension_name(*dimension).unwrap_or_default();
             let value = (self.grouping(name)?.label)(Some(value));
-            filters.push(json!(["is", name, [value]]));
+            filters.push(StatsFilter::is(name, [&value]));
             dimensions.push(name.to_owned());
             values.push(value);
         }
@@ -200,38 +201,32 @@ impl AnalysisContext<'_> {
         ChangeFigures {
             value: pair(|it| it.value),
             visitors: pair(|it| Some(it.visitors)),
-            purchases: self
-                .metric()
-                .is_revenue_sum()
-                .then(|| pair(|it| Some(it.purchases))),
+            purchases: is_revenue_sum(self.metric()).then(|| pair(|it| Some(it.purchases))),
         }
     }
 
     /// Returns the metric under further filters, as ordinary reports show it.
     fn reported_values(
         &self,
-        baseline: &[QueryRequest],
-        filters: &[Value],
+        baseline: &[StatsRequest],
+        filters: &[StatsFilter],
     ) -> Result<BeforeAndAfter, QueryError> {
-        let total = |report: &QueryRequest| {
-            let request = QueryRequest {
-                filters: [&report.filters, filters].concat(),
-                ..report.clone()
-            };
+        let total = |report: &StatsRequest| {
+            let request = report.clone().filtered(filters);
             self.query(&request)
                 .map(|mut response| response.results.pop())
         };
         let row = total(&self.report)?;
         let mut before = Vec::from_iter(
             row.as_ref()
-                .and_then(|row| row.comparison.as_ref()?.metrics.first()?.number()),
+                .and_then(|row| row.comparison.as_ref()?.metrics.first()?.as_ref()?.number()),
         );
         for report in baseline {
-            before.extend(total(report)?.and_then(|row| row.metrics.first()?.number()));
+            before.extend(total(report)?.and_then(|row| row.number(0)));
         }
         Ok(BeforeAndAfter {
             before: (!before.is_empty()).then(|| before.iter().sum::<f64>() / before.len() as f64),
-            after: row.and_then(|row| row.metrics.first()?.number()),
+            after: row.and_then(|row| row.number(0)),
         })
     }
 }

@@ -7,7 +7,8 @@ use std::sync::{
 
 use ringtail_analytics::TotalsCatalog;
 use ringtail_api_model::{
-    AnalysisInterval, AnalysisMetadata, AnalysisOptions, AnalysisRequest, MoneyCell,
+    AnalysisInterval, AnalysisMetadata, AnalysisOptions, AnalysisRequest, DateRangeSpec, Metric,
+    MoneyCell, StatsFilter, StatsRequest, StatsResponse,
 };
 use ringtail_proto::UnixMillis;
 use ringtail_scan::{Filter, Grouping, RevenueTotals, UserLinks};
@@ -16,15 +17,13 @@ use serde_json::{Value, json};
 
 use super::request::parse_condition;
 use crate::{
-    ConsistencyToken, GoalInfo, Include, Pagination, QueryError, QueryRequest, QueryResponse,
-    ReplicaView, ReportEngine, SiteInfo,
+    ConsistencyToken, GoalInfo, QueryError, ReplicaView, ReportEngine, SiteInfo,
     buckets::{Bucket, buckets},
     comparison::CompareOption,
     count::value_label,
     dimension::{Interval, QueryDimension},
     error::invalid,
     filter::FilterParser,
-    money::MoneyValue,
     period::TimeRange,
     plan::QueryPlan,
 };
@@ -36,7 +35,7 @@ pub(super) struct AnalysisContext<'a> {
     pub(super) replica: ReplicaView<'a>,
     pub(super) is_cancelled: &'a (dyn Fn() -> bool + Sync),
     /// The report with the same periods, filters and metric as the analysis, and its plan.
-    pub(super) report: QueryRequest,
+    pub(super) report: StatsRequest,
     pub(super) plan: QueryPlan,
     pub(super) goals: Vec<GoalInfo>,
     pub(super) unlisted_events: AtomicU64,
@@ -128,7 +127,7 @@ impl<'a> AnalysisContext<'a> {
     }
 
     /// Runs a report on the same state of the site.
-    pub(super) fn query(&self, request: &QueryRequest) -> Result<QueryResponse, QueryError> {
+    pub(super) fn query(&self, request: &StatsRequest) -> Result<StatsResponse, QueryError> {
         self.engine.query(
             request,
             self.site,
@@ -139,12 +138,12 @@ impl<'a> AnalysisContext<'a> {
     }
 
     /// Parses an option that is a filter or a list of filters.
-    pub(super) fn condition(&self, name: &str, value: &Value) -> Result<Filter, QueryError> {
+    pub(super) fn condition(&self, name: &str, value: &StatsFilter) -> Result<Filter, QueryError> {
         parse_condition(&mut FilterParser::new(&self.goals, &|_| None), name, value)
     }
 
     /// Parses the option `conversion`, which defaults to purchases.
-    pub(super) fn conversion(&self, value: Option<&Value>) -> Result<Filter, QueryError> {
+    pub(super) fn conversion(&self, value: Option<&StatsFilter>) -> Result<Filter, QueryError> {
         value.map_or_else(
             || Ok(Filter::purchases()),
             |value| self.condition("conversion", value),
@@ -153,7 +152,7 @@ impl<'a> AnalysisContext<'a> {
 
     /// Parses a dimension. Its values get the same labels as in reports.
     pub(super) fn grouping(&self, name: &str) -> Result<Grouping<'_>, QueryError> {
-        let QueryDimension::Value(dimension) = QueryDimension::parse(name, &|_| None)? else {
+        let Some(dimension) = QueryDimension::parse(name, &|_| None)?.into_attribute() else {
             return invalid(format!(
                 "dimension {name:?} must be a dimension of visits or events"
             ));
@@ -185,45 +184,34 @@ impl<'a> AnalysisContext<'a> {
         amounts.sort_by_key(|(currency, _)| Some(**currency) != reporting);
         amounts
             .into_iter()
-            .map(|(currency, micros)| MoneyValue::new(*currency, *micros, divisor).into())
+            .map(|(currency, micros)| MoneyCell::new(*currency, *micros, divisor))
             .collect()
     }
 }
 
-fn equivalent_report(AnalysisRequest { scope, options }: &AnalysisRequest) -> QueryRequest {
-    let compare = scope.compare.as_ref().map(|compare| json!(compare));
+fn equivalent_report(AnalysisRequest { scope, options }: &AnalysisRequest) -> StatsRequest {
+    let compare = scope.compare.clone();
     let (metric, compare) = match options {
         AnalysisOptions::Changes(options) if !options.baseline.is_empty() => {
             (&options.metric, None)
         }
-        AnalysisOptions::Changes(options) => {
-            (&options.metric, compare.or(Some(json!("previous_period"))))
-        }
+        AnalysisOptions::Changes(options) => (
+            &options.metric,
+            compare.or(Some(DateRangeSpec::named("previous_period"))),
+        ),
         AnalysisOptions::Visits(options) => (&options.metric, compare),
         _ => (&None, compare),
     };
     // A percentage needs a dimension, and its visits are those of its visitors.
     let metric = metric
         .as_deref()
-        .filter(|metric| *metric != "percentage")
-        .unwrap_or("visitors");
-    QueryRequest {
-        site_id: scope.site_id.clone(),
-        metrics: vec![metric.to_owned()],
-        date_range: json!(scope.date_range),
-        date: scope.date.clone(),
-        dimensions: Vec::new(),
-        filters: scope.filters.clone(),
-        order_by: None,
-        include: Include {
-            imports: Some(false),
-            compare,
-            ..Include::default()
-        },
-        pagination: Pagination::default(),
-        session: None,
-        generation: None,
-    }
+        .filter(|metric| *metric != Metric::Percentage.name())
+        .unwrap_or(Metric::Visitors.name());
+    let mut report = StatsRequest::new(&scope.site_id, &[], scope.date_range.clone());
+    report.metrics.push(metric.to_owned());
+    report.date.clone_from(&scope.date);
+    report.include.compare = compare;
+    report.filtered(&scope.filters).without_imports()
 }
 
 impl From<AnalysisInterval> for Interval {

@@ -1,18 +1,18 @@
 //! Short descriptions of filters, for the steps of funnels and for segments.
 
-use serde_json::Value;
-
-use super::request::filter_list;
+use ringtail_api_model::{
+    FilterCondition, FilterOperator, FilterValue, StatsDimension, StatsFilter,
+};
 
 /// Describes a valid filter or list of filters, such as `/cart` or `device is Mobile and country is DE`.
-pub(super) fn filter_label(value: &Value) -> String {
-    match filter_list(value) {
+pub(super) fn filter_label(filter: &StatsFilter) -> String {
+    match filter.as_list() {
         [] => "All visits".to_owned(),
         filters => join(filters, "and", false),
     }
 }
 
-fn join(filters: &[Value], operator: &str, is_nested: bool) -> String {
+fn join(filters: &[StatsFilter], operator: &str, is_nested: bool) -> String {
     let parts: Vec<_> = filters
         .iter()
         .map(|filter| describe(filter, is_nested || filters.len() > 1))
@@ -25,37 +25,38 @@ fn join(filters: &[Value], operator: &str, is_nested: bool) -> String {
     }
 }
 
-fn describe(filter: &Value, is_nested: bool) -> String {
-    let [Value::String(operator), arguments @ ..] =
-        filter.as_array().map(Vec::as_slice).unwrap_or_default()
-    else {
-        return String::new();
-    };
-    let verb = match operator.as_str() {
-        "contains_not" => "does not contain".to_owned(),
-        "matches_not" => "does not match".to_owned(),
-        operator => operator.replace('_', " "),
-    };
-    match arguments {
-        [Value::Array(filters)] if matches!(operator.as_str(), "and" | "or") => {
-            join(filters, operator, is_nested)
+fn describe(filter: &StatsFilter, is_nested: bool) -> String {
+    match filter {
+        StatsFilter::Condition(condition) => describe_condition(condition),
+        StatsFilter::And(filters) => join(filters, "and", is_nested),
+        StatsFilter::Or(filters) => join(filters, "or", is_nested),
+        StatsFilter::Not(inner) => format!("not {}", describe(inner, true)),
+        StatsFilter::HasDone(inner) => format!("has done {}", describe(inner, true)),
+        StatsFilter::HasNotDone(inner) => format!("has not done {}", describe(inner, true)),
+        // None of these remains in a filter that was resolved and validated.
+        StatsFilter::Segment { .. } | StatsFilter::List(_) | StatsFilter::Invalid(..) => {
+            String::new()
         }
-        [inner] => format!("{verb} {}", describe(inner, true)),
-        [Value::String(dimension), Value::Array(values), ..] => {
-            let values = values.iter().map(|value| {
-                value
-                    .as_str()
-                    .map_or_else(|| value.to_string(), str::to_owned)
-            });
-            let values = Vec::from_iter(values).join(", ");
-            let name = ["event:props:", "event:", "visit:"]
-                .iter()
-                .find_map(|prefix| dimension.strip_prefix(prefix));
-            match (operator.as_str(), dimension.as_str()) {
-                ("is", "event:page" | "event:name" | "event:goal") => values,
-                _ => format!("{} {verb} {values}", name.unwrap_or(dimension)),
-            }
-        }
-        _ => verb,
     }
+}
+
+fn describe_condition(condition: &FilterCondition) -> String {
+    let values = Vec::from_iter(condition.values.iter().map(FilterValue::to_string)).join(", ");
+    let is_step = matches!(
+        StatsDimension::from_name(&condition.dimension),
+        Some(StatsDimension::Page | StatsDimension::EventName | StatsDimension::Goal)
+    );
+    let verb = match condition.operator {
+        FilterOperator::Is if is_step => return values,
+        FilterOperator::Is => "is",
+        FilterOperator::IsNot => "is not",
+        FilterOperator::Contains => "contains",
+        FilterOperator::ContainsNot => "does not contain",
+        FilterOperator::Matches => "matches",
+        FilterOperator::MatchesNot => "does not match",
+    };
+    format!(
+        "{} {verb} {values}",
+        StatsDimension::short_name(&condition.dimension)
+    )
 }

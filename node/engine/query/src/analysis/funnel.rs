@@ -3,14 +3,13 @@
 use std::cmp::Reverse;
 
 use ringtail_api_model::{
-    FunnelExit, FunnelOptions, FunnelResult, FunnelRow, FunnelStep, SuggestedFunnel,
-    SuggestionOptions,
+    FilterOperator, FunnelExit, FunnelOptions, FunnelResult, FunnelRow, FunnelStep, StatsDimension,
+    StatsFilter, SuggestedFunnel, SuggestionOptions,
 };
 use ringtail_scan::{
     Field, Filter, FunnelCell, FunnelCounts, FunnelQuery, Matcher, StepCounts, SuggestedStep,
     VisitStep,
 };
-use serde_json::json;
 
 use super::{
     context::AnalysisContext,
@@ -116,12 +115,16 @@ impl AnalysisContext<'_> {
         }
         let steps = steps.iter().map(|step| match step {
             SuggestedStep::Single(VisitStep::Page(path)) => {
-                json!(["is", "event:page", [path.as_str()]])
+                StatsFilter::is(StatsDimension::Page, [path.as_str()])
             }
             SuggestedStep::Single(VisitStep::Event(name)) => {
-                json!(["is", "event:name", [name.as_str()]])
+                StatsFilter::is(StatsDimension::EventName, [name.as_str()])
             }
-            SuggestedStep::Section(prefix) => json!(["contains", "event:page", [prefix]]),
+            SuggestedStep::Section(prefix) => StatsFilter::condition(
+                FilterOperator::Contains,
+                StatsDimension::Page,
+                [prefix.as_str()],
+            ),
         });
         let steps: Vec<_> = steps.collect();
         Ok(SuggestedFunnel {

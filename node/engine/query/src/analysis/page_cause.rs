@@ -4,11 +4,11 @@
 use std::collections::BTreeMap;
 
 use ringtail_analytics::Dimension;
+use ringtail_api_model::{DateRangeSpec, Metric, StatsDimension};
 use ringtail_scan::{Cause, PeriodFigures};
-use serde_json::json;
 
 use super::context::AnalysisContext;
-use crate::{QueryError, count::REMAINDER_LABEL, metric::MetricValue, period::TimeRange};
+use crate::{QueryError, count::REMAINDER_LABEL, period::TimeRange};
 
 /// The page must explain this fraction of the difference, and differ from the other pages by this many standard deviations.
 const DIFFERENCE_SHARE_MIN: f64 = 0.5;
@@ -62,22 +62,16 @@ impl AnalysisContext<'_> {
         let mut pages = BTreeMap::new();
         for period in periods.iter().filter(|period| period.start < period.end) {
             let mut request = self.report.clone();
-            request.date_range =
-                json!([period.start, period.end].map(|end| self.plan.calendar.rfc3339(end)));
+            request.date_range = DateRangeSpec::between(
+                [period.start, period.end].map(|end| self.plan.calendar.rfc3339(end)),
+            );
             request.include.compare = None;
-            request.metrics.push("visitors".to_owned());
-            request.dimensions.push("event:page".to_owned());
-            for mut row in self.query(&request)?.results {
-                let mean = |index: usize| {
-                    row.metrics
-                        .get(index)
-                        .and_then(MetricValue::number)
-                        .unwrap_or_default()
-                        / periods.len() as f64
-                };
-                let figures = pages
-                    .entry(row.dimensions.pop().unwrap_or_default())
-                    .or_insert(NO_EVENTS);
+            request.metrics.push(Metric::Visitors.into());
+            request.dimensions.push(StatsDimension::Page.into());
+            for row in self.query(&request)?.results {
+                let mean =
+                    |index: usize| row.number(index).unwrap_or_default() / periods.len() as f64;
+                let figures = pages.entry(row.label().to_owned()).or_insert(NO_EVENTS);
                 figures.value = figures.value.map(|sum| sum + mean(0));
                 figures.visitors += mean(1);
             }

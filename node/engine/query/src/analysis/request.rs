@@ -3,16 +3,15 @@
 use std::ops::RangeInclusive;
 
 use ringtail_api_model::{
-    AnalysisCell, AnalysisKind, AnalysisOptions, AnalysisRequest, FunnelOptions,
+    AnalysisCell, AnalysisKind, AnalysisOptions, AnalysisRequest, FunnelOptions, StatsFilter,
 };
 use ringtail_scan::{FUNNEL_STEPS_MAX, Filter};
-use serde_json::{Value, json};
 
 use crate::{
     GoalInfo, QueryError,
     error::{invalid, parse_error},
     filter::FilterParser,
-    segments::{FindSegment, resolve},
+    segments::{FindSegment, resolve_segments},
 };
 
 const WITHIN_SECONDS_MAX: u64 = 365 * 86_400;
@@ -35,8 +34,8 @@ pub fn resolve_analysis_segments(
     request: &mut AnalysisRequest,
     find: FindSegment<'_>,
 ) -> Result<(), QueryError> {
-    resolve(&mut request.scope.filters, find)?;
-    let filters: &mut [Value] = match &mut request.options {
+    resolve_segments(&mut request.scope.filters, find)?;
+    let filters: &mut [StatsFilter] = match &mut request.options {
         AnalysisOptions::Funnel(options) => &mut options.steps,
         AnalysisOptions::FunnelSuggestion(options) => options.conversion.as_mut_slice(),
         AnalysisOptions::Journeys(options) => options.point.as_mut_slice(),
@@ -52,7 +51,7 @@ pub fn resolve_analysis_segments(
             Some(AnalysisCell::Retention { .. }) | None => &mut [],
         },
     };
-    resolve(filters, find).map(drop)
+    resolve_segments(filters, find)
 }
 
 /// Validates a funnel against a site's goals and segments before it is saved.
@@ -66,7 +65,7 @@ pub fn check_funnel(
     find: FindSegment<'_>,
 ) -> Result<(), QueryError> {
     let mut resolved = funnel.clone();
-    resolve(&mut resolved.steps, find)?;
+    resolve_segments(&mut resolved.steps, find)?;
     parse_funnel(&resolved, goals).map(drop)
 }
 
@@ -100,22 +99,14 @@ pub(super) fn parse_funnel(
 pub(super) fn parse_condition(
     parser: &mut FilterParser<'_>,
     name: &str,
-    value: &Value,
+    value: &StatsFilter,
 ) -> Result<Filter, QueryError> {
-    if *value == json!([]) {
+    if value.as_list().is_empty() {
         return invalid(format!("{name} must contain a filter"));
     }
-    match parser.parse_all(filter_list(value)) {
+    match parser.parse_all(value.as_list()) {
         Ok(filters) => Ok(Filter::All(filters)),
         Err(error) => invalid(format!("{name}: {error}")),
-    }
-}
-
-/// Returns the filters of a value that is a filter or a list of filters.
-pub(super) fn filter_list(value: &Value) -> &[Value] {
-    match value {
-        Value::Array(filters) if filters.first().is_none_or(Value::is_array) => filters,
-        filter => std::slice::from_ref(filter),
     }
 }
 

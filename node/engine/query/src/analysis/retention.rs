@@ -1,6 +1,8 @@
 //! Retention cohorts.
 
-use ringtail_api_model::{AnalysisInterval, CohortBasis, CohortRow, CohortsOptions, CohortsResult};
+use ringtail_api_model::{
+    AnalysisInterval, CohortBasis, CohortRow, CohortsOptions, CohortsResult, StatsDimension,
+};
 use ringtail_scan::{CohortCell, CohortCounts, CohortQuery, CohortTable};
 
 use super::{
@@ -68,9 +70,10 @@ impl AnalysisContext<'_> {
         cell: Option<CohortCell>,
     ) -> Result<CohortTable, QueryError> {
         // The analysis reads each person's first visit anyway, so the first source needs no separate history.
-        let groups_by_first_visit = options.dimension.as_deref() == Some("visit:first_source");
+        let groups_by_first_visit =
+            options.dimension.as_deref() == Some(StatsDimension::FirstSource.name());
         let dimension = if groups_by_first_visit {
-            Some("visit:source")
+            Some(StatsDimension::Source.name())
         } else {
             options.dimension.as_deref()
         };

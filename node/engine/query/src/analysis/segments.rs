@@ -3,16 +3,11 @@
 use std::sync::atomic::Ordering::Relaxed;
 
 use ringtail_api_model::{
-    ComparedSegment, MetricCell, SegmentBucket, SegmentsOptions, SegmentsResult,
+    ComparedSegment, Metric, MetricCell, SegmentBucket, SegmentsOptions, SegmentsResult, StatsRow,
 };
-use serde_json::json;
 
-use super::{
-    context::AnalysisContext,
-    filter_label::filter_label,
-    request::{bounded, filter_list},
-};
-use crate::{QueryError, dimension::Interval, metric::MetricValue, response::ResultRow};
+use super::{context::AnalysisContext, filter_label::filter_label, request::bounded};
+use crate::{QueryError, dimension::Interval};
 
 const SEGMENTS_MAX: usize = 6;
 
@@ -32,35 +27,30 @@ impl AnalysisContext<'_> {
         for segment in &options.segments {
             let mut request = self.report.clone();
             request.metrics = metrics;
-            request.filters.extend_from_slice(filter_list(segment));
+            request.filters.extend_from_slice(segment.as_list());
             // Filtered segments are always exact, and the others must be comparable with them.
             request.include.exact = true;
             let total = self.query(&request)?;
             self.unlisted_events
-                .fetch_max(total.meta.unlisted_events.map_or(0, u64::from), Relaxed);
-            metrics = total
-                .query
-                .metrics
-                .iter()
-                .map(|name| (*name).to_owned())
-                .collect();
+                .fetch_max(total.meta.unlisted_events.unwrap_or_default(), Relaxed);
+            metrics = total.query.metrics;
             let mut trend = Vec::new();
             if let Some(interval) = options.interval {
                 // A bucket's conversion rate must refer to the visitors of that bucket.
-                let by_bucket = |name: &String| match name.as_str() {
-                    "conversion_rate"
-                        if !metrics.iter().any(|it| it == "group_conversion_rate") =>
-                    {
-                        format!("group_{name}")
+                let group_rate = String::from(Metric::GroupConversionRate);
+                let by_bucket = |name: &String| {
+                    if name == Metric::ConversionRate.name() && !metrics.contains(&group_rate) {
+                        group_rate.clone()
+                    } else {
+                        name.clone()
                     }
-                    _ => name.clone(),
                 };
                 request.metrics = metrics.iter().map(by_bucket).collect();
                 request.dimensions = vec![Interval::from(interval).name().to_owned()];
                 request.include.empty_buckets = true;
                 trend = self.query(&request)?.results;
             }
-            let describe = |period: fn(&ResultRow) -> Option<SegmentBucket>| ComparedSegment {
+            let describe = |period: fn(&StatsRow) -> Option<SegmentBucket>| ComparedSegment {
                 label: filter_label(segment),
                 metrics: total
                     .results
@@ -88,12 +78,9 @@ impl AnalysisContext<'_> {
     }
 }
 
-fn bucket(dimensions: &[String], metrics: &[MetricValue]) -> SegmentBucket {
+fn bucket(dimensions: &[String], metrics: &[Option<MetricCell>]) -> SegmentBucket {
     SegmentBucket {
         label: dimensions.first().cloned().unwrap_or_default(),
-        metrics: metrics
-            .iter()
-            .map(|value| serde_json::from_value::<MetricCell>(json!(value)).ok())
-            .collect(),
+        metrics: metrics.to_vec(),
     }
 }

@@ -1,15 +1,12 @@
 //! The explanation of a change in English.
 
 use ringtail_analytics::Dimension;
-use ringtail_api_model::{BeforeAndAfter, ChangeCause, ChangeKind, ChangesResult};
+use ringtail_api_model::{
+    BeforeAndAfter, ChangeCause, ChangeKind, ChangesResult, Metric, StatsDimension, format_count,
+};
 use ringtail_proto::{CurrencyCode, Text};
 
-use crate::{
-    countries::country_name,
-    metric::Metric,
-    money::{MoneyValue, group_thousands},
-    sales_metric::SalesMetric,
-};
+use crate::countries::country_name;
 
 /// Visitors choose the names of sources and pages, so a sentence shortens them.
 const NAME_BYTES_MAX: usize = 80;
@@ -39,11 +36,8 @@ pub(super) fn summary(
     metric: Metric,
     currency: Option<CurrencyCode>,
 ) -> String {
-    let value = |number: f64| format_value(metric, currency, number);
-    let mut name = metric_name(metric);
-    if let Some(initial) = name.get_mut(..1) {
-        initial.make_ascii_uppercase();
-    }
+    let value = |number: f64| metric.unit().format(number, currency);
+    let name = metric.subject();
     let BeforeAndAfter {
         before: Some(before),
         after: Some(after),
@@ -63,7 +57,7 @@ pub(super) fn summary(
     let percent = (100.0 * (after / before - 1.0)).abs().round();
     let mut total = movement(&result.total.value, &value);
     if before > 0.0 && percent >= 1.0 && !metric.is_rate() {
-        total = total.replacen(" from", &format!(" by {}%, from", count(percent)), 1);
+        total = total.replacen(" from", &format!(" by {}%, from", format_count(percent)), 1);
     }
     let causes: Vec<_> = result
         .causes
@@ -85,22 +79,33 @@ pub(super) fn summary(
 fn describe_cause(cause: &ChangeCause, metric: Metric, value: &dyn Fn(f64) -> String) -> String {
     let figures = &cause.figures;
     let (subject, change) = match (cause.kind, &figures.purchases) {
-        (ChangeKind::Volume, _) => ("visitors".to_owned(), movement(&figures.visitors, &count)),
+        (ChangeKind::Volume, _) => (
+            "visitors".to_owned(),
+            movement(&figures.visitors, &format_count),
+        ),
         (ChangeKind::Rate, Some(purchases)) if explains_revenue(purchases, &figures.value) => {
-            ("purchases".to_owned(), movement(purchases, &count))
+            ("purchases".to_owned(), movement(purchases, &format_count))
         }
         // Visitors only have a rate if a filter selects those who converted.
-        (ChangeKind::Rate, _) if metric == Metric::VisitorCount => {
+        (ChangeKind::Rate, _) if metric == Metric::Visitors => {
             ("conversions".to_owned(), movement(&figures.value, value))
         }
-        (ChangeKind::Rate, _) => (metric_name(metric), movement(&figures.value, value)),
+        (ChangeKind::Rate, _) => (metric.noun(), movement(&figures.value, value)),
     };
-    let preposition = match cause.dimensions.first().map_or("", String::as_str) {
-        "event:page" | "visit:os" | "visit:device" | "visit:browser" | "visit:browser_version" => {
-            "on"
-        }
-        "visit:entry_page" => "from the entry page",
-        "visit:utm_campaign" => "from the campaign",
+    let preposition = match cause
+        .dimensions
+        .first()
+        .and_then(|name| StatsDimension::from_name(name))
+    {
+        Some(
+            StatsDimension::Page
+            | StatsDimension::Os
+            | StatsDimension::Device
+            | StatsDimension::Browser
+            | StatsDimension::BrowserVersion,
+        ) => "on",
+        Some(StatsDimension::EntryPage) => "from the entry page",
+        Some(StatsDimension::UtmCampaign) => "from the campaign",
         _ => "from",
     };
     let (name, rest) = cause
@@ -127,34 +132,4 @@ fn movement(pair: &BeforeAndAfter, format: &dyn Fn(f64) -> String) -> String {
         true => format!("rose from {before} to {after}"),
         false => format!("fell from {before} to {after}"),
     }
-}
-
-fn metric_name(metric: Metric) -> String {
-    let name = match metric {
-        Metric::TotalRevenue => "revenue",
-        Metric::GroupConversionRate => "conversion rate",
-        Metric::Sales(SalesMetric::ItemQuantity) => "units sold",
-        Metric::Lcp => "LCP",
-        Metric::Inp => "INP",
-        Metric::Cls => "CLS",
-        other => other.name(),
-    };
-    name.replace('_', " ")
-}
-
-fn format_value(metric: Metric, currency: Option<CurrencyCode>, number: f64) -> String {
-    match (metric, currency) {
-        (_, Some(currency)) => MoneyValue::new(currency, (number * 1e6) as i128, 1).long,
-        _ if metric.is_rate() || metric == Metric::ScrollDepth => format!("{number:.1}%"),
-        (Metric::VisitDuration | Metric::TotalVisitDuration | Metric::TimeOnPage, _) => {
-            format!("{} s", count(number))
-        }
-        (Metric::Lcp | Metric::Inp, _) => format!("{} ms", count(number)),
-        (Metric::ViewsPerVisit | Metric::Cls, _) => format!("{number:.2}"),
-        _ => count(number),
-    }
-}
-
-fn count(number: f64) -> String {
-    group_thousands(format!("{number:.0}"))
 }

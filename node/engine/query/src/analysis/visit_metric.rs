@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use ringtail_analytics::{ReportingCurrency, Sale};
+use ringtail_api_model::{Aggregation, Metric};
 use ringtail_proto::{CurrencyCode, EventItem};
 use ringtail_scan::{Contribution, MetricPeriod, MetricShape, ScanRow, VisitMetric};
 
@@ -12,10 +13,9 @@ use crate::{
     buckets::Bucket,
     count_sales::SalesCounter,
     count_visits::VisitCounter,
-    metric::Metric,
+    metric::measures,
     period::TimeRange,
     plan::{Grain, Span},
-    sales_metric::SalesMetric,
 };
 
 impl AnalysisContext<'_> {
@@ -25,7 +25,7 @@ impl AnalysisContext<'_> {
             .metrics
             .first()
             .copied()
-            .unwrap_or(Metric::VisitorCount)
+            .unwrap_or(Metric::Visitors)
     }
 
     /// Returns a period with the contributions of its sales, if the metric comes from the ledger.
@@ -39,9 +39,10 @@ impl AnalysisContext<'_> {
             sales: HashMap::new(),
             other_ranges: Vec::new(),
         };
-        let Metric::Sales(metric) = self.metric() else {
+        let metric = self.metric();
+        if !metric.is_sales_metric() {
             return Ok(period);
-        };
+        }
         let span = Span {
             range: *range,
             buckets: vec![Bucket::whole(range)],
@@ -78,114 +79,105 @@ impl AnalysisContext<'_> {
     }
 }
 
-impl Metric {
-    pub(super) fn by_visit(self) -> VisitMetric<'static> {
-        let shape = match self {
-            Self::VisitorCount | Self::Percentage => MetricShape::Visitors,
-            Self::Users => MetricShape::People,
-            Self::ConversionRate | Self::GroupConversionRate => MetricShape::VisitorShare,
-            Self::ViewsPerVisit
-            | Self::BounceRate
-            | Self::VisitDuration
-            | Self::ScrollDepth
-            | Self::TimeOnPage
-            | Self::AverageRevenue
-            | Self::Lcp
-            | Self::Inp
-            | Self::Cls
-            | Self::Sales(SalesMetric::AverageOrderValue) => MetricShape::Mean,
-            _ => MetricShape::Sum,
-        };
-        VisitMetric {
-            shape,
-            measures: if self == Self::Users {
-                &[]
-            } else {
-                self.measures()
-            },
-            contribute: Box::new(move |row, contributions| self.contribute(row, contributions)),
-        }
+pub(super) fn by_visit(metric: Metric) -> VisitMetric<'static> {
+    let shape = match metric.aggregation() {
+        Aggregation::Sum => MetricShape::Sum,
+        Aggregation::Distinct if metric == Metric::Users => MetricShape::People,
+        Aggregation::Distinct => MetricShape::Visitors,
+        Aggregation::Share if metric == Metric::Percentage => MetricShape::Visitors,
+        Aggregation::Share => MetricShape::VisitorShare,
+        Aggregation::Mean | Aggregation::Rate | Aggregation::Percentile => MetricShape::Mean,
+    };
+    VisitMetric {
+        shape,
+        measures: if metric == Metric::Users {
+            &[]
+        } else {
+            measures(metric)
+        },
+        contribute: Box::new(move |row, contributions| contribute(metric, row, contributions)),
     }
+}
 
-    /// Returns whether the contributions count purchases.
-    pub(super) const fn is_revenue_sum(self) -> bool {
-        matches!(
-            self,
-            Self::TotalRevenue
-                | Self::Sales(
-                    SalesMetric::GrossRevenue | SalesMetric::NetRevenue | SalesMetric::ItemRevenue
-                )
+/// Returns whether the contributions count purchases.
+pub(super) const fn is_revenue_sum(metric: Metric) -> bool {
+    metric.is_money()
+        && matches!(metric.aggregation(), Aggregation::Sum)
+        && !matches!(metric, Metric::Refunds)
+}
+
+fn contribute(metric: Metric, row: &ScanRow, contributions: &mut Vec<Contribution>) {
+    let cell = &row.cell;
+    let [lcp, inp, cls] = row.vitals.samples();
+    let mean = |samples: &[u32], unit| {
+        (
+            samples.iter().copied().map(u64::from).sum(),
+            unit,
+            samples.len() as u64,
         )
-    }
-
-    fn contribute(self, row: &ScanRow, contributions: &mut Vec<Contribution>) {
-        let cell = &row.cell;
-        let [lcp, inp, cls] = row.vitals.samples();
-        let mean = |samples: &[u32], unit| {
-            (
-                samples.iter().copied().map(u64::from).sum(),
-                unit,
-                samples.len() as u64,
-            )
-        };
-        let (sum, unit, base): (u64, f64, u64) =
-            match self {
-                Self::VisitorCount
-                | Self::Percentage
-                | Self::Users
-                | Self::ConversionRate
-                | Self::GroupConversionRate => (cell.events.min(1), 1.0, 0),
-                Self::Visits => (cell.visits, 1.0, 0),
-                Self::Pageviews => (cell.pageviews, 1.0, 0),
-                Self::Events => (cell.events, 1.0, 0),
-                Self::EngagedVisits => (cell.engaged_visits, 1.0, 0),
-                Self::Bounces => (cell.bounces, 1.0, 0),
-                Self::BounceRate => (cell.bounces, 100.0, row.bounce_base_visits),
-                Self::VisitPageviews | Self::ViewsPerVisit => {
-                    (cell.visit_pageviews, 1.0, cell.entrances)
-                }
-                Self::TotalVisitDuration | Self::VisitDuration => {
-                    (cell.duration_ms, 0.001, cell.entrances)
-                }
-                Self::ScrollDepth => (cell.scroll_sum, 1.0, cell.scroll_count),
-                Self::TimeOnPage => (cell.engaged_ms, 0.001, row.engaged_time_visits),
-                Self::Lcp => mean(lcp, 1.0),
-                Self::Inp => mean(inp, 1.0),
-                Self::Cls => mean(cls, 0.001),
-                Self::TotalRevenue | Self::AverageRevenue => {
-                    let sums = cell.revenue.iter();
-                    return contributions.extend(sums.map(|sum| {
-                        self.money((sum.currency, sum.amount_micros), sum.events.max(1))
-                    }));
-                }
-                Self::Sales(_) => return,
-            };
-        if sum > 0 || base > 0 {
-            contributions.push(Contribution {
-                value: sum as f64 * unit,
-                base: base as f32,
-                ..Contribution::default()
-            });
+    };
+    let (sum, unit, base): (u64, f64, u64) = match metric {
+        Metric::Visitors
+        | Metric::Percentage
+        | Metric::Users
+        | Metric::ConversionRate
+        | Metric::GroupConversionRate => (cell.events.min(1), 1.0, 0),
+        Metric::Visits => (cell.visits, 1.0, 0),
+        Metric::Pageviews => (cell.pageviews, 1.0, 0),
+        Metric::Events => (cell.events, 1.0, 0),
+        Metric::EngagedVisits => (cell.engaged_visits, 1.0, 0),
+        Metric::Bounces => (cell.bounces, 1.0, 0),
+        Metric::BounceRate => (cell.bounces, 100.0, row.bounce_base_visits),
+        Metric::VisitPageviews | Metric::ViewsPerVisit => {
+            (cell.visit_pageviews, 1.0, cell.entrances)
         }
-    }
-
-    fn money(self, (currency, micros): (CurrencyCode, i128), events: u64) -> Contribution {
-        Contribution {
-            value: micros as f64 / 1e6,
-            base: events as f32,
-            purchases: if self.is_revenue_sum() && micros > 0 {
-                events as f32
-            } else {
-                0.0
-            },
-            currency: Some(currency),
+        Metric::TotalVisitDuration | Metric::VisitDuration => {
+            (cell.duration_ms, 0.001, cell.entrances)
         }
+        Metric::ScrollDepth => (cell.scroll_sum, 1.0, cell.scroll_count),
+        Metric::TimeOnPage => (cell.engaged_ms, 0.001, row.engaged_time_visits),
+        Metric::Lcp => mean(lcp, 1.0),
+        Metric::Inp => mean(inp, 1.0),
+        Metric::Cls => mean(cls, 0.001),
+        Metric::TotalRevenue | Metric::AverageRevenue => {
+            let sums = cell.revenue.iter();
+            return contributions.extend(
+                sums.map(|sum| money(metric, (sum.currency, sum.amount_micros), sum.events.max(1))),
+            );
+        }
+        Metric::Orders
+        | Metric::AverageOrderValue
+        | Metric::GrossRevenue
+        | Metric::Refunds
+        | Metric::NetRevenue
+        | Metric::ItemQuantity
+        | Metric::ItemRevenue => return,
+    };
+    if sum > 0 || base > 0 {
+        contributions.push(Contribution {
+            value: sum as f64 * unit,
+            base: base as f32,
+            ..Contribution::default()
+        });
+    }
+}
+
+fn money(metric: Metric, (currency, micros): (CurrencyCode, i128), events: u64) -> Contribution {
+    Contribution {
+        value: micros as f64 / 1e6,
+        base: events as f32,
+        purchases: if is_revenue_sum(metric) && micros > 0 {
+            events as f32
+        } else {
+            0.0
+        },
+        currency: Some(currency),
     }
 }
 
 /// Returns the contribution of an order with its matching items, or of a refund.
 fn sale_contribution(
-    metric: SalesMetric,
+    metric: Metric,
     sale: &Sale,
     items: &[&EventItem],
     currency: Option<&ReportingCurrency>,
@@ -197,21 +189,21 @@ fn sale_contribution(
         })
     };
     let amount = match metric {
-        SalesMetric::Orders => return count(1.0),
-        SalesMetric::ItemQuantity => {
+        Metric::Orders => return count(1.0),
+        Metric::ItemQuantity => {
             return count(items.iter().map(|item| f64::from(item.quantity)).sum());
         }
-        SalesMetric::ItemRevenue => {
+        Metric::ItemRevenue => {
             let amounts = items
                 .iter()
                 .filter_map(|item| sale.reported_item_amount(item, currency));
             amounts.reduce(|(currency, sum), (_, micros)| (currency, sum.saturating_add(micros)))
         }
-        SalesMetric::Refunds if !sale.is_refund => None,
-        SalesMetric::NetRevenue if sale.is_refund => sale
+        Metric::Refunds if !sale.is_refund => None,
+        Metric::NetRevenue if sale.is_refund => sale
             .reported_amount(currency)
             .map(|(currency, micros)| (currency, -micros)),
         _ => sale.reported_amount(currency),
     };
-    amount.map(|amount| Metric::Sales(metric).money(amount, 1))
+    amount.map(|amount| money(metric, amount, 1))
 }

@@ -3,7 +3,8 @@
 use std::collections::{BTreeSet, HashSet};
 
 use ringtail_api_model::{
-    LeftOutCount, VisitDocument, VisitEventDocument, VisitEventStatus, VisitsOptions, VisitsResult,
+    LeftOutCount, Metric, MoneyCell, StatsDimension, VisitDocument, VisitEventDocument,
+    VisitEventStatus, VisitsOptions, VisitsResult,
 };
 use ringtail_proto::UnixMillis;
 use ringtail_scan::{
@@ -11,29 +12,29 @@ use ringtail_scan::{
     VisitListQuery, VisitSelection,
 };
 
-use super::{context::AnalysisContext, request::bounded, runner::Needs};
-use crate::{QueryError, error::invalid, metric::Metric, money::MoneyValue, period::TimeRange};
+use super::{context::AnalysisContext, request::bounded, runner::Needs, visit_metric::by_visit};
+use crate::{QueryError, error::invalid, period::TimeRange};
 
 const VISITS_MAX: usize = 100;
 /// The dimensions that describe a visit. The first two are shown even if they are empty.
-const DIMENSIONS: [&str; 17] = [
-    "visit:source",
-    "visit:channel",
-    "visit:referrer",
-    "visit:utm_source",
-    "visit:utm_medium",
-    "visit:utm_campaign",
-    "visit:utm_content",
-    "visit:utm_term",
-    "visit:entry_page",
-    "visit:exit_page",
-    "visit:country",
-    "visit:region",
-    "visit:city",
-    "visit:device",
-    "visit:os",
-    "visit:browser",
-    "visit:language",
+const DIMENSIONS: [StatsDimension; 17] = [
+    StatsDimension::Source,
+    StatsDimension::Channel,
+    StatsDimension::Referrer,
+    StatsDimension::UtmSource,
+    StatsDimension::UtmMedium,
+    StatsDimension::UtmCampaign,
+    StatsDimension::UtmContent,
+    StatsDimension::UtmTerm,
+    StatsDimension::EntryPage,
+    StatsDimension::ExitPage,
+    StatsDimension::Country,
+    StatsDimension::Region,
+    StatsDimension::City,
+    StatsDimension::Device,
+    StatsDimension::Os,
+    StatsDimension::Browser,
+    StatsDimension::Language,
 ];
 /// The properties in which shops that send plain revenue events put the order's id.
 const ORDER_PROPERTIES: [&str; 3] = ["order", "order_id", "transaction_id"];
@@ -48,14 +49,14 @@ impl AnalysisContext<'_> {
         let before = options.cursor.as_deref().map(parse_cursor).transpose()?;
         let dimensions: Vec<_> = DIMENSIONS
             .iter()
-            .map(|name| self.grouping(name))
+            .map(|dimension| self.grouping(dimension.name()))
             .collect::<Result<_, _>>()?;
         let selection = self.selection(options, range)?;
         let (list, unlisted) =
             self.run_with_counter(&Needs::period(range), |analyzer, counter| {
                 let query = VisitListQuery {
                     period: self.metric_period(range, counter)?,
-                    metric: self.metric().by_visit(),
+                    metric: by_visit(self.metric()),
                     includes_base: self.metric() != Metric::BounceRate,
                     selection: &selection,
                     fields: dimensions
@@ -215,7 +216,7 @@ impl AnalysisContext<'_> {
             duration_seconds: (visit.end_ms - visit.key.start_ms) as f64 / 1_000.0,
             dimensions: values
                 .map(|(_, ((name, dimension), value))| {
-                    ((*name).to_owned(), (dimension.label)(value.as_deref()))
+                    (name.to_string(), (dimension.label)(value.as_deref()))
                 })
                 .collect(),
             // The service adds the rules, because they belong to the gateway and the site's metadata.
@@ -241,7 +242,7 @@ impl AnalysisContext<'_> {
             order_id: event.order_id,
             revenue: event
                 .amount
-                .map(|(currency, micros)| MoneyValue::new(currency, micros, 1).into()),
+                .map(|(currency, micros)| MoneyCell::new(currency, micros, 1)),
             status: match (range.millis().contains(&event.time_ms), event.is_match) {
                 (false, _) => VisitEventStatus::OtherPeriod,
                 (true, false) => VisitEventStatus::Filtered,

@@ -2,10 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use serde::Serialize;
+use ringtail_api_model::{Metric, StatsMetadata};
 
 use super::date_of;
-use crate::{metric::Metric, plan::QueryPlan};
+use crate::plan::QueryPlan;
+
+/// Added when the imported visitors are not exact.
+const SUMMED_NOTE: &str =
+    "imported visitors are summed over rows of the export, so a visitor may count more than once";
 
 /// The use of imported totals in one span.
 #[derive(Clone, Debug, Default)]
@@ -26,61 +30,45 @@ pub(crate) struct ImportCoverage {
     pub(super) sums_visitors: bool,
 }
 
-/// The fields of `meta` about imported totals.
-#[derive(Clone, Debug, Serialize)]
-pub(crate) struct ImportsMeta {
-    /// Repeats `include.imports` if the ranges have no imported days.
-    imports_included: bool,
-    /// The first and last date of each run of imported days.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    imported_dates: Vec<[String; 2]>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    imports_skip_reason: Option<&'static str>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    imports_warning: Option<String>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    metrics_without_imports: Vec<&'static str>,
-    /// A sentence for `meta.notes`, if the imported visitors are not exact.
-    #[serde(skip)]
-    pub(crate) note: Option<&'static str>,
-}
-
-impl ImportsMeta {
-    /// Describes the main span and the comparison span together.
-    pub(crate) fn new<'a>(
+impl ImportCoverage {
+    /// Describes the main span and the comparison span together, in the metadata of a response.
+    pub(crate) fn describe<'a>(
         plan: &QueryPlan,
-        spans: impl Iterator<Item = &'a ImportCoverage>,
-    ) -> Self {
-        let mut all = ImportCoverage::default();
+        spans: impl Iterator<Item = &'a Self>,
+        meta: &mut StatsMetadata,
+    ) {
+        let mut all = Self::default();
         spans.for_each(|span| all.merge(span));
-        let metrics: Vec<&str> = all
+        let metrics: Vec<String> = all
             .missing_metrics
             .iter()
-            .map(|metric| metric.name())
+            .copied()
+            .map(String::from)
             .collect();
         let warning = all.warning(&metrics);
         let is_skipped = all.days.is_empty() && warning.is_some();
+        let skip_reason = if all.has_partial_days && !all.lacks_dimension && metrics.is_empty() {
+            "unsupported_interval"
+        } else {
+            "unsupported_query"
+        };
         let days: Vec<u32> = all.days.iter().copied().collect();
         let runs = days.chunk_by(|day, next| day + 1 == *next);
         let runs = runs.filter_map(|run| Some([*run.first()?, *run.last()?]));
-        let counts_visitors = plan.metrics.iter().any(|metric| metric.is_visitor_metric());
-        Self {
-            imports_included: !days.is_empty() || plan.include.imports == Some(true) && !is_skipped,
-            imported_dates: runs.map(|run| run.map(|day| date_of(day).to_string())).collect(),
-            imports_skip_reason: is_skipped.then_some(if all.has_partial_days && !all.lacks_dimension && metrics.is_empty() {
-                "unsupported_interval"
-            } else {
-                "unsupported_query"
-            }),
-            imports_warning: warning,
-            metrics_without_imports: metrics,
-            note: (all.sums_visitors && counts_visitors)
-                .then_some("imported visitors are summed over rows of the export, so a visitor may count more than once"),
+        meta.imports_included =
+            !days.is_empty() || plan.include.imports == Some(true) && !is_skipped;
+        meta.imported_dates = runs
+            .map(|run| run.map(|day| date_of(day).to_string()))
+            .collect();
+        meta.imports_skip_reason = is_skipped.then(|| skip_reason.to_owned());
+        meta.imports_warning = warning;
+        meta.metrics_without_imports = metrics;
+        if all.sums_visitors && plan.metrics.iter().any(|metric| metric.is_visitor_metric()) {
+            meta.is_exact = false;
+            meta.notes.push(SUMMED_NOTE.to_owned());
         }
     }
-}
 
-impl ImportCoverage {
     fn merge(&mut self, other: &Self) {
         self.days.extend(&other.days);
         self.missing_metrics.extend(&other.missing_metrics);
@@ -91,7 +79,7 @@ impl ImportCoverage {
         self.sums_visitors |= other.sums_visitors;
     }
 
-    fn warning(&self, metrics: &[&str]) -> Option<String> {
+    fn warning(&self, metrics: &[String]) -> Option<String> {
         let missing_metrics = format!(
             "The imported totals lack {} for some or all days.",
             metrics.join(", ")

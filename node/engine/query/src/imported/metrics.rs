@@ -1,8 +1,12 @@
 //! Conversions between metrics and the tallies of imported totals.
 
 use ringtail_analytics::{Cell, Precision, Tally, TotalsColumn, TotalsRow};
+use ringtail_api_model::Metric;
 
-use crate::metric::{Denominators, Metric, MetricInputs, MetricValue, Rounding, VisitorCount};
+use crate::{
+    metric::{self, Denominators, MetricInputs, Rounding, VisitorCount},
+    metric_value::MetricValue,
+};
 
 /// Returns the column from which a metric is computed, or `None` if no import has one.
 pub(super) const fn column_of(metric: Metric) -> Option<TotalsColumn> {
@@ -80,7 +84,8 @@ pub(super) fn compute(
         scroll_count: samples,
         ..Cell::new(Precision::Value)
     };
-    metric.compute(
+    metric::compute(
+        metric,
         MetricInputs::new(&cell, VisitorCount::exact(sum)),
         denominators,
         rounding,

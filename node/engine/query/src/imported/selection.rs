@@ -26,7 +26,8 @@ impl<'a> TotalsSelection<'a> {
     pub(super) fn new(plan: &'a QueryPlan, source: &'a SiteView) -> Option<Self> {
         let field = match plan.values.as_slice() {
             [] => plan.filters.event_fields().pop(),
-            [value] => Some(value.field.clone()),
+            // Imports have tables only for dimensions that also have cells.
+            [value] if value.dimension.is_some() => Some(value.field.clone()),
             _ => return None,
         };
         let field = field.unwrap_or(Field::Dimension(Dimension::Total));

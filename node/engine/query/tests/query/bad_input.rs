@@ -1,7 +1,7 @@
 //! Invalid queries are rejected with a reason and never cause a panic.
 
 use proptest::prelude::*;
-use ringtail_query::QueryRequest;
+use ringtail_query::parse_query;
 use serde_json::{Value, json};
 
 use crate::site::{TestSite, hit};
@@ -60,6 +60,12 @@ fn invalid_ranges_are_rejected() {
     }
     check(json!({"date_range": 7}), "date_range must be a name");
     check(json!({"date_range": ["2026-11-21"]}), "two dates");
+    for compare in [json!(7), json!(["2026-11-21"]), json!("yesterday")] {
+        check(
+            json!({"include": {"compare": compare}}),
+            "include.compare must",
+        );
+    }
     check(
         json!({"date_range": ["2026-11-21", "2026-11-20"]}),
         "before it starts",
@@ -233,7 +239,7 @@ fn malformed_bodies_are_rejected() {
         deep.as_bytes(),
     ];
     for body in bodies {
-        let error = QueryRequest::parse(body).unwrap_err();
+        let error = parse_query(body).unwrap_err();
         assert!(error.to_string().starts_with("invalid query"), "{error}");
     }
 }
@@ -242,7 +248,7 @@ fn malformed_bodies_are_rejected() {
 fn very_deep_filters_report_the_depth_limit() {
     let filters = "[\"not\",".repeat(1_000);
     let query = r#"{"site_id": "example.com", "metrics": ["visitors"], "filters": ["#;
-    let error = QueryRequest::parse(format!("{query}{filters}").as_bytes()).unwrap_err();
+    let error = parse_query(format!("{query}{filters}").as_bytes()).unwrap_err();
     assert_eq!(
         error.to_string(),
         "invalid query: filters are nested more than 16 levels deep"

@@ -1,6 +1,7 @@
 //! Filters and dimension combinations, which are computed by scanning visits.
 
-use ringtail_query::{QueryError, QueryRequest, check_segment};
+use ringtail_api_model::StatsFilter;
+use ringtail_query::{QueryError, check_segment, parse_query, resolve_segments};
 use serde_json::{Value, json};
 
 use crate::site::{Hit, TestSite, hit};
@@ -365,35 +366,33 @@ fn data_without_individual_events_supports_only_some_filters() {
 #[test]
 fn segment_expands_to_its_filters() {
     let find = |id: u64| match id {
-        1 => Some(vec![json!(["is", "visit:source", ["Google"]])]),
-        2 => Some(vec![
+        1 => Some(StatsFilter::from_stored(&[json!([
+            "is",
+            "visit:source",
+            ["Google"]
+        ])])),
+        2 => Some(StatsFilter::from_stored(&[
             json!(["is_not", "segment", [1]]),
             json!(["is", "event:page", ["/docs"]]),
-        ]),
-        3 => Some(vec![json!(["is", "segment", [3]])]),
+        ])),
+        3 => Some(StatsFilter::from_stored(&[json!(["is", "segment", [3]])])),
         _ => None,
     };
     let run = |filters: Value| {
         let case = query(&["visitors", "events"], &[], filters);
-        let mut request = QueryRequest::parse(case.to_string().as_bytes()).unwrap();
-        let has_segments = request.resolve_segments(&find)?;
+        let mut request = parse_query(case.to_string().as_bytes()).unwrap();
+        resolve_segments(&mut request.filters, &find)?;
         let resolved = serde_json::to_value(&request).unwrap();
-        Ok::<_, QueryError>((has_segments, site().table(resolved)))
+        Ok::<_, QueryError>(site().table(resolved))
     };
     let resolved_table = |filters: Value| run(filters).unwrap();
-    assert_eq!(
-        resolved_table(json!([["is", "segment", [1]]])),
-        (true, ": 1 3\n".to_owned())
-    );
-    assert_eq!(
-        resolved_table(json!([["is", "segment", [2]]])),
-        (true, ": 1 1\n".to_owned())
-    );
+    assert_eq!(resolved_table(json!([["is", "segment", [1]]])), ": 1 3\n");
+    assert_eq!(resolved_table(json!([["is", "segment", [2]]])), ": 1 1\n");
     assert_eq!(
         resolved_table(json!([["is", "segment", [1, 2]]])),
-        (true, ": 2 4\n".to_owned())
+        ": 2 4\n"
     );
-    assert_eq!(resolved_table(json!([])), (false, ": 2 4\n".to_owned()));
+    assert_eq!(resolved_table(json!([])), ": 2 4\n");
     let rejected = |filters: Value| run(filters).unwrap_err().to_string();
     assert!(rejected(json!([["is", "segment", [9]]])).contains("unknown segment 9"));
     assert!(rejected(json!([["is", "segment", [3]]])).contains("3 refers to itself"));
@@ -402,15 +401,16 @@ fn segment_expands_to_its_filters() {
 
 #[test]
 fn segment_conversion_rate_is_relative_to_its_other_filters() {
-    let filters = vec![
+    let filters = [
         json!(["is", "visit:source", ["Google"]]),
         json!(["is", "event:goal", ["Sign up"]]),
     ];
     let case = query(&["conversion_rate"], &[], json!([["is", "segment", [1]]]));
-    let mut request = QueryRequest::parse(case.to_string().as_bytes()).unwrap();
-    request
-        .resolve_segments(&|_| Some(filters.clone()))
-        .unwrap();
+    let mut request = parse_query(case.to_string().as_bytes()).unwrap();
+    resolve_segments(&mut request.filters, &|_| {
+        Some(StatsFilter::from_stored(&filters))
+    })
+    .unwrap();
     let resolved = serde_json::to_value(&request).unwrap();
     assert_eq!(site().table(resolved), ": 100.0\n");
 }
@@ -421,20 +421,31 @@ fn only_filters_on_segments_are_replaced() {
         json!(["not", inner])
     });
     let case = query(&["events"], &[], json!([deep]));
-    let mut request = QueryRequest::parse(case.to_string().as_bytes()).unwrap();
-    assert!(!request.resolve_segments(&|_| None).unwrap());
+    let mut request = parse_query(case.to_string().as_bytes()).unwrap();
+    resolve_segments(&mut request.filters, &|_| None).unwrap();
+    assert_eq!(json!(request.filters), case["filters"]);
     assert_eq!(site().table(case), ": 0\n");
 }
 
 #[test]
 fn invalid_segment_is_rejected_with_the_filter_path() {
     let find = |id: u64| match id {
-        1 => Some(vec![json!(["is", "segment", [2]])]),
-        2 => Some(vec![json!(["is", "visit:color", ["red"]])]),
-        3 => Some(vec![json!(["is", "segment", [3]])]),
+        1 => Some(StatsFilter::from_stored(&[json!(["is", "segment", [2]])])),
+        2 => Some(StatsFilter::from_stored(&[json!([
+            "is",
+            "visit:color",
+            ["red"]
+        ])])),
+        3 => Some(StatsFilter::from_stored(&[json!(["is", "segment", [3]])])),
         _ => None,
     };
-    let check = |filters: Value| check_segment(filters.as_array().unwrap(), &[], &find);
+    let check = |filters: Value| {
+        check_segment(
+            &StatsFilter::from_stored(filters.as_array().unwrap()),
+            &[],
+            &find,
+        )
+    };
     let rejected = |filters: Value, expected: &str| {
         let error = check(filters.clone()).unwrap_err().to_string();
         assert!(error.starts_with(expected), "{filters}: {error}");

@@ -24,7 +24,7 @@ use ringtail_proto::{
     },
 };
 use ringtail_query::{
-    QueryError, QueryRequest, ReplicaPosition, ReplicaView, ReportEngine, SiteInfo, parse_analysis,
+    QueryError, ReplicaPosition, ReplicaView, ReportEngine, SiteInfo, parse_analysis, parse_query,
     realtime_visitors,
 };
 use serde_json::Value;
@@ -411,7 +411,7 @@ impl TestSite {
         report_query: &Value,
         is_cancelled: &(dyn Fn() -> bool + Sync),
     ) -> Result<Value, QueryError> {
-        let request = QueryRequest::parse(report_query.to_string().as_bytes())?;
+        let request = parse_query(report_query.to_string().as_bytes())?;
         let view = self.state.view();
         let response = self.reports.query(
             &request,

@@ -20,8 +20,8 @@ fn try_query_v1(
     text: &str,
 ) -> Result<Value, QueryError> {
     let request = StatsV1::parse(endpoint, &parameters(text))?;
-    let query: Value = serde_json::from_str(&request.query()).unwrap();
-    Ok(request.convert_response(&site.try_query(&query)?))
+    let response = site.try_query(&json!(request.query()))?;
+    Ok(request.convert_response(&serde_json::from_value(response).unwrap()))
 }
 
 fn check(site: &TestSite, endpoint: StatsV1Endpoint, text: &str, expected: Value) {

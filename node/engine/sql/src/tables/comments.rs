@@ -3,17 +3,21 @@
 use std::sync::Arc;
 
 use datafusion::arrow::datatypes::{Field, Schema, SchemaRef};
+use ringtail_api_model::{Aggregation, Metric};
 
 /// Returns a table's schema with each column's comment in the field metadata, under the key `comment`.
 pub(super) fn with_comments(table: &str, schema: &Schema) -> SchemaRef {
     let fields = schema.fields().iter().map(|field| {
-        let comment = comment(table, field.name()).map(|it| ("comment".to_owned(), it.to_owned()));
+        let comment = comment(table, field.name()).map(|it| ("comment".to_owned(), it));
         Field::clone(field).with_metadata(comment.into_iter().collect())
     });
     Arc::new(Schema::new(fields.collect::<Vec<_>>()))
 }
 
-fn comment(table: &str, column: &str) -> Option<&'static str> {
+fn comment(table: &str, column: &str) -> Option<String> {
+    if let ("metrics", Ok(metric)) = (table, column.parse()) {
+        return Some(of_metric(metric));
+    }
     let own = match table {
         "events" => of_events(column),
         "visits" => of_visits(column),
@@ -22,7 +26,7 @@ fn comment(table: &str, column: &str) -> Option<&'static str> {
         "metrics" => of_metrics(column),
         _ => of_sites(column),
     };
-    own.or_else(|| common(column))
+    own.or_else(|| common(column)).map(str::to_owned)
 }
 
 fn of_events(column: &str) -> Option<&'static str> {
@@ -112,34 +116,31 @@ fn of_items(column: &str) -> Option<&'static str> {
     })
 }
 
+/// Returns the catalogue's definition of a metric, followed by the way to combine several days.
+fn of_metric(metric: Metric) -> String {
+    let advice = match (metric.aggregation(), metric.numerator()) {
+        (Aggregation::Sum, _) if metric.is_money() => "Sum it per currency. It is NULL if several currencies remain.".to_owned(),
+        (Aggregation::Sum, _) => "May be summed.".to_owned(),
+        (Aggregation::Distinct, _) => "Do not sum over days, because a returning visitor would count on each. Use report() for a longer period.".to_owned(),
+        (Aggregation::Rate, Some(numerator)) => format!("Do not sum or average. Use 100 * sum({numerator}) / sum(visits)."),
+        (Aggregation::Mean, Some(numerator)) => format!("Do not sum or average. Use sum({numerator}) / sum(visits)."),
+        (Aggregation::Mean | Aggregation::Rate | Aggregation::Share | Aggregation::Percentile, _) => "Do not sum or average. Use report() for a longer period.".to_owned(),
+    };
+    let expiry = if metric.is_sales_metric() {
+        " It is NULL after the site's retention."
+    } else {
+        ""
+    };
+    format!("{} {advice}{expiry}", metric.description())
+}
+
 fn of_metrics(column: &str) -> Option<&'static str> {
     Some(match column {
-        "visitors" => {
-            "The distinct visitors of the day. Do not sum over days, because a returning visitor would count on each. \
-             Use report() for a longer period."
-        }
-        "visits" => "The visits that start on the day. May be summed.",
-        "pageviews" => "The page views of the day. May be summed.",
-        "events" => "The events of the day. May be summed.",
-        "engaged_visits" => "The engaged visits that start on the day. May be summed.",
-        "views_per_visit" => "Do not sum or average. Use sum(visit_pageviews) / sum(visits).",
-        "bounce_rate" => "Do not sum or average. Use 100 * sum(bounces) / sum(visits).",
-        "visit_duration" => "Do not sum or average. Use sum(total_visit_duration) / sum(visits).",
-        "orders" => "The orders of the day, or NULL after the site's retention. May be summed.",
-        "item_quantity" => "The units in the orders of the day. May be summed.",
-        "gross_revenue" => {
-            "The converted amount of the day's orders. Sum it per currency. It is NULL if several currencies remain."
-        }
         "gross_revenue_currency" => {
             "The ISO 4217 code of gross_revenue, or several codes separated by commas."
         }
         "gross_revenue_by_currency" => "The gross revenue per currency as JSON.",
         "is_exact" => "False if the visitors are estimated or the replica was behind.",
-        "bounces" => "The bounced visits that start on the day. May be summed.",
-        "visit_pageviews" => "The page views of the visits that start on the day. May be summed.",
-        "total_visit_duration" => {
-            "The total duration in seconds of the visits that start on the day. May be summed."
-        }
         _ => return None,
     })
 }

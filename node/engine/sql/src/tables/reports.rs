@@ -19,9 +19,11 @@ use datafusion::{
 };
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use jiff::{Timestamp, civil::DateTime, tz::TimeZone};
+use ringtail_api_model::{
+    DateRangeShapeError, DateRangeSpec, DimensionValues, Metric, MetricUnit, MoneyCell,
+    StatsDimension, StatsFilter, StatsRequest, StatsResponse,
+};
 use ringtail_metadata::Site;
-use serde::Deserialize;
-use serde_json::{Value, json};
 
 use super::{
     SiteTable, TableContent, TableReader,
@@ -31,34 +33,24 @@ use super::{
 use crate::error::{Result, SqlErrorKind};
 
 /// The metrics of the `metrics` table before the column `is_exact`.
-const METRICS: [&str; 8] = [
-    "visitors",
-    "visits",
-    "pageviews",
-    "events",
-    "engaged_visits",
-    "views_per_visit",
-    "bounce_rate",
-    "visit_duration",
+const METRICS: [Metric; 8] = [
+    Metric::Visitors,
+    Metric::Visits,
+    Metric::Pageviews,
+    Metric::Events,
+    Metric::EngagedVisits,
+    Metric::ViewsPerVisit,
+    Metric::BounceRate,
+    Metric::VisitDuration,
 ];
 /// The metrics after that column, which are the numerators of the means.
-const NUMERATORS: [&str; 3] = ["bounces", "visit_pageviews", "total_visit_duration"];
-const INTEGER_METRICS: [&str; 10] = [
-    "visitors",
-    "visits",
-    "pageviews",
-    "events",
-    "engaged_visits",
-    "bounces",
-    "visit_pageviews",
-    "users",
-    "orders",
-    "item_quantity",
+const NUMERATORS: [Metric; 3] = [
+    Metric::Bounces,
+    Metric::VisitPageviews,
+    Metric::TotalVisitDuration,
 ];
-const TOTAL_REVENUE: &str = "total_revenue";
-const MONEY_METRICS: [&str; 2] = [TOTAL_REVENUE, "average_revenue"];
 /// The number of rows per report request.
-const PAGE_ROWS: usize = 10_000;
+const PAGE_ROWS: usize = StatsRequest::ROWS_MAX as usize;
 /// The maximum number of rows from one `report` call or one scan of `metrics`. They are held in memory outside the
 /// memory pool.
 const ROWS_MAX: usize = 200_000;
@@ -73,32 +65,12 @@ const USAGE: &str = "report takes string arguments: a site, a range, metrics, an
 #[derive(Clone, Debug)]
 pub(super) struct Report {
     site: String,
-    range: Value,
-    metrics: Vec<String>,
+    range: DateRangeSpec,
+    metrics: Vec<Metric>,
     /// The sales metrics of the `metrics` table, whose values follow those of `metrics`.
-    daily_sales: Vec<String>,
+    daily_sales: Vec<Metric>,
     dimensions: Vec<String>,
-    filters: Value,
-}
-
-#[derive(Deserialize)]
-struct ReportResponse {
-    results: Vec<ReportRow>,
-    meta: ReportMeta,
-}
-
-#[derive(Deserialize)]
-struct ReportRow {
-    dimensions: Vec<String>,
-    metrics: Vec<Value>,
-}
-
-#[derive(Deserialize)]
-struct ReportMeta {
-    is_exact: bool,
-    is_fresh: bool,
-    timezone: String,
-    expired_before: Option<String>,
+    filters: Vec<StatsFilter>,
 }
 
 pub(super) fn metrics_schema() -> SchemaRef {
@@ -114,16 +86,32 @@ pub(super) fn metrics_schema() -> SchemaRef {
     Arc::new(Schema::new(fields))
 }
 
-fn metric_fields(metric: &str) -> Vec<Field> {
+fn metric_fields(metric: Metric) -> Vec<Field> {
     sales::money_fields(metric).map_or_else(|| vec![metric_field(metric)], Vec::from)
 }
 
-fn metric_field(metric: &str) -> Field {
-    if INTEGER_METRICS.contains(&metric) {
-        Field::new(metric, DataType::Int64, true)
-    } else {
-        Field::new(metric, DataType::Float64, true)
-    }
+fn metric_field(metric: Metric) -> Field {
+    let data_type = match metric.unit() {
+        MetricUnit::Count => DataType::Int64,
+        MetricUnit::Number
+        | MetricUnit::Score
+        | MetricUnit::Percent
+        | MetricUnit::Seconds
+        | MetricUnit::Milliseconds
+        | MetricUnit::Money => DataType::Float64,
+    };
+    Field::new(metric.name(), data_type, true)
+}
+
+/// An unknown dimension gets a text column. The report engine rejects it later.
+fn dimension_field(name: &str, zone: &Arc<str>) -> Field {
+    let data_type = match StatsDimension::from_name(name).map(StatsDimension::values) {
+        Some(DimensionValues::DateTime) => instant(zone),
+        Some(DimensionValues::Date) => DataType::Date32,
+        Some(DimensionValues::Integer) => DataType::Int64,
+        Some(DimensionValues::Text | DimensionValues::OptionalInteger) | None => DataType::Utf8View,
+    };
+    Field::new(column_of(name), data_type, true)
 }
 
 fn exact_field() -> Field {
@@ -132,14 +120,10 @@ fn exact_field() -> Field {
 
 /// Returns the column name of a dimension, such as `source` for `visit:source` and `day` for `time:day`.
 fn column_of(dimension: &str) -> String {
-    // The prefix keeps `item:name` apart from `event:name`.
-    if let Some(field) = dimension.strip_prefix("item:") {
-        return format!("item_{field}");
+    match dimension.strip_prefix("item:") {
+        Some(field) => format!("item_{field}"),
+        None => StatsDimension::short_name(dimension).to_owned(),
     }
-    let property = dimension.strip_prefix("event:props:");
-    property
-        .unwrap_or_else(|| dimension.rsplit(':').next().unwrap_or(dimension))
-        .to_owned()
 }
 
 /// Returns a row for each site and day with events.
@@ -152,13 +136,13 @@ pub(super) async fn metrics(
     // Always request `events`, so that the set of days does not depend on the selected columns.
     let is_selected = |column: &str| schema.index_of(column).is_ok();
     let requested = METRICS.into_iter().chain(NUMERATORS);
-    let requested = requested.filter(|it| *it == "events" || is_selected(it));
+    let requested = requested.filter(|it| *it == Metric::Events || is_selected(it.name()));
     let has_revenue = RevenueColumn::ALL.iter().any(|it| is_selected(it.name()));
-    let requested = requested.chain(has_revenue.then_some(TOTAL_REVENUE));
-    let metrics: Vec<String> = requested.map(str::to_owned).collect();
-    let mut daily_sales = sales::DAILY_METRICS.map(str::to_owned).to_vec();
+    let requested = requested.chain(has_revenue.then_some(Metric::TotalRevenue));
+    let metrics: Vec<Metric> = requested.collect();
+    let mut daily_sales = sales::DAILY_METRICS.to_vec();
     daily_sales.retain(|metric| {
-        metric_fields(metric)
+        metric_fields(*metric)
             .iter()
             .any(|it| is_selected(it.name()))
     });
@@ -168,8 +152,8 @@ pub(super) async fn metrics(
             range: date_range(times, &site.timezone)?,
             metrics: metrics.clone(),
             daily_sales: daily_sales.clone(),
-            dimensions: vec!["time:day".to_owned()],
-            filters: json!([]),
+            dimensions: vec![StatsDimension::Day.into()],
+            filters: Vec::new(),
         };
         Some(report.rows(reader.clone(), Arc::clone(&schema)))
     });
@@ -184,10 +168,10 @@ pub(super) async fn metrics(
 }
 
 /// Returns the report date range that covers these times, or `None` if they are in the future.
-fn date_range((from, to): (i64, i64), zone: &str) -> Option<Value> {
+fn date_range((from, to): (i64, i64), zone: &str) -> Option<DateRangeSpec> {
     let now = Timestamp::now().as_millisecond();
     if from < now - RANGE_MS_MAX {
-        return Some(json!("all"));
+        return Some(DateRangeSpec::named("all"));
     }
     let zone = TimeZone::get(zone).unwrap_or(TimeZone::UTC);
     let day = |ms| {
@@ -197,21 +181,17 @@ fn date_range((from, to): (i64, i64), zone: &str) -> Option<Value> {
         )
     };
     let (first, last) = (day(from)?, day(to.min(now))?);
-    (first <= last).then(|| json!([first, last]))
+    (first <= last).then(|| DateRangeSpec::between([first, last]))
 }
 
-/// Reads the revenue of a report row, which is null, one amount or a list of amounts.
-fn amounts(revenue: Option<&Value>) -> Amounts {
-    let list = match revenue {
-        Some(Value::Array(several)) => several.as_slice(),
-        one => one.map(std::slice::from_ref).unwrap_or_default(),
-    };
-    let amounts = list.iter().filter_map(|money| {
+/// Converts the amounts of a report row to millionths.
+fn amounts(revenue: &[MoneyCell]) -> Amounts {
+    let amounts = revenue.iter().filter_map(|money| {
         // The shortest decimal form is exact, whereas a product of floats is not.
-        let value = money.get("value")?.as_f64()?.to_string();
+        let value = money.value.to_string();
         let (units, fraction) = value.split_once('.').unwrap_or((&value, ""));
         let micros = format!("{units}{fraction:0<6.6}").parse().ok()?;
-        Some((money.get("currency")?.as_str()?.to_owned(), micros))
+        Some((money.currency.clone(), micros))
     });
     amounts.collect()
 }
@@ -256,52 +236,44 @@ impl Report {
         Ok(batches)
     }
 
-    async fn page(&self, reader: &TableReader, offset: usize) -> Result<ReportResponse> {
-        // Paginate by dimension values, because new events change the order by metrics.
-        let order: Vec<_> = self
-            .dimensions
-            .iter()
-            .map(|it| json!([it, "asc"]))
-            .collect();
-        let query = json!({
-            "site_id": self.site,
-            "date_range": self.range,
-            "metrics": self.metrics,
-            "dimensions": self.dimensions,
-            "filters": self.filters,
-            "order_by": (!order.is_empty()).then_some(&order),
-            "pagination": {"limit": PAGE_ROWS, "offset": offset},
-        });
-        let response = reader.caller.report(query.to_string().into()).await?;
-        serde_json::from_slice(&response).map_err(|it| SqlErrorKind::Internal.error(it))
+    async fn page(&self, reader: &TableReader, offset: usize) -> Result<StatsResponse> {
+        let mut query = StatsRequest::new(&self.site, &self.metrics, self.range.clone())
+            .filtered(&self.filters);
+        query.dimensions.clone_from(&self.dimensions);
+        query.pagination.offset = offset as u64;
+        reader.caller.report(query.ordered_for_paging()).await
     }
 
     fn column(
         &self,
         field: &Field,
-        ReportResponse { results, meta }: &ReportResponse,
+        StatsResponse { results, meta, .. }: &StatsResponse,
     ) -> Result<ArrayRef> {
         let (name, data_type, rows) = (field.name(), field.data_type(), results.iter());
-        let metrics = || self.metrics.iter().chain(&self.daily_sales);
+        let metrics = || self.metrics.iter().chain(&self.daily_sales).copied();
         for (index, metric) in metrics().enumerate() {
             if let Some(part) = sales::money_part(metric, name) {
-                return Ok(part.values(rows.map(|row| amounts(row.metrics.get(index)))));
+                return Ok(part.values(rows.map(|row| amounts(row.amounts(index)))));
             }
         }
-        if let Some(index) = metrics().position(|metric| metric == name) {
-            let values = rows.map(|row| row.metrics.get(index));
-            let number = |value: &Value| value.get("value").unwrap_or(value).as_f64();
-            return Ok(match data_type {
-                DataType::Int64 => Arc::new(values.map(|it| it?.as_i64()).collect::<Int64Array>()),
-                _ => Arc::new(values.map(|it| number(it?)).collect::<Float64Array>()),
+        if let Some(index) = metrics().position(|metric| metric.name() == name) {
+            let cells = rows.map(|row| row.cell(index));
+            if *data_type == DataType::Int64 {
+                let counts = cells.map(|cell| i64::try_from(cell?.count()?).ok());
+                return Ok(Arc::new(counts.collect::<Int64Array>()));
+            }
+            let numbers = cells.map(|cell| match cell?.amounts() {
+                [amount] => Some(amount.value),
+                _ => cell?.number(),
             });
+            return Ok(Arc::new(numbers.collect::<Float64Array>()));
         }
         let Some(index) = self.dimensions.iter().position(|it| column_of(it) == *name) else {
             if let Some(part) = RevenueColumn::ALL.into_iter().find(|it| it.name() == name) {
-                let index = metrics().position(|metric| metric == TOTAL_REVENUE);
-                return Ok(part.values(
-                    rows.map(|row| amounts(index.and_then(|index| row.metrics.get(index)))),
-                ));
+                let index = metrics().position(|metric| metric == Metric::TotalRevenue);
+                return Ok(part.values(rows.map(|row| {
+                    amounts(index.map(|index| row.amounts(index)).unwrap_or_default())
+                })));
             }
             return Ok(match data_type {
                 DataType::Boolean => Arc::new(BooleanArray::from(vec![
@@ -349,49 +321,56 @@ impl Report {
         };
         let not_json =
             |error| SqlErrorKind::Invalid.error(format!("the filters are not valid JSON: {error}"));
-        Ok(Self {
-            site: site.to_owned(),
-            range: if range.contains(',') {
-                json!(list(range))
-            } else {
-                json!(range)
-            },
-            metrics: list(metrics),
-            daily_sales: Vec::new(),
-            dimensions: list(dimensions),
-            filters: match filters {
-                "" => json!([]),
-                filters => serde_json::from_str(filters).map_err(not_json)?,
-            },
-        })
-    }
-
-    fn schema(&self, zone: &Arc<str>) -> Result<SchemaRef> {
+        let (metrics, dimensions) = (list(metrics), list(dimensions));
         let has = |list: &[String], word: &str| list.iter().any(|item| item == word);
-        if has(&self.metrics, "*") || has(&self.dimensions, "time") {
+        if has(&metrics, StatsRequest::ALL_METRICS) || has(&dimensions, StatsDimension::Time.name())
+        {
             return Err(SqlErrorKind::Invalid.error(
                 "report requires explicit columns: list the metrics instead of *, and use an interval such as \
                  time:day instead of time",
             ));
         }
-        if MONEY_METRICS.iter().any(|it| has(&self.metrics, it))
-            && !has(&self.dimensions, "event:currency")
-        {
+        let metrics = metrics.iter().map(|name| {
+            name.parse()
+                .map_err(|error| SqlErrorKind::Invalid.error(error))
+        });
+        let metrics: Vec<Metric> = metrics.collect::<Result<_>>()?;
+        // Unlike sales, the revenue of events has a single column.
+        let has_event_revenue = metrics
+            .iter()
+            .any(|metric| metric.is_money() && !metric.is_sales_metric());
+        if has_event_revenue && !has(&dimensions, StatsDimension::Currency.name()) {
             return Err(SqlErrorKind::Invalid.error(
                 "currencies are never summed; add the dimension event:currency to request revenue",
             ));
         }
-        let dimensions = self.dimensions.iter().map(|dimension| {
-            let data_type = match dimension.as_str() {
-                "time:minute" | "time:hour" => instant(zone),
-                "time:day" | "time:week" | "time:month" => DataType::Date32,
-                _ => DataType::Utf8View,
-            };
-            Field::new(column_of(dimension), data_type, true)
-        });
-        let metrics = self.metrics.iter().flat_map(|metric| metric_fields(metric));
+        let range = if range.contains(',') {
+            let not_a_pair = |_| SqlErrorKind::Invalid.error(DateRangeShapeError::NotAPair);
+            DateRangeSpec::Between(list(range).try_into().map_err(not_a_pair)?)
+        } else {
+            DateRangeSpec::named(range)
+        };
+        Ok(Self {
+            site: site.to_owned(),
+            range,
+            metrics,
+            daily_sales: Vec::new(),
+            dimensions,
+            filters: match filters {
+                "" => Vec::new(),
+                filters => serde_json::from_str(filters).map_err(not_json)?,
+            },
+        })
+    }
+
+    fn schema(&self, zone: &Arc<str>) -> SchemaRef {
+        let dimensions = self
+            .dimensions
+            .iter()
+            .map(|name| dimension_field(name, zone));
+        let metrics = self.metrics.iter().copied().flat_map(metric_fields);
         let fields: Vec<Field> = dimensions.chain(metrics).chain([exact_field()]).collect();
-        Ok(Arc::new(Schema::new(fields)))
+        Arc::new(Schema::new(fields))
     }
 }
 
@@ -410,7 +389,7 @@ impl TableFunctionImpl for ReportFunction {
         let report = Report::from_arguments(call.exprs())?;
         Ok(Arc::new(SiteTable {
             reader: self.0.clone(),
-            schema: report.schema(&self.0.zone)?,
+            schema: report.schema(&self.0.zone),
             content: TableContent::Report(report),
         }))
     }

@@ -1,16 +1,15 @@
 //! Attribution of conversions to earlier visits.
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
-use crate::MoneyCell;
+use crate::{MoneyCell, StatsFilter};
 
 /// Selects the conversions and the visits that can be credited with them.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct AttributionOptions {
     /// A filter for the events that are conversions. The default is purchases.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub conversion: Option<Value>,
+    pub conversion: Option<StatsFilter>,
     /// A dimension of visits. The default is `visit:source`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dimension: Option<String>,

@@ -1,9 +1,8 @@
 //! Explanations of the difference between two periods.
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
-use crate::DateRangeSpec;
+use crate::{DateRangeSpec, StatsFilter};
 
 /// Selects the difference to explain. `compare` defaults to `previous_period`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
@@ -82,7 +81,7 @@ pub struct ChangeCause {
     /// The segment's value of each dimension.
     pub values: Vec<String>,
     /// The same definition as filters.
-    pub filters: Vec<Value>,
+    pub filters: Vec<StatsFilter>,
     /// The way in which the segment changed.
     pub kind: ChangeKind,
     /// The segment's numbers.

@@ -1,7 +1,8 @@
 //! Funnels.
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+
+use crate::StatsFilter;
 
 use super::{AnalysisInterval, JourneyPoint};
 
@@ -9,7 +10,7 @@ use super::{AnalysisInterval, JourneyPoint};
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct FunnelOptions {
     /// 2 to 10 steps. Each is a filter, or a list of filters that one event must match.
-    pub steps: Vec<Value>,
+    pub steps: Vec<StatsFilter>,
     /// The longest time from the first step to the last, up to 365 days. Without it, all steps must be in one visit.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub within_seconds: Option<u64>,
@@ -85,14 +86,14 @@ pub struct FunnelRow {
 pub struct SuggestionOptions {
     /// A filter for the last step. The default is a purchase, or any goal if the period has no purchases.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub conversion: Option<Value>,
+    pub conversion: Option<StatsFilter>,
 }
 
 /// The steps that most converting visits take.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct SuggestedFunnel {
     /// The filter of each step. Empty if the visits have no common path.
-    pub steps: Vec<Value>,
+    pub steps: Vec<StatsFilter>,
     /// A description of each step.
     pub labels: Vec<String>,
 }

@@ -1,14 +1,15 @@
 //! Journeys.
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+
+use crate::StatsFilter;
 
 /// Selects the point and the depth of journeys.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct JourneysOptions {
     /// A filter. Each visit is aligned at its first matching event, or else at its first step.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub point: Option<Value>,
+    pub point: Option<StatsFilter>,
     /// The steps before the point, up to 6. The default is 0.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub before: Option<usize>,

@@ -36,7 +36,7 @@ pub(super) fn check_cell(options: &AnalysisOptions, body: &[u8]) -> Result<(), E
         return Ok(());
     };
     let (sent, parsed) = (serde_json::from_slice::<Value>(body)?, json!(options));
-    let fields = [&sent, &parsed].map(|request| request.pointer("/cell/options")?.as_object());
+    let fields = [&sent, &parsed].map(|request| request.get("cell")?.get("options")?.as_object());
     let [Some(sent), Some(parsed)] = fields else {
         return Ok(());
     };

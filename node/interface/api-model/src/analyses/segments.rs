@@ -1,16 +1,15 @@
 //! Segments side by side, and A/B tests.
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
 use super::AnalysisInterval;
-use crate::{MetricCell, MoneyCell};
+use crate::{MetricCell, MoneyCell, StatsFilter};
 
 /// Selects the segments and metrics to compare.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct SegmentsOptions {
     /// 2 to 6 segments. Each is a filter or a list of filters; an empty list is all visits.
-    pub segments: Vec<Value>,
+    pub segments: Vec<StatsFilter>,
     /// Metrics as in reports.
     pub metrics: Vec<String>,
     /// Adds a trend to each segment.
@@ -54,7 +53,7 @@ pub struct ExperimentOptions {
     pub property: String,
     /// A filter for the events that are conversions. The default is purchases.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub conversion: Option<Value>,
+    pub conversion: Option<StatsFilter>,
     /// The variant to compare the others with. The default is `control`, or else the first by name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub control: Option<String>,

@@ -22,8 +22,8 @@ impl Reports for GrpcReportService {
         request: Request<QueryRequest>,
     ) -> Result<Response<QueryResponse>, Status> {
         let caller = caller(&request)?;
-        let body = request.into_inner().json.into();
-        let report = self.reports.query(&caller, body).await?;
+        let body = request.into_inner().json;
+        let report = self.reports.query_json(&caller, body.as_bytes()).await?;
         let json = String::from_utf8(report.into()).map_err(ApiError::internal)?;
         Ok(Response::new(QueryResponse { json }))
     }

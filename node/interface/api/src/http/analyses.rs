@@ -1,9 +1,10 @@
 //! The routes of analyses under `/api/v2`.
 
 use actix_web::{Error, HttpRequest, HttpResponse, Route, web};
-use ringtail_api_model::{AnalysisKind, AnalysisTable};
+use ringtail_api_model::{AnalysisKind, AnalysisMetadata, AnalysisTable};
 use ringtail_query::named_cells_to_csv;
 use ringtail_services::{ApiError, access::ApiCaller, analyses::AnalysisService};
+use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use super::{
@@ -30,11 +31,12 @@ async fn analyze(
     // A large result would hold up the other requests of this worker.
     let converted = web::block(move || {
         let result: Value = serde_json::from_slice(&result)?;
-        kind.tables(&result).map(|tables| (result, to_csv(tables)))
+        let meta = AnalysisMetadata::deserialize(result.get("meta").unwrap_or(&Value::Null))?;
+        kind.tables(&result).map(|tables| (meta, to_csv(tables)))
     });
     let converted = converted.await.map_err(ApiError::internal)?;
-    let (result, csv) = converted.map_err(ApiError::internal)?;
-    Ok(csv_response(&result, csv))
+    let (meta, csv) = converted.map_err(ApiError::internal)?;
+    Ok(csv_response(csv, meta.is_fresh, &meta.as_of))
 }
 
 /// Joins the tables into one, whose first two columns name the table of each row.

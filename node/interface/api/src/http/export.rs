@@ -6,7 +6,7 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use bytes::Bytes;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use jiff::{Timestamp, tz::TimeZone};
-use ringtail_api_model::{DateRangeSpec, ExportParameters, StatsResponse};
+use ringtail_api_model::{DateRangeSpec, ExportParameters, Metric, StatsRequest};
 use ringtail_proto::{UnixMillis, wire::v1};
 use ringtail_query::{csv_table, escape_formula};
 use ringtail_services::{
@@ -109,9 +109,8 @@ async fn resolve_range(
     domain: &str,
 ) -> Result<(Range<UnixMillis>, TimeZone), ApiError> {
     let range = DateRangeSpec::parse(range);
-    let request = json!({"site_id": domain, "metrics": ["events"], "date_range": range});
-    let report = reports.query(caller, request.to_string().into()).await?;
-    let StatsResponse { meta, .. } = serde_json::from_slice(&report).map_err(ApiError::internal)?;
+    let request = StatsRequest::new(domain, &[Metric::Events], range);
+    let meta = reports.query(caller, request).await?.meta;
     let [from, to] = meta.date_range.map(|text| {
         let instant: Timestamp = text.parse().map_err(ApiError::internal)?;
         Ok::<_, ApiError>(UnixMillis(instant.as_millisecond()))

@@ -1,17 +1,17 @@
-//! The Stats APIs (`/api/v2/query` and `/api/v1/stats`) and the stream of current visitors.
+//! The Stats APIs (`/api/v2/query` and `/api/v1/stats`), their catalogue, and the stream of current visitors.
 
 use std::{collections::BTreeMap, convert::Infallible};
 
 use actix_web::{Error, HttpRequest, HttpResponse, http::header, web};
 use bytes::Bytes;
 use futures::StreamExt as _;
-use ringtail_api_model::{ApiTime, RealtimeParameters, RealtimeUpdate};
+use ringtail_api_model::{ApiTime, CatalogDocument, RealtimeParameters, RealtimeUpdate};
 use ringtail_proto::ErrorKind;
-use ringtail_query::{StatsV1, StatsV1Endpoint, to_csv};
+use ringtail_query::{StatsV1, StatsV1Endpoint, parse_query, to_csv};
 use ringtail_services::{
     ApiError, access::ApiCaller, realtime::RealtimeService, reports::ReportService,
 };
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::{HttpError, JSON_BYTES_MAX, cancel_on_disconnect, checked_body, json_response};
 
@@ -50,9 +50,8 @@ pub(super) async fn report_v1(
         }
     };
     let stats_query = StatsV1::parse(endpoint, &parameters)?;
-    let report = reports.query(&caller, stats_query.query().into());
+    let report = reports.query(&caller, stats_query.query());
     let report = cancel_on_disconnect(&request, report).await?;
-    let report: Value = serde_json::from_slice(&report).map_err(ApiError::internal)?;
     Ok(HttpResponse::Ok().json(stats_query.convert_response(&report)))
 }
 
@@ -63,23 +62,29 @@ pub(super) async fn report(
     body: Result<web::Bytes, Error>,
 ) -> Result<HttpResponse, HttpError> {
     let body = checked_body(body, JSON_BYTES_MAX)?;
-    let report = cancel_on_disconnect(&request, reports.query(&caller, body)).await?;
     if !accepts_csv(&request) {
+        let report = cancel_on_disconnect(&request, reports.query_json(&caller, &body)).await?;
         return Ok(json_response(report));
     }
-    let report: Value = serde_json::from_slice(&report).map_err(ApiError::internal)?;
-    Ok(csv_response(&report, to_csv(&report)))
+    let report =
+        cancel_on_disconnect(&request, reports.query(&caller, parse_query(&body)?)).await?;
+    Ok(csv_response(
+        to_csv(&report),
+        report.meta.is_fresh,
+        &report.meta.as_of,
+    ))
+}
+
+pub(super) async fn catalog() -> HttpResponse {
+    HttpResponse::Ok().json(CatalogDocument::current())
 }
 
 /// Returns the response for the CSV form of a report or an analysis.
-pub(super) fn csv_response(report: &Value, csv: String) -> HttpResponse {
+pub(super) fn csv_response(csv: String, is_fresh: bool, as_of: &str) -> HttpResponse {
     let mut response = HttpResponse::Ok();
     response.content_type(CSV);
     // CSV has no field for staleness, so report it in a header.
-    if let (Some(false), Some(as_of)) = (
-        report.pointer("/meta/is_fresh").and_then(Value::as_bool),
-        report.pointer("/meta/as_of").and_then(Value::as_str),
-    ) {
+    if !is_fresh {
         let warning = format!("110 ringtail \"the results may be stale; they are as of {as_of}\"");
         response.insert_header((header::WARNING, warning));
     }

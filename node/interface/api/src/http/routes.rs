@@ -147,6 +147,7 @@ fn handler(route: ApiRoute) -> Option<Route> {
         ApiRoute::QueryPreflight | ApiRoute::StatsV1Preflight | ApiRoute::AnalysisPreflight => {
             web::to(query::preflight)
         }
+        ApiRoute::Catalog => web::to(query::catalog),
         ApiRoute::StatsV1 => web::to(query::report_v1),
         ApiRoute::Realtime => web::to(query::current_visitors),
         ApiRoute::GoogleReport => data_api::report(),

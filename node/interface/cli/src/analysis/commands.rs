@@ -4,9 +4,8 @@ use clap::Args;
 use ringtail_api_model::{
     AnalysisCell, AnalysisInterval, AnalysisOptions, AttributionOptions, ChangesOptions,
     CohortBasis, CohortsOptions, DateRangeSpec, ExperimentOptions, JourneysOptions, PointKind,
-    SegmentsOptions, VisitsOptions,
+    SegmentsOptions, StatsFilter, VisitsOptions,
 };
-use serde_json::{Value, json};
 
 use super::{ScopeArguments, intervals};
 use crate::{choice::choice, client::Client, exit::ExitError, filter::parse_step, output::Output};
@@ -33,7 +32,7 @@ pub(crate) async fn run<A: Args + Into<AnalysisOptions>>(
 pub struct JourneysArguments {
     /// A path, or a filter for the event at which visits are aligned. The default is their first step.
     #[arg(long, value_name = "FILTER", value_parser = parse_step)]
-    point: Option<Value>,
+    point: Option<StatsFilter>,
     /// The steps before the point, up to 6. The default is 0.
     #[arg(long, value_name = "N")]
     before: Option<usize>,
@@ -91,7 +90,7 @@ impl From<RetentionArguments> for AnalysisOptions {
 pub struct AttributionArguments {
     /// A path, or a filter for the events that are conversions. The default is purchases.
     #[arg(long, value_name = "FILTER", value_parser = parse_step)]
-    conversion: Option<Value>,
+    conversion: Option<StatsFilter>,
     /// The dimension to credit. The default is `visit:source`.
     #[arg(long = "by", value_name = "DIMENSION")]
     dimension: Option<String>,
@@ -145,7 +144,7 @@ impl From<ChangesArguments> for AnalysisOptions {
 pub struct CompareArguments {
     /// 2 to 6 filters, such as `visit:device is Mobile` or `segment is Buyers`. `all` stands for all visits.
     #[arg(value_name = "FILTER", required = true, value_parser = parse_side)]
-    sides: Vec<Value>,
+    sides: Vec<StatsFilter>,
     /// The metrics to report, separated by commas.
     #[arg(
         long,
@@ -174,7 +173,7 @@ pub struct ExperimentArguments {
     property: String,
     /// A path, or a filter for the events that are conversions. The default is purchases.
     #[arg(long, value_name = "FILTER", value_parser = parse_step)]
-    conversion: Option<Value>,
+    conversion: Option<StatsFilter>,
     /// The variant to compare the others with. The default is `control`, or else the first by name.
     #[arg(long, value_name = "VARIANT")]
     control: Option<String>,
@@ -233,9 +232,9 @@ impl From<VisitsArguments> for AnalysisOptions {
     }
 }
 
-fn parse_side(text: &str) -> Result<Value, String> {
+fn parse_side(text: &str) -> Result<StatsFilter, String> {
     match text {
-        "all" => Ok(json!([])),
+        "all" => Ok(StatsFilter::List(Vec::new())),
         _ => parse_step(text),
     }
 }

@@ -3,10 +3,9 @@
 use clap::{Args, Subcommand};
 use ringtail_api_model::{
     AnalysisInterval, AnalysisOptions, FunnelDocument, FunnelList, FunnelOptions, NewFunnel,
-    SuggestedFunnel, SuggestionOptions,
+    StatsFilter, SuggestedFunnel, SuggestionOptions,
 };
 use serde::Serialize;
-use serde_json::Value;
 
 use super::{ScopeArguments, intervals, path_of};
 use crate::{
@@ -33,7 +32,7 @@ enum FunnelCommand {
         scope: ScopeArguments,
         /// A path, or a filter for the last step. The default is a purchase, or else any goal.
         #[arg(long, value_name = "FILTER", value_parser = parse_step)]
-        conversion: Option<Value>,
+        conversion: Option<StatsFilter>,
     },
     #[command(flatten)]
     Saved(RecordCommand<SavedArguments>),
@@ -43,7 +42,7 @@ enum FunnelCommand {
 struct StepArguments {
     /// A path such as `/cart`, or a filter such as `event:name is purchase`. Repeat it for each of 2 to 10 steps.
     #[arg(long = "step", value_name = "FILTER", value_parser = parse_step)]
-    steps: Vec<Value>,
+    steps: Vec<StatsFilter>,
     /// The longest time from the first step to the last. By default, all steps must be in one visit.
     #[arg(long, value_name = "SECONDS")]
     within_seconds: Option<u64>,
@@ -85,7 +84,7 @@ impl Record for SavedArguments {
     type Document = FunnelDocument;
     type List = FunnelList;
 
-    fn filters_mut(&mut self) -> &mut [Value] {
+    fn filters_mut(&mut self) -> &mut [StatsFilter] {
         &mut self.definition.steps
     }
 
@@ -164,7 +163,10 @@ async fn find_saved(name: &str, site: &str, client: &Client) -> Result<FunnelDoc
     })
 }
 
-async fn suggested_steps(scope: &ScopeArguments, client: &Client) -> Result<Vec<Value>, ExitError> {
+async fn suggested_steps(
+    scope: &ScopeArguments,
+    client: &Client,
+) -> Result<Vec<StatsFilter>, ExitError> {
     let options = AnalysisOptions::FunnelSuggestion(Box::default());
     let request = scope.request(options, client).await?;
     let reply = client

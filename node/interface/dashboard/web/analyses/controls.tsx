@@ -2,7 +2,7 @@
 
 import { createUniqueId, For } from "solid-js";
 import type { Range } from "../model/dates";
-import { dimensionLabel, propertyDimension } from "../model/dimensions";
+import { dimensionLabel, dimensionsIn, propertyDimension } from "../model/dimensions";
 import { type Filter, filterLabel, readFilters, toApi, writeFilter } from "../model/filters";
 import { type Interval, intervals } from "../model/period";
 import { text } from "../text";
@@ -42,16 +42,14 @@ export function Choice<Value extends string | number>(props: {
   );
 }
 
-const dimensionsOf = (prefix: string): string[] => Object.keys(text.dimensions).filter((name) => name.startsWith(prefix));
-
 /** Selects a dimension of visits. With `propertyKeys`, it also offers the dimensions of events. */
 export function DimensionChoice(props: { value: string; propertyKeys?: string[] }) {
-  const ofEvents = (): string[] => (props.propertyKeys ? [...dimensionsOf("event:"), ...props.propertyKeys.map(propertyDimension)] : []);
+  const ofEvents = (): string[] => (props.propertyKeys ? [...dimensionsIn("event"), ...props.propertyKeys.map(propertyDimension)] : []);
   return (
     <Choice
       label={analysesText.by}
       value={props.value}
-      values={[...dimensionsOf("visit:"), ...ofEvents()]}
+      values={[...dimensionsIn("visit"), ...ofEvents()]}
       name={dimensionLabel}
       onChange={(by) => setOptions({ by })}
     />

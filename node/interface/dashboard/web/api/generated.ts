@@ -52,10 +52,12 @@ export type ActiveBuildDocument = BuildDocument & {
   why: BuildReason;
 };
 
+export type Aggregation = "sum" | "distinct" | "mean" | "rate" | "share" | "percentile";
+
 export type AlertDocument = RecordOrigin & NotifierActivity & {
   change_percent_min: number;
   currency: string | null;
-  filters: unknown[];
+  filters: StatsFilter[];
   interval: BucketInterval;
   mail: string[];
   metric: string;
@@ -125,7 +127,7 @@ export type AnalysisScope = {
   compare?: DateRangeSpec | null;
   date?: string | null;
   date_range: DateRangeSpec;
-  filters?: unknown[];
+  filters?: StatsFilter[];
   generation?: number | null;
   session?: string | null;
   site_id: string;
@@ -143,7 +145,7 @@ export type AnnotationList = {
 
 export type AnomalyCauseDocument = {
   dimension: string;
-  filters?: unknown[];
+  filters?: StatsFilter[];
   name: string;
   share: number;
   usual: number | null;
@@ -209,7 +211,7 @@ export type AttributionCredit = {
 export type AttributionModel = "first_touch" | "last_touch" | "last_non_direct" | "linear";
 
 export type AttributionOptions = {
-  conversion?: unknown;
+  conversion?: StatsFilter | null;
   dimension?: string | null;
   limit?: number | null;
   lookback_days?: number | null;
@@ -300,10 +302,15 @@ export type BundledListDocument = {
 
 export type CallerScope = "read" | "write" | "admin" | "link" | "account";
 
+export type CatalogDocument = {
+  dimensions: DimensionDocument[];
+  metrics: MetricDocument[];
+};
+
 export type ChangeCause = ChangeFigures & {
   dimensions: string[];
   effect: number;
-  filters: unknown[];
+  filters: StatsFilter[];
   kind: ChangeKind;
   label: string;
   share: number | null;
@@ -432,6 +439,18 @@ export type DiffRow = {
   is_changed: boolean;
 };
 
+export type DimensionDocument = {
+  description: string;
+  label: string;
+  name: string;
+  scope: DimensionScope;
+  values: DimensionValues;
+};
+
+export type DimensionScope = "time" | "event" | "item" | "visit";
+
+export type DimensionValues = "text" | "integer" | "optional_integer" | "date" | "date_time";
+
 export type DomainClaim = {
   domain: string;
 };
@@ -457,7 +476,7 @@ export type EmailPeriod = "week" | "month";
 
 export type EmailReportDocument = RecordOrigin & NotifierActivity & {
   every: EmailPeriod;
-  filters: unknown[];
+  filters: StatsFilter[];
   mail: string[];
   muted: MuteSetting;
   name: string;
@@ -613,7 +632,7 @@ export type EventVisitDocument = {
 
 export type ExperimentOptions = {
   control?: string | null;
-  conversion?: unknown;
+  conversion?: StatsFilter | null;
   property: string;
 };
 
@@ -686,7 +705,7 @@ export type ForecastRequestBody = {
   currency?: string | null;
   date_range: DateRangeSpec;
   explain?: ExplainSelection;
-  filters?: unknown[];
+  filters?: StatsFilter[];
   horizon?: number | null;
   interval?: BucketInterval;
   metric: string;
@@ -696,7 +715,7 @@ export type ForecastRequestBody = {
 export type FunnelDocument = RecordOrigin & {
   consecutive: boolean;
   name: string;
-  steps: unknown[];
+  steps: StatsFilter[];
   within_seconds: number | null;
 };
 
@@ -713,7 +732,7 @@ export type FunnelOptions = {
   dimension?: string | null;
   interval?: AnalysisInterval | null;
   limit?: number | null;
-  steps: unknown[];
+  steps: StatsFilter[];
   within_seconds?: number | null;
 };
 
@@ -1007,7 +1026,7 @@ export type JourneysOptions = {
   before?: number | null;
   limit?: number | null;
   only?: PointKind | null;
-  point?: unknown;
+  point?: StatsFilter | null;
 };
 
 export type JourneysRequest = AnalysisScope & JourneysOptions;
@@ -1124,10 +1143,25 @@ export type MetadataReplicaDocument = {
 
 export type MetricCell = number | MoneyCell | MoneyCell[];
 
+export type MetricDocument = {
+  aggregation: Aggregation;
+  description: string;
+  is_lower_better: boolean;
+  label: string;
+  name: string;
+  numerator: string | null;
+  scope: MetricScope;
+  unit: MetricUnit;
+};
+
 export type MetricEstimate = {
   metric: string;
   relative_standard_error: number;
 };
+
+export type MetricScope = "event" | "visit" | "page" | "goal" | "order" | "item";
+
+export type MetricUnit = "count" | "number" | "score" | "percent" | "seconds" | "milliseconds" | "money";
 
 export type MirrorDocument = {
   error: string | null;
@@ -1160,7 +1194,7 @@ export type MuteSetting = boolean | string;
 export type NewAlert = {
   change_percent_min?: number;
   currency?: string | null;
-  filters?: unknown[];
+  filters?: StatsFilter[];
   interval?: BucketInterval;
   mail?: string[];
   metric?: string;
@@ -1192,7 +1226,7 @@ export type NewBackup = {
 
 export type NewEmailReport = {
   every: EmailPeriod;
-  filters?: unknown[];
+  filters?: StatsFilter[];
   mail: string[];
   muted?: MuteSetting;
   name: string;
@@ -1206,7 +1240,7 @@ export type NewErasure = {
 export type NewFunnel = {
   consecutive?: boolean;
   name: string;
-  steps: unknown[];
+  steps: StatsFilter[];
   within_seconds?: number | null;
 };
 
@@ -1240,7 +1274,7 @@ export type NewReprocess = {
 };
 
 export type NewSegment = {
-  filters: unknown[];
+  filters: StatsFilter[];
   name: string;
 };
 
@@ -1568,7 +1602,7 @@ export type SegmentBucket = {
 };
 
 export type SegmentDocument = RecordOrigin & {
-  filters: unknown[];
+  filters: StatsFilter[];
   name: string;
 };
 
@@ -1579,7 +1613,7 @@ export type SegmentList = {
 export type SegmentsOptions = {
   interval?: AnalysisInterval | null;
   metrics: string[];
-  segments: unknown[];
+  segments: StatsFilter[];
 };
 
 export type SegmentsRequest = AnalysisScope & SegmentsOptions;
@@ -1758,6 +1792,8 @@ export type StatsComparison = {
   metrics: (MetricCell | null)[];
 };
 
+export type StatsFilter = unknown;
+
 export type StatsGoal = {
   name: string;
   since: string;
@@ -1811,7 +1847,7 @@ export type StatsPagination = {
 export type StatsQueryEcho = {
   date_range: [string, string];
   dimensions: string[];
-  filters: unknown[];
+  filters: StatsFilter[];
   include: StatsOptions;
   metrics: string[];
   order_by: [string, string][];
@@ -1829,7 +1865,7 @@ export type StatsRequest = {
   date?: string | null;
   date_range: DateRangeSpec;
   dimensions?: string[];
-  filters?: unknown[];
+  filters?: StatsFilter[];
   generation?: number | null;
   include?: StatsOptions;
   metrics: string[];
@@ -1870,11 +1906,11 @@ export type SubscriptionLine = EventLine | CursorLine | ErrorBody;
 
 export type SuggestedFunnel = {
   labels: string[];
-  steps: unknown[];
+  steps: StatsFilter[];
 };
 
 export type SuggestionOptions = {
-  conversion?: unknown;
+  conversion?: StatsFilter | null;
 };
 
 export type SuggestionRequest = AnalysisScope & SuggestionOptions;
@@ -2021,3 +2057,90 @@ export type WebhookTestResult = {
   error: string | null;
   is_sent: boolean;
 };
+
+export const metricCatalog = {
+  visitors: { unit: "count", aggregation: "distinct", isLowerBetter: false },
+  visits: { unit: "count", aggregation: "sum", isLowerBetter: false },
+  pageviews: { unit: "count", aggregation: "sum", isLowerBetter: false },
+  views_per_visit: { unit: "number", aggregation: "mean", isLowerBetter: false },
+  bounce_rate: { unit: "percent", aggregation: "rate", isLowerBetter: true },
+  visit_duration: { unit: "seconds", aggregation: "mean", isLowerBetter: false },
+  events: { unit: "count", aggregation: "sum", isLowerBetter: false },
+  scroll_depth: { unit: "percent", aggregation: "mean", isLowerBetter: false },
+  percentage: { unit: "percent", aggregation: "share", isLowerBetter: false },
+  conversion_rate: { unit: "percent", aggregation: "share", isLowerBetter: false },
+  average_revenue: { unit: "money", aggregation: "mean", isLowerBetter: false },
+  total_revenue: { unit: "money", aggregation: "sum", isLowerBetter: false },
+  time_on_page: { unit: "seconds", aggregation: "mean", isLowerBetter: false },
+  engaged_visits: { unit: "count", aggregation: "sum", isLowerBetter: false },
+  group_conversion_rate: { unit: "percent", aggregation: "share", isLowerBetter: false },
+  bounces: { unit: "count", aggregation: "sum", isLowerBetter: true },
+  visit_pageviews: { unit: "count", aggregation: "sum", isLowerBetter: false },
+  total_visit_duration: { unit: "seconds", aggregation: "sum", isLowerBetter: false },
+  users: { unit: "count", aggregation: "distinct", isLowerBetter: false },
+  lcp_p75: { unit: "milliseconds", aggregation: "percentile", isLowerBetter: true },
+  inp_p75: { unit: "milliseconds", aggregation: "percentile", isLowerBetter: true },
+  cls_p75: { unit: "score", aggregation: "percentile", isLowerBetter: true },
+  orders: { unit: "count", aggregation: "sum", isLowerBetter: false },
+  average_order_value: { unit: "money", aggregation: "mean", isLowerBetter: false },
+  gross_revenue: { unit: "money", aggregation: "sum", isLowerBetter: false },
+  refunds: { unit: "money", aggregation: "sum", isLowerBetter: true },
+  net_revenue: { unit: "money", aggregation: "sum", isLowerBetter: false },
+  item_quantity: { unit: "count", aggregation: "sum", isLowerBetter: false },
+  item_revenue: { unit: "money", aggregation: "sum", isLowerBetter: false },
+} as const;
+
+export type ApiMetric = keyof typeof metricCatalog;
+
+export const dimensionScopes = {
+  "time": "time",
+  "time:minute": "time",
+  "time:hour": "time",
+  "time:day": "time",
+  "time:week": "time",
+  "time:month": "time",
+  "event:page": "event",
+  "event:hostname": "event",
+  "event:name": "event",
+  "event:goal": "event",
+  "event:props": "event",
+  "event:props:NAME": "event",
+  "event:revenue": "event",
+  "event:currency": "event",
+  "event:title": "event",
+  "event:search_term": "event",
+  "item:id": "item",
+  "item:name": "item",
+  "item:category": "item",
+  "item:variant": "item",
+  "visit:entry_page": "visit",
+  "visit:exit_page": "visit",
+  "visit:entry_page_hostname": "visit",
+  "visit:exit_page_hostname": "visit",
+  "visit:referrer": "visit",
+  "visit:source": "visit",
+  "visit:channel": "visit",
+  "visit:utm_source": "visit",
+  "visit:utm_medium": "visit",
+  "visit:utm_campaign": "visit",
+  "visit:utm_content": "visit",
+  "visit:utm_term": "visit",
+  "visit:country": "visit",
+  "visit:country_name": "visit",
+  "visit:region": "visit",
+  "visit:region_name": "visit",
+  "visit:city": "visit",
+  "visit:city_name": "visit",
+  "visit:browser": "visit",
+  "visit:browser_version": "visit",
+  "visit:os": "visit",
+  "visit:os_version": "visit",
+  "visit:device": "visit",
+  "visit:screen": "visit",
+  "visit:language": "visit",
+  "visit:visitor_type": "visit",
+  "visit:number": "visit",
+  "visit:first_source": "visit",
+} as const;
+
+export type ApiDimension = keyof typeof dimensionScopes;

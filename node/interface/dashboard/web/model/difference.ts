@@ -1,24 +1,24 @@
 // The numbers that differ between two versions of a site's history.
 
-import type { DiffDocument } from "../api/generated";
-import type { Kind } from "./format";
+import type { ApiMetric, DiffDocument } from "../api/generated";
+import { isTotal, kindOf } from "./metrics";
 import type { Value } from "./values";
 
 /** The metrics that are compared. The API's other metrics are derived from these or are their numerators. */
-export const diffMetrics = {
-  visitors: "count",
-  visits: "count",
-  pageviews: "count",
-  events: "count",
-  total_revenue: "money",
-  bounce_rate: "percent",
-  visit_duration: "seconds",
-  engaged_visits: "count",
-  time_on_page: "seconds",
-  scroll_depth: "percent",
-} satisfies Record<string, Kind>;
+const diffMetrics = [
+  "visitors",
+  "visits",
+  "pageviews",
+  "events",
+  "total_revenue",
+  "bounce_rate",
+  "visit_duration",
+  "engaged_visits",
+  "time_on_page",
+  "scroll_depth",
+] as const satisfies ApiMetric[];
 
-export type DiffMetric = keyof typeof diffMetrics;
+export type DiffMetric = (typeof diffMetrics)[number];
 
 export interface Change {
   /** The dimension value, or an empty string for totals. */
@@ -30,12 +30,12 @@ export interface Change {
 
 /** Returns one entry for each changed number. If a version lacks a row, its counts are zero and its means are not compared. */
 export function changesOf(diff: Pick<DiffDocument, "metrics" | "rows"> | undefined): Change[] {
-  const compared = (Object.keys(diffMetrics) as DiffMetric[]).filter((metric) => diff?.metrics.includes(metric));
+  const compared = diffMetrics.filter((metric) => diff?.metrics.includes(metric));
   return (diff?.rows ?? []).flatMap((row) =>
     compared.flatMap((metric) => {
-      const cell = (cells: Value[] | null): Value => cells?.[diff!.metrics.indexOf(metric)] ?? (diffMetrics[metric] === "count" ? 0 : null);
+      const cell = (cells: Value[] | null): Value => cells?.[diff!.metrics.indexOf(metric)] ?? (kindOf(metric) === "count" ? 0 : null);
       const [before, after] = [cell(row.before), cell(row.after)];
-      const isComparable = (row.before && row.after) || diffMetrics[metric] === "count" || diffMetrics[metric] === "money";
+      const isComparable = (row.before && row.after) || isTotal(metric);
       return !isComparable || JSON.stringify(before) === JSON.stringify(after)
         ? []
         : [{ value: row.dimensions[0] ?? "", metric, before, after }];

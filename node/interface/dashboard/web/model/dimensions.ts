@@ -1,5 +1,6 @@
 // Report dimensions, and the display labels of their values.
 
+import { type ApiDimension, type DimensionScope, dimensionScopes } from "../api/generated";
 import { text } from "../text";
 import { countryName, languageName } from "./format";
 
@@ -15,10 +16,18 @@ export const propertyKey = (dimension: string): string | null =>
 
 export const isDimension = (name: string): boolean => Object.hasOwn(text.dimensions, name) || propertyKey(name) !== null;
 
-export const isItemDimension = (dimension: string): boolean => dimension.startsWith("item:");
+const scopeOf = (dimension: string): DimensionScope | undefined =>
+  propertyKey(dimension) === null ? dimensionScopes[dimension as ApiDimension] : "event";
+
+/** The dimensions that menus offer, which are those with a translated label. */
+export const offeredDimensions: ApiDimension[] = Object.keys(text.dimensions) as KnownDimension[];
+
+export const dimensionsIn = (scope: DimensionScope): string[] => offeredDimensions.filter((dimension) => scopeOf(dimension) === scope);
+
+export const isItemDimension = (dimension: string): boolean => scopeOf(dimension) === "item";
 
 /** Event and item dimensions can differ within a visit. All other dimensions are constant for the visit. */
-export const isEventDimension = (dimension: string): boolean => dimension.startsWith("event:") || isItemDimension(dimension);
+export const isEventDimension = (dimension: string): boolean => scopeOf(dimension) === "event" || isItemDimension(dimension);
 
 export const dimensionLabel = (name: string): string => propertyKey(name) ?? text.dimensions[name as KnownDimension] ?? name;
 

@@ -1,5 +1,6 @@
 // The headline metrics, each of which can also be charted.
 
+import { type ApiMetric, type MetricUnit, metricCatalog } from "../api/generated";
 import { text } from "../text";
 import type { Kind } from "./format";
 
@@ -19,8 +20,8 @@ export interface Metric {
   name: string;
   scope: MetricScope;
   /** The metric's name in the API. `apiNameByDimension` overrides it in queries with a dimension. */
-  apiName: string;
-  apiNameByDimension?: string;
+  apiName: ApiMetric;
+  apiNameByDimension?: ApiMetric;
   kind: Kind;
   isHigherBetter: boolean;
   /** The value of a bucket without visits: 0 for a count, `null` for a rate. */
@@ -29,41 +30,62 @@ export interface Metric {
   label?: string;
 }
 
-export const metrics = [
-  { name: "visitors", scope: "all", apiName: "visitors", kind: "count", isHigherBetter: true, empty: 0 },
-  { name: "buyers", scope: "goal", apiName: "visitors", kind: "count", isHigherBetter: true, empty: 0 },
+const kindsByUnit: Record<MetricUnit, Kind> = {
+  count: "count",
+  number: "score",
+  score: "score",
+  percent: "percent",
+  seconds: "seconds",
+  milliseconds: "milliseconds",
+  money: "money",
+};
+
+/** Returns the format of a metric's values. Shares of visitors are often small, so they keep a decimal. */
+export const kindOf = (apiName: ApiMetric): Kind =>
+  metricCatalog[apiName].aggregation === "share" ? "rate" : kindsByUnit[metricCatalog[apiName].unit];
+
+/** Returns whether a metric is zero, rather than undefined, where there are no visits. */
+export const isTotal = (apiName: ApiMetric): boolean => ["sum", "distinct"].includes(metricCatalog[apiName].aggregation);
+
+const headlines = [
+  { name: "visitors", scope: "all", apiName: "visitors" },
+  { name: "buyers", scope: "goal", apiName: "visitors" },
   {
     name: "conversion",
     scope: "goal",
     apiName: "conversion_rate",
     // The rate is relative to the visitors of each row, not to all visitors.
     apiNameByDimension: "group_conversion_rate",
-    kind: "rate",
-    isHigherBetter: true,
-    empty: null,
   },
-  { name: "sales", scope: "sales", apiName: "total_revenue", kind: "money", isHigherBetter: true, empty: 0 },
-  { name: "visits", scope: "all", apiName: "visits", kind: "count", isHigherBetter: true, empty: 0 },
-  { name: "pageviews", scope: "all", apiName: "pageviews", kind: "count", isHigherBetter: true, empty: 0 },
-  { name: "bounce_rate", scope: "all", apiName: "bounce_rate", kind: "percent", isHigherBetter: false, empty: null },
-  { name: "visit_duration", scope: "all", apiName: "visit_duration", kind: "seconds", isHigherBetter: true, empty: null },
-  { name: "net_revenue", scope: "orders", apiName: "net_revenue", kind: "money", isHigherBetter: true, empty: 0 },
-  { name: "orders", scope: "orders", apiName: "orders", kind: "count", isHigherBetter: true, empty: 0 },
-  { name: "average_order_value", scope: "orders", apiName: "average_order_value", kind: "money", isHigherBetter: true, empty: null },
-  { name: "gross_revenue", scope: "orders", apiName: "gross_revenue", kind: "money", isHigherBetter: true, empty: 0 },
-  { name: "refunds", scope: "orders", apiName: "refunds", kind: "money", isHigherBetter: false, empty: 0 },
-  { name: "item_revenue", scope: "items", apiName: "item_revenue", kind: "money", isHigherBetter: true, empty: 0 },
-  { name: "item_orders", scope: "items", apiName: "orders", kind: "count", isHigherBetter: true, empty: 0 },
-  { name: "item_quantity", scope: "items", apiName: "item_quantity", kind: "count", isHigherBetter: true, empty: 0 },
-  { name: "purchase_revenue", scope: "purchases", apiName: "total_revenue", kind: "money", isHigherBetter: true, empty: 0 },
-  { name: "purchases", scope: "purchases", apiName: "events", kind: "count", isHigherBetter: true, empty: 0 },
-  { name: "average_revenue", scope: "purchases", apiName: "average_revenue", kind: "money", isHigherBetter: true, empty: null },
-  { name: "users", scope: "users", apiName: "users", kind: "count", isHigherBetter: true, empty: 0 },
-  { name: "new_visitors", scope: "new", apiName: "visitors", kind: "count", isHigherBetter: true, empty: 0 },
-  { name: "returning_visitors", scope: "returning", apiName: "visitors", kind: "count", isHigherBetter: true, empty: 0 },
-] as const satisfies readonly Metric[];
+  { name: "sales", scope: "sales", apiName: "total_revenue" },
+  { name: "visits", scope: "all", apiName: "visits" },
+  { name: "pageviews", scope: "all", apiName: "pageviews" },
+  { name: "bounce_rate", scope: "all", apiName: "bounce_rate" },
+  { name: "visit_duration", scope: "all", apiName: "visit_duration" },
+  { name: "net_revenue", scope: "orders", apiName: "net_revenue" },
+  { name: "orders", scope: "orders", apiName: "orders" },
+  { name: "average_order_value", scope: "orders", apiName: "average_order_value" },
+  { name: "gross_revenue", scope: "orders", apiName: "gross_revenue" },
+  { name: "refunds", scope: "orders", apiName: "refunds" },
+  { name: "item_revenue", scope: "items", apiName: "item_revenue" },
+  { name: "item_orders", scope: "items", apiName: "orders" },
+  { name: "item_quantity", scope: "items", apiName: "item_quantity" },
+  { name: "purchase_revenue", scope: "purchases", apiName: "total_revenue" },
+  { name: "purchases", scope: "purchases", apiName: "events" },
+  { name: "average_revenue", scope: "purchases", apiName: "average_revenue" },
+  { name: "users", scope: "users", apiName: "users" },
+  { name: "new_visitors", scope: "new", apiName: "visitors" },
+  { name: "returning_visitors", scope: "returning", apiName: "visitors" },
+] as const satisfies readonly Omit<Metric, "kind" | "isHigherBetter" | "empty">[];
 
-export type MetricName = (typeof metrics)[number]["name"];
+export type MetricName = (typeof headlines)[number]["name"];
+
+export const metrics: readonly (Metric & { name: MetricName })[] = headlines.map((headline) => ({
+  ...headline,
+  kind: kindOf(headline.apiName),
+  isHigherBetter: !metricCatalog[headline.apiName].isLowerBetter,
+  empty: isTotal(headline.apiName) ? 0 : null,
+}));
 
 export const metricNames = metrics.map((metric) => metric.name);
 

@@ -1,11 +1,12 @@
 // The breakdown panels below the chart: the dimension of each tab, its columns, and its rows.
 
+import type { ApiMetric } from "../api/generated";
 import type { Texts } from "../text";
 import { isSignificant } from "./comparison";
 import { isEventDimension, noProperty, propertyKey, remainder, valueLabel } from "./dimensions";
 import type { ApiFilter } from "./filters";
 import type { Kind } from "./format";
-import { metricLabel, type SiteFeatures, salesMetric } from "./metrics";
+import { kindOf, metricLabel, type SiteFeatures, salesMetric } from "./metrics";
 import { numberOf, type Value } from "./values";
 
 export interface Tab {
@@ -67,31 +68,33 @@ export interface Column {
   name: ColumnName;
   scope: (typeof columnScopes)[number];
   /** The metric's name in the API. */
-  apiName: string;
+  apiName: ApiMetric;
   kind: Kind;
   /** Replaces the default heading. */
   label?: string;
 }
 
+const column = (name: ColumnName, scope: Column["scope"], apiName: ApiMetric): Column => ({ name, scope, apiName, kind: kindOf(apiName) });
+
 export const columns: Record<ColumnName, Column> = {
-  visitors: { name: "visitors", scope: "all", apiName: "visitors", kind: "count" },
-  buyers: { name: "buyers", scope: "goal", apiName: "visitors", kind: "count" },
-  conversion: { name: "conversion", scope: "goal", apiName: "group_conversion_rate", kind: "rate" },
-  sales: { name: "sales", scope: "all", apiName: "total_revenue", kind: "money" },
-  events: { name: "events", scope: "all", apiName: "events", kind: "count" },
-  orders: { name: "orders", scope: "all", apiName: "events", kind: "count" },
-  time_on_page: { name: "time_on_page", scope: "all", apiName: "time_on_page", kind: "seconds" },
-  scroll_depth: { name: "scroll_depth", scope: "all", apiName: "scroll_depth", kind: "percent" },
-  pageviews: { name: "pageviews", scope: "all", apiName: "pageviews", kind: "count" },
-  visits: { name: "visits", scope: "all", apiName: "visits", kind: "count" },
-  bounce_rate: { name: "bounce_rate", scope: "all", apiName: "bounce_rate", kind: "percent" },
-  average: { name: "average", scope: "all", apiName: "average_order_value", kind: "money" },
-  units: { name: "units", scope: "all", apiName: "item_quantity", kind: "count" },
-  viewed: { name: "viewed", scope: "view_item", apiName: "events", kind: "count" },
-  carted: { name: "carted", scope: "add_to_cart", apiName: "events", kind: "count" },
-  lcp: { name: "lcp", scope: "all", apiName: "lcp_p75", kind: "milliseconds" },
-  inp: { name: "inp", scope: "all", apiName: "inp_p75", kind: "milliseconds" },
-  cls: { name: "cls", scope: "all", apiName: "cls_p75", kind: "score" },
+  visitors: column("visitors", "all", "visitors"),
+  buyers: column("buyers", "goal", "visitors"),
+  conversion: column("conversion", "goal", "group_conversion_rate"),
+  sales: column("sales", "all", "total_revenue"),
+  events: column("events", "all", "events"),
+  orders: column("orders", "all", "events"),
+  time_on_page: column("time_on_page", "all", "time_on_page"),
+  scroll_depth: column("scroll_depth", "all", "scroll_depth"),
+  pageviews: column("pageviews", "all", "pageviews"),
+  visits: column("visits", "all", "visits"),
+  bounce_rate: column("bounce_rate", "all", "bounce_rate"),
+  average: column("average", "all", "average_order_value"),
+  units: column("units", "all", "item_quantity"),
+  viewed: column("viewed", "view_item", "events"),
+  carted: column("carted", "add_to_cart", "events"),
+  lcp: column("lcp", "all", "lcp_p75"),
+  inp: column("inp", "all", "inp_p75"),
+  cls: column("cls", "all", "cls_p75"),
 };
 
 export const ordersColumn: Column = { ...columns.orders, apiName: "orders" };
@@ -106,7 +109,7 @@ export function salesColumn(features: SiteFeatures): Column {
 export const isComparedColumn = ({ name }: Column): boolean => name === "visitors" || name === "orders";
 
 /** In the goals list, each row has the conversion rate of its own goal. */
-const goalRateColumn: Column = { name: "conversion", scope: "all", apiName: "conversion_rate", kind: "rate" };
+const goalRateColumn: Column = column("conversion", "all", "conversion_rate");
 
 /** Returns the columns of a tab. */
 export function columnsOf({ dimension, extraColumn, sales: salesFilter, columns: fixed }: Tab, features: SiteFeatures): Column[] {

@@ -5,7 +5,7 @@ import { CopyField } from "../kit/copy";
 import { Card, Notice } from "../kit/layout";
 import { Failure } from "../kit/load";
 import { metricsInScope, salesMetric } from "../model/metrics";
-import { columns, ordersColumn, salesColumn, type Tab } from "../model/panels";
+import { type Column, columns, ordersColumn, salesColumn, type Tab } from "../model/panels";
 import { browserSale } from "../model/snippets";
 import { text as common } from "../text";
 import { Match, Show } from "../view/conditional";
@@ -103,7 +103,7 @@ function OrderReports(props: ReportProps) {
   );
 }
 
-const purchaseColumns = [
+const purchaseColumns: Column[] = [
   { ...columns.orders, label: common.metrics.purchases },
   { ...columns.average, apiName: "average_revenue" },
   { ...columns.sales, label: common.metrics.purchase_revenue },

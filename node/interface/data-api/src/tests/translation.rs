@@ -184,7 +184,7 @@ fn the_total_of_users_has_its_own_query() {
 #[test]
 fn all_pages_of_the_engine_are_read_once_while_rows_are_added() {
     let engine = ScriptedEngine::new(|query| match query.pagination.offset {
-        Some(0) => (
+        0 => (
             (0..10_000)
                 .map(|page| json!([[format!("/{page}")], [1]]))
                 .collect(),

@@ -2,7 +2,7 @@
 
 import { createSignal, createUniqueId, For } from "solid-js";
 import type { Query } from "../../api/types";
-import { dimensionLabel, isEventDimension, propertyDimension, remainder } from "../../model/dimensions";
+import { dimensionLabel, isEventDimension, offeredDimensions, propertyDimension, remainder } from "../../model/dimensions";
 import { toApi } from "../../model/filters";
 import { text } from "../../text";
 import { Show } from "../../view/conditional";
@@ -71,7 +71,7 @@ function ConditionFields(props: { condition: Condition; state: ReportProps["stat
   const id = createUniqueId();
   const [isFocused, setFocused] = createSignal(false);
   const dimensions = (): string[] => [
-    ...Object.keys(text.dimensions).filter(isEventDimension),
+    ...offeredDimensions.filter(isEventDimension),
     ...props.state.profile().propertyKeys.map(propertyDimension),
   ];
   const query = (): Query => {

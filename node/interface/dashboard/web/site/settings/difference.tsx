@@ -6,9 +6,10 @@ import type { DiffDocument } from "../../api/generated";
 import { Select } from "../../kit/fields";
 import { Card, Name, Notice } from "../../kit/layout";
 import { createLoad, Loaded } from "../../kit/load";
-import { changesOf, type DiffMetric, diffMetrics } from "../../model/difference";
+import { changesOf } from "../../model/difference";
 import { dimensionLabel, valueLabel } from "../../model/dimensions";
 import { bucket, formatValue } from "../../model/format";
+import { kindOf } from "../../model/metrics";
 import { appText } from "../../text/app";
 import { Show } from "../../view/conditional";
 import { useClient } from "../../view/session";
@@ -38,7 +39,6 @@ export function Difference(props: { domain: string; serving: number }) {
   const changes = createMemo(() => changesOf(diff.value()));
   const label = (dimension: string, value: string): string =>
     dimension === "time:month" ? bucket(value, "month") : valueLabel(dimension, value);
-  const kindOf = (metric: DiffMetric) => diffMetrics[metric];
   return (
     <Card title={text.title} hint={text.hint}>
       <div class="field-grid">

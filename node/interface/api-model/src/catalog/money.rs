@@ -1,31 +1,17 @@
 //! Formatting of money in responses.
 
-use ringtail_api_model::MoneyCell;
 use ringtail_proto::CurrencyCode;
-use serde::Serialize;
 
-/// An amount of money in Plausible's format.
-#[derive(Clone, Debug, PartialEq, Serialize)]
-pub(crate) struct MoneyValue {
-    /// The amount in major units of the currency.
-    pub(crate) value: f64,
-    /// The ISO 4217 code.
-    pub(crate) currency: String,
-    /// `$1.2K`
-    short: String,
-    /// `$1,234.50`
-    pub(crate) long: String,
-    /// The number of events with an amount in this currency.
-    #[serde(skip)]
-    pub(crate) sales: u64,
-}
+use super::format::group_thousands;
+use crate::MoneyCell;
 
 const MICROS: i128 = 1_000_000;
 
-impl MoneyValue {
+impl MoneyCell {
     /// Divides a sum of millionths by a number of events and rounds to minor units, so that a client's 56.99999999
     /// becomes 57.00.
-    pub(crate) fn new(currency: CurrencyCode, amount_micros: i128, divisor: u64) -> Self {
+    #[must_use]
+    pub fn new(currency: CurrencyCode, amount_micros: i128, divisor: u64) -> Self {
         let decimals = currency.decimals();
         let scale = 10_i128.pow(decimals);
         let minor = divide_rounded(amount_micros * scale, MICROS * i128::from(divisor.max(1)));
@@ -34,23 +20,6 @@ impl MoneyValue {
             currency: currency.as_str().to_owned(),
             short: format_short(currency, minor, decimals),
             long: format_long(currency, minor, decimals),
-            sales: 0,
-        }
-    }
-
-    /// Sets the number of events that the amount comes from.
-    pub(crate) fn with_sales(self, sales: u64) -> Self {
-        Self { sales, ..self }
-    }
-}
-
-impl From<MoneyValue> for MoneyCell {
-    fn from(money: MoneyValue) -> Self {
-        Self {
-            value: money.value,
-            currency: money.currency,
-            short: money.short,
-            long: money.long,
         }
     }
 }
@@ -68,7 +37,7 @@ fn symbol(currency: CurrencyCode) -> String {
 
 fn format_long(currency: CurrencyCode, minor: i128, decimals: u32) -> String {
     let scale = 10_i128.pow(decimals);
-    let units = group_thousands((minor.abs() / scale).to_string());
+    let units = group_thousands((minor / scale).unsigned_abs());
     let sign = if minor < 0 { "-" } else { "" };
     let symbol = symbol(currency);
     if decimals == 0 {
@@ -95,17 +64,6 @@ fn format_short(currency: CurrencyCode, minor: i128, decimals: u32) -> String {
     format!("{sign}{symbol}{}.{}{suffix}", tenths / 10, tenths % 10)
 }
 
-pub(crate) fn group_thousands(digits: String) -> String {
-    let mut grouped = String::with_capacity(digits.len() * 4 / 3);
-    for (position, digit) in digits.chars().enumerate() {
-        if position > 0 && (digits.len() - position).is_multiple_of(3) {
-            grouped.push(',');
-        }
-        grouped.push(digit);
-    }
-    grouped
-}
-
 /// Divides and rounds half away from zero.
 fn divide_rounded(value: i128, divisor: i128) -> i128 {
     let half = divisor / 2;
@@ -123,7 +81,7 @@ mod tests {
 
     fn check(code: &str, micros: i128, divisor: u64, expected: (f64, &str, &str)) {
         let currency = CurrencyCode::parse(code.as_bytes()).expect("the currency code is valid");
-        let money = MoneyValue::new(currency, micros, divisor);
+        let money = MoneyCell::new(currency, micros, divisor);
         assert_eq!(
             (money.value, money.short.as_str(), money.long.as_str()),
             expected,
