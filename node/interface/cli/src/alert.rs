@@ -20,7 +20,7 @@ use super::{
 use crate::exit::{ExitError, ExitKind};
 
 #[derive(Args)]
-pub struct NotifierArguments<R: Args> {
+pub struct NotifierArguments<R: Record> {
     #[command(subcommand)]
     command: NotifierCommand<R>,
 }
@@ -35,25 +35,25 @@ pub struct AlertCommandArguments {
 enum AlertCommand {
     #[command(flatten)]
     Notifier(Box<NotifierCommand<AlertArguments>>),
-    /// Post a test notification to its webhook.
+    /// Post a test notification to the webhook of an alert.
     Test(RecordSelector),
 }
 
 #[derive(Subcommand)]
-enum NotifierCommand<R: Args> {
+enum NotifierCommand<R: Record> {
     #[command(flatten)]
     Record(record::RecordCommand<R>),
-    /// Stop it from sending notifications.
+    #[command(about = format!("Stop one {} from sending notifications", R::NOUN))]
     Mute {
         #[command(flatten)]
         one: RecordSelector,
-        /// Mute for this many hours instead of until it is unmuted.
+        /// Mute for this many hours instead of indefinitely.
         #[arg(long, value_name = "N")]
         hours: Option<u16>,
     },
-    /// Let it send notifications again.
+    #[command(about = format!("Let a muted {} send notifications again", R::NOUN))]
     Unmute(RecordSelector),
-    /// Show its recent notifications and failed deliveries.
+    #[command(about = format!("Show the recent notifications and failed deliveries of one {}", R::NOUN))]
     Log(RecordSelector),
 }
 
@@ -152,6 +152,7 @@ impl Record for AlertArguments {
 
 impl Record for EmailReportArguments {
     const KIND: &'static str = "report";
+    const NOUN: &'static str = "email report";
     type Document = EmailReportDocument;
     type List = EmailReportList;
 

@@ -16,9 +16,11 @@ use super::{
 use crate::exit::ExitError;
 
 /// A kind of record, whose fields match those of the API.
-pub(super) trait Record: Args {
+pub trait Record: Args {
     /// The singular name of the kind. API paths append an `s`.
     const KIND: &'static str;
+    /// The singular name in help texts.
+    const NOUN: &'static str = Self::KIND;
     /// The response to adding a record.
     type Document: DeserializeOwned;
     /// The response to listing the records.
@@ -40,14 +42,14 @@ pub(super) trait Record: Args {
 }
 
 #[derive(Args)]
-pub struct RecordArguments<R: Args> {
+pub struct RecordArguments<R: Record> {
     #[command(subcommand)]
     pub(super) command: RecordCommand<R>,
 }
 
 #[derive(Subcommand)]
-pub(super) enum RecordCommand<R: Args> {
-    /// Add one to a site.
+pub(super) enum RecordCommand<R: Record> {
+    #[command(about = format!("Add a new {} to a site", R::NOUN))]
     Add {
         /// The site's domain.
         #[arg(long, value_name = "DOMAIN")]
@@ -55,13 +57,13 @@ pub(super) enum RecordCommand<R: Args> {
         #[command(flatten)]
         record: R,
     },
-    /// List all that a site has.
+    #[command(about = format!("List the {}s of a site", R::NOUN))]
     List {
         /// The site's domain.
         #[arg(long, value_name = "DOMAIN")]
         site: String,
     },
-    /// Remove one from a site.
+    #[command(about = format!("Remove one {} from a site", R::NOUN))]
     Remove {
         /// The site's domain.
         #[arg(long, value_name = "DOMAIN")]
@@ -146,6 +148,7 @@ impl Record for AnnotationArguments {
 
 impl Record for LinkArguments {
     const KIND: &'static str = "link";
+    const NOUN: &'static str = "shared link";
     type Document = LinkDocument;
     type List = LinkList;
 

@@ -33,8 +33,8 @@ enum Command {
     List,
     /// Show a site's settings.
     Show {
-        /// The site's domain.
-        domain: String,
+        #[command(flatten)]
+        site: SiteSelector,
     },
     /// Change a site's domain. Its history is preserved.
     Rename {
@@ -45,9 +45,8 @@ enum Command {
     },
     /// Delete a site and all its data from the archive and the ring's disks.
     Delete {
-        /// The site's domain.
-        #[arg(long = "site", value_name = "DOMAIN")]
-        domain: String,
+        #[command(flatten)]
+        site: SiteSelector,
         /// Confirm the deletion, which cannot be undone.
         #[arg(long)]
         yes: bool,
@@ -57,16 +56,16 @@ enum Command {
     },
     /// Pause or resume counting a site's events.
     Pause {
-        /// The site's domain.
-        domain: String,
+        #[command(flatten)]
+        site: SiteSelector,
         /// Resume counting.
         #[arg(long)]
         resume: bool,
     },
     /// Change a site's settings.
     Set {
-        /// The site's domain.
-        domain: String,
+        #[command(flatten)]
+        site: SiteSelector,
         /// The IANA name of the time zone that defines the site's days. Existing events are reprocessed in the
         /// background, and the site keeps its old zone until that is complete.
         #[arg(long, value_name = "TZ")]
@@ -74,6 +73,24 @@ enum Command {
         #[command(flatten)]
         settings: SiteSettings,
     },
+}
+
+#[derive(Args)]
+#[group(required = true, multiple = false)]
+struct SiteSelector {
+    /// The site's domain. Either this argument or `--site` is required.
+    domain: Option<String>,
+    /// The site's domain, as in other commands.
+    #[arg(long, value_name = "DOMAIN")]
+    site: Option<String>,
+}
+
+impl SiteSelector {
+    fn into_domain(self) -> String {
+        self.domain
+            .or(self.site)
+            .expect("the group requires one of its arguments")
+    }
 }
 
 pub(super) async fn run(
@@ -115,7 +132,8 @@ pub(super) async fn run(
                 |list| field_table!(list.sites; domain, timezone, paused, id, aliases),
             )
         }
-        Command::Show { domain } => {
+        Command::Show { site } => {
+            let domain = site.into_domain();
             let site = client.get::<SiteDocument>(&path_of(&domain)).await?;
             output.show(&site, |body| render_site(&body.domain, &site.json))
         }
@@ -133,11 +151,13 @@ pub(super) async fn run(
             let message = "deleting a site cannot be undone; pass `--yes` to confirm";
             Err(ExitError::new(ExitKind::Usage, message))
         }
-        Command::Delete { domain, detach, .. } => {
+        Command::Delete { site, detach, .. } => {
+            let domain = site.into_domain();
             let started = client.delete(&path_of(&domain)).await?;
             erase::follow(started, detach, client, output).await
         }
-        Command::Pause { domain, resume } => {
+        Command::Pause { site, resume } => {
+            let domain = site.into_domain();
             let change = SitePatch {
                 paused: Some(!resume),
                 ..SitePatch::default()
@@ -159,10 +179,11 @@ pub(super) async fn run(
             Err(ExitError::new(ExitKind::Usage, message))
         }
         Command::Set {
-            domain,
+            site,
             timezone,
             settings,
         } => {
+            let domain = site.into_domain();
             let change = SitePatch {
                 timezone,
                 ..SitePatch::from(settings)
@@ -185,4 +206,45 @@ pub(super) async fn run(
 
 fn path_of(domain: &str) -> String {
     format!("/api/v1/sites/{}", encoded(domain))
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+
+    #[derive(Parser)]
+    struct TestCommandLine {
+        #[command(subcommand)]
+        command: Command,
+    }
+
+    fn selected_domain(line: &str) -> Option<String> {
+        match TestCommandLine::try_parse_from(line.split(' '))
+            .ok()?
+            .command
+        {
+            Command::Show { site }
+            | Command::Delete { site, .. }
+            | Command::Pause { site, .. }
+            | Command::Set { site, .. } => Some(site.into_domain()),
+            _ => None,
+        }
+    }
+
+    #[test]
+    fn site_is_given_once_as_an_argument_or_an_option() {
+        for command in ["show", "delete", "pause", "set"] {
+            for (arguments, expected) in [
+                (" shop.test", Some("shop.test")),
+                (" --site shop.test", Some("shop.test")),
+                (" shop.test --site blog.test", None),
+                ("", None),
+            ] {
+                let line = format!("site {command}{arguments}");
+                assert_eq!(selected_domain(&line).as_deref(), expected, "{line}");
+            }
+        }
+    }
 }

@@ -81,6 +81,7 @@ struct SavedArguments {
 
 impl Record for SavedArguments {
     const KIND: &'static str = "funnel";
+    const NOUN: &'static str = "saved funnel";
     type Document = FunnelDocument;
     type List = FunnelList;
 
