@@ -21,10 +21,9 @@ fn generated_api_files_are_current() {
         "node/interface/api-model/openapi.json",
         &format!("{document:#}\n"),
     );
-    assert_current(
-        "ops/docs/reference/http-api.md",
-        &markdown::reference(&document),
-    );
+    for (file, text) in markdown::reference(&document) {
+        assert_current(&format!("ops/docs/reference/{file}"), &text);
+    }
     assert_current(
         "node/interface/dashboard/web/api/generated.ts",
         &(typescript::module(&document) + &catalog::typescript()),
