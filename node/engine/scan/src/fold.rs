@@ -118,6 +118,11 @@ impl<'a> ScanFold<'a> {
         }
     }
 
+    /// See [`Scan::merging_buckets`](super::Scan::merging_buckets).
+    pub(super) const fn merge_buckets(&mut self, merged_into: &'a [u32]) {
+        self.rows.merged_into = merged_into;
+    }
+
     /// Decompresses the needed columns of a block and returns the prefilter result for each segment.
     pub(crate) fn prefilter(&mut self, block_index: usize) -> Result<Vec<SegmentMatch>, ScanError> {
         let Some(block) = self.blocks.get(block_index) else {

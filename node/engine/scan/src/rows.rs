@@ -92,6 +92,8 @@ impl ExtraSums {
 /// All result rows, by time bucket and group.
 pub(crate) struct RowAccumulator<'a> {
     buckets: &'a [Range<UnixMillis>],
+    /// For each bucket, the bucket whose rows it is counted in. If this is empty, each has its own rows.
+    pub(super) merged_into: &'a [u32],
     /// The bucket of the last event. The next event is nearly always in the same one.
     last_bucket: usize,
     /// Row indexes by bucket and group.
@@ -120,6 +122,7 @@ impl<'a> RowAccumulator<'a> {
     pub(crate) fn new(buckets: &'a [Range<UnixMillis>]) -> Self {
         let mut rows = Self {
             buckets,
+            merged_into: &[],
             last_bucket: 0,
             index_by_key: IdMap::default(),
             latest: Vec::new(),
@@ -139,22 +142,22 @@ impl<'a> RowAccumulator<'a> {
         self.rows.len() - self.hidden_rows
     }
 
-    /// Returns the bucket of an instant, or `None` if it is outside the range.
+    /// Returns the bucket in which an instant is counted, or `None` if it is outside the range.
     #[inline]
     pub(crate) fn bucket(&mut self, time_ms: i64) -> Option<u32> {
         let has_time =
             |bucket: &Range<UnixMillis>| bucket.start.0 <= time_ms && time_ms < bucket.end.0;
-        if self.buckets.get(self.last_bucket).is_some_and(has_time) {
-            return Some(self.last_bucket as u32);
-        }
-        let position = self
-            .buckets
-            .partition_point(|bucket| bucket.end.0 <= time_ms);
-        let is_inside = self.buckets.get(position).is_some_and(has_time);
-        is_inside.then(|| {
+        if !self.buckets.get(self.last_bucket).is_some_and(has_time) {
+            let position = self
+                .buckets
+                .partition_point(|bucket| bucket.end.0 <= time_ms);
+            self.buckets
+                .get(position)
+                .filter(|bucket| has_time(bucket))?;
             self.last_bucket = position;
-            position as u32
-        })
+        }
+        let merged = self.merged_into.get(self.last_bucket).copied();
+        Some(merged.unwrap_or(self.last_bucket as u32))
     }
 
     /// Starts a new visit for the following calls to [`Self::count`]. The visits of a visitor must be consecutive.

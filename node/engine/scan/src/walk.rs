@@ -25,6 +25,7 @@ const BINS: usize = 16;
 pub struct Scan<'a> {
     visits: &'a SiteVisits,
     query: &'a ScanQuery,
+    merged_into: &'a [u32],
     /// One per block.
     candidates: Vec<OnceLock<Result<Candidates, ScanError>>>,
     returning_visitors: OnceLock<ReturningVisitors>,
@@ -62,11 +63,20 @@ impl<'a> Scan<'a> {
         Self {
             visits,
             query,
+            merged_into: &[],
             candidates: visits.blocks.iter().map(|_| OnceLock::new()).collect(),
             returning_visitors: OnceLock::new(),
             splits: visits.blocks.iter().map(|_| OnceLock::new()).collect(),
             bins: Default::default(),
         }
+    }
+
+    /// Counts each bucket in the rows of the bucket that `merged_into` has at its index. A visitor with events in
+    /// several merged buckets counts once, which summing their rows afterwards could not achieve.
+    #[must_use]
+    pub const fn merging_buckets(mut self, merged_into: &'a [u32]) -> Self {
+        self.merged_into = merged_into;
+        self
     }
 
     /// Runs the scan for the visitors of one shard. Shards can run concurrently or sequentially.
@@ -78,6 +88,7 @@ impl<'a> Scan<'a> {
         let blocks = &self.visits.blocks;
         let own = self.visits.blocks_of(shard);
         let mut fold = ScanFold::new(self.query, self.visits, limits.is_cancelled);
+        fold.merge_buckets(self.merged_into);
         let candidates = compute_shared(&self.candidates, &own, |index| {
             fold.check(limits)?;
             Ok(self.find_candidates(index, fold.prefilter(index)?))
