@@ -1,7 +1,7 @@
 //! Computes the sales metrics of a span from the ledger.
 //!
 //! An order and its refunds take their dimension values from the event that represents the order in a visit. A scan
-//! finds those events. Totals and reports by item alone need no scan.
+//! finds those events. Totals and reports by time and item alone need no scan.
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
@@ -29,7 +29,7 @@ const GAP_MS_MAX: i64 = 6 * HOUR_MS;
 /// The cost of reading one sale, relative to one filter test of a scan.
 const SALE_COST: usize = 200;
 
-/// The values of the dimensions other than items, by the mark of the order. Grouping by goal can give an order several.
+/// The values of the dimensions other than items and cycles, by the mark of the order. Grouping by goal can give an order several.
 type Attribution = HashMap<u64, Vec<Vec<RowValue>>>;
 
 /// The sales of one span of a plan.
@@ -119,7 +119,12 @@ impl SalesCounter<'_> {
         overflow_events: &mut u64,
     ) -> Result<HashMap<(usize, Vec<RowValue>), SalesSums>, QueryError> {
         let (item_filter, filter) = self.plan.filters.to_filter().split_items();
-        let fields = self.plan.values.iter().map(|value| value.field.clone());
+        let values = self
+            .plan
+            .values
+            .iter()
+            .filter(|value| value.cycle.is_none());
+        let fields = values.map(|value| value.field.clone());
         let fields: Vec<Field> = fields.filter(|field| !field.is_item_field()).collect();
         // A sale whose event was not found belongs to the remainder, unless the query may have excluded that event.
         let is_selective = !filter.is_everything()
@@ -128,7 +133,12 @@ impl SalesCounter<'_> {
                 .any(|field| matches!(field, Field::Goal | Field::PropertyName));
         let unattributed =
             Vec::from_iter((!is_selective).then(|| vec![RowValue::Remainder; fields.len()]));
-        let needs_item = !item_filter.is_everything() || fields.len() < self.plan.values.len();
+        let is_by_item = self
+            .plan
+            .values
+            .iter()
+            .any(|value| value.field.is_item_field());
+        let needs_item = !item_filter.is_everything() || is_by_item;
         let attribution = if fields.is_empty() && filter.is_everything() {
             Attribution::new()
         } else {
@@ -147,12 +157,15 @@ impl SalesCounter<'_> {
                     let is_match =
                         |item: &&EventItem| item_filter.matches_item(&|field| field.of(item));
                     for item in sale.items.iter().filter(is_match) {
-                        rows.entry(self.with_item(group, item))
+                        rows.entry(self.row_values(group, sale, Some(item)))
                             .or_default()
                             .push(item);
                     }
                 } else {
-                    rows.insert(group.clone(), sale.items.iter().collect());
+                    rows.insert(
+                        self.row_values(group, sale, None),
+                        sale.items.iter().collect(),
+                    );
                 }
                 for (values, items) in rows {
                     sums.entry((bucket, values))
@@ -169,17 +182,24 @@ impl SalesCounter<'_> {
         Ok(sums)
     }
 
-    /// Returns the values of all dimensions, given an item and the values of the other dimensions.
-    fn with_item(&self, others: &[RowValue], item: &EventItem) -> Vec<RowValue> {
-        let mut others = others.iter().cloned();
-        let values = self
-            .plan
-            .values
-            .iter()
-            .filter_map(|value| match value.field {
-                Field::Item(field) => Some(RowValue::Text(field.of(item).into())),
-                _ => others.next(),
-            });
+    /// Returns the values of all dimensions, given those that come from the order's event. Like its time bucket, the
+    /// weekday and hour of a refund are its own and not those of its order.
+    fn row_values(
+        &self,
+        of_event: &[RowValue],
+        sale: &Sale,
+        item: Option<&EventItem>,
+    ) -> Vec<RowValue> {
+        let (zone, mut of_event) = (self.visits.source.zone(), of_event.iter().cloned());
+        let values =
+            self.plan
+                .values
+                .iter()
+                .filter_map(|value| match (value.cycle, &value.field) {
+                    (Some(cycle), _) => Some(RowValue::Text(cycle.value(zone, sale.time))),
+                    (None, Field::Item(field)) => Some(RowValue::Text(field.of(item?).into())),
+                    (None, _) => of_event.next(),
+                });
         values.collect()
     }
 

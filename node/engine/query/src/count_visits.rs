@@ -1,9 +1,9 @@
 //! Computes result rows by scanning a site's visits event by event. Supports any filter, dimension combination and
 //! range.
 
-use std::{ops::Range, sync::Arc};
+use std::{collections::HashMap, ops::Range, sync::Arc};
 
-use ringtail_analytics::{Precision, SEGMENT_HITS_MAX, SiteView};
+use ringtail_analytics::{DAY_MS, Precision, SEGMENT_HITS_MAX, SiteView};
 use ringtail_api_model::Metric;
 use ringtail_proto::{RowReader, UnixMillis};
 use ringtail_runtime::pause_for_urgent;
@@ -15,7 +15,8 @@ use ringtail_scan::{
 use crate::{
     cache::{BlockCache, SiteBlocks},
     count::{Labeler, RowValue, SpanResult},
-    error::QueryError,
+    dimension::{Cycle, ValueDimension},
+    error::{QueryError, invalid},
     groups::GroupVisitors,
     lane::{LaneLimits, ScanLane},
     metric::{Denominators, MetricInputs, VisitorCount, measures},
@@ -24,6 +25,9 @@ use crate::{
     shards::map_shards,
     source::SiteInfo,
 };
+
+/// A query by a cycle holds a list of all hours in its range, so the range is limited.
+const CYCLE_YEARS_MAX: i64 = 50;
 
 /// Counts spans by scanning visits.
 pub(crate) struct VisitCounter<'a> {
@@ -203,13 +207,29 @@ impl VisitCounter<'_> {
         buckets: Vec<Range<UnixMillis>>,
         measures: Vec<Measure>,
     ) -> Result<ScanResult, QueryError> {
-        let query = ScanQuery {
+        self.run_scan(&Scan::new(
+            visits,
+            &self.scan_query(filter, by, buckets, measures),
+        ))
+    }
+
+    fn scan_query(
+        &self,
+        filter: Filter,
+        by: &[Field],
+        buckets: Vec<Range<UnixMillis>>,
+        measures: Vec<Measure>,
+    ) -> ScanQuery {
+        ScanQuery {
             filter,
             group_by: by.to_vec(),
             buckets,
             goals: self.source.settings().goals.to_vec(),
             measures,
-        };
+        }
+    }
+
+    fn run_scan(&self, scan: &Scan<'_>) -> Result<ScanResult, QueryError> {
         let LaneLimits {
             rows_max, threads, ..
         } = self.lane.limits;
@@ -217,7 +237,6 @@ impl VisitCounter<'_> {
             rows_max,
             is_cancelled: &|| self.poll(),
         };
-        let scan = Scan::new(visits, &query);
         let shards = map_shards(threads, |shard| scan.count(shard, &limits));
         let merged = shards.and_then(|shards| ScanResult::merge(shards, &limits));
         merged.map_err(|error| self.scan_error(error))
@@ -262,7 +281,7 @@ impl SpanScan<'_> {
         let metrics = plan.metrics.iter().flat_map(|metric| measures(*metric));
         let measures = metrics.copied().collect();
         let filter = plan.filters.to_filter();
-        let scan_result = self.scan(filter, &fields, self.buckets(), measures)?;
+        let scan_result = self.scan_buckets(filter, &Vec::from_iter(&plan.values), measures)?;
         if let Some(hour) = scan_result.last_unlisted_hour {
             let zone = self.counter.source.zone();
             let first = plan.calendar.rfc3339(UnixMillis(zone.hour_end(hour).0));
@@ -333,10 +352,10 @@ impl SpanScan<'_> {
         let describes_conversion =
             |field: &Field| is_conversion_field(field) && !properties.contains(field);
         let is_grouping = |field: &Field| !describes_conversion(field);
-        let group_by = fields.iter().filter(|field| is_grouping(field));
-        let group_by: Vec<Field> = group_by.cloned().collect();
+        let values = self.plan.values.iter();
+        let group_by = Vec::from_iter(values.filter(|value| is_grouping(&value.field)));
         let filter = self.potential_converters(&describes_conversion);
-        let scan_result = self.scan(filter, &group_by, self.buckets(), Vec::new())?;
+        let scan_result = self.scan_buckets(filter, &group_by, Vec::new())?;
         let visitors = scan_result.rows.into_iter().map(|row| {
             let values = row.values.into_iter().map(RowValue::from).collect();
             ((row.bucket, values), row.visitors)
@@ -371,9 +390,65 @@ impl SpanScan<'_> {
         Ok(found.filter(|field| properties.contains(field)).collect())
     }
 
-    fn buckets(&self) -> Vec<Range<UnixMillis>> {
-        let buckets = self.span.buckets.iter();
-        buckets.map(|bucket| bucket.start..bucket.end).collect()
+    /// Returns a row for each bucket of the span and each combination of the dimensions' values.
+    fn scan_buckets(
+        &self,
+        filter: Filter,
+        by: &[&ValueDimension],
+        measures: Vec<Measure>,
+    ) -> Result<ScanResult, QueryError> {
+        let (counter, buckets) = (self.counter, &self.span.buckets);
+        let cycles: Vec<Cycle> = by.iter().filter_map(|value| value.cycle).collect();
+        let fields = by.iter().filter(|value| value.cycle.is_none());
+        let fields: Vec<Field> = fields.map(|value| value.field.clone()).collect();
+        if cycles.is_empty() {
+            let buckets = buckets.iter().map(|bucket| bucket.start..bucket.end);
+            return self.scan(filter, &fields, buckets.collect(), measures);
+        }
+        let (hours, merged_into) = self.recurring_hours(&cycles)?;
+        let query = counter.scan_query(filter, &fields, hours, measures);
+        let mut result =
+            counter.run_scan(&Scan::new(&self.visits, &query).merging_buckets(&merged_into))?;
+        for row in &mut result.rows {
+            let start = query
+                .buckets
+                .get(row.bucket)
+                .expect("each row belongs to a bucket of its scan")
+                .start;
+            row.bucket = buckets.partition_point(|bucket| bucket.end <= start);
+            let mut of_fields = std::mem::take(&mut row.values).into_iter();
+            row.values.extend(by.iter().map(|value| match value.cycle {
+                Some(cycle) => Some(cycle.value(counter.source.zone(), start)),
+                None => of_fields.next().flatten(),
+            }));
+        }
+        Ok(result)
+    }
+
+    /// Splits the span's buckets into local hours. For each hour, also returns the index of the first hour in the same
+    /// bucket that has the same position in all cycles.
+    fn recurring_hours(
+        &self,
+        cycles: &[Cycle],
+    ) -> Result<(Vec<Range<UnixMillis>>, Vec<u32>), QueryError> {
+        let (zone, range) = (self.counter.source.zone(), self.span.range);
+        if range.end.0 - range.start.0 > CYCLE_YEARS_MAX * 366 * DAY_MS {
+            return invalid(format!(
+                "a report by weekday or hour of day can cover at most {CYCLE_YEARS_MAX} years; narrow the range"
+            ));
+        }
+        let (mut hours, mut merged_into) = (Vec::new(), Vec::new());
+        for bucket in &self.span.buckets {
+            let mut first_hours = HashMap::new();
+            for hour in zone.hours(bucket.start, UnixMillis(bucket.end.0 - 1)) {
+                let start = UnixMillis(hour.0).max(bucket.start);
+                let positions =
+                    Vec::from_iter(cycles.iter().map(|cycle| cycle.position(zone, start)));
+                merged_into.push(*first_hours.entry(positions).or_insert(hours.len() as u32));
+                hours.push(start..zone.hour_end(hour).min(bucket.end));
+            }
+        }
+        Ok((hours, merged_into))
     }
 
     fn scan(

@@ -1,8 +1,8 @@
 //! The stored data behind each dimension of the catalogue, and the labels of its values.
 
-use ringtail_analytics::{Dimension, ItemField};
+use ringtail_analytics::{DAY_MS, Dimension, HOUR_MS, ItemField, Zone};
 use ringtail_api_model::{DimensionScope, DimensionValues, StatsDimension};
-use ringtail_proto::Text;
+use ringtail_proto::{Text, UnixMillis};
 use ringtail_scan::{Field, HistoryField};
 
 use crate::{
@@ -10,7 +10,7 @@ use crate::{
     error::{QueryError, invalid},
 };
 
-/// A time dimension, or a dimension of visits or events.
+/// A dimension of consecutive time buckets, or any other dimension.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum QueryDimension {
     /// `None` selects the default interval for the range.
@@ -28,10 +28,37 @@ pub(crate) enum Interval {
     Month,
 }
 
-/// A dimension of visits or events, and the way its values are displayed.
+/// A part of the local time that repeats. It is constant within each local hour.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Cycle {
+    Weekday,
+    HourOfDay,
+}
+
+impl Cycle {
+    /// Returns the value at an instant.
+    pub(crate) fn position(self, zone: &Zone, at: UnixMillis) -> i64 {
+        let local_ms = at.0 + zone.offset_ms(at);
+        match self {
+            // 1 January 1970 was a Thursday.
+            Self::Weekday => (local_ms.div_euclid(DAY_MS) + 3).rem_euclid(7) + 1,
+            Self::HourOfDay => local_ms.rem_euclid(DAY_MS) / HOUR_MS,
+        }
+    }
+
+    /// Returns the value at an instant, as rows hold it.
+    pub(crate) fn value(self, zone: &Zone, at: UnixMillis) -> Text {
+        Text::from(self.position(zone, at).to_string().as_str())
+    }
+}
+
+/// A dimension whose values label the rows within a time bucket, and the way they are displayed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ValueDimension {
+    /// The field that holds the values. A cycle has the site total here, which has a single value.
     pub(crate) field: Field,
+    /// Set if the values come from the time instead of a field.
+    pub(crate) cycle: Option<Cycle>,
     /// The corresponding cell dimension, if cells are stored for this field.
     pub(crate) dimension: Option<Dimension>,
     /// The name in the query.
@@ -44,6 +71,8 @@ pub(crate) struct ValueDimension {
 enum Origin {
     /// Consecutive time buckets.
     Interval(Option<Interval>),
+    /// Times that recur.
+    Cycle(Cycle),
     /// A dimension that has cells.
     Cells(Dimension),
     /// A field that only a scan can read.
@@ -60,6 +89,8 @@ const fn origin(entry: StatsDimension) -> Origin {
         StatsDimension::Day => Origin::Interval(Some(Interval::Day)),
         StatsDimension::Week => Origin::Interval(Some(Interval::Week)),
         StatsDimension::Month => Origin::Interval(Some(Interval::Month)),
+        StatsDimension::Weekday => Origin::Cycle(Cycle::Weekday),
+        StatsDimension::HourOfDay => Origin::Cycle(Cycle::HourOfDay),
         StatsDimension::Page => Origin::Cells(Dimension::Page),
         StatsDimension::Hostname => Origin::Cells(Dimension::Hostname),
         StatsDimension::EventName => Origin::Cells(Dimension::EventName),
@@ -126,8 +157,14 @@ impl QueryDimension {
         let Some(entry) = StatsDimension::from_name(name) else {
             return invalid(format!("dimension {name:?} is unknown"));
         };
-        let (field, dimension) = match origin(entry) {
+        let origin = origin(entry);
+        let cycle = match origin {
+            Origin::Cycle(cycle) => Some(cycle),
+            _ => None,
+        };
+        let (field, dimension) = match origin {
             Origin::Interval(interval) => return Ok(Self::Time(interval)),
+            Origin::Cycle(_) => (Field::Dimension(Dimension::Total), None),
             Origin::Cells(Dimension::Goal) => (Field::Goal, Some(Dimension::Goal)),
             Origin::Cells(dimension) => (Field::Dimension(dimension), Some(dimension)),
             Origin::Scan(field) => (field, None),
@@ -145,6 +182,7 @@ impl QueryDimension {
         };
         Ok(Self::Value(ValueDimension {
             field,
+            cycle,
             dimension,
             name: name.to_owned(),
             entry,

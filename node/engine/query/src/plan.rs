@@ -471,7 +471,7 @@ fn parse_order(
     interval: Option<Interval>,
 ) -> Result<Vec<OrderKey>, QueryError> {
     let Some(requested) = &request.order_by else {
-        return Ok(default_order(interval));
+        return Ok(default_order(interval, values));
     };
     let mut order = Vec::new();
     for (name, direction) in requested {
@@ -509,13 +509,13 @@ fn parse_order(
         order.push(OrderKey { by, is_descending });
     }
     if order.is_empty() {
-        return Ok(default_order(interval));
+        return Ok(default_order(interval, values));
     }
     Ok(order)
 }
 
-/// Returns the default order: time ascending, then the first metric descending.
-fn default_order(interval: Option<Interval>) -> Vec<OrderKey> {
+/// Returns the default order: time and cycles ascending, then the first metric descending.
+fn default_order(interval: Option<Interval>, values: &[ValueDimension]) -> Vec<OrderKey> {
     let time = interval.map(|_| OrderKey {
         by: OrderBy::Time,
         is_descending: false,
@@ -524,7 +524,15 @@ fn default_order(interval: Option<Interval>) -> Vec<OrderKey> {
         by: OrderBy::Metric(0),
         is_descending: true,
     };
-    time.into_iter().chain([metric]).collect()
+    let cycles = values
+        .iter()
+        .enumerate()
+        .filter(|(_, value)| value.cycle.is_some());
+    let cycles = cycles.map(|(position, _)| OrderKey {
+        by: OrderBy::Number(position),
+        is_descending: false,
+    });
+    time.into_iter().chain(cycles).chain([metric]).collect()
 }
 
 fn parse_today(date: Option<&str>) -> Result<Option<Date>, QueryError> {

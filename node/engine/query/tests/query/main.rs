@@ -9,6 +9,7 @@ mod changes;
 mod comparisons;
 mod conservation;
 mod conversions;
+mod cycles;
 mod discarded_rollups;
 mod expired_days;
 mod explained_changes;

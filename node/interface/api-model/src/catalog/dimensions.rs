@@ -66,6 +66,10 @@ dimensions! {
     Week = "time:week", "Week", scope: Time, values: Date;
     /// The month, as its first day.
     Month = "time:month", "Month", scope: Time, values: Date;
+    /// The day of the week, from 1 for Monday to 7 for Sunday. It can be combined with other time dimensions.
+    Weekday = "time:weekday", "Weekday", scope: Time, values: Integer;
+    /// The hour on the local clock, from 0 to 23. It can be combined with other time dimensions.
+    HourOfDay = "time:hour_of_day", "Hour of day", scope: Time, values: Integer;
     /// The path of the page.
     Page = "event:page", "Page", scope: Event, values: Text;
     /// The host name of the page.

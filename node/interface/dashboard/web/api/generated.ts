@@ -2099,6 +2099,8 @@ export const dimensionScopes = {
   "time:day": "time",
   "time:week": "time",
   "time:month": "time",
+  "time:weekday": "time",
+  "time:hour_of_day": "time",
   "event:page": "event",
   "event:hostname": "event",
   "event:name": "event",
