@@ -21,6 +21,7 @@ use tokio::{
 
 use crate::{
     HistoryError, HistoryOptions, ObjectPeers, RemovalSource,
+    backlog::FetchProgress,
     free_space::{FreeSpaceGuard, WritePriority},
     group_state::GroupArchiverState,
 };
@@ -39,6 +40,8 @@ pub struct Archiver {
     pub(crate) purged: Mutex<BTreeMap<GroupId, u64>>,
     /// The paths of local objects that are damaged.
     pub(crate) damaged: Mutex<BTreeSet<Bytes>>,
+    /// The progress of fetching for each group. Unlike the other state of a group, it can be read during a round.
+    pub(crate) fetches: Mutex<BTreeMap<GroupId, FetchProgress>>,
     group_states: Mutex<BTreeMap<GroupId, Arc<tokio::sync::Mutex<GroupArchiverState>>>>,
 }
 
@@ -92,6 +95,7 @@ impl Archiver {
             rewrite_permit: Semaphore::new(1),
             purged: Mutex::default(),
             damaged: Mutex::default(),
+            fetches: Mutex::default(),
             group_states: Mutex::default(),
         }
     }
@@ -163,6 +167,9 @@ impl Archiver {
             .lock()
             .retain(|group, _| groups.contains(group));
         self.purged.lock().retain(|group, _| groups.contains(group));
+        self.fetches
+            .lock()
+            .retain(|group, _| groups.contains(group));
         groups
     }
 

@@ -13,14 +13,22 @@ pub enum HistoryError {
     /// The partition returned an error.
     #[error(transparent)]
     Partition(#[from] PartitionError),
-    /// No peer has an object that this node needs.
+    /// Every peer has answered that it has no intact copy of an object that this node needs.
+    #[error("no node has an intact copy of object {path} of group {group}")]
+    NoCopy {
+        /// The affected group.
+        group: GroupId,
+        /// The path of the object.
+        path: String,
+    },
+    /// No peer sent an object that this node needs, but one of them may have it.
     #[error("cannot fetch object {path} of group {group} from any peer: {message}")]
     NoPeer {
         /// The affected group.
         group: GroupId,
         /// The path of the object.
         path: String,
-        /// The error from the last peer.
+        /// The error from the last peer that may have the object.
         message: String,
     },
     /// A change to the archive was proposed, but its outcome is not known yet.

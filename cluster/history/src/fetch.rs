@@ -4,7 +4,8 @@
 use std::time::{Duration, Instant};
 
 use ringtail_archive::{ArchiveError, ObjectPath};
-use ringtail_proto::{GroupId, LogIndex, stored::ArchiveObject};
+use ringtail_proto::{GroupId, LogIndex, NodeId, stored::ArchiveObject};
+use tonic::Code;
 
 use crate::{
     Archiver, HistoryError,
@@ -15,8 +16,10 @@ use crate::{
     own_thread::spawn_on_own_thread,
 };
 
-/// The maximum number of objects fetched for a group in one round.
-const COPIES_MAX: usize = 16;
+/// The time after which a round leaves the remaining objects to the next one, so that archiving is not delayed further.
+const FETCH_TIME_MAX: Duration = Duration::from_secs(5);
+/// The time after which a round reports its queue. A shorter round is routine, such as the check of all objects at startup.
+const QUEUE_REPORT_DELAY: Duration = Duration::from_secs(1);
 /// The delay before another attempt to recreate an object. A merged object can never be recreated from the log.
 const RECREATE_RETRY_INTERVAL: Duration = Duration::from_secs(600);
 
@@ -27,24 +30,42 @@ impl Archiver {
         group_state: &mut GroupArchiverState,
         round: &mut ArchiveRound,
     ) -> Result<(), HistoryError> {
-        let mut failed = Ok(());
+        let started = Instant::now();
         remove_expired(&mut group_state.irreproducible, RECREATE_RETRY_INTERVAL);
-        for object in self.partitions.missing_objects(group)? {
-            // Leave the remaining objects for later rounds, so that archiving is not delayed further.
-            if round.copies >= COPIES_MAX {
-                break;
-            }
-            match self.ensure_local(group, &object, group_state).await {
+        let (applied, mut missing) = self.missing_at_applied(group)?;
+        self.update_progress(group, |progress| progress.begin_round(&mut missing));
+        let mut peers = self.peers.nodes();
+        let (mut queue, mut failed, mut result) = (missing.as_slice(), Vec::new(), Ok(()));
+        while let Some((object, rest)) = queue.split_first()
+            && started.elapsed() < FETCH_TIME_MAX
+        {
+            match self
+                .ensure_local(group, object, &mut peers, group_state)
+                .await
+            {
                 Ok(copies) => {
                     round.copies += copies;
                     self.damaged.lock().remove(&object.path);
                     self.partitions
                         .mark_objects_present(group, std::slice::from_ref(&object.path))?;
+                    self.update_progress(group, |progress| progress.record_success(object));
                 }
-                Err(error) => failed = Err(error),
+                Err(error) => {
+                    self.update_progress(group, |progress| progress.record_failure(object, &error));
+                    failed.push(object);
+                    result = Err(error);
+                }
+            }
+            queue = rest;
+            if started.elapsed() >= QUEUE_REPORT_DELAY {
+                self.update_progress(group, |progress| progress.set_queued(queue));
             }
         }
-        failed
+        self.update_progress(group, |progress| {
+            progress.set_queued(queue);
+            progress.record_if_complete(applied, queue.iter().chain(failed), self.fetch_wait_max());
+        });
+        result
     }
 
     /// Reports a damaged local object. If each node has its own archive, the object is fetched again in a later round.
@@ -74,6 +95,7 @@ impl Archiver {
         &self,
         group: GroupId,
         object: &ArchiveObject,
+        peers: &mut [NodeId],
         group_state: &mut GroupArchiverState,
     ) -> Result<usize, HistoryError> {
         let is_damaged = self.damaged.lock().contains(&object.path);
@@ -81,7 +103,7 @@ impl Archiver {
             return Ok(0);
         }
         self.check_free_space(WritePriority::Critical, object.bytes)?;
-        let Err(fetch_error) = self.fetch_from_peers(group, object).await else {
+        let Err(fetch_error) = self.fetch_from_peers(group, object, peers).await else {
             return Ok(1);
         };
         // No peer has the object, but this node may have the data to recreate it.
@@ -124,17 +146,29 @@ impl Archiver {
         Ok(is_recreated)
     }
 
+    /// Fetches an object from the first of `peers` that has it. That peer moves to the front, because it probably has
+    /// the next object too.
     async fn fetch_from_peers(
         &self,
         group: GroupId,
         object: &ArchiveObject,
+        peers: &mut [NodeId],
     ) -> Result<(), HistoryError> {
-        let mut message = "there are no peers".to_owned();
-        for node in self.peers.nodes() {
+        let mut failure = None;
+        for (position, node) in peers.iter().copied().enumerate() {
             let stream = match self.peers.fetch(node, object).await {
                 Ok(stream) => stream,
-                Err(error) => {
-                    message = format!("node {node}: {error}");
+                // A node without an archive does not have the service.
+                Err(status)
+                    if matches!(
+                        status.code(),
+                        Code::NotFound | Code::DataLoss | Code::Unimplemented
+                    ) =>
+                {
+                    continue;
+                }
+                Err(status) => {
+                    failure = Some(format!("node {node}: {status}"));
                     continue;
                 }
             };
@@ -142,19 +176,24 @@ impl Archiver {
                 Ok(()) => {
                     metrics::counter!("ringtail_archive_copied_bytes_total")
                         .increment(object.bytes);
+                    peers.swap(0, position);
                     return Ok(());
                 }
-                // The failure is local, so a copy from another peer could not be stored either.
-                Err(error @ (ArchiveError::Full { .. } | ArchiveError::Rejected { .. })) => {
-                    return Err(error.into());
+                Err(error @ ArchiveError::Damaged { .. }) => {
+                    failure = Some(format!("node {node}: {error}"));
                 }
-                Err(error) => message = format!("node {node}: {error}"),
+                // The failure is local, so a copy from another peer could not be stored either.
+                Err(error) => return Err(error.into()),
             }
         }
-        Err(HistoryError::NoPeer {
-            group,
-            path: String::from_utf8_lossy(&object.path).into_owned(),
-            message,
+        let path = String::from_utf8_lossy(&object.path).into_owned();
+        Err(match failure {
+            Some(message) => HistoryError::NoPeer {
+                group,
+                path,
+                message,
+            },
+            None => HistoryError::NoCopy { group, path },
         })
     }
 

@@ -15,6 +15,7 @@
 //!   behind.
 
 mod archiver;
+mod backlog;
 mod builder;
 mod desired_generations;
 mod encode;
@@ -38,6 +39,7 @@ mod site_history;
 mod visits;
 
 pub use archiver::{ArchiveRound, Archiver};
+pub use backlog::ArchiveBacklog;
 pub use builder::{BuildProgress, GenerationBuilder};
 pub use desired_generations::{DesiredGeneration, DesiredGenerations, DesiredSiteState};
 pub use error::HistoryError;

@@ -122,6 +122,7 @@ fn chunks(bytes: Bytes) -> impl futures::Stream<Item = Result<FetchObjectReply, 
 fn to_status(error: &ArchiveError) -> Status {
     match error {
         ArchiveError::Missing { .. } => Status::not_found(error.to_string()),
+        ArchiveError::Damaged { .. } => Status::data_loss(error.to_string()),
         other => Status::unavailable(other.to_string()),
     }
 }

@@ -23,6 +23,9 @@ pub struct HistoryOptions {
     pub visit_rows_max: usize,
     /// The time after which visits that no peer can supply are written again. Default 5 minutes.
     pub lost_visits_ms_max: u64,
+    /// The time for which a move of a replica waits for an object that no responding peer has. A peer that is down may
+    /// never return. Default 30 seconds.
+    pub fetch_wait_ms_max: u64,
     /// The interval between checks for objects to merge. Default 1 minute.
     pub merge_interval_ms: u64,
     /// The criteria for merging objects.
@@ -49,6 +52,7 @@ impl Default for HistoryOptions {
             batch_events_max: 1_000_000,
             visit_rows_max: 128 << 10,
             lost_visits_ms_max: 5 * 60_000,
+            fetch_wait_ms_max: 30_000,
             merge_interval_ms: 60_000,
             merge: MergeOptions::default(),
             removal_interval_ms: 10_000,

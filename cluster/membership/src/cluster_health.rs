@@ -6,6 +6,8 @@ use ringtail_proto::{GroupId, NodeId};
 use serde::Serialize;
 use serde_json::{Value, json};
 
+use crate::node_health::MissingArchiveFiles;
+
 /// The advice for a group without a majority.
 const RECOVERY_ADVICE: &str = "After a permanent loss, use `ringtail recover`.";
 
@@ -30,6 +32,8 @@ pub struct HealthInput {
     pub archive_failures: Vec<(NodeId, String)>,
     /// The number of files that wait in the spool of each responding node.
     pub spool_files: BTreeMap<NodeId, u64>,
+    /// The archive files that each responding node lacks.
+    pub missing_files: BTreeMap<NodeId, MissingArchiveFiles>,
     /// The groups that would lose their quorum with each zone.
     pub stopped_by_zone: BTreeMap<String, Vec<GroupId>>,
 }
@@ -97,6 +101,11 @@ pub(crate) enum HealthFinding {
     ArchiveFails(FailingNodes),
     /// Acknowledged events wait in spools and are not counted yet.
     Spooled { nodes: Vec<NodeId>, files: u64 },
+    /// Replicas are incomplete until these nodes have copied archive files.
+    ArchiveCopying { nodes: Vec<NodeId>, files: u64 },
+    /// These nodes need archive files that no node has. `files` is the highest number of one node, because the
+    /// replicas of a group lack the same files.
+    ArchiveLost { nodes: Vec<NodeId>, files: u64 },
     /// Losing a zone would stop groups. This does not affect the exit code, because with two zones it is permanent.
     ZoneRisk { zone: String, groups: Vec<GroupId> },
 }
@@ -117,7 +126,9 @@ impl HealthSummary {
             unresponsive_nodes(input),
             full_disks(input),
             few_replicas(input),
+            lost_archive_files(input),
             spooled(input),
+            waiting_archive_files(input),
             (input.unconverged > 0).then_some(HealthFinding::Unsettled {
                 groups: input.unconverged,
             }),
@@ -179,7 +190,9 @@ impl HealthFinding {
     const fn condition(&self) -> ClusterHealth {
         match self {
             Self::Well { .. } | Self::ZoneRisk { .. } => ClusterHealth::Healthy,
-            Self::Unsettled { .. } | Self::Spooled { .. } => ClusterHealth::Converging,
+            Self::Unsettled { .. } | Self::Spooled { .. } | Self::ArchiveCopying { .. } => {
+                ClusterHealth::Converging
+            }
             Self::Silent {
                 groups_stopped: 1..,
                 ..
@@ -190,6 +203,7 @@ impl HealthFinding {
             Self::Silent { .. }
             | Self::DiskFull { .. }
             | Self::FewReplicas { .. }
+            | Self::ArchiveLost { .. }
             | Self::MirrorFails(_)
             | Self::ArchiveFails(_) => ClusterHealth::AtRisk,
         }
@@ -272,6 +286,18 @@ impl fmt::Display for HealthFinding {
                     "Acknowledged events in {files} on node {nodes} are not counted yet: wait before you stop a node."
                 )
             }
+            Self::ArchiveCopying { nodes, files } => write!(
+                out,
+                "{} must still be copied to node {}: wait before you stop a node.",
+                pluralize(*files as usize, "archive file"),
+                join(nodes, " and ")
+            ),
+            Self::ArchiveLost { nodes, files } => write!(
+                out,
+                "The ring has no copy of {}, so SQL and backups fail: run `ringtail archive verify` on {}.",
+                pluralize(*files as usize, "archive file"),
+                join_with_or(nodes)
+            ),
             Self::ZoneRisk { zone, groups } => {
                 let noun = if groups.len() == 1 { "group" } else { "groups" };
                 write!(
@@ -351,6 +377,20 @@ fn spooled(input: &HealthInput) -> Option<HealthFinding> {
     (files > 0).then_some(HealthFinding::Spooled { nodes, files })
 }
 
+fn waiting_archive_files(input: &HealthInput) -> Option<HealthFinding> {
+    let waiting = input.missing_files.iter().filter(|(_, it)| it.waiting > 0);
+    let files = waiting.clone().map(|(_, it)| it.waiting).sum();
+    let nodes = waiting.map(|(node, _)| *node).collect();
+    (files > 0).then_some(HealthFinding::ArchiveCopying { nodes, files })
+}
+
+fn lost_archive_files(input: &HealthInput) -> Option<HealthFinding> {
+    let lost = input.missing_files.iter().filter(|(_, it)| it.lost > 0);
+    let files = lost.clone().map(|(_, it)| it.lost).max()?;
+    let nodes = lost.map(|(node, _)| *node).collect();
+    Some(HealthFinding::ArchiveLost { nodes, files })
+}
+
 fn zone_risks(input: &HealthInput) -> impl Iterator<Item = HealthFinding> {
     let zones = input.stopped_by_zone.clone().into_iter();
     zones.map(|(zone, groups)| HealthFinding::ZoneRisk { zone, groups })
@@ -422,6 +462,27 @@ mod tests {
             .extend([(NodeId(2), 300), (NodeId(3), 14)]);
         let spooled = "Acknowledged events in 314 spool files on node 2 and 3 are not counted yet: wait before you stop a node.";
         check(&input, ClusterHealth::Converging, &[spooled, zone]);
+    }
+
+    #[test]
+    fn ring_is_not_healthy_while_archive_files_are_missing() {
+        let assess = |missing: [(u64, u64); 3]| {
+            let missing = missing.map(|(waiting, lost)| MissingArchiveFiles { waiting, lost });
+            let input = HealthInput {
+                missing_files: (1..).map(NodeId).zip(missing).collect(),
+                ..ring(3, &[], &[(3, 3); 5])
+            };
+            let document = HealthSummary::assess(&input).document();
+            json!([document["exit_code"], document["findings"]])
+        };
+        assert_eq!(assess([(0, 0); 3])[0], 0);
+        let copying = json!({"kind": "archive_copying", "nodes": [2, 3], "files": 25});
+        assert_eq!(assess([(0, 0), (20, 0), (5, 0)]), json!([10, [copying]]));
+        let lost = json!({"kind": "archive_lost", "nodes": [1, 2], "files": 2});
+        assert_eq!(
+            assess([(0, 2), (20, 2), (5, 0)]),
+            json!([11, [lost, copying]])
+        );
     }
 
     #[test]

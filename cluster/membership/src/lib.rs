@@ -45,7 +45,7 @@ pub use leadership::RouteLeadership;
 pub use lifecycle::{LifecycleState, NodeLifecycle, NotReady, ingest_state};
 pub use members::MemberInterceptor;
 pub use membership_guard::MembershipGuard;
-pub use node_health::{ExportFailures, NodeHealthMonitor};
+pub use node_health::{ExportFailures, MissingArchiveFiles, NodeHealthMonitor};
 pub use peer_health::PeerHealth;
 pub use peer_server::PeerServer;
 pub use replica_manager::{LogFactory, OrphanedGroups, ReplicaManager};

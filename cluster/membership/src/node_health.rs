@@ -59,6 +59,7 @@ struct HealthSample {
     erasure_required_bytes: u64,
     disk_free_bytes: Option<u64>,
     spool_files: u64,
+    missing_files: MissingArchiveFiles,
     failures: ExportFailures,
     at: Duration,
 }
@@ -70,6 +71,15 @@ pub struct ExportFailures {
     pub mirror: Option<String>,
     /// The current archive error.
     pub archive: Option<String>,
+}
+
+/// The numbers of archive files that a node's replicas lack.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct MissingArchiveFiles {
+    /// The files that the node is still trying to copy.
+    pub waiting: u64,
+    /// The files that no peer has.
+    pub lost: u64,
 }
 
 impl NodeHealthMonitor {
@@ -131,6 +141,10 @@ impl NodeHealthMonitor {
             erasure_required_bytes: reply.erasing_wants_bytes,
             disk_free_bytes: reply.disk_free_bytes,
             spool_files: reply.spool_files,
+            missing_files: MissingArchiveFiles {
+                waiting: reply.archive_files_waiting,
+                lost: reply.archive_files_lost,
+            },
             failures: ExportFailures {
                 mirror: non_empty(&reply.mirror_failure),
                 archive: non_empty(&reply.archive_failure),
@@ -230,6 +244,11 @@ impl NodeHealthMonitor {
     pub fn spool_files(&self, node: NodeId) -> u64 {
         self.recent_sample(node)
             .map_or(0, |sample| sample.spool_files)
+    }
+
+    /// Returns the archive files that a peer last reported as missing.
+    pub fn missing_files(&self, node: NodeId) -> MissingArchiveFiles {
+        self.recent_sample(node).unwrap_or_default().missing_files
     }
 
     /// Returns the mirror and archive errors that a peer reported.

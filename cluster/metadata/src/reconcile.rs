@@ -18,7 +18,9 @@ mod replica_count;
 mod step;
 mod zones;
 
-pub use control::{GroupControl, GroupMembers, LogBounds, NodeHealthSource, OpenGroups};
+pub use control::{
+    GroupControl, GroupMembers, LogBounds, NodeHealthSource, OpenGroups, ReplicaArchives,
+};
 pub use drain::{DrainProgress, drain_progress};
 pub use group_reconciler::{GroupReconciler, GroupReconcilerOptions};
 pub use lost_nodes::next_lost_node_transition;

@@ -80,7 +80,8 @@ fn start_ring_jobs(jobs: &mut JobRunner, node: &RunningNode) {
         Arc::clone(&health),
         GroupReconcilerOptions::default(),
         node.actor().clone(),
-    );
+    )
+    .with_archives(node.services.ring.replica_archives());
     let reconciler = PlacementReconciler::new(
         metadata.clone(),
         health,

@@ -3202,6 +3202,19 @@ pub struct GroupLook {
     /// The requested sites whose oldest events have been removed from the archive.
     #[prost(uint64, repeated, tag = "11")]
     pub shortened: ::prost::alloc::vec::Vec<u64>,
+    /// Absent if the node is too old to report it.
+    #[prost(message, optional, tag = "12")]
+    pub archive_backlog: ::core::option::Option<ArchiveBacklogLook>,
+}
+/// The archive files that a replica lacks. It lacks none if the nodes share one archive.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ArchiveBacklogLook {
+    /// The replica has every obtainable file that was listed when it applied this index.
+    #[prost(uint64, tag = "1")]
+    pub complete_through: u64,
+    /// The number of files that the replica is still trying to copy.
+    #[prost(uint64, tag = "2")]
+    pub waiting: u64,
 }
 /// The archive progress of a group.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -3284,6 +3297,12 @@ pub struct VitalsReply {
     /// The number of spool files waiting for a leader.
     #[prost(uint64, tag = "9")]
     pub spool_files: u64,
+    /// The number of archive files that the node is still trying to copy.
+    #[prost(uint64, tag = "10")]
+    pub archive_files_waiting: u64,
+    /// The number of archive files that the node needs and that no peer has.
+    #[prost(uint64, tag = "11")]
+    pub archive_files_lost: u64,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct LeavingRequest {}

@@ -1,17 +1,17 @@
-//! Tests that a node stops accepting events before it is removed.
+//! Tests that a node stops accepting events, and hands over its archive, before it is removed.
 
-use std::time::Duration;
+use std::{fs, time::Duration};
 
 use futures::future::join_all;
 use reqwest::{Method, StatusCode};
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
 
 use crate::{
     ring_replicas::{assert_command_fails, assert_command_succeeds},
     support::{
         TestNode,
-        ring::{BROWSER, SITE, TIMEOUT, beacon, wait_for_count, wait_for_ring},
+        ring::{BROWSER, SITE, TIMEOUT, beacon, send, wait_for_count, wait_for_ring, wait_until},
     },
 };
 
@@ -76,4 +76,52 @@ async fn everything_that_a_removed_node_acknowledged_is_counted() {
     let (status, _data) = timeout(TIMEOUT, leaving.ended()).await.unwrap();
     assert_eq!(status.code(), Some(9));
     wait_for_count(&first, &token, 2 + acknowledged).await;
+}
+
+#[tokio::test]
+async fn drained_node_keeps_its_replica_until_the_new_one_has_the_archive() {
+    let environment = [
+        ("RINGTAIL_PARTITIONS", "1"),
+        ("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1"),
+        ("RINGTAIL_ARCHIVE_SEAL_SECONDS_MAX", "1"),
+    ];
+    let old = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &environment);
+    let token = old.token();
+    old.admin(Method::POST, "/api/v1/sites", json!({"domain": SITE}))
+        .await;
+    send(&old, &token, 1).await;
+    let event_files = |node: &TestNode| {
+        let output = node.cli_as(&token, &["archive", "verify", "--json"]);
+        let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+        assert_eq!(report["wrong"], 0, "{report}");
+        let objects = report["objects"].as_array().unwrap().iter();
+        let events = objects.filter(|object| object["table"] == "events");
+        let paths = events.map(|object| object["path"].as_str().unwrap().to_owned());
+        paths.collect::<Vec<_>>()
+    };
+    wait_until(async || !event_files(&old).is_empty()).await;
+    let files = event_files(&old);
+
+    let new = old.start_joining_with(&environment);
+    // A directory in its place keeps the new node from storing the file.
+    let obstacle = new.path("archive").join(&files[0]);
+    fs::create_dir_all(&obstacle).unwrap();
+    wait_for_ring(&old, &token, "settled with two nodes", |ring| {
+        ring["plan"]["done"] == true && ring["nodes"][1]["state"] == "active"
+    })
+    .await;
+    assert_command_succeeds(&old, &token, &["drain", "1", "--no-wait"]);
+    wait_for_ring(&old, &token, "replicating to the new node", |ring| {
+        ring["groups"][1]["replicas"][1]["lag"] == 0
+    })
+    .await;
+    sleep(Duration::from_secs(3)).await;
+    let ring = old.admin(Method::GET, "/api/v1/ring", Value::Null).await;
+    assert_eq!(ring["groups"][1]["voters"], json!([1]), "{ring:#}");
+    assert_eq!(old.cli(&["status"]).status.code(), Some(10));
+
+    fs::remove_dir(obstacle).unwrap();
+    assert_command_succeeds(&old, &token, &["drain", "1"]);
+    drop(old.kill());
+    assert_eq!(event_files(&new), files);
 }

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, clippy::print_stdout)]
 
 mod archiver;
+mod backlog;
 mod builder;
 mod event_stream;
 mod removals;

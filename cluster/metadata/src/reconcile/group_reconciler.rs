@@ -14,8 +14,8 @@ use tokio::{
 };
 
 use super::{
-    GroupControl, GroupObservation, NodeHealthSource, OpenGroups, ReconcileStep, StepOptions,
-    next_step,
+    GroupControl, GroupObservation, NodeHealthSource, OpenGroups, ReconcileStep, ReplicaArchives,
+    StepOptions, next_step,
 };
 use crate::{
     handle::metadata::{Actor, Metadata},
@@ -23,6 +23,10 @@ use crate::{
     node_state::NodeState,
     ring::group_placement::GroupPlacement,
 };
+
+/// The time after which a wait for archives ends, so that a more urgent step can run before the next wait.
+const ARCHIVE_WAIT_MAX: Duration = Duration::from_secs(5);
+const ARCHIVE_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Timings and limits of the group reconciler.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -60,13 +64,14 @@ pub struct GroupReconciler {
     metadata: Metadata,
     groups: OpenGroups,
     health: Arc<dyn NodeHealthSource>,
+    archives: Option<Arc<dyn ReplicaArchives>>,
     options: GroupReconcilerOptions,
     actor: Actor,
     led: BTreeMap<GroupId, LedGroup>,
     steps: JoinSet<StepResult>,
 }
 
-/// The state of a group while this node leads it. It contains only timers, so a crash loses nothing essential.
+/// The state of a group while this node leads it. A new leader can start without it.
 struct LedGroup {
     /// The time at which this node became the leader or last attempted a leadership transfer.
     last_transfer: Instant,
@@ -76,12 +81,19 @@ struct LedGroup {
     backoff_until: Instant,
     /// The step in progress.
     step: Option<task::Id>,
+    /// The stage at which the target nodes were last found to have the archive.
+    archives_checked_at: Option<MoveStage>,
 }
 
+/// The revision of a group's placement, and its voters.
+type MoveStage = (u64, BTreeSet<NodeId>);
+
 /// The result of a step.
+#[derive(Default)]
 struct StepResult {
     is_transfer: bool,
     has_failed: bool,
+    archives_checked_at: Option<MoveStage>,
 }
 
 impl GroupReconciler {
@@ -100,11 +112,19 @@ impl GroupReconciler {
             metadata,
             groups,
             health,
+            archives: None,
             options,
             actor,
             led: BTreeMap::new(),
             steps: JoinSet::new(),
         }
+    }
+
+    /// Makes moves wait until the new replicas have the archive.
+    #[must_use]
+    pub fn with_archives(mut self, archives: Arc<dyn ReplicaArchives>) -> Self {
+        self.archives = Some(archives);
+        self
     }
 
     /// Runs until the future is dropped. Steps in progress are then cancelled, and the next leader resumes them.
@@ -164,6 +184,7 @@ impl GroupReconciler {
             changing_since: None,
             backoff_until: now,
             step: None,
+            archives_checked_at: None,
         });
         if state.step.is_some()
             || now < state.backoff_until
@@ -183,6 +204,7 @@ impl GroupReconciler {
         let matched = replication
             .into_iter()
             .filter_map(|(node, index)| Some((node, index?)));
+        let stage = (placement.revision, members.voters.clone());
         let observed = GroupObservation {
             group: id,
             node: self.node,
@@ -195,12 +217,14 @@ impl GroupReconciler {
             target: placement.target.clone(),
             hosts: placement.hosts.iter().copied().collect(),
             is_converged: placement.is_converged(id),
+            has_checked_archives: self.archives.is_none()
+                || state.archives_checked_at.as_ref() == Some(&stage),
             unfit: node_statuses.unfit.clone(),
             links: node_statuses.links.clone(),
         };
         if let Some(step) = next_step(&observed, &self.options.step) {
             tracing::info!(group = %id, %step, "starting a group reconciliation step");
-            let task = self.spawn_step(group, placement.revision, step);
+            let task = self.spawn_step(group, stage, step);
             if let Some(state) = self.led.get_mut(&id) {
                 state.step = Some(task);
             }
@@ -210,19 +234,22 @@ impl GroupReconciler {
     fn spawn_step(
         &mut self,
         group: Arc<dyn GroupControl>,
-        revision: u64,
+        stage: MoveStage,
         step: ReconcileStep,
     ) -> task::Id {
         let (metadata, actor) = (self.metadata.clone(), self.actor.clone());
-        let deadline = self.options.step_deadline;
+        let (archives, deadline) = (self.archives.clone(), self.options.step_deadline);
         let task = self.steps.spawn(async move {
             let id = group.id();
             let is_transfer = matches!(step, ReconcileStep::TransferLeader(_));
-            let execution = execute_step(&*group, &metadata, &actor, revision, step);
-            let result = timeout(deadline, execution).await;
-            let failure = match result {
+            let is_wait = matches!(step, ReconcileStep::AwaitArchives(_));
+            let execution = execute_step(&*group, &metadata, archives, &actor, stage.0, step);
+            let limit = if is_wait { ARCHIVE_WAIT_MAX } else { deadline };
+            let failure = match timeout(limit, execution).await {
                 Ok(Ok(())) => None,
                 Ok(Err(message)) => Some(message),
+                // Copying an archive can take hours.
+                Err(_elapsed) if is_wait => return StepResult::default(),
                 Err(_elapsed) => Some("the step timed out".to_owned()),
             };
             if let Some(error) = &failure {
@@ -232,6 +259,7 @@ impl GroupReconciler {
             StepResult {
                 is_transfer,
                 has_failed: failure.is_some(),
+                archives_checked_at: is_wait.then_some(stage),
             }
         });
         task.id()
@@ -241,10 +269,9 @@ impl GroupReconciler {
         let (task, done) = match done {
             Ok(done) => done,
             Err(error) => {
-                let (is_transfer, has_failed) = (false, true);
                 let done = StepResult {
-                    is_transfer,
-                    has_failed,
+                    has_failed: true,
+                    ..StepResult::default()
                 };
                 (error.id(), done)
             }
@@ -254,6 +281,7 @@ impl GroupReconciler {
         if let Some(state) = states.find(|state| state.step == Some(task)) {
             state.step = None;
             state.changing_since = None;
+            state.archives_checked_at = done.archives_checked_at;
             if done.is_transfer {
                 state.last_transfer = now;
             }
@@ -267,6 +295,7 @@ impl GroupReconciler {
 async fn execute_step(
     group: &dyn GroupControl,
     metadata: &Metadata,
+    archives: Option<Arc<dyn ReplicaArchives>>,
     actor: &Actor,
     revision: u64,
     step: ReconcileStep,
@@ -275,6 +304,12 @@ async fn execute_step(
         ReconcileStep::AddLearner(node) => group.add_learner(node).await,
         ReconcileStep::RemoveLearner(node) => group.remove_learner(node).await,
         ReconcileStep::TransferLeader(node) => group.transfer_leader(node).await,
+        ReconcileStep::AwaitArchives(nodes) => {
+            if let Some(archives) = archives {
+                await_archives(&*archives, group, nodes).await;
+            }
+            Ok(())
+        }
         ReconcileStep::ChangeVoters {
             voters,
             keep_learners,
@@ -290,6 +325,20 @@ async fn execute_step(
         }
     };
     execution.map_err(|error| error.to_string())
+}
+
+async fn await_archives(
+    archives: &dyn ReplicaArchives,
+    group: &dyn GroupControl,
+    nodes: BTreeSet<NodeId>,
+) {
+    // The index is fixed, because otherwise a group that keeps archiving could always be a file ahead.
+    let index = group.log_bounds().last;
+    for node in nodes {
+        while !archives.is_complete(node, group.id(), index).await {
+            sleep(ARCHIVE_POLL_INTERVAL).await;
+        }
+    }
 }
 
 /// The status of the nodes, which is shared by all groups in one poll.

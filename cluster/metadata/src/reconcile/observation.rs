@@ -33,6 +33,9 @@ pub struct GroupObservation {
     pub hosts: BTreeSet<NodeId>,
     /// True if the metadata records that the group has converged.
     pub is_converged: bool,
+    /// True if the connected target nodes were found to have the group's archive since the voters or the target last
+    /// changed.
+    pub has_checked_archives: bool,
     /// The nodes that should not lead because they are draining or unhealthy.
     pub unfit: BTreeSet<NodeId>,
     /// The connection uptime of each other connected node.

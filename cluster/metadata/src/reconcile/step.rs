@@ -12,6 +12,8 @@ use crate::ring::group_placement::METADATA_GROUP;
 pub enum ReconcileStep {
     /// Adds a node as a learner.
     AddLearner(NodeId),
+    /// Waits until these nodes have the group's archive.
+    AwaitArchives(BTreeSet<NodeId>),
     /// Replaces the voters.
     ChangeVoters {
         /// The new voters.
@@ -31,6 +33,7 @@ impl fmt::Display for ReconcileStep {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::AddLearner(node) => write!(formatter, "add learner {node}"),
+            Self::AwaitArchives(nodes) => write!(formatter, "await archives on {}", list(nodes)),
             Self::ChangeVoters { voters, .. } => {
                 write!(formatter, "change voters to {}", list(voters))
             }
@@ -81,6 +84,8 @@ impl Default for StepOptions {
 /// - One step never removes a majority of the connected voters, and always leaves a majority that is connected and
 ///   caught up.
 /// - A node becomes a voter only once it is initialized and caught up.
+/// - A connected voter is replaced, and a move ends, only once the target nodes have the archive. A vote that only adds
+///   to the group's safety does not wait for it.
 /// - A leader that must step down transfers the leadership before any other step.
 #[must_use]
 pub fn next_step(observed: &GroupObservation, options: &StepOptions) -> Option<ReconcileStep> {
@@ -190,7 +195,23 @@ impl StepPlanner<'_> {
         if !self.target_voters.contains(&local_node) && self.successor().is_some() {
             return None;
         }
-        self.safe_voter_change(self.next_voters())
+        let change = self.safe_voter_change(self.next_voters())?;
+        let mut leaving = voters.difference(&self.target_voters);
+        if leaving.any(|node| self.observed.is_up(*node)) {
+            return self.await_archives().or(Some(change));
+        }
+        Some(change)
+    }
+
+    /// Returns the step that waits for the archives, unless they are known to be complete. A node that is down is not
+    /// awaited, because it may never return.
+    fn await_archives(&self) -> Option<ReconcileStep> {
+        if self.observed.has_checked_archives || self.observed.group == METADATA_GROUP {
+            return None;
+        }
+        let nodes = self.target_voters.iter().copied();
+        let connected = nodes.filter(|node| self.observed.is_up(*node));
+        Some(ReconcileStep::AwaitArchives(connected.collect()))
     }
 
     /// Completes a change that a previous leader left unfinished. Its goal is unknown; only its participants are known.
@@ -242,9 +263,11 @@ impl StepPlanner<'_> {
     }
 
     fn confirm_converged(&self) -> Option<ReconcileStep> {
-        let has_arrived = self.observed.voters == self.target_voters;
-        (has_arrived && !self.observed.is_converged)
-            .then(|| ReconcileStep::ConfirmConverged(self.target_voters.clone()))
+        if self.observed.voters != self.target_voters || self.observed.is_converged {
+            return None;
+        }
+        let confirmation = ReconcileStep::ConfirmConverged(self.target_voters.clone());
+        self.await_archives().or(Some(confirmation))
     }
 
     fn prefer_leader(&self) -> Option<ReconcileStep> {

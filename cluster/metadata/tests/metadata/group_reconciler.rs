@@ -15,7 +15,7 @@ use ringtail_metadata::{
     MetadataDeps, MetadataMachine, NodeAddresses,
     reconcile::{
         GroupControl, GroupMembers, GroupReconciler, GroupReconcilerOptions, LogBounds,
-        NodeHealthSource, OpenGroups,
+        NodeHealthSource, OpenGroups, ReplicaArchives,
     },
 };
 use ringtail_proto::{GroupId, LogIndex, NodeId, UnixMillis};
@@ -108,6 +108,8 @@ struct GroupState {
     requests: Vec<(String, Duration)>,
     /// The number of steps in progress.
     in_progress: usize,
+    /// The index up to which the replicas have the archive.
+    archived: LogIndex,
 }
 
 /// A group with two voters whose target is a single node.
@@ -227,6 +229,13 @@ impl GroupControl for SimulatedGroup {
 }
 
 /// Starts a reconciler on node 1 for a group with voters 1 and 2 whose target is node 1.
+#[async_trait]
+impl ReplicaArchives for SimulatedGroup {
+    async fn is_complete(&self, _node: NodeId, _group: GroupId, index: LogIndex) -> bool {
+        self.state.lock().archived >= index
+    }
+}
+
 async fn start_reconciler(behavior: Behavior) -> (Arc<SimulatedGroup>, Metadata, JoinHandle<()>) {
     let machine = MetadataMachine::open(Arc::new(MemoryStore::new())).unwrap();
     let machine = Arc::new(machine);
@@ -258,6 +267,7 @@ async fn start_reconciler(behavior: Behavior) -> (Arc<SimulatedGroup>, Metadata,
             },
             requests: Vec::new(),
             in_progress: 0,
+            archived: LogIndex(9),
         }),
         begin: Instant::now(),
     });
@@ -271,7 +281,8 @@ async fn start_reconciler(behavior: Behavior) -> (Arc<SimulatedGroup>, Metadata,
         Arc::new(AllUp),
         options,
         actor,
-    );
+    )
+    .with_archives(group.clone());
     (group, metadata, tokio::spawn(reconciler.run()))
 }
 
@@ -279,6 +290,18 @@ async fn start_reconciler(behavior: Behavior) -> (Arc<SimulatedGroup>, Metadata,
 async fn group_reaches_its_target_and_gets_no_further_steps() {
     let (group, _metadata, reconciler) = start_reconciler(Behavior::Succeeds).await;
     sleep(Duration::from_secs(60)).await;
+    assert_eq!(group.requests(), ["voters {NodeId(1)}"]);
+    reconciler.abort();
+}
+
+#[tokio::test(start_paused = true)]
+async fn voter_stays_until_the_target_has_the_archive_of_the_whole_log() {
+    let (group, _metadata, reconciler) = start_reconciler(Behavior::Succeeds).await;
+    group.state.lock().archived = LogIndex(8);
+    sleep(Duration::from_secs(600)).await;
+    assert_eq!(group.requests(), [""; 0]);
+    group.state.lock().archived = LogIndex(9);
+    sleep(Duration::from_secs(1)).await;
     assert_eq!(group.requests(), ["voters {NodeId(1)}"]);
     reconciler.abort();
 }

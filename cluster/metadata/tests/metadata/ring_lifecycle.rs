@@ -357,6 +357,7 @@ impl World {
             target: placement.target.clone(),
             hosts: placement.hosts.iter().copied().collect(),
             is_converged: placement.is_converged(id),
+            has_checked_archives: true,
             unfit: draining.map(|node| node.id).collect(),
             links: linked
                 .filter(|node| node.id != leader)
@@ -391,6 +392,7 @@ impl World {
             }
             // All other steps need a quorum.
             _ if !has_quorum => return false,
+            ReconcileStep::AwaitArchives(_) => unreachable!("the archives count as checked"),
             ReconcileStep::TransferLeader(node) => {
                 assert!(up.contains(&node) && group.voters.contains(&node));
                 group.leader = Some(node);

@@ -53,6 +53,7 @@ impl Model {
             target: self.target.clone(),
             hosts: self.hosts.clone(),
             is_converged: self.is_converged,
+            has_checked_archives: true,
             unfit: self.unfit.clone(),
             links: others.map(|node| (*node, LONG)).collect(),
             since_transfer: LONG,
@@ -74,6 +75,7 @@ impl Model {
                 assert!(!self.voters.contains(node) && self.learners.insert(*node));
             }
             ReconcileStep::RemoveLearner(node) => assert!(self.learners.remove(node)),
+            ReconcileStep::AwaitArchives(_) => unreachable!("the archives count as checked"),
             ReconcileStep::TransferLeader(node) => {
                 assert!(self.voters.contains(node) && self.is_ready(node), "{node}");
                 let is_forced = !self.target.contains(&self.leader);
@@ -321,6 +323,37 @@ fn one_of_three_is_replaced_in_three_steps() {
             "confirm convergence on 1,2,4"
         ]
     );
+}
+
+#[test]
+fn archives_are_awaited_before_a_connected_voter_leaves_and_before_a_move_ends() {
+    let check = |change: &dyn Fn(&mut Model), expected: &str| {
+        let mut model = Model {
+            learners: nodes([4]),
+            caught_up: nodes([1, 2, 3, 4]),
+            ..replacing()
+        };
+        change(&mut model);
+        let observed = GroupObservation {
+            has_checked_archives: false,
+            ..model.observed()
+        };
+        assert_eq!(step(&observed).as_deref(), Some(expected));
+    };
+    check(&|_| (), "await archives on 1,2,4");
+    // The vote of a node that is down is replaced at once.
+    check(&|it| it.up = nodes([1, 2, 4]), "change voters to 1,2,4");
+    check(&|it| it.group = METADATA, "change voters to 1,2,4");
+    let arrive = |model: &mut Model| {
+        model.voters = nodes([1, 2, 4]);
+        model.learners.clear();
+    };
+    check(&arrive, "await archives on 1,2,4");
+    let arrive_without_2 = |model: &mut Model| {
+        arrive(model);
+        model.up = nodes([1, 4]);
+    };
+    check(&arrive_without_2, "await archives on 1,4");
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! Ring administration: nodes, group placement, join tokens, and draining and removing nodes.
 
+mod archive_check;
 mod audit_names;
 mod cluster_status;
 mod document;
@@ -18,12 +19,15 @@ use ringtail_api_model::{
 };
 use ringtail_membership::NodeHealthMonitor;
 use ringtail_metadata::{
-    Metadata, MetadataCommand, NodeState, PeerReachability, Scope, reconcile::drain_progress,
+    Metadata, MetadataCommand, NodeState, PeerReachability, Scope,
+    reconcile::{ReplicaArchives, drain_progress},
 };
 use ringtail_partition::Partitions;
 use ringtail_proto::{ErrorKind, NodeId, SiteId};
 
-use self::{document::RingSnapshot, removal_check::RemovalCheck};
+use self::{
+    archive_check::check_archive_loss, document::RingSnapshot, removal_check::RemovalCheck,
+};
 use super::reprocess::ActiveBuilds;
 use crate::{
     access::{AccessControl, ApiCaller},
@@ -125,6 +129,10 @@ impl RingAdminService {
         if state == NodeState::Left {
             // A removal that would be rejected must not interrupt the node.
             self.metadata.check_removal(node, is_forced).await?;
+            if self.poller.own.archive_service.is_local() {
+                let cluster_status = self.poller.poll().await;
+                warnings.extend(check_archive_loss(node, &cluster_status, is_forced)?);
+            }
             warnings.extend(self.poller.pause_ingest(node, is_forced).await?);
         }
         self.metadata
@@ -135,6 +143,11 @@ impl RingAdminService {
         })?;
         let node = self.snapshot(&[]).await.node(&found);
         Ok(ChangedNodeDocument { node, warnings })
+    }
+
+    /// Returns the source from which the group reconciler learns whether a replica has its archive.
+    pub fn replica_archives(&self) -> Arc<dyn ReplicaArchives> {
+        Arc::new(self.poller.clone())
     }
 
     /// Returns a warning if groups would lose replicas without the node. If the node still hosts replicas, this is an

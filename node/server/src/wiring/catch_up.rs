@@ -1,5 +1,5 @@
-//! Detects the first moment at which this node is an up-to-date voter of all its groups. From then on, stopping another
-//! node does not cost a group its majority.
+//! Detects the first moment at which this node is an up-to-date voter of all its groups and has their archives. From
+//! then on, stopping another node does not cost a group its majority or its history.
 
 use std::{
     sync::{Arc, atomic::Ordering},
@@ -9,9 +9,9 @@ use std::{
 use futures::future::join_all;
 use ringtail_metadata::{
     METADATA_GROUP, Metadata, NodeState,
-    reconcile::{PlacementReconciler, PlanOptions},
+    reconcile::{PlacementReconciler, PlanOptions, ReplicaArchives},
 };
-use ringtail_proto::NodeId;
+use ringtail_proto::{GroupId, NodeId};
 use ringtail_raft::{Group, RaftNode};
 use ringtail_runtime::JobRunner;
 use tokio::time::{sleep, timeout};
@@ -31,9 +31,13 @@ impl RunningNode {
         let (node, metadata) = (self.identity.node, self.metadata.clone().fail_fast());
         let raft = Arc::clone(&self.raft);
         let flag = Arc::clone(&self.health_view.has_caught_up);
+        let archives = self.services.ring.replica_archives();
         jobs.spawn("catch-up", async move {
             while !has_caught_up(node, &metadata, &raft).await {
                 sleep(CHECK_INTERVAL).await;
+            }
+            for group in metadata.view().hosted_by(node) {
+                wait_for_archive(node, group, &raft, &*archives).await;
             }
             tracing::debug!("all replicas have caught up");
             flag.store(true, Ordering::Relaxed);
@@ -89,4 +93,18 @@ async fn is_current(group: Option<Group>) -> bool {
     let mut applied = group.watch_applied();
     let reached = applied.wait_for(|applied| applied.map(|position| position.index) >= committed);
     matches!(timeout(APPLY_WAIT_MAX, reached).await, Ok(Ok(_)))
+}
+
+/// Waits until the local replica has the archive files that it knows of now, or has moved to another node.
+async fn wait_for_archive(
+    node: NodeId,
+    group: GroupId,
+    raft: &RaftNode,
+    archives: &dyn ReplicaArchives,
+) {
+    let applied = raft.group(group).and_then(|replica| replica.applied());
+    let index = applied.map(|position| position.index).unwrap_or_default();
+    while raft.group(group).is_some() && !archives.is_complete(node, group, index).await {
+        sleep(CHECK_INTERVAL).await;
+    }
 }

@@ -84,12 +84,17 @@ pub(crate) fn tidy() -> HistoryOptions {
 
 /// The archives of all nodes, which peers fetch from as they would over the network.
 #[derive(Clone, Default)]
-pub(crate) struct TestPeers(Arc<Mutex<BTreeMap<NodeId, Arc<Archive>>>>);
+pub(crate) struct TestPeers(Arc<Mutex<BTreeMap<NodeId, Option<Arc<Archive>>>>>);
 
 impl TestPeers {
     /// Stops serving the node's objects.
     pub(crate) fn remove(&self, id: u64) {
         self.0.lock().remove(&NodeId(id));
+    }
+
+    /// Makes requests to the node fail, although it is still a peer.
+    pub(crate) fn disconnect(&self, id: u64) {
+        self.0.lock().insert(NodeId(id), None);
     }
 }
 
@@ -104,7 +109,7 @@ impl ObjectPeers for TestPeers {
         node: NodeId,
         object: &ArchiveObject,
     ) -> Result<BoxStream<'static, Result<Bytes, Status>>, Status> {
-        let archive = self.0.lock().get(&node).cloned();
+        let archive = self.0.lock().get(&node).cloned().flatten();
         let archive = archive.ok_or_else(|| Status::unavailable("the node is unavailable"))?;
         let request = FetchObjectRequest {
             path: object.path.clone(),
@@ -200,7 +205,10 @@ impl Ring {
         let hosted: BTreeSet<GroupId> = hosted.iter().copied().collect();
         let node = PartitionNode::start_in(&self.addresses, id, &path, hosted, options).await;
         let archive = Arc::new(archive);
-        self.peers.0.lock().insert(NodeId(id), archive.clone());
+        self.peers
+            .0
+            .lock()
+            .insert(NodeId(id), Some(archive.clone()));
         RingNode {
             id,
             archiver: self.archiver(&node.partitions, &archive),

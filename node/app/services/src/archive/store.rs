@@ -10,14 +10,17 @@ use ringtail_api_model::ArchiveHealthDocument;
 use ringtail_archive::{Archive, ArchiveError, ArchiveOptions};
 use ringtail_checkpoint::DiskFreeSpace;
 use ringtail_history::{
-    Archiver, BuildProgress, DesiredGenerations, FreeSpaceGuard, GenerationBuilder,
+    ArchiveBacklog, Archiver, BuildProgress, DesiredGenerations, FreeSpaceGuard, GenerationBuilder,
     GenerationReconciler, HistoryOptions, ObjectsService, PeerObjects,
 };
-use ringtail_membership::data_directory::{DataDirectory, read_archive, write_archive};
+use ringtail_membership::{
+    MissingArchiveFiles,
+    data_directory::{DataDirectory, read_archive, write_archive},
+};
 use ringtail_metadata::Metadata;
 use ringtail_partition::Partitions;
 use ringtail_peers::Peers;
-use ringtail_proto::{ErrorKind, SiteGeneration};
+use ringtail_proto::{ErrorKind, GroupId, LogIndex, SiteGeneration};
 use ringtail_runtime::JobRunner;
 use tokio::sync::watch;
 
@@ -105,6 +108,29 @@ impl ArchiveService {
     /// Returns the archiver, once the archive has been opened.
     pub(crate) fn archiver(&self) -> Option<Arc<NodeArchiver>> {
         self.archiver.get().cloned()
+    }
+
+    /// Returns the state of this node's copy of a group's archive. Without a local archive, nothing is ever missing.
+    pub(crate) fn backlog(&self, group: GroupId) -> ArchiveBacklog {
+        if !self.is_local() {
+            return ArchiveBacklog {
+                complete_through: LogIndex(u64::MAX),
+                ..ArchiveBacklog::default()
+            };
+        }
+        // The archiver or the replica may still be starting.
+        let backlog = self.archiver.get().and_then(|it| it.backlog(group).ok());
+        backlog.unwrap_or_default()
+    }
+
+    /// Returns the numbers of files that all replicas of this node lack.
+    pub(crate) fn missing_files(&self) -> MissingArchiveFiles {
+        let mut missing = MissingArchiveFiles::default();
+        for backlog in self.archiver.get().into_iter().flat_map(|it| it.backlogs()) {
+            missing.waiting += backlog.waiting as u64;
+            missing.lost += backlog.lost as u64;
+        }
+        missing
     }
 
     /// Returns the progress of a generation that this node is building.

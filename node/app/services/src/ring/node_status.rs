@@ -52,6 +52,7 @@ impl NodeStatusService {
         let includes_archive = !request.sites.is_empty();
         let statuses = groups.iter().map(|group| peer::GroupLook {
             archive: includes_archive.then(|| self.archive(group.id())).flatten(),
+            archive_backlog: Some(self.archive_backlog(group.id())),
             generations: self.generations(group, request),
             shortened: self.sites_with_expired_events(group.id(), request),
             ..group_status(self.node, group)
@@ -81,6 +82,14 @@ impl NodeStatusService {
                 began_ms: state.start.unwrap_or_default().leader_time.0,
             }
         })
+    }
+
+    fn archive_backlog(&self, group: GroupId) -> peer::ArchiveBacklogLook {
+        let backlog = self.archive_service.backlog(group);
+        peer::ArchiveBacklogLook {
+            complete_through: backlog.complete_through.0,
+            waiting: backlog.waiting as u64,
+        }
     }
 
     fn sites_with_expired_events(
@@ -152,7 +161,10 @@ impl Look for NodeStatusService {
         request: Request<peer::VitalsRequest>,
     ) -> Result<Response<peer::VitalsReply>, Status> {
         let (node, incarnation) = (caller(&request)?, request.get_ref().age);
+        let missing_files = self.archive_service.missing_files();
         Ok(Response::new(peer::VitalsReply {
+            archive_files_waiting: missing_files.waiting,
+            archive_files_lost: missing_files.lost,
             caller_age: self.membership_guard.record_incarnation(node, incarnation),
             mirror_failure: self.mirror_service.failure().unwrap_or_default(),
             archive_failure: self.archive_service.failure().unwrap_or_default(),

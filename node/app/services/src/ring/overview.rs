@@ -2,7 +2,9 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use ringtail_membership::{ExportFailures, HealthInput, PeerHealth, VoterCounts};
+use ringtail_membership::{
+    ExportFailures, HealthInput, MissingArchiveFiles, PeerHealth, VoterCounts,
+};
 use ringtail_metadata::{
     Metadata, Node, NodeState,
     reconcile::{
@@ -82,6 +84,10 @@ impl ClusterOverview {
                 .iter()
                 .map(|node| (*node, self.spool_files(*node)))
                 .collect(),
+            missing_files: responsive
+                .iter()
+                .map(|node| (*node, self.missing_files(*node)))
+                .collect(),
             stopped_by_zone: groups_stopped_by_zone(&nodes, &placement),
         }
     }
@@ -91,6 +97,14 @@ impl ClusterOverview {
             self.router.spool_files_waiting() as u64
         } else {
             self.health.node_health.spool_files(node)
+        }
+    }
+
+    fn missing_files(&self, node: NodeId) -> MissingArchiveFiles {
+        if node == self.health.node {
+            self.archive_service.missing_files()
+        } else {
+            self.health.node_health.missing_files(node)
         }
     }
 
