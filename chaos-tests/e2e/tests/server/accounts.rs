@@ -8,6 +8,7 @@ mod matrix;
 mod replication;
 mod sharing;
 mod sites;
+mod sources;
 mod teams;
 
 use std::{

@@ -25,7 +25,7 @@ pub struct VendorSource {
     pub vendor: Vendor,
     /// The id, such as `G-ABC123DEF4`.
     pub public_id: String,
-    /// True if another site had this id first. The source then gets only the events that also identify its site.
+    /// True if the source gets only the events that also identify its site, because another site has or had this id.
     pub is_shared: bool,
 }
 
@@ -168,6 +168,16 @@ impl ClusterRecords {
     pub fn source(&self, vendor: Vendor, public_id: &str) -> Option<(u64, SiteId)> {
         let row = self.row_by_name(VendorSource::KIND, &VendorSource::name(vendor, public_id))?;
         Some((row.id, row.key.site?))
+    }
+
+    /// Returns the sites that have a shared source with this public id.
+    #[must_use]
+    pub fn sites_sharing(&self, vendor: Vendor, public_id: &str) -> Vec<SiteId> {
+        let wanted = VendorSource::name(vendor, public_id);
+        // Only the names of shared sources begin with a digit, and `:` follows `9`.
+        self.sites_by_name(VendorSource::KIND, "0"..":", |name| {
+            name.split_once(' ').is_some_and(|(_, name)| name == wanted)
+        })
     }
 
     /// Returns the record id of a site's own source with this public id.

@@ -2,7 +2,10 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    ops::Bound::{Excluded, Included, Unbounded},
+    ops::{
+        Bound::{Excluded, Included, Unbounded},
+        Range,
+    },
     sync::Arc,
 };
 
@@ -176,6 +179,22 @@ impl ClusterRecords {
         let indexes = self.0.read();
         let id = indexes.kinds.get(kind)?.by_name.get(name)?;
         indexes.rows.get(id).cloned()
+    }
+
+    /// Returns the sites of the records whose names are in a range and match.
+    pub(crate) fn sites_by_name(
+        &self,
+        kind: &str,
+        names: Range<&str>,
+        matches: impl Fn(&str) -> bool,
+    ) -> Vec<SiteId> {
+        let indexes = self.0.read();
+        let range = (Included(names.start), Excluded(names.end));
+        let index = indexes.kinds.get(kind).into_iter();
+        let rows = index.flat_map(|index| index.by_name.range::<str, _>(range));
+        rows.filter(|(name, _)| matches(name))
+            .filter_map(|(_, id)| indexes.rows.get(id)?.key.site)
+            .collect()
     }
 
     pub(crate) fn has_child(&self, kind: &str, parent: u64) -> bool {

@@ -23,6 +23,7 @@ use crate::{
     mirror::MirrorService,
     quotas::{ResourceUse, SharePermit, SharedResource},
     reprocess::ReprocessService,
+    shared_sources::before_site_deletion,
     wire::api_time,
 };
 
@@ -135,6 +136,7 @@ impl ErasureService {
             ));
         }
         let site = site.id;
+        before_site_deletion(&self.metadata, site, &caller.actor()).await?;
         self.begin(caller, MetadataCommand::DeleteSite { site })
             .await
     }

@@ -15,6 +15,8 @@ use ringtail_metadata::{FEATURE_LEVEL, MetadataView, Scope, Site};
 use ringtail_proto::{Event, EventFlags, Feature, Quota, SiteId, UnixMillis, Vendor, Verdict};
 use ringtail_router::{Applied, Durability, RouteError, Router, Submission};
 
+use crate::shared_sources::{default_source, has_other_teams};
+
 /// The maximum number of sites with cached rules. Evicted rules are rebuilt on the site's next event.
 const CACHED_SITES_MAX: usize = 50_000;
 
@@ -113,12 +115,16 @@ impl SiteLookup for MetadataSites {
         let records = self.metadata_view.cluster_records();
         let (source, site) = match site {
             Some(site) => (records.source_of_site(vendor, public_id, site)?, site),
-            None => records.source(vendor, public_id)?,
+            None => default_source(&self.metadata_view, vendor, public_id)?,
         };
         Some(SourceMatch {
             site: self.rules_by_id(site)?,
             has_secret: records.source_has_secret(source),
         })
+    }
+
+    fn has_other_teams(&self, site: SiteId) -> bool {
+        has_other_teams(&self.metadata_view, site)
     }
 
     fn site_of_secret(&self, vendor: Vendor, public_id: &str, secret: &str) -> Option<SiteId> {

@@ -36,6 +36,7 @@ pub mod reprocess;
 mod retention;
 pub mod ring;
 pub mod setup_check;
+mod shared_sources;
 pub mod status;
 pub mod subscriptions;
 mod wire;

@@ -19,7 +19,7 @@ use crate::{
     page::Page,
     recent_drops::RecentDrops,
     salts::{Secret, random},
-    sites::{host_of, split_source_name},
+    sites::{find_source, host_of, split_source_name},
     sources::Sources,
     steps::identity::VisitorSource,
     worker_cache::{CachedPage, WorkerCache, WorkerCachePool},
@@ -79,11 +79,7 @@ impl Enricher {
         let Some((vendor, public_id)) = split_source_name(name) else {
             return self.sites.rules(name);
         };
-        let owner = vendor
-            .has_local_ids()
-            .then(|| self.sites.rules(host_of(url)));
-        let owner = owner.flatten().map(|site| site.id());
-        Some(self.sites.source(vendor, public_id, owner)?.site)
+        Some(find_source(&*self.sites, vendor, public_id, None, host_of(url))?.site)
     }
 }
 

@@ -6,6 +6,9 @@ use ringtail_proto::{SiteId, UnixMillis, Vendor};
 
 use crate::SiteRules;
 
+/// The number of parent domains in which the site of a page is looked up.
+const PARENT_DOMAINS_MAX: usize = 8;
+
 /// Looks up sites and keys. It is called for every request and must respond from memory.
 pub trait SiteLookup: Send + Sync + 'static {
     /// Returns the rules of the site with this domain, ignoring case.
@@ -14,8 +17,12 @@ pub trait SiteLookup: Send + Sync + 'static {
     /// Returns the rules of the site with this id.
     fn rules_by_id(&self, site: SiteId) -> Option<Arc<SiteRules>>;
 
-    /// Returns the source of `site` with this public id. Without a site, returns that of the site that had the id first.
+    /// Returns the source of `site` with this public id. Without a site, returns that of the site that had the id
+    /// first, unless another team uses the id too.
     fn source(&self, vendor: Vendor, public_id: &str, site: Option<SiteId>) -> Option<SourceMatch>;
+
+    /// Returns true if there is a team that does not own this site.
+    fn has_other_teams(&self, site: SiteId) -> bool;
 
     /// Returns the site of the source with this secret. `public_id` matters only if the protocol sends both.
     fn site_of_secret(&self, vendor: Vendor, public_id: &str, secret: &str) -> Option<SiteId>;
@@ -38,6 +45,41 @@ pub struct SourceMatch {
     pub site: Arc<SiteRules>,
     /// True if the source has a secret.
     pub has_secret: bool,
+}
+
+/// Returns the source to which an event with a vendor's id goes. `sender` is the site that its secret or key belongs
+/// to, and `host` is the host of its page.
+///
+/// Unrelated sites can have the same [local id](Vendor::has_local_ids), and no team may receive another's events.
+pub(crate) fn find_source(
+    sites: &dyn SiteLookup,
+    vendor: Vendor,
+    public_id: &str,
+    sender: Option<SiteId>,
+    host: &str,
+) -> Option<SourceMatch> {
+    let source_of = |site| sites.source(vendor, public_id, site);
+    if !vendor.has_local_ids() {
+        return source_of(None);
+    }
+    if let Some(site) = sender.or_else(|| Some(sites.rules(host)?.id())) {
+        return source_of(Some(site));
+    }
+    let parent = parent_domains(host).find_map(|domain| Some(sites.rules(domain)?.id()));
+    if let Some(source) = parent.and_then(|site| source_of(Some(site))) {
+        return Some(source);
+    }
+    // A page that is not the first site's may be that of a deleted site, or of one that has not added the id yet.
+    let first = source_of(None)?;
+    let is_own_page = parent.is_none() && first.site.owns_host(&host.to_ascii_lowercase());
+    (host.is_empty() || is_own_page || !sites.has_other_teams(first.site.id())).then_some(first)
+}
+
+/// Returns the domains above a host, nearest first and without the top-level domain.
+fn parent_domains(host: &str) -> impl Iterator<Item = &str> {
+    let parents = std::iter::successors(Some(host), |name| Some(name.split_once('.')?.1));
+    let parents = parents.skip(1).take(PARENT_DOMAINS_MAX);
+    parents.filter(|domain| domain.contains('.'))
 }
 
 /// Splits a site name of the form `VENDOR:ID`, which names a source instead of a domain.

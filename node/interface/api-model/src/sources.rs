@@ -62,8 +62,8 @@ pub struct SourceDocument {
     pub vendor: SourceVendor,
     /// The id that clients send.
     pub public_id: String,
-    /// Whether another site had this Matomo or Snowplow id first. An event then needs a URL on this site, the source's
-    /// secret or the site's write key, or else it goes to the other site.
+    /// Whether another site has or had this Matomo or Snowplow id, so that an event needs a URL on this site, the source's
+    /// secret or the site's write key. Other events never go to another team.
     pub is_shared: bool,
     /// Whether the source has a secret. The secret itself is not stored.
     pub has_secret: bool,

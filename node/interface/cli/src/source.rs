@@ -225,8 +225,8 @@ fn render_instructions(source: &SourceDocument) -> String {
     paragraphs.extend(note.map(str::to_owned));
     if source.is_shared {
         paragraphs.push(
-            "Another site on this server has the same id. It receives the events that have neither a URL\n\
-             on your site nor your secret or write key. If you send such events, choose another id."
+            "Another site on this server has or had the same id. Your site receives only the events that have\n\
+             a URL on it, your secret or your write key. If you send other events, choose another id."
                 .to_owned(),
         );
     }

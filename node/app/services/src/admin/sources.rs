@@ -10,7 +10,12 @@ use ringtail_metadata::{Actor, ClusterRecord as _, MetadataError, Stored, Vendor
 use ringtail_proto::{ErrorKind, SecretPlacement, SiteId, Vendor};
 
 use super::{AUDIT_REASON, AdminService};
-use crate::{access::ApiCaller, error::ApiError, wire::api_time};
+use crate::{
+    access::ApiCaller,
+    error::ApiError,
+    shared_sources::{before_source_removal, default_source},
+    wire::api_time,
+};
 
 impl AdminService {
     /// Lists the sources of a site. `base_url` is the address of this server in their instructions.
@@ -38,12 +43,14 @@ impl AdminService {
         self.metadata.read_barrier().await?;
         let site = self.access.controlled_site(caller, domain)?.id;
         let (vendor, id) = (stored_vendor(new.vendor), new.public_id.trim());
-        let first = self.metadata_view.cluster_records().source(vendor, id);
+        let records = self.metadata_view.cluster_records();
+        let is_in_use =
+            records.source(vendor, id).is_some() || !records.sites_sharing(vendor, id).is_empty();
         let source = VendorSource {
             site,
             vendor,
             public_id: id.to_owned(),
-            is_shared: vendor.has_local_ids() && first.is_some(),
+            is_shared: vendor.has_local_ids() && is_in_use,
         };
         let secret = new.secret.as_deref().map(str::trim);
         self.check_new_source(&source)?;
@@ -94,7 +101,8 @@ impl AdminService {
         domain: &str,
         id: u64,
     ) -> Result<(), ApiError> {
-        self.controlled_source(caller, domain, id).await?;
+        let source = self.controlled_source(caller, domain, id).await?;
+        before_source_removal(&self.metadata, &source.record, &caller.actor()).await?;
         Ok(self
             .metadata
             .remove_cluster_record::<VendorSource>(id, &caller.actor(), AUDIT_REASON)
@@ -178,7 +186,8 @@ impl AdminService {
                 made_at: api_time(source.made_at),
             },
             vendor: api_vendor(vendor),
-            is_shared,
+            is_shared: is_shared
+                || default_source(&self.metadata_view, vendor, &public_id).is_none(),
             has_secret: records.source_has_secret(source.id),
             instructions: instructions::for_source(vendor, &public_id, base_url),
             public_id,

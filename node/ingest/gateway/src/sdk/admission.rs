@@ -5,7 +5,11 @@ use std::{borrow::Cow, sync::Arc};
 use ringtail_proto::{DropReason, SecretPlacement, SiteId, Vendor};
 
 use super::{Value, base64_text};
-use crate::{Gateway, RequestContext, SiteRules, agents::truncate, sites::host_of};
+use crate::{
+    Gateway, RequestContext, SiteRules,
+    agents::truncate,
+    sites::{find_source, host_of},
+};
 
 /// The maximum length of an id or a secret. Longer ones match no source.
 const TOKEN_BYTES_MAX: usize = 1_024;
@@ -93,18 +97,16 @@ impl Gateway {
             let grant = (!secret.is_empty()).then(|| sites.key(secret, now).ok());
             grant.flatten().filter(|grant| grant.may_write)?.site
         };
-        // If several sites can have the id, the sender's secret, key or page selects one. No other site may get the event.
-        let owner = || -> Option<SiteId> {
-            let host = Some(host_of(credential.url.raw())).filter(|host| !host.is_empty());
-            let host = truncate(host.unwrap_or(host_of(context.origin)), TOKEN_BYTES_MAX);
+        let sender = || -> Option<SiteId> {
             (sites.site_of_secret(vendor, token, secret))
                 .or_else(|| site_of_key(secret))
                 .or_else(|| site_of_key(authorization(context, "bearer")))
-                .or_else(|| Some(sites.rules(host)?.id()))
         };
-        let owner = vendor.has_local_ids().then(owner).flatten();
+        let sender = vendor.has_local_ids().then(sender).flatten();
+        let host = Some(host_of(credential.url.raw())).filter(|host| !host.is_empty());
+        let host = truncate(host.unwrap_or(host_of(context.origin)), TOKEN_BYTES_MAX);
         // Ids are tried first. Otherwise a site could take another site's events by using its public id as a secret.
-        let Some(source) = sites.source(vendor, token, owner) else {
+        let Some(source) = find_source(&**sites, vendor, token, sender, host) else {
             let by_secret = (placement == SecretPlacement::InsteadOfId)
                 .then(|| sites.site_of_secret(vendor, "", token));
             let site = by_secret.flatten().or_else(|| site_of_key(token));

@@ -142,6 +142,10 @@ impl SiteLookup for KnownSites {
         None
     }
 
+    fn has_other_teams(&self, _: SiteId) -> bool {
+        false
+    }
+
     fn site_of_secret(&self, _: Vendor, _: &str, _: &str) -> Option<SiteId> {
         None
     }

@@ -147,6 +147,10 @@ impl SiteLookup for TestSites {
         })
     }
 
+    fn has_other_teams(&self, _: SiteId) -> bool {
+        false
+    }
+
     fn site_of_secret(&self, _: Vendor, public_id: &str, secret: &str) -> Option<SiteId> {
         (matches!(public_id, "" | "other") && secret == "old-secret").then_some(SiteId(2))
     }

@@ -1,0 +1,91 @@
+//! Keeps the events of teams apart when their sites have the same id of a vendor.
+//!
+//! An event that does not identify its site goes to the site that had the id first. That ends while a site of another
+//! team has the id too. It ends for good when such a site gives the id up, because its clients keep sending.
+
+use ringtail_accounts::{Directory, Team};
+use ringtail_metadata::{
+    Actor, ClusterRecord as _, Metadata, MetadataError, MetadataView, VendorSource,
+};
+use ringtail_proto::{SiteId, Vendor};
+
+/// Returns the record id and the site of the source that receives the events which do not identify their site.
+pub(crate) fn default_source(
+    view: &MetadataView,
+    vendor: Vendor,
+    public_id: &str,
+) -> Option<(u64, SiteId)> {
+    let records = view.cluster_records();
+    let (source, first) = records.source(vendor, public_id)?;
+    if !vendor.has_local_ids() {
+        return Some((source, first));
+    }
+    let mut others = records.sites_sharing(vendor, public_id).into_iter();
+    others
+        .all(|other| is_same_team(view, first, other))
+        .then_some((source, first))
+}
+
+/// Returns true if there is a team that does not own the site.
+pub(crate) fn has_other_teams(view: &MetadataView, site: SiteId) -> bool {
+    let own = usize::from(team_of(view, site).is_some());
+    view.cluster_records().count(Team::KIND) > own
+}
+
+/// Call this before a site is deleted. No other site then receives its events by default.
+pub(crate) async fn before_site_deletion(
+    metadata: &Metadata,
+    site: SiteId,
+    actor: &Actor,
+) -> Result<(), MetadataError> {
+    let records = metadata.view().cluster_records();
+    for source in records.of_site::<VendorSource>(site, 0, usize::MAX)? {
+        end_default(metadata, &source.record, actor, |first| first != site).await?;
+    }
+    Ok(())
+}
+
+/// Call this before a source is removed. No other team then receives its events by default.
+pub(crate) async fn before_source_removal(
+    metadata: &Metadata,
+    source: &VendorSource,
+    actor: &Actor,
+) -> Result<(), MetadataError> {
+    let view = metadata.view();
+    end_default(metadata, source, actor, |first| {
+        !is_same_team(&view, first, source.site)
+    })
+    .await
+}
+
+/// Marks the first source with the id of `leaving` as shared, if `applies_to` its site.
+async fn end_default(
+    metadata: &Metadata,
+    leaving: &VendorSource,
+    actor: &Actor,
+    applies_to: impl Fn(SiteId) -> bool,
+) -> Result<(), MetadataError> {
+    let records = metadata.view().cluster_records();
+    let first = records.source(leaving.vendor, &leaving.public_id);
+    let Some((first, _)) = first.filter(|(_, site)| applies_to(*site)) else {
+        return Ok(());
+    };
+    let share = |source: &mut VendorSource| {
+        source.is_shared = true;
+        Ok(())
+    };
+    let reason = "the clients of another site may still send this id";
+    metadata
+        .update_cluster_record(first, share, actor, reason)
+        .await?;
+    Ok(())
+}
+
+/// Sites without a team belong to the operator, and count as one team.
+fn is_same_team(view: &MetadataView, site: SiteId, other: SiteId) -> bool {
+    team_of(view, site) == team_of(view, other)
+}
+
+fn team_of(view: &MetadataView, site: SiteId) -> Option<u64> {
+    Some(Directory::new(view).ownership(site)?.record.team)
+}
