@@ -2,7 +2,7 @@
 
 use std::{borrow::Cow, collections::BTreeMap};
 
-use ringtail_proto::{EventExtras, EventFlags, EventRate, Revenue, VisitorId};
+use ringtail_proto::{EventExtras, EventFlags, EventRate, VisitorId};
 use ringtail_table::preview;
 use serde::Deserialize;
 
@@ -100,19 +100,18 @@ pub(crate) fn read_line<'a>(
 
 impl<'a> ExportLine<'a> {
     fn into_event(self, options: &FileOptions) -> Result<FileEvent<'a>, String> {
-        let revenue = match self.revenue.amount.number("amount", 6)? {
-            Some(amount_micros) => Some(Revenue {
-                amount_micros,
-                currency: read_currency(&self.revenue.currency.0)?,
-            }),
-            None => None,
+        let revenue = if self.revenue.amount.is_empty() {
+            None
+        } else {
+            let currency = read_currency(&self.revenue.currency.0)?;
+            self.revenue.amount.revenue("amount", currency)?
         };
         let rate = self.revenue.rate.number("rate", 9)?;
         let extras = EventExtras {
             order_id: self.order_id.0.into(),
             trusted: self.trusted,
             anonymous: self.anonymous,
-            items: read_items(self.items)?,
+            items: read_items(self.items, revenue.map(|revenue| revenue.currency))?,
             rate: rate.map(|nanos| EventRate {
                 currency: self.revenue.rate_currency.0.into(),
                 nanos,

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) use self::amount_scope::AmountScope;
 use self::{
-    cells::{Cells, split_currency},
+    cells::Cells,
     columns::{Columns, TableSchema},
     field::Field,
     orders::RowGroup,
@@ -126,7 +126,7 @@ impl TableChunk {
             notation.observe_date(cell);
         }
         for (.., cell) in self.cells_of(&Field::DECIMAL) {
-            notation.observe_number(split_currency(cell).0);
+            notation.observe_number(cell);
         }
         // An export has no thousands separators, so a value such as 0.125 or 1.125 shows its decimal mark.
         if self.columns.schema == TableSchema::Export && notation.decimal_mark.is_none() {
@@ -145,13 +145,7 @@ impl TableChunk {
             .filter_map(|(line, field, cell)| Some((line, field, notation.date(cell).err()?)));
         let numbers = (self.cells_of(&Field::DECIMAL))
             .take_while(|_| notation.decimal_mark.is_none())
-            .filter_map(|(line, field, cell)| {
-                Some((
-                    line,
-                    field,
-                    notation.fixed(split_currency(cell).0, 6).err()?,
-                ))
-            });
+            .filter_map(|(line, field, cell)| Some((line, field, notation.amount(cell).err()?)));
         let (line, field, error) = dates
             .chain(numbers)
             .find(|(.., error)| error.is_ambiguous())?;

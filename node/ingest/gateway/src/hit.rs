@@ -2,11 +2,11 @@
 
 use std::{borrow::Cow, net::IpAddr};
 
+use ringtail_fields::InvalidValue;
 use ringtail_proto::{EventExtras, EventId, EventRole, Revenue, UnixMillis};
 
 use crate::{
-    IgnoredFields, StatedDevice, dialects::fields::InvalidValue, ignored_fields::OptionalField,
-    steps::limits::CLIENT_ID_BYTES_MAX,
+    IgnoredFields, StatedDevice, ignored_fields::OptionalField, steps::limits::CLIENT_ID_BYTES_MAX,
 };
 
 /// The exclusive limit of engaged time. 30 days on one page is not plausible.

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::dialects::fields::InvalidValue;
+use ringtail_fields::InvalidValue;
 
 /// An optional field of an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

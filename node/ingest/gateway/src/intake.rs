@@ -2,10 +2,11 @@
 
 use metrics::Counter;
 
+use ringtail_fields::NO_CURRENCY;
+
 use crate::{
     CollectError, Gateway, Hit, RequestContext,
     batch::EnrichedBatch,
-    dialects::extras::NO_CURRENCY,
     responses::{EventError, EventsResponse, PlausibleResponse},
     sender::BatchSender,
     sites::split_source_name,

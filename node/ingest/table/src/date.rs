@@ -5,10 +5,10 @@ use jiff::{
     civil::{Date, DateTime, date},
     tz::Offset,
 };
+use ringtail_fields::{NumberUnit, parse_fixed};
 
 use crate::{
     DateOrder, DecimalMark,
-    number::parse_fixed,
     time_of_day::{parse_time_of_day, take_while},
 };
 
@@ -101,8 +101,8 @@ impl WrittenTime {
 }
 
 fn parse_plain(cell: &str, decimals: u32) -> Option<i64> {
-    parse_fixed(cell, DecimalMark::Point, decimals)
-        .or_else(|| parse_fixed(cell, DecimalMark::Comma, decimals))
+    parse_fixed(cell, NumberUnit::Plain, DecimalMark::Point, decimals)
+        .or_else(|| parse_fixed(cell, NumberUnit::Plain, DecimalMark::Comma, decimals))
 }
 
 fn take_date(rest: &mut &str, order: DateOrder) -> Option<Date> {

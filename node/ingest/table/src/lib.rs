@@ -9,7 +9,6 @@ mod encoding;
 mod error;
 mod header;
 mod notation;
-mod number;
 mod rows;
 mod table;
 #[cfg(test)]
@@ -19,6 +18,7 @@ mod time_of_day;
 pub use encoding::{TextEncoding, decode, decode_line};
 pub use error::{TableError, ValueError, preview};
 pub use header::{Header, column_key};
-pub use notation::{DateOrder, DecimalMark, Notation};
+pub use notation::{DateOrder, Notation};
+pub use ringtail_fields::DecimalMark;
 pub use rows::{ROW_BYTES_MAX, Row, Rows, count_line_ends};
 pub use table::Table;

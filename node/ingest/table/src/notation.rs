@@ -3,9 +3,10 @@
 use std::str::FromStr;
 
 use jiff::{Timestamp, civil::Date, tz::TimeZone};
+use ringtail_fields::{DecimalMark, NumberUnit, parse_fixed};
 use serde::{Deserialize, Serialize};
 
-use crate::{ValueError, date::WrittenTime, number::parse_fixed, preview};
+use crate::{ValueError, date::WrittenTime, preview};
 
 /// The order of day and month in dates that end with the year.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -15,16 +16,6 @@ pub enum DateOrder {
     Dmy,
     /// The month comes first.
     Mdy,
-}
-
-/// The character before the fraction of a number.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum DecimalMark {
-    /// As in `1,234.5`.
-    Point,
-    /// As in `1.234,5`.
-    Comma,
 }
 
 /// The known conventions of a file. Observe all of its values before reading them.
@@ -51,7 +42,7 @@ impl Notation {
     pub fn observe_number(&mut self, cell: &str) {
         if self.decimal_mark.is_none() && cell.contains(['.', ',']) {
             self.decimal_mark = only_valid([DecimalMark::Point, DecimalMark::Comma], |mark| {
-                parse_fixed(cell, mark, 0).is_some()
+                parse_fixed(cell, NumberUnit::AnyCurrency, mark, 0).is_some()
             });
         }
     }
@@ -86,7 +77,21 @@ impl Notation {
     ///
     /// Fails if the number is invalid, ambiguous or too large.
     pub fn fixed(&self, cell: &str, decimals: u32) -> Result<i64, ValueError> {
-        let read = |mark| parse_fixed(cell, mark, decimals);
+        self.read_number(cell, NumberUnit::Plain, decimals)
+    }
+
+    /// Reads an amount of money in millionths. The caller must check that a code or abbreviation in the cell is that of
+    /// the right currency.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the amount is invalid, ambiguous or too large.
+    pub fn amount(&self, cell: &str) -> Result<i64, ValueError> {
+        self.read_number(cell, NumberUnit::AnyCurrency, 6)
+    }
+
+    fn read_number(&self, cell: &str, unit: NumberUnit, decimals: u32) -> Result<i64, ValueError> {
+        let read = |mark| parse_fixed(cell, unit, mark, decimals);
         if let Some(number) = self.decimal_mark.and_then(read) {
             return Ok(number);
         }
@@ -107,7 +112,12 @@ impl Notation {
     /// Fails if the number is invalid, ambiguous, negative or not whole.
     pub fn count(&self, cell: &str) -> Result<u64, ValueError> {
         let read = |mark| {
-            let scaled = parse_fixed(cell, self.decimal_mark.unwrap_or(mark), 4)?;
+            let scaled = parse_fixed(
+                cell,
+                NumberUnit::Plain,
+                self.decimal_mark.unwrap_or(mark),
+                4,
+            )?;
             u64::try_from(scaled / 10_000)
                 .ok()
                 .filter(|_| scaled % 10_000 == 0)
@@ -157,21 +167,6 @@ impl FromStr for DateOrder {
             "mdy" => Ok(Self::Mdy),
             _ => Err(format!(
                 "the date order must be dmy or mdy, not `{}`",
-                preview(text)
-            )),
-        }
-    }
-}
-
-impl FromStr for DecimalMark {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        match text {
-            "point" => Ok(Self::Point),
-            "comma" => Ok(Self::Comma),
-            _ => Err(format!(
-                "the decimal mark must be point or comma, not `{}`",
                 preview(text)
             )),
         }

@@ -2,15 +2,14 @@
 
 use std::{borrow::Cow, mem::take};
 
-use ringtail_proto::{CurrencyCode, Revenue};
+use ringtail_fields::PROPERTIES_MAX;
+use ringtail_proto::CurrencyCode;
 
 use super::{
     ga4_row::{CampaignFields, Device, Ga4Row, Parameter},
-    values::{Scalar, parse, read_currency},
+    values::{Scalar, parse, read_currency, read_item},
 };
 use crate::{FileEvent, FileOptions, FileRecord};
-
-const PROPERTIES_MAX: usize = 30;
 
 /// The event parameters, divided into those with a meaning and custom ones.
 #[derive(Default)]
@@ -251,12 +250,7 @@ fn add_sale(
     } else {
         (local, currency)
     } {
-        (amount, Some(currency)) => {
-            event.revenue = amount.number("value", 6)?.map(|amount_micros| Revenue {
-                amount_micros,
-                currency,
-            })
-        }
+        (amount, Some(currency)) => event.revenue = amount.revenue("value", currency)?,
         (amount, None) if amount.is_empty() => {}
         _ if is_transaction => {
             return Err("the amount has no currency; specify --currency".to_owned());
@@ -268,9 +262,17 @@ fn add_sale(
     }
     for mut item in row.items.unwrap_or_default() {
         if is_in_dollars {
-            item.price = take(&mut item.price_in_usd);
+            item.price = item.price_in_usd;
         }
-        let item = item.into_item(Scalar::known)?;
+        let mut item = read_item(item, event.revenue.map(|revenue| revenue.currency))?;
+        for text in [
+            &mut item.id,
+            &mut item.name,
+            &mut item.category,
+            &mut item.variant,
+        ] {
+            *text = Scalar(take(text).into()).known().into();
+        }
         if item.quantity > 0 && !(item.id.is_empty() && item.name.is_empty()) {
             event.extras.items.push(item);
         }

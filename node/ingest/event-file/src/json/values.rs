@@ -2,10 +2,10 @@
 
 use std::{borrow::Cow, collections::BTreeMap};
 
-use ringtail_proto::{CurrencyCode, EventItem};
+use ringtail_fields::{ItemFields, JsonValue, parse_numeric_amount, parse_price};
+use ringtail_proto::{CurrencyCode, EventItem, Revenue};
 use ringtail_table::{DecimalMark, Notation, preview};
 use serde::{Deserialize, Deserializer, de::Error as _};
-use serde_json::value::RawValue;
 
 use crate::FileOptions;
 
@@ -20,15 +20,14 @@ pub(crate) struct Scalar<'a>(pub(crate) Cow<'a, str>);
 
 impl<'de: 'a, 'a> Deserialize<'de> for Scalar<'a> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let raw = <&RawValue>::deserialize(deserializer)?.get();
-        Ok(Self(match raw.as_bytes() {
-            b"null" => Cow::Borrowed(""),
-            [b'{' | b'[', ..] => return Err(D::Error::custom("expected a string or a number")),
-            [b'"', ..] if raw.contains('\\') => {
-                Cow::Owned(serde_json::from_str(raw).map_err(D::Error::custom)?)
-            }
-            _ => Cow::Borrowed(raw.trim_matches('"')),
-        }))
+        let value = JsonValue::deserialize(deserializer)?;
+        let text = match value.raw() {
+            // A number keeps its spelling, because the ids of imported events depend on it.
+            Some(number) if !number.starts_with(['"', '{', '[']) => Ok(Cow::Borrowed(number)),
+            _ => value.text(),
+        };
+        text.map(Self)
+            .map_err(|_| D::Error::custom("expected a string or a number"))
     }
 }
 
@@ -68,6 +67,20 @@ impl<'a> Scalar<'a> {
             .ok_or_else(|| format!("`{field}`: `{}` is not a valid number", preview(&self.0)))
     }
 
+    /// Reads an amount. The formats define it as a number, even if it has quotes.
+    pub(crate) fn revenue(
+        &self,
+        field: &str,
+        currency: CurrencyCode,
+    ) -> Result<Option<Revenue>, String> {
+        let amount = parse_price(&self.0, Some(currency), parse_numeric_amount)
+            .map_err(|_| format!("`{field}`: `{}` is not a valid amount", preview(&self.0)))?;
+        Ok(amount.map(|amount_micros| Revenue {
+            amount_micros,
+            currency,
+        }))
+    }
+
     pub(crate) fn time(
         &self,
         field: &str,
@@ -78,44 +91,26 @@ impl<'a> Scalar<'a> {
     }
 }
 
-/// A product, with the field names of Ringtail or GA4.
-#[derive(Default, Deserialize)]
-#[serde(default)]
-pub(crate) struct JsonItem<'a> {
-    #[serde(borrow, alias = "item_id")]
-    id: Scalar<'a>,
-    #[serde(alias = "item_name")]
-    name: Scalar<'a>,
-    #[serde(alias = "item_category")]
-    category: Scalar<'a>,
-    #[serde(alias = "item_variant")]
-    variant: Scalar<'a>,
-    pub(crate) price: Scalar<'a>,
-    pub(crate) price_in_usd: Scalar<'a>,
-    quantity: Scalar<'a>,
-}
+pub(crate) type JsonItem<'a> = ItemFields<JsonValue<'a>>;
 
-impl<'a> JsonItem<'a> {
-    /// Converts the item, reading its texts with `text`.
-    pub(crate) fn into_item(
-        self,
-        text: fn(Scalar<'a>) -> Cow<'a, str>,
-    ) -> Result<EventItem, String> {
-        Ok(EventItem {
-            price_micros: self.price.number("price", 6)?,
-            quantity: self.quantity.number("quantity", 0)?.unwrap_or(1),
-            id: text(self.id).into(),
-            name: text(self.name).into(),
-            category: text(self.category).into(),
-            variant: text(self.variant).into(),
-        })
+/// Reads an item. An invalid field is an error, because a file can be corrected.
+pub(crate) fn read_item(
+    item: JsonItem<'_>,
+    currency: Option<CurrencyCode>,
+) -> Result<EventItem, String> {
+    match item.read(|price| parse_price(&price.text()?, currency, parse_numeric_amount)) {
+        (item, None) => Ok(item),
+        (_, Some(field)) => Err(format!("the `{field}` of an item is not valid")),
     }
 }
 
-pub(crate) fn read_items(items: Vec<JsonItem<'_>>) -> Result<Vec<EventItem>, String> {
+pub(crate) fn read_items(
+    items: Vec<JsonItem<'_>>,
+    currency: Option<CurrencyCode>,
+) -> Result<Vec<EventItem>, String> {
     items
         .into_iter()
-        .map(|item| item.into_item(|text| text.0))
+        .map(|item| read_item(item, currency))
         .collect()
 }
 

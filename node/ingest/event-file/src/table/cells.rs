@@ -2,6 +2,7 @@
 
 use std::{borrow::Cow, cell::Cell, fmt::Display};
 
+use ringtail_fields::{DecimalMark, NumberUnit, parse_fixed};
 use ringtail_proto::CurrencyCode;
 use ringtail_table::{Notation, Row, TableError, preview};
 
@@ -92,6 +93,13 @@ impl<'a> Cells<'a> {
             .map_err(|_| self.invalid(field, "is out of range"))
     }
 
+    /// Reads an amount in millionths. [`Self::currency`] checks its unit.
+    pub(super) fn amount(&self, field: Field) -> Result<Option<i64>, TableError> {
+        let cell = Some(self.get(field)).filter(|cell| !cell.is_empty());
+        let amount = cell.map(|cell| self.notation.amount(cell)).transpose();
+        amount.map_err(|error| self.error(field, error))
+    }
+
     /// Reads a time in Unix milliseconds.
     pub(super) fn time(&self, field: Field, text: &str) -> Result<i64, TableError> {
         match self.notation.timestamp(text, &self.options.zone) {
@@ -101,12 +109,42 @@ impl<'a> Cells<'a> {
         }
     }
 
-    /// Returns the currency of the row's amounts.
+    /// Returns the currency of the row's amounts. Fails if the amount or the price has the unit of another currency.
     pub(super) fn currency(&self) -> Result<CurrencyCode, TableError> {
         let amount = Field::MONEY
             .into_iter()
             .find(|it| !self.get(*it).is_empty())
             .unwrap_or(Field::Total);
+        let currency = self.currency_of(amount)?;
+        self.check_unit(amount, currency)?;
+        // A column with a currency in its name can be converted, so that the price is in another currency.
+        if [amount, Field::ItemPrice]
+            .iter()
+            .all(|it| self.columns.currency(*it).is_none())
+        {
+            self.check_unit(Field::ItemPrice, currency)?;
+        }
+        Ok(currency)
+    }
+
+    /// Fails if a cell holds an amount in another currency. Any other content passes, such as a refund's flag.
+    fn check_unit(&self, field: Field, currency: CurrencyCode) -> Result<(), TableError> {
+        let is_valid = |unit| {
+            let mut marks = [DecimalMark::Point, DecimalMark::Comma].into_iter();
+            marks.any(|mark| parse_fixed(self.get(field), unit, mark, 0).is_some())
+        };
+        if !is_valid(NumberUnit::Currency(currency)) && is_valid(NumberUnit::AnyCurrency) {
+            return Err(self.invalid(field, &format!("is not an amount in {currency}")));
+        }
+        Ok(())
+    }
+
+    /// Returns the code in the currency column, if it has one.
+    pub(super) fn stated_currency(&self) -> Option<CurrencyCode> {
+        read_currency(self.get(Field::Currency)).ok()
+    }
+
+    fn currency_of(&self, amount: Field) -> Result<CurrencyCode, TableError> {
         // A column such as `Total (EUR)` can be converted from the currency that another column states.
         if let Some(currency) = self.columns.currency(amount) {
             return Ok(split_currency(self.get(amount)).1.unwrap_or(currency));
@@ -173,7 +211,7 @@ impl<'a> Cells<'a> {
 }
 
 /// Returns an amount without its currency code, and the currency if its code or sign identifies one.
-pub(super) fn split_currency(cell: &str) -> (&str, Option<CurrencyCode>) {
+fn split_currency(cell: &str) -> (&str, Option<CurrencyCode>) {
     let leading = cell
         .split_at_checked(3)
         .map(|(code, number)| (number, code));

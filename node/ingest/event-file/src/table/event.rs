@@ -76,15 +76,16 @@ impl<'a> Cells<'a> {
                 || name.is_empty() && !self.get(Field::Url).is_empty();
             return if is_view { "pageview".into() } else { name };
         }
-        let is_negative = |field| {
-            self.number::<i64>(field, 6)
-                .is_ok_and(|it| it.is_some_and(i64::is_negative))
+        let is_negative = |number: Result<Option<i64>, _>| {
+            number.is_ok_and(|it| it.is_some_and(i64::is_negative))
         };
         if is_named(&["refund", "refunded", "return", "chargeback"]) {
             "refund".into()
         } else if schema == TableSchema::Events && !name.is_empty() && !is_named(&["purchase"]) {
             name
-        } else if is_negative(Field::Total) || is_negative(Field::ItemQuantity) {
+        } else if is_negative(self.amount(Field::Total))
+            || is_negative(self.number(Field::ItemQuantity, 6))
+        {
             "refund".into()
         } else {
             // In a table of orders, `name` can also be the buyer's name.
@@ -101,14 +102,14 @@ impl<'a> Cells<'a> {
         }
         let quantity = u32::try_from(thousandths / 1_000)
             .map_err(|_| self.invalid(Field::ItemQuantity, "is out of range"))?;
-        let line_total = self.number::<i64>(Field::LineTotal, 6)?;
+        let line_total = self.amount(Field::LineTotal)?;
         Ok(Some(EventItem {
             id: self.text(Field::ItemId).into(),
             name: self.text(Field::ItemName).into(),
             category: self.text(Field::ItemCategory).into(),
             variant: self.text(Field::ItemVariant).into(),
             price_micros: self
-                .number(Field::ItemPrice, 6)?
+                .amount(Field::ItemPrice)?
                 .or_else(|| line_total?.checked_div(quantity.into())),
             quantity,
         }))
@@ -116,11 +117,11 @@ impl<'a> Cells<'a> {
 
     /// Returns the line total, or the price multiplied by the quantity.
     pub(super) fn line_amount(&self) -> Result<Option<i64>, TableError> {
-        if let Some(total) = self.number(Field::LineTotal, 6)? {
+        if let Some(total) = self.amount(Field::LineTotal)? {
             return Ok(Some(total));
         }
         let thousandths = i128::from(self.quantity_thousandths()?);
-        let price = self.number::<i128>(Field::ItemPrice, 6)?;
+        let price = self.amount(Field::ItemPrice)?.map(i128::from);
         let amount = price.map(|price| i64::try_from(price * thousandths / 1_000));
         amount
             .transpose()
@@ -150,7 +151,7 @@ impl<'a> Cells<'a> {
         // Some shops export the number of items, or a description, under the same name.
         let items = Some(self.get(Field::Items)).filter(|it| it.starts_with('['));
         let items = items
-            .map(|json| parse(json).and_then(read_items))
+            .map(|json| read_items(parse(json)?, self.stated_currency()))
             .transpose();
         let rate = self.number(Field::Rate, 9)?;
         Ok(EventExtras {

@@ -27,7 +27,7 @@ pub(super) fn find_with_code(keys: &[String], field: Field) -> Option<(usize, Cu
 
 /// Returns the currency of a sign in the text, unless several currencies share the sign.
 pub(super) fn currency_of_sign(text: &str) -> Option<CurrencyCode> {
-    let signs = [('€', b"EUR"), ('£', b"GBP"), ('₹', b"INR")];
+    let signs = [("€", b"EUR"), ("£", b"GBP"), ("₹", b"INR"), ("R$", b"BRL")];
     let (_, code) = signs.into_iter().find(|(sign, _)| text.contains(*sign))?;
     CurrencyCode::parse(code)
 }

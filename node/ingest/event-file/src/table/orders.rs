@@ -152,7 +152,7 @@ impl<'a> RowGroup<'a> {
     pub(super) fn amounts(&self) -> Result<(Vec<i64>, Vec<i64>), TableError> {
         let (mut totals, mut line_amounts) = (Vec::new(), Vec::new());
         for row in self.rows() {
-            totals.extend(row.number::<i64>(Field::Total, 6)?);
+            totals.extend(row.amount(Field::Total)?);
             line_amounts.extend(row.line_amount()?);
         }
         Ok((totals, line_amounts))
@@ -186,7 +186,7 @@ impl<'a> RowGroup<'a> {
         let amounts = match totals.as_slice() {
             [] if event.extras.order_id.is_empty() => &[],
             [] if line_amounts.is_empty() && event.name == "refund" => {
-                line_amounts.extend(self.first.number::<i64>(Field::Refunded, 6)?);
+                line_amounts.extend(self.first.amount(Field::Refunded)?);
                 line_amounts.as_slice()
             }
             [] if !line_amounts.is_empty() && line_amounts.len() <= self.others.len() => {

@@ -52,7 +52,7 @@ impl<'a> RefundReader<'a> {
         for row in group.rows() {
             match self.flag(row)? {
                 Some(flag) => flags.push(flag),
-                None => amounts.extend(row.number::<i64>(Field::Refunded, 6)?),
+                None => amounts.extend(row.amount(Field::Refunded)?),
             }
         }
         if flags.contains(&true) && (flags.contains(&false) || !amounts.is_empty()) {

@@ -3,7 +3,7 @@
 mod form;
 
 use actix_web::{HttpRequest, HttpResponse, http::StatusCode};
-use ringtail_proto::Vendor;
+use ringtail_proto::{CurrencyCode, Vendor};
 use serde_json::json;
 
 pub(super) use form::AmplitudeFormDialect;
@@ -124,7 +124,7 @@ fn read<'a>(json: Value<'a>, shared: &SdkEvent<'a>, emit: Emit<'_>) {
         "revenue_amount" => EventKind::Action("purchase".into()),
         _ => EventKind::Action(name),
     };
-    let (product, order) = (line_total(&item), line_order_id(&event, &item));
+    let (product, order) = (line_total(&event, &item), line_order_id(&event, &item));
     let mut event = event.checked(json);
     event.shop.revenue = event
         .shop
@@ -177,8 +177,10 @@ fn set_sale_field<'a>(
 }
 
 /// Returns the price times the quantity, which is the revenue of an event that states none.
-fn line_total(item: &ItemFields<'_>) -> Option<String> {
-    let total = item.price.number()? * item.quantity.number().unwrap_or(1.0);
+fn line_total(event: &SdkEvent<'_>, item: &ItemFields<'_>) -> Option<String> {
+    let currency = CurrencyCode::parse(event.shop.currency.raw().trim().as_bytes());
+    let price = item.price.amount(currency).ok()?? as f64 / 1e6;
+    let total = price * item.quantity.number().unwrap_or(1.0);
     Some(format!("{total:.6}"))
 }
 

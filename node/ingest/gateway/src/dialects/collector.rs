@@ -4,6 +4,7 @@
 use std::{borrow::Cow, net::IpAddr, sync::Arc, time::Duration};
 
 use futures::{FutureExt, StreamExt, stream::FuturesUnordered};
+use ringtail_fields::{InvalidValue, parse_amount, parse_revenue};
 use ringtail_proto::{
     EventId, UnixMillis,
     wire::v1::{
@@ -26,8 +27,6 @@ use uuid::Uuid;
 use super::{
     collector_extras::add_extras,
     collector_messages::{LimitedMessages, status},
-    fields::InvalidValue,
-    money::parse_revenue,
 };
 use crate::{
     CollectError, CommittedBatch, Gateway, Hit, PrivacySignals, RequestContext,
@@ -347,7 +346,7 @@ pub(crate) fn hit<'a>(
     let mut ignored_fields = crate::IgnoredFields::default();
     let revenue = match &event.revenue {
         Some(revenue) => {
-            let read = parse_revenue(&revenue.amount, &revenue.currency);
+            let read = parse_revenue(&revenue.amount, &revenue.currency, parse_amount);
             ignored_fields
                 .value_or_ignore(OptionalField::Revenue, read.map(Some).ok_or(InvalidValue))
         }

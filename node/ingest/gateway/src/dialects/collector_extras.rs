@@ -1,8 +1,9 @@
 //! The conversion of the order, the items and the other extras of a gRPC event.
 
+use ringtail_fields::{parse_amount, parse_price};
 use ringtail_proto::{EventExtras, EventItem, wire::v1::Event};
 
-use super::extras::{parse_price, parse_rate, round_vitals};
+use super::extras::{parse_rate, round_vitals};
 use crate::{Hit, ignored_fields::OptionalField};
 
 /// Sets the extras of a hit whose revenue is already set. Does not allocate if there are none.
@@ -24,8 +25,10 @@ pub(super) fn add_extras(event: &Event, hit: &mut Hit<'_>) {
         name: item.name.clone(),
         category: item.category.clone(),
         variant: item.variant.clone(),
-        price_micros: ignored
-            .value_or_ignore(OptionalField::Items, parse_price(&item.price, currency)),
+        price_micros: ignored.value_or_ignore(
+            OptionalField::Items,
+            parse_price(&item.price, currency, parse_amount),
+        ),
         quantity: item.quantity.unwrap_or(1),
     });
     let vitals = event.vitals.unwrap_or_default();

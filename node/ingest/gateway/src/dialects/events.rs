@@ -4,14 +4,12 @@ use std::borrow::Cow;
 
 use actix_web::{HttpRequest, HttpResponse, http::StatusCode};
 use jiff::Timestamp;
+use ringtail_fields::{InvalidValue, JsonValue};
 use ringtail_proto::UnixMillis;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
-use super::{
-    extras::JsonExtras,
-    fields::{InvalidValue, JsonValue},
-};
+use super::extras::JsonExtras;
 use crate::{
     batch::EnrichedBatch,
     body,

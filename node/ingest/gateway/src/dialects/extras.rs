@@ -2,20 +2,14 @@
 
 use std::fmt;
 
+use ringtail_fields::{InvalidValue, ItemFields, JsonValue};
 use ringtail_proto::{CurrencyCode, EventExtras, EventItem, EventRate, EventRole};
 use serde::{
     Deserialize, Deserializer as _,
     de::{SeqAccess, Visitor},
 };
 
-use super::{
-    fields::{InvalidValue, JsonValue},
-    money::{parse_numeric_revenue, parse_revenue},
-};
 use crate::{Hit, IgnoredFields, ignored_fields::OptionalField};
-
-/// The ISO 4217 code for no currency.
-pub(crate) const NO_CURRENCY: &str = "XXX";
 
 /// The fields of a JSON event from which its extras are read.
 pub(super) struct JsonExtras<'a> {
@@ -86,19 +80,6 @@ pub(crate) fn parse_rate(text: &str) -> Result<Option<EventRate>, InvalidValue> 
         })),
         Some(_) => Err(InvalidValue),
     }
-}
-
-/// Parses a price in any spelling of an amount, and returns it in millionths.
-pub(crate) fn parse_price(
-    text: &str,
-    currency: Option<CurrencyCode>,
-) -> Result<Option<i64>, InvalidValue> {
-    if text.trim().is_empty() {
-        return Ok(None);
-    }
-    let currency = currency.as_ref().map_or(NO_CURRENCY, CurrencyCode::as_str);
-    let price = parse_revenue(text, currency).ok_or(InvalidValue)?;
-    Ok(Some(price.amount_micros))
 }
 
 /// Returns extras that hold only the Web Vitals, rounded to their stored units.
@@ -193,48 +174,14 @@ struct ItemReader<'i> {
     ignored: &'i mut IgnoredFields,
 }
 
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct JsonItem<'a> {
-    #[serde(borrow)]
-    id: JsonValue<'a>,
-    name: JsonValue<'a>,
-    category: JsonValue<'a>,
-    variant: JsonValue<'a>,
-    price: JsonValue<'a>,
-    quantity: JsonValue<'a>,
-}
-
 impl ItemReader<'_> {
-    fn item(&mut self, json: JsonValue<'_>) -> Result<EventItem, InvalidValue> {
-        let item: JsonItem<'_> = parse_object(json.raw().unwrap_or_default())?;
-        let quantity = parse_float(&item.quantity.text()?)?.unwrap_or(1.0);
-        if quantity.fract() != 0.0 {
-            return Err(InvalidValue);
+    fn item(&mut self, json: JsonValue<'_>) -> Option<EventItem> {
+        let fields: ItemFields<JsonValue<'_>> = serde_json::from_str(json.raw()?).ok()?;
+        let (item, invalid_field) = fields.read(|price| price.amount(self.currency));
+        if invalid_field.is_some() {
+            self.ignored.add(OptionalField::Items);
         }
-        let price = self.price(item.price);
-        let mut text = |value: JsonValue<'_>| {
-            self.ignored
-                .value_or_ignore(OptionalField::Items, value.text())
-                .into_owned()
-        };
-        Ok(EventItem {
-            id: text(item.id),
-            name: text(item.name),
-            category: text(item.category),
-            variant: text(item.variant),
-            price_micros: self.ignored.value_or_ignore(OptionalField::Items, price),
-            // The cast saturates, and the pipeline rejects both ends of the range.
-            quantity: quantity as u32,
-        })
-    }
-
-    fn price(&self, price: JsonValue<'_>) -> Result<Option<i64>, InvalidValue> {
-        if let Ok(text) = price.string() {
-            return parse_price(&text, self.currency);
-        }
-        let price = parse_numeric_revenue(&price.text()?, NO_CURRENCY).ok_or(InvalidValue)?;
-        Ok(Some(price.amount_micros))
+        (item.quantity > 0).then_some(item)
     }
 }
 
@@ -249,7 +196,7 @@ impl<'de> Visitor<'de> for ItemReader<'_> {
         let mut items = Vec::new();
         while let Some(json) = list.next_element::<JsonValue<'de>>()? {
             if items.len() < EventExtras::ITEMS_MAX
-                && let Ok(item) = self.item(json)
+                && let Some(item) = self.item(json)
             {
                 items.push(item);
             } else {

@@ -7,9 +7,9 @@ use actix_web::{
     http::{Method, StatusCode, header},
     web,
 };
+use ringtail_fields::{parse_consent, parse_number};
 use url::Url;
 
-use super::fields::{parse_consent, parse_number};
 use crate::{
     dialect::Dialect,
     error::CollectError,

@@ -7,14 +7,12 @@ use actix_web::{
     http::{StatusCode, header::ContentType},
     web,
 };
+use ringtail_fields::{JsonValue, Properties};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use url::Url;
 
-use super::{
-    extras::JsonExtras,
-    fields::{JsonValue, Properties},
-};
+use super::extras::JsonExtras;
 use crate::{
     body,
     dialect::Dialect,

@@ -3,13 +3,14 @@
 use std::{borrow::Cow, net::IpAddr};
 
 use percent_encoding::{AsciiSet, CONTROLS, NON_ALPHANUMERIC, utf8_percent_encode};
+use ringtail_fields::NO_CURRENCY;
 use ringtail_proto::{EventExtras, UnixMillis, Vendor, is_placeholder_user};
 
 use super::{DerivedIds, EventKind, SdkEvent, Value, event::CAMPAIGN_PARAMETERS, time};
 use crate::{
     Hit, PrivacySignals, RequestContext, SiteRules,
     address::parse_hop,
-    dialects::extras::{NO_CURRENCY, round_vitals},
+    dialects::extras::round_vitals,
     ignored_fields::OptionalField,
     responses::EventError,
     steps::limits::{PROPERTIES_MAX, PROPERTY_KEY_CHARS_MAX, PROPERTY_VALUE_CHARS_MAX, is_longer},

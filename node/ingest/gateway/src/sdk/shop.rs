@@ -5,14 +5,7 @@ use std::borrow::Cow;
 use ringtail_proto::{CurrencyCode, EventExtras, EventItem, EventRole, Revenue};
 
 use super::Value;
-use crate::{
-    Hit,
-    dialects::{
-        fields::normalize_number,
-        money::{parse_numeric_revenue, parse_revenue},
-    },
-    ignored_fields::OptionalField,
-};
+use crate::{Hit, ignored_fields::OptionalField};
 
 /// The properties that may hold the id of an order.
 pub(super) const ORDER_ID_KEYS: [&str; 3] = ["order_id", "orderId", "transaction_id"];
@@ -30,16 +23,7 @@ pub(crate) struct ShopFields<'a> {
     pub(crate) has_invalid_items: bool,
 }
 
-/// A product, before its price and quantity are parsed.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct ItemFields<'a> {
-    pub(crate) id: Value<'a>,
-    pub(crate) name: Value<'a>,
-    pub(crate) category: Value<'a>,
-    pub(crate) variant: Value<'a>,
-    pub(crate) price: Value<'a>,
-    pub(crate) quantity: Value<'a>,
-}
+pub(crate) type ItemFields<'a> = ringtail_fields::ItemFields<Value<'a>>;
 
 /// The place of an event in a purchase.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -52,36 +36,21 @@ enum Stage {
     Other,
 }
 
-impl<'a> ItemFields<'a> {
-    /// Reads a product with the field names of Segment, GA4 or Snowplow.
-    pub(crate) fn from_object(object: Value<'a>) -> Self {
-        let mut item = Self::default();
-        for (key, value) in object.members() {
-            item.set(&key, value);
-        }
-        item
-    }
-
-    fn set(&mut self, key: &str, value: Value<'a>) {
-        match key {
-            "product_id" | "productId" | "item_id" => self.id = value.or(self.id),
-            "id" | "sku" => self.id = self.id.or(value),
-            "name" | "item_name" | "product_name" => self.name = value,
-            "category" | "item_category" => self.category = value,
-            "variant" | "item_variant" => self.variant = value,
-            "price" | "unitPrice" => self.price = value,
-            "quantity" => self.quantity = value,
-            _ => {}
-        }
-    }
-}
-
 impl<'a> ShopFields<'a> {
     /// Adds an item. One more than the limit is kept, so that the pipeline reports the excess.
     pub(crate) fn add_item(&mut self, item: ItemFields<'a>) {
         if self.items.len() <= EventExtras::ITEMS_MAX {
             self.items.push(item);
         }
+    }
+
+    /// Adds the item that an object describes.
+    pub(crate) fn add_product(&mut self, object: Value<'a>) {
+        let mut item = ItemFields::default();
+        for (key, value) in object.members() {
+            item.set(&key, value);
+        }
+        self.add_item(item);
     }
 
     /// Gives a shop event Ringtail's name for it, and sets its order, revenue and items. The properties that these
@@ -99,6 +68,7 @@ impl<'a> ShopFields<'a> {
             "" => default_currency,
             currency => currency,
         };
+        let currency = CurrencyCode::parse(currency.as_bytes());
         if !self.items.is_empty() {
             let items = self.items.iter().map(|item| read_item(item, currency, hit));
             hit.extras_mut().items = items.collect();
@@ -113,12 +83,12 @@ impl<'a> ShopFields<'a> {
             hit.extras_mut().order_id = self.order_id.text().into_owned();
         }
         if self.revenue.is_present() {
-            hit.revenue = amount(self.revenue, currency);
+            hit.revenue = revenue(self.revenue.amount(currency).unwrap_or_default(), currency);
             if hit.revenue.is_none() {
                 hit.ignored_fields.add(OptionalField::Revenue);
             }
         } else if stage == Stage::Purchase {
-            hit.revenue = price_of_items(hit, currency);
+            hit.revenue = revenue(price_of_items(hit), currency);
         }
         // Several vendors record a refund as a sale with a negative amount.
         if let Some(revenue) = &mut hit.revenue
@@ -158,7 +128,7 @@ impl<'a> ShopFields<'a> {
         take(&mut list, &["products", "items"]);
         if list.is_array() || list.is_object() {
             for product in list.one_or_many() {
-                self.add_item(ItemFields::from_object(product));
+                self.add_product(product);
             }
         } else if list.is_present() {
             // A count or a description, as in `items: 3`, is an ordinary property.
@@ -219,51 +189,33 @@ fn rename(name: &mut Cow<'_, str>) -> Stage {
     }
 }
 
-/// Parses an amount. SDKs send numbers as text, so a lone point is always the decimal separator.
-fn amount(value: Value<'_>, currency: &str) -> Option<Revenue> {
-    let text = value.text();
-    match value.number() {
-        Some(_) => parse_numeric_revenue(&normalize_number(text.trim()), currency),
-        None => parse_revenue(&text, currency),
-    }
+fn revenue(amount_micros: Option<i64>, currency: Option<CurrencyCode>) -> Option<Revenue> {
+    Some(Revenue {
+        amount_micros: amount_micros?,
+        currency: currency?,
+    })
 }
 
-fn read_item(item: &ItemFields<'_>, currency: &str, hit: &mut Hit<'_>) -> EventItem {
-    // Matomo's PHP client sends `false` for a missing field, and a list for several categories.
-    let field = |value: Value<'_>| {
-        let first = value.one_or_many().next().unwrap_or_default();
-        first.unless("false").text().into_owned()
-    };
-    let (price, quantity) = (item.price.unless("false"), item.quantity.unless("false"));
-    let price_micros = amount(price, currency).map(|price| price.amount_micros);
-    if price.is_present() && price_micros.is_none() {
+fn read_item(
+    item: &ItemFields<'_>,
+    currency: Option<CurrencyCode>,
+    hit: &mut Hit<'_>,
+) -> EventItem {
+    let (item, invalid_field) = item.read(|price| price.unless("false").amount(currency));
+    if invalid_field.is_some() {
         hit.ignored_fields.add(OptionalField::Items);
     }
-    EventItem {
-        id: field(item.id),
-        name: field(item.name),
-        category: field(item.category),
-        variant: field(item.variant),
-        price_micros,
-        // The pipeline skips and reports an item with a quantity of 0.
-        quantity: match quantity.number() {
-            Some(quantity) if quantity.fract() == 0.0 => quantity as u32,
-            _ => u32::from(!quantity.is_present()),
-        },
-    }
+    item
 }
 
 /// Returns the price of all items, or `None` if there are none or a price is missing.
-fn price_of_items(hit: &Hit<'_>, currency: &str) -> Option<Revenue> {
+fn price_of_items(hit: &Hit<'_>) -> Option<i64> {
     let items = &hit.extras.as_ref()?.items;
     if items.is_empty() || !crate::steps::extras::are_items_valid(items) {
         return None;
     }
-    let amount_micros = items.iter().try_fold(0_i64, |sum, item| {
+    let sum = items.iter().try_fold(0_i64, |sum, item| {
         sum.checked_add(item.price_micros?.checked_mul(item.quantity.into())?)
     })?;
-    Some(Revenue {
-        amount_micros: amount_micros.max(-i64::MAX),
-        currency: CurrencyCode::parse(currency.as_bytes())?,
-    })
+    Some(sum.max(-i64::MAX))
 }

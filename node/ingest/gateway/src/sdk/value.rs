@@ -2,14 +2,17 @@
 
 use std::borrow::Cow;
 
+use ringtail_fields::{
+    InvalidValue, ItemValue, normalize_number, parse_amount, parse_flag, parse_numeric_amount,
+    parse_price,
+};
+use ringtail_proto::CurrencyCode;
+
 use super::{
     json::{Container, Members},
     text::unescape,
 };
-use crate::{
-    CollectError,
-    dialects::fields::{normalize_number, parse_flag},
-};
+use crate::CollectError;
 
 /// The maximum size of a value that the events of a batch share.
 const SHARED_BYTES_MAX: usize = 16 << 10;
@@ -122,6 +125,26 @@ impl<'a> Value<'a> {
         number.filter(|number| number.is_finite())
     }
 
+    /// Marks the text of a field that the protocol defines as a number, as in a query string.
+    pub(crate) fn numeric(self) -> Self {
+        match self {
+            Self::String(text) if self.number().is_some() => Self::Literal(text.trim()),
+            other => other,
+        }
+    }
+
+    /// Returns an amount in millionths, which may be a number or any spelling in a string.
+    pub(crate) fn amount(
+        self,
+        currency: Option<CurrencyCode>,
+    ) -> Result<Option<i64>, InvalidValue> {
+        match self {
+            Self::Literal(text) => parse_price(text, currency, parse_numeric_amount),
+            Self::Array(_) | Self::Object(_) => Err(InvalidValue),
+            _ => parse_price(&self.text(), currency, parse_amount),
+        }
+    }
+
     /// Returns a boolean, which may have been sent as a number or as text.
     pub(crate) fn flag(self) -> Option<bool> {
         parse_flag(self.raw()).ok().flatten()
@@ -167,5 +190,17 @@ impl<'a> Value<'a> {
             }
         }
         values
+    }
+}
+
+impl<'a> ItemValue<'a> for Value<'a> {
+    fn is_present(self) -> bool {
+        Value::is_present(self)
+    }
+
+    fn to_text(self) -> Result<Cow<'a, str>, InvalidValue> {
+        // Matomo's PHP client sends `false` for a missing field, and a list for several categories.
+        let first = self.one_or_many().next().unwrap_or_default();
+        Ok(first.unless("false").text())
     }
 }

@@ -1,5 +1,6 @@
 //! Drops events with a field that is too long, an invalid field that decides how they count, or an implausible time.
 
+pub(crate) use ringtail_fields::PROPERTIES_MAX;
 use ringtail_proto::{DropReason, EventRole, UnixMillis};
 
 use crate::{
@@ -13,8 +14,6 @@ use crate::{
 pub(crate) const URL_CHARS_MAX: usize = 2_000;
 /// The maximum number of characters in an event's name.
 pub(crate) const NAME_CHARS_MAX: usize = 120;
-/// The maximum number of properties of an event.
-pub(crate) const PROPERTIES_MAX: usize = 30;
 /// The maximum number of characters in a property's key.
 pub(crate) const PROPERTY_KEY_CHARS_MAX: usize = 300;
 /// The maximum number of characters in a property's value.

@@ -77,6 +77,7 @@ async fn invalid_and_surplus_items_do_not_affect_the_order() {
         [{"id": 7, "price": 1.125}, ["7", "", 1_125_000, 1], ""],
         [{"name": "Pan", "price": "$1,200.50", "quantity": "2"}, ["", "Pan", 1_200_500_000, 2], ""],
         [{"name": "Coupon", "price": -5, "brand": []}, ["", "Coupon", -5_000_000, 1], ""],
+        [{"product_id": 9, "id": 7, "item_id": 8, "sku": 6}, ["7", "", null, 1], ""],
         [{"id": 7, "price": "free"}, ["7", "", null, 1], "items"],
         [{"id": 7, "price": 1_000_000_001}, ["7", "", null, 1], "items"],
         [{"name": "ü".repeat(301)}, ["", "ü".repeat(300), null, 1], "items"],

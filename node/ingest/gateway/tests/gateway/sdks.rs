@@ -1,5 +1,6 @@
 //! Tests of the dialects of other products. Each sends requests and compares the events that reach the sink.
 
+mod amounts;
 mod amplitude;
 mod apps;
 mod credentials;

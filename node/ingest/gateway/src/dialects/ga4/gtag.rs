@@ -101,7 +101,10 @@ fn read(shared: &Query<'_>, line: &Query<'_>, number: usize, emit: Emit<'_>) {
             "_s" => stamp[1] = value.raw(),
             "tfd" => stamp[2] = value.raw(),
             _ => match key.split_once('.') {
-                Some(("ep" | "epn", key)) => set_parameter(&mut event, Cow::Borrowed(key), value),
+                Some(("ep", key)) => set_parameter(&mut event, Cow::Borrowed(key), value),
+                Some(("epn", key)) => {
+                    set_parameter(&mut event, Cow::Borrowed(key), value.numeric())
+                }
                 None if is_item(key) => items.push(split_item(value.raw())),
                 _ => {}
             },
@@ -181,5 +184,6 @@ fn item<'a>(fields: &'a [Cow<'a, str>]) -> ItemFields<'a> {
         };
         *field = value.into();
     }
+    item.price = item.price.numeric();
     item
 }

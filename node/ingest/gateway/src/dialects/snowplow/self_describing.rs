@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use crate::{
     StatedDevice,
-    sdk::{Document, Emit, EventKind, ItemFields, SdkEvent, Value, json_payload},
+    sdk::{Document, Emit, EventKind, SdkEvent, Value, json_payload},
 };
 
 /// The fields that hold JSON.
@@ -54,7 +54,7 @@ pub(super) fn read(
             }
             "product" if is_shop_event => {
                 event.shop.currency = event.shop.currency.or(data.get("currency"));
-                event.shop.add_item(ItemFields::from_object(data));
+                event.shop.add_product(data);
             }
             "transaction" | "refund" if is_shop_event => {
                 let [id, revenue, refund, currency] =

@@ -3,26 +3,28 @@
 
 use std::{borrow::Cow, fmt, marker::PhantomData};
 
-use ringtail_proto::Revenue;
+use ringtail_proto::{CurrencyCode, Revenue};
 use serde::{
     Deserialize, Deserializer,
     de::{MapAccess, Visitor},
 };
 use serde_json::value::RawValue;
 
-use super::money::{parse_numeric_revenue, parse_revenue};
-use crate::steps::limits::PROPERTIES_MAX;
+use crate::{parse_amount, parse_numeric_amount, parse_price};
+
+/// The maximum number of properties of an event.
+pub const PROPERTIES_MAX: usize = 30;
 
 /// A raw JSON value, or `None` if it is absent or null.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub(crate) struct JsonValue<'a>(Option<&'a str>);
+pub struct JsonValue<'a>(Option<&'a str>);
 
 /// A value is present but not valid for its field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct InvalidValue;
+pub struct InvalidValue;
 
 /// Properties in the order in which they were sent.
-pub(crate) type Properties<'a> = Vec<(Cow<'a, str>, Cow<'a, str>)>;
+pub type Properties<'a> = Vec<(Cow<'a, str>, Cow<'a, str>)>;
 
 impl<'de: 'a, 'a> Deserialize<'de> for JsonValue<'a> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
@@ -33,17 +35,20 @@ impl<'de: 'a, 'a> Deserialize<'de> for JsonValue<'a> {
 
 impl<'a> JsonValue<'a> {
     /// Returns this value if it is present, and otherwise `other`.
-    pub(crate) fn or(self, other: Self) -> Self {
+    #[inline]
+    pub fn or(self, other: Self) -> Self {
         Self(self.0.or(other.0))
     }
 
     /// Returns the JSON text of the value, or `None` if it is absent or null.
-    pub(crate) const fn raw(self) -> Option<&'a str> {
+    #[inline]
+    pub const fn raw(self) -> Option<&'a str> {
         self.0
     }
 
     /// Returns the JSON text of the value, or the content of a string that may hold JSON. An absent value is empty.
-    pub(crate) fn nested_json(self) -> Result<Cow<'a, str>, InvalidValue> {
+    #[inline]
+    pub fn nested_json(self) -> Result<Cow<'a, str>, InvalidValue> {
         match self.0.unwrap_or_default() {
             raw if raw.starts_with('"') => unescaped(raw),
             raw => Ok(Cow::Borrowed(raw)),
@@ -51,7 +56,8 @@ impl<'a> JsonValue<'a> {
     }
 
     /// Returns a string, number or boolean as text. An absent value is empty.
-    pub(crate) fn text(self) -> Result<Cow<'a, str>, InvalidValue> {
+    #[inline]
+    pub fn text(self) -> Result<Cow<'a, str>, InvalidValue> {
         let raw = self.0.unwrap_or_default();
         match raw.as_bytes().first() {
             None => Ok(Cow::Borrowed("")),
@@ -62,7 +68,8 @@ impl<'a> JsonValue<'a> {
     }
 
     /// Returns a string and rejects all other types. An absent value is empty.
-    pub(crate) fn string(self) -> Result<Cow<'a, str>, InvalidValue> {
+    #[inline]
+    pub fn string(self) -> Result<Cow<'a, str>, InvalidValue> {
         match self.0 {
             Some(raw) if !raw.starts_with('"') => Err(InvalidValue),
             _ => self.text(),
@@ -70,23 +77,27 @@ impl<'a> JsonValue<'a> {
     }
 
     /// See [`parse_consent`].
-    pub(crate) fn consent(self) -> Option<bool> {
+    #[inline]
+    pub fn consent(self) -> Option<bool> {
         self.text().map_or(Some(false), |text| parse_consent(&text))
     }
 
     /// See [`parse_flag`].
-    pub(crate) fn flag(self) -> Result<Option<bool>, InvalidValue> {
+    #[inline]
+    pub fn flag(self) -> Result<Option<bool>, InvalidValue> {
         parse_flag(&self.text()?)
     }
 
     /// See [`parse_number`].
-    pub(crate) fn number(self) -> Result<Option<u32>, InvalidValue> {
+    #[inline]
+    pub fn number(self) -> Result<Option<u32>, InvalidValue> {
         parse_number(&self.text()?)
     }
 
     /// Returns the properties that are strings, numbers or booleans, up to the limit, and whether none was skipped. An
     /// object encoded in a string is also accepted.
-    pub(crate) fn properties(self) -> (Properties<'a>, bool) {
+    #[inline]
+    pub fn properties(self) -> (Properties<'a>, bool) {
         let raw = self.0.unwrap_or_default();
         match raw.as_bytes().first() {
             None => (Vec::new(), true),
@@ -101,9 +112,18 @@ impl<'a> JsonValue<'a> {
         }
     }
 
+    /// Returns an amount in millionths, which may be a number or any spelling in a string.
+    pub fn amount(self, currency: Option<CurrencyCode>) -> Result<Option<i64>, InvalidValue> {
+        match self.0.unwrap_or_default() {
+            raw if raw.starts_with('"') => parse_price(&unescaped(raw)?, currency, parse_amount),
+            raw => parse_price(raw, currency, parse_numeric_amount),
+        }
+    }
+
     /// Returns an amount and its currency. An object encoded in a string is also accepted, and an empty object means no
     /// revenue.
-    pub(crate) fn revenue(self) -> Result<Option<Revenue>, InvalidValue> {
+    #[inline]
+    pub fn revenue(self) -> Result<Option<Revenue>, InvalidValue> {
         let raw = self.0.unwrap_or_default();
         match raw.as_bytes().first() {
             None => Ok(None),
@@ -117,7 +137,8 @@ impl<'a> JsonValue<'a> {
 }
 
 /// Parses a boolean, a common synonym such as `yes`, or a number.
-pub(crate) fn parse_flag(text: &str) -> Result<Option<bool>, InvalidValue> {
+#[inline]
+pub fn parse_flag(text: &str) -> Result<Option<bool>, InvalidValue> {
     let text = text.trim();
     let is_any = |words: [&str; 4]| words.iter().any(|word| text.eq_ignore_ascii_case(word));
     match text {
@@ -132,12 +153,13 @@ pub(crate) fn parse_flag(text: &str) -> Result<Option<bool>, InvalidValue> {
 }
 
 /// Parses the visitor's consent. An invalid value counts as no consent.
-pub(crate) fn parse_consent(text: &str) -> Option<bool> {
+pub fn parse_consent(text: &str) -> Option<bool> {
     parse_flag(text).unwrap_or(Some(false))
 }
 
 /// Parses a non-negative number. Fractions are truncated and large values saturate.
-pub(crate) fn parse_number(text: &str) -> Result<Option<u32>, InvalidValue> {
+#[inline]
+pub fn parse_number(text: &str) -> Result<Option<u32>, InvalidValue> {
     match text.trim().trim_end_matches("px") {
         "" => Ok(None),
         number => match number.parse::<f64>() {
@@ -149,6 +171,7 @@ pub(crate) fn parse_number(text: &str) -> Result<Option<u32>, InvalidValue> {
 }
 
 /// Returns the content of a JSON string, borrowed unless it contains escapes.
+#[inline]
 fn unescaped(raw: &str) -> Result<Cow<'_, str>, InvalidValue> {
     let inside = raw.get(1..raw.len() - 1).ok_or(InvalidValue)?;
     if !inside.contains('\\') {
@@ -159,7 +182,8 @@ fn unescaped(raw: &str) -> Result<Cow<'_, str>, InvalidValue> {
 }
 
 /// Normalizes the spelling of a number. Integers of any size are left as they were sent.
-pub(crate) fn normalize_number(raw: &str) -> Cow<'_, str> {
+#[inline]
+pub fn normalize_number(raw: &str) -> Cow<'_, str> {
     if !raw.contains(['.', 'e', 'E']) {
         return Cow::Borrowed(raw);
     }
@@ -229,12 +253,13 @@ fn read_revenue(raw: &str) -> Result<Option<Revenue>, InvalidValue> {
     if money.amount.or(money.currency).0.is_none() {
         return Ok(None);
     }
-    let parse = match money.amount.string() {
-        Ok(_) => parse_revenue,
-        Err(InvalidValue) => parse_numeric_revenue,
-    };
-    let revenue = parse(&money.amount.text()?, &money.currency.text()?);
-    revenue.map(Some).ok_or(InvalidValue)
+    let currency =
+        CurrencyCode::parse(money.currency.text()?.trim().as_bytes()).ok_or(InvalidValue)?;
+    let amount_micros = money.amount.amount(Some(currency))?.ok_or(InvalidValue)?;
+    Ok(Some(Revenue {
+        amount_micros,
+        currency,
+    }))
 }
 
 #[cfg(test)]
