@@ -6,6 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::{DropReason, EventId, Text, UnixMillis, VisitorId};
 
+/// The number of hours after its time at which an event is dropped as too late. Imports are exempt.
+pub const EVENT_AGE_HOURS_MAX: i64 = 72;
+
 /// One event of one site, ready to be logged.
 #[derive(Clone, Debug)]
 pub struct Event {

@@ -28,7 +28,8 @@ pub use drop_reason::DropReason;
 pub use durability::Durability;
 pub use error_kind::ErrorKind;
 pub use event::{
-    Acquisition, ClientInfo, CurrencyCode, Event, EventFlags, Geo, Revenue, is_placeholder_user,
+    Acquisition, ClientInfo, CurrencyCode, EVENT_AGE_HOURS_MAX, Event, EventFlags, Geo, Revenue,
+    is_placeholder_user,
 };
 pub use exchange_rate::{ExchangeRate, RateTable};
 pub use extras::{EventExtras, EventItem, EventRate, EventRole};

@@ -161,7 +161,7 @@ fn rules_input(site: &Site, feature_level: u32, quota: &Quota) -> SiteRulesInput
         requires_consent: settings.require_consent,
         obeys_do_not_track: settings.obey_do_not_track,
         allowed_query_parameters: settings.allowed_query_parameters.clone(),
-        escapes_pages: feature_level < Feature::NormalizedPages.level(),
+        keeps_percent_encoding: feature_level < Feature::NormalizedPages.level(),
         hashes_whole_addresses: feature_level < Feature::NetworkHashes.level(),
         lacks_extras: feature_level < Feature::Extras.level(),
         sketch_key: settings.sketch_key,

@@ -9,7 +9,7 @@ use ringtail_membership::NodeLifecycle;
 use ringtail_metadata::Scope;
 use ringtail_partition::LogSource;
 use ringtail_proto::{
-    ErrorKind, EventId, LogIndex, SiteId, UnixMillis, VisitorId,
+    EVENT_AGE_HOURS_MAX, ErrorKind, EventId, LogIndex, SiteId, UnixMillis, VisitorId,
     stored::{EventBatch, PartitionEntry, partition_entry::Body},
     wire::peer,
 };
@@ -119,7 +119,8 @@ impl EventLookupService {
 
     fn not_accepted(&self, site: SiteId, id: EventId) -> Result<Bytes, ApiError> {
         let Some(reason) = self.gateway.recent_drop(site, id) else {
-            let message = format!("no event {id} was accepted in the last 72 hours");
+            let message =
+                format!("no event {id} was accepted in the last {EVENT_AGE_HOURS_MAX} hours");
             return Err(ApiError::new(ErrorKind::NotFound, message));
         };
         json(&EventDocument {

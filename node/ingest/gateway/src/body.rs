@@ -46,9 +46,10 @@ impl Encoding {
         }
     }
 
-    /// Recognizes the encoding of an SDK's body. SDKs compress without a header, and proxies decompress without
+    /// Recognizes the encoding of a body. SDKs compress without a header, and proxies decompress without
     /// removing it, so the header counts only for the formats that have no signature.
-    pub(crate) fn detect(header: Option<&str>, body: &[u8]) -> Self {
+    #[must_use]
+    pub fn detect(header: Option<&str>, body: &[u8]) -> Self {
         let is_announced = |name| header.is_some_and(|sent| sent.trim().eq_ignore_ascii_case(name));
         match body {
             [0x1f, 0x8b, ..] => Self::Gzip,
@@ -92,7 +93,7 @@ const ZSTD_WINDOW_BITS_MAX: u32 = 23;
 /// # Errors
 ///
 /// Fails if the body is invalid or exceeds a limit. Decompression stops at that point.
-pub(crate) fn inflate(
+pub fn inflate(
     body: &[u8],
     encoding: Encoding,
     bytes_max: usize,

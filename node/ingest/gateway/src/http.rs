@@ -30,17 +30,37 @@ const TIMEOUT_STEPS: u32 = 10;
 const ALLOWED_HEADERS: &str = "content-type, content-encoding, authorization, x-debug-request";
 const EXPOSED_HEADERS: &str = "x-plausible-dropped, x-ringtail-dropped, x-ringtail-left-out";
 
-/// Allows any header that the page asks for. SDKs add their own, some only when they retry.
 pub(crate) async fn preflight(request: HttpRequest) -> HttpResponse {
-    let allowed = match header_str(&request, header::ACCESS_CONTROL_REQUEST_HEADERS) {
-        Some(requested) => format!("{ALLOWED_HEADERS}, {requested}"),
-        None => ALLOWED_HEADERS.to_owned(),
-    };
-    cors_response(&request, StatusCode::NO_CONTENT)
+    let response = cors_response(&request, StatusCode::NO_CONTENT)
         .insert_header((header::ACCESS_CONTROL_ALLOW_METHODS, "POST, OPTIONS"))
-        .insert_header((header::ACCESS_CONTROL_ALLOW_HEADERS, allowed))
+        .insert_header((header::ACCESS_CONTROL_ALLOW_HEADERS, ALLOWED_HEADERS))
         .insert_header((header::ACCESS_CONTROL_MAX_AGE, PREFLIGHT_SECONDS))
-        .finish()
+        .finish();
+    allow_requested_headers(&request, response)
+}
+
+/// Adds the headers that a preflight asks for to those that its response allows. The clients of other products send
+/// headers of their own, some only when they retry.
+#[must_use]
+pub fn allow_requested_headers(request: &HttpRequest, mut response: HttpResponse) -> HttpResponse {
+    let Some(requested) = request
+        .headers()
+        .get(header::ACCESS_CONTROL_REQUEST_HEADERS)
+    else {
+        return response;
+    };
+    let headers = response.headers_mut();
+    let allowed = headers
+        .get(header::ACCESS_CONTROL_ALLOW_HEADERS)
+        .into_iter();
+    let lists: Vec<&[u8]> = allowed
+        .chain([requested])
+        .map(HeaderValue::as_bytes)
+        .collect();
+    if let Ok(joined) = HeaderValue::from_bytes(&lists.join(b", ".as_slice())) {
+        headers.insert(header::ACCESS_CONTROL_ALLOW_HEADERS, joined);
+    }
+    response
 }
 
 /// Starts a response that allows any origin. Requests with credentials, such as those of `sendBeacon`, require the

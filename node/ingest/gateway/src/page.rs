@@ -113,7 +113,7 @@ impl Page {
             );
         }
         path.push_str(&filtered.query);
-        let path = if rules.escapes_pages {
+        let path = if rules.keeps_percent_encoding {
             Text::from(path)
         } else {
             match page_name(&path) {
@@ -242,7 +242,7 @@ mod tests {
         check("/100%", "/100%25");
         check("/a/../b/%2e%2e/c", "/c");
         let older = SiteRules::new(SiteRulesInput {
-            escapes_pages: true,
+            keeps_percent_encoding: true,
             ..SiteRulesInput::default()
         });
         let page = Page::parse("https://example.com/café", &older, false).unwrap();

@@ -33,7 +33,7 @@ pub struct SiteRulesInput {
     /// The query parameters that remain part of the page. Campaign parameters are always read and removed.
     pub allowed_query_parameters: Vec<String>,
     /// True while pages must stay percent-encoded, because a node of the ring does not support readable page names yet.
-    pub escapes_pages: bool,
+    pub keeps_percent_encoding: bool,
     /// True while a node of the ring hashes whole IPv6 addresses. All nodes must give a visitor the same id.
     pub hashes_whole_addresses: bool,
     /// True while a node of the ring cannot read extras or link visitors to users.
@@ -62,7 +62,7 @@ pub struct SiteRules {
     pub(crate) requires_consent: bool,
     pub(crate) obeys_do_not_track: bool,
     pub(crate) allowed_query_parameters: Vec<String>,
-    pub(crate) escapes_pages: bool,
+    pub(crate) keeps_percent_encoding: bool,
     pub(crate) hashes_whole_addresses: bool,
     pub(crate) lacks_extras: bool,
     pub(crate) sketch_key: u64,
@@ -106,7 +106,7 @@ impl SiteRules {
             requires_consent: input.requires_consent,
             obeys_do_not_track: input.obeys_do_not_track,
             allowed_query_parameters: input.allowed_query_parameters,
-            escapes_pages: input.escapes_pages,
+            keeps_percent_encoding: input.keeps_percent_encoding,
             hashes_whole_addresses: input.hashes_whole_addresses,
             lacks_extras: input.lacks_extras,
             sketch_key: input.sketch_key,

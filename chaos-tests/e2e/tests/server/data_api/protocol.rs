@@ -134,7 +134,8 @@ async fn all_methods_respond_alike_over_rest_and_grpc() {
         .request(Method::OPTIONS, &url)
         .header("access-control-request-headers", headers);
     let preflight = preflight.send().await.unwrap();
-    assert_eq!(preflight.headers()["access-control-allow-headers"], headers);
+    let allowed = &preflight.headers()["access-control-allow-headers"];
+    assert!(allowed.to_str().unwrap().ends_with(headers), "{allowed:?}");
     let rejected = client.post(&url).send().await.unwrap();
     let accepted = client
         .post(&url)
@@ -165,7 +166,7 @@ async fn errors_have_the_format_of_google_and_name_their_cause() {
         (report, text(request(&[], &["keyEvents:Signup"])), 400, "Signup"),
         (report, vec![b' '; 70_000], 400, "exceeds 65536 bytes"),
         (report, gzip(&" ".repeat(1 << 20)), 400, "exceeds 65536 bytes"),
-        (report, vec![0x1f, 0x8b, 0], 400, "invalid gzip"),
+        (report, vec![0x1f, 0x8b, 0], 400, "not gzip"),
         (batch, text(json!({"requests": vec![&valid; 6]})), 400, "more than 5 reports"),
         (batch, text(json!({"requests": [foreign]})), 400, "properties/9"),
         ("v1beta/properties/123:runReport?alt=proto", text(valid.clone()), 400, "alt=proto"),

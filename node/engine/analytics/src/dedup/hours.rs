@@ -3,7 +3,9 @@
 use std::{collections::BTreeMap, ops::ControlFlow};
 
 use bytes::Bytes;
-use ringtail_proto::{HourStart, LogIndex, RowReader, RowWrite, SiteRow, UnixMillis};
+use ringtail_proto::{
+    EVENT_AGE_HOURS_MAX, HourStart, LogIndex, RowReader, RowWrite, SiteRow, UnixMillis,
+};
 use serde::{Deserialize, Serialize};
 
 use super::{id_filter::IdFilter, id_rows::for_each_id_row, open_hour::OpenHour};
@@ -12,7 +14,7 @@ use crate::{state::error::StateError, values::ChunkedVec, zone::HOUR_MS};
 /// How many hours the ids of an hour of leader time are retained, counted from its start. Events are accepted for 72
 /// hours after their time, which can be a minute ahead of the leader timestamp. One more hour covers the hour itself,
 /// and another covers that minute.
-const RETENTION_HOURS: i64 = 72 + 2;
+const RETENTION_HOURS: i64 = EVENT_AGE_HOURS_MAX + 2;
 /// The memory of an hour apart from its ids.
 const HOUR_BYTES: usize = 96;
 

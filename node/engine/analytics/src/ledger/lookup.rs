@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, ops::ControlFlow};
 
 use ringtail_proto::{EventId, HourStart, RowReader, SiteRow, UnixMillis};
 
-use super::{Sale, VisitorLink, key_of, sales_row};
+use super::{Sale, VisitorLink, key_of, order_mark, sales_row};
 use crate::{SiteView, StateError};
 
 impl SiteView {
@@ -77,7 +77,7 @@ impl Sale {
     /// Returns true if the event with this id and time represents the order in a visit.
     #[must_use]
     pub fn has_origin(&self, id: EventId, time: UnixMillis) -> bool {
-        let mark = id.hash() ^ key_of(self.order_id.as_bytes());
+        let mark = order_mark(id.hash(), &self.order_id);
         self.origin
             .is_some_and(|origin| (origin.mark, origin.time) == (mark, time))
     }

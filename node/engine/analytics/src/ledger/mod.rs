@@ -56,6 +56,11 @@ pub fn key_of(id: &[u8]) -> u64 {
     xxhash_rust::xxh3::xxh3_64(id)
 }
 
+/// Returns the mark by which an order's event is found in its visit. `event` is the hash of the event's id.
+pub(crate) fn order_mark(event: u64, order_id: &str) -> u64 {
+    event ^ key_of(order_id.as_bytes())
+}
+
 const fn sales_row(time_ms: i64) -> SiteRow {
     SiteRow::Sales(HourStart(
         time_ms.div_euclid(HOUR_MS).saturating_mul(HOUR_MS),

@@ -11,7 +11,7 @@ use super::{
 use crate::{
     Money, Sale, SaleOrigin, ValueId,
     interner::Interner,
-    ledger::{OrderEvent, SenderKind, key_of},
+    ledger::{OrderEvent, SenderKind, key_of, order_mark},
     visit::{
         applied_event::AppliedEvent, event_kind::EventKind, event_list::ListedEvent,
         extras::item_text, hit_sum::HitKind,
@@ -196,7 +196,7 @@ fn order_event(event: &EventFields<'_>, extras: &EventExtras) -> OrderEvent {
     };
     OrderEvent {
         time_ms: event.time_ms,
-        mark: event.id ^ key_of(extras.order_id.as_bytes()),
+        mark: order_mark(event.id, &extras.order_id),
         visitor: event.visitor,
         sender,
         is_trusted: extras.trusted,

@@ -1,6 +1,8 @@
 //! Conversion of an event into an applied event: the choice of its time, and the interning of its values.
 
-use ringtail_proto::{DropReason, EventFlags, UnixMillis, stored::StoredEvent};
+use ringtail_proto::{
+    DropReason, EVENT_AGE_HOURS_MAX, EventFlags, UnixMillis, stored::StoredEvent,
+};
 
 use super::{
     batch_tables::BatchTables,
@@ -21,7 +23,7 @@ use crate::{
 /// A client time further ahead of the leader timestamp is replaced by that timestamp.
 const AHEAD_MS_MAX: i64 = 60_000;
 /// A client time further behind the leader timestamp is too late.
-pub(crate) const BEHIND_MS_MAX: i64 = 72 * 3_600_000;
+const BEHIND_MS_MAX: i64 = EVENT_AGE_HOURS_MAX * 3_600_000;
 /// The range of plausible event times, from 1990-01-01 to 2200-01-01.
 const SANE_MS: std::ops::Range<i64> = 631_152_000_000..7_258_118_400_000;
 

@@ -190,7 +190,8 @@ fn split_w3c(line: &[u8], separator: u8) -> impl Iterator<Item = Cow<'_, str>> {
     })
 }
 
-/// Returns the position of the first single quote character that is followed by a separator or the end of the line.
+/// Returns the position of the first `"` that is followed by a separator or the end of the line. A doubled `""` is part
+/// of the value.
 fn closing_quote(inner: &[u8], separator: u8) -> Option<usize> {
     let mut from = 0;
     loop {

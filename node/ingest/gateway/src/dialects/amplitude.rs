@@ -51,8 +51,8 @@ pub(super) fn receive(body: Value<'_>, intake: &mut Intake<'_>) -> Result<SdkBat
         return Err(CollectError::malformed("events", "must be an array"));
     }
     let events = intake.sdk_elements(events.elements())?;
-    let shared = SdkEvent {
-        sent_at: sent_at.shared("client_upload_time", events.len())?,
+    let batch_defaults = SdkEvent {
+        sent_at: sent_at.check_size_for_batch("client_upload_time", events.len())?,
         is_from_device: Some(false),
         ..SdkEvent::default()
     };
@@ -60,7 +60,7 @@ pub(super) fn receive(body: Value<'_>, intake: &mut Intake<'_>) -> Result<SdkBat
         Vendor::Amplitude,
         &events,
         |_| Credential::token(key),
-        |event, emit| read(*event, &shared, emit),
+        |event, emit| read(*event, &batch_defaults, emit),
     )
 }
 
@@ -72,10 +72,10 @@ pub(super) fn respond<R>(request: &HttpRequest, outcome: &SdkOutcome<R>) -> Http
     }))
 }
 
-fn read<'a>(json: Value<'a>, shared: &SdkEvent<'a>, emit: Emit<'_>) {
+fn read<'a>(json: Value<'a>, batch_defaults: &SdkEvent<'a>, emit: Emit<'_>) {
     let mut event = SdkEvent {
         has_personal_id: true,
-        ..shared.clone()
+        ..batch_defaults.clone()
     };
     let (mut name, mut item) = (Value::Absent, ItemFields::default());
     for (key, value) in json.members().filter(|(_, value)| value.is_present()) {

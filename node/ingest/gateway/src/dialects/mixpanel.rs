@@ -69,7 +69,7 @@ impl Dialect for MixpanelDialect {
         let is_profile = !is_import && !request.path().starts_with("/track");
         let user = basic_user(intake.envelope);
         let secret = Value::from(user.as_str());
-        let shared = SdkEvent {
+        let batch_defaults = SdkEvent {
             // Other clients use this parameter to defeat caches, with any value.
             sent_at: Some(query.get("_"))
                 .filter(|time| time.raw().len() == 13)
@@ -95,9 +95,9 @@ impl Dialect for MixpanelDialect {
             },
             |record, emit| {
                 if is_profile {
-                    emit(read_profile(*record, &shared))
+                    emit(read_profile(*record, &batch_defaults))
                 } else {
-                    read(*record, &shared, emit)
+                    read(*record, &batch_defaults, emit)
                 }
             },
         )?;
@@ -160,9 +160,9 @@ fn parse_documents<'a>(
     }
 }
 
-fn read<'a>(json: Value<'a>, shared: &SdkEvent<'a>, emit: Emit<'_>) {
+fn read<'a>(json: Value<'a>, batch_defaults: &SdkEvent<'a>, emit: Emit<'_>) {
     let [name, properties] = json.pick(["event", "properties"]);
-    let mut event = shared.clone();
+    let mut event = batch_defaults.clone();
     let mut distinct_id = Value::Absent;
     for (key, value) in properties.members().filter(|(_, value)| value.is_present()) {
         match &*key {
@@ -238,10 +238,10 @@ fn link<'a>(event: &SdkEvent<'a>, distinct_id: Value<'a>, properties: Value<'a>,
     emit(event.link(visitor, identified.or(alias).or(event.user)));
 }
 
-fn read_profile<'a>(json: Value<'a>, shared: &SdkEvent<'a>) -> SdkEvent<'a> {
+fn read_profile<'a>(json: Value<'a>, batch_defaults: &SdkEvent<'a>) -> SdkEvent<'a> {
     let event = match json.pick(["$device_id", "$user_id"]) {
-        [Value::Absent, _] => shared.with_kind(EventKind::Unmapped),
-        [device, user] => shared.link(device, user),
+        [Value::Absent, _] => batch_defaults.with_kind(EventKind::Unmapped),
+        [device, user] => batch_defaults.link(device, user),
     };
     event.checked(json)
 }

@@ -84,7 +84,7 @@ impl Dialect for PosthogDialect {
             .or(form.get("sent_at"))
             .or(query.get("sent_at"))
             .or(query.get("_"));
-        let sent_at = sent_at.shared("sent_at", events.len())?;
+        let sent_at = sent_at.check_size_for_batch("sent_at", events.len())?;
         let batch = intake.sdk_batch(
             Vendor::Posthog,
             &events,

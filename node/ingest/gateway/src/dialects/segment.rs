@@ -40,11 +40,14 @@ impl Dialect for SegmentDialect {
         let [batch, key, sent_at, context] = root.pick(["batch", "writeKey", "sentAt", "context"]);
         // A single call may leave its type to the path.
         let call = request.path().trim_start_matches("/v1/");
-        let mut shared = SdkEvent::default();
+        let mut batch_defaults = SdkEvent::default();
         let messages = if batch.is_array() {
             let messages = intake.sdk_elements(batch.elements())?;
-            shared.sent_at = sent_at.shared("sentAt", messages.len())?;
-            read_context(context.shared("context", messages.len())?, &mut shared);
+            batch_defaults.sent_at = sent_at.check_size_for_batch("sentAt", messages.len())?;
+            read_context(
+                context.check_size_for_batch("context", messages.len())?,
+                &mut batch_defaults,
+            );
             messages
         } else if matches!(
             call,
@@ -67,7 +70,7 @@ impl Dialect for SegmentDialect {
                     message.get("writeKey")
                 })
             },
-            |message, emit| emit(read(*message, call, &shared)),
+            |message, emit| emit(read(*message, call, &batch_defaults)),
         )
     }
 
@@ -76,8 +79,12 @@ impl Dialect for SegmentDialect {
     }
 }
 
-fn read<'a>(message: Value<'a>, default_call: &'a str, shared: &SdkEvent<'a>) -> SdkEvent<'a> {
-    let mut event = shared.clone();
+fn read<'a>(
+    message: Value<'a>,
+    default_call: &'a str,
+    batch_defaults: &SdkEvent<'a>,
+) -> SdkEvent<'a> {
+    let mut event = batch_defaults.clone();
     let [
         mut call,
         mut action,

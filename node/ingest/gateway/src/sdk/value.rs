@@ -62,8 +62,12 @@ impl<'a> Value<'a> {
         matches!(self, Self::Array(it) | Self::Object(it) if it.is_too_deep())
     }
 
-    /// Returns a value that all events of a batch use. It is limited, because each event repeats the work of reading it.
-    pub(crate) fn shared(self, field: &'static str, events: usize) -> Result<Self, CollectError> {
+    /// Checks the size of a value that all events of a batch use, because each event repeats the work of reading it.
+    pub(crate) fn check_size_for_batch(
+        self,
+        field: &'static str,
+        events: usize,
+    ) -> Result<Self, CollectError> {
         let bytes_max = SHARED_BYTES_MAX.min(REPEATED_BYTES_MAX / events.max(1));
         if self.raw().len() <= bytes_max {
             Ok(self)

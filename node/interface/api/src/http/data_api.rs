@@ -1,18 +1,16 @@
 //! The REST routes of Google's Data API. All their errors have Google's format.
 
-use std::io::Read as _;
-
 use actix_web::{
     Error, HttpRequest, HttpResponse, Route,
     http::{StatusCode, header},
     web::{self, Bytes},
 };
-use flate2::read::GzDecoder;
 use prost::Name;
 use ringtail_data_api::{
     DataApiError, EnumEncoding, JsonResponse, parse_json_request,
     wire::{BatchRunReportsRequest, RunRealtimeReportRequest, RunReportRequest},
 };
+use ringtail_gateway::{CollectError, Encoding, allow_requested_headers, inflate};
 use ringtail_services::{ApiError, access::ApiCaller, data_api::DataApiService};
 use tonic::Code;
 
@@ -73,18 +71,8 @@ pub(super) async fn metadata(
     respond(&request, service.metadata(&caller, name)).await
 }
 
-/// Allows all requested headers, because Google's clients send several of their own.
 pub(super) async fn preflight(request: HttpRequest) -> HttpResponse {
-    let mut response = query::preflight().await;
-    if let Some(names) = request
-        .headers()
-        .get(header::ACCESS_CONTROL_REQUEST_HEADERS)
-    {
-        response
-            .headers_mut()
-            .insert(header::ACCESS_CONTROL_ALLOW_HEADERS, names.clone());
-    }
-    response
+    allow_requested_headers(&request, query::preflight().await)
 }
 
 pub(super) async fn unsupported(request: HttpRequest) -> HttpResponse {
@@ -158,14 +146,14 @@ async fn respond(
 
 /// Decompresses a gzip body, which Google's Java client sends by default. The size limit also applies to the result.
 fn decompress(body: Bytes) -> Result<Bytes, ApiError> {
-    if !body.starts_with(&[0x1f, 0x8b]) {
+    let encoding = Encoding::detect(None, &body);
+    if encoding == Encoding::Identity {
         return Ok(body);
     }
-    let mut plain = Vec::new();
-    let mut decoder = GzDecoder::new(&*body).take(JSON_BYTES_MAX as u64 + 1);
-    match decoder.read_to_end(&mut plain) {
-        Ok(length) if length > JSON_BYTES_MAX => Err(too_large(JSON_BYTES_MAX)),
-        Ok(_) => Ok(plain.into()),
-        Err(error) => Err(ApiError::invalid(format!("invalid gzip body: {error}"))),
+    // The size limit is so low that the ratio needs none.
+    match inflate(&body, encoding, JSON_BYTES_MAX, usize::MAX) {
+        Ok(plain) => Ok(plain.into_owned().into()),
+        Err(CollectError::BodyTooLarge { bytes_max }) => Err(too_large(bytes_max)),
+        Err(error) => Err(ApiError::invalid(error)),
     }
 }

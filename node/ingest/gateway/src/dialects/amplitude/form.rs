@@ -38,7 +38,7 @@ impl Dialect for AmplitudeFormDialect {
         let shared = SdkEvent {
             sent_at: form
                 .get("upload_time")
-                .shared("upload_time", events.len())?,
+                .check_size_for_batch("upload_time", events.len())?,
             // Only the SDKs for devices call the key `client`.
             is_from_device: Some(form.get("client").is_present()),
             ..SdkEvent::default()

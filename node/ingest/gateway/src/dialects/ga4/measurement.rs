@@ -73,20 +73,22 @@ pub(super) fn split<'a>(
     for (key, value) in body.members() {
         match &*key {
             "client_id" | "clientId" | "app_instance_id" => {
-                person.visitor = value.shared("client_id", events.len())?
+                person.visitor = value.check_size_for_batch("client_id", events.len())?
             }
-            "user_id" | "userId" => person.user = value.shared("user_id", events.len())?,
+            "user_id" | "userId" => {
+                person.user = value.check_size_for_batch("user_id", events.len())?
+            }
             "timestamp_micros" | "timestampMicros" => {
-                person.time = value.shared("timestamp_micros", events.len())?
+                person.time = value.check_size_for_batch("timestamp_micros", events.len())?
             }
             "ip_override" | "ipOverride" => {
-                person.ip = value.shared("ip_override", events.len())?
+                person.ip = value.check_size_for_batch("ip_override", events.len())?
             }
             "user_agent" | "userAgent" => {
-                person.user_agent = value.shared("user_agent", events.len())?
+                person.user_agent = value.check_size_for_batch("user_agent", events.len())?
             }
             "device" => {
-                let device = value.shared("device", events.len())?;
+                let device = value.check_size_for_batch("device", events.len())?;
                 [person.language, person.screen] = device.pick(["language", "screen_resolution"]);
                 let [os, os_version, model] = device
                     .pick(["operating_system", "operating_system_version", "category"])

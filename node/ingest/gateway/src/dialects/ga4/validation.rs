@@ -1,7 +1,7 @@
 //! `/debug/mp/collect`: lists the problems of a Measurement Protocol request, and stores nothing.
 
 use actix_web::{HttpRequest, HttpResponse, http::StatusCode};
-use ringtail_proto::Vendor;
+use ringtail_proto::{EVENT_AGE_HOURS_MAX, Vendor};
 use serde::Serialize;
 use serde_json::json;
 
@@ -14,9 +14,6 @@ use crate::{
     sdk::{DerivedIds, Document, Query, Refusal, SdkEvent, SdkSender, Value, body_text},
     steps::limits,
 };
-
-/// The age at which the replicas drop an event as too late.
-const AGE_MS_MAX: i64 = 72 * 3_600_000;
 
 /// The validation endpoint of the Measurement Protocol.
 pub(crate) struct ValidationDialect;
@@ -145,11 +142,11 @@ impl ValidationMessages {
             self.add(path, format!("{field}: {message}"), "VALUE_INVALID");
         } else if hit
             .time
-            .is_some_and(|time| sender.receipt.0 - time.0 > AGE_MS_MAX)
+            .is_some_and(|time| sender.receipt.0 - time.0 > EVENT_AGE_HOURS_MAX * 3_600_000)
         {
             self.add(
                 path,
-                "time: is more than 72 hours ago",
+                format!("time: is more than {EVENT_AGE_HOURS_MAX} hours ago"),
                 "VALUE_OUT_OF_BOUNDS",
             );
         }
