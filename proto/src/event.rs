@@ -4,7 +4,7 @@ use std::{fmt, sync::Arc};
 
 use serde::{Deserialize, Serialize};
 
-use crate::{DropReason, EventId, Text, UnixMillis, VisitorId};
+use crate::{Acquisition, ClientInfo, DropReason, EventId, Geo, Text, UnixMillis, VisitorId};
 
 /// The number of hours after its time at which an event is dropped as too late. Imports are exempt.
 pub const EVENT_AGE_HOURS_MAX: i64 = 72;
@@ -115,61 +115,6 @@ impl EventFlags {
     pub const fn is_level_7(self) -> bool {
         self.0 & Self::LEVEL_7 != 0
     }
-}
-
-/// The visitor's browser, operating system and device.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct ClientInfo {
-    /// Browser family.
-    pub browser: Text,
-    /// Browser version, major and minor.
-    pub browser_version: Text,
-    /// Operating system family.
-    pub os: Text,
-    /// Operating system version.
-    pub os_version: Text,
-    /// `Desktop`, `Mobile`, `Tablet`, …
-    pub device: Text,
-    /// Screen class.
-    pub screen: Text,
-    /// BCP 47 language.
-    pub language: Text,
-    /// The original header, kept for reprocessing.
-    pub raw_user_agent: Text,
-}
-
-/// The visitor's geographic location.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct Geo {
-    /// ISO 3166-1 alpha-2.
-    pub country: Text,
-    /// ISO 3166-2, or the name if the database has no codes.
-    pub region: Text,
-    /// Name of the city.
-    pub city: Text,
-}
-
-/// The traffic source and campaign that brought the visitor.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct Acquisition {
-    /// Referring page without query, or empty.
-    pub referrer: Text,
-    /// Name of the source.
-    pub source: Text,
-    /// Channel by GA4's default rules, plus AI assistants.
-    pub channel: Text,
-    /// `utm_source`.
-    pub utm_source: Text,
-    /// `utm_medium`.
-    pub utm_medium: Text,
-    /// `utm_campaign`.
-    pub utm_campaign: Text,
-    /// `utm_content`.
-    pub utm_content: Text,
-    /// `utm_term`.
-    pub utm_term: Text,
-    /// The original header, kept for reprocessing.
-    pub raw_referrer: Text,
 }
 
 /// The revenue of one event.

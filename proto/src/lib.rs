@@ -2,6 +2,7 @@
 //!
 //! This crate performs no I/O, reads no clock and contains no processing logic.
 
+mod attributes;
 mod drop_reason;
 mod durability;
 mod error_kind;
@@ -24,12 +25,12 @@ mod verdict;
 mod visit;
 pub mod wire;
 
+pub use attributes::{Acquisition, AttributeGroup, ClientInfo, Geo, StoredField};
 pub use drop_reason::DropReason;
 pub use durability::Durability;
 pub use error_kind::ErrorKind;
 pub use event::{
-    Acquisition, ClientInfo, CurrencyCode, EVENT_AGE_HOURS_MAX, Event, EventFlags, Geo, Revenue,
-    is_placeholder_user,
+    CurrencyCode, EVENT_AGE_HOURS_MAX, Event, EventFlags, Revenue, is_placeholder_user,
 };
 pub use exchange_rate::{ExchangeRate, RateTable};
 pub use extras::{EventExtras, EventItem, EventRate, EventRole};

@@ -1,6 +1,6 @@
 //! Estimates of the size of events in memory, which are upper bounds of their size in an entry.
 
-use ringtail_proto::{Acquisition, ClientInfo, Event, Geo};
+use ringtail_proto::Event;
 
 /// The size of one event's numbers, tags and lengths, rounded up.
 const FIXED_BYTES: usize = 160;
@@ -10,6 +10,9 @@ const PROPERTY_BYTES: usize = 32;
 
 /// The size of the tags, the length and the table index of an event's extras.
 const EXTRAS_BYTES: usize = 16;
+
+/// The size of the tags and lengths of an event's client, location and acquisition.
+const ATTRIBUTE_GROUPS_BYTES: usize = 160;
 
 /// Returns an upper bound of the bytes that the events add to an entry. Shared attributes are counted for each event.
 #[must_use]
@@ -33,36 +36,8 @@ fn bytes_of_event(event: &Event) -> usize {
             .as_ref()
             .map_or(0, |extras| extras.len() + EXTRAS_BYTES)
         + properties
-        + bytes_of_client(&event.client)
-        + bytes_of_place(&event.geo)
-        + bytes_of_acquisition(&event.acquisition)
-}
-
-fn bytes_of_client(client: &ClientInfo) -> usize {
-    client.browser.len()
-        + client.browser_version.len()
-        + client.os.len()
-        + client.os_version.len()
-        + client.device.len()
-        + client.screen.len()
-        + client.language.len()
-        + client.raw_user_agent.len()
-        + 64
-}
-
-fn bytes_of_place(place: &Geo) -> usize {
-    place.country.len() + place.region.len() + place.city.len() + 32
-}
-
-fn bytes_of_acquisition(acquisition: &Acquisition) -> usize {
-    acquisition.referrer.len()
-        + acquisition.source.len()
-        + acquisition.channel.len()
-        + acquisition.utm_source.len()
-        + acquisition.utm_medium.len()
-        + acquisition.utm_campaign.len()
-        + acquisition.utm_content.len()
-        + acquisition.utm_term.len()
-        + acquisition.raw_referrer.len()
-        + 64
+        + ATTRIBUTE_GROUPS_BYTES
+        + event.client.text_bytes()
+        + event.geo.text_bytes()
+        + event.acquisition.text_bytes()
 }

@@ -203,29 +203,14 @@ impl BatchWriter {
     fn client(&mut self, event: &Event) -> u32 {
         let client = &event.client;
         self.clients.position(Arc::as_ptr(client) as usize, |rows| {
-            let row = stored::Client {
-                browser: client.browser.to_bytes(),
-                browser_version: client.browser_version.to_bytes(),
-                os: client.os.to_bytes(),
-                os_version: client.os_version.to_bytes(),
-                device: client.device.to_bytes(),
-                screen: client.screen.to_bytes(),
-                language: client.language.to_bytes(),
-                raw_user_agent: client.raw_user_agent.to_bytes(),
-            };
-            put(CLIENTS, &row, rows);
+            put(CLIENTS, &client.to_stored(), rows);
         })
     }
 
     fn geo(&mut self, event: &Event) -> u32 {
         let geo = &event.geo;
         self.places.position(Arc::as_ptr(geo) as usize, |rows| {
-            let row = stored::Place {
-                country: geo.country.to_bytes(),
-                region: geo.region.to_bytes(),
-                city: geo.city.to_bytes(),
-            };
-            put(PLACES, &row, rows);
+            put(PLACES, &geo.to_stored(), rows);
         })
     }
 
@@ -233,18 +218,7 @@ impl BatchWriter {
         let acquisition = &event.acquisition;
         let address = Arc::as_ptr(acquisition) as usize;
         self.acquisitions.position(address, |rows| {
-            let row = stored::Acquisition {
-                referrer: acquisition.referrer.to_bytes(),
-                source: acquisition.source.to_bytes(),
-                channel: acquisition.channel.to_bytes(),
-                utm_source: acquisition.utm_source.to_bytes(),
-                utm_medium: acquisition.utm_medium.to_bytes(),
-                utm_campaign: acquisition.utm_campaign.to_bytes(),
-                utm_content: acquisition.utm_content.to_bytes(),
-                utm_term: acquisition.utm_term.to_bytes(),
-                raw_referrer: acquisition.raw_referrer.to_bytes(),
-            };
-            put(ACQUISITIONS, &row, rows);
+            put(ACQUISITIONS, &acquisition.to_stored(), rows);
         })
     }
 }

@@ -4,8 +4,10 @@ use std::{fmt, sync::Arc};
 
 use arrow_array::{Array, RecordBatch, UInt32Array};
 use arrow_schema::{DataType, Field, Fields, Schema, SchemaRef};
-use bytes::Bytes;
-use ringtail_proto::stored::{self, ArchiveTable};
+use ringtail_proto::{
+    StoredField,
+    stored::{self, ArchiveTable},
+};
 
 use crate::event::columns::{primitive, u32s, u64s};
 
@@ -137,36 +139,6 @@ pub(crate) fn text_type() -> DataType {
     DataType::Dictionary(Box::new(DataType::Int32), Box::new(DataType::Utf8))
 }
 
-/// The name of a text column, and the accessor for its field in a shared attribute group.
-pub(crate) type TextField<T> = (&'static str, fn(&T) -> &Bytes);
-
-pub(crate) const CLIENT_COLUMNS: [TextField<stored::Client>; 8] = [
-    ("browser", |client| &client.browser),
-    ("browser_version", |client| &client.browser_version),
-    ("os", |client| &client.os),
-    ("os_version", |client| &client.os_version),
-    ("device", |client| &client.device),
-    ("screen", |client| &client.screen),
-    ("language", |client| &client.language),
-    ("raw_user_agent", |client| &client.raw_user_agent),
-];
-pub(crate) const GEO_COLUMNS: [TextField<stored::Place>; 3] = [
-    ("country", |place| &place.country),
-    ("region", |place| &place.region),
-    ("city", |place| &place.city),
-];
-pub(crate) const ACQUISITION_COLUMNS: [TextField<stored::Acquisition>; 9] = [
-    ("referrer", |acquisition| &acquisition.referrer),
-    ("source", |acquisition| &acquisition.source),
-    ("channel", |acquisition| &acquisition.channel),
-    ("utm_source", |acquisition| &acquisition.utm_source),
-    ("utm_medium", |acquisition| &acquisition.utm_medium),
-    ("utm_campaign", |acquisition| &acquisition.utm_campaign),
-    ("utm_content", |acquisition| &acquisition.utm_content),
-    ("utm_term", |acquisition| &acquisition.utm_term),
-    ("raw_referrer", |acquisition| &acquisition.raw_referrer),
-];
-
 fn required(name: &str, kind: DataType) -> Field {
     Field::new(name, kind, false)
 }
@@ -176,7 +148,7 @@ fn optional(name: &str, kind: DataType) -> Field {
 }
 
 /// Returns nullable text fields for these columns.
-fn texts<T>(columns: &[TextField<T>]) -> impl Iterator<Item = Field> {
+fn texts<T>(columns: &[StoredField<T>]) -> impl Iterator<Item = Field> {
     columns.iter().map(|(name, _)| optional(name, text_type()))
 }
 
@@ -214,9 +186,9 @@ fn event_fields() -> Vec<Field> {
         optional("page", text_type()),
         optional("hostname", text_type()),
     ];
-    fields.extend(texts(&CLIENT_COLUMNS));
-    fields.extend(texts(&GEO_COLUMNS));
-    fields.extend(texts(&ACQUISITION_COLUMNS));
+    fields.extend(texts(&stored::Client::FIELDS));
+    fields.extend(texts(&stored::Place::FIELDS));
+    fields.extend(texts(&stored::Acquisition::FIELDS));
     fields.extend([
         required("interactive", DataType::Boolean),
         required("flags", DataType::UInt32),

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use hashbrown::HashTable;
-use ringtail_proto::{Acquisition, ClientInfo, Geo, Text};
+use ringtail_proto::{Acquisition, AttributeGroup, ClientInfo, Geo, Text};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::{
@@ -51,60 +51,6 @@ impl ValueIndex {
     }
 }
 
-/// An attribute group that can be interned and rebuilt from its fields.
-trait AttributeGroup: Clone {
-    const FIELDS: usize;
-
-    fn from_fields(next: impl FnMut() -> Text) -> Self;
-}
-
-impl AttributeGroup for ClientInfo {
-    const FIELDS: usize = 7;
-
-    fn from_fields(mut next: impl FnMut() -> Text) -> Self {
-        Self {
-            browser: next(),
-            browser_version: next(),
-            os: next(),
-            os_version: next(),
-            device: next(),
-            screen: next(),
-            language: next(),
-            raw_user_agent: Text::default(),
-        }
-    }
-}
-
-impl AttributeGroup for Geo {
-    const FIELDS: usize = 3;
-
-    fn from_fields(mut next: impl FnMut() -> Text) -> Self {
-        Self {
-            country: next(),
-            region: next(),
-            city: next(),
-        }
-    }
-}
-
-impl AttributeGroup for Acquisition {
-    const FIELDS: usize = 8;
-
-    fn from_fields(mut next: impl FnMut() -> Text) -> Self {
-        Self {
-            referrer: next(),
-            source: next(),
-            channel: next(),
-            utm_source: next(),
-            utm_medium: next(),
-            utm_campaign: next(),
-            utm_content: next(),
-            utm_term: next(),
-            raw_referrer: Text::default(),
-        }
-    }
-}
-
 impl Interner {
     pub(crate) const fn values(&self) -> &Values {
         &self.values
@@ -146,44 +92,15 @@ impl Interner {
     }
 
     pub(crate) fn client(&mut self, client: &ClientInfo) -> ValueId {
-        let ClientInfo {
-            browser,
-            browser_version,
-            os,
-            os_version,
-            device,
-            screen,
-            language,
-            raw_user_agent: _,
-        } = client;
-        let fields = [
-            browser,
-            browser_version,
-            os,
-            os_version,
-            device,
-            screen,
-            language,
-        ];
-        self.client_fields(fields.map(text_bytes))
+        self.client_fields(client.attributes().map(text_bytes))
     }
 
     pub(crate) fn geo(&mut self, geo: &Geo) -> ValueId {
-        self.geo_fields([&geo.country, &geo.region, &geo.city].map(text_bytes))
+        self.geo_fields(geo.attributes().map(text_bytes))
     }
 
     pub(crate) fn acquisition(&mut self, acquisition: &Acquisition) -> ValueId {
-        let fields = [
-            &acquisition.referrer,
-            &acquisition.source,
-            &acquisition.channel,
-            &acquisition.utm_source,
-            &acquisition.utm_medium,
-            &acquisition.utm_campaign,
-            &acquisition.utm_content,
-            &acquisition.utm_term,
-        ];
-        self.acquisition_fields(fields.map(text_bytes))
+        self.acquisition_fields(acquisition.attributes().map(text_bytes))
     }
 
     /// Interns a modified copy of some details.
@@ -226,19 +143,19 @@ impl Interner {
     }
 
     /// Interns a client, given as its fields in the order of [`ClientInfo`].
-    pub(crate) fn client_fields(&mut self, fields: [&[u8]; ClientInfo::FIELDS]) -> ValueId {
+    pub(crate) fn client_fields(&mut self, fields: [&[u8]; ClientInfo::LEN]) -> ValueId {
         let (index, rows) = (&mut self.clients, &mut self.values.clients);
         intern(index, rows, &mut self.key, &mut self.bytes, fields)
     }
 
     /// Interns a location, given as its fields in the order of [`Geo`].
-    pub(crate) fn geo_fields(&mut self, fields: [&[u8]; Geo::FIELDS]) -> ValueId {
+    pub(crate) fn geo_fields(&mut self, fields: [&[u8]; Geo::LEN]) -> ValueId {
         let (index, rows) = (&mut self.geos, &mut self.values.geos);
         intern(index, rows, &mut self.key, &mut self.bytes, fields)
     }
 
     /// Interns an acquisition, given as its fields in the order of [`Acquisition`].
-    pub(crate) fn acquisition_fields(&mut self, fields: [&[u8]; Acquisition::FIELDS]) -> ValueId {
+    pub(crate) fn acquisition_fields(&mut self, fields: [&[u8]; Acquisition::LEN]) -> ValueId {
         let (index, rows) = (&mut self.acquisitions, &mut self.values.acquisitions);
         intern(index, rows, &mut self.key, &mut self.bytes, fields)
     }
@@ -251,7 +168,7 @@ fn text_bytes(text: &Text) -> &[u8] {
 /// Interns an attribute group. The key holds all fields, each prefixed with its length. The fields of a new value are
 /// slices of the key, so the dictionary does not keep a log entry alive. Fields that differ only in their invalid UTF-8
 /// become separate values with equal strings.
-fn intern<T: AttributeGroup, const N: usize>(
+fn intern<T: AttributeGroup<N> + Clone, const N: usize>(
     index: &mut ValueIndex,
     rows: &mut ChunkedVec<T>,
     key: &mut Vec<u8>,
@@ -270,12 +187,11 @@ fn intern<T: AttributeGroup, const N: usize>(
     let key = Bytes::copy_from_slice(key);
     *bytes += size_of::<T>() + key.len() + 48;
     let mut offset = 0;
-    let mut lens = fields.into_iter().map(<[u8]>::len);
-    let row = T::from_fields(|| {
+    let row = T::from_attributes(fields.map(|field| {
         let start = offset + size_of::<u32>();
-        offset = start + lens.next().unwrap_or(0);
+        offset = start + field.len();
         Text::from_bytes(key.slice(start..offset))
-    });
+    }));
     let id = rows.push(row);
     index.insert(hash, key, id);
     id

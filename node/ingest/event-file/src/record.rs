@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use ringtail_proto::{EventExtras, Revenue, VisitorId};
+use ringtail_proto::{ClientInfo, EventExtras, Geo, Revenue, VisitorId};
 
 /// The content of a line, or of the rows of one order.
 #[derive(Debug)]
@@ -43,10 +43,10 @@ pub struct FileEvent<'a> {
     pub ip: Cow<'a, str>,
     pub user_agent: Cow<'a, str>,
     pub screen_width: u32,
-    /// The browser, its version, the operating system, its version, the device, the screen class and the language.
-    pub client: [Cow<'a, str>; 7],
+    /// The attributes of [`ClientInfo`], in its order.
+    pub client: [Cow<'a, str>; ClientInfo::LEN],
     /// The country's code or name, the region and the city.
-    pub place: [Cow<'a, str>; 3],
+    pub place: [Cow<'a, str>; Geo::LEN],
     pub properties: Vec<(Cow<'a, str>, Cow<'a, str>)>,
     pub revenue: Option<Revenue>,
     pub extras: EventExtras,

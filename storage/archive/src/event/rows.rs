@@ -7,12 +7,13 @@ use arrow_array::{
     types::{Int64Type, UInt8Type},
 };
 use bytes::Bytes;
+use ringtail_proto::{StoredField, stored};
 
 use super::{
     columns::{DictionaryColumn, primitive, shared_texts, u32s, u64s, value_at},
     verdict,
 };
-use crate::table::{ACQUISITION_COLUMNS, CLIENT_COLUMNS, EXTRAS_COLUMN, GEO_COLUMNS, TextField};
+use crate::table::EXTRAS_COLUMN;
 
 /// The columns of one batch.
 #[derive(Debug)]
@@ -39,9 +40,9 @@ pub(crate) struct EventRows {
     pub(crate) user_ids: SharedTexts,
     /// `None` if the object does not have the column.
     pub(crate) extras: Option<SharedTexts>,
-    pub(crate) clients: [SharedTexts; 8],
-    pub(crate) places: [SharedTexts; 3],
-    pub(crate) acquisitions: [SharedTexts; 9],
+    pub(crate) clients: [SharedTexts; stored::Client::LEN],
+    pub(crate) places: [SharedTexts; stored::Place::LEN],
+    pub(crate) acquisitions: [SharedTexts; stored::Acquisition::LEN],
     verdicts: DictionaryColumn,
     drop_reasons: DictionaryColumn,
     stored_drop_reasons: DictionaryColumn,
@@ -91,9 +92,9 @@ impl EventRows {
             currencies: SharedTexts::from_batch(batch, "currency")?,
             user_ids: SharedTexts::from_batch(batch, "user_id")?,
             extras: SharedTexts::from_batch(batch, EXTRAS_COLUMN),
-            clients: shared_columns(batch, CLIENT_COLUMNS)?,
-            places: shared_columns(batch, GEO_COLUMNS)?,
-            acquisitions: shared_columns(batch, ACQUISITION_COLUMNS)?,
+            clients: shared_columns(batch, stored::Client::FIELDS)?,
+            places: shared_columns(batch, stored::Place::FIELDS)?,
+            acquisitions: shared_columns(batch, stored::Acquisition::FIELDS)?,
             verdicts: DictionaryColumn::from_batch(batch, "verdict")?,
             drop_reasons: DictionaryColumn::from_batch(batch, "drop_reason")?,
             stored_drop_reasons: DictionaryColumn::from_batch(batch, "stored_drop_reason")?,
@@ -171,7 +172,7 @@ impl SharedTexts {
 
 fn shared_columns<T, const N: usize>(
     batch: &RecordBatch,
-    columns: [TextField<T>; N],
+    columns: [StoredField<T>; N],
 ) -> Option<[SharedTexts; N]> {
     let columns: Option<Vec<SharedTexts>> = columns
         .iter()

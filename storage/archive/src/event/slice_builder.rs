@@ -31,9 +31,9 @@ pub(crate) struct SliceBuilder {
 struct TableIndexes {
     texts: HashMap<(usize, TextColumn, u32), u32>,
     properties: HashMap<Bytes, u32>,
-    clients: HashMap<(usize, [u32; 8]), u32>,
-    places: HashMap<(usize, [u32; 3]), u32>,
-    acquisitions: HashMap<(usize, [u32; 9]), u32>,
+    clients: HashMap<(usize, [u32; Client::LEN]), u32>,
+    places: HashMap<(usize, [u32; Place::LEN]), u32>,
+    acquisitions: HashMap<(usize, [u32; Acquisition::LEN]), u32>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -59,9 +59,27 @@ impl SliceBuilder {
             name: self.text(TextColumn::Name, &rows.names, number, row),
             page: self.text(TextColumn::Page, &rows.pages, number, row),
             hostname: self.text(TextColumn::Hostname, &rows.hostnames, number, row),
-            client: self.client(rows, number, row),
-            place: self.place(rows, number, row),
-            acquisition: self.acquisition(rows, number, row),
+            client: group_index(
+                &mut self.indexes.clients,
+                &mut self.batch.clients,
+                &rows.clients,
+                (number, row),
+                Client::from_fields,
+            ),
+            place: group_index(
+                &mut self.indexes.places,
+                &mut self.batch.places,
+                &rows.places,
+                (number, row),
+                Place::from_fields,
+            ),
+            acquisition: group_index(
+                &mut self.indexes.acquisitions,
+                &mut self.batch.acquisitions,
+                &rows.acquisitions,
+                (number, row),
+                Acquisition::from_fields,
+            ),
             flags: rows.flags.value(row),
             scroll_depth_plus_one: value_at(&rows.scroll_depths, row)
                 .map_or(0, |depth| depth.saturating_add(1)),
@@ -128,84 +146,23 @@ impl SliceBuilder {
             })
             .collect()
     }
+}
 
-    fn client(&mut self, rows: &EventRows, number: usize, row: usize) -> u32 {
-        let keys = rows.clients.each_ref().map(|column| column.key(row));
-        if keys.contains(&INVALID_INDEX) {
-            return INVALID_INDEX;
-        }
-        let clients = &mut self.batch.clients;
-        index_or_insert(&mut self.indexes.clients, (number, keys), clients, || {
-            let [
-                browser,
-                browser_version,
-                os,
-                os_version,
-                device,
-                screen,
-                language,
-                raw,
-            ] = rows.clients.each_ref().map(|column| column.text(row));
-            Client {
-                browser,
-                browser_version,
-                os,
-                os_version,
-                device,
-                screen,
-                language,
-                raw_user_agent: raw,
-            }
-        })
+/// Returns the index of a row's attribute group in a table, adding the group if it is new.
+fn group_index<T, const N: usize>(
+    indexes: &mut HashMap<(usize, [u32; N]), u32>,
+    table: &mut Vec<T>,
+    columns: &[SharedTexts; N],
+    (number, row): (usize, usize),
+    from_fields: fn([Bytes; N]) -> T,
+) -> u32 {
+    let keys = columns.each_ref().map(|column| column.key(row));
+    if keys.contains(&INVALID_INDEX) {
+        return INVALID_INDEX;
     }
-
-    fn place(&mut self, rows: &EventRows, number: usize, row: usize) -> u32 {
-        let keys = rows.places.each_ref().map(|column| column.key(row));
-        if keys.contains(&INVALID_INDEX) {
-            return INVALID_INDEX;
-        }
-        let places = &mut self.batch.places;
-        index_or_insert(&mut self.indexes.places, (number, keys), places, || {
-            let [country, region, city] = rows.places.each_ref().map(|column| column.text(row));
-            Place {
-                country,
-                region,
-                city,
-            }
-        })
-    }
-
-    fn acquisition(&mut self, rows: &EventRows, number: usize, row: usize) -> u32 {
-        let keys = rows.acquisitions.each_ref().map(|column| column.key(row));
-        if keys.contains(&INVALID_INDEX) {
-            return INVALID_INDEX;
-        }
-        let (indexes, table) = (&mut self.indexes.acquisitions, &mut self.batch.acquisitions);
-        index_or_insert(indexes, (number, keys), table, || {
-            let [
-                referrer,
-                source,
-                channel,
-                utm_source,
-                medium,
-                campaign,
-                content,
-                term,
-                raw,
-            ] = rows.acquisitions.each_ref().map(|column| column.text(row));
-            Acquisition {
-                referrer,
-                source,
-                channel,
-                utm_source,
-                utm_medium: medium,
-                utm_campaign: campaign,
-                utm_content: content,
-                utm_term: term,
-                raw_referrer: raw,
-            }
-        })
-    }
+    index_or_insert(indexes, (number, keys), table, || {
+        from_fields(columns.each_ref().map(|column| column.text(row)))
+    })
 }
 
 impl TableIndexes {

@@ -19,7 +19,7 @@ use crate::{
     builder::EntryHead,
     error::ArchiveError,
     intern::Interned,
-    table::{ACQUISITION_COLUMNS, CLIENT_COLUMNS, GEO_COLUMNS, SortKey, TableKind},
+    table::{SortKey, TableKind},
 };
 
 /// A client time further ahead of the leader timestamp than this is replaced by the leader timestamp.
@@ -210,13 +210,13 @@ impl EventWriter {
             Arc::new(self.pages.text_column(order)),
             Arc::new(self.hostnames.text_column(order)),
         ];
-        for (_, text) in CLIENT_COLUMNS {
+        for (_, text) in stored::Client::FIELDS {
             columns.push(Arc::new(self.clients.column(order, text)));
         }
-        for (_, text) in GEO_COLUMNS {
+        for (_, text) in stored::Place::FIELDS {
             columns.push(Arc::new(self.places.column(order, text)));
         }
-        for (_, text) in ACQUISITION_COLUMNS {
+        for (_, text) in stored::Acquisition::FIELDS {
             columns.push(Arc::new(self.acquisitions.column(order, text)));
         }
         columns.extend([

@@ -3,7 +3,7 @@
 use std::hash::Hash;
 
 use hashbrown::HashMap;
-use ringtail_proto::Text;
+use ringtail_proto::{Acquisition, ClientInfo, Geo, Text};
 
 use super::{
     columns::{decode_id, encode_id},
@@ -18,9 +18,9 @@ use crate::{ValueId, visit::details::Details};
 #[derive(Default)]
 pub(crate) struct JoinedValues {
     texts: TextTable,
-    clients: Distinct<[u32; 7]>,
-    geos: Distinct<[u32; 3]>,
-    acquisitions: Distinct<[u32; 8]>,
+    clients: Distinct<[u32; ClientInfo::LEN]>,
+    geos: Distinct<[u32; Geo::LEN]>,
+    acquisitions: Distinct<[u32; Acquisition::LEN]>,
     details: Distinct<Details>,
 }
 

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use bytes::Bytes;
-use ringtail_proto::Text;
+use ringtail_proto::{Acquisition, ClientInfo, Geo, Text};
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -20,9 +20,9 @@ struct PackedDictionary<'a, D> {
     /// The length of each string.
     lens: Vec<u32>,
     text: &'a str,
-    clients: Vec<[u32; 7]>,
-    geos: Vec<[u32; 3]>,
-    acquisitions: Vec<[u32; 8]>,
+    clients: Vec<[u32; ClientInfo::LEN]>,
+    geos: Vec<[u32; Geo::LEN]>,
+    acquisitions: Vec<[u32; Acquisition::LEN]>,
     /// [`StoredDetails`] or [`Details`], which have the same encoding.
     details: Vec<D>,
     remainder_counts: RemainderCounts,
@@ -130,9 +130,9 @@ pub struct PackedValues {
     pub(super) text: Text,
     /// The end offset of each string.
     pub(super) ends: Vec<u32>,
-    pub(super) clients: Vec<[u32; 7]>,
-    pub(super) geos: Vec<[u32; 3]>,
-    pub(super) acquisitions: Vec<[u32; 8]>,
+    pub(super) clients: Vec<[u32; ClientInfo::LEN]>,
+    pub(super) geos: Vec<[u32; Geo::LEN]>,
+    pub(super) acquisitions: Vec<[u32; Acquisition::LEN]>,
     pub(super) details: Vec<Details>,
 }
 

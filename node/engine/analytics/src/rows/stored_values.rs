@@ -1,7 +1,7 @@
 //! The dictionary of a stored row. It is sorted, so equal content gives equal bytes.
 
 use hashbrown::HashMap;
-use ringtail_proto::{Acquisition, ClientInfo, Geo, Text};
+use ringtail_proto::{Acquisition, AttributeGroup, ClientInfo, Geo, Text};
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -18,9 +18,9 @@ use crate::{
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct StoredValues {
     pub(super) texts: Vec<String>,
-    pub(super) clients: Vec<[u32; 7]>,
-    pub(super) geos: Vec<[u32; 3]>,
-    pub(super) acquisitions: Vec<[u32; 8]>,
+    pub(super) clients: Vec<[u32; ClientInfo::LEN]>,
+    pub(super) geos: Vec<[u32; Geo::LEN]>,
+    pub(super) acquisitions: Vec<[u32; Acquisition::LEN]>,
 }
 
 /// [`StoredValues`] plus the details of listed events.
@@ -60,20 +60,18 @@ impl<'a> ValuesWriter<'a> {
         let values = self.values;
         let mut texts: Vec<Text> = Vec::new();
         texts.extend(self.texts.keys().map(|id| text_of(values, *id)));
-        for id in self.clients.keys() {
-            texts.extend(client_fields(
-                values.client(*id).unwrap_or(&ClientInfo::default()),
-            ));
-        }
-        for id in self.geos.keys() {
-            texts.extend(geo_fields(values.geo(*id).unwrap_or(&Geo::default())));
-        }
-        for id in self.acquisitions.keys() {
-            let acquisition = values.acquisition(*id);
-            texts.extend(acquisition_fields(
-                acquisition.unwrap_or(&Acquisition::default()),
-            ));
-        }
+        texts.extend(
+            self.clients
+                .keys()
+                .flat_map(|id| attributes_of(values.client(*id))),
+        );
+        texts.extend(
+            self.geos
+                .keys()
+                .flat_map(|id| attributes_of(values.geo(*id))),
+        );
+        let acquisitions = self.acquisitions.keys();
+        texts.extend(acquisitions.flat_map(|id| attributes_of(values.acquisition(*id))));
         texts.sort_unstable();
         texts.dedup();
         let index_of = |text: Text| texts.binary_search(&text).unwrap_or(0) as u32;
@@ -81,14 +79,13 @@ impl<'a> ValuesWriter<'a> {
             *position = index_of(text_of(values, *id));
         }
         let clients = assign_sorted_ids(&mut self.clients, |id| {
-            client_fields(values.client(id).unwrap_or(&ClientInfo::default())).map(index_of)
+            attributes_of(values.client(id)).map(index_of)
         });
         let geos = assign_sorted_ids(&mut self.geos, |id| {
-            geo_fields(values.geo(id).unwrap_or(&Geo::default())).map(index_of)
+            attributes_of(values.geo(id)).map(index_of)
         });
         let acquisitions = assign_sorted_ids(&mut self.acquisitions, |id| {
-            acquisition_fields(values.acquisition(id).unwrap_or(&Acquisition::default()))
-                .map(index_of)
+            attributes_of(values.acquisition(id)).map(index_of)
         });
         StoredDictionary {
             details: self.finish_details(),
@@ -185,33 +182,9 @@ fn text_of(values: &Values, id: ValueId) -> Text {
     values.text(id).cloned().unwrap_or_default()
 }
 
-fn client_fields(client: &ClientInfo) -> [Text; 7] {
-    [
-        client.browser.clone(),
-        client.browser_version.clone(),
-        client.os.clone(),
-        client.os_version.clone(),
-        client.device.clone(),
-        client.screen.clone(),
-        client.language.clone(),
-    ]
-}
-
-fn geo_fields(geo: &Geo) -> [Text; 3] {
-    [geo.country.clone(), geo.region.clone(), geo.city.clone()]
-}
-
-fn acquisition_fields(acquisition: &Acquisition) -> [Text; 8] {
-    [
-        acquisition.referrer.clone(),
-        acquisition.source.clone(),
-        acquisition.channel.clone(),
-        acquisition.utm_source.clone(),
-        acquisition.utm_medium.clone(),
-        acquisition.utm_campaign.clone(),
-        acquisition.utm_content.clone(),
-        acquisition.utm_term.clone(),
-    ]
+/// Returns the attributes of a group, which are empty if there is none.
+fn attributes_of<T: AttributeGroup<N>, const N: usize>(group: Option<&T>) -> [Text; N] {
+    group.unwrap_or(&T::default()).attributes().map(Text::clone)
 }
 
 /// Maps the ids of a stored dictionary to those of another dictionary.
@@ -268,57 +241,25 @@ impl StoredDictionary {
 impl StoredValues {
     /// Interns all values. Out-of-range ids become empty strings.
     pub(crate) fn load(&self, interner: &mut Interner) -> IdTranslation {
-        let texts: Vec<Text> = self
-            .texts
+        let text = |position: u32| {
+            self.texts
+                .get(position as usize)
+                .map_or(&[][..], String::as_bytes)
+        };
+        let clients = self
+            .clients
             .iter()
-            .map(|text| Text::from(text.as_str()))
-            .collect();
-        let text = |position: &u32| texts.get(*position as usize).cloned().unwrap_or_default();
-        let clients = self.clients.iter().map(|row| {
-            let [
-                browser,
-                browser_version,
-                os,
-                os_version,
-                device,
-                screen,
-                language,
-            ] = row;
-            interner.client(&ClientInfo {
-                browser: text(browser),
-                browser_version: text(browser_version),
-                os: text(os),
-                os_version: text(os_version),
-                device: text(device),
-                screen: text(screen),
-                language: text(language),
-                raw_user_agent: Text::default(),
-            })
-        });
+            .map(|row| interner.client_fields(row.map(text)));
         let clients = clients.collect();
-        let geos = self.geos.iter().map(|[country, region, city]| {
-            interner.geo(&Geo {
-                country: text(country),
-                region: text(region),
-                city: text(city),
-            })
-        });
+        let geos = self
+            .geos
+            .iter()
+            .map(|row| interner.geo_fields(row.map(text)));
         let geos = geos.collect();
-        let acquisitions = self.acquisitions.iter().map(|row| {
-            let [referrer, source, channel, campaigns @ ..] = row;
-            let [utm_source, utm_medium, utm_campaign, utm_content, utm_term] = campaigns;
-            interner.acquisition(&Acquisition {
-                referrer: text(referrer),
-                source: text(source),
-                channel: text(channel),
-                utm_source: text(utm_source),
-                utm_medium: text(utm_medium),
-                utm_campaign: text(utm_campaign),
-                utm_content: text(utm_content),
-                utm_term: text(utm_term),
-                raw_referrer: Text::default(),
-            })
-        });
+        let acquisitions = self
+            .acquisitions
+            .iter()
+            .map(|row| interner.acquisition_fields(row.map(text)));
         let acquisitions = acquisitions.collect();
         IdTranslation {
             texts: self.texts.iter().map(|text| interner.text(text)).collect(),

@@ -1,6 +1,9 @@
 //! A validated event with its strings, independent of a batch's tables and of a site's dictionary.
 
-use ringtail_proto::{CurrencyCode, EventExtras, EventFlags, EventRole, stored::StoredEvent};
+use ringtail_proto::{
+    Acquisition, ClientInfo, CurrencyCode, EventExtras, EventFlags, EventRole, Geo,
+    stored::StoredEvent,
+};
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
@@ -32,11 +35,11 @@ pub(super) struct EventFields<'a> {
     pub(super) page: &'a [u8],
     pub(super) hostname: &'a [u8],
     #[serde(borrow)]
-    pub(super) client: [&'a [u8]; 7],
+    pub(super) client: [&'a [u8]; ClientInfo::LEN],
     #[serde(borrow)]
-    pub(super) geo: [&'a [u8]; 3],
+    pub(super) geo: [&'a [u8]; Geo::LEN],
     #[serde(borrow)]
-    pub(super) acquisition: [&'a [u8]; 8],
+    pub(super) acquisition: [&'a [u8]; Acquisition::LEN],
     /// Pairs of key and value.
     #[serde(borrow)]
     pub(super) properties: SmallVec<[(&'a [u8], &'a [u8]); 4]>,
@@ -107,26 +110,9 @@ impl<'a> EventFields<'a> {
             name: text(event.name)?,
             page: text(event.page)?,
             hostname: text(event.hostname)?,
-            client: [
-                &client.browser,
-                &client.browser_version,
-                &client.os,
-                &client.os_version,
-                &client.device,
-                &client.screen,
-                &client.language,
-            ],
-            geo: [&geo.country, &geo.region, &geo.city],
-            acquisition: [
-                &acquisition.referrer,
-                &acquisition.source,
-                &acquisition.channel,
-                &acquisition.utm_source,
-                &acquisition.utm_medium,
-                &acquisition.utm_campaign,
-                &acquisition.utm_content,
-                &acquisition.utm_term,
-            ],
+            client: client.attributes(),
+            geo: geo.attributes(),
+            acquisition: acquisition.attributes(),
             properties: properties.collect::<Option<_>>()?,
             positions: [event.client, event.place, event.acquisition],
             user_id: user_id.unwrap_or_default(),

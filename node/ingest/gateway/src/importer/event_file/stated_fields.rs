@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use hashbrown::{HashMap, hash_map::Entry};
 use ringtail_event_file::{ExportedFields, FileEvent};
-use ringtail_proto::{Acquisition, ClientInfo, Event, EventExtras, EventFlags, Geo, Text};
+use ringtail_proto::{
+    Acquisition, AttributeGroup as _, ClientInfo, Event, EventExtras, EventFlags, Geo, Text,
+};
 use ringtail_table::preview;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -36,22 +38,30 @@ impl StatedFields {
         stated: &FileEvent<'_>,
         event: &mut Event,
     ) -> Result<(), String> {
-        let mut client = stated.client.each_ref().map(|it| &**it);
-        if stated.user_agent.is_empty() && client != [""; 7] {
-            if stated.screen_width > 0 {
-                client[5] = event.client.screen.as_str();
-            }
+        let client = stated.client.each_ref().map(|it| &**it);
+        if stated.user_agent.is_empty() && client != [""; ClientInfo::LEN] {
+            let measured = (stated.screen_width > 0).then(|| event.client.screen.clone());
             event.client = shared(&mut self.clients, client, build_client)?;
+            if let Some(screen) = measured.filter(|screen| *screen != event.client.screen) {
+                let client = ClientInfo {
+                    screen,
+                    ..ClientInfo::clone(&event.client)
+                };
+                event.client = shared(
+                    &mut self.clients,
+                    client.attributes().map(Text::as_str),
+                    build_client,
+                )?;
+            }
         }
         let place = stated.place.each_ref().map(|it| &**it);
-        if place != [""; 3] {
-            event.geo = shared(&mut self.places, place, |[country, region, city]| {
-                let country = (self.country_code)(&country).map_or(country, Text::from_static);
-                Arc::new(Geo {
-                    country,
-                    region,
-                    city,
-                })
+        if place != [""; Geo::LEN] {
+            event.geo = shared(&mut self.places, place, |texts| {
+                let mut geo = Geo::from_attributes(texts);
+                if let Some(code) = (self.country_code)(&geo.country) {
+                    geo.country = Text::from_static(code);
+                }
+                Arc::new(geo)
             })?;
         }
         match &stated.exported {
@@ -72,7 +82,7 @@ impl StatedFields {
                 texts
             })?;
         let [source, medium, campaign, content, term] = &stated.campaign;
-        let texts: [&str; 8] = [
+        let texts: [&str; Acquisition::LEN] = [
             &stated.referrer,
             &exported.source,
             &exported.channel,
@@ -127,56 +137,19 @@ fn shared<T: Clone, const N: usize>(
     }
 }
 
-fn build_client(texts: [Text; 7]) -> Arc<ClientInfo> {
-    let [
-        browser,
-        browser_version,
-        os,
-        os_version,
-        device,
-        screen,
-        language,
-    ] = texts;
-    let class = ["Desktop", "Mobile", "Tablet"]
-        .into_iter()
-        .find(|class| class.eq_ignore_ascii_case(&device));
-    let device = class.map_or(device, Text::from_static);
-    Arc::new(ClientInfo {
-        browser,
-        browser_version,
-        os,
-        os_version,
-        device,
-        screen,
-        language,
-        raw_user_agent: Text::default(),
-    })
+fn build_client(texts: [Text; ClientInfo::LEN]) -> Arc<ClientInfo> {
+    let mut client = ClientInfo::from_attributes(texts);
+    let mut classes = ["Desktop", "Mobile", "Tablet"].into_iter();
+    if let Some(class) = classes.find(|class| class.eq_ignore_ascii_case(&client.device)) {
+        client.device = Text::from_static(class);
+    }
+    Arc::new(client)
 }
 
-fn build_acquisition(texts: [Text; 8]) -> Arc<Acquisition> {
-    let [
-        referrer,
-        source,
-        channel,
-        utm_source,
-        utm_medium,
-        utm_campaign,
-        utm_content,
-        utm_term,
-    ] = texts;
-    let raw_referrer = match referrer.as_str() {
-        "" => Text::default(),
-        page => format!("https://{page}").into(),
-    };
-    Arc::new(Acquisition {
-        referrer,
-        source,
-        channel,
-        utm_source,
-        utm_medium,
-        utm_campaign,
-        utm_content,
-        utm_term,
-        raw_referrer,
-    })
+fn build_acquisition(texts: [Text; Acquisition::LEN]) -> Arc<Acquisition> {
+    let mut acquisition = Acquisition::from_attributes(texts);
+    if !acquisition.referrer.is_empty() {
+        acquisition.raw_referrer = format!("https://{}", acquisition.referrer).into();
+    }
+    Arc::new(acquisition)
 }
