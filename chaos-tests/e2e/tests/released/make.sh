@@ -1,8 +1,8 @@
 #!/bin/sh
 # Creates fixtures of the data that a released binary stores. Usage: make.sh BINARY FOLDER
 #
-# Requires curl, fallocate, GNU tar and date. Writes stopped.tar.gz, killed.tar.gz and backup.tar.gz to FOLDER. The node
-# runs in /srv/ringtail, so that the fixtures contain no machine-specific paths.
+# Requires curl, fallocate, GNU tar and date. Writes stopped.tar.gz, killed.tar.gz, backup.tar.gz and last-day to FOLDER.
+# The node runs in /srv/ringtail, so that the fixtures contain no machine-specific paths.
 set -eu
 binary=$(realpath "$1")
 mkdir -p "$2"
@@ -12,7 +12,7 @@ mkdir "$work"
 cd "$work"
 node=
 trap '[ -z "$node" ] || kill -9 "$node"; rm -rf "$work"' EXIT
-export RINGTAIL_PARTITIONS=2 RINGTAIL_LOG=warn
+export RINGTAIL_PARTITIONS=2 RINGTAIL_LOG=warn RINGTAIL_POSTGRES_ADDRESS=127.0.0.1:0
 browser='Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0'
 phone='Mozilla/5.0 (iPhone; CPU iPhone OS 18_5 like Mac OS X) AppleWebKit/605.1.15 (KHTML, like Gecko) Version/18.5 Mobile/15E148 Safari/604.1'
 
@@ -98,3 +98,5 @@ wait "$node"
 node=
 pack stopped
 pack backup
+# No time zone is more than a day ahead.
+date -u -d tomorrow +%F >"$to/last-day"

@@ -1,4 +1,4 @@
-//! Tests that this binary opens data written by the released version and gives the same responses.
+//! Tests that this binary opens data written by released versions and gives the same responses.
 //!
 //! `released/README.md` describes how the data and the expected responses were produced.
 
@@ -16,8 +16,10 @@ use tokio::time::{Instant, sleep};
 
 /// Frequent checkpoints, so that late events are merged quickly.
 const FAST_CHECKPOINTS: &[(&str, &str)] = &[("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")];
-/// The date range that covers all the data.
-const DAYS: [&str; 2] = ["2026-12-14", "2026-12-21"];
+/// The day before the oldest event of every fixture.
+const FIRST_DAY: &str = "2026-12-14";
+/// The release that stored only totals, which an upgrade backfills.
+const WITHOUT_STORED_EVENTS: &str = "76d935e";
 const SITES: [&str; 2] = ["shop.example", "log.example"];
 /// The numbers of the events that are looked up by id.
 const EVENTS: &[u32] = &[1, 23];
@@ -25,30 +27,60 @@ const DIMENSIONS: &str = "time:hour time:day time:month event:page event:hostnam
     visit:entry_page visit:exit_page visit:referrer visit:source visit:channel visit:utm_source visit:utm_campaign \
     visit:country visit:browser visit:browser_version visit:os visit:os_version visit:device visit:screen visit:language";
 
-fn fixture_path(file: &str) -> PathBuf {
-    let tests = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests");
-    tests.join("released/76d935e").join(file)
+/// The fixtures of one released version.
+struct Release {
+    folder: PathBuf,
 }
 
-/// Unpacks the named fixture into a temporary directory.
-fn unpack_fixture(name: &str) -> TempDir {
-    let folder = tempfile::tempdir().unwrap();
-    let archive = fixture_path(&format!("{name}.tar.gz"));
-    let mut tar = Command::new("tar");
-    tar.args(["-x", "-z", "--strip-components=1", "-f"]);
-    tar.arg(archive).arg("-C").arg(folder.path());
-    assert!(tar.status().unwrap().success());
-    folder
+impl Release {
+    fn root() -> PathBuf {
+        PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/released")
+    }
+
+    fn named(commit: &str) -> Self {
+        let folder = Self::root().join(commit);
+        Self { folder }
+    }
+
+    fn all() -> Vec<Self> {
+        let entries = fs::read_dir(Self::root()).unwrap();
+        let paths = entries.map(|entry| entry.unwrap().path());
+        let folders = paths.filter(|path| path.is_dir());
+        let releases: Vec<Self> = folders.map(|folder| Self { folder }).collect();
+        assert!(!releases.is_empty());
+        releases
+    }
+
+    /// Returns the date range that covers all the data.
+    fn days(&self) -> Value {
+        let last_day = fs::read_to_string(self.folder.join("last-day")).unwrap();
+        json!([FIRST_DAY, last_day.trim()])
+    }
+
+    /// Unpacks the named fixture into a temporary directory.
+    fn unpack(&self, name: &str) -> TempDir {
+        let folder = tempfile::tempdir().unwrap();
+        let archive = self.folder.join(format!("{name}.tar.gz"));
+        let mut tar = Command::new("tar");
+        tar.args(["-x", "-z", "--strip-components=1", "-f"]);
+        tar.arg(archive).arg("-C").arg(folder.path());
+        assert!(tar.status().unwrap().success());
+        folder
+    }
 }
 
 /// Collects the node's responses about all stored data.
-async fn collect_responses(node: &TestNode, events: &[u32]) -> BTreeMap<String, Value> {
+async fn collect_responses(
+    node: &TestNode,
+    days: &Value,
+    events: &[u32],
+) -> BTreeMap<String, Value> {
     let mut responses = BTreeMap::new();
     for site in SITES {
-        let total = wait_until_merged(node, site).await;
+        let total = wait_until_merged(node, site, days).await;
         responses.insert(format!("{site} total"), total);
         for dimension in DIMENSIONS.split_whitespace() {
-            let report = report(node, site, &[dimension]).await;
+            let report = report(node, site, days, &[dimension]).await;
             responses.insert(format!("{site} {dimension}"), report["results"].clone());
         }
         for resource in ["", "/goals", "/reprocess"] {
@@ -101,16 +133,16 @@ async fn listed(node: &TestNode, resource: &str, is_kept: impl Fn(&Value) -> boo
     json!(list)
 }
 
-async fn report(node: &TestNode, site: &str, dimensions: &[&str]) -> Value {
+async fn report(node: &TestNode, site: &str, days: &Value, dimensions: &[&str]) -> Value {
     let query =
-        json!({"site_id": site, "date_range": DAYS, "metrics": ["*"], "dimensions": dimensions});
+        json!({"site_id": site, "date_range": days, "metrics": ["*"], "dimensions": dimensions});
     node.admin(Method::POST, "/api/v2/query", query).await
 }
 
-async fn wait_until_merged(node: &TestNode, site: &str) -> Value {
+async fn wait_until_merged(node: &TestNode, site: &str, days: &Value) -> Value {
     let started_at = Instant::now();
     loop {
-        let report = report(node, site, &[]).await;
+        let report = report(node, site, days, &[]).await;
         if report["meta"]
             .get("pending_late")
             .is_none_or(|late| *late == json!(0))
@@ -122,32 +154,43 @@ async fn wait_until_merged(node: &TestNode, site: &str) -> Value {
     }
 }
 
-async fn check(name: &str, data: TempDir) {
-    let node = TestNode::start_with(data, &[], FAST_CHECKPOINTS);
-    check_responses(name, &node, EVENTS).await;
+async fn check_every_release(name: &str) {
+    for release in Release::all() {
+        let node = TestNode::start_with(release.unpack(name), &[], FAST_CHECKPOINTS);
+        check_responses(&release, name, &node, EVENTS).await;
+    }
 }
 
-async fn check_responses(name: &str, node: &TestNode, events: &[u32]) {
-    let found = collect_responses(node, events).await;
-    let file = fixture_path(&format!("{name}.json"));
-    if std::env::var("RINGTAIL_UPDATE").is_ok_and(|value| value == "1") && events == EVENTS {
+async fn check_responses(release: &Release, name: &str, node: &TestNode, events: &[u32]) {
+    let found = collect_responses(node, &release.days(), events).await;
+    let file = release.folder.join(format!("{name}.json"));
+    // Only the released binary can give the expected responses, so they are never replaced.
+    let is_update = std::env::var("RINGTAIL_UPDATE").is_ok_and(|value| value == "1");
+    if is_update && events == EVENTS && !file.exists() {
         fs::write(&file, serde_json::to_string_pretty(&found).unwrap()).unwrap();
     }
     let expected: BTreeMap<String, Value> =
-        serde_json::from_slice(&fs::read(file).unwrap()).unwrap();
+        serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
+    let has_only_totals = release.folder.ends_with(WITHOUT_STORED_EVENTS);
     for (request_name, expected) in expected {
         // Goals added after their events, and events without a property, are counted only after a backfill.
-        if expected == json!([]) && request_name.contains(" event:") {
+        if has_only_totals && expected == json!([]) && request_name.contains(" event:") {
             continue;
         }
         if events.is_empty() && request_name.starts_with("event ") {
             continue;
         }
         let found = restrict_to_expected_fields(&expected, &found[&request_name]);
+        let expected = if has_only_totals {
+            with_undefined_visit_metrics(expected)
+        } else {
+            expected
+        };
         assert_eq!(
             without_generation_details(found),
-            without_generation_details(with_undefined_visit_metrics(expected)),
-            "{request_name}"
+            without_generation_details(expected),
+            "{request_name} in {}",
+            file.display()
         );
     }
 }
@@ -188,34 +231,32 @@ fn restrict_to_expected_fields(expected: &Value, found: &Value) -> Value {
 
 #[tokio::test]
 async fn data_of_a_stopped_node_opens_completely() {
-    check("stopped", unpack_fixture("stopped")).await;
+    check_every_release("stopped").await;
 }
 
 #[tokio::test]
 async fn data_of_a_killed_node_opens_completely() {
-    check("killed", unpack_fixture("killed")).await;
+    check_every_release("killed").await;
 }
 
 #[tokio::test]
 async fn released_backup_restores_the_same_data() {
-    let (backup, data) = (unpack_fixture("backup"), tempfile::tempdir().unwrap());
-    let from = format!("file://{}", backup.path().display());
-    let to = data.path().to_str().unwrap();
-    let restored = ringtail(&["restore", "--from", &from, "--data-dir", to], &[]);
-    assert!(restored.status.success(), "{restored:?}");
-    // A restore gives the sites today's leader timestamp, and event ids are kept for only 72 hours.
-    check_responses(
-        "stopped",
-        &TestNode::start_with(data, &[], FAST_CHECKPOINTS),
-        &[],
-    )
-    .await;
+    for release in Release::all() {
+        let (backup, data) = (release.unpack("backup"), tempfile::tempdir().unwrap());
+        let from = format!("file://{}", backup.path().display());
+        let to = data.path().to_str().unwrap();
+        let restored = ringtail(&["restore", "--from", &from, "--data-dir", to], &[]);
+        assert!(restored.status.success(), "{restored:?}");
+        // A restore gives the sites today's leader timestamp, and event ids are kept for only 72 hours.
+        let node = TestNode::start_with(data, &[], FAST_CHECKPOINTS);
+        check_responses(&release, "stopped", &node, &[]).await;
+    }
 }
 
 /// Returns one page of the site and its page views.
 async fn first_page(node: &TestNode, site: &str) -> (Value, Value) {
     let query = json!({
-        "site_id": site, "date_range": DAYS, "metrics": ["pageviews"], "dimensions": ["event:page"],
+        "site_id": site, "date_range": Release::named(WITHOUT_STORED_EVENTS).days(), "metrics": ["pageviews"], "dimensions": ["event:page"],
     });
     let report = node.admin(Method::POST, "/api/v2/query", query).await;
     let row = &report["results"][0];
@@ -225,7 +266,7 @@ async fn first_page(node: &TestNode, site: &str) -> (Value, Value) {
 /// Sums the page's views by source, which requires stored events. Returns the error response on failure.
 async fn by_source(node: &TestNode, site: &str, page: &Value) -> Result<Value, String> {
     let query = json!({
-        "site_id": site, "date_range": DAYS, "metrics": ["pageviews"], "dimensions": ["visit:source"],
+        "site_id": site, "date_range": Release::named(WITHOUT_STORED_EVENTS).days(), "metrics": ["pageviews"], "dimensions": ["visit:source"],
         "filters": [["is", "event:page", [page]]],
     });
     let (path, token, query) = ("/api/v2/query", node.token(), query.to_string());
@@ -255,7 +296,8 @@ async fn wait_for_backfill(node: &TestNode, predicate: impl Fn(&Value) -> bool) 
 #[tokio::test]
 async fn upgrade_backfills_old_data_automatically_and_survives_a_kill() {
     let older = [FAST_CHECKPOINTS[0], ("RINGTAIL_FEATURE_LEVEL_MAX", "4")];
-    let node = TestNode::start_with(unpack_fixture("stopped"), &[], &older);
+    let release = Release::named(WITHOUT_STORED_EVENTS);
+    let node = TestNode::start_with(release.unpack("stopped"), &[], &older);
     let mut pages = Vec::new();
     for site in SITES {
         let (page, views) = first_page(&node, site).await;
@@ -284,13 +326,14 @@ async fn upgrade_backfills_old_data_automatically_and_survives_a_kill() {
         assert_eq!(found, views, "{site} {page}");
     }
     wait_for_backfill(&node, |backfills| backfills["sites"] == json!([])).await;
-    check_responses("stopped", &node, EVENTS).await;
+    check_responses(&release, "stopped", &node, EVENTS).await;
 }
 
 #[tokio::test]
 async fn history_without_an_archive_is_not_backfilled() {
     let without_archive = [FAST_CHECKPOINTS[0], WITHOUT_ARCHIVE[0]];
-    let node = TestNode::start_with(unpack_fixture("stopped"), &[], &without_archive);
+    let release = Release::named(WITHOUT_STORED_EVENTS);
+    let node = TestNode::start_with(release.unpack("stopped"), &[], &without_archive);
     let rejected = wait_for_backfill(&node, |backfills| {
         backfills["refused"] == json!(SITES.len())
     })
