@@ -6,6 +6,7 @@ use crate::{
     package::recreate_dir,
     prerequisites,
     run::{cargo, command, run},
+    tools,
     workspace::Workspace,
 };
 
@@ -18,13 +19,13 @@ pub(crate) fn bench(workspace: &Workspace, figures: &[String]) -> anyhow::Result
     let nats = is_nats.then(|| prerequisites::nats_server(&workspace.tools()));
     let nats = nats.transpose()?;
     if figures.iter().any(|figure| figure == "mirror") {
-        prerequisites::for_cassandra()?;
+        prerequisites::require(&[tools::JAVAC, tools::MAVEN])?;
     }
     if figures.is_empty() || figures.iter().any(|figure| figure.starts_with("beacons")) {
-        prerequisites::for_nginx()?;
+        prerequisites::require(&[tools::NGINX])?;
     }
     if figures.iter().any(|figure| figure == "beacons_steady") {
-        prerequisites::for_shifted_clocks()?;
+        prerequisites::require(&[tools::FAKETIME])?;
     }
     let is_peers = figures.iter().any(|figure| figure == "peers");
     let kafka = is_peers.then(|| prerequisites::kafka_jars(workspace));

@@ -11,12 +11,12 @@ use anyhow::{Context, bail};
 use crate::{
     prerequisites,
     run::{cargo, command, run},
+    tools,
     workspace::{FRONT_ENDS, HASHES, Workspace},
 };
 
 /// Builds the web files.
 pub(crate) fn web_files(workspace: &Workspace) -> anyhow::Result<()> {
-    prerequisites::for_web_files()?;
     for front_end in FRONT_ENDS {
         let folder = workspace.root.join(front_end);
         install_npm_packages(&folder)?;
@@ -27,6 +27,7 @@ pub(crate) fn web_files(workspace: &Workspace) -> anyhow::Result<()> {
 
 /// Installs a front end's npm packages unless they are up to date with the lock file.
 pub(crate) fn install_npm_packages(folder: &Path) -> anyhow::Result<()> {
+    prerequisites::require(&[tools::NODE, tools::NPM])?;
     if is_installed(folder) {
         return Ok(());
     }

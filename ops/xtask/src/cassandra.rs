@@ -7,6 +7,7 @@ use anyhow::Context;
 use crate::{
     prerequisites,
     run::{cargo, command, run},
+    tools,
     workspace::Workspace,
 };
 
@@ -16,7 +17,7 @@ pub(crate) fn cassandra(
     nodes: usize,
     folder: Option<&Path>,
 ) -> anyhow::Result<()> {
-    prerequisites::for_cassandra()?;
+    prerequisites::require(&[tools::JAVAC, tools::MAVEN])?;
     run(&mut cargo(
         &workspace.root,
         &["build", "--package", "ringtail-testkit"],

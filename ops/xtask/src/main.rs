@@ -13,8 +13,10 @@ mod bench;
 mod build;
 mod cassandra;
 mod chaos;
+mod check;
 mod children;
 mod cluster;
+mod compile;
 mod demo;
 mod http;
 mod install;
@@ -24,8 +26,12 @@ mod node;
 mod package;
 mod prerequisites;
 mod run;
+mod setup;
 mod steps;
 mod test;
+#[path = "../../../storage/testkit/src/tools.rs"]
+#[allow(unreachable_pub, reason = "the testkit exports these items")]
+mod tools;
 mod verify;
 mod workspace;
 
@@ -39,13 +45,23 @@ use workspace::Workspace;
 #[derive(Parser)]
 #[command(bin_name = "cargo xtask")]
 enum Command {
-    /// Checks formatting, lints, dependency direction, documentation, lock files, layout and links without changing
+    /// Lints and tests the changed crates and their dependents. Needs only Rust.
+    Check(check::Options),
+    /// Runs the tests, and names those that it skips for lack of a tool. Only `--full` runs every test.
+    Test(test::Selection),
+    /// Checks formatting, lints, dependency direction, generated files, lock files, layout and links without changing
     /// files.
-    Verify,
+    Verify(verify::Options),
     /// Formats the code and applies the compiler's automatic fixes.
     Fix,
-    /// Runs the tests, after installing or naming missing tools. Only `--full` runs every test.
-    Test(test::Selection),
+    /// Lists the tools that `verify` and `test` use, and installs the missing ones.
+    Setup(setup::Options),
+    /// Runs one test that is not written in Rust. `test` starts a process with this command for each of them.
+    #[command(hide = true)]
+    RunCheck {
+        /// The full name of the test.
+        name: String,
+    },
     /// Builds the binary.
     Build {
         /// Builds with optimizations.
@@ -125,6 +141,9 @@ fn main() -> ExitCode {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("error: {error:#}");
+            if error.is::<steps::Skipped>() {
+                eprintln!("`cargo xtask setup --full` installs missing tools");
+            }
             ExitCode::FAILURE
         }
     }
@@ -133,7 +152,10 @@ fn main() -> ExitCode {
 fn run(command: Command) -> anyhow::Result<()> {
     let workspace = Workspace::find()?;
     match command {
-        Command::Verify => verify::verify(&workspace),
+        Command::Check(options) => check::check(&workspace, &options),
+        Command::Verify(options) => verify::verify(&workspace, &options),
+        Command::Setup(options) => setup::setup(&workspace, &options),
+        Command::RunCheck { name } => test::run_check(&workspace, &name),
         Command::Fix => verify::fix(&workspace),
         Command::Test(selection) => test::test(&workspace, &selection),
         Command::Build { web: true, .. } => build::web_files(&workspace),

@@ -14,6 +14,7 @@ use anyhow::Context;
 use crate::{
     prerequisites,
     run::{cargo, command, read, run},
+    tools,
     workspace::Workspace,
 };
 
@@ -40,7 +41,7 @@ const UNIT: &str = "usr/lib/systemd/system/ringtail.service";
 
 /// Builds the distribution binary and its package, and returns the package's path.
 pub(crate) fn package(workspace: &Workspace) -> anyhow::Result<PathBuf> {
-    prerequisites::for_packages()?;
+    prerequisites::require(&[tools::DPKG])?;
     run(&mut cargo(
         &workspace.root,
         &[

@@ -1,4 +1,6 @@
-//! The system prerequisites of the tests. They are installed if permitted and reported otherwise.
+//! Finds the tools that a step needs, and downloads those that live in the target directory.
+//!
+//! Nothing here changes the system. A missing tool is a [`Skipped`] error, and `cargo xtask setup` installs it.
 
 use std::{
     fs,
@@ -13,69 +15,30 @@ use crate::{
     package::recreate_dir,
     run::{read, run},
     steps::Skipped,
+    tools::{IP, JAVAC, MAVEN, NODE, NPM, PYTHON, Tool},
     workspace::Workspace,
 };
 
-/// The path of the browser in Debian's package. The headless shell needs much less CPU time than the full browser.
-pub(crate) const CHROMIUM: &str = "/usr/bin/chromium-headless-shell";
-
-/// The programs that the tests run, with the Debian package that provides each.
-const PROGRAMS: [(&str, &str); 3] = [("node", "nodejs"), ("npm", "npm"), ("python3", "python3")];
-
-/// Provides the SQL clients of the end-to-end tests.
-pub(crate) fn for_sql_clients() -> anyhow::Result<()> {
-    require_programs(&PROGRAMS[2..])?;
-    // SQL clients. The Java client is a source file and needs a compiler.
-    ensure_installed("/usr/bin/psql", "postgresql-client")?;
-    require_programs(&[("javac", "openjdk-17-jdk-headless")])
-}
-
-/// Provides the PostgreSQL server of the differential test, and the library that sets the clock of its node.
-pub(crate) fn for_differential_test() -> anyhow::Result<()> {
-    // The path contains the version, which depends on the Debian release.
-    let versions = fs::read_dir("/usr/lib/postgresql").into_iter().flatten();
-    let mut servers = versions.flatten().map(|it| it.path().join("bin/postgres"));
-    if !servers.any(|server| server.exists()) {
-        install("the PostgreSQL server", "postgresql")?;
+/// Fails with [`Skipped`] unless all these tools are installed.
+pub(crate) fn require(tools: &[Tool]) -> anyhow::Result<()> {
+    let missing = tools.iter().filter(|tool| tool.find().is_none());
+    let names: Vec<&str> = missing.map(|tool| tool.name).collect();
+    if !names.is_empty() {
+        bail!(Skipped::needs(&names.join(" and ")));
     }
-    for_shifted_clocks()
+    Ok(())
 }
 
-/// Provides the library that shifts the clock of a node.
-pub(crate) fn for_shifted_clocks() -> anyhow::Result<()> {
-    ensure_installed("/usr/bin/faketime", "faketime")
-}
-
-/// Provides the DNS server of the tests that prove a domain.
-pub(crate) fn for_domain_proofs() -> anyhow::Result<()> {
-    ensure_installed("/usr/sbin/dnsmasq", "dnsmasq-base")
-}
-
-/// The programs that run and download Cassandra.
-const CASSANDRA: [(&str, &str); 2] = [("java", "openjdk-17-jre-headless"), ("mvn", "maven")];
-
-/// Ensures the prerequisites of `cargo xtask cassandra` and of the Cassandra store's tests.
-pub(crate) fn for_cassandra() -> anyhow::Result<()> {
-    require_programs(&CASSANDRA)
-}
-
-/// Ensures the prerequisites for building the web files.
-pub(crate) fn for_web_files() -> anyhow::Result<()> {
-    require_programs(&PROGRAMS[..2])
+/// Returns true if this program is on `PATH` and succeeds with this argument.
+pub(crate) fn runs(program: impl AsRef<Path>, argument: &str) -> bool {
+    read(Command::new(program.as_ref()).arg(argument)).is_ok()
 }
 
 /// Installs the web linter from npm and returns its path.
 pub(crate) fn biome(workspace: &Workspace) -> anyhow::Result<PathBuf> {
-    for_web_files()?;
     let front_end = workspace.root.join("node/interface/dashboard");
     install_npm_packages(&front_end)?;
     Ok(front_end.join("node_modules/.bin/biome"))
-}
-
-/// Ensures that the shell linter is installed and returns its path.
-pub(crate) fn shellcheck() -> anyhow::Result<&'static str> {
-    ensure_installed("/usr/bin/shellcheck", "shellcheck")?;
-    Ok("/usr/bin/shellcheck")
 }
 
 /// The Python linter, pinned because other versions may report different findings.
@@ -91,15 +54,14 @@ pub(crate) const KUBERNETES_SCHEMAS: &str = "kubernetes-validate==1.37.0";
 
 /// Creates a virtual environment with this PyPI package and returns its `bin` directory, which includes Python.
 pub(crate) fn python_with(package: &str, tools: &Path) -> anyhow::Result<PathBuf> {
-    require_programs(&PROGRAMS[2..])?;
+    require(&[PYTHON])?;
     let environment = tools.join(package);
     let programs = environment.join("bin");
     let completion_marker = environment.join("is-whole");
     if !completion_marker.exists() {
         run(Command::new("python3")
             .args(["-m", "venv", "--clear"])
-            .arg(&environment))
-        .context("on Debian: apt-get install python3-venv")?;
+            .arg(&environment))?;
         let install = [
             "-m",
             "pip",
@@ -114,62 +76,20 @@ pub(crate) fn python_with(package: &str, tools: &Path) -> anyhow::Result<PathBuf
     Ok(programs)
 }
 
-fn require_programs(programs: &[(&str, &str)]) -> anyhow::Result<()> {
-    for (program, package) in programs {
-        let version = read(Command::new(program).arg("--version")).with_context(|| {
-            format!("{program} is missing; on Debian: apt-get install {package}")
-        })?;
-        // Java and Maven print several lines besides their version.
-        eprintln!("{program} {}", version.lines().next().unwrap_or_default());
-    }
-    Ok(())
-}
-
-/// Provides Node.js, Chromium and a DNS server.
-pub(crate) fn for_browser_tests() -> anyhow::Result<()> {
-    for_web_files()?;
-    for_domain_proofs()?;
-    ensure_installed(CHROMIUM, "chromium-headless-shell")
-}
-
-/// Provides nginx, the baseline of the beacon benchmarks.
-pub(crate) fn for_nginx() -> anyhow::Result<()> {
-    ensure_installed("/usr/sbin/nginx", "nginx-light")
-}
-
-/// Provides HAProxy.
-pub(crate) fn for_haproxy() -> anyhow::Result<()> {
-    ensure_installed("/usr/sbin/haproxy", "haproxy")
-}
-
-/// Provides the programs of the Keepalived test, or skips the test.
-pub(crate) fn for_keepalived() -> anyhow::Result<()> {
-    for_namespaces()?;
-    for_haproxy()?;
-    ensure_installed("/usr/sbin/keepalived", "keepalived")
-}
-
-/// Provides `promtool`.
-pub(crate) fn for_prometheus() -> anyhow::Result<()> {
-    ensure_installed("/usr/bin/promtool", "prometheus")
-}
-
-/// Checks for the programs that install the query engines. Skips the test without micromamba, which Debian does not package.
+/// Checks for the programs that install and run the query engines. Debian does not package micromamba.
 pub(crate) fn for_engines() -> anyhow::Result<()> {
-    if read(Command::new("micromamba").arg("--version")).is_err() {
-        bail!(Skipped(
-            "micromamba is missing; it installs Trino and SeaweedFS"
-        ));
+    if !runs("micromamba", "--version") {
+        bail!(Skipped::needs("micromamba"));
     }
-    for_cassandra()
+    require(&[PYTHON, JAVAC, MAVEN])
 }
 
-/// Checks for the compiler of a gRPC example. Skips the test without Go, because Debian's version is too old.
+/// Checks for the compiler of a gRPC example. Debian's version of Go is too old.
 pub(crate) fn for_example(language: &str) -> anyhow::Result<()> {
-    require_programs(&PROGRAMS[2..])?;
+    require(&[PYTHON])?;
     match language {
-        "java" => require_programs(&[("javac", "openjdk-17-jdk-headless"), ("mvn", "maven")]),
-        "go" if read(Command::new("go").arg("version")).is_err() => bail!(Skipped("Go is missing")),
+        "java" => require(&[JAVAC, MAVEN]),
+        "go" if !runs("go", "version") => bail!(Skipped::needs("Go")),
         _ => Ok(()),
     }
 }
@@ -181,110 +101,56 @@ const GA4MP: &str = "ga4mp==2.0.4";
 /// this user cannot create a network namespace for them.
 pub(crate) fn for_vendor_sdks(workspace: &Workspace) -> anyhow::Result<PathBuf> {
     for_user_namespaces()?;
-    require_programs(&PROGRAMS[..2])?;
+    require(&[NODE, NPM])?;
     install_npm_packages(&workspace.root.join("chaos-tests/sdks"))?;
     Ok(python_with(GA4MP, &workspace.tools())?.join("python"))
 }
 
-/// Provides `ip`. Skips the test if this user cannot create mount and network namespaces.
+/// Checks for `ip`, and that this user can create mount and network namespaces.
 pub(crate) fn for_namespaces() -> anyhow::Result<()> {
-    namespaces(
-        &["--mount", "--net"],
-        "cannot create namespaces, which needs root",
-    )
+    namespaces(&["--mount", "--net"], "root, to create namespaces")
 }
 
-/// Provides `ip`. Skips the test if this user cannot create a network namespace within a user namespace.
+/// Checks for `ip`, and that this user can create a network namespace within a user namespace.
 pub(crate) fn for_user_namespaces() -> anyhow::Result<()> {
-    namespaces(
-        &["--map-root-user", "--net"],
-        "cannot create a user namespace",
-    )
+    namespaces(&["--map-root-user", "--net"], "user namespaces")
 }
 
-fn namespaces(options: &[&str], skip_reason: &'static str) -> anyhow::Result<()> {
+fn namespaces(options: &[&str], needs: &str) -> anyhow::Result<()> {
     if read(Command::new("unshare").args(options).arg("true")).is_err() {
-        bail!(Skipped(skip_reason));
+        bail!(Skipped::needs(needs));
     }
-    ensure_installed("/usr/sbin/ip", "iproute2")
+    require(&[IP])
 }
 
-/// The programs with which the chaos tests give nodes separate namespaces, separate disks and skewed clocks.
-const CHAOS: [(&str, &str); 4] = [
-    ("/usr/bin/unshare", "util-linux"),
-    ("/usr/sbin/ip", "iproute2"),
-    ("/usr/sbin/mkfs.ext4", "e2fsprogs"),
-    ("/usr/bin/faketime", "faketime"),
-];
-
-/// Ensures the optional prerequisites of `cargo xtask chaos`. If some are missing, its report lists the skipped faults.
-pub(crate) fn for_chaos() {
-    for (program, package) in CHAOS {
-        if let Err(error) = ensure_installed(program, package) {
-            eprintln!("{error:#}");
-        }
-    }
-}
-
-/// Ensures the prerequisites of `cargo xtask package`.
-pub(crate) fn for_packages() -> anyhow::Result<()> {
-    ensure_installed("/usr/bin/dpkg-shlibdeps", "dpkg-dev")
-}
-
-/// Provides `systemd-analyze`.
-pub(crate) fn for_service_check() -> anyhow::Result<()> {
-    ensure_installed("/usr/bin/systemd-analyze", "systemd")
-}
-
-/// The Go module of Helm.
-const HELM: &str = "helm.sh/helm/v4/cmd/helm@v4.3.2";
-
-/// Returns the path of Helm if it is installed.
-pub(crate) fn find_helm(tools: &Path) -> Option<PathBuf> {
-    [tools.join("helm"), PathBuf::from("helm")]
-        .into_iter()
-        .find(|helm| read(Command::new(helm).arg("version")).is_ok())
-}
-
-/// Returns the path of Helm. If it is missing, builds it into `tools` with Go, which takes minutes.
+/// Returns the path of Helm.
 pub(crate) fn helm(tools: &Path) -> anyhow::Result<PathBuf> {
-    if find_helm(tools).is_none() {
-        if read(Command::new("go").arg("version")).is_err() {
-            bail!(Skipped(
-                "helm is missing, and so is Go, which would build it"
-            ));
-        }
-        go_install(HELM, tools).context("cannot build helm")?;
-    }
-    find_helm(tools).context("helm was built but does not start")
+    let mut paths = [tools.join("helm/bin/helm"), PathBuf::from("helm")].into_iter();
+    let helm = paths.find(|helm| runs(helm, "version"));
+    Ok(helm.ok_or_else(|| Skipped::needs("Helm"))?)
 }
 
-fn go_install(module: &str, tools: &Path) -> anyhow::Result<()> {
+/// Builds a Go module into a folder.
+pub(crate) fn go_install(module: &str, folder: &Path) -> anyhow::Result<()> {
     run(Command::new("go")
         .args(["install", module])
-        .env("GOBIN", tools))
+        .env("GOBIN", folder))
 }
 
 /// The Go module of a NATS server version that can sync each message. Debian 12's version (2.9) cannot.
 const NATS_SERVER: &str = "github.com/nats-io/nats-server/v2@v2.12.4";
 
-/// Returns the server for the NATS benchmarks: `RINGTAIL_NATS_SERVER` if set, otherwise one built into `tools` with Go,
-/// otherwise Debian's.
+/// Returns the server for the NATS benchmarks: `RINGTAIL_NATS_SERVER` if set, otherwise one built into `tools` with Go.
 pub(crate) fn nats_server(tools: &Path) -> anyhow::Result<PathBuf> {
     if let Some(path) = std::env::var_os("RINGTAIL_NATS_SERVER") {
         return Ok(PathBuf::from(path));
     }
     let built = tools.join("nats-server");
-    let has_go = || read(Command::new("go").arg("version")).is_ok();
-    if !built.exists() && has_go() {
-        go_install(NATS_SERVER, tools)?;
+    if !built.exists() {
+        go_install(NATS_SERVER, tools)
+            .context("cannot build the NATS server; install Go or set RINGTAIL_NATS_SERVER")?;
     }
-    if built.exists() {
-        return Ok(built);
-    }
-    eprintln!("go is missing; measuring Debian's nats-server, which cannot sync each message");
-    ensure_installed("/usr/sbin/nats-server", "nats-server")?;
-    Ok(PathBuf::from("/usr/sbin/nats-server"))
+    Ok(built)
 }
 
 /// The Maven plugin that downloads the jars of a project.
@@ -294,7 +160,7 @@ const COPY_DEPENDENCIES: &str =
 /// Downloads Kafka for the `peers` benchmark and returns the folder with its jars.
 pub(crate) fn kafka_jars(workspace: &Workspace) -> anyhow::Result<PathBuf> {
     // The benchmark's producer is a source file and needs a compiler.
-    require_programs(&[("javac", "openjdk-17-jdk-headless"), ("mvn", "maven")])?;
+    require(&[JAVAC, MAVEN])?;
     let project = fs::read(workspace.root.join("chaos-tests/bench/src/peers/pom.xml"))?;
     let folder = workspace.tools().join("kafka");
     let completion_marker = folder.join("installed.xml");
@@ -310,25 +176,4 @@ pub(crate) fn kafka_jars(workspace: &Workspace) -> anyhow::Result<PathBuf> {
         fs::write(&completion_marker, &project)?;
     }
     Ok(folder.join("jars"))
-}
-
-/// Installs a Debian package if its program is missing.
-fn ensure_installed(program: &str, package: &str) -> anyhow::Result<()> {
-    if !Path::new(program).exists() {
-        install(program, package)?;
-    }
-    eprintln!("{program}");
-    Ok(())
-}
-
-/// Installs the Debian package of a missing program. Fails with instructions if that is not permitted.
-fn install(program: &str, package: &str) -> anyhow::Result<()> {
-    if !rustix::process::geteuid().is_root() || !Path::new("/usr/bin/apt-get").exists() {
-        bail!("{program} is missing; on Debian: sudo apt-get install {package}");
-    }
-    run(Command::new("apt-get").args(["update", "--quiet"]))?;
-    run(Command::new("apt-get")
-        .args(["install", "--yes", "--quiet", "--no-install-recommends"])
-        .arg(package)
-        .env("DEBIAN_FRONTEND", "noninteractive"))
 }

@@ -11,11 +11,18 @@ use crate::children;
 
 /// The error with which a step reports that this machine cannot run it. The step counts as skipped, not as failed.
 #[derive(Debug)]
-pub(crate) struct Skipped(pub(crate) &'static str);
+pub(crate) struct Skipped(String);
+
+impl Skipped {
+    /// Creates the error of a step that lacks a tool or a permission.
+    pub(crate) fn needs(missing: &str) -> Self {
+        Self(format!("needs {missing}"))
+    }
+}
 
 impl fmt::Display for Skipped {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(self.0)
+        formatter.write_str(&self.0)
     }
 }
 
@@ -26,6 +33,7 @@ pub(crate) struct Steps {
     title: &'static str,
     /// A check that runs after each step.
     check: fn() -> anyhow::Result<()>,
+    denies_skips: bool,
     done: Vec<Step>,
 }
 
@@ -48,7 +56,16 @@ impl Steps {
         Self {
             title,
             check: children::check_no_leftovers,
+            denies_skips: false,
             done: Vec::new(),
+        }
+    }
+
+    /// Sets whether a skipped step fails the run.
+    pub(crate) fn deny_skips(self, denies_skips: bool) -> Self {
+        Self {
+            denies_skips,
+            ..self
         }
     }
 
@@ -76,8 +93,7 @@ impl Steps {
         self.record(name, Duration::ZERO, outcome);
     }
 
-    /// Returns the number of skipped steps.
-    pub(crate) fn skipped(&self) -> usize {
+    fn skipped(&self) -> usize {
         let is_skipped = |step: &&Step| matches!(step.outcome, Outcome::Skipped(_));
         self.done.iter().filter(is_skipped).count()
     }
@@ -100,6 +116,10 @@ impl Steps {
             .count();
         if failed > 0 {
             bail!("{failed} of {} steps failed", self.done.len());
+        }
+        let skipped = self.skipped();
+        if skipped > 0 && self.denies_skips {
+            bail!("{skipped} steps were skipped, which --deny-skips forbids");
         }
         Ok(())
     }
@@ -152,7 +172,7 @@ mod tests {
         };
         assert!(!steps.run("first", || bail!("broken")));
         assert!(steps.run("second", || Ok(())));
-        assert!(!steps.run("third", || bail!(Skipped("a tool is missing"))));
+        assert!(!steps.run("third", || bail!(Skipped::needs("a tool"))));
         assert_eq!(steps.skipped(), 1);
         let table = steps.to_string();
         assert!(table.contains("first   FAILED"), "{table}");
@@ -160,5 +180,14 @@ mod tests {
         assert!(table.contains("third   SKIPPED"), "{table}");
         let error = steps.finish().expect_err("a step failed");
         assert_eq!(error.to_string(), "1 of 3 steps failed");
+    }
+
+    #[test]
+    fn a_skipped_step_fails_the_run_only_if_skips_are_denied() {
+        for denies_skips in [false, true] {
+            let mut steps = Steps::new("test").deny_skips(denies_skips);
+            steps.run("chart", || bail!(Skipped::needs("Helm")));
+            assert_eq!(steps.finish().is_err(), denies_skips);
+        }
     }
 }

@@ -3,6 +3,7 @@
 //! Like cargo-nextest, this runner gives each test its own process. Compiling nextest would add minutes to every fresh
 //! machine's first run, and it would not cover skips at run time, servers that tests share, or the tests outside Rust.
 
+mod browser;
 mod case;
 mod checks;
 mod examples;
@@ -15,16 +16,19 @@ mod times;
 
 use std::{thread, time::Duration};
 
-use anyhow::ensure;
+use anyhow::{Context, ensure};
 
 use crate::{
-    build, children, interrupts::Interrupts, prerequisites, run::command, steps::Steps,
-    workspace::Workspace,
+    build, children,
+    compile::{self, Build},
+    interrupts::Interrupts,
+    steps::{Skipped, Steps},
+    tools::{IN_PROCESS_ONLY, SKIPPED_MARKER},
+    workspace::{FRONT_ENDS, Workspace},
 };
 use case::Case;
-use checks::{AFTER_BUILD, BEFORE_BUILD, Check, Tier};
+use checks::{CHECKS, Tier, WEB_FILES};
 use pool::{CaseResult, Pool};
-use programs::Program;
 use selection::Candidate;
 pub(crate) use selection::{Selection, Suite};
 use summary::Summary;
@@ -38,38 +42,76 @@ const TEST_TIMEOUT: Duration = Duration::from_secs(40 * 60);
 /// Runs the selected tests. A failure does not stop the run, so that one run reports all failures.
 pub(crate) fn test(workspace: &Workspace, selection: &Selection) -> anyhow::Result<()> {
     children::adopt_orphans()?;
-    let mut steps = Steps::new("test");
-    let mut summary = Summary::default();
-    steps.run("prerequisites", || install_prerequisites(selection));
-    run_checks(workspace, BEFORE_BUILD, selection, &mut steps);
-    let mut programs = Vec::new();
-    let is_built = steps.run("build", || {
-        programs = programs::build(workspace)?;
+    let mut steps = Steps::new("test").deny_skips(selection.deny_skips);
+    let web_files = WEB_FILES.candidate();
+    if selection.packages.is_empty() && selection.selects(&web_files) {
+        steps.run(&web_files.name, || (WEB_FILES.run)(workspace));
+    }
+    match compile::step(workspace, &selection.scope(), &mut steps) {
+        Some(build) => run_tests(workspace, &build, selection, &mut steps)?,
+        None => steps.blocked("tests", "the build failed"),
+    }
+    steps.finish()
+}
+
+/// Runs the selected tests of a build as one of `steps`, and prints their summary.
+pub(crate) fn run_tests(
+    workspace: &Workspace,
+    build: &Build,
+    selection: &Selection,
+    steps: &mut Steps,
+) -> anyhow::Result<()> {
+    let (mut candidates, cases) = plan(workspace, build, selection)?;
+    selection.ensure_matches(&candidates)?;
+    candidates.retain(|test| selection.leaves_out(test));
+    steps.run("tests", || {
+        let summary = Summary {
+            ended: run_all(workspace, cases)?,
+            left_out: candidates,
+        };
+        if selection.is_in_process_only {
+            println!("\n{}", summary.of_short_run());
+        } else {
+            println!("\n{}\n{summary}", Times(&summary.ended));
+        }
+        check_all_passed(&summary.ended)?;
+        let skipped = summary.skipped().count();
+        ensure!(
+            skipped == 0 || !selection.deny_skips,
+            "{skipped} tests were skipped, which --deny-skips forbids"
+        );
         Ok(())
     });
-    if is_built {
-        let (candidates, cases) = plan(workspace, &programs, selection)?;
-        selection.ensure_matches(&candidates)?;
-        let left_out = candidates
-            .into_iter()
-            .filter(|test| selection.leaves_out(test));
-        summary.left_out = left_out.collect();
-        steps.run("tests", || {
-            summary.ended = run_all(workspace, cases)?;
-            check_all_passed(&summary.ended)
-        });
-        run_checks(workspace, AFTER_BUILD, selection, &mut steps);
-        println!("\n{}\n{summary}", Times(&summary.ended));
-    } else {
-        steps.blocked("tests", "the build failed");
-    }
-    let skipped = summary.skipped().len() + steps.skipped();
-    steps.finish()?;
-    ensure!(
-        skipped == 0 || !selection.deny_skips,
-        "{skipped} tests were skipped, which --deny-skips forbids"
-    );
     Ok(())
+}
+
+/// Checks the OpenAPI document, the dashboard's API types, the licence notices and the references.
+///
+/// Each generator is a unit test whose name starts with `generated_`. With `RINGTAIL_UPDATE=1` it rewrites its files.
+pub(crate) fn generated_files(workspace: &Workspace, build: &Build) -> anyhow::Result<()> {
+    let selection = Selection {
+        filters: vec!["::generated_".to_owned()],
+        only: vec![Suite::Unit],
+        ..Selection::default()
+    };
+    let (candidates, cases) = plan(workspace, build, &selection)?;
+    selection.ensure_matches(&candidates)?;
+    check_all_passed(&run_all(workspace, cases)?)
+}
+
+/// `cargo xtask run-check`: runs one check in this process.
+pub(crate) fn run_check(workspace: &Workspace, name: &str) -> anyhow::Result<()> {
+    let check = CHECKS.iter().find(|check| check.candidate().name == name);
+    match (check
+        .with_context(|| format!("no check is named {name:?}"))?
+        .run)(workspace)
+    {
+        Err(reason) if reason.is::<Skipped>() => {
+            println!("{SKIPPED_MARKER}{reason}");
+            Ok(())
+        }
+        result => result,
+    }
 }
 
 /// `cargo xtask ops` and `cargo xtask engines`: runs one suite's slow checks without building the Rust tests.
@@ -86,7 +128,7 @@ pub(crate) fn slow_checks(
         Tier::Slow
     };
     let mut steps = Steps::new("test");
-    for check in AFTER_BUILD {
+    for check in CHECKS {
         if (check.suite, check.tier) == (suite, tier) {
             steps.run(&check.candidate().name, || (check.run)(workspace));
         }
@@ -94,82 +136,60 @@ pub(crate) fn slow_checks(
     steps.finish()
 }
 
-fn install_prerequisites(selection: &Selection) -> anyhow::Result<()> {
-    if selection.includes(Suite::Chaos) {
-        prerequisites::for_chaos();
-    }
-    if selection.includes(Suite::E2e) {
-        prerequisites::for_sql_clients()?;
-        prerequisites::for_differential_test()?;
-        prerequisites::for_domain_proofs()?;
-    }
-    if selection.includes(Suite::Cassandra) {
-        prerequisites::for_cassandra()?;
-    }
-    if selection.includes(Suite::Browser) {
-        prerequisites::for_browser_tests()?;
-    }
-    Ok(())
-}
-
-fn run_checks(workspace: &Workspace, checks: &[Check], selection: &Selection, steps: &mut Steps) {
-    for check in checks {
-        let candidate = check.candidate();
-        if selection.selects(&candidate) {
-            steps.run(&candidate.name, || (check.run)(workspace));
-        }
-    }
-}
-
-/// Returns every test that exists, and the processes that run the selected ones.
+/// Returns every test of the selected crates, and the processes that run the selected ones.
 fn plan(
     workspace: &Workspace,
-    programs: &[Program],
+    build: &Build,
     selection: &Selection,
 ) -> anyhow::Result<(Vec<Candidate>, Vec<Case>)> {
-    let checks = BEFORE_BUILD.iter().chain(AFTER_BUILD);
-    let mut candidates: Vec<Candidate> = checks.map(Check::candidate).collect();
-    let mut cases = Vec::new();
-    // The browser tests take minutes, so they start first even if no times are recorded yet.
-    let examples = examples::cases(workspace)?
-        .into_iter()
-        .map(|case| (Suite::Unit, case));
-    for (suite, case) in [(Suite::Browser, browser_tests(workspace))]
-        .into_iter()
-        .chain(examples)
-    {
-        let name = format!("{} {}", case.package, case.name);
+    let (mut candidates, mut cases) = (Vec::new(), Vec::new());
+    let mut others = Vec::new();
+    if selection.packages.is_empty() {
+        candidates.push(WEB_FILES.candidate());
+        others = browser::cases(workspace)?;
+        for check in CHECKS {
+            others.push((check.candidate(), check.case(workspace)?));
+        }
+    }
+    for case in examples::cases(workspace, selection)? {
         let candidate = Candidate {
-            suite,
-            name,
+            suite: case.suite,
+            name: format!("{} {}", case.package, case.name),
             is_slow: false,
         };
+        others.push((candidate, case));
+    }
+    for (candidate, case) in others {
         if selection.selects(&candidate) {
-            if suite == Suite::Browser {
-                // The browser tests also build the tracker's npm package.
-                for front_end in crate::workspace::FRONT_ENDS {
-                    build::install_npm_packages(&workspace.root.join(front_end))?;
-                }
-            }
             cases.push(case);
         }
         candidates.push(candidate);
     }
-    // Start the slowest first: tests that share a server, then tests with real nodes.
-    let mut programs: Vec<&Program> = programs.iter().collect();
-    programs.sort_by_key(|program| std::cmp::Reverse(program.settings.suite));
-    for program in programs {
-        candidates.extend(program.candidates().map(|(_, candidate)| candidate));
-        cases.extend(case::cases(program, selection));
+    for program in programs::of(workspace, build)? {
+        if selection.includes_package(&program.package) {
+            candidates.extend(program.candidates().map(|(_, candidate)| candidate));
+            cases.extend(case::cases(&program, selection));
+        }
     }
+    // Without recorded times, the suites with servers start first.
+    cases.sort_by_key(|case| std::cmp::Reverse(case.suite));
     for case in &mut cases {
         case.command.env("RINGTAIL_BIN", workspace.binary("debug"));
+        if selection.is_in_process_only {
+            case.command.env(IN_PROCESS_ONLY, "1");
+        }
     }
     Ok((candidates, cases))
 }
 
 /// Runs the cases until all have finished or an interrupt arrives.
 fn run_all(workspace: &Workspace, mut cases: Vec<Case>) -> anyhow::Result<Vec<CaseResult>> {
+    if cases
+        .iter()
+        .any(|case| matches!(case.suite, Suite::Web | Suite::Browser))
+    {
+        install_front_ends(workspace)?;
+    }
     let times_file = workspace.target.join("test-times.json");
     times::slowest_first(&mut cases, &times_file);
     let concurrency = TESTS_PER_CORE * thread::available_parallelism()?.get();
@@ -183,6 +203,17 @@ fn run_all(workspace: &Workspace, mut cases: Vec<Case>) -> anyhow::Result<Vec<Ca
     let results = pool.run(cases, &Interrupts::listen()?)?;
     times::record(&results, &times_file)?;
     Ok(results)
+}
+
+/// Installs the npm packages before the cases that share them start. Without Node.js, each case reports its own skip.
+fn install_front_ends(workspace: &Workspace) -> anyhow::Result<()> {
+    for front_end in FRONT_ENDS {
+        match build::install_npm_packages(&workspace.root.join(front_end)) {
+            Err(error) if error.is::<Skipped>() => break,
+            result => result?,
+        }
+    }
+    Ok(())
 }
 
 fn check_all_passed(results: &[CaseResult]) -> anyhow::Result<()> {
@@ -199,22 +230,4 @@ fn check_all_passed(results: &[CaseResult]) -> anyhow::Result<()> {
         failed.join("\n")
     );
     Ok(())
-}
-
-/// Returns the case that tests the dashboard in a real browser against a real node.
-fn browser_tests(workspace: &Workspace) -> Case {
-    let folder = "node/interface/dashboard";
-    let mut npm = command(
-        &workspace.root.join(folder),
-        "npm",
-        &["run", "test:browser"],
-    );
-    npm.env("CHROMIUM", prerequisites::CHROMIUM);
-    Case {
-        package: folder.to_owned(),
-        name: "browser tests".to_owned(),
-        is_alone: false,
-        command: npm,
-        rerun_command: "cargo xtask test --only browser".to_owned(),
-    }
 }

@@ -1,39 +1,51 @@
 //! `cargo xtask verify`: static checks of the sources. It writes nothing except build output.
 
-mod dependencies;
-mod generated;
+pub(crate) mod dependencies;
+mod features;
 mod layout;
 mod links;
 mod lints;
 mod manual;
-mod public_types;
-mod tokens;
 mod tracked;
-mod vocabulary;
 mod web_files;
 
 use anyhow::bail;
 
 use crate::{
+    compile::{self, Scope},
     package, prerequisites,
     run::{cargo, run},
-    steps::{Skipped, Steps},
+    steps::Steps,
+    test,
     workspace::Workspace,
 };
 
+/// The options of `cargo xtask verify`.
+#[derive(clap::Args)]
+pub(crate) struct Options {
+    /// Also builds the API documentation and lints the binary without default features. Each needs its own pass over the
+    /// dependencies.
+    #[arg(long)]
+    full: bool,
+    /// Fails if a check is skipped because a tool is missing.
+    #[arg(long)]
+    deny_skips: bool,
+}
+
 /// Runs all checks. Continues after failures, so that one run reports all of them.
-pub(crate) fn verify(workspace: &Workspace) -> anyhow::Result<()> {
+pub(crate) fn verify(workspace: &Workspace, options: &Options) -> anyhow::Result<()> {
     let root = &workspace.root;
     let files = tracked::files(root)?;
-    let mut steps = Steps::new("verify");
-    steps.run("format", || {
-        run(&mut cargo(root, &["fmt", "--all", "--check"]))
-    });
+    let mut steps = Steps::new("verify").deny_skips(options.deny_skips);
+    steps.run("format", || check_format(workspace));
     steps.run("layout", || ensure_none(layout::violations(&files)));
     steps.run("dependency direction", || {
         ensure_none(dependencies::violations(&dependencies::packages(
             workspace,
         )?))
+    });
+    steps.run("dependency features", || {
+        ensure_none(features::violations(root)?)
     });
     steps.run("lock files", || {
         ensure_none(tracked::lock_file_violations(root, &files)?)
@@ -43,15 +55,6 @@ pub(crate) fn verify(workspace: &Workspace) -> anyhow::Result<()> {
     });
     steps.run("web files", || ensure_none(web_files::violations(root)?));
     steps.run("links", || ensure_none(links::broken(root, &files)?));
-    steps.run("vocabulary", || {
-        ensure_none(vocabulary::violations(&tracked::sources(root, &files)?))
-    });
-    steps.run("public type names", || {
-        ensure_none(public_types::duplicates(&tracked::sources(root, &files)?))
-    });
-    steps.run("length of the manual", || {
-        manual::check_length(&tracked::sources(root, &files)?)
-    });
     steps.run("tests cited by the manual", || {
         manual::check_cited_tests(&tracked::sources(root, &files)?)
     });
@@ -59,24 +62,33 @@ pub(crate) fn verify(workspace: &Workspace) -> anyhow::Result<()> {
     steps.run("shell lints", || lints::shell(root, &files));
     steps.run("python lints", || lints::python(workspace, &files));
     steps.run("chart", || {
-        let helm = prerequisites::find_helm(&workspace.tools());
-        let helm = helm.ok_or(Skipped("helm is missing; `cargo xtask ops` builds it"))?;
-        package::check_chart(workspace, &helm, false)
+        package::check_chart(workspace, &prerequisites::helm(&workspace.tools())?, false)
     });
-    let clippy = |arguments: &[&str]| {
-        let mut clippy = cargo(root, &["clippy", "--quiet"]);
-        run(clippy.args(arguments).args(["--", "--deny", "warnings"]))
-    };
-    steps.run("lints", || clippy(&["--workspace", "--all-targets"]));
-    steps.run("lints without default features", || {
-        clippy(&["--package", "ringtail", "--no-default-features"])
-    });
-    steps.run("documentation", || {
-        run(cargo(root, &["doc", "--workspace", "--no-deps", "--quiet"])
-            .env("RUSTDOCFLAGS", "--deny warnings"))
-    });
-    steps.run("generated files", || generated::check(root));
+    match compile::step(workspace, &Scope::Workspace, &mut steps) {
+        Some(build) => {
+            steps.run("lints", || build.check_lints());
+            steps.run("generated files", || {
+                test::generated_files(workspace, &build)
+            });
+        }
+        None => steps.blocked("lints and generated files", "the build failed"),
+    }
+    if options.full {
+        steps.run("lints without default features", || {
+            let mut clippy = cargo(root, &["clippy", "--quiet", "--package", "ringtail"]);
+            run(clippy.args(["--no-default-features", "--", "--deny", "warnings"]))
+        });
+        steps.run("documentation", || {
+            run(cargo(root, &["doc", "--workspace", "--no-deps", "--quiet"])
+                .env("RUSTDOCFLAGS", "--deny warnings"))
+        });
+    }
     steps.finish()
+}
+
+/// Fails unless the Rust code is formatted.
+pub(crate) fn check_format(workspace: &Workspace) -> anyhow::Result<()> {
+    run(&mut cargo(&workspace.root, &["fmt", "--all", "--check"]))
 }
 
 /// Applies all automatic fixes.

@@ -67,6 +67,19 @@ impl Workspace {
             .context("cargo metadata has no packages")
     }
 
+    /// Returns true if one of these crates is in `chaos-tests`.
+    pub(crate) fn has_test_crate(&self, names: &[String]) -> anyhow::Result<bool> {
+        for package in self.packages()? {
+            let name = text(package, "name")?;
+            if names.iter().any(|it| it == name)
+                && folder_of(package)?.starts_with(self.root.join("chaos-tests"))
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     /// Returns the directory for tools that only xtask commands use.
     pub(crate) fn tools(&self) -> PathBuf {
         self.target.join("tools")

@@ -18,7 +18,8 @@ pub mod s3;
 pub mod shared_server;
 mod skip;
 mod small_disk;
+pub mod tools;
 pub mod wire;
 
-pub use skip::skip;
+pub use skip::{require, require_processes, skip, stop};
 pub use small_disk::SmallDisk;

@@ -14,6 +14,7 @@ use crate::{
     prerequisites::{self, KUBERNETES_SCHEMAS},
     run::{command, run},
     steps::Steps,
+    tools,
     workspace::Workspace,
 };
 
@@ -28,14 +29,14 @@ pub(crate) fn check(workspace: &Workspace) -> anyhow::Result<()> {
 
 /// Packs the development binary without compression and returns the package's path.
 fn development_package(workspace: &Workspace) -> anyhow::Result<PathBuf> {
-    prerequisites::for_packages()?;
+    prerequisites::require(&[tools::DPKG])?;
     let folder = workspace.target.join("package-check");
     build(workspace, &workspace.binary("debug"), &folder, "none")
 }
 
 /// Extracts the package into an empty folder and lets systemd verify its service file.
 pub(crate) fn check_service(workspace: &Workspace) -> anyhow::Result<()> {
-    prerequisites::for_service_check()?;
+    prerequisites::require(&[tools::SYSTEMD, tools::DPKG])?;
     let package = development_package(workspace)?;
     let root = package.with_file_name("root");
     recreate_dir(&root)?;

@@ -2,10 +2,14 @@
 
 use std::process::Command;
 
-use super::{programs::Program, selection::Selection};
+use super::{
+    programs::Program,
+    selection::{Selection, Suite},
+};
 
 /// A process whose exit status is the test result.
 pub(super) struct Case {
+    pub(super) suite: Suite,
     /// The crate name, or the directory if the test is not part of a crate.
     pub(super) package: String,
     pub(super) name: String,
@@ -26,6 +30,7 @@ pub(super) fn cases(program: &Program, selection: &Selection) -> Vec<Case> {
             .current_dir(&program.folder)
             .env("CARGO_MANIFEST_DIR", &program.folder);
         Case {
+            suite: program.settings.suite,
             package: program.package.clone(),
             name: name.to_owned(),
             is_alone: program.settings.is_alone,
@@ -60,10 +65,7 @@ pub(super) fn cases(program: &Program, selection: &Selection) -> Vec<Case> {
 
 #[cfg(test)]
 mod tests {
-    use super::{
-        super::{Suite, programs::ProgramSettings},
-        *,
-    };
+    use super::{super::programs::ProgramSettings, *};
 
     /// Returns the arguments of each process, after the three that all have.
     fn arguments(is_shared: bool, selection: &Selection) -> Vec<String> {

@@ -1,11 +1,15 @@
-//! The tests that are neither Rust nor browser tests: scripts and installations. They run one after another.
+//! The tests that are neither Rust nor browser tests: scripts and installations.
 
 use std::process::Command;
 
-use super::selection::{Candidate, Suite};
+use super::{
+    case::Case,
+    selection::{Candidate, Suite},
+};
 use crate::{
     build, install, package, prerequisites,
     run::{command, run},
+    tools::{HAPROXY, KEEPALIVED, PROMTOOL, PYTHON},
     workspace::Workspace,
 };
 
@@ -43,6 +47,27 @@ impl Check {
             is_slow: self.tier != Tier::Smoke,
         }
     }
+
+    /// Returns a process that runs the check. Slow checks run alone, because they build or depend on timing.
+    pub(super) fn case(&self, workspace: &Workspace) -> anyhow::Result<Case> {
+        let Candidate {
+            suite,
+            name,
+            is_slow,
+        } = self.candidate();
+        Ok(Case {
+            suite,
+            package: "checks".to_owned(),
+            is_alone: is_slow,
+            command: command(
+                &workspace.root,
+                std::env::current_exe()?,
+                &["run-check", &name],
+            ),
+            rerun_command: format!("cargo xtask test '{name}'"),
+            name,
+        })
+    }
 }
 
 const fn check(suite: Suite, tier: Tier, name: &'static str, run: CheckFn) -> Check {
@@ -54,19 +79,21 @@ const fn check(suite: Suite, tier: Tier, name: &'static str, run: CheckFn) -> Ch
     }
 }
 
-/// The checks that run before the build, because the binary embeds the web files.
-#[rustfmt::skip]
-pub(super) const BEFORE_BUILD: &[Check] = &[
-    check(Suite::Web, Tier::Smoke, "built files", build::check_front_ends),
-    check(Suite::Web, Tier::Smoke, "tracker", |workspace| npm_test(workspace, "node/tracker")),
-    check(Suite::Web, Tier::Smoke, "dashboard", |workspace| npm_test(workspace, "node/interface/dashboard")),
-];
+/// The check that rebuilds the web files. It runs before the build, because the binary embeds them.
+pub(super) const WEB_FILES: Check = check(
+    Suite::Web,
+    Tier::Smoke,
+    "built files",
+    build::check_front_ends,
+);
 
-/// The checks that may use the development binary.
+/// The checks that run beside the Rust tests. They may use the development binary.
 #[rustfmt::skip]
-pub(super) const AFTER_BUILD: &[Check] = {
-    use {Suite::{Engines, Install, Ops, Package, Sdk}, Tier::{InjectedFaults, Slow, Smoke}};
+pub(super) const CHECKS: &[Check] = {
+    use {Suite::{Engines, Install, Ops, Package, Sdk, Web}, Tier::{InjectedFaults, Slow, Smoke}};
     &[
+        check(Web, Smoke, "tracker", |workspace| npm_test(workspace, "node/tracker")),
+        check(Web, Smoke, "dashboard", |workspace| npm_test(workspace, "node/interface/dashboard")),
         check(Package, Smoke, "service file", package::check_service),
         check(Package, Slow, "installation with dpkg", package::check_installation),
         check(Package, Slow, "containers", package::check_containers),
@@ -102,12 +129,13 @@ fn npm_test(workspace: &Workspace, front_end: &str) -> anyhow::Result<()> {
 }
 
 fn haproxy(workspace: &Workspace, options: &[&str]) -> anyhow::Result<()> {
-    prerequisites::for_haproxy()?;
+    prerequisites::require(&[PYTHON, HAPROXY])?;
     run(script(workspace, "ops/deploy/haproxy/test", options).arg(workspace.binary("debug")))
 }
 
 fn keepalived(workspace: &Workspace, options: &[&str]) -> anyhow::Result<()> {
-    prerequisites::for_keepalived()?;
+    prerequisites::for_namespaces()?;
+    prerequisites::require(&[PYTHON, HAPROXY, KEEPALIVED])?;
     run(&mut script(
         workspace,
         "ops/deploy/keepalived/test",
@@ -116,6 +144,7 @@ fn keepalived(workspace: &Workspace, options: &[&str]) -> anyhow::Result<()> {
 }
 
 fn metric_names(workspace: &Workspace) -> anyhow::Result<()> {
+    prerequisites::require(&[PYTHON])?;
     run(&mut script(
         workspace,
         PROMETHEUS_CHECK,
@@ -124,7 +153,7 @@ fn metric_names(workspace: &Workspace) -> anyhow::Result<()> {
 }
 
 fn prometheus(workspace: &Workspace, options: &[&str]) -> anyhow::Result<()> {
-    prerequisites::for_prometheus()?;
+    prerequisites::require(&[PYTHON, PROMTOOL])?;
     run(&mut script(workspace, PROMETHEUS_CHECK, options))
 }
 
@@ -134,6 +163,7 @@ fn chart(workspace: &Workspace, injects_faults: bool) -> anyhow::Result<()> {
 }
 
 fn generated_views(workspace: &Workspace) -> anyhow::Result<()> {
+    prerequisites::require(&[PYTHON])?;
     run(&mut script(workspace, "ops/engines/test/smoke", &[]))
 }
 

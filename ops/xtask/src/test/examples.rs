@@ -3,30 +3,33 @@
 
 use std::{fs, path::Path};
 
-use super::case::Case;
+use super::{Selection, Suite, case::Case};
 use crate::{
-    run::{cargo, command, read},
+    compile::{self, FEATURES},
+    run::{command, read},
     workspace::{Workspace, folder_of, text},
 };
 
 /// Returns one case for each crate with examples.
-pub(super) fn cases(workspace: &Workspace) -> anyhow::Result<Vec<Case>> {
+pub(super) fn cases(workspace: &Workspace, selection: &Selection) -> anyhow::Result<Vec<Case>> {
     let mut cases = Vec::new();
     for package in workspace.packages()? {
-        if has_examples(folder_of(package)?)? {
-            cases.push(case(workspace, text(package, "name")?));
+        let name = text(package, "name")?;
+        if selection.includes_package(name) && has_examples(folder_of(package)?)? {
+            cases.push(case(workspace, name));
         }
     }
     Ok(cases)
 }
 
 fn case(workspace: &Workspace, package: &str) -> Case {
-    let arguments = ["test", "--doc", "--package", package];
+    let arguments = ["test", "--doc", "--package", FEATURES, "--package", package];
     Case {
+        suite: Suite::Unit,
         package: package.to_owned(),
         name: "documentation tests".to_owned(),
         is_alone: false,
-        command: cargo(&workspace.root, &arguments),
+        command: compile::cargo_with_lints(workspace, &arguments),
         rerun_command: format!("cargo {}", arguments.join(" ")),
     }
 }

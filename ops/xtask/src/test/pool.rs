@@ -15,15 +15,17 @@ use std::{
 use anyhow::Context;
 use rustix::process::{Pid, Signal, kill_process_group};
 
-use super::{case::Case, idle_cpu::IdleCpu};
-use crate::{children, interrupts::Interrupts};
+use super::{case::Case, idle_cpu::IdleCpu, selection::Suite};
+use crate::{
+    children,
+    interrupts::Interrupts,
+    tools::{SKIPPED_MARKER, STOPPED_MARKER},
+};
 
 /// How often to check for stuck cases and interrupts.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The interval between progress lines.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(30);
-/// The text that `ringtail_testkit::skip` prints before the reason.
-const SKIP_MARKER: &str = "TEST SKIPPED: ";
 
 /// The settings for running cases.
 pub(super) struct Pool {
@@ -39,6 +41,7 @@ pub(super) struct Pool {
 
 /// The result of a finished case.
 pub(super) struct CaseResult {
+    pub(super) suite: Suite,
     pub(super) package: String,
     pub(super) name: String,
     pub(super) duration: Duration,
@@ -50,6 +53,7 @@ pub(super) struct CaseResult {
 
 /// A case whose process is running.
 struct RunningCase {
+    suite: Suite,
     package: String,
     name: String,
     /// The command line for rerunning the case manually.
@@ -147,6 +151,7 @@ impl Pool {
         exits: &Sender<Exit>,
     ) -> anyhow::Result<RunningCase> {
         let Case {
+            suite,
             package,
             name,
             mut command,
@@ -170,6 +175,7 @@ impl Pool {
             let _ = exits.send((number, child.wait()));
         });
         Ok(RunningCase {
+            suite,
             package,
             name,
             rerun_command,
@@ -184,8 +190,8 @@ impl Pool {
         let duration = case.started.elapsed();
         let left = children::kill_group(case.group)?;
         let status = (!case.is_stuck).then_some(status);
-        let failure = failure(status, self.timeout, &left);
         let RunningCase {
+            suite,
             package,
             name,
             rerun_command,
@@ -193,9 +199,22 @@ impl Pool {
             ..
         } = case;
         let output = String::from_utf8_lossy(&fs::read(&output_path)?).into_owned();
-        let skip_reason = output
-            .lines()
-            .find_map(|line| Some(line.split_once(SKIP_MARKER)?.1.to_owned()));
+        let after = |marker| {
+            output
+                .lines()
+                .find_map(|line| Some(line.split_once(marker)?.1.to_owned()))
+        };
+        let stop_reason = after(STOPPED_MARKER);
+        // A test that stops early exits like one that fails.
+        let status = status.map(|status| {
+            if stop_reason.is_some() {
+                ExitStatus::default()
+            } else {
+                status
+            }
+        });
+        let failure = failure(status, self.timeout, &left);
+        let skip_reason = stop_reason.or_else(|| after(SKIPPED_MARKER));
         if let Some(failure) = &failure {
             eprintln!(
                 "\n--- FAILED {package} {name}: {failure}\n{}\n--- rerun with: {rerun_command}\n",
@@ -204,6 +223,7 @@ impl Pool {
         }
         fs::remove_file(&output_path)?;
         Ok(CaseResult {
+            suite,
             package,
             name,
             duration,
@@ -242,6 +262,7 @@ mod tests {
         let mut command = Command::new("sh");
         command.args(["-c", script]);
         Case {
+            suite: Suite::Unit,
             package: "folder/package".to_owned(),
             name: name.to_owned(),
             is_alone: false,
@@ -309,9 +330,13 @@ mod tests {
     }
 
     #[test]
-    fn the_skip_marker_is_the_one_that_the_testkit_prints() {
-        let source = include_str!("../../../../storage/testkit/src/skip.rs");
-        assert!(source.contains(&format!("\"{SKIP_MARKER}{{reason}}")));
+    fn only_a_test_that_stopped_may_exit_with_an_error() {
+        let cases = [STOPPED_MARKER, SKIPPED_MARKER]
+            .map(|marker| case("test", &format!("echo '{marker}needs psql'; exit 101")));
+        let results = run_pool(1, cases.into());
+        assert_eq!(results[0].skip_reason.as_deref(), Some("needs psql"));
+        assert_eq!(results[0].failure, None);
+        assert!(results[1].failure.is_some());
     }
 
     #[test]

@@ -10,7 +10,7 @@
 
 use std::{
     path::{Path, PathBuf},
-    process::{Command, Stdio},
+    process::Command,
 };
 
 use anyhow::{Context, anyhow, bail, ensure};
@@ -19,7 +19,8 @@ use serde_json::Value;
 
 use super::selection::{Candidate, Suite};
 use crate::{
-    run::{cargo, read},
+    compile::Build,
+    run::read,
     workspace::{Workspace, folder_of, text},
 };
 
@@ -61,33 +62,21 @@ impl Program {
     }
 }
 
-/// Builds the binary and all test programs, and lists their tests.
-///
-/// Every selection builds the whole workspace. A part of it would select other features and compile the dependencies again.
-pub(super) fn build(workspace: &Workspace) -> anyhow::Result<Vec<Program>> {
+/// Lists the tests of the build's test programs.
+pub(super) fn of(workspace: &Workspace, build: &Build) -> anyhow::Result<Vec<Program>> {
     for package in workspace.packages()? {
         ensure_settings_match(package)?;
     }
-    let mut build = cargo(&workspace.root, &["build", "--profile", "test"]);
-    build.args(["--workspace", "--tests", "--bin", "ringtail"]);
-    build.args(["--message-format", "json-render-diagnostics"]);
-    build.stderr(Stdio::inherit());
-    let messages = read(&mut build)?;
     let mut programs = Vec::new();
-    for message in messages.lines() {
-        let message: Value = serde_json::from_str(message)?;
-        let is_test = message.pointer("/profile/test") == Some(&Value::Bool(true));
-        let (Some(path), true) = (message.get("executable").and_then(Value::as_str), is_test)
-        else {
-            continue;
-        };
-        let id = message.get("package_id");
+    for artifact in &build.test_programs {
+        let path = text(artifact, "executable")?;
+        let id = artifact.get("package_id");
         let package = workspace
             .packages()?
             .iter()
             .find(|package| package.get("id") == id)
             .with_context(|| format!("{path} belongs to no workspace member"))?;
-        programs.push(program(package, &message, path)?);
+        programs.push(program(package, artifact, path)?);
     }
     Ok(programs)
 }

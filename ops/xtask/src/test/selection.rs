@@ -5,6 +5,8 @@ use std::fmt;
 use anyhow::ensure;
 use clap::ValueEnum;
 
+use crate::compile::Scope;
+
 /// A group of tests that can run on its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
 pub(crate) enum Suite {
@@ -16,7 +18,7 @@ pub(crate) enum Suite {
     Web,
     /// The dashboard and the tracker in Chromium.
     Browser,
-    /// Integration tests with real nodes, alone and in rings.
+    /// Whole nodes, in the test's process or in their own, alone and in rings.
     E2e,
     /// Real nodes under load and faults.
     Chaos,
@@ -47,19 +49,25 @@ impl fmt::Display for Suite {
 #[derive(Debug, Default, clap::Args)]
 pub(crate) struct Selection {
     /// Runs only the tests whose crate or name contains one of these texts, including slow tests.
-    pub(super) filters: Vec<String>,
+    pub(crate) filters: Vec<String>,
     /// Also runs the slow tests. Without this option, the slow suites run only a smoke test.
     #[arg(long)]
-    pub(super) full: bool,
+    pub(crate) full: bool,
     /// Runs only these suites.
     #[arg(long, value_name = "SUITE", value_delimiter = ',')]
-    pub(super) only: Vec<Suite>,
+    pub(crate) only: Vec<Suite>,
     /// Short for `--only unit,install`: the unit tests and one run of a real node.
     #[arg(long, conflicts_with_all = ["full", "only"])]
-    pub(super) quick: bool,
+    pub(crate) quick: bool,
     /// Fails if a test is skipped because the machine cannot run it.
     #[arg(long)]
-    pub(super) deny_skips: bool,
+    pub(crate) deny_skips: bool,
+    /// Builds and tests only these crates, such as `ringtail-query`.
+    #[arg(long = "package", short, value_name = "CRATE", value_delimiter = ',')]
+    pub(crate) packages: Vec<String>,
+    /// Leaves out the tests that start a node's process or a tool.
+    #[arg(skip)]
+    pub(crate) is_in_process_only: bool,
 }
 
 /// One test, as the selection sees it.
@@ -81,6 +89,20 @@ impl Selection {
         }
     }
 
+    /// Returns the crates to build.
+    pub(super) fn scope(&self) -> Scope<'_> {
+        if self.packages.is_empty() {
+            Scope::Workspace
+        } else {
+            Scope::Packages(&self.packages)
+        }
+    }
+
+    /// Returns true if the tests of this crate may run.
+    pub(super) fn includes_package(&self, name: &str) -> bool {
+        self.packages.is_empty() || self.packages.iter().any(|package| package == name)
+    }
+
     /// Returns true if this test runs.
     pub(super) fn selects(&self, test: &Candidate) -> bool {
         let is_requested = if self.filters.is_empty() {
@@ -98,7 +120,7 @@ impl Selection {
 
     /// Fails if a filter or a suite selects no test, because a mistyped name must not pass.
     ///
-    /// Without filters every included suite must have a test, so a suite cannot lose its smoke test unnoticed.
+    /// Without filters and crates, every included suite must have a test, so a suite cannot lose its smoke test unnoticed.
     pub(super) fn ensure_matches(&self, tests: &[Candidate]) -> anyhow::Result<()> {
         let selected = || tests.iter().filter(|test| self.selects(test));
         for text in &self.filters {
@@ -108,7 +130,8 @@ impl Selection {
             );
         }
         for &suite in Suite::value_variants() {
-            let is_required = self.filters.is_empty() && self.includes(suite);
+            let is_required =
+                self.filters.is_empty() && self.packages.is_empty() && self.includes(suite);
             ensure!(
                 !is_required || selected().any(|test| test.suite == suite),
                 "the suite {suite} has no test to run"

@@ -8,63 +8,64 @@ use super::{
 };
 
 /// The results of one run.
-#[derive(Default)]
 pub(super) struct Summary {
-    /// The test processes. Checks have their own table.
     pub(super) ended: Vec<CaseResult>,
     /// The slow tests that the run did not include.
     pub(super) left_out: Vec<Candidate>,
 }
 
 impl Summary {
-    /// Returns the name and the reason of each skipped test.
-    pub(super) fn skipped(&self) -> Vec<String> {
+    /// Returns the suite and the reason of each skipped test.
+    pub(super) fn skipped(&self) -> impl Iterator<Item = (Suite, &str)> {
         let passed = self.ended.iter().filter(|case| case.failure.is_none());
-        passed
-            .filter_map(|case| {
-                Some(format!(
-                    "{} {}: {}",
-                    case.package,
-                    case.name,
-                    case.skip_reason.as_ref()?
-                ))
-            })
-            .collect()
+        passed.filter_map(|case| Some((case.suite, case.skip_reason.as_deref()?)))
+    }
+
+    /// Returns the summary of `cargo xtask check`, which skips tests by design.
+    pub(super) fn of_short_run(&self) -> String {
+        let (passed, failed, skipped) = self.counts();
+        format!(
+            "{passed} passed, {failed} failed; {skipped} need other processes and run in `cargo xtask test`"
+        )
+    }
+
+    /// Returns the numbers of passed, failed and skipped tests.
+    fn counts(&self) -> (usize, usize, usize) {
+        let failures = self.ended.iter().filter(|case| case.failure.is_some());
+        let (failed, skipped) = (failures.count(), self.skipped().count());
+        (self.ended.len() - failed - skipped, failed, skipped)
     }
 }
 
 impl fmt::Display for Summary {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut suites: BTreeMap<Suite, Vec<&str>> = BTreeMap::new();
-        for test in &self.left_out {
-            suites.entry(test.suite).or_default().push(&test.name);
-        }
-        for (suite, names) in suites {
+        for (suite, count) in tally(self.left_out.iter().map(|test| test.suite)) {
             writeln!(
                 formatter,
-                "left out; run with `cargo xtask test --full --only {suite}`"
+                "left out {count:3} of {suite}: slow; run `cargo xtask test --full --only {suite}`"
             )?;
-            for name in names {
-                writeln!(formatter, "    {name}")?;
-            }
         }
-        let skipped = self.skipped();
-        for test in &skipped {
-            writeln!(formatter, "SKIPPED {test}")?;
+        for ((suite, reason), count) in tally(self.skipped()) {
+            writeln!(formatter, "SKIPPED  {count:3} of {suite}: {reason}")?;
         }
-        let failed = self
-            .ended
-            .iter()
-            .filter(|case| case.failure.is_some())
-            .count();
+        let (passed, failed, skipped) = self.counts();
+        if skipped > 0 {
+            writeln!(formatter, "`cargo xtask setup` installs missing tools")?;
+        }
         write!(
             formatter,
-            "{} passed, {failed} failed, {} skipped, {} left out",
-            self.ended.len() - failed - skipped.len(),
-            skipped.len(),
+            "{passed} passed, {failed} failed, {skipped} skipped, {} left out",
             self.left_out.len()
         )
     }
+}
+
+fn tally<K: Ord>(keys: impl Iterator<Item = K>) -> BTreeMap<K, usize> {
+    let mut counts = BTreeMap::new();
+    for key in keys {
+        *counts.entry(key).or_default() += 1;
+    }
+    counts
 }
 
 #[cfg(test)]
@@ -74,19 +75,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_skipped_test_is_listed_with_its_reason_and_does_not_count_as_passed() {
-        let ended = |name: &str, failure: Option<&str>, skip_reason: Option<&str>| CaseResult {
+    fn skipped_tests_are_listed_by_suite_and_reason_and_do_not_count_as_passed() {
+        let ended = |suite, failure: Option<&str>, skip_reason: Option<&str>| CaseResult {
+            suite,
             package: "log".to_owned(),
-            name: name.to_owned(),
+            name: "append".to_owned(),
             duration: Duration::ZERO,
             failure: failure.map(str::to_owned),
             skip_reason: skip_reason.map(str::to_owned),
         };
         let summary = Summary {
             ended: vec![
-                ended("append", None, None),
-                ended("full_disk", None, Some("needs root")),
-                ended("replay", Some("exit status 1"), Some("needs root")),
+                ended(Suite::Unit, None, None),
+                ended(Suite::E2e, None, Some("needs psql")),
+                ended(Suite::E2e, None, Some("needs psql")),
+                ended(Suite::Cassandra, None, Some("needs mvn")),
+                ended(Suite::Unit, Some("exit status 1"), Some("needs root")),
             ],
             left_out: vec![Candidate {
                 suite: Suite::Chaos,
@@ -94,10 +98,11 @@ mod tests {
                 is_slow: true,
             }],
         };
-        let expected = "left out; run with `cargo xtask test --full --only chaos`
-    chaos partition
-SKIPPED log full_disk: needs root
-1 passed, 1 failed, 1 skipped, 1 left out";
+        let expected = "left out   1 of chaos: slow; run `cargo xtask test --full --only chaos`
+SKIPPED    2 of e2e: needs psql
+SKIPPED    1 of cassandra: needs mvn
+`cargo xtask setup` installs missing tools
+1 passed, 1 failed, 3 skipped, 1 left out";
         assert_eq!(summary.to_string(), expected);
     }
 }

@@ -54,7 +54,10 @@ pub(super) fn slowest_first(cases: &mut [Case], file: &Path) {
 /// Records the durations of the cases that passed.
 pub(super) fn record(ended: &[CaseResult], file: &Path) -> anyhow::Result<()> {
     let mut recorded = read(file);
-    for case in ended.iter().filter(|case| case.failure.is_none()) {
+    for case in ended
+        .iter()
+        .filter(|case| case.failure.is_none() && case.skip_reason.is_none())
+    {
         let duration = u64::try_from(case.duration.as_millis())?;
         recorded.insert(format!("{} {}", case.package, case.name), duration);
     }
@@ -71,13 +74,14 @@ fn read(file: &Path) -> RecordedTimes {
 mod tests {
     use std::process::Command;
 
-    use super::*;
+    use super::{super::Suite, *};
 
     #[test]
     fn new_tests_start_first_and_then_the_slowest() {
         let folder = tempfile::tempdir().expect("a folder");
         let file = folder.path().join("times");
         let ended = |name: &str, seconds, failure: Option<&str>| CaseResult {
+            suite: Suite::Unit,
             package: "log".to_owned(),
             name: name.to_owned(),
             duration: Duration::from_secs(seconds),
@@ -88,6 +92,7 @@ mod tests {
             .expect("the times are written");
         record(&[ended("quick", 9, Some("stuck"))], &file).expect("the times are written");
         let mut cases = ["quick", "new", "slow"].map(|name| Case {
+            suite: Suite::Unit,
             package: "log".to_owned(),
             name: name.to_owned(),
             is_alone: false,
@@ -101,6 +106,7 @@ mod tests {
     #[test]
     fn the_slowest_come_first_and_crates_are_summed() {
         let ended = |package: &str, name: &str, seconds| CaseResult {
+            suite: Suite::Unit,
             package: package.to_owned(),
             name: name.to_owned(),
             duration: Duration::from_secs(seconds),

@@ -24,6 +24,16 @@ pub(crate) struct Package {
     pub(crate) dev_dependencies: Vec<String>,
 }
 
+impl Package {
+    /// Returns the names of the dependencies outside the tests. A name that both the crate and its tests declare is among them.
+    pub(crate) fn product_dependencies(&self) -> impl Iterator<Item = &String> {
+        let count = |names: &[String], name| names.iter().filter(|it| *it == name).count();
+        self.dependencies.iter().filter(move |name| {
+            count(&self.dependencies, *name) > count(&self.dev_dependencies, *name)
+        })
+    }
+}
+
 /// The layers, lowest first. A crate may use its own layer and lower ones.
 const LAYERS: [&str; 4] = ["proto", "storage", "cluster", "node"];
 

@@ -5,6 +5,7 @@ use std::{io::Read, path::Path, process::Command};
 use crate::{
     prerequisites,
     run::{command, run},
+    tools,
     workspace::Workspace,
 };
 
@@ -28,8 +29,8 @@ pub(crate) fn web(workspace: &Workspace, is_fixing: bool) -> anyhow::Result<()> 
 
 /// Runs `shellcheck` on every shell script.
 pub(crate) fn shell(root: &Path, files: &[String]) -> anyhow::Result<()> {
-    let shellcheck = prerequisites::shellcheck()?;
-    run(command(root, shellcheck, &[]).args(scripts(root, files, &["sh", "bash"], ".sh")?))
+    prerequisites::require(&[tools::SHELLCHECK])?;
+    run(command(root, "shellcheck", &[]).args(scripts(root, files, &["sh", "bash"], ".sh")?))
 }
 
 /// Runs `ruff` on every Python file.
