@@ -6,6 +6,7 @@
 mod browser;
 mod case;
 mod checks;
+mod cpu_time;
 mod examples;
 mod idle_cpu;
 mod pool;

@@ -15,7 +15,7 @@ use std::{
 use anyhow::Context;
 use rustix::process::{Pid, Signal, kill_process_group};
 
-use super::{case::Case, idle_cpu::IdleCpu, selection::Suite};
+use super::{case::Case, cpu_time, idle_cpu::IdleCpu, selection::Suite};
 use crate::{
     children,
     interrupts::Interrupts,
@@ -45,6 +45,8 @@ pub(super) struct CaseResult {
     pub(super) package: String,
     pub(super) name: String,
     pub(super) duration: Duration,
+    /// The processor time of the case and of the processes that it waited for.
+    pub(super) cpu_time: Duration,
     /// The reason for the failure, or `None` if the case passed.
     pub(super) failure: Option<String>,
     /// The reason that the test gave for not running on this machine.
@@ -65,7 +67,8 @@ struct RunningCase {
     is_stuck: bool,
 }
 
-type Exit = (usize, io::Result<ExitStatus>);
+/// The number, the processor time and the status of a case that has ended.
+type Exit = (usize, Duration, io::Result<ExitStatus>);
 
 impl Pool {
     /// Runs all cases. Those that must run alone come last, one at a time. Failures are printed immediately.
@@ -112,11 +115,11 @@ impl Pool {
                 return Ok(results);
             }
             match exits.recv_timeout(POLL_INTERVAL) {
-                Ok((number, status)) => {
+                Ok((number, cpu_time, status)) => {
                     let case = running
                         .remove(&number)
                         .context("the finished case is not in the list of running cases")?;
-                    results.push(self.finish(case, status?)?);
+                    results.push(self.finish(case, cpu_time, status?)?);
                 }
                 Err(RecvTimeoutError::Timeout | RecvTimeoutError::Disconnected) => {}
             }
@@ -172,7 +175,7 @@ impl Pool {
         let exits = exits.clone();
         thread::spawn(move || {
             // The receiver is gone after an interrupt.
-            let _ = exits.send((number, child.wait()));
+            let _ = exits.send((number, cpu_time::at_exit(&child), child.wait()));
         });
         Ok(RunningCase {
             suite,
@@ -186,7 +189,12 @@ impl Pool {
         })
     }
 
-    fn finish(&self, case: RunningCase, status: ExitStatus) -> anyhow::Result<CaseResult> {
+    fn finish(
+        &self,
+        case: RunningCase,
+        cpu_time: Duration,
+        status: ExitStatus,
+    ) -> anyhow::Result<CaseResult> {
         let duration = case.started.elapsed();
         let left = children::kill_group(case.group)?;
         let status = (!case.is_stuck).then_some(status);
@@ -227,6 +235,7 @@ impl Pool {
             package,
             name,
             duration,
+            cpu_time,
             failure,
             skip_reason,
         })

@@ -81,6 +81,7 @@ mod tests {
             package: "log".to_owned(),
             name: "append".to_owned(),
             duration: Duration::ZERO,
+            cpu_time: Duration::ZERO,
             failure: failure.map(str::to_owned),
             skip_reason: skip_reason.map(str::to_owned),
         };

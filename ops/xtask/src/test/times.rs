@@ -4,35 +4,44 @@ use std::{collections::BTreeMap, fmt, fs, path::Path, time::Duration};
 
 use anyhow::Context;
 
-use super::{case::Case, pool::CaseResult};
+use super::{case::Case, pool::CaseResult, selection::Suite};
 
 /// The number of slowest tests to list.
-const SLOWEST: usize = 20;
+const SLOWEST: usize = 150;
 
-/// Displays the slowest tests and the total time per crate.
+/// Displays the tests that took the most processor time, and the totals per suite. On a machine with few cores, processor
+/// time decides the length of a run.
 pub(super) struct Times<'a>(pub(super) &'a [CaseResult]);
 
 impl fmt::Display for Times<'_> {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(formatter, "     CPU   elapsed")?;
+        let mut row = |cpu_time: Duration, duration: Duration, name: String| {
+            writeln!(
+                formatter,
+                "{:6.1} s  {:6.1} s  {name}",
+                cpu_time.as_secs_f64(),
+                duration.as_secs_f64()
+            )
+        };
         let mut slowest: Vec<&CaseResult> = self.0.iter().collect();
-        slowest.sort_by_key(|case| std::cmp::Reverse(case.duration));
-        writeln!(formatter, "slowest tests")?;
+        slowest.sort_by_key(|case| std::cmp::Reverse(case.cpu_time));
         for case in slowest.into_iter().take(SLOWEST) {
-            let seconds = case.duration.as_secs_f64();
-            writeln!(formatter, "{seconds:8.1} s  {} {}", case.package, case.name)?;
+            row(
+                case.cpu_time,
+                case.duration,
+                format!("{} {}", case.package, case.name),
+            )?;
         }
-        let mut packages: BTreeMap<&str, (usize, Duration)> = BTreeMap::new();
+        let mut suites: BTreeMap<Suite, (usize, Duration, Duration)> = BTreeMap::new();
         for case in self.0 {
-            let (count, duration) = packages.entry(&case.package).or_default();
+            let (count, cpu_time, duration) = suites.entry(case.suite).or_default();
             *count += 1;
+            *cpu_time += case.cpu_time;
             *duration += case.duration;
         }
-        let mut packages: Vec<_> = packages.into_iter().collect();
-        packages.sort_by_key(|(_, (_, duration))| std::cmp::Reverse(*duration));
-        writeln!(formatter, "\nsum of test times by crate")?;
-        for (package, (count, duration)) in packages {
-            let seconds = duration.as_secs_f64();
-            writeln!(formatter, "{seconds:8.1} s  {package}, {count} tests")?;
+        for (suite, (count, cpu_time, duration)) in suites {
+            row(cpu_time, duration, format!("all {count} of {suite}"))?;
         }
         Ok(())
     }
@@ -74,7 +83,7 @@ fn read(file: &Path) -> RecordedTimes {
 mod tests {
     use std::process::Command;
 
-    use super::{super::Suite, *};
+    use super::*;
 
     #[test]
     fn new_tests_start_first_and_then_the_slowest() {
@@ -85,6 +94,7 @@ mod tests {
             package: "log".to_owned(),
             name: name.to_owned(),
             duration: Duration::from_secs(seconds),
+            cpu_time: Duration::from_secs(seconds) / 2,
             failure: failure.map(str::to_owned),
             skip_reason: None,
         };
@@ -104,12 +114,13 @@ mod tests {
     }
 
     #[test]
-    fn the_slowest_come_first_and_crates_are_summed() {
+    fn the_slowest_come_first_and_suites_are_summed() {
         let ended = |package: &str, name: &str, seconds| CaseResult {
             suite: Suite::Unit,
             package: package.to_owned(),
             name: name.to_owned(),
             duration: Duration::from_secs(seconds),
+            cpu_time: Duration::from_secs(seconds) / 2,
             failure: None,
             skip_reason: None,
         };
@@ -118,14 +129,11 @@ mod tests {
             ended("raft", "slow", 5),
             ended("log", "slower", 7),
         ];
-        let expected = "slowest tests
-     7.0 s  log slower
-     5.0 s  raft slow
-     1.0 s  log quick
-
-sum of test times by crate
-     8.0 s  log, 2 tests
-     5.0 s  raft, 1 tests
+        let expected = "     CPU   elapsed
+   3.5 s     7.0 s  log slower
+   2.5 s     5.0 s  raft slow
+   0.5 s     1.0 s  log quick
+   6.5 s    13.0 s  all 3 of unit
 ";
         assert_eq!(Times(&cases).to_string(), expected);
     }
