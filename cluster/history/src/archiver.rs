@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use ringtail_archive::Archive;
 use ringtail_partition::{ArchiveState, Partitions};
 use ringtail_proto::GroupId;
-use ringtail_runtime::{boxed, ticker};
+use ringtail_runtime::boxed;
 use tokio::{
     sync::Semaphore,
     task::{AbortHandle, JoinSet},
@@ -126,7 +126,8 @@ impl Archiver {
     /// Runs rounds for each group until it is aborted. A group that is blocked does not delay the others.
     #[boxed]
     pub async fn run(self: Arc<Self>) {
-        let mut ticks = ticker(Duration::from_millis(self.options.round_interval_ms));
+        let period = Duration::from_millis(self.options.round_interval_ms);
+        let mut ticks = self.partitions.clock().job_timer("archive", period);
         let permits = Arc::new(Semaphore::new(self.options.concurrent_groups_max.max(1)));
         let mut rounds = JoinSet::new();
         let mut running: BTreeMap<GroupId, AbortHandle> = BTreeMap::new();

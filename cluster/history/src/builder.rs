@@ -6,7 +6,7 @@ use parking_lot::Mutex;
 use ringtail_archive::{Archive, ArchiveSelection, Replay, ReplayItem};
 use ringtail_partition::{GenerationBuild, Partitions, PendingBuild};
 use ringtail_proto::{GroupId, LogIndex, SiteGeneration, SiteId, stored::site_command::Change};
-use ringtail_runtime::{boxed, ticker};
+use ringtail_runtime::boxed;
 
 use crate::{
     DesiredGenerations, HistoryError, HistoryOptions, Removal, site_history::ArchivedSlice,
@@ -68,7 +68,11 @@ impl GenerationBuilder {
     /// Runs rounds until it is aborted.
     #[boxed]
     pub async fn run(self: Arc<Self>) {
-        let mut ticks = ticker(Duration::from_millis(self.options.round_interval_ms));
+        let period = Duration::from_millis(self.options.round_interval_ms);
+        let mut ticks = self
+            .partitions
+            .clock()
+            .job_timer("generation builder", period);
         loop {
             ticks.tick().await;
             self.run_once().await;

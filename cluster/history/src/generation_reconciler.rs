@@ -8,7 +8,7 @@ use ringtail_proto::{
     Generation, SiteId,
     stored::{GenerationBegin, GenerationCommand, generation_command::Change},
 };
-use ringtail_runtime::{boxed, ticker};
+use ringtail_runtime::boxed;
 use tokio::time::timeout;
 
 use crate::{
@@ -45,7 +45,11 @@ impl GenerationReconciler {
     /// Runs rounds until it is aborted.
     #[boxed]
     pub async fn run(self: Arc<Self>) {
-        let mut ticks = ticker(Duration::from_millis(self.options.round_interval_ms));
+        let period = Duration::from_millis(self.options.round_interval_ms);
+        let mut ticks = self
+            .partitions
+            .clock()
+            .job_timer("generation reconciler", period);
         loop {
             ticks.tick().await;
             self.run_once().await;

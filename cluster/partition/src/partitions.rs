@@ -17,7 +17,7 @@ use parking_lot::RwLock;
 use ringtail_proto::{GroupId, SiteGeneration, SiteId, UnixMillis};
 use ringtail_raft::{Group, RaftNode};
 use ringtail_ring::SlotTable;
-use ringtail_runtime::{BlockingTask, boxed, spawn_blocking};
+use ringtail_runtime::{BlockingTask, Clock, boxed, spawn_blocking};
 use tokio::task::JoinHandle;
 
 use crate::{
@@ -43,6 +43,12 @@ pub struct Partitions {
 }
 
 impl Partitions {
+    /// Returns the node's clock.
+    #[must_use]
+    pub fn clock(&self) -> &dyn Clock {
+        &*self.deps.clock
+    }
+
     /// Opens the partitions that this node hosts. Each reads its durable index, replays the log after it and starts its
     /// maintenance task.
     ///

@@ -8,7 +8,7 @@ use std::{
 use parking_lot::Mutex;
 use ringtail_proto::GroupId;
 use ringtail_raft::{Group, RaftNode};
-use ringtail_runtime::ticker;
+use ringtail_runtime::JobTimer;
 use tokio::{
     sync::{Semaphore, SemaphorePermit, watch},
     task::JoinHandle,
@@ -64,7 +64,7 @@ impl Replica {
         let maintenance_task = tokio::spawn(maintenance_loop(
             maintenance.clone(),
             group,
-            round_interval,
+            deps.clock.job_timer("checkpoint", round_interval),
             stopped,
         ));
         Ok(Arc::new(Self {
@@ -145,13 +145,12 @@ impl Replica {
 async fn maintenance_loop(
     maintenance: Arc<Maintenance>,
     group: GroupId,
-    round_interval: Duration,
+    mut ticks: JobTimer,
     mut stopped: watch::Receiver<bool>,
 ) {
-    let mut ticks = ticker(round_interval);
     loop {
         tokio::select! {
-            _ = ticks.tick() => {}
+            () = ticks.tick() => {}
             _ = stopped.wait_for(|is_stopped| *is_stopped) => return,
         }
         if let Err(error) = maintenance.run_once(false).await {

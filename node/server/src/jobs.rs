@@ -12,7 +12,7 @@ use ringtail_metadata::{
     },
 };
 use ringtail_router::IngestGate;
-use ringtail_runtime::JobRunner;
+use ringtail_runtime::{Clock, JobRunner};
 
 use crate::{config::Config, disk_watch, wiring::RunningNode};
 
@@ -31,12 +31,13 @@ pub(crate) const PLACEMENT_RECONCILER: &str = "placement reconciler";
 /// Starts all background jobs of a node.
 pub(crate) fn start(
     node: &RunningNode,
+    clock: Arc<dyn Clock>,
     free_space: Arc<dyn FreeSpace>,
     gate: Arc<IngestGate>,
     config: &Config,
 ) -> JobRunner {
     let disk_reserve_bytes = config.disk_reserve_bytes;
-    let mut jobs = JobRunner::default();
+    let mut jobs = JobRunner::new(clock);
     let store = Arc::clone(&node.store);
     disk_watch::watch(
         &mut jobs,

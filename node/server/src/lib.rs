@@ -11,6 +11,7 @@ mod exit;
 pub mod faults;
 mod file_limit;
 mod frontend;
+mod in_process;
 mod jobs;
 mod memory;
 mod notify;
@@ -26,3 +27,4 @@ mod telemetry;
 mod wiring;
 
 pub use cli::run;
+pub use in_process::InProcessNode;

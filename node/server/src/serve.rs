@@ -1,14 +1,15 @@
 //! The `ringtail serve` command: startup, serving and shutdown.
 
+mod host;
+
 use std::{
-    io::{self, Write as _},
     net::{SocketAddr, TcpListener},
     path::Path,
     sync::Arc,
     time::Duration,
 };
 
-use metrics_exporter_prometheus::PrometheusHandle;
+use actix_rt::SystemRunner;
 use ringtail_checkpoint::DiskFreeSpace;
 use ringtail_gateway::Salts;
 use ringtail_membership::{
@@ -18,9 +19,9 @@ use ringtail_membership::{
         spooled_files,
     },
 };
-use serde_json::json;
-use tokio::signal::unix::{Signal, SignalKind, signal};
+use serde_json::{Value, json};
 
+pub(crate) use self::host::NodeHost;
 use crate::{
     certificate::ServerCertificate,
     config::{self, Config, ConfigLayers, LoadedConfig, OBSOLETE_SETTINGS, UnknownVariable},
@@ -57,14 +58,7 @@ pub(crate) fn serve(
     config::accounts::options(&config, &config::forecast::open(&config)?)?;
     let certificate = ServerCertificate::open(&config)?;
     let metrics = telemetry::start_metrics()?;
-    let threads = config.threads;
-    let system = actix_rt::System::with_tokio_rt(move || {
-        tokio::runtime::Builder::new_multi_thread()
-            .worker_threads(threads)
-            .enable_all()
-            .build()
-            .expect("cannot create the runtime's threads")
-    });
+    let system = actor_system(&config);
     let (data, reserve_bytes) = (config.data_directory.clone(), config.disk_reserve_bytes);
     let result = system.block_on(async {
         let reloader = ConfigReloader {
@@ -74,11 +68,23 @@ pub(crate) fn serve(
             certificate: certificate.clone(),
         };
         reloader.start()?;
-        run(config, certificate, join, metrics).await
+        run(config, certificate, join, NodeHost::of_process(metrics)?).await
     });
     result.map_err(|error| match error.exit {
         ExitKind::Removed => add_spool_instructions(error, &data),
         _ => disk_watch::classify_full_disk(error, &DiskFreeSpace::new(data), reserve_bytes),
+    })
+}
+
+/// Creates the threads on which a node runs.
+pub(crate) fn actor_system(config: &Config) -> SystemRunner {
+    let threads = config.threads;
+    actix_rt::System::with_tokio_rt(move || {
+        tokio::runtime::Builder::new_multi_thread()
+            .worker_threads(threads)
+            .enable_all()
+            .build()
+            .expect("cannot create the runtime's threads")
     })
 }
 
@@ -91,11 +97,11 @@ pub(crate) fn stand_by(config: &Config) -> Result<(), ExitError> {
     }
     let certificate = ServerCertificate::open(config)?;
     actix_rt::System::new().block_on(async {
-        let mut signals = ShutdownSignals::listen()?;
+        let shutdown = host::shutdown_signal()?;
         let http = bind("http", config.http_address)?;
         let routes = Arc::new(ringtail_api::standby_routes);
         let server = start_small_server(&http, routes, certificate.as_ref())?;
-        signals.received().await;
+        shutdown.await;
         server.abort().await;
         Ok(())
     })
@@ -143,13 +149,19 @@ fn check_unknown_variables(
     Ok(())
 }
 
-async fn run(
+/// Starts a node, serves until the host asks for a shutdown or the node fails, and stops it.
+pub(crate) async fn run(
     config: Config,
     certificate: Option<Arc<ServerCertificate>>,
     join: Option<JoinOptions>,
-    metrics: PrometheusHandle,
+    host: NodeHost,
 ) -> Result<(), ExitError> {
-    let mut signals = ShutdownSignals::listen()?;
+    let NodeHost {
+        clock,
+        metrics,
+        mut shutdown,
+        announce,
+    } = host;
     let connections_max = file_limit::raise();
     if config.requires_data {
         require_data(&config.data_directory).map_err(exit_error)?;
@@ -181,17 +193,17 @@ async fn run(
     let opening = async {
         let free_space = DiskFreeSpace::new(config.data_directory.clone());
         disk_watch::wait_for_startup_space(&free_space, config.disk_reserve_bytes).await;
-        RunningNode::open(&config, &data, &addresses, &peer, &health, metrics).await
+        RunningNode::open(&config, &data, &addresses, &peer, &health, metrics, clock).await
     };
     let opened = tokio::select! {
         node = opening => node,
-        () = signals.received() => return Ok(()),
+        () = &mut shutdown => return Ok(()),
     };
     let node = opened?;
     let drain = Duration::from_secs(config.drain_seconds_max);
     let ready = tokio::select! {
         ready = ready_or_failed(&node, &data) => ready.map(|()| true),
-        () = signals.received() => Ok(false),
+        () = &mut shutdown => Ok(false),
     };
     // Clients only reach the real routes once the node has caught up with the ring.
     replaying.abort().await;
@@ -209,8 +221,8 @@ async fn run(
     };
     let frontend = Frontend::start(&config, &node, listeners)?;
     let result = tokio::select! {
-        result = serve_until_failed(&config, &node, &data, &addresses, postgres_address.as_deref()) => result,
-        () = signals.received() => Ok(()),
+        result = serve_until_failed(&config, &node, &data, &addresses, postgres_address.as_deref(), announce) => result,
+        () = &mut shutdown => Ok(()),
     };
     // Fail the readiness check first. Requests are still served until leadership has moved.
     health.advance(LifecycleState::Draining);
@@ -262,10 +274,16 @@ async fn serve_until_failed(
     data: &DataDirectory,
     addresses: &ServingAddresses,
     postgres: Option<&str>,
+    announce: impl FnOnce(Value),
 ) -> Result<(), ExitError> {
     data.write_addresses(addresses).map_err(exit_error)?;
     let setup_url = setup_url(config, node, data, &addresses.http).await;
-    announce(addresses, postgres, setup_url.as_deref(), data);
+    announce(report_ready(
+        addresses,
+        postgres,
+        setup_url.as_deref(),
+        data,
+    ));
     notify(READY);
     Err(failed(node, node.failed().await))
 }
@@ -294,36 +312,13 @@ fn failed(node: &RunningNode, failure: ExitError) -> ExitError {
     failure
 }
 
-/// The signals that trigger a graceful shutdown.
-struct ShutdownSignals {
-    terminate: Signal,
-    interrupt: Signal,
-}
-
-impl ShutdownSignals {
-    fn listen() -> Result<Self, ExitError> {
-        let listen = |kind| signal(kind).map_err(ExitError::failure);
-        Ok(Self {
-            terminate: listen(SignalKind::terminate())?,
-            interrupt: listen(SignalKind::interrupt())?,
-        })
-    }
-
-    async fn received(&mut self) {
-        tokio::select! {
-            _ = self.terminate.recv() => {}
-            _ = self.interrupt.recv() => {}
-        }
-    }
-}
-
-/// Announces that the node is ready, with one JSON line on stdout and a few log lines on stderr.
-fn announce(
+/// Logs that the node is ready, and returns the same facts for programs.
+fn report_ready(
     addresses: &ServingAddresses,
     postgres: Option<&str>,
     setup_url: Option<&str>,
     data: &DataDirectory,
-) {
+) -> Value {
     let ServingAddresses { http, grpc, peer } = addresses;
     let version = env!("CARGO_PKG_VERSION");
     tracing::info!(%http, %grpc, postgres = postgres.map(tracing::field::display), %peer, "serving");
@@ -337,7 +332,7 @@ fn announce(
     if let Some(url) = setup_url {
         tracing::info!("to create the operator's account, open this link within 24 hours: {url}");
     }
-    let line = json!({
+    json!({
         "http": http,
         "grpc": grpc,
         "postgres": postgres,
@@ -345,12 +340,7 @@ fn announce(
         "version": version,
         "pid": std::process::id(),
         "setup_url": setup_url,
-    });
-    let mut stdout = io::stdout().lock();
-    // A closed stdout is no reason to stop serving clients.
-    if let Err(error) = writeln!(stdout, "{line}").and_then(|()| stdout.flush()) {
-        tracing::warn!(%error, "stdout");
-    }
+    })
 }
 
 /// Binds the peer address. If the default address is in use, a free port is used so that several nodes can run on one

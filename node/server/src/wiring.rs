@@ -24,7 +24,7 @@ use ringtail_peers::Peers;
 use ringtail_proto::wire::v1::collector_server::CollectorServer;
 use ringtail_raft::RaftNode;
 use ringtail_router::Router;
-use ringtail_runtime::JobRunner;
+use ringtail_runtime::{Clock, JobRunner};
 use ringtail_services::{
     NodeServices, ServiceDeps, admin::SettingsPusher, forecast::ForecastService,
 };
@@ -77,11 +77,12 @@ impl RunningNode {
         peer: &TcpListener,
         health: &Arc<NodeLifecycle>,
         metrics: PrometheusHandle,
+        clock: Arc<dyn Clock>,
     ) -> Result<Self, ExitError> {
         let node_info = node_info(config, addresses);
         let cities = gateway::open_cities(config)?;
         let archive_service = config::archive::open(config, data).await?;
-        let core = CoreServices::open(config, data, archive_service.is_enabled()).await?;
+        let core = CoreServices::open(config, data, archive_service.is_enabled(), clock).await?;
         let partitions = config.partitions;
         core.bootstrap_or_join(data, partitions, peer, &node_info)
             .await?;
@@ -156,9 +157,9 @@ impl RunningNode {
             services,
             sql,
             peer_server,
-            jobs: JobRunner::default(),
+            jobs: JobRunner::new(Arc::clone(&core.clock)),
         };
-        node.jobs = jobs::start(&node, free_space, gate, config);
+        node.jobs = jobs::start(&node, core.clock, free_space, gate, config);
         let renewal = ringtail_membership::renew_certificate(core.credentials, data.tls());
         node.jobs.spawn("certificate renewal", renewal);
         for follower in &groups.leader_watchers {

@@ -8,6 +8,8 @@ use std::{
 
 use ringtail_proto::UnixMillis;
 
+use crate::JobTimer;
+
 /// A wall clock together with a monotonic clock.
 pub trait Clock: Send + Sync + 'static {
     /// Returns the wall-clock time. It can jump, also backwards.
@@ -25,6 +27,12 @@ pub trait Clock: Send + Sync + 'static {
     /// Waits for `duration`.
     fn sleep(&self, duration: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         Box::pin(tokio::time::sleep(duration))
+    }
+
+    /// Returns the timer of a background job, which ticks at once and then once per `period`. A test's clock can start
+    /// further rounds by the job's name.
+    fn job_timer(&self, _name: &'static str, period: Duration) -> JobTimer {
+        JobTimer::new(period)
     }
 }
 

@@ -1,6 +1,6 @@
 //! The runner for the named background jobs of a node.
 
-use std::{fmt::Display, panic::AssertUnwindSafe, time::Duration};
+use std::{fmt::Display, panic::AssertUnwindSafe, sync::Arc, time::Duration};
 
 use futures::FutureExt as _;
 use tokio::{
@@ -8,13 +8,24 @@ use tokio::{
     time::{Interval, MissedTickBehavior, interval},
 };
 
+use crate::Clock;
+
 /// Runs background jobs until they are stopped, and logs every failure with the name of its job.
-#[derive(Debug, Default)]
 pub struct JobRunner {
+    clock: Arc<dyn Clock>,
     jobs: Vec<(&'static str, AbortHandle)>,
 }
 
 impl JobRunner {
+    /// Creates a runner without jobs.
+    #[must_use]
+    pub fn new(clock: Arc<dyn Clock>) -> Self {
+        Self {
+            clock,
+            jobs: Vec::new(),
+        }
+    }
+
     /// Starts a job that has its own loop. A panic ends the job and is logged.
     pub fn spawn(&mut self, name: &'static str, job: impl Future<Output = ()> + Send + 'static) {
         let job = AssertUnwindSafe(job.boxed()).catch_unwind();
@@ -39,8 +50,8 @@ impl JobRunner {
         F: Future<Output = Result<(), E>> + Send,
         E: Display,
     {
+        let mut ticks = self.clock.job_timer(name, period);
         self.spawn(name, async move {
-            let mut ticks = ticker(period);
             loop {
                 ticks.tick().await;
                 if let Err(error) = job().await {
@@ -57,8 +68,8 @@ impl JobRunner {
         period: Duration,
         mut job: impl FnMut() + Send + 'static,
     ) {
+        let mut ticks = self.clock.job_timer(name, period);
         self.spawn(name, async move {
-            let mut ticks = ticker(period);
             loop {
                 ticks.tick().await;
                 job();
@@ -98,6 +109,7 @@ mod tests {
     use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
     use super::*;
+    use crate::SystemClock;
 
     /// Starts a job whose runs all fail, and returns a receiver with one message per run.
     fn start_failing_job(jobs: &mut JobRunner, name: &'static str) -> UnboundedReceiver<()> {
@@ -111,7 +123,7 @@ mod tests {
 
     #[tokio::test]
     async fn failed_job_runs_again() {
-        let mut jobs = JobRunner::default();
+        let mut jobs = JobRunner::new(Arc::new(SystemClock::new()));
         let mut runs = start_failing_job(&mut jobs, "failing");
         for _ in 0..3 {
             assert_eq!(runs.recv().await, Some(()));
@@ -120,7 +132,7 @@ mod tests {
 
     #[tokio::test]
     async fn stopping_one_job_leaves_the_others_running() {
-        let mut jobs = JobRunner::default();
+        let mut jobs = JobRunner::new(Arc::new(SystemClock::new()));
         let mut first = start_failing_job(&mut jobs, "first");
         let mut second = start_failing_job(&mut jobs, "second");
 

@@ -7,6 +7,7 @@
 mod backoff;
 mod breaker;
 mod clock;
+mod job_clock;
 mod jobs;
 mod priority;
 pub mod trace;
@@ -34,6 +35,7 @@ pub use async_recursion::async_recursion as boxed;
 pub use backoff::Backoff;
 pub use breaker::Breaker;
 pub use clock::{Clock, FixedClock, SystemClock};
+pub use job_clock::{AdjustableClock, JobTimer};
 pub use jobs::{JobRunner, ticker};
 pub use priority::{pause_for_urgent, run_urgent};
 

@@ -25,8 +25,7 @@ use ringtail_proto::{
     stored::{SiteCommand, site_command::Change},
 };
 use ringtail_router::Router;
-use ringtail_runtime::{Clock, spawn_background, ticker};
-use tokio::time::Instant;
+use ringtail_runtime::{Clock, spawn_background};
 
 use crate::{archive::ArchiveService, error::ApiError, reprocess::ReprocessService};
 
@@ -78,7 +77,8 @@ struct Policy {
 /// The schedule of one site.
 struct SiteCheck {
     policy: Policy,
-    due: Instant,
+    /// The reading of [`Clock::elapsed`] from which the next check is due.
+    due: Duration,
     /// A hash of the progress of the site's imports at the previous check.
     imports: Option<u64>,
     import_waits: u32,
@@ -108,7 +108,7 @@ impl SiteCheck {
 impl RetentionJob {
     /// Runs until aborted.
     pub(crate) async fn run(self) {
-        let mut ticks = ticker(ROUND_INTERVAL);
+        let mut ticks = self.clock.job_timer("retention", ROUND_INTERVAL);
         let mut checks = BTreeMap::new();
         loop {
             ticks.tick().await;
@@ -134,18 +134,18 @@ impl RetentionJob {
             let known = previous.remove(&id).filter(|check| check.policy == policy);
             let mut check = known.unwrap_or(SiteCheck {
                 policy,
-                due: Instant::now(),
+                due: self.clock.elapsed(),
                 imports: None,
                 import_waits: 0,
                 bounds: ExpiryBounds::NONE,
             });
-            if check.due <= Instant::now() {
+            if check.due <= self.clock.elapsed() {
                 let delay = self.check(&site, &mut check).await.unwrap_or_else(|error| {
                     metrics::counter!("ringtail_retention_failures_total").increment(1);
                     tracing::warn!(site = %id, %error, "retention: a step failed and will be retried");
                     RETRY_INTERVAL
                 });
-                check.due = Instant::now() + delay;
+                check.due = self.clock.elapsed() + delay;
             }
             checks.insert(id, check);
         }

@@ -2,6 +2,7 @@
 
 use std::{
     collections::BTreeMap,
+    ffi::{OsStr, OsString},
     fs,
     net::SocketAddr,
     path::{Path, PathBuf},
@@ -61,19 +62,31 @@ impl ConfigLayers {
     ///
     /// Fails if the file cannot be read, a key is unknown, or a value is invalid.
     pub(crate) fn load(&self) -> Result<LoadedConfig, ExitError> {
+        self.load_with(std::env::vars_os().collect())
+    }
+
+    /// Like [`Self::load`], with these variables instead of the process's.
+    pub(crate) fn load_with(
+        &self,
+        variables: BTreeMap<OsString, OsString>,
+    ) -> Result<LoadedConfig, ExitError> {
         let mut origins = SettingOrigins::new();
         let mut config = match &self.file {
             Some(file) => read(file, &mut origins)?,
             None => Config::default(),
         };
-        config = environment::apply_overrides(config, |name| std::env::var_os(name), &mut origins)
-            .map_err(|error| usage_error(format!("configuration: {error}")))?;
+        config = environment::apply_overrides(
+            config,
+            |name| variables.get(OsStr::new(name)).cloned(),
+            &mut origins,
+        )
+        .map_err(|error| usage_error(format!("configuration: {error}")))?;
         self.flags.apply(&mut config, &mut origins);
         config.validate()?;
         Ok(LoadedConfig {
             config,
             origins,
-            unknown_variables: unknown_variables(std::env::vars_os()),
+            unknown_variables: unknown_variables(variables.into_iter()),
         })
     }
 }

@@ -15,7 +15,7 @@ use ringtail_metadata::{
 use ringtail_peers::{NodeCredentials, Peers};
 use ringtail_proto::UnixMillis;
 use ringtail_raft::{Channels, PeerTransport, RaftNode, RaftOptions, SnapshotStaging};
-use ringtail_runtime::{Clock, SystemClock};
+use ringtail_runtime::Clock;
 
 use crate::{
     config::Config,
@@ -44,9 +44,9 @@ impl CoreServices {
         config: &Config,
         data: &DataDirectory,
         is_archived: bool,
+        clock: Arc<dyn Clock>,
     ) -> Result<Self, ExitError> {
         let fault = InjectedFault::from_env()?;
-        let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
         let credentials = Arc::new(credentials(data).map_err(exit_error)?);
         metrics::gauge!("ringtail_replicate_certificate_expires_seconds")
             .set(credentials.expires_unix_seconds() as f64);

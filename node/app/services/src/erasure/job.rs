@@ -27,8 +27,8 @@ use ringtail_partition::{PartitionError, Partitions};
 use ringtail_proto::{LogIndex, NodeId, SiteId};
 use ringtail_raft::RaftNode;
 use ringtail_router::{RouteError, Router};
-use ringtail_runtime::{Clock, ticker};
-use tokio::{sync::Semaphore, task::JoinSet, time::Instant};
+use ringtail_runtime::Clock;
+use tokio::{sync::Semaphore, task::JoinSet};
 
 use crate::{archive::ArchiveService, mirror::MirrorService, reprocess::ReprocessService};
 
@@ -61,7 +61,8 @@ pub(crate) struct ErasureJob {
     pub(crate) searches: Semaphore,
 }
 
-/// In-memory tracking of the erased data that may remain on this node. It is rebuilt after a restart.
+/// In-memory tracking of the erased data that may remain on this node. It is rebuilt after a restart. Its times are
+/// readings of [`Clock::elapsed`].
 #[derive(Default)]
 pub(crate) struct Residue {
     /// The log index up to which the archive must be purged for each erasure.
@@ -71,7 +72,7 @@ pub(crate) struct Residue {
     /// The erasures for which the log segment was closed without waiting for the spools of other nodes.
     closed_early: Mutex<BTreeSet<ErasureId>>,
     /// When this process first saw each erasure whose subject is not resolved yet.
-    first_seen: Mutex<BTreeMap<ErasureId, Instant>>,
+    first_seen: Mutex<BTreeMap<ErasureId, Duration>>,
     /// The number of consecutive failed attempts to erase people from a site in place.
     failures: Mutex<BTreeMap<SiteId, u32>>,
     throttle: Mutex<Option<PurgeThrottle>>,
@@ -84,9 +85,9 @@ struct PurgeThrottle {
     /// The number of locations purged, summed over all nodes.
     purged: usize,
     /// When the progress last changed.
-    since: Instant,
+    since: Duration,
     /// When this node last ran a round.
-    last: Instant,
+    last: Duration,
 }
 
 impl Residue {
@@ -100,10 +101,9 @@ impl Residue {
 
     /// Returns `true` if a purge round should run. Rounds are expensive and a node or store may be down for days, so
     /// they back off while there is no progress.
-    fn is_round_due(&self, erasures: &[Arc<Erasure>]) -> bool {
+    fn is_round_due(&self, erasures: &[Arc<Erasure>], now: Duration) -> bool {
         let purged = erasures.iter().flat_map(|erasure| erasure.cleared.values());
         let purged = purged.map(BTreeMap::len).sum();
-        let now = Instant::now();
         let mut throttle = self.throttle.lock();
         let newest = erasures.last().map(|erasure| erasure.id);
         let is_same =
@@ -159,11 +159,11 @@ impl ErasureJob {
     }
 
     async fn run_coordinator(self: &Arc<Self>) {
-        let mut ticks = ticker(COORDINATION_INTERVAL);
+        let mut ticks = self.clock.job_timer("erasure", COORDINATION_INTERVAL);
         let (mut tasks, mut in_progress) = (JoinSet::new(), BTreeSet::new());
         loop {
             tokio::select! {
-                _ = ticks.tick() => {
+                () = ticks.tick() => {
                     for task in self.coordinate().await {
                         if in_progress.insert(task) {
                             let job = Arc::clone(self);
@@ -182,7 +182,7 @@ impl ErasureJob {
     }
 
     async fn run_purger(&self) {
-        let mut ticks = ticker(PURGE_INTERVAL);
+        let mut ticks = self.clock.job_timer("erasure", PURGE_INTERVAL);
         loop {
             ticks.tick().await;
             self.purge().await;

@@ -10,7 +10,6 @@ use ringtail_metadata::{
     RedactedRules, Site, SiteGenerationSet,
 };
 use ringtail_proto::{ErrorKind, Feature, SiteId};
-use tokio::time::Instant;
 
 use super::{ErasureError, ErasureJob, identity::AHEAD_MS_MAX, log_failure};
 use crate::{archive::exclusions, error::ApiError};
@@ -44,7 +43,11 @@ impl ErasureJob {
         let (mut tasks, mut building) = (BTreeSet::new(), BTreeSet::new());
         for erasure in &erasures {
             match erasure.stage {
-                ErasureStage::Requested => tasks.insert(ErasureTask::Resolve(erasure.id)),
+                ErasureStage::Requested => {
+                    let mut first_seen = self.residue.first_seen.lock();
+                    first_seen.entry(erasure.id).or_insert(self.clock.elapsed());
+                    tasks.insert(ErasureTask::Resolve(erasure.id))
+                }
                 ErasureStage::Resolved => tasks.insert(ErasureTask::Erase(erasure.site)),
                 _ => building.insert((erasure.site, erasure.generation)),
             };
@@ -215,11 +218,8 @@ impl ErasureJob {
     /// linked visitors be found. A node that is down is skipped: the exclusions drop its spooled events when it
     /// returns, but cannot link further visitors through them.
     async fn is_ingestion_complete(&self, erasure: &Erasure) -> bool {
-        let since = {
-            let mut first_seen = self.residue.first_seen.lock();
-            *first_seen.entry(erasure.id).or_insert_with(Instant::now)
-        };
-        if since.elapsed() < INGESTION_GRACE_PERIOD {
+        let since = self.residue.first_seen.lock().get(&erasure.id).copied();
+        if since.is_none_or(|since| self.clock.elapsed() < since + INGESTION_GRACE_PERIOD) {
             return false;
         }
         let cluster_status = self.reprocess.poller.poll().await;

@@ -30,7 +30,7 @@ impl ErasureJob {
         self.export_oldest_erasure();
         let purging = self.purging_erasures();
         self.residue.retain(&purging);
-        if purging.is_empty() || !self.residue.is_round_due(&purging) {
+        if purging.is_empty() || !self.residue.is_round_due(&purging, self.clock.elapsed()) {
             return;
         }
         // Other nodes depend on this too: only a group's leader can archive its log, and no replica purges the log
