@@ -6,6 +6,7 @@ use std::{
     process::{Command, Stdio},
 };
 
+use ringtail_testkit::{require, tools::PYTHON};
 use serde_json::Value;
 
 /// Runs a SQL file in a folder and then the given queries. Returns their rows, keyed by query name.
@@ -15,7 +16,7 @@ pub fn duckdb(folder: &Path, file: &Path, queries: &Value) -> Value {
         "/../../storage/archive/tests/duckdb/query.py"
     );
     let environment = environment_folder();
-    let mut child = Command::new("python3")
+    let mut child = Command::new(require(PYTHON))
         .arg(script)
         .arg(environment)
         .args([folder, file])

@@ -1,4 +1,4 @@
-//! Runs a real node in a temporary folder, with helpers for its API and CLI.
+//! Runs a node in a temporary folder, in the test's process or in its own, with helpers for its API and CLI.
 
 #![allow(
     missing_docs,
@@ -9,18 +9,26 @@
 
 pub mod data_search;
 pub mod duckdb;
+mod in_process;
 pub mod ring;
+mod wait;
 
 use std::{
     path::{Path, PathBuf},
     process::{Command, ExitStatus, Output, Stdio},
+    sync::Arc,
     time::Duration,
 };
 
 use reqwest::{Method, StatusCode};
 use ringtail_harness::process::{self, ReadyLine, ServerProcess, add_serve_arguments};
+use ringtail_runtime::AdjustableClock;
+use ringtail_server::InProcessNode;
 use rustix::process::Signal;
 use serde_json::Value;
+
+pub use in_process::Host;
+pub use wait::{block_for, wait_for};
 
 /// The environment of a node that keeps its log instead of archiving it.
 pub const WITHOUT_ARCHIVE: &[(&str, &str)] = &[("RINGTAIL_ARCHIVE", "none")];
@@ -37,32 +45,36 @@ pub fn binary() -> PathBuf {
     process::binary().unwrap()
 }
 
-/// Returns the path of libfaketime in its Debian location.
-pub fn faketime_library() -> String {
-    let folders = std::fs::read_dir("/usr/lib").unwrap().flatten();
-    let mut paths = folders.map(|folder| folder.path().join("faketime/libfaketimeMT.so.1"));
-    let path = paths.find(|path| path.exists());
-    let path = path.expect("libfaketime is missing; on Debian: sudo apt-get install faketime");
-    path.display().to_string()
+/// Creates a command for the binary. Like [`http_client_builder`], it skips the system's root certificates.
+fn binary_command() -> Command {
+    let mut command = Command::new(binary());
+    command
+        .env("SSL_CERT_FILE", "/dev/null")
+        .env_remove("SSL_CERT_DIR");
+    command
+}
+
+fn log_filter() -> String {
+    std::env::var("RINGTAIL_LOG").unwrap_or("warn".to_owned())
 }
 
 /// Builds a `ringtail serve` command. Addresses that are not in `arguments` get a free port.
 pub fn serve(data: &Path, arguments: &[&str]) -> Command {
-    let mut command = Command::new(binary());
+    ringtail_testkit::require_processes();
+    let mut command = binary_command();
     add_serve_arguments(&mut command, data, arguments);
     if !arguments.contains(&"--peer") {
         command.args(["--peer", "127.0.0.1:0"]);
     }
-    let log = std::env::var("RINGTAIL_LOG").unwrap_or("warn".to_owned());
     command
         .env("RINGTAIL_PARTITIONS", PARTITIONS.to_string())
-        .env("RINGTAIL_LOG", log);
+        .env("RINGTAIL_LOG", log_filter());
     command
 }
 
 /// Runs a CLI command without pointing it at a node.
 pub fn ringtail(arguments: &[&str], environment: &[(&str, &str)]) -> Output {
-    let mut command = Command::new(binary());
+    let mut command = binary_command();
     command.args(arguments).envs(environment.iter().copied());
     command.output().unwrap()
 }
@@ -101,9 +113,20 @@ pub fn kill_when_file_exists(
     data
 }
 
-/// A running node process. It is killed on drop.
+/// The owner of a node's process or thread.
+enum NodeHandle {
+    Process(ServerProcess),
+    InProcess {
+        _node: InProcessNode,
+        clock: Arc<AdjustableClock>,
+    },
+}
+
+const NEEDS_PROCESS: &str = "this needs a node with its own process";
+
+/// A running node. It ends on drop.
 pub struct TestNode {
-    child: ServerProcess,
+    handle: NodeHandle,
     pub data: tempfile::TempDir,
     pub http: String,
     pub grpc: String,
@@ -114,7 +137,7 @@ pub struct TestNode {
 }
 
 impl TestNode {
-    /// Starts a node and waits until it is ready.
+    /// Starts a node in its own process and waits until it is ready.
     pub fn start() -> Self {
         Self::start_in(tempfile::tempdir().unwrap(), &[])
     }
@@ -222,16 +245,33 @@ impl TestNode {
 
     /// Wraps a running process, given the JSON document with its addresses.
     pub fn of(child: impl Into<ServerProcess>, data: tempfile::TempDir, addresses: &str) -> Self {
-        let child = child.into();
+        Self::new(NodeHandle::Process(child.into()), data, addresses)
+    }
+
+    fn new(handle: NodeHandle, data: tempfile::TempDir, addresses: &str) -> Self {
         let ready = ReadyLine::parse(addresses).unwrap();
         Self {
-            child,
+            handle,
             http: format!("http://{}", ready.http),
             grpc: format!("http://{}", ready.grpc),
             postgres: ready.postgres.unwrap_or_default(),
             peer: ready.peer,
             data,
-            client: client(),
+            client: http_client(),
+        }
+    }
+
+    fn process(&self) -> &ServerProcess {
+        match &self.handle {
+            NodeHandle::Process(process) => process,
+            NodeHandle::InProcess { .. } => panic!("{NEEDS_PROCESS}"),
+        }
+    }
+
+    fn process_mut(&mut self) -> &mut ServerProcess {
+        match &mut self.handle {
+            NodeHandle::Process(process) => process,
+            NodeHandle::InProcess { .. } => panic!("{NEEDS_PROCESS}"),
         }
     }
 
@@ -252,7 +292,7 @@ impl TestNode {
 
     /// Returns whether the process is still running.
     pub fn is_running(&mut self) -> bool {
-        self.child.try_wait().unwrap().is_none()
+        self.process_mut().try_wait().unwrap().is_none()
     }
 
     /// Sends SIGHUP, which reloads the configuration and the certificate.
@@ -261,12 +301,12 @@ impl TestNode {
     }
 
     fn signal(&self, signal: Signal) {
-        self.child.signal(signal).unwrap();
+        self.process().signal(signal).unwrap();
     }
 
     /// Kills the process with SIGKILL and returns its data directory.
     pub fn kill(mut self) -> tempfile::TempDir {
-        self.child.kill().unwrap();
+        self.process_mut().kill().unwrap();
         std::mem::replace(&mut self.data, tempfile::tempdir().unwrap())
     }
 
@@ -280,7 +320,7 @@ impl TestNode {
 
     /// Waits for the process to exit, and returns its status and data directory.
     pub async fn ended(mut self) -> (ExitStatus, tempfile::TempDir) {
-        let status = self.child.wait().await.unwrap();
+        let status = self.process_mut().wait().await.unwrap();
         let data = std::mem::replace(&mut self.data, tempfile::tempdir().unwrap());
         (status, data)
     }
@@ -333,6 +373,11 @@ impl TestNode {
 
     /// Returns the value of a Prometheus metric without labels, or 0 if it has not been recorded yet.
     pub async fn prometheus_value(&self, name: &str) -> u64 {
+        // The nodes in a test's process share their metrics.
+        assert!(
+            matches!(self.handle, NodeHandle::Process(_)),
+            "{NEEDS_PROCESS}"
+        );
         let (_, text) = self.send(Method::GET, "/metrics", None, "").await;
         let mut lines = text.as_str().unwrap().lines();
         let value = lines.find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
@@ -341,7 +386,7 @@ impl TestNode {
 
     /// Runs a CLI command against this node.
     pub fn cli(&self, arguments: &[&str]) -> Output {
-        Command::new(binary())
+        binary_command()
             .args(arguments)
             .arg("--data-dir")
             .arg(self.data.path())
@@ -351,7 +396,7 @@ impl TestNode {
 
     /// Runs a CLI command against this node with the given token.
     pub fn cli_as(&self, token: &str, arguments: &[&str]) -> Output {
-        Command::new(binary())
+        binary_command()
             .args(arguments)
             .args(["--server", &self.http])
             .env("RINGTAIL_TOKEN", token.trim())
@@ -362,7 +407,8 @@ impl TestNode {
     /// Returns the first value of a field in `/proc/PID/status`.
     pub fn status_of_process(&self, name: &str) -> String {
         let status =
-            std::fs::read_to_string(format!("/proc/{}/status", self.child.id().unwrap())).unwrap();
+            std::fs::read_to_string(format!("/proc/{}/status", self.process().id().unwrap()))
+                .unwrap();
         let line = status.lines().find(|line| line.starts_with(name)).unwrap();
         line.split_whitespace().nth(1).unwrap().to_owned()
     }
@@ -373,10 +419,17 @@ impl TestNode {
     }
 }
 
+/// Returns a builder for clients of local nodes. They skip the system's root certificates, whose parsing takes a tenth of a
+/// second in an unoptimized build.
+pub fn http_client_builder() -> reqwest::ClientBuilder {
+    reqwest::Client::builder()
+        .no_proxy()
+        .tls_built_in_root_certs(false)
+}
+
 /// Builds a client that drops idle connections before the node does. A test that is blocked on a command would not
 /// notice that the node closed them.
-fn client() -> reqwest::Client {
-    let client = reqwest::Client::builder().no_proxy();
-    let client = client.pool_idle_timeout(std::time::Duration::from_secs(2));
-    client.build().unwrap()
+pub fn http_client() -> reqwest::Client {
+    let builder = http_client_builder().pool_idle_timeout(Duration::from_secs(2));
+    builder.build().unwrap()
 }

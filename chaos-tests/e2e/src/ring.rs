@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use anyhow::{bail, ensure};
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
 
-use super::{PARTITIONS, TestNode};
+use super::{PARTITIONS, TestNode, http_client, wait_for};
 
 pub const SITE: &str = "ring.test";
 pub const BROWSER: &str = "Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/142.0.0.0 Safari/537.36";
@@ -17,14 +17,11 @@ pub const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Polls until a condition holds.
 pub async fn wait_until(mut condition: impl AsyncFnMut() -> bool) {
-    let started_at = Instant::now();
-    while !condition().await {
-        assert!(
-            started_at.elapsed() < TIMEOUT,
-            "the condition does not hold after {TIMEOUT:?}"
-        );
-        sleep(POLL_INTERVAL).await;
-    }
+    wait_for(async || {
+        ensure!(condition().await, "the condition does not hold");
+        Ok(())
+    })
+    .await;
 }
 
 /// Waits until the ring status on this node satisfies `predicate`, and returns it.
@@ -34,20 +31,17 @@ pub async fn wait_for_ring(
     description: &str,
     predicate: impl Fn(&Value) -> bool,
 ) -> Value {
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         let (status, ring) = node
             .send(Method::GET, "/api/v1/ring", Some(token), "")
             .await;
-        if status.is_success() && predicate(&ring) {
-            return ring;
-        }
-        assert!(
-            started_at.elapsed() < TIMEOUT,
+        ensure!(
+            status.is_success() && predicate(&ring),
             "the ring is not {description}: {ring:#}"
         );
-        sleep(POLL_INTERVAL).await;
-    }
+        Ok(ring)
+    })
+    .await
 }
 
 /// Waits until the ring has enabled all features that its nodes support.
@@ -103,18 +97,15 @@ pub async fn send(node: &TestNode, token: &str, number: u64) {
 
 /// Like [`send`], for the given site.
 pub async fn send_to(node: &TestNode, token: &str, site: &str, number: u64) {
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         let (status, response) = try_to_send_to(node, token, site, number).await;
-        if status == StatusCode::OK || status == StatusCode::ACCEPTED {
-            return;
-        }
-        assert!(
-            started_at.elapsed() < TIMEOUT,
+        ensure!(
+            status == StatusCode::OK || status == StatusCode::ACCEPTED,
             "event {number}: {status} {response}"
         );
-        sleep(POLL_INTERVAL).await;
-    }
+        Ok(())
+    })
+    .await;
 }
 
 /// Sends the page view once, without retrying.
@@ -142,16 +133,15 @@ pub async fn try_to_send_to(
 
 /// Returns the visitor id of an event as it is stored in files. Must be called while the event is still in the log.
 pub async fn visitor_of(node: &TestNode, token: &str, site: &str, event: uuid::Uuid) -> u64 {
-    let started_at = Instant::now();
     let path = format!("/api/v1/events/{event}?site={site}");
-    loop {
+    wait_for(async || {
         let (status, found) = node.send(Method::GET, &path, Some(token), "").await;
         if let Some(visitor) = found["visit"]["visitor"].as_str() {
-            return u64::from_str_radix(visitor, 16).unwrap();
+            return Ok(u64::from_str_radix(visitor, 16).unwrap());
         }
-        assert!(started_at.elapsed() < TIMEOUT, "{status} {found}");
-        sleep(POLL_INTERVAL).await;
-    }
+        bail!("{status} {found}")
+    })
+    .await
 }
 
 /// Sends a page view as a browser would. `page` selects the path.
@@ -161,7 +151,7 @@ pub async fn beacon(node: &TestNode, user_agent: &str, page: u64) {
         "name": "pageview",
         "url": format!("https://{SITE}/{page}"),
     });
-    let sent = reqwest::Client::new()
+    let sent = http_client()
         .post(format!("{}/api/event", node.http))
         .header("user-agent", user_agent)
         .body(event.to_string())
@@ -183,17 +173,17 @@ pub async fn count(node: &TestNode, token: &str) -> Option<u64> {
 
 /// Waits until a node counts exactly `expected` page views, and panics if it counts more.
 pub async fn wait_for_count(node: &TestNode, token: &str, expected: u64) {
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         let counted = count(node, token).await;
         if counted == Some(expected) {
-            return;
+            return Ok(());
         }
         let is_possible = counted.is_none_or(|counted| counted < expected);
         assert!(
-            is_possible && started_at.elapsed() < TIMEOUT,
+            is_possible,
             "expected {expected} page views, counted {counted:?}"
         );
-        sleep(POLL_INTERVAL).await;
-    }
+        bail!("expected {expected} page views, counted {counted:?}")
+    })
+    .await;
 }

@@ -8,6 +8,7 @@ use std::{
 };
 
 use ringtail_harness::process::{TestNodeOptions, WorkloadNode};
+use ringtail_testkit::{require, tools::PYTHON};
 use serde_json::{Map, Value, json};
 
 const SITE: &str = "semicomplete.com";
@@ -22,7 +23,7 @@ fn repository() -> PathBuf {
 
 fn recompute() -> Value {
     let root = repository();
-    let output = Command::new("python3")
+    let output = Command::new(require(PYTHON))
         .arg(root.join("ops/sample/recompute.py"))
         .arg(root.join("ops/sample/access.log.gz"))
         .arg(root.join("node/ingest/gateway/data/crawlers/crawler-user-agents.json"))

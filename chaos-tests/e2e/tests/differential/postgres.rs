@@ -1,14 +1,13 @@
-//! A temporary PostgreSQL server from Debian's package.
+//! A temporary PostgreSQL server.
 
 use std::{
-    fs,
     os::unix::{fs::chown, process::CommandExt as _},
-    path::{Path, PathBuf},
+    path::Path,
     process::{Child, Command},
-    time::Instant,
 };
 
-use ringtail_e2e::ring::{POLL_INTERVAL, TIMEOUT};
+use ringtail_e2e::wait_for;
+use ringtail_testkit::{require, tools::POSTGRES};
 use rustix::process::{Pid, Signal, geteuid, kill_process};
 use tempfile::TempDir;
 use tokio_postgres::{Client, Config, NoTls};
@@ -49,17 +48,9 @@ impl PostgresServer {
     pub(crate) async fn connect(&self) -> Client {
         let mut config = Config::new();
         config.user("postgres").host_path(self.folder.path());
-        let started_at = Instant::now();
-        loop {
-            match config.connect(NoTls).await {
-                Ok((client, connection)) => {
-                    tokio::spawn(connection);
-                    return client;
-                }
-                Err(error) => assert!(started_at.elapsed() < TIMEOUT, "{error:?}"),
-            }
-            tokio::time::sleep(POLL_INTERVAL).await;
-        }
+        let (client, connection) = wait_for(async || Ok(config.connect(NoTls).await?)).await;
+        tokio::spawn(connection);
+        client
     }
 }
 
@@ -72,19 +63,11 @@ impl Drop for PostgresServer {
 }
 
 fn command(program: &str, folder: &Path) -> Command {
-    let mut command = Command::new(installed(program));
+    let mut command = Command::new(require(POSTGRES).with_file_name(program));
     command.current_dir(folder).env_clear();
     command.env("PGDATA", folder.join("data"));
     if geteuid().is_root() {
         command.uid(UNPRIVILEGED_ID).gid(UNPRIVILEGED_ID);
     }
     command
-}
-
-/// Returns the path of a program in the oldest installed version.
-fn installed(program: &str) -> PathBuf {
-    let versions = fs::read_dir("/usr/lib/postgresql").into_iter().flatten();
-    let paths = versions.map(|version| version.unwrap().path().join("bin").join(program));
-    let path = paths.filter(|path| path.exists()).min();
-    path.expect("PostgreSQL is missing; on Debian: sudo apt-get install postgresql")
 }

@@ -1,16 +1,15 @@
 //! A node with the seeded events of a shop.
 
-use std::{fs, time::Instant};
+use std::fs;
 
+use anyhow::ensure;
 use jiff::{SignedDuration, Timestamp};
 use rand::{Rng as _, seq::IndexedRandom as _};
 use rand_chacha::ChaCha8Rng;
 use reqwest::Method;
-use ringtail_e2e::{
-    TestNode,
-    ring::{BROWSER, POLL_INTERVAL, TIMEOUT},
-    serve,
-};
+use ringtail_e2e::wait_for;
+use ringtail_e2e::{TestNode, ring::BROWSER, serve};
+use ringtail_testkit::{require, tools::FAKETIME};
 use serde_json::{Value, json};
 use tokio_postgres::{Client, NoTls};
 
@@ -51,7 +50,7 @@ pub(crate) async fn start(random: &mut ChaCha8Rng) -> (TestNode, Client) {
     command.envs([
         ("RINGTAIL_PARTITIONS", "1"),
         ("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1"),
-        ("LD_PRELOAD", &ringtail_e2e::faketime_library()),
+        ("LD_PRELOAD", require(FAKETIME).to_str().unwrap()),
         ("FAKETIME", &format!("@{NOW}")),
         ("FAKETIME_DONT_FAKE_MONOTONIC", "1"),
         ("TZ", "UTC"),
@@ -138,14 +137,11 @@ fn recent_events(random: &mut ChaCha8Rng) -> Vec<Value> {
 
 async fn wait_for_late_events(node: &TestNode) {
     let query = json!({"site_id": SITE, "date_range": "all", "metrics": ["events"]});
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         let report = node.admin(Method::POST, "/api/v2/query", query.clone());
         let report = report.await;
-        if report["meta"]["pending_late"] == json!(0) {
-            return;
-        }
-        assert!(started_at.elapsed() < TIMEOUT, "{report}");
-        tokio::time::sleep(POLL_INTERVAL).await;
-    }
+        ensure!(report["meta"]["pending_late"] == json!(0), "{report}");
+        Ok(())
+    })
+    .await;
 }

@@ -1,8 +1,9 @@
 //! Tests that an erased visitor and a deleted site leave nothing in the mirror, neither in CQL results nor in
 //! Cassandra's files after compaction.
 
-use std::{collections::BTreeSet, path::Path, thread, time::Instant};
+use std::{collections::BTreeSet, path::Path};
 
+use anyhow::ensure;
 use futures::TryStreamExt as _;
 use reqwest::Method;
 use scylla::client::{session::Session, session_builder::SessionBuilder};
@@ -10,10 +11,10 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use crate::{
-    fixture::{MirrorFixture, POLL_INTERVAL, TIMEOUT, assert_success, start, store_init},
+    fixture::{MirrorFixture, assert_success, start, store_init},
     load::Load,
     support::{
-        TestNode,
+        TestNode, block_for,
         data_search::DataSearch,
         ring::{BROWSER, visitor_of, wait_for_ring},
     },
@@ -117,17 +118,13 @@ fn generations(fixture: &MirrorFixture, session: &Session) -> BTreeSet<i32> {
 
 /// Waits until Cassandra's files contain exactly `count` of the searched values.
 fn wait_for_matches_in_files(search: &DataSearch, files: &Path, count: usize) {
-    let started_at = Instant::now();
-    loop {
+    block_for(|| {
         let found = search.find(files);
         let matches = found.iter().flat_map(|(_, matches)| matches);
-        if matches.collect::<BTreeSet<_>>().len() == count {
-            return;
-        }
-        assert!(
-            started_at.elapsed() < TIMEOUT,
+        ensure!(
+            matches.collect::<BTreeSet<_>>().len() == count,
             "expected {count} matches: {found:#?}"
         );
-        thread::sleep(POLL_INTERVAL);
-    }
+        Ok(())
+    });
 }

@@ -1,7 +1,8 @@
 //! Tests the upgrade of a node from the released version, which kept old rollups only in the mirror.
 
-use std::{ops::ControlFlow, path::Path, thread, time::Instant};
+use std::{ops::ControlFlow, path::Path};
 
+use anyhow::ensure;
 use bytes::Bytes;
 use reqwest::{Method, StatusCode};
 use ringtail_checkpoint::{
@@ -11,9 +12,9 @@ use ringtail_proto::{GroupId, HourStart, SiteGeneration, SiteRow};
 use serde_json::{Value, json};
 
 use crate::{
-    fixture::{MirrorFixture, POLL_INTERVAL, TIMEOUT, borrow_environment, start},
+    fixture::{MirrorFixture, borrow_environment, start},
     load::Load,
-    support::{TestNode, serve},
+    support::{TestNode, block_for, serve},
 };
 
 const KEYSPACE: &str = "evicted";
@@ -58,15 +59,14 @@ pub(crate) fn upgrades_old_mirror(fixture: &mut MirrorFixture) {
     assert_eq!(wait_for_count(fixture, &node, load.sent / 2), before);
     fixture.wait_for_mirror(&node, "renewed", |mirror| mirror["state"] == "up");
     load.wait_until_mirrored(fixture, std::slice::from_ref(&node), KEYSPACE);
-    let started_at = Instant::now();
-    while fixture.tables(KEYSPACE) != ["checkpoints", "clusters"] {
-        assert!(
-            started_at.elapsed() < TIMEOUT,
+    block_for(|| {
+        ensure!(
+            fixture.tables(KEYSPACE) == ["checkpoints", "clusters"],
             "{:?}",
             fixture.tables(KEYSPACE)
         );
-        thread::sleep(POLL_INTERVAL);
-    }
+        Ok(())
+    });
     let printed = std::fs::read_to_string(log.path()).unwrap();
     let is_warning =
         |line: &str| line.contains("is obsolete") && line.contains("mirror_local_days");
@@ -124,23 +124,19 @@ pub(crate) fn run_query(
 
 /// Waits until the hourly page views add up to `expected`, and returns the rows.
 pub(crate) fn wait_for_count(fixture: &MirrorFixture, node: &TestNode, expected: u64) -> Value {
-    let started_at = Instant::now();
-    loop {
+    block_for(|| {
         let (status, response) = pageviews_by_hour(fixture, node);
         let rows = response["results"].as_array();
         let counts = rows
             .into_iter()
             .flatten()
             .map(|row| row["metrics"][0].as_u64().unwrap());
-        if status == StatusCode::OK && counts.sum::<u64>() == expected {
-            return response["results"].clone();
-        }
-        assert!(
-            started_at.elapsed() < TIMEOUT,
+        ensure!(
+            status == StatusCode::OK && counts.sum::<u64>() == expected,
             "{expected} expected: {status} {response}"
         );
-        thread::sleep(POLL_INTERVAL);
-    }
+        Ok(response["results"].clone())
+    })
 }
 
 pub(crate) fn metric(fixture: &MirrorFixture, node: &TestNode, name: &str) -> u64 {

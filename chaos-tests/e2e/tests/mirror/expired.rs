@@ -1,14 +1,16 @@
 //! Tests that a site's retention deletes visits from the mirror and keeps their totals there.
 
-use std::{fs, thread, time::Instant};
+use std::fs;
 
+use anyhow::ensure;
 use futures::TryStreamExt as _;
 use reqwest::Method;
+use ringtail_e2e::block_for;
 use scylla::client::{session::Session, session_builder::SessionBuilder};
 use serde_json::json;
 
 use crate::{
-    fixture::{MirrorFixture, POLL_INTERVAL, TIMEOUT, assert_success, start, store_init},
+    fixture::{MirrorFixture, assert_success, start, store_init},
     support::ring::{BROWSER, SITE},
 };
 
@@ -39,8 +41,7 @@ fn wait_for_kinds(fixture: &MirrorFixture, session: &Session, expected: &[&str])
     let text = format!(
         "SELECT kind, value FROM {KEYSPACE}.checkpoints WHERE site = 1 AND day = '2015-05-03'"
     );
-    let started_at = Instant::now();
-    loop {
+    block_for(|| {
         let rows: Vec<(String, Option<Vec<u8>>)> = fixture.runtime.block_on(async {
             let rows = session.query_iter(text.as_str(), ()).await.unwrap();
             rows.rows_stream().unwrap().try_collect().await.unwrap()
@@ -49,10 +50,7 @@ fn wait_for_kinds(fixture: &MirrorFixture, session: &Session, expected: &[&str])
             .iter()
             .filter(|(_, value)| value.iter().flatten().next().is_some());
         let kinds: Vec<&str> = present.map(|(kind, _)| kind.as_str()).collect();
-        if kinds == expected {
-            return;
-        }
-        assert!(started_at.elapsed() < TIMEOUT, "{kinds:?}");
-        thread::sleep(POLL_INTERVAL);
-    }
+        ensure!(kinds == expected, "{kinds:?}");
+        Ok(())
+    });
 }

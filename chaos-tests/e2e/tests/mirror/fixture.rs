@@ -2,11 +2,12 @@
 
 use std::{
     process::{Command, Output},
-    thread,
-    time::{Duration, Instant},
+    time::Duration,
 };
 
+use anyhow::ensure;
 use ringtail_cassandra::{CassandraOptions, Mirror};
+use ringtail_e2e::block_for;
 use ringtail_testkit::cassandra::{LocalCassandra, LocalCassandraOptions};
 use scylla::{client::session_builder::SessionBuilder, response::query_result::QueryResult};
 use serde_json::Value;
@@ -105,18 +106,14 @@ impl MirrorFixture {
         description: &str,
         predicate: impl Fn(&Value) -> bool,
     ) {
-        let started_at = Instant::now();
-        loop {
+        block_for(|| {
             let mirror = &self.status(node)["mirror"];
-            if predicate(mirror) {
-                return;
-            }
-            assert!(
-                started_at.elapsed() < TIMEOUT,
+            ensure!(
+                predicate(mirror),
                 "timed out waiting for the mirror ({description}): {mirror:#}"
             );
-            thread::sleep(POLL_INTERVAL);
-        }
+            Ok(())
+        });
     }
 }
 

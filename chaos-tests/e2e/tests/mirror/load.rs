@@ -3,14 +3,16 @@
 use std::{
     collections::BTreeMap,
     thread,
-    time::{Duration, Instant, SystemTime},
+    time::{Instant, SystemTime},
 };
 
+use anyhow::ensure;
 use futures::TryStreamExt as _;
 use reqwest::{Method, StatusCode};
 use ringtail_aggregator::Aggregator;
 use ringtail_cassandra::{Mirror, MirrorError, MirroredRow};
 use ringtail_checkpoint::{CheckpointStore as _, GroupBatch, GroupKey, MemoryStore, SiteReader};
+use ringtail_e2e::block_for;
 use ringtail_partition::SiteMachine as _;
 use ringtail_proto::{GroupId, SiteGeneration, SiteId};
 use serde_json::{Value, json};
@@ -113,8 +115,7 @@ impl Load {
         keyspace: &str,
     ) {
         let mirror = fixture.mirror(&nodes[0], keyspace);
-        let started_at = Instant::now();
-        loop {
+        block_for(|| {
             let node_hashes: Vec<Hashes> = nodes
                 .iter()
                 .map(|node| self.node_hashes(fixture, node))
@@ -124,16 +125,13 @@ impl Load {
                 .block_on(mirrored_hashes(&mirror, self.sites));
             let mirrored = mirrored.unwrap();
             let is_equal = node_hashes.iter().all(|hashes| *hashes == mirrored);
-            if is_equal && mirrored.len() as u64 == self.sites {
-                return;
-            }
-            assert!(
-                started_at.elapsed() < TIMEOUT,
+            ensure!(
+                is_equal && mirrored.len() as u64 == self.sites,
                 "{node_hashes:#?}\n{mirrored:#?}\n{:#}",
                 fixture.status(&nodes[0])["mirror"]
             );
-            thread::sleep(Duration::from_secs(1));
-        }
+            Ok(())
+        });
     }
 
     /// Returns the state hashes of a node's sites.

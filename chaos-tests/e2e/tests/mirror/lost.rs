@@ -1,7 +1,8 @@
 //! Tests restoring a ring that was lost right after a site was reprocessed, or during an erasure.
 
-use std::{fs, slice, thread, time::Instant};
+use std::{fs, slice};
 
+use anyhow::ensure;
 use reqwest::Method;
 use ringtail_proto::{GroupId, LogIndex, SiteId};
 use ringtail_ring::SlotTable;
@@ -10,10 +11,12 @@ use serde_json::{Value, json};
 use crate::{
     erased::{JANES_PAGE, run_until_done, send_janes_visit},
     evicted::run_query,
-    fixture::{MirrorFixture, POLL_INTERVAL, TIMEOUT, assert_success, start, store_init},
+    fixture::{MirrorFixture, assert_success, start, store_init},
     load::Load,
     restored::{restore, restore_until},
-    support::{PARTITIONS, TestNode, data_search::DataSearch, ring::wait_for_latest_features},
+    support::{
+        PARTITIONS, TestNode, block_for, data_search::DataSearch, ring::wait_for_latest_features,
+    },
 };
 
 /// Rules that rewrite all pages of the load to one page.
@@ -53,14 +56,13 @@ fn wait_until_metadata_is_mirrored(fixture: &MirrorFixture, node: &TestNode, key
     let site = json!({"domain": "later.test"});
     let added = node.admin(Method::POST, "/api/v1/sites", site);
     fixture.runtime.block_on(added);
-    let started_at = Instant::now();
-    while mirrored_index() == before {
-        assert!(
-            started_at.elapsed() < TIMEOUT,
+    block_for(|| {
+        ensure!(
+            mirrored_index() != before,
             "the metadata change was not mirrored"
         );
-        thread::sleep(POLL_INTERVAL);
-    }
+        Ok(())
+    });
 }
 
 /// Pins the mirrored row of the site's group: Cassandra treats all later writes to it as older.
@@ -166,20 +168,18 @@ pub(crate) fn during_and_after_an_erasure(fixture: &mut MirrorFixture) {
         .block_on(node.admin(Method::GET, "/api/v1/sites", json!({})));
     assert!(!sites.to_string().contains("site1.test"), "{sites}");
     // The new ring's node has nothing left to purge and reports the erasures as done.
-    let started_at = Instant::now();
-    loop {
+    block_for(|| {
         let status = node.cli(&["erase", "status", "--json"]);
         let status: Value = serde_json::from_slice(&status.stdout).unwrap();
         let erasures = status["erasures"].as_array().unwrap();
         assert_eq!(erasures.len(), 2, "{status:#}");
-        if erasures
-            .iter()
-            .all(|erasure| erasure["state"] == json!("done"))
-        {
-            break;
-        }
-        assert!(started_at.elapsed() < TIMEOUT, "{status:#}");
-        thread::sleep(POLL_INTERVAL);
-    }
+        ensure!(
+            erasures
+                .iter()
+                .all(|erasure| erasure["state"] == json!("done")),
+            "{status:#}"
+        );
+        Ok(())
+    });
     assert!(jane.find(node.data.path()).is_empty());
 }

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use anyhow::ensure;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
@@ -13,7 +14,7 @@ use crate::{
     },
     load::Load,
     support::{
-        TestNode,
+        TestNode, block_for,
         ring::{is_converged, wait_for_ring},
     },
 };
@@ -110,7 +111,6 @@ fn send_without_an_error(
 
 /// Waits until some leader reports that its mirror is lagging.
 fn wait_until_lagging(fixture: &MirrorFixture, nodes: &[TestNode]) {
-    let started_at = Instant::now();
     let token = token(nodes);
     let is_lagging = |node: &TestNode| {
         let request = node.send(Method::GET, "/api/v1/status", Some(&token), "");
@@ -119,10 +119,10 @@ fn wait_until_lagging(fixture: &MirrorFixture, nodes: &[TestNode]) {
         let groups = mirror["groups"].as_array().unwrap();
         mirror["state"] != json!("up") && groups.iter().any(|group| group["lag"] != json!(0))
     };
-    while !nodes.iter().any(is_lagging) {
-        assert!(started_at.elapsed() < TIMEOUT, "no node reports mirror lag");
-        std::thread::sleep(crate::fixture::POLL_INTERVAL);
-    }
+    block_for(|| {
+        ensure!(nodes.iter().any(is_lagging), "no node reports mirror lag");
+        Ok(())
+    });
 }
 
 /// Returns the distinct reports for today across the nodes. Each query must succeed at the first attempt without

@@ -1,14 +1,14 @@
 //! Tests restoring a ring from its mirror alone.
 
-use std::{thread, time::Instant};
-
+use anyhow::bail;
 use reqwest::Method;
+use ringtail_e2e::block_for;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::{
     evicted::wait_for_count,
-    fixture::{MirrorFixture, POLL_INTERVAL, TIMEOUT, assert_success, start, store_init},
+    fixture::{MirrorFixture, assert_success, start, store_init},
     load::Load,
     support::{TestNode, ringtail},
 };
@@ -95,14 +95,9 @@ pub(crate) fn restore_until(
     keyspace: &str,
     predicate: impl Fn(&Restored) -> bool,
 ) -> TempDir {
-    let started_at = Instant::now();
-    loop {
-        let printed = match restore(fixture, keyspace) {
-            Ok(restored) if predicate(&restored) => return restored.data,
-            Ok(restored) => restored.stderr,
-            Err(printed) => printed,
-        };
-        assert!(started_at.elapsed() < TIMEOUT, "{printed}");
-        thread::sleep(POLL_INTERVAL);
-    }
+    block_for(|| match restore(fixture, keyspace) {
+        Ok(restored) if predicate(&restored) => Ok(restored.data),
+        Ok(restored) => bail!(restored.stderr),
+        Err(printed) => bail!(printed),
+    })
 }

@@ -18,9 +18,10 @@ use std::{
 };
 
 use reqwest::{Method, StatusCode, header::SET_COOKIE};
+use ringtail_testkit::{require, tools::PYTHON};
 use serde_json::{Value, json};
 
-use crate::support::{TestNode, binary, faketime_library};
+use crate::support::{TestNode, binary, http_client_builder};
 
 const PASSWORD: &str = "plum orbit lantern";
 const OTHER_PASSWORD: &str = "walnut harbor static";
@@ -69,9 +70,7 @@ struct Browser {
 
 impl Browser {
     fn new(node: &TestNode) -> Self {
-        let client = reqwest::Client::builder()
-            .no_proxy()
-            .pool_max_idle_per_host(0);
+        let client = http_client_builder().pool_max_idle_per_host(0);
         Self {
             client: client.build().unwrap(),
             base: node.http.clone(),
@@ -244,22 +243,6 @@ fn column(list: &Value, field: &str) -> Value {
         .collect()
 }
 
-fn start_with(environment: &[(&str, &str)]) -> TestNode {
-    TestNode::start_with(tempfile::tempdir().unwrap(), &[], environment)
-}
-
-/// Restarts a node with its clock ahead by an offset such as `+8d`. End it with `terminate`, which lets libfaketime
-/// clean up.
-async fn restart_later(node: TestNode, offset: &str, environment: &[(&str, &str)]) -> TestNode {
-    let library = faketime_library();
-    let clock = [
-        ("LD_PRELOAD", library.as_str()),
-        ("FAKETIME", offset),
-        ("FAKETIME_DONT_FAKE_MONOTONIC", "1"),
-    ];
-    TestNode::start_with(node.terminate().await, &[], &[environment, &clock].concat())
-}
-
 /// Runs a command with this standard input.
 fn cli_with_input(node: &TestNode, arguments: &[&str], input: &str) -> Output {
     let mut command = Command::new(binary());
@@ -287,7 +270,7 @@ fn totp(secret: &Value, step: i64) -> String {
     const SCRIPT: &str = "import base64, hmac, sys
 digest = hmac.digest(base64.b32decode(sys.argv[1]), int(sys.argv[2]).to_bytes(8, 'big'), 'sha1')
 print('%06d' % ((int.from_bytes(digest[digest[-1] & 15:][:4], 'big') & 0x7fffffff) % 10**6), end='')";
-    let output = Command::new("python3")
+    let output = Command::new(require(PYTHON))
         .args(["-c", SCRIPT, secret.as_str().unwrap(), &step.to_string()])
         .output();
     String::from_utf8(output.unwrap().stdout).unwrap()

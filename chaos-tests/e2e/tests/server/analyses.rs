@@ -12,7 +12,7 @@ use ringtail_api_model::AnalysisKind;
 use serde_json::{Value, json};
 
 use crate::support::{
-    TestNode,
+    Host, TestNode, http_client,
     ring::{BROWSER, wait_for_latest_features, wait_until},
 };
 
@@ -60,7 +60,7 @@ pub(crate) fn example(name: &str, site: &str) -> Value {
 
 /// Builds the example request with further fields.
 fn request(node: &TestNode, key: &str, name: &str, fields: Value) -> RequestBuilder {
-    let client = reqwest::Client::builder().no_proxy().build().unwrap();
+    let client = http_client();
     let request = client.post(format!("{}/api/v2/{name}", node.http));
     request
         .bearer_auth(key.trim())
@@ -116,8 +116,8 @@ async fn send(node: &TestNode, events: &[Value]) -> Value {
     .await
 }
 
-async fn node_with(events: &[Value]) -> TestNode {
-    let node = TestNode::start();
+async fn node_with(host: Host, events: &[Value]) -> TestNode {
+    let node = TestNode::start_on(host, &[]);
     wait_for_latest_features(&node).await;
     node.admin(Method::POST, "/api/v1/sites", json!({"domain": SITE}))
         .await;
@@ -129,25 +129,28 @@ async fn node_with(events: &[Value]) -> TestNode {
 }
 
 /// Starts a node with four visitors. Three open the cart, and two of them buy, in different currencies.
-async fn shop() -> TestNode {
+async fn shop(host: Host) -> TestNode {
     let arrival = |referrer: &str, variant: &str| json!({"referrer": referrer, "props": {"variant": variant}});
     let order = |id: &str, amount: u32, currency: &str| json!({"name": "purchase", "order_id": id, "revenue": {"amount": amount, "currency": currency}});
-    node_with(&[
-        event("a", 9, "/", arrival("https://www.google.com/", "control")),
-        event("a", 8, "/cart", json!({"user_id": "customer-1"})),
-        event("a", 7, "/thanks", order("1001", 20, "EUR")),
-        event(
-            "b",
-            8,
-            "/?utm_source=%3D1%2B1%2C%22%3Cb%3E%E2%80%AE",
-            arrival("", "new"),
-        ),
-        event("b", 7, "/cart", json!({})),
-        event("b", 6, "/thanks", order("1002", 30, "USD")),
-        event("c", 7, "/", arrival("https://www.google.com/", "control")),
-        event("c", 6, "/cart", json!({})),
-        event("c", 5, "/help", json!({})),
-        event("d", 4, "/", arrival("", "new")),
-    ])
+    node_with(
+        host,
+        &[
+            event("a", 9, "/", arrival("https://www.google.com/", "control")),
+            event("a", 8, "/cart", json!({"user_id": "customer-1"})),
+            event("a", 7, "/thanks", order("1001", 20, "EUR")),
+            event(
+                "b",
+                8,
+                "/?utm_source=%3D1%2B1%2C%22%3Cb%3E%E2%80%AE",
+                arrival("", "new"),
+            ),
+            event("b", 7, "/cart", json!({})),
+            event("b", 6, "/thanks", order("1002", 30, "USD")),
+            event("c", 7, "/", arrival("https://www.google.com/", "control")),
+            event("c", 6, "/cart", json!({})),
+            event("c", 5, "/help", json!({})),
+            event("d", 4, "/", arrival("", "new")),
+        ],
+    )
     .await
 }

@@ -37,7 +37,7 @@ fn ids(keys: &Value) -> Vec<Value> {
 
 #[tokio::test]
 async fn keys_grant_only_their_scope_on_their_site() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     add_site(&node, "one.test").await;
     add_site(&node, "two.test").await;
     let (id, read) = add_key(&node, "one.test", "read").await;
@@ -98,7 +98,7 @@ async fn keys_grant_only_their_scope_on_their_site() {
 
 #[tokio::test]
 async fn site_settings_can_be_read_back() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     wait_for_latest_features(&node).await;
     let settings = [
         ("visit_timeout_minutes", "45", json!(45)),
@@ -140,7 +140,7 @@ async fn site_settings_can_be_read_back() {
 
 #[tokio::test]
 async fn bad_requests_get_a_reason() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     add_site(&node, "site.test").await;
     let token = node.token();
     let large = json!({"site_id": "x".repeat(70_000)}).to_string();
@@ -323,7 +323,7 @@ async fn health_metrics_and_files_need_no_key() {
 
 #[tokio::test]
 async fn an_event_can_be_followed_from_beacon_to_visit() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     add_site(&node, "site.test").await;
     let (_, key) = add_key(&node, "site.test", "write").await;
     let goal = json!({"name": "bought", "event": "purchase"});
@@ -387,7 +387,7 @@ async fn an_event_can_be_followed_from_beacon_to_visit() {
 
 #[tokio::test]
 async fn a_renamed_site_keeps_its_numbers_and_a_paused_one_counts_nothing() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     add_site(&node, "old.test").await;
     let (_, key) = add_key(&node, "old.test", "write").await;
     let send = async |site: &str| {
@@ -424,7 +424,7 @@ async fn a_renamed_site_keeps_its_numbers_and_a_paused_one_counts_nothing() {
 /// evans, Postman and Kreya support only the older of the two reflection services.
 #[tokio::test]
 async fn grpc_reflection_supports_older_clients() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let address = Endpoint::new(node.grpc.clone()).unwrap();
     let mut client = ServerReflectionClient::new(address.connect().await.unwrap());
     let requests = [
@@ -454,7 +454,7 @@ async fn grpc_reflection_supports_older_clients() {
 
 #[tokio::test]
 async fn grpc_collects_reports_and_administers() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let authorization = format!("Bearer {}", node.token());
     let with_key = |mut request: Request<()>| {
         request

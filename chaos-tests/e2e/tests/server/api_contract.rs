@@ -12,13 +12,16 @@ use tokio::{
     time::timeout,
 };
 
-use crate::{session::sign_in, support::TestNode};
+use crate::{
+    session::sign_in,
+    support::{TestNode, http_client},
+};
 
 const SITES: &str = "/api/v1/sites";
 const FORM: &str = "application/x-www-form-urlencoded";
 
 async fn node_with_site() -> TestNode {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     node.admin(Method::POST, SITES, json!({"domain": "shop.test"}))
         .await;
     node
@@ -122,7 +125,7 @@ async fn every_route_enforces_its_policy_before_it_reads_the_body() {
 
 #[tokio::test]
 async fn json_needs_a_content_type_only_with_a_cookie() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let token = node.token();
     let (cookie, _) = sign_in(&node, json!({"key": token.trim()})).await;
     let bearer = format!("Bearer {}", token.trim());
@@ -135,7 +138,7 @@ async fn json_needs_a_content_type_only_with_a_cookie() {
         ("cookie", cookie.as_str()),
         ("sec-fetch-site", "cross-site"),
     ];
-    let client = reqwest::Client::builder().no_proxy().build().unwrap();
+    let client = http_client();
     let cases = [
         (&key[..], None, StatusCode::CREATED),
         (&key, Some(FORM), StatusCode::CREATED),
@@ -202,7 +205,7 @@ where
 #[tokio::test]
 async fn described_types_match_the_responses() {
     let environment = [("RINGTAIL_WEBHOOK_NETWORKS", "[127.0.0.0/8]")];
-    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &environment);
+    let node = TestNode::in_process_with(&environment);
     node.admin(Method::POST, SITES, json!({"domain": "shop.test"}))
         .await;
     let purchase = json!({"name": "Purchase", "url": "https://shop.test/", "user_agent": "Shop/1.0 (iPhone; iOS 17.5)",
@@ -267,7 +270,7 @@ async fn described_types_match_the_responses() {
 
 #[tokio::test]
 async fn the_openapi_document_is_served_without_a_key() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let (status, document) = node.send(Method::GET, "/api/openapi.json", None, "").await;
     assert_eq!(status, StatusCode::OK);
     assert_eq!(document["paths"][SITES]["post"]["operationId"], "AddSite");

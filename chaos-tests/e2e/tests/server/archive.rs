@@ -2,13 +2,14 @@
 
 use std::{collections::BTreeSet, fs, path::Path};
 
+use anyhow::{bail, ensure};
 use reqwest::Method;
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
 
 use crate::support::{
-    TestNode, WITHOUT_ARCHIVE, failed_start_in,
-    ring::{POLL_INTERVAL, SITE, TIMEOUT, ring_of_three_with, send, wait_for_count},
+    Host, TestNode, WITHOUT_ARCHIVE, failed_start_in,
+    ring::{SITE, ring_of_three_with, send, wait_for_count},
+    wait_for,
 };
 use ringtail_testkit::s3::{BUCKET, S3Server, SECRET};
 use ringtail_testkit::wire::{FaultProxy, LinkBehavior};
@@ -19,8 +20,8 @@ const LOCAL_ARCHIVE: &[(&str, &str)] = &[
     ("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1"),
 ];
 
-fn start() -> TestNode {
-    TestNode::start_with(tempfile::tempdir().unwrap(), &[], LOCAL_ARCHIVE)
+fn start(host: Host) -> TestNode {
+    TestNode::start_on(host, LOCAL_ARCHIVE)
 }
 
 async fn call_api(node: &TestNode, token: &str, method: Method, path: &str) -> Value {
@@ -47,22 +48,19 @@ fn rows_of(archive: &Value, table: &str) -> u64 {
 
 /// Triggers archiving until the first node sees `events` events in the archive.
 async fn wait_until_archived(nodes: &[TestNode], token: &str, events: u64) -> Value {
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         for node in nodes {
             call_api(node, token, Method::POST, "/api/v1/archive/seal").await;
         }
         let archive = call_api(&nodes[0], token, Method::GET, "/api/v1/archive").await;
         let found = rows_of(&archive, "events");
         if found == events {
-            return archive;
+            return Ok(archive);
         }
-        assert!(
-            found < events && started_at.elapsed() < TIMEOUT,
-            "{archive:#}"
-        );
-        sleep(POLL_INTERVAL).await;
-    }
+        assert!(found < events, "{archive:#}");
+        bail!("{archive:#}")
+    })
+    .await
 }
 
 /// Starts a ring of three nodes whose archive holds 30 events.
@@ -95,7 +93,7 @@ fn files(directory: &Path) -> BTreeSet<String> {
 
 #[tokio::test]
 async fn acknowledged_events_are_archived_and_damage_is_detected() {
-    let node = start();
+    let node = start(Host::InProcess);
     let token = node.token();
     let site = json!({"domain": SITE});
     node.admin(Method::POST, "/api/v1/sites", site).await;
@@ -146,7 +144,7 @@ async fn acknowledged_events_are_archived_and_damage_is_detected() {
 
 #[tokio::test]
 async fn archiving_continues_after_a_restart() {
-    let node = start();
+    let node = start(Host::Process);
     let token = node.token();
     let site = json!({"domain": SITE});
     node.admin(Method::POST, "/api/v1/sites", site).await;
@@ -181,19 +179,19 @@ async fn archiving_continues_after_a_restart() {
 async fn archived_objects_are_copied_to_every_node() {
     let (nodes, token) = archived_ring_of_three(LOCAL_ARCHIVE).await;
     for node in &nodes {
-        let started_at = Instant::now();
-        loop {
+        wait_for(async || {
             let archive = call_api(node, &token, Method::GET, "/api/v1/archive").await;
             let named = objects(&archive).into_iter();
             let named = named.map(|object| object["path"].as_str().unwrap().to_owned());
             let named: BTreeSet<String> = named.collect();
             let held = files(&node.path("archive"));
-            if rows_of(&archive, "events") == 30 && held.is_superset(&named) {
-                break;
-            }
-            assert!(started_at.elapsed() < TIMEOUT, "{held:?} of {named:?}");
-            sleep(POLL_INTERVAL).await;
-        }
+            ensure!(
+                rows_of(&archive, "events") == 30 && held.is_superset(&named),
+                "{held:?} of {named:?}"
+            );
+            Ok(())
+        })
+        .await;
         let verified = call_api(node, &token, Method::POST, "/api/v1/archive/verify").await;
         assert_eq!(verified["wrong"], json!(0), "{verified:#}");
     }
@@ -206,20 +204,17 @@ async fn assert_damaged_object_is_fetched_from_peer(node: &TestNode, token: &str
     let verify = "/api/v1/archive/verify";
     let verified = call_api(node, token, Method::POST, verify).await;
     assert_eq!(verified["wrong"], json!(1), "{verified:#}");
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         let verified = call_api(node, token, Method::POST, verify).await;
-        if verified["wrong"] == json!(0) {
-            return;
-        }
-        assert!(started_at.elapsed() < TIMEOUT, "{verified:#}");
-        sleep(POLL_INTERVAL).await;
-    }
+        ensure!(verified["wrong"] == json!(0), "{verified:#}");
+        Ok(())
+    })
+    .await;
 }
 
 #[tokio::test]
 async fn archive_of_another_ring_is_rejected() {
-    let theirs = start();
+    let theirs = start(Host::InProcess);
     let (data, folder) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let config = folder.path().join("ringtail.toml");
     let archive = theirs.path("archive");
@@ -265,7 +260,7 @@ async fn archiving_can_be_enabled_on_an_existing_data_directory() {
 
 #[tokio::test]
 async fn node_without_an_archive_rejects_archive_commands() {
-    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], WITHOUT_ARCHIVE);
+    let node = TestNode::in_process_with(WITHOUT_ARCHIVE);
     let printed = node.cli(&["archive", "seal"]);
     assert!(!printed.status.success());
     let printed = String::from_utf8(printed.stderr).unwrap();
@@ -333,22 +328,16 @@ async fn archive_outage_is_reported_until_it_ends() {
 
 /// Waits until both the status and the metrics report the given archive reachability.
 async fn wait_for_archive_health(node: &TestNode, is_reached: bool) {
-    let started_at = Instant::now();
     let metric = format!("ringtail_archive_reached {}\n", u8::from(is_reached));
-    loop {
+    wait_for(async || {
         let status = node.admin(Method::GET, "/api/v1/status", json!({})).await;
         let archive = &status["archive"];
         let (_, metrics) = node.send(Method::GET, "/metrics", None, "").await;
         let predicate = archive["is_reached"] == json!(is_reached)
             && archive["failure"].is_null() == is_reached
             && metrics.as_str().unwrap().contains(&metric);
-        if predicate {
-            return;
-        }
-        assert!(
-            started_at.elapsed() < TIMEOUT,
-            "expected is_reached = {is_reached}: {archive:#}"
-        );
-        sleep(POLL_INTERVAL).await;
-    }
+        ensure!(predicate, "expected is_reached = {is_reached}: {archive:#}");
+        Ok(())
+    })
+    .await;
 }

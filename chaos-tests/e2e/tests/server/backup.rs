@@ -8,22 +8,20 @@ use std::{
     sync::atomic::{AtomicBool, AtomicU64, Ordering},
 };
 
+use anyhow::{bail, ensure};
 use reqwest::{Method, StatusCode};
 use ringtail_archive::{BackupPart, BackupStore, StoreLocation};
 use serde_json::{Value, json};
 use tempfile::TempDir;
-use tokio::{
-    task::block_in_place,
-    time::{Instant, sleep},
-};
+use tokio::{task::block_in_place, time::sleep};
 
 use crate::support::{
     PARTITIONS, TestNode,
     ring::{
-        BROWSER, POLL_INTERVAL, SITE, TIMEOUT, beacon, count, is_converged, send, wait_for_count,
+        BROWSER, POLL_INTERVAL, SITE, beacon, count, is_converged, send, wait_for_count,
         wait_for_latest_features, wait_for_ring,
     },
-    ringtail,
+    ringtail, wait_for,
 };
 use ringtail_testkit::s3::{BUCKET, S3Server, SECRET};
 
@@ -189,17 +187,14 @@ async fn start_backup(node: &TestNode, token: &str, to: &str) -> Value {
 
 /// Waits until the node's current backup ends, and returns its report.
 async fn wait_for_backup(node: &TestNode, token: &str) -> Value {
-    let started = Instant::now();
-    loop {
+    wait_for(async || {
         let (_, found) = node
             .send(Method::GET, "/api/v1/backups", Some(token), "")
             .await;
-        if found["backup"]["state"] != json!("running") {
-            return found["backup"].clone();
-        }
-        assert!(started.elapsed() < TIMEOUT, "{found:#}");
-        sleep(POLL_INTERVAL).await;
-    }
+        ensure!(found["backup"]["state"] != json!("running"), "{found:#}");
+        Ok(found["backup"].clone())
+    })
+    .await
 }
 
 async fn back_up(node: &TestNode, token: &str, to: &str) -> Value {
@@ -481,8 +476,7 @@ async fn restored_archive_can_be_reprocessed_and_extended() {
 
 /// Triggers archiving until the archive holds `expected` events.
 async fn wait_until_archived(node: &TestNode, token: &str, expected: u64) {
-    let started = Instant::now();
-    loop {
+    wait_for(async || {
         let path = "/api/v1/archive/seal";
         node.send(Method::POST, path, Some(token), "{}").await;
         let (_, archive) = node
@@ -495,14 +489,12 @@ async fn wait_until_archived(node: &TestNode, token: &str, expected: u64) {
             .map(|object| object["rows"].as_u64().unwrap())
             .sum();
         if rows == expected {
-            return;
+            return Ok(());
         }
-        assert!(
-            rows < expected && started.elapsed() < TIMEOUT,
-            "{archive:#}"
-        );
-        sleep(POLL_INTERVAL).await;
-    }
+        assert!(rows < expected, "{archive:#}");
+        bail!("{archive:#}")
+    })
+    .await;
 }
 
 #[tokio::test]

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use crate::{
     numbers::{node_with_site, send},
     site_settings::rows,
-    support::serve,
+    support::{Host, serve},
 };
 
 const SETTING: &str = "RINGTAIL_CITY_DATABASE_FILE";
@@ -41,7 +41,7 @@ fn install(installer: &str, package: &str) -> PathBuf {
 
 /// Returns the locations of a private address, of the University of Minnesota and of RIPE's IPv6 network.
 async fn locations(file: &Path) -> Value {
-    let node = node_with_site("UTC", &[(SETTING, file.to_str().unwrap())]).await;
+    let node = node_with_site(Host::InProcess, "UTC", &[(SETTING, file.to_str().unwrap())]).await;
     let addresses = ["10.0.0.1", "128.101.101.101", "2001:67c:2e8::1"];
     send(&node, &addresses.map(|ip| json!({"visitor": ip, "ip": ip}))).await;
     rows(

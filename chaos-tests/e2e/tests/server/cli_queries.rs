@@ -17,7 +17,7 @@ const REJECTED_EXIT_CODE: Option<i32> = Some(4);
 /// Starts a node with three visits: one from Google with a purchase, one from Bing, and one from a campaign whose name
 /// has a comma.
 async fn node_with_visits() -> TestNode {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     node.admin(Method::POST, "/api/v1/sites", json!({"domain": SITE}))
         .await;
     wait_for_latest_features(&node).await;

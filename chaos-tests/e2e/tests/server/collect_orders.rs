@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use crate::{
     numbers::{FIREFOX, node_with_site},
     site_settings::rows,
-    support::TestNode,
+    support::{Host, TestNode, http_client},
 };
 
 const SITE: &str = "/api/v1/sites/shop.test";
@@ -16,7 +16,7 @@ const SITE: &str = "/api/v1/sites/shop.test";
 async fn beacon(node: &TestNode, mut event: Value) -> StatusCode {
     event["u"] = json!("https://shop.test/?utm_source=radio");
     event["visitor"] = json!("cookie");
-    let request = reqwest::Client::new().post(format!("{}/api/event", node.http));
+    let request = http_client().post(format!("{}/api/event", node.http));
     let request = request.header("user-agent", FIREFOX).json(&event);
     request.send().await.unwrap().status()
 }
@@ -75,7 +75,7 @@ fn app_order(order_id: &str) -> v1::Event {
 
 #[tokio::test]
 async fn orders_from_a_browser_a_server_and_an_app_count_once() {
-    let node = node_with_site("UTC", &[]).await;
+    let node = node_with_site(Host::InProcess, "UTC", &[]).await;
     assert_eq!(
         patch_status(&node, json!({"currency": "dollar"})).await,
         400
@@ -168,7 +168,12 @@ async fn check_page_details(node: &TestNode) {
 
 #[tokio::test]
 async fn orders_and_their_settings_are_rejected_below_level_7() {
-    let node = node_with_site("UTC", &[("RINGTAIL_FEATURE_LEVEL_MAX", "6")]).await;
+    let node = node_with_site(
+        Host::InProcess,
+        "UTC",
+        &[("RINGTAIL_FEATURE_LEVEL_MAX", "6")],
+    )
+    .await;
     for patch in [json!({"client_ids": true}), json!({"currency": "USD"})] {
         assert_eq!(patch_status(&node, patch).await, 409);
     }
@@ -190,7 +195,7 @@ async fn orders_and_their_settings_are_rejected_below_level_7() {
 
 #[tokio::test]
 async fn the_copies_of_an_order_and_of_its_refund_complete_each_other() {
-    let node = node_with_site("UTC", &[]).await;
+    let node = node_with_site(Host::InProcess, "UTC", &[]).await;
     assert_eq!(patch_status(&node, json!({"currency": "USD"})).await, 200);
     let pounds =
         |amount: u32, rate: Option<u32>| json!({"amount": amount, "currency": "GBP", "rate": rate});

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::{
     numbers::{node_with_site, send},
-    support::{TestNode, ring::wait_until},
+    support::{Host, TestNode, ring::wait_until},
 };
 
 const PROPERTY: &str = "properties/123";
@@ -30,7 +30,12 @@ impl Shop {
     async fn start() -> Self {
         let hour = Timestamp::now().in_tz("UTC").unwrap().hour();
         let zone = format!("Etc/GMT{:+}", hour - 12);
-        let node = node_with_site(&zone, &[("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")]).await;
+        let node = node_with_site(
+            Host::InProcess,
+            &zone,
+            &[("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")],
+        )
+        .await;
         let key = add_property(&node, "shop.test", "123").await;
         let goal = json!({"name": "Purchase", "event": "purchase"});
         node.admin(Method::POST, "/api/v1/sites/shop.test/goals", goal)

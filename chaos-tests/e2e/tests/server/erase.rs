@@ -11,20 +11,17 @@ mod several_nodes;
 
 use reqwest::Method;
 use serde_json::{Value, json};
-use tokio::time::Duration;
 
-use crate::support::{TestNode, ring::wait_for_latest_features};
+use crate::support::{Host, TestNode, ring::wait_for_latest_features};
 
 const LOCAL_ARCHIVE: &[(&str, &str)] = &[
     ("RINGTAIL_ARCHIVE", "own"),
     ("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1"),
 ];
-/// An erasure takes many rounds of other background jobs.
-const TIMEOUT: Duration = Duration::from_secs(240);
 
 /// Starts a node whose ring uses the newest features, and returns it with its admin token.
-async fn start() -> (TestNode, String) {
-    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], LOCAL_ARCHIVE);
+async fn start(host: Host) -> (TestNode, String) {
+    let node = TestNode::start_on(host, LOCAL_ARCHIVE);
     let token = node.token();
     wait_for_latest_features(&node).await;
     (node, token)

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::{
     subscribe::{read_events, wait_until_archived},
-    support::{TestNode, ring::BROWSER},
+    support::{TestNode, http_client, ring::BROWSER},
 };
 
 const SITE: &str = "shop.test";
@@ -22,7 +22,7 @@ async fn node_with_site() -> TestNode {
         ("RINGTAIL_ARCHIVE", "own"),
         ("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1"),
     ];
-    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &archived_soon);
+    let node = TestNode::in_process_with(&archived_soon);
     let site = json!({"domain": SITE, "timezone": ZONE});
     node.admin(Method::POST, "/api/v1/sites", site).await;
     node
@@ -240,7 +240,7 @@ async fn interrupted_export_fails_instead_of_ending_normally() {
     }
     let key = json!({"site": SITE, "scope": "read"});
     let key = node.admin(Method::POST, "/api/v1/keys", key).await;
-    let client = reqwest::Client::builder().no_proxy().build().unwrap();
+    let client = http_client();
     let export = async || {
         let request = client.get(format!("{}{EVENTS}", node.http));
         let request = request.bearer_auth(key["secret"].as_str().unwrap());

@@ -6,7 +6,7 @@ use reqwest::Method;
 use serde_json::json;
 
 use crate::support::{
-    TestNode,
+    TestNode, http_client_builder,
     ring::{BROWSER, SITE, send, wait_for_count},
     serve,
 };
@@ -39,7 +39,7 @@ async fn node_exits_on_write_errors_and_keeps_acknowledged_events() {
         .status();
     assert!(limited.unwrap().success());
     let event = json!({"name": "pageview", "domain": SITE, "url": format!("https://{SITE}/")});
-    let client = reqwest::Client::builder().no_proxy().user_agent(BROWSER);
+    let client = http_client_builder().user_agent(BROWSER);
     let request = client
         .build()
         .unwrap()

@@ -10,14 +10,11 @@ mod shop;
 mod unsubscribe;
 mod webhooks;
 
+use anyhow::bail;
 use reqwest::Method;
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
 
-use crate::support::{
-    TestNode,
-    ring::{POLL_INTERVAL, TIMEOUT},
-};
+use crate::support::{TestNode, wait_for};
 
 const ALERTS: &str = "/api/v1/sites/shop.test/alerts";
 const REPORTS: &str = "/api/v1/sites/shop.test/reports";
@@ -26,10 +23,6 @@ const FAST_ALERTS: [(&str, &str); 2] = [
     ("RINGTAIL_ALERT_CHECK_SECONDS", "1"),
     ("RINGTAIL_WEBHOOK_NETWORKS", "[127.0.0.1/32]"),
 ];
-
-fn start(environment: &[(&str, &str)]) -> TestNode {
-    TestNode::start_with(tempfile::tempdir().unwrap(), &[], environment)
-}
 
 /// Returns the document with the given fields set.
 fn with_fields(mut document: Value, fields: Value) -> Value {
@@ -54,17 +47,16 @@ async fn wait_for_record(
     name: &str,
     predicate: impl Fn(&Value) -> bool,
 ) -> Value {
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         let (_, all) = node.send(Method::GET, path, Some(token), "").await;
         let records = all[path.rsplit('/').next().unwrap()].as_array();
         let mut records = records.into_iter().flatten();
         if let Some(found) = records.find(|record| record["name"] == name && predicate(record)) {
-            return found.clone();
+            return Ok(found.clone());
         }
-        assert!(started_at.elapsed() < TIMEOUT, "{name}: {all:#}");
-        sleep(POLL_INTERVAL).await;
-    }
+        bail!("{name}: {all:#}")
+    })
+    .await
 }
 
 /// Returns the first delivery of the newest notification.

@@ -103,7 +103,7 @@ fn counts(receipt: &Value) -> [u64; 2] {
 
 #[tokio::test]
 async fn files_of_events_are_imported_once() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     wait_for_latest_features(&node).await;
     let token = node.token();
     let site = async |domain| ImportSite::add(&node, &token, domain).await;

@@ -80,7 +80,7 @@ async fn run_failing_proxy(listener: TcpListener, node: &TestNode) {
 
 #[tokio::test]
 async fn import_continues_within_a_partly_stored_chunk() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     node.admin(Method::POST, "/api/v1/sites", json!({"domain": SITE}))
         .await;
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();

@@ -75,7 +75,7 @@ impl<'a> ImportFixture<'a> {
 
 #[tokio::test]
 async fn log_gives_the_same_numbers_however_it_is_split() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let reader = |day, minute| line(day, minute, "192.0.2.1", &format!("/{day}-{minute}"));
     // A visit across midnight is the hardest case, because the daily files split it.
     let night = reader(10, 14 * 60 + 50) + &reader(10, 14 * 60 + 58);
@@ -132,7 +132,7 @@ async fn log_gives_the_same_numbers_however_it_is_split() {
 
 #[tokio::test]
 async fn half_written_line_is_deferred_and_repeated_lines_are_counted() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let fixture = ImportFixture::new(&node, "half.test").await;
     let whole: String = (0..5)
         .map(|minute| line(10, minute, "192.0.2.1", "/"))
@@ -165,7 +165,7 @@ async fn half_written_line_is_deferred_and_repeated_lines_are_counted() {
 
 #[tokio::test]
 async fn import_resumes_only_from_its_recorded_position() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let fixture = ImportFixture::new(&node, "log.test").await;
     let page = |path: &str| line(17, 0, "192.0.2.1", path);
     let first = page("/a") + &page("/a");
@@ -253,7 +253,7 @@ const LOG: &str = include_str!("import.log");
 
 #[tokio::test]
 async fn encoding_and_compression_do_not_change_the_numbers() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     for (number, (name, bytes)) in encoding_variants(LOG).into_iter().enumerate() {
         let site = format!("s{number}.test");
         let fixture = ImportFixture::new(&node, &site).await;
@@ -264,7 +264,7 @@ async fn encoding_and_compression_do_not_change_the_numbers() {
 
 #[tokio::test]
 async fn daily_logs_with_the_same_header_are_distinguished() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let fixture = ImportFixture::new(&node, "iis.test").await;
     let day = |day: u32, pages: u32| -> String {
         let head = format!(
@@ -286,7 +286,7 @@ async fn daily_logs_with_the_same_header_are_distinguished() {
 
 #[tokio::test]
 async fn lines_of_other_hosts_are_skipped_and_reported() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let (shop, blog) = (
         ImportFixture::new(&node, "shop.test").await,
         ImportFixture::new(&node, "blog.test").await,
@@ -330,7 +330,7 @@ async fn lines_of_other_hosts_are_skipped_and_reported() {
 
 #[tokio::test]
 async fn unrecognized_log_fails_and_can_be_imported_with_a_custom_format() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let fixture = ImportFixture::new(&node, "own.test").await;
     let log: String = (0..3)
         .map(|minute| format!("GET|/page{minute}|192.0.2.1|2026-03-10T10:0{minute}:00Z|{AGENT}\n"))
@@ -367,7 +367,7 @@ async fn unrecognized_log_fails_and_can_be_imported_with_a_custom_format() {
 
 #[tokio::test]
 async fn overlong_lines_and_unreadable_files_are_reported() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let fixture = ImportFixture::new(&node, "limits.test").await;
     let long = line(10, 0, "192.0.2.1", &format!("/{}", "x".repeat(40_000)));
     let log = format!(

@@ -5,14 +5,11 @@ use std::{
     net::TcpStream,
 };
 
+use anyhow::ensure;
 use reqwest::Method;
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
 
-use crate::support::{
-    TestNode,
-    ring::{POLL_INTERVAL, TIMEOUT},
-};
+use crate::support::{TestNode, http_client, wait_for};
 
 const BROWSER: &str = "Mozilla/5.0 (X11; Linux x86_64; rv:127.0) Gecko/20100101 Firefox/127.0";
 
@@ -23,7 +20,7 @@ async fn add_shop(node: &TestNode) {
 
 /// Sends a beacon with extra headers and returns the response status.
 async fn beacon(node: &TestNode, body: &Value, headers: &[(&str, &str)]) -> u16 {
-    let client = reqwest::Client::builder().no_proxy().build().unwrap();
+    let client = http_client();
     let mut request = client
         .post(format!("{}/api/event", node.http))
         .header("user-agent", BROWSER)
@@ -39,14 +36,14 @@ async fn wait_for_count(node: &TestNode, name: &str, events: u64) {
     let query = json!({
         "site_id": "shop.test", "metrics": ["events"], "date_range": "day", "filters": [["is", "event:name", [name]]],
     });
-    let started_at = Instant::now();
-    while node.metrics(query.clone()).await[0].as_u64() < Some(events) {
-        assert!(
-            started_at.elapsed() < TIMEOUT,
+    wait_for(async || {
+        ensure!(
+            node.metrics(query.clone()).await[0].as_u64() >= Some(events),
             "fewer than {events} events named {name}"
         );
-        sleep(POLL_INTERVAL).await;
-    }
+        Ok(())
+    })
+    .await;
 }
 
 async fn metrics_of_today(node: &TestNode, metrics: &[&str]) -> Value {
@@ -94,7 +91,7 @@ async fn proxy_protocol_distinguishes_visitors() {
         ("RINGTAIL_TRUSTED_PROXIES", "[127.0.0.0/8]"),
         ("RINGTAIL_PROXY_PROTOCOL", "true"),
     ];
-    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &environment);
+    let node = TestNode::in_process_with(&environment);
     add_shop(&node).await;
     let version_2 =
         b"\r\n\r\n\0\r\nQUIT\n\x21\x11\x00\x0c\x01\x01\x01\x01\x7f\0\0\x01\x12\x67\0\x50";
@@ -127,7 +124,7 @@ async fn proxy_protocol_distinguishes_visitors() {
 
 #[tokio::test]
 async fn invalid_fields_are_reported_without_dropping_the_event() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     add_shop(&node).await;
     for money in [
         json!({"amount": 56.99999999999999, "currency": "USD"}),
@@ -150,7 +147,7 @@ async fn invalid_fields_are_reported_without_dropping_the_event() {
 
 #[tokio::test]
 async fn order_number_deduplicates_and_finds_an_event() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     add_shop(&node).await;
     for name in ["Purchase", "Purchase", "Refund"] {
         let event = json!({"n": name, "u": "https://shop.test/", "id": 1001});

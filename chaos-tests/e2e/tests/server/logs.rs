@@ -6,14 +6,14 @@ use std::{
     process::Stdio,
 };
 
+use anyhow::ensure;
 use reqwest::Method;
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
 
 use crate::support::{
     TestNode,
-    ring::{BROWSER, POLL_INTERVAL, SITE, TIMEOUT, beacon, wait_for_count},
-    serve,
+    ring::{BROWSER, SITE, TIMEOUT, beacon, wait_for_count},
+    serve, wait_for,
 };
 
 #[tokio::test]
@@ -47,15 +47,12 @@ async fn startup_logs_only_the_address_token_path_readiness_and_setup_link() {
 
 /// Waits until the log contains `text`, and returns the log.
 async fn wait_for_log_text(log: &tempfile::NamedTempFile, text: &str) -> String {
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         let printed = fs::read_to_string(log.path()).unwrap();
-        if printed.contains(text) {
-            return printed;
-        }
-        assert!(started_at.elapsed() < TIMEOUT, "{text}: {printed}");
-        sleep(POLL_INTERVAL).await;
-    }
+        ensure!(printed.contains(text), "{text}: {printed}");
+        Ok(printed)
+    })
+    .await
 }
 
 #[tokio::test]

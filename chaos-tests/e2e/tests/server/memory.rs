@@ -2,13 +2,14 @@
 
 use std::ops::Range;
 
+use anyhow::ensure;
 use reqwest::Method;
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
 
 use crate::support::{
     TestNode,
-    ring::{POLL_INTERVAL, SITE, TIMEOUT, wait_for_latest_features},
+    ring::{SITE, wait_for_latest_features},
+    wait_for,
 };
 
 const LIMIT: u64 = 512 << 20;
@@ -38,11 +39,14 @@ async fn send(node: &TestNode, ids: Range<u64>) -> Value {
 }
 
 async fn wait_until_above(node: &TestNode, name: &str, value: u64) {
-    let started_at = Instant::now();
-    while node.prometheus_value(name).await <= value {
-        assert!(started_at.elapsed() < TIMEOUT, "{name} stays at {value}");
-        sleep(POLL_INTERVAL).await;
-    }
+    wait_for(async || {
+        ensure!(
+            node.prometheus_value(name).await > value,
+            "{name} stays at {value}"
+        );
+        Ok(())
+    })
+    .await;
 }
 
 #[tokio::test]

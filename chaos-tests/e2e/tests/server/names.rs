@@ -38,7 +38,7 @@ async fn add_site(node: &TestNode, domain: &str) {
 
 #[tokio::test]
 async fn site_is_found_by_its_aliases_and_spellings() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     for domain in ["shop.test", "www.bare.test", "other.test", "münchen.test"] {
         add_site(&node, domain).await;
     }
@@ -101,7 +101,7 @@ async fn site_is_found_by_its_aliases_and_spellings() {
 
 #[tokio::test]
 async fn deleting_the_www_variant_does_not_delete_the_site() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     add_site(&node, "shop.test").await;
     let token = node.token();
     let path = "/api/v1/sites/www.shop.test";
@@ -113,7 +113,7 @@ async fn deleting_the_www_variant_does_not_delete_the_site() {
 
 #[tokio::test]
 async fn all_spellings_of_a_page_share_one_row_and_match_its_goal() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     add_site(&node, "shop.test").await;
     for (name, page) in [("read", "/über-uns"), ("escaped", "/%C3%9Cbersicht/*")] {
         let goal = json!({"name": name, "page": page});
@@ -151,7 +151,7 @@ async fn all_spellings_of_a_page_share_one_row_and_match_its_goal() {
 
 #[tokio::test]
 async fn visit_source_comes_from_parameters_or_referrer() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     add_site(&node, "shop.test").await;
     let response = send_views(
         &node,
@@ -190,7 +190,7 @@ async fn visit_source_comes_from_parameters_or_referrer() {
 
 #[tokio::test]
 async fn status_shows_the_publication_dates_of_the_lists() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let status = node.admin(Method::GET, "/api/v1/status", json!({})).await;
     let lists = status["lists"].as_array().unwrap();
     assert_eq!(lists.len(), 5, "{lists:?}");

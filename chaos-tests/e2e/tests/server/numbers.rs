@@ -1,20 +1,21 @@
 //! Tests of the metrics that a new node reports from its first event on, through each read API.
 
+use anyhow::bail;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
 
-use crate::support::{
-    TestNode,
-    ring::{POLL_INTERVAL, TIMEOUT},
-};
+use crate::support::{Host, TestNode, http_client, wait_for};
 
 pub(crate) const FIREFOX: &str =
     "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0";
 
 /// Starts a node and adds a site, without waiting in between.
-pub(crate) async fn node_with_site(timezone: &str, environment: &[(&str, &str)]) -> TestNode {
-    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], environment);
+pub(crate) async fn node_with_site(
+    host: Host,
+    timezone: &str,
+    environment: &[(&str, &str)],
+) -> TestNode {
+    let node = TestNode::start_on(host, environment);
     let site = json!({"domain": "shop.test", "timezone": timezone});
     node.admin(Method::POST, "/api/v1/sites", site).await;
     node
@@ -53,7 +54,7 @@ async fn results(node: &TestNode, dimension: &str, metrics: &[&str]) -> Value {
 async fn time_zone_missing_from_the_system_database_still_works() {
     let empty = tempfile::tempdir().unwrap();
     let system = [("TZDIR", empty.path().to_str().unwrap())];
-    let node = node_with_site("Asia/Calcutta", &system).await;
+    let node = node_with_site(Host::InProcess, "Asia/Calcutta", &system).await;
     send(&node, &[json!({})]).await;
     let query = json!({"site_id": "shop.test", "date_range": "day", "metrics": ["visitors"]});
     let report = node.admin(Method::POST, "/api/v2/query", query).await;
@@ -65,7 +66,7 @@ async fn time_zone_missing_from_the_system_database_still_works() {
 
 #[tokio::test]
 async fn first_sales_report_their_average_and_properties() {
-    let node = node_with_site("UTC", &[]).await;
+    let node = node_with_site(Host::InProcess, "UTC", &[]).await;
     let goal = json!({"name": "Purchase", "event": "Purchase"});
     node.admin(Method::POST, "/api/v1/sites/shop.test/goals", goal)
         .await;
@@ -109,7 +110,12 @@ async fn first_sales_report_their_average_and_properties() {
 
 #[tokio::test]
 async fn a_sale_that_is_confirmed_late_has_the_source_of_the_last_visit() {
-    let node = node_with_site("UTC", &[("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")]).await;
+    let node = node_with_site(
+        Host::InProcess,
+        "UTC",
+        &[("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")],
+    )
+    .await;
     let set = node.cli(&["site", "set", "shop.test", "--keep-source", "true"]);
     assert!(set.status.success(), "{set:?}");
     let visited = jiff::Timestamp::now() - jiff::SignedDuration::from_hours(40);
@@ -127,12 +133,11 @@ async fn a_sale_that_is_confirmed_late_has_the_source_of_the_last_visit() {
         ("visit:channel", "Email"),
         ("visit:utm_campaign", "may"),
     ] {
-        let started_at = Instant::now();
         let query = json!({
             "site_id": "shop.test", "date_range": "all", "metrics": ["visits", "total_revenue"],
             "dimensions": [dimension],
         });
-        loop {
+        wait_for(async || {
             let report = node
                 .admin(Method::POST, "/api/v2/query", query.clone())
                 .await;
@@ -142,17 +147,17 @@ async fn a_sale_that_is_confirmed_late_has_the_source_of_the_last_visit() {
             {
                 assert_eq!(row["dimensions"], json!([value]));
                 assert_eq!(row["metrics"][1]["long"], "€12.50");
-                break;
+                return Ok(());
             }
-            assert!(started_at.elapsed() < TIMEOUT, "{report:#}");
-            sleep(POLL_INTERVAL).await;
-        }
+            bail!("{report:#}")
+        })
+        .await;
     }
 }
 
 #[tokio::test]
 async fn stats_api_v1_works_from_any_origin() {
-    let node = node_with_site("UTC", &[]).await;
+    let node = node_with_site(Host::InProcess, "UTC", &[]).await;
     send(&node, &[json!({}), json!({"url": "https://shop.test/a"})]).await;
     let token = node.token();
     let get_stats = async |path: &str, key: Option<&str>| {
@@ -202,7 +207,7 @@ async fn stats_api_v1_works_from_any_origin() {
     }
     // A browser sends a preflight request before it sends a key, and hides responses without CORS headers, including
     // errors.
-    let browser = reqwest::Client::builder().no_proxy().build().unwrap();
+    let browser = http_client();
     for path in ["/api/v2/query", "/api/v1/stats/aggregate"] {
         for method in [Method::OPTIONS, Method::GET, Method::POST] {
             let request = browser.request(method.clone(), format!("{}{path}", node.http));
@@ -224,7 +229,7 @@ async fn stats_api_v1_works_from_any_origin() {
 
 #[tokio::test]
 async fn cli_compares_periods_and_escapes_control_characters() {
-    let node = node_with_site("UTC", &[]).await;
+    let node = node_with_site(Host::InProcess, "UTC", &[]).await;
     send(&node, &[json!({"name": "\u{1b}[2J\u{9b}31mred"})]).await;
     let print = |arguments: &[&str]| {
         let query = ["query", "--site", "shop.test", "--range", "day"];

@@ -17,6 +17,7 @@ use std::{
     path::Path,
 };
 
+use anyhow::ensure;
 use flate2::read::GzDecoder;
 use futures::{StreamExt as _, stream};
 use jiff::{Timestamp, civil::date, tz::TimeZone};
@@ -24,12 +25,13 @@ use rand::{Rng as _, SeedableRng as _, seq::SliceRandom as _};
 use rand_chacha::ChaCha8Rng;
 use reqwest::Method;
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
 
 use crate::support::{
     TestNode,
     duckdb::duckdb,
-    ring::{POLL_INTERVAL, TIMEOUT, ring_of_three_with, wait_for_ring},
+    http_client,
+    ring::{ring_of_three_with, wait_for_ring},
+    wait_for,
 };
 use fields::OracleSite;
 use orders::OrdersOracle;
@@ -246,7 +248,7 @@ async fn add_goals(node: &TestNode, domain: &str, goals: &[(&str, &str, &str, &s
 
 /// Reads `count` events of a site from a subscription.
 async fn counted_events(node: &TestNode, site: &str, count: usize) -> Vec<Value> {
-    let client = reqwest::Client::builder().no_proxy().build().unwrap();
+    let client = http_client();
     let request = client.get(format!("{}/api/v1/subscribe?site={site}", node.http));
     let mut response = request.bearer_auth(node.token()).send().await.unwrap();
     let (mut events, mut rest) = (Vec::new(), Vec::<u8>::new());
@@ -264,38 +266,36 @@ async fn counted_events(node: &TestNode, site: &str, count: usize) -> Vec<Value>
 /// Waits until late events and late goals are counted too.
 async fn wait_until_merged(node: &TestNode, token: &str) {
     for site in [SHOP, SAMPLE] {
-        let started_at = Instant::now();
         let query =
             json!({"site_id": site, "date_range": "all", "metrics": ["events"], "dimensions": ["event:goal"]}).to_string();
-        loop {
+        wait_for(async || {
             let path = "/api/v2/query";
             let (_, report) = node
                 .send(Method::POST, path, Some(token), query.clone())
                 .await;
             let goals = report["meta"]["goals"].as_array().map_or(0, Vec::len);
-            if report["meta"]["pending_late"] == json!(0) && goals == GOALS.len() {
-                break;
-            }
-            assert!(started_at.elapsed() < TIMEOUT, "{report}");
-            sleep(POLL_INTERVAL).await;
-        }
+            ensure!(
+                report["meta"]["pending_late"] == json!(0) && goals == GOALS.len(),
+                "{report}"
+            );
+            Ok(())
+        })
+        .await;
     }
 }
 
 /// Waits until all nodes have the segments that were created on the first node.
 async fn wait_for_segments(nodes: &[TestNode], token: &str) {
-    let started_at = Instant::now();
     for site in [SHOP, SAMPLE] {
         let path = format!("/api/v1/sites/{site}/segments");
         let known = async |node: &TestNode| node.send(Method::GET, &path, Some(token), "").await;
         for node in nodes {
-            while known(node).await != known(&nodes[0]).await {
-                assert!(
-                    started_at.elapsed() < TIMEOUT,
-                    "the segments were not replicated"
-                );
-                sleep(POLL_INTERVAL).await;
-            }
+            wait_for(async || {
+                let (found, expected) = (known(node).await, known(&nodes[0]).await);
+                ensure!(found == expected, "{found:?} instead of {expected:?}");
+                Ok(())
+            })
+            .await;
         }
     }
 }

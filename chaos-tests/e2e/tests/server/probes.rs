@@ -7,7 +7,7 @@ use serde_json::json;
 use tokio::time::{sleep, timeout};
 
 use crate::support::{
-    TestNode, failed_start_in,
+    TestNode, failed_start_in, http_client,
     ring::{POLL_INTERVAL, TIMEOUT, ring_of_three},
 };
 
@@ -51,7 +51,7 @@ async fn single_node_catches_up_and_serves_metrics_only_on_their_own_address() {
     let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &environment);
     wait_until_caught_up(&node).await;
     assert_eq!(status(&node, "/metrics").await, StatusCode::NOT_FOUND);
-    let client = reqwest::Client::builder().no_proxy().build().unwrap();
+    let client = http_client();
     let get = async |path: &str| {
         client
             .get(format!("http://{address}{path}"))

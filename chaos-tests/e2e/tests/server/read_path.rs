@@ -2,14 +2,14 @@
 
 use std::{collections::BTreeSet, io::Write as _};
 
+use anyhow::{bail, ensure};
 use reqwest::{Method, StatusCode};
 use ringtail_api_model::AnalysisKind;
 use ringtail_proto::SiteId;
 use ringtail_ring::SlotTable;
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
 
-use crate::support::{PARTITIONS, TestNode, ring::*};
+use crate::support::{PARTITIONS, TestNode, http_client, ring::*, wait_for};
 
 /// Queries the site's page views and visitors over all time, optionally with a consistency token.
 async fn report(
@@ -34,19 +34,16 @@ async fn wait_for_report(
     consistency_token: Option<&Value>,
     predicate: impl Fn(&Value) -> bool,
 ) -> Value {
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         let (status, response) = report(node, token, consistency_token).await;
         if status == StatusCode::OK && predicate(&response) {
-            return response;
+            return Ok(response);
         }
         let is_possible = status == StatusCode::OK || status == StatusCode::SERVICE_UNAVAILABLE;
-        assert!(
-            is_possible && started_at.elapsed() < TIMEOUT,
-            "{status} {response}"
-        );
-        sleep(POLL_INTERVAL).await;
-    }
+        assert!(is_possible, "{status} {response}");
+        bail!("{status} {response}")
+    })
+    .await
 }
 
 /// Starts four nodes, so that each group is absent from one of them.
@@ -95,11 +92,14 @@ async fn every_node_serves_every_site() {
         let path = format!("/api/v1/events/{}?site={SITE}", uuid::Uuid::nil());
         let (status, event) = node.send(Method::GET, &path, Some(&token), "").await;
         assert_eq!(status, StatusCode::NOT_FOUND, "{event}");
-        let started_at = Instant::now();
-        while current_visitors(node, &token).await != 7 {
-            assert!(started_at.elapsed() < TIMEOUT, "7 visitors expected");
-            sleep(POLL_INTERVAL).await;
-        }
+        wait_for(async || {
+            ensure!(
+                current_visitors(node, &token).await == 7,
+                "7 visitors expected"
+            );
+            Ok(())
+        })
+        .await;
     }
     assert_equal_analyses(&nodes, &token).await;
 }
@@ -135,7 +135,7 @@ async fn current_visitors(node: &TestNode, token: &str) -> u64 {
 
 /// Returns the first message of a node's realtime visitor stream.
 async fn current_count(node: &TestNode, token: &str) -> Value {
-    let client = reqwest::Client::builder().no_proxy().build().unwrap();
+    let client = http_client();
     let url = format!("{}/api/v1/realtime?site={SITE}", node.http);
     let mut response = client.get(url).bearer_auth(token).send().await.unwrap();
     let mut text = String::new();
@@ -258,17 +258,15 @@ async fn send_late(nodes: &[TestNode], token: &str, before: &str, number: u128) 
             "time": (before - jiff::SignedDuration::from_hours(5)).to_string(),
         }],
     });
-    let (event, started_at) = (event.to_string(), Instant::now());
-    loop {
+    let event = event.to_string();
+    wait_for(async || {
         let path = "/api/v1/events";
         let sent = nodes[0].send(Method::POST, path, Some(token), event.clone());
         let (status, response) = sent.await;
-        if status.is_success() {
-            break;
-        }
-        assert!(started_at.elapsed() < TIMEOUT, "{status} {response}");
-        sleep(POLL_INTERVAL).await;
-    }
+        ensure!(status.is_success(), "{status} {response}");
+        Ok(())
+    })
+    .await;
     for node in nodes {
         wait_for_report(node, token, None, |response| {
             response["meta"]["pending_late"].as_u64() > Some(0)
@@ -378,8 +376,7 @@ async fn isolated_replica_marks_its_results_as_stale() {
     let (_, seen) = report(&nodes[0], &token, None).await;
     nodes[1].freeze();
     nodes[2].freeze();
-    let started_at = Instant::now();
-    let stale = loop {
+    let stale = wait_for(async || {
         let (status, response) = report(&nodes[0], &token, Some(&seen["meta"]["session"])).await;
         assert_eq!(status, StatusCode::OK, "{response}");
         assert_eq!(
@@ -387,39 +384,36 @@ async fn isolated_replica_marks_its_results_as_stale() {
             json!(10),
             "{response}"
         );
-        if response["meta"]["is_fresh"] == json!(false) {
-            break response;
-        }
-        assert!(started_at.elapsed() < TIMEOUT, "{response}");
-        sleep(POLL_INTERVAL).await;
-    };
+        ensure!(response["meta"]["is_fresh"] == json!(false), "{response}");
+        Ok(response)
+    })
+    .await;
     let notes = stale["meta"]["notes"].as_array().unwrap();
     assert!(
         notes
             .iter()
             .any(|note| note.as_str().unwrap().contains("as_of"))
     );
-    let started_at = Instant::now();
-    while current_count(&nodes[0], &token).await["is_fresh"] != json!(false) {
-        assert!(
-            started_at.elapsed() < TIMEOUT,
-            "the realtime count is not marked as stale"
-        );
-    }
+    wait_for(async || {
+        let count = current_count(&nodes[0], &token).await;
+        ensure!(count["is_fresh"] == json!(false), "{count}");
+        Ok(())
+    })
+    .await;
     // A token that no replica can satisfy is rejected, not ignored.
     let future = future_token(&seen["meta"]["session"]);
     let (status, response) = report(&nodes[0], &token, Some(&future)).await;
     assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE, "{response}");
     nodes[1].thaw();
     nodes[2].thaw();
-    let started_at = Instant::now();
-    while report(&nodes[0], &token, None).await.1["meta"]["is_fresh"] != json!(true) {
-        assert!(
-            started_at.elapsed() < TIMEOUT,
+    wait_for(async || {
+        ensure!(
+            report(&nodes[0], &token, None).await.1["meta"]["is_fresh"] == json!(true),
             "the results did not become fresh again"
         );
-        sleep(POLL_INTERVAL).await;
-    }
+        Ok(())
+    })
+    .await;
 }
 
 /// Returns the consistency token of a client that has seen a much later entry.

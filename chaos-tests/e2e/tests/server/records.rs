@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use tonic::{Request, transport::Endpoint};
 
 use crate::support::{
-    TestNode,
+    Host, TestNode,
     ring::{BROWSER, wait_for_latest_features},
 };
 
@@ -15,8 +15,8 @@ const SEGMENTS: &str = "/api/v1/sites/one.test/segments";
 const ANNOTATIONS: &str = "/api/v1/sites/one.test/annotations";
 
 /// Starts a node that accepts records and has the sites `one.test` and `two.test`.
-pub(crate) async fn node_with_two_sites() -> TestNode {
-    let node = TestNode::start();
+pub(crate) async fn node_with_two_sites(host: Host) -> TestNode {
+    let node = TestNode::start_on(host, &[]);
     for domain in ["one.test", "two.test"] {
         node.admin(Method::POST, "/api/v1/sites", json!({"domain": domain}))
             .await;
@@ -27,7 +27,7 @@ pub(crate) async fn node_with_two_sites() -> TestNode {
 
 /// Like [`node_with_two_sites`], and the first site has the goal `Purchase`.
 async fn node_with_sites() -> TestNode {
-    let node = node_with_two_sites().await;
+    let node = node_with_two_sites(Host::InProcess).await;
     let goal = json!({"name": "Purchase", "event": "Purchase"});
     node.admin(Method::POST, GOALS, goal).await;
     node

@@ -8,22 +8,19 @@ use std::{
     time::Duration,
 };
 
+use anyhow::ensure;
 use reqwest::{Method, StatusCode};
 use ringtail_testkit::s3::{BUCKET, S3Server, SECRET};
 use serde_json::{Value, json};
 use tempfile::{TempDir, tempdir};
-use tokio::{
-    task::block_in_place,
-    time::{Instant, sleep},
-};
+use tokio::{task::block_in_place, time::sleep};
 
 use crate::support::{
     TestNode, binary, failed_start_in,
     ring::{
-        BROWSER, POLL_INTERVAL, SITE, TIMEOUT, beacon, ring_of_three_with, send, send_to,
-        wait_for_count, wait_for_ring,
+        BROWSER, SITE, beacon, ring_of_three_with, send, send_to, wait_for_count, wait_for_ring,
     },
-    serve,
+    serve, wait_for,
 };
 
 /// Settings with which events reach the archive within seconds, and the credentials of the test bucket.
@@ -70,11 +67,11 @@ fn assert_exit(output: &Output, code: i32, expected: &str) {
 }
 
 async fn wait_until(description: &str, condition: impl AsyncFn() -> bool) {
-    let started_at = Instant::now();
-    while !condition().await {
-        assert!(started_at.elapsed() < TIMEOUT, "timed out: {description}");
-        sleep(POLL_INTERVAL).await;
-    }
+    wait_for(async || {
+        ensure!(condition().await, "timed out: {description}");
+        Ok(())
+    })
+    .await;
 }
 
 async fn metric(node: &TestNode, token: &str, site: &str, name: &str) -> Option<u64> {

@@ -1,15 +1,12 @@
 //! Runs the sixteen example queries of Plausible's Stats API reference, unchanged, on a small set of events with known
 //! results.
 
+use anyhow::ensure;
 use jiff::{Timestamp, ToSpan as _, civil::Date, tz::TimeZone};
 use reqwest::Method;
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
 
-use crate::support::{
-    TestNode,
-    ring::{POLL_INTERVAL, TIMEOUT, wait_for_latest_features},
-};
+use crate::support::{TestNode, ring::wait_for_latest_features, wait_for};
 
 const SITE: &str = "dummy.site";
 const LINUX: &str = "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0";
@@ -58,7 +55,7 @@ impl NoonZone {
 
     async fn start_node_with_site(&self) -> TestNode {
         let fast_checkpoints = [("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")];
-        let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &fast_checkpoints);
+        let node = TestNode::in_process_with(&fast_checkpoints);
         let site = json!({"domain": SITE, "timezone": self.name});
         node.admin(Method::POST, "/api/v1/sites", site).await;
         wait_for_latest_features(&node).await;
@@ -99,16 +96,13 @@ impl NoonZone {
 
 /// Waits until all events are counted, including late ones.
 async fn wait_for_count(node: &TestNode, events: u64) {
-    let started_at = Instant::now();
     let total = json!({"site_id": SITE, "metrics": ["events"], "date_range": "all"});
-    loop {
+    wait_for(async || {
         let counted = node.metrics(total.clone()).await;
-        if counted == json!([events]) {
-            return;
-        }
-        assert!(started_at.elapsed() < TIMEOUT, "{counted} of {events}");
-        sleep(POLL_INTERVAL).await;
-    }
+        ensure!(counted == json!([events]), "{counted} of {events}");
+        Ok(())
+    })
+    .await;
 }
 
 /// Starts a node with six visitors in the last seven days, two today and three in 2024.

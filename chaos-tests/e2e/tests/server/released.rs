@@ -7,8 +7,9 @@ use std::{collections::BTreeMap, fs, path::PathBuf, process::Command};
 use crate::support::{
     TestNode, WITHOUT_ARCHIVE,
     ring::{POLL_INTERVAL, TIMEOUT},
-    ringtail,
+    ringtail, wait_for,
 };
+use anyhow::ensure;
 use reqwest::Method;
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -140,18 +141,17 @@ async fn report(node: &TestNode, site: &str, days: &Value, dimensions: &[&str]) 
 }
 
 async fn wait_until_merged(node: &TestNode, site: &str, days: &Value) -> Value {
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         let report = report(node, site, days, &[]).await;
-        if report["meta"]
-            .get("pending_late")
-            .is_none_or(|late| *late == json!(0))
-        {
-            return report["results"].clone();
-        }
-        assert!(started_at.elapsed() < TIMEOUT, "{report:#}");
-        sleep(POLL_INTERVAL).await;
-    }
+        ensure!(
+            report["meta"]
+                .get("pending_late")
+                .is_none_or(|late| *late == json!(0)),
+            "{report:#}"
+        );
+        Ok(report["results"].clone())
+    })
+    .await
 }
 
 async fn check_every_release(name: &str) {
@@ -281,16 +281,13 @@ async fn by_source(node: &TestNode, site: &str, page: &Value) -> Result<Value, S
 
 /// Waits until the backfill status satisfies `predicate`.
 async fn wait_for_backfill(node: &TestNode, predicate: impl Fn(&Value) -> bool) -> Value {
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         let status = node.admin(Method::GET, "/api/v1/status", json!({})).await;
         let backfills = &status["renewals"];
-        if predicate(backfills) {
-            return backfills.clone();
-        }
-        assert!(started_at.elapsed() < TIMEOUT, "{backfills:#}");
-        sleep(POLL_INTERVAL).await;
-    }
+        ensure!(predicate(backfills), "{backfills:#}");
+        Ok(backfills.clone())
+    })
+    .await
 }
 
 #[tokio::test]

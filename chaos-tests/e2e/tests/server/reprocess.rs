@@ -2,18 +2,19 @@
 
 use std::{collections::BTreeMap, fs, process::Output};
 
+use anyhow::{bail, ensure};
 use reqwest::{Method, StatusCode};
 use ringtail_proto::{GroupId, SiteId};
 use ringtail_ring::SlotTable;
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
 
 use crate::support::{
-    PARTITIONS, TestNode, WITHOUT_ARCHIVE,
+    Host, PARTITIONS, TestNode, WITHOUT_ARCHIVE, http_client,
     ring::{
-        BROWSER, POLL_INTERVAL, SITE, TIMEOUT, beacon, count, is_converged, send, wait_for_count,
-        wait_for_latest_features, wait_for_ring,
+        BROWSER, SITE, beacon, count, is_converged, send, wait_for_count, wait_for_latest_features,
+        wait_for_ring,
     },
+    wait_for,
 };
 
 const LOCAL_ARCHIVE: &[(&str, &str)] = &[
@@ -24,13 +25,13 @@ const LOCAL_ARCHIVE: &[(&str, &str)] = &[
 const KIOSK: &str = "Mozilla/5.0 (compatible; Googlebot/2.1; KioskBrowser/2.1)";
 const KIOSKS_ARE_PEOPLE: &str = "[bots]\nare_not = \"KioskBrowser\"\n";
 
-fn start() -> TestNode {
-    TestNode::start_with(tempfile::tempdir().unwrap(), &[], LOCAL_ARCHIVE)
+fn start(host: Host) -> TestNode {
+    TestNode::start_on(host, LOCAL_ARCHIVE)
 }
 
 /// Starts a single node and waits until it uses the newest features.
-async fn start_single_node() -> TestNode {
-    let node = start();
+async fn start_single_node(host: Host) -> TestNode {
+    let node = start(host);
     wait_for_latest_features(&node).await;
     node
 }
@@ -67,16 +68,16 @@ async fn archived_events(node: &TestNode, token: &str) -> u64 {
 
 /// Triggers archiving until the archive holds `expected` events, including stored drops.
 async fn wait_until_archived(node: &TestNode, token: &str, expected: u64) {
-    let start = Instant::now();
-    loop {
+    wait_for(async || {
         post(node, token, "/api/v1/archive/seal").await;
         let found = archived_events(node, token).await;
         if found == expected {
-            return;
+            return Ok(());
         }
-        assert!(found < expected && start.elapsed() < TIMEOUT, "{found}");
-        sleep(POLL_INTERVAL).await;
-    }
+        assert!(found < expected, "{found}");
+        bail!("{found}")
+    })
+    .await;
 }
 
 /// Starts the next generation of a site, pauses it and returns its number. If the build finishes before the pause, it
@@ -95,15 +96,12 @@ async fn start_paused_build(node: &TestNode, token: &str, domain: &str) -> u64 {
 
 /// Waits until all replicas hold the next generation.
 async fn wait_until_built(node: &TestNode, token: &str, domain: &str) -> Value {
-    let start = Instant::now();
-    loop {
+    wait_for(async || {
         let state = state(node, token, domain).await;
-        if state["next"]["is_complete"] == json!(true) {
-            return state;
-        }
-        assert!(start.elapsed() < TIMEOUT, "{state:#}");
-        sleep(POLL_INTERVAL).await;
-    }
+        ensure!(state["next"]["is_complete"] == json!(true), "{state:#}");
+        Ok(state)
+    })
+    .await
 }
 
 fn combined_output(output: &Output) -> String {
@@ -132,7 +130,7 @@ fn assert_command_fails(node: &TestNode, arguments: &[&str], reason: &str) {
 
 #[tokio::test]
 async fn wrong_bot_rule_is_fixed_compared_switched_and_undone() {
-    let node = start_single_node().await;
+    let node = start_single_node(Host::Process).await;
     let token = node.token();
     add_site(&node, SITE).await;
     for page in 0..3 {
@@ -197,7 +195,7 @@ async fn wrong_bot_rule_is_fixed_compared_switched_and_undone() {
     wait_for_count(&node, &token, 11).await;
     // An event that the site's own rules count is not reported to the sender as dropped.
     let event = json!({"domain": SITE, "name": "pageview", "url": format!("https://{SITE}/8")});
-    let sent = reqwest::Client::new()
+    let sent = http_client()
         .post(format!("{}/api/event", node.http))
         .header("user-agent", KIOSK)
         .body(event.to_string());
@@ -216,7 +214,7 @@ const GOOGLEBOT_PAGE_VIEWS: i64 = 479;
 
 #[tokio::test]
 async fn imported_bot_events_are_all_kept_and_discarded_live_drops_are_reported() {
-    let node = start_single_node().await;
+    let node = start_single_node(Host::InProcess).await;
     let token = node.token();
     add_site(&node, SITE).await;
     let root = concat!(env!("CARGO_MANIFEST_DIR"), "/../../");
@@ -256,14 +254,14 @@ async fn imported_bot_events_are_all_kept_and_discarded_live_drops_are_reported(
 
 #[tokio::test]
 async fn invalid_reprocessing_is_rejected_with_a_reason() {
-    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], WITHOUT_ARCHIVE);
+    let node = TestNode::in_process_with(WITHOUT_ARCHIVE);
     add_site(&node, SITE).await;
     let start = ["reprocess", "--site", SITE];
     assert_command_fails(&node, &start, "has no archive");
     assert_command_fails(&node, &["reprocess", "--site", "no.test"], "no site");
     assert_command_fails(&node, &["reprocess"], "--site");
 
-    let node = start_single_node().await;
+    let node = start_single_node(Host::InProcess).await;
     add_site(&node, SITE).await;
     let folder = tempfile::tempdir().unwrap();
     let rules = folder.path().join("rules.toml");
@@ -297,7 +295,7 @@ async fn invalid_reprocessing_is_rejected_with_a_reason() {
 
 #[tokio::test]
 async fn build_can_be_paused_resumed_and_cancelled() {
-    let node = start_single_node().await;
+    let node = start_single_node(Host::InProcess).await;
     let token = node.token();
     // Builders process the groups in turn, so once the first site is built, the other site's group has been visited
     // too.
@@ -343,7 +341,7 @@ async fn build_can_be_paused_resumed_and_cancelled() {
 
 #[tokio::test]
 async fn rules_can_apply_from_a_date_on() {
-    let node = start_single_node().await;
+    let node = start_single_node(Host::InProcess).await;
     let token = node.token();
     add_site(&node, SITE).await;
     beacon(&node, BROWSER, 1).await;
@@ -433,7 +431,7 @@ async fn report(node: &TestNode, dimension: &str, metric: &str) -> String {
 
 #[tokio::test]
 async fn imported_history_is_archived_and_each_rule_changes_its_report() {
-    let node = start_single_node().await;
+    let node = start_single_node(Host::InProcess).await;
     let token = node.token();
     add_site(&node, SITE).await;
     let log = node.path("access.log");
@@ -486,7 +484,7 @@ async fn imported_history_is_archived_and_each_rule_changes_its_report() {
 
 #[tokio::test]
 async fn reprocessing_continues_while_one_of_three_replicas_is_down() {
-    let first = start();
+    let first = start(Host::Process);
     let token = first.token();
     add_site(&first, SITE).await;
     let second = first.start_joining_with(LOCAL_ARCHIVE);
@@ -508,44 +506,41 @@ async fn reprocessing_continues_while_one_of_three_replicas_is_down() {
     // A client that has seen the new generation never sees the old one again, on any node.
     let mut query = json!({"site_id": SITE, "metrics": ["pageviews"], "date_range": "all"});
     for node in [&first, &second, &third, &first] {
-        let begin = Instant::now();
-        let report = loop {
+        let report = wait_for(async || {
             let path = "/api/v2/query";
             let (status, report) = node
                 .send(Method::POST, path, Some(&token), query.to_string())
                 .await;
-            if status.is_success() {
-                break report;
-            }
-            assert!(begin.elapsed() < TIMEOUT, "{status} {report}");
-            sleep(POLL_INTERVAL).await;
-        };
+            ensure!(status.is_success(), "{status} {report}");
+            Ok(report)
+        })
+        .await;
         assert_eq!(report["meta"]["generation"], json!(1), "{report:#}");
         assert_eq!(report["results"][0]["metrics"][0], json!(1));
         query["session"] = report["meta"]["session"].clone();
     }
-    let begin = Instant::now();
-    while hashes(&third, &token).await != hashes(&first, &token).await {
-        assert!(begin.elapsed() < TIMEOUT, "the replica did not catch up");
-        sleep(POLL_INTERVAL).await;
-    }
+    wait_for(async || {
+        ensure!(
+            hashes(&third, &token).await == hashes(&first, &token).await,
+            "the replica did not catch up"
+        );
+        Ok(())
+    })
+    .await;
 }
 
 /// Sends a POST request and retries on 503, because a busy node may report its state late.
 async fn post(node: &TestNode, token: &str, path: &str) -> Value {
-    let start = Instant::now();
-    loop {
+    wait_for(async || {
         let (status, response) = node.send(Method::POST, path, Some(token), "{}").await;
         if status.is_success() {
-            return response;
+            return Ok(response);
         }
         let is_possible = status == StatusCode::SERVICE_UNAVAILABLE;
-        assert!(
-            is_possible && start.elapsed() < TIMEOUT,
-            "{path}: {status} {response}"
-        );
-        sleep(POLL_INTERVAL).await;
-    }
+        assert!(is_possible, "{path}: {status} {response}");
+        bail!("{path}: {status} {response}")
+    })
+    .await
 }
 
 /// Returns the state hashes of all site generations on a node.
@@ -576,18 +571,15 @@ async fn send_to_sites(node: &TestNode, token: &str, sites: usize, number: u64) 
                 "visitor": visitor,
             }],
         });
-        let start = Instant::now();
-        loop {
+        wait_for(async || {
             let path = "/api/v1/events";
             let (status, response) = node
                 .send(Method::POST, path, Some(token), event.to_string())
                 .await;
-            if status.is_success() {
-                break;
-            }
-            assert!(start.elapsed() < TIMEOUT, "{site}: {status} {response}");
-            sleep(POLL_INTERVAL).await;
-        }
+            ensure!(status.is_success(), "{site}: {status} {response}");
+            Ok(())
+        })
+        .await;
     }
 }
 
@@ -631,11 +623,14 @@ async fn kill_leader_during_build(
 
     let path = reprocess_path(domain);
     post(&nodes[0], token, &format!("{path}/resume")).await;
-    let start = Instant::now();
-    while complete_replicas(&nodes[0], token, domain).await < nodes.len() {
-        assert!(start.elapsed() < TIMEOUT, "the generation was not built");
-        sleep(POLL_INTERVAL).await;
-    }
+    wait_for(async || {
+        ensure!(
+            complete_replicas(&nodes[0], token, domain).await >= nodes.len(),
+            "the generation was not built"
+        );
+        Ok(())
+    })
+    .await;
     nodes.push(TestNode::start_with(dead, &[], LOCAL_ARCHIVE));
 }
 
@@ -644,7 +639,7 @@ async fn unchanged_rules_reproduce_the_same_state_on_every_replica() {
     // The default is small because each site is built on three nodes that share the machine with other tests.
     let sites: usize =
         std::env::var("RINGTAIL_REPROCESSED_SITES").map_or(100, |sites| sites.parse().unwrap());
-    let first = start();
+    let first = start(Host::Process);
     let token = first.token();
     for site in 0..sites {
         add_site(&first, &format!("site-{site}.test")).await;
@@ -662,14 +657,18 @@ async fn unchanged_rules_reproduce_the_same_state_on_every_replica() {
         send_to_sites(&nodes[number as usize % 3], &token, sites, number).await;
     }
     // Trigger archiving on all leaders until most events are in the archive.
-    let begin = Instant::now();
-    while archived_events(&nodes[0], &token).await < 3 * sites as u64 {
+    wait_for(async || {
         for node in &nodes {
             post(node, &token, "/api/v1/archive/seal").await;
         }
-        assert!(begin.elapsed() < TIMEOUT, "too few events were archived");
-        sleep(POLL_INTERVAL).await;
-    }
+        let archived = archived_events(&nodes[0], &token).await;
+        ensure!(
+            archived >= 3 * sites as u64,
+            "{archived} events are archived"
+        );
+        Ok(())
+    })
+    .await;
     for site in 1..sites {
         let path = reprocess_path(&format!("site-{site}.test"));
         post(&nodes[site % 3], &token, &path).await;
@@ -682,8 +681,7 @@ async fn unchanged_rules_reproduce_the_same_state_on_every_replica() {
     }
     send_to_sites(&nodes[0], &token, sites, 5).await;
     for node in &nodes {
-        let begin = Instant::now();
-        loop {
+        wait_for(async || {
             let hashes = hashes(node, &token).await;
             // The latest events may not be applied on this replica yet, but they are applied to both generations at
             // once.
@@ -702,17 +700,14 @@ async fn unchanged_rules_reproduce_the_same_state_on_every_replica() {
                 .filter(|(_, before, after)| before.is_none() || before != after)
                 .collect();
             if differing.is_empty() {
-                break;
+                return Ok(());
             }
             let is_missing = differing
                 .iter()
                 .all(|(_, before, after)| before.is_none() || after.is_none());
-            assert!(
-                is_missing && begin.elapsed() < TIMEOUT,
-                "{}: {differing:?}",
-                node.http
-            );
-            sleep(POLL_INTERVAL).await;
-        }
+            assert!(is_missing, "{}: {differing:?}", node.http);
+            bail!("{}: {differing:?}", node.http)
+        })
+        .await;
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use anyhow::ensure;
 use reqwest::{Method, StatusCode};
 use ringtail_peers::admission_channel;
 use ringtail_proto::wire::peer::{
@@ -9,10 +10,9 @@ use ringtail_proto::wire::peer::{
     ring_client::RingClient,
 };
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
 use tonic::{Code, Status};
 
-use crate::support::{TestNode, ring::*};
+use crate::support::{TestNode, ring::*, wait_for};
 
 #[tokio::test]
 async fn events_sent_to_any_node_are_counted_once_on_every_node() {
@@ -67,17 +67,14 @@ async fn changes_through_any_node_reach_every_node() {
         assert_eq!(status, StatusCode::CREATED, "{response}");
     }
     for node in &nodes {
-        let started_at = Instant::now();
-        loop {
+        wait_for(async || {
             let (_, sites) = node
                 .send(Method::GET, "/api/v1/sites", Some(&token), "")
                 .await;
-            if sites["sites"].as_array().unwrap().len() == 4 {
-                break;
-            }
-            assert!(started_at.elapsed() < TIMEOUT, "{sites}");
-            sleep(POLL_INTERVAL).await;
-        }
+            ensure!(sites["sites"].as_array().unwrap().len() == 4, "{sites}");
+            Ok(())
+        })
+        .await;
     }
 }
 

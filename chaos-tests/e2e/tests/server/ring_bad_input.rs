@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, fs, path::Path};
 
+use anyhow::ensure;
 use reqwest::{Method, StatusCode};
 use ringtail_peers::{
     NodeCredentials, PeerIdentity, Peers, RingAuthority, admission_channel, connect_raw,
@@ -17,13 +18,14 @@ use serde_json::json;
 use tokio::{
     io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _},
     net::TcpStream,
-    time::{Instant, sleep, timeout},
+    time::{Instant, timeout},
 };
 use tonic::{Code, transport::Channel};
 
 use crate::support::{
     TestNode,
-    ring::{POLL_INTERVAL, SITE, TIMEOUT, send, wait_for_count},
+    ring::{SITE, TIMEOUT, send, wait_for_count},
+    wait_for,
 };
 
 /// A size above the message limit of every service.
@@ -120,18 +122,12 @@ async fn metric_value(node: &TestNode, name: &str) -> u64 {
 }
 
 async fn wait_until_rejected(node: &TestNode, connections: u64) {
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         let rejected = metric_value(node, "ringtail_replicate_connections_refused_total ").await;
-        if rejected >= connections {
-            return;
-        }
-        assert!(
-            started_at.elapsed() < TIMEOUT,
-            "{rejected} of {connections}"
-        );
-        sleep(POLL_INTERVAL).await;
-    }
+        ensure!(rejected >= connections, "{rejected} of {connections}");
+        Ok(())
+    })
+    .await;
 }
 
 async fn assert_healthy(node: &TestNode, events: u64) {

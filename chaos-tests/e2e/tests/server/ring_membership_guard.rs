@@ -8,6 +8,7 @@ use std::{
     thread,
 };
 
+use anyhow::ensure;
 use tempfile::TempDir;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -16,7 +17,7 @@ use crate::support::{
     ring::{
         POLL_INTERVAL, TIMEOUT, is_converged, ring_of_three, send, wait_for_count, wait_for_ring,
     },
-    serve,
+    serve, wait_for,
 };
 
 /// Starts a node that must exit by itself, and returns its exit code and stderr.
@@ -60,14 +61,14 @@ async fn only_the_old_copy_of_a_data_directory_exits() {
     let copy = copy_of(data.path());
     let incarnation = |data: &Path| fs::read(data.join("ages.json")).ok();
     let second = TestNode::start_in(data, &[]);
-    let started_at = Instant::now();
-    while incarnation(second.data.path()) == incarnation(copy.path()) {
-        assert!(
-            started_at.elapsed() < TIMEOUT,
+    wait_for(async || {
+        ensure!(
+            incarnation(second.data.path()) != incarnation(copy.path()),
             "the incarnation did not advance"
         );
-        sleep(POLL_INTERVAL).await;
-    }
+        Ok(())
+    })
+    .await;
     for number in 10..40 {
         send(&nodes[number as usize % 2], &token, number).await;
     }

@@ -2,29 +2,26 @@
 
 use std::{fs, os::unix::fs::symlink, path::Path, thread};
 
+use anyhow::ensure;
 use reqwest::{Method, StatusCode};
 use serde_json::json;
-use tokio::time::{Instant, sleep};
 
 use crate::{
     ring_replicas::wait_for_summary,
     support::{
         TestNode,
-        ring::{POLL_INTERVAL, SITE, TIMEOUT, try_to_send_to, wait_for_count},
-        serve,
+        ring::{SITE, try_to_send_to, wait_for_count},
+        serve, wait_for,
     },
 };
 
 async fn wait_for_log(log: &Path, expected: &str) {
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         let logged = fs::read_to_string(log).unwrap();
-        if logged.contains(expected) {
-            return;
-        }
-        assert!(started_at.elapsed() < 2 * TIMEOUT, "{logged}");
-        sleep(POLL_INTERVAL).await;
-    }
+        ensure!(logged.contains(expected), "{logged}");
+        Ok(())
+    })
+    .await;
 }
 
 #[tokio::test]

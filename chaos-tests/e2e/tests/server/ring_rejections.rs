@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use anyhow::ensure;
 use reqwest::{Method, StatusCode};
 use ringtail_peers::{NodeCredentials, PeerIdentity, Peers, admission_channel};
 use ringtail_proto::{
@@ -17,11 +18,8 @@ use tonic::Code;
 
 use crate::support::{
     TestNode, failed_start, failed_start_in,
-    ring::{
-        POLL_INTERVAL, SITE, TIMEOUT, is_converged, ring_of_three, send, try_to_send_to,
-        wait_for_ring,
-    },
-    serve,
+    ring::{SITE, TIMEOUT, is_converged, ring_of_three, send, try_to_send_to, wait_for_ring},
+    serve, wait_for,
 };
 
 fn new_token(node: &TestNode) -> String {
@@ -212,15 +210,17 @@ async fn removed_node_is_denied_despite_its_certificate() {
         "{printed}"
     );
 
-    let started_at = Instant::now();
-    while status_client
-        .vitals(peer::VitalsRequest::default())
-        .await
-        .is_ok()
-    {
-        assert!(started_at.elapsed() < TIMEOUT, "node 3 is still accepted");
-        sleep(POLL_INTERVAL).await;
-    }
+    wait_for(async || {
+        ensure!(
+            status_client
+                .vitals(peer::VitalsRequest::default())
+                .await
+                .is_err(),
+            "node 3 is still accepted"
+        );
+        Ok(())
+    })
+    .await;
     let denied =
         |status: tonic::Status| assert_eq!(status.code(), Code::PermissionDenied, "{status}");
     denied(

@@ -10,14 +10,14 @@ use tokio::time::{sleep, timeout};
 use crate::{
     ring_replicas::{assert_command_fails, assert_command_succeeds},
     support::{
-        TestNode,
+        TestNode, http_client,
         ring::{BROWSER, SITE, TIMEOUT, beacon, send, wait_for_count, wait_for_ring, wait_until},
     },
 };
 
 /// Sends beacons until the node rejects one or exits, and returns the number of acknowledged ones.
 async fn send_until_rejected(address: String, sender: u32) -> u64 {
-    let client = reqwest::Client::builder().no_proxy().build().unwrap();
+    let client = http_client();
     let mut acknowledged = 0;
     loop {
         let url = format!("https://{SITE}/{sender}/{acknowledged}");

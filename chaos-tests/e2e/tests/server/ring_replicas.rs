@@ -2,15 +2,15 @@
 
 use std::process::Output;
 
+use anyhow::ensure;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use crate::support::{
     TestNode,
-    ring::{
-        POLL_INTERVAL, TIMEOUT, is_converged, ring_of_three, send, wait_for_count, wait_for_ring,
-    },
+    ring::{is_converged, ring_of_three, send, wait_for_count, wait_for_ring},
+    wait_for,
 };
 
 /// Exit codes of `ringtail status`.
@@ -44,23 +44,20 @@ pub(crate) fn assert_command_succeeds(node: &TestNode, token: &str, arguments: &
 
 /// Polls `ringtail status` until it exits with this code, and asserts that each call returns quickly.
 async fn wait_for_status_code(node: &TestNode, token: &str, code: i32) -> Output {
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         let requested_at = Instant::now();
         let output = node.cli_as(token, &["status"]);
         let took = requested_at.elapsed();
         assert!(took.as_secs() < 5, "the status command took {took:?}");
-        if output.status.code() == Some(code) {
-            return output;
-        }
-        let printed = text(&[output.stdout, output.stderr].concat());
-        assert!(
-            started_at.elapsed() < TIMEOUT,
+        let printed = text(&[&output.stdout[..], &output.stderr].concat());
+        ensure!(
+            output.status.code() == Some(code),
             "{:?}, not {code}: {printed}",
             output.status
         );
-        sleep(POLL_INTERVAL).await;
-    }
+        Ok(output)
+    })
+    .await
 }
 
 pub(crate) async fn wait_until_converged(node: &TestNode, token: &str, voters: usize) {
@@ -166,16 +163,16 @@ async fn dead_node_causes_no_loss_of_live_replicas_and_can_rejoin() {
 }
 
 async fn wait_for_metric(node: &TestNode, line: &str) {
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         let (_, metrics) = node.send(Method::GET, "/metrics", None, "").await;
         let metrics = metrics.as_str().unwrap();
-        if metrics.lines().any(|found| found == line) {
-            return;
-        }
-        assert!(started_at.elapsed() < TIMEOUT, "no {line}: {metrics}");
-        sleep(POLL_INTERVAL).await;
-    }
+        ensure!(
+            metrics.lines().any(|found| found == line),
+            "no {line}: {metrics}"
+        );
+        Ok(())
+    })
+    .await;
 }
 
 #[tokio::test]
@@ -194,28 +191,28 @@ async fn without_a_quorum_status_responds_quickly_and_results_are_marked_stale()
     let query = "query --site ring.test --metrics pageviews --range all";
     let query: Vec<&str> = query.split(' ').collect();
     for arguments in [&query[..], &[&query[..], &["--csv"]].concat()] {
-        let started_at = Instant::now();
-        loop {
+        wait_for(async || {
             let output = nodes[0].cli(arguments);
             assert!(text(&output.stdout).contains("10"), "{output:?}");
-            if text(&output.stderr)
-                .starts_with("warning: the results may be stale; they are as of 20")
-            {
-                break;
-            }
-            assert!(started_at.elapsed() < TIMEOUT, "{output:?}");
-            sleep(POLL_INTERVAL).await;
-        }
+            ensure!(
+                text(&output.stderr)
+                    .starts_with("warning: the results may be stale; they are as of 20"),
+                "{output:?}"
+            );
+            Ok(())
+        })
+        .await;
     }
     // Results become stale a few seconds before the node considers itself isolated.
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         let printed = text(&nodes[0].cli(&["site", "add", "late.test"]).stderr);
-        if printed.contains("a majority of the ring's nodes is unreachable") {
-            break;
-        }
-        assert!(started_at.elapsed() < TIMEOUT, "{printed}");
-    }
+        ensure!(
+            printed.contains("a majority of the ring's nodes is unreachable"),
+            "{printed}"
+        );
+        Ok(())
+    })
+    .await;
 }
 
 #[tokio::test]
@@ -229,19 +226,18 @@ async fn status_reports_a_full_disk_first() {
 
 /// Polls a node until the first line of its status starts with `expected`, and returns the summary.
 pub(crate) async fn wait_for_summary(node: &TestNode, token: &str, expected: &str) -> Value {
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         let (_, status) = node
             .send(Method::GET, "/api/v1/status", Some(token), "")
             .await;
         let summary = &status["summary"];
-        if summary["text"]
-            .as_str()
-            .is_some_and(|text| text.starts_with(expected))
-        {
-            return summary.clone();
-        }
-        assert!(started_at.elapsed() < TIMEOUT, "{summary}");
-        sleep(4 * POLL_INTERVAL).await;
-    }
+        ensure!(
+            summary["text"]
+                .as_str()
+                .is_some_and(|text| text.starts_with(expected)),
+            "{summary}"
+        );
+        Ok(summary.clone())
+    })
+    .await
 }

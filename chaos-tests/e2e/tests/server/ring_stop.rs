@@ -13,7 +13,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::Request;
 
 use crate::support::{
-    TestNode,
+    TestNode, http_client,
     ring::{BROWSER, SITE, TIMEOUT, is_converged, ring_of_three, wait_for_count, wait_for_ring},
 };
 
@@ -44,7 +44,7 @@ async fn stopping_node_transfers_leadership_and_ends_open_streams() {
     let ack = responses.message().await.unwrap().unwrap();
     assert_eq!((ack.sequence, ack.durable, ack.failure), (1, 1, None));
 
-    let mut visitors = reqwest::Client::new()
+    let mut visitors = http_client()
         .get(format!("{}/api/v1/realtime?site={SITE}", nodes[0].http))
         .bearer_auth(&token)
         .send()

@@ -6,7 +6,7 @@ use reqwest::{
 };
 use serde_json::{Value, json};
 
-use crate::support::{TestNode, ring::wait_for_latest_features};
+use crate::support::{TestNode, http_client, ring::wait_for_latest_features};
 
 const SIGN_IN: &str = "/api/v1/sign-in";
 const SESSION: &str = "/api/v1/session";
@@ -20,7 +20,7 @@ pub(crate) async fn send_with_headers(
     headers: &[(&str, &str)],
     body: Value,
 ) -> (StatusCode, HeaderMap, Value) {
-    let client = reqwest::Client::builder().no_proxy().build().unwrap();
+    let client = http_client();
     let request = client.request(method, format!("{}{path}", node.http));
     let request = headers
         .iter()
@@ -114,7 +114,7 @@ async fn browser_stays_signed_in_until_its_key_is_revoked() {
 
 #[tokio::test]
 async fn cookie_is_accepted_only_from_the_same_origin() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let (cookie, _) = sign_in(&node, json!({"key": node.token()})).await;
     let cookie = ("cookie", &*cookie);
     let origin = ("origin", &*node.http);
@@ -143,7 +143,7 @@ async fn cookie_is_accepted_only_from_the_same_origin() {
 
 #[tokio::test]
 async fn signing_out_clears_the_cookie_and_keeps_the_key() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let (cookie, _) = sign_in(&node, json!({"key": node.token()})).await;
     let own_headers = [("cookie", &*cookie), ("origin", &*node.http)];
     let (status, headers, _) =
@@ -169,7 +169,7 @@ async fn signing_out_clears_the_cookie_and_keeps_the_key() {
 
 #[tokio::test]
 async fn cookie_is_secure_behind_tls() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     wait_for_latest_features(&node).await;
     let credentials = json!({"key": node.token()});
     let host = node.http.strip_prefix("http://").unwrap();
@@ -199,7 +199,7 @@ async fn renewed(node: &TestNode, cookie: &str, host: &str) -> String {
 #[tokio::test]
 async fn renewal_behind_a_proxy_keeps_the_cookie_secure_and_links_use_the_public_url() {
     let environment = [("RINGTAIL_PUBLIC_URL", "https://stats.test/")];
-    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &environment);
+    let node = TestNode::in_process_with(&environment);
     wait_for_latest_features(&node).await;
     let credentials = json!({"key": node.token()});
     let browser = [

@@ -12,7 +12,7 @@ const LINKS: &str = "/api/v1/sites/one.test/links";
 
 /// Starts a node with two sites and a link to the first. Returns the node, the link and its secret.
 async fn node_with_link(link: Value) -> (TestNode, Value, String) {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     for domain in ["one.test", "two.test"] {
         node.admin(Method::POST, "/api/v1/sites", json!({"domain": domain}))
             .await;

@@ -65,7 +65,7 @@ async fn link_grants_its_creators_permissions_once() {
 
 #[tokio::test]
 async fn link_requires_read_access_to_the_site() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     node.admin(Method::POST, "/api/v1/sites", json!({"domain": "one.test"}))
         .await;
     let admin = node.token();
@@ -100,7 +100,7 @@ async fn link_requires_read_access_to_the_site() {
 
 #[tokio::test]
 async fn the_command_prints_the_link() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     node.admin(Method::POST, "/api/v1/sites", json!({"domain": "one.test"}))
         .await;
     let printed = node.cli(&["dashboard", "--site", "one.test"]);

@@ -2,16 +2,13 @@
 
 use std::io::Write as _;
 
+use anyhow::ensure;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
 
 use crate::{
     numbers::{FIREFOX, node_with_site, send},
-    support::{
-        TestNode, WITHOUT_ARCHIVE,
-        ring::{POLL_INTERVAL, TIMEOUT},
-    },
+    support::{Host, TestNode, WITHOUT_ARCHIVE, wait_for},
 };
 
 const SITE: &str = "/api/v1/sites/shop.test";
@@ -60,7 +57,7 @@ fn import(node: &TestNode, pages: &[&str]) -> Value {
 
 #[tokio::test]
 async fn order_within_a_batch_decides_between_equal_times() {
-    let node = node_with_site("UTC", &[]).await;
+    let node = node_with_site(Host::InProcess, "UTC", &[]).await;
     let second = jiff::Timestamp::now().as_second() - 5;
     let mut events = Vec::new();
     for visitor in 0..30 {
@@ -85,7 +82,7 @@ async fn order_within_a_batch_decides_between_equal_times() {
 
 #[tokio::test]
 async fn excluded_paths_masking_and_referrers_follow_the_settings() {
-    let node = node_with_site("UTC", &[]).await;
+    let node = node_with_site(Host::InProcess, "UTC", &[]).await;
     let settings = "site set shop.test --excluded-paths /staff/**,/büro --mask-urls false \
                     --ignored-referrers https://Bank.example/ --counted-referrers stripe.com";
     cli(&node, &settings.split(' ').collect::<Vec<_>>());
@@ -140,7 +137,7 @@ async fn excluded_paths_masking_and_referrers_follow_the_settings() {
 
 #[tokio::test]
 async fn goals_ignore_trailing_slashes_and_spaces() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     cli(
         &node,
         &[
@@ -175,20 +172,20 @@ async fn goals_ignore_trailing_slashes_and_spaces() {
 
 /// Waits until the site has a time zone and no other generation, and asserts the hour of the imported view.
 async fn assert_zone(node: &TestNode, zone: &str, hour: &str) {
-    let started = Instant::now();
-    loop {
+    wait_for(async || {
         let site = node.admin(Method::GET, SITE, Value::Null).await;
         let status = cli(
             node,
             &["reprocess", "status", "--site", "shop.test", "--json"],
         );
         let status: Value = serde_json::from_str(&status).unwrap();
-        if site["timezone"] == zone && status["next"].is_null() && status["former"].is_null() {
-            break;
-        }
-        assert!(started.elapsed() < TIMEOUT, "{site} {status}");
-        sleep(POLL_INTERVAL).await;
-    }
+        ensure!(
+            site["timezone"] == zone && status["next"].is_null() && status["former"].is_null(),
+            "{site} {status}"
+        );
+        Ok(())
+    })
+    .await;
     assert_eq!(
         rows(node, &["time:hour"], "events").await,
         json!([[hour, 1]])
@@ -197,7 +194,7 @@ async fn assert_zone(node: &TestNode, zone: &str, hour: &str) {
 
 #[tokio::test]
 async fn time_zone_changes_at_once_without_events_and_by_reprocessing_with_them() {
-    let node = node_with_site("UTC", &[]).await;
+    let node = node_with_site(Host::InProcess, "UTC", &[]).await;
     let site = node
         .admin(Method::PATCH, SITE, json!({"timezone": "america/lima"}))
         .await;
@@ -213,16 +210,17 @@ async fn time_zone_changes_at_once_without_events_and_by_reprocessing_with_them(
 
     // A later request wins, whether or not the earlier one is complete.
     for zone in ["Pacific/Fiji", "Asia/Kathmandu"] {
-        let started = Instant::now();
         // The request conflicts for a moment after a switch, until the new generation is accepted.
-        while !node
-            .cli(&["site", "set", "shop.test", "--timezone", zone])
-            .status
-            .success()
-        {
-            assert!(started.elapsed() < TIMEOUT, "cannot change to {zone}");
-            sleep(POLL_INTERVAL).await;
-        }
+        wait_for(async || {
+            ensure!(
+                node.cli(&["site", "set", "shop.test", "--timezone", zone])
+                    .status
+                    .success(),
+                "cannot change to {zone}"
+            );
+            Ok(())
+        })
+        .await;
     }
     assert_zone(&node, "Asia/Kathmandu", "2026-05-05 02:00:00").await;
 
@@ -264,7 +262,7 @@ async fn time_zone_changes_at_once_without_events_and_by_reprocessing_with_them(
 
 #[tokio::test]
 async fn time_zone_of_a_site_with_events_requires_an_archive() {
-    let node = node_with_site("UTC", WITHOUT_ARCHIVE).await;
+    let node = node_with_site(Host::InProcess, "UTC", WITHOUT_ARCHIVE).await;
     import(&node, &["/"]);
     let output = node.cli(&["site", "set", "shop.test", "--timezone", "Asia/Tokyo"]);
     let error = String::from_utf8_lossy(&output.stderr);

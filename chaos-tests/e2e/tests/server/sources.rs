@@ -12,7 +12,7 @@ use crate::{
     numbers::FIREFOX,
     records::node_with_two_sites,
     support::{
-        TestNode,
+        Host, TestNode, http_client,
         ring::{wait_for_ring, wait_until},
     },
 };
@@ -52,7 +52,7 @@ async fn summary(node: &TestNode, path: &str) -> Value {
 
 #[tokio::test]
 async fn secrets_can_be_changed_and_are_audited_but_never_shown() {
-    let node = node_with_two_sites().await;
+    let node = node_with_two_sites(Host::InProcess).await;
     let padded = source("segment", " web\n", Some(&format!(" {SECRET}\r\n")));
     let (status, added) = send(&node, Method::POST, ONE, &padded).await;
     assert_eq!(status, 201, "{added}");
@@ -101,7 +101,7 @@ async fn secrets_can_be_changed_and_are_audited_but_never_shown() {
 
 #[tokio::test]
 async fn invalid_and_taken_values_add_nothing() {
-    let node = node_with_two_sites().await;
+    let node = node_with_two_sites(Host::InProcess).await;
     add(&node, TWO, source("ga4", "G-TAKEN", Some(SECRET))).await;
     let public = "phc_public_0123456789";
     add(&node, TWO, source("posthog", public, Some(SECRET))).await;
@@ -151,7 +151,7 @@ async fn invalid_and_taken_values_add_nothing() {
 
 #[tokio::test]
 async fn concurrent_requests_cannot_exceed_the_limit() {
-    let node = node_with_two_sites().await;
+    let node = node_with_two_sites(Host::InProcess).await;
     let sources: Vec<_> = (0..60)
         .map(|number| source("matomo", &number.to_string(), None))
         .collect();
@@ -165,7 +165,7 @@ async fn concurrent_requests_cannot_exceed_the_limit() {
 
 #[tokio::test]
 async fn only_those_who_can_add_keys_reach_a_source() {
-    let node = node_with_two_sites().await;
+    let node = node_with_two_sites(Host::InProcess).await;
     let path = add(&node, ONE, source("segment", "web", Some(SECRET))).await;
     let key = async |site: &str, scope: &str| {
         let key = json!({"site": site, "scope": scope});
@@ -218,7 +218,7 @@ async fn only_those_who_can_add_keys_reach_a_source() {
 
 #[tokio::test]
 async fn sources_survive_a_restart_and_a_restore_and_go_with_their_site() {
-    let node = node_with_two_sites().await;
+    let node = node_with_two_sites(Host::Process).await;
     let web = source("segment", "web", Some(SECRET));
     add(&node, ONE, web.clone()).await;
     let node = TestNode::start_in(node.kill(), &[]);
@@ -240,7 +240,7 @@ async fn sources_survive_a_restart_and_a_restore_and_go_with_their_site() {
 #[tokio::test]
 async fn a_ring_with_older_nodes_rejects_sources() {
     let older = [("RINGTAIL_FEATURE_LEVEL_MAX", "6")];
-    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &older);
+    let node = TestNode::in_process_with(&older);
     let has_level_6 = |ring: &Value| ring["feature_gate"] == 6;
     wait_for_ring(&node, &node.token(), "at level 6", has_level_6).await;
     node.admin(Method::POST, "/api/v1/sites", json!({"domain": "one.test"}))
@@ -253,7 +253,7 @@ async fn a_ring_with_older_nodes_rejects_sources() {
 
 #[tokio::test]
 async fn instructions_contain_the_address_and_the_escaped_id() {
-    let node = node_with_two_sites().await;
+    let node = node_with_two_sites(Host::InProcess).await;
     let code = async |vendor: &str, id: &str| {
         let added = node.admin(Method::POST, ONE, source(vendor, id, None));
         let added = added.await;
@@ -285,9 +285,9 @@ async fn instructions_contain_the_address_and_the_escaped_id() {
 
 #[tokio::test]
 async fn sites_with_the_same_local_id_get_only_their_own_events() {
-    let node = node_with_two_sites().await;
+    let node = node_with_two_sites(Host::InProcess).await;
     let post = async |path: &str, body: Value| {
-        let request = reqwest::Client::new().post(format!("{}{path}", node.http));
+        let request = http_client().post(format!("{}{path}", node.http));
         let request = request.header("user-agent", FIREFOX).json(&body);
         request.send().await.unwrap().status().as_u16()
     };

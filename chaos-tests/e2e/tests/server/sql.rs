@@ -9,18 +9,17 @@ mod protocol;
 mod ring;
 mod sales;
 
-use std::time::Instant;
-
+use anyhow::ensure;
 use jiff::{SignedDuration, Timestamp};
 use reqwest::Method;
+use ringtail_testkit::{
+    require,
+    tools::{JAVAC, MAVEN, PYTHON},
+};
 use serde_json::{Value, json};
-use tokio::time::sleep;
 use tokio_postgres::{Client, Error, NoTls, SimpleQueryMessage};
 
-use crate::support::{
-    TestNode,
-    ring::{BROWSER, POLL_INTERVAL, TIMEOUT},
-};
+use crate::support::{Host, TestNode, ring::BROWSER, wait_for};
 
 const SAMPLE: &str = "semicomplete.com";
 const SHOP: &str = "shop.test";
@@ -30,10 +29,6 @@ const FAST_CHECKPOINTS: &[(&str, &str)] = &[("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_
 const ENDLESS_ROWS: &str =
     "SELECT value, repeat('x', 1000 + value % 2) FROM generate_series(1, 1000000000000)";
 const ENDLESS_SUM: &str = "SELECT sum(value % 7) FROM generate_series(1, 1000000000000)";
-
-fn start(environment: &[(&str, &str)]) -> TestNode {
-    TestNode::start_with(tempfile::tempdir().unwrap(), &[], environment)
-}
 
 async fn try_to_connect(node: &TestNode, key: &str) -> Result<Client, Error> {
     let address = format!(
@@ -94,17 +89,14 @@ async fn report_rows(
     metrics: &[&str],
 ) -> Vec<String> {
     let query = json!({"site_id": site, "date_range": "all", "metrics": metrics, "dimensions": [dimension]});
-    let started_at = Instant::now();
-    let report = loop {
+    let report = wait_for(async || {
         let (_, report) = node
             .send(Method::POST, "/api/v2/query", Some(key), query.to_string())
             .await;
-        if report["meta"]["pending_late"] == json!(0) {
-            break report;
-        }
-        assert!(started_at.elapsed() < TIMEOUT, "{report}");
-        sleep(POLL_INTERVAL).await;
-    };
+        ensure!(report["meta"]["pending_late"] == json!(0), "{report}");
+        Ok(report)
+    })
+    .await;
     let rows = report["results"].as_array().unwrap().iter().map(|row| {
         let numbers = row["metrics"]
             .as_array()
@@ -119,18 +111,16 @@ async fn report_rows(
 }
 
 async fn wait_for_running_statements(node: &TestNode, statements: u64) {
-    let started_at = Instant::now();
-    while node
-        .prometheus_value("ringtail_sql_statements_running")
-        .await
-        != statements
-    {
-        assert!(
-            started_at.elapsed() < TIMEOUT,
+    wait_for(async || {
+        ensure!(
+            node.prometheus_value("ringtail_sql_statements_running")
+                .await
+                == statements,
             "expected {statements} running statements"
         );
-        sleep(POLL_INTERVAL).await;
-    }
+        Ok(())
+    })
+    .await;
 }
 
 fn command(node: &TestNode, arguments: &[&str]) -> String {
@@ -196,8 +186,8 @@ async fn send_visits(node: &TestNode, key: &str, site: &str, people: &str) {
 }
 
 /// Starts a node with the sample log and the shop, and returns it with an admin connection.
-async fn node_with_data(environment: &[(&str, &str)]) -> (TestNode, Client) {
-    let node = start(environment);
+async fn node_with_data(host: Host, environment: &[(&str, &str)]) -> (TestNode, Client) {
+    let node = TestNode::start_on(host, environment);
     import_sample(&node);
     command(
         &node,
@@ -210,8 +200,8 @@ async fn node_with_data(environment: &[(&str, &str)]) -> (TestNode, Client) {
 
 /// Runs the checks that only read. They share a node, because loading its data takes longer than most of them.
 #[tokio::test]
-async fn statements_and_clients_get_the_expected_results() {
-    let (node, _) = node_with_data(FAST_CHECKPOINTS).await;
+async fn statements_get_the_expected_results() {
+    let (node, _) = node_with_data(Host::InProcess, FAST_CHECKPOINTS).await;
     // This report waits until the shop's late events are counted.
     report_rows(&node, &node.token(), SHOP, "time:day", &["events"]).await;
     dialect::chart_expressions_have_the_same_values_as_in_postgres(&node).await;
@@ -223,6 +213,16 @@ async fn statements_and_clients_get_the_expected_results() {
     protocol::copy_writes_each_format(&node).await;
     protocol::settings_and_errors_behave_as_in_postgres(&node).await;
     clients::catalog_has_the_comments_of_columns(&node).await;
+}
+
+#[tokio::test]
+async fn python_and_java_clients_get_the_expected_results() {
+    // Stop before the data is loaded if a client cannot run.
+    for tool in [PYTHON, JAVAC, MAVEN] {
+        require(tool);
+    }
+    let (node, _) = node_with_data(Host::InProcess, FAST_CHECKPOINTS).await;
+    report_rows(&node, &node.token(), SHOP, "time:day", &["events"]).await;
     clients::arrow_jdbc_driver_reads_all_metadata(&node);
     let expected = clients::expectations(&node).await;
     clients::psycopg_sqlalchemy_and_adbc_see_the_numbers(&node, expected.clone());

@@ -2,14 +2,12 @@
 
 use std::{fs, net::TcpListener, process::Child};
 
+use anyhow::ensure;
 use reqwest::{Method, StatusCode};
 use serde_json::json;
-use tokio::time::{Instant, sleep};
 
 use crate::support::{
-    TestNode, failed_start_in, kill_when_file_exists,
-    ring::{POLL_INTERVAL, TIMEOUT},
-    ringtail, serve,
+    TestNode, failed_start_in, http_client, kill_when_file_exists, ringtail, serve, wait_for,
 };
 
 /// A node process that may never become ready. It is killed on drop.
@@ -24,20 +22,17 @@ impl Drop for StartingNode {
 
 /// Polls the URL until the response satisfies `predicate`.
 async fn wait_for_response(url: &str, predicate: impl Fn(StatusCode, &str) -> bool) {
-    let client = reqwest::Client::builder().no_proxy().build().unwrap();
-    let started_at = Instant::now();
-    loop {
+    let client = http_client();
+    wait_for(async || {
         let response = client.get(url).send().await;
         let result = match response {
             Ok(response) => (response.status(), response.text().await.unwrap()),
             Err(error) => (StatusCode::BAD_GATEWAY, error.to_string()),
         };
-        if predicate(result.0, &result.1) {
-            return;
-        }
-        assert!(started_at.elapsed() < TIMEOUT, "{url}: {result:?}");
-        sleep(POLL_INTERVAL).await;
-    }
+        ensure!(predicate(result.0, &result.1), "{url}: {result:?}");
+        Ok(())
+    })
+    .await;
 }
 
 #[tokio::test]

@@ -5,6 +5,7 @@ use std::{
     process::{Command, Stdio},
 };
 
+use anyhow::ensure;
 use prost::Message as _;
 use reqwest::Method;
 use ringtail_proto::{
@@ -25,6 +26,7 @@ use crate::support::{
         BROWSER, POLL_INTERVAL, SITE, TIMEOUT, is_converged, send, send_to, wait_for_count,
         wait_for_ring,
     },
+    wait_for,
 };
 
 /// Gives each node its own archive directory and frequent checkpoints.
@@ -104,8 +106,7 @@ async fn trigger_archiving(node: &TestNode, token: &str) {
 
 /// Triggers archiving until at least `count_min` events are archived.
 pub(crate) async fn wait_until_archived(nodes: &[TestNode], token: &str, count_min: u64) {
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         for node in nodes {
             trigger_archiving(node, token).await;
         }
@@ -119,15 +120,13 @@ pub(crate) async fn wait_until_archived(nodes: &[TestNode], token: &str, count_m
             let rows: u64 = events.map(|object| object["rows"].as_u64().unwrap()).sum();
             archived = archived.max(rows);
         }
-        if archived >= count_min {
-            return;
-        }
-        assert!(
-            started_at.elapsed() < TIMEOUT,
+        ensure!(
+            archived >= count_min,
             "only {archived} of {count_min} events are archived"
         );
-        sleep(POLL_INTERVAL).await;
-    }
+        Ok(())
+    })
+    .await;
 }
 
 #[tokio::test]
@@ -201,7 +200,7 @@ async fn each_event_arrives_once_from_archive_and_log_on_any_node_despite_a_cras
 
 #[tokio::test]
 async fn subscription_from_now_gets_new_events_and_optional_verdicts() {
-    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], LOCAL_ARCHIVE);
+    let node = TestNode::in_process_with(LOCAL_ARCHIVE);
     let token = node.token();
     for site in [SITE, OTHER] {
         let site = json!({"domain": site});
@@ -335,21 +334,18 @@ async fn subscriptions_are_authorized_and_limited_per_key() {
 
 /// Waits until the node's gauge shows `expected` subscriptions.
 async fn wait_for_subscriptions(node: &TestNode, expected: usize) {
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         let (_, metrics) = node.send(Method::GET, "/metrics", None, "").await;
         let metrics = metrics.as_str().unwrap_or_default();
         let mut lines = metrics.lines();
         let shown = lines.find_map(|line| line.strip_prefix("ringtail_subscriptions "));
-        if shown == Some(&expected.to_string()) {
-            return;
-        }
-        assert!(
-            started_at.elapsed() < TIMEOUT,
+        ensure!(
+            shown == Some(&expected.to_string()),
             "{shown:?} instead of {expected}"
         );
-        sleep(POLL_INTERVAL).await;
-    }
+        Ok(())
+    })
+    .await;
 }
 
 #[tokio::test]
@@ -383,7 +379,7 @@ async fn unavailable_group_ends_the_subscription_after_a_minute() {
 
 #[tokio::test]
 async fn large_events_arrive_in_responses_of_bounded_size() {
-    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], LOCAL_ARCHIVE);
+    let node = TestNode::in_process_with(LOCAL_ARCHIVE);
     let token = node.token();
     let site = json!({"domain": SITE});
     node.admin(Method::POST, "/api/v1/sites", site).await;
@@ -430,7 +426,7 @@ async fn large_events_arrive_in_responses_of_bounded_size() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cli_prints_json_lines_and_resumes_from_a_cursor() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let token = node.token();
     let site = json!({"domain": SITE});
     node.admin(Method::POST, "/api/v1/sites", site).await;

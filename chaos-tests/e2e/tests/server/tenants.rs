@@ -8,7 +8,7 @@ mod shares;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::support::{TestNode, ring::wait_for_latest_features};
+use crate::support::{Host, TestNode, ring::wait_for_latest_features};
 
 const GREEDY: &str = "greedy.test";
 const QUIET: &str = "quiet.test";
@@ -21,12 +21,12 @@ struct Tenants {
 }
 
 impl Tenants {
-    async fn start() -> Self {
+    async fn start(host: Host) -> Self {
         let environment = [
             ("RINGTAIL_PARTITIONS", "1"),
             ("RINGTAIL_WEBHOOK_NETWORKS", r#"["127.0.0.1/32"]"#),
         ];
-        let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &environment);
+        let node = TestNode::start_on(host, &environment);
         wait_for_latest_features(&node).await;
         let admin_key = async |site: &str| {
             node.admin(Method::POST, "/api/v1/sites", json!({"domain": site}))

@@ -17,7 +17,7 @@ use tokio_stream::wrappers::TcpListenerStream;
 use tonic::{Request, Response, Status, transport::Server};
 
 use crate::support::{
-    TestNode,
+    TestNode, http_client,
     ring::{BROWSER, SITE, TIMEOUT, count, ring_of_three_with, send, wait_for_ring},
 };
 
@@ -104,7 +104,7 @@ async fn events_and_queries_are_followed_across_nodes() {
     let client_trace = "0123456789abcdef0123456789abcdef";
     let beacon =
         json!({"name": "pageview", "domain": SITE, "url": format!("https://{SITE}/private-page")});
-    let request = reqwest::Client::new()
+    let request = http_client()
         .post(format!("{}/api/event", nodes[0].http))
         .header(
             "traceparent",
@@ -158,7 +158,7 @@ async fn a_client_cannot_force_sampling() {
             ("RINGTAIL_TRACE_ONE_IN", one_in),
         ];
         let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &environment);
-        let request = reqwest::Client::new()
+        let request = http_client()
             .post(format!("{}/api/event", node.http))
             .header(
                 "traceparent",

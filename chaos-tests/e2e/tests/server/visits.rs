@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, fs, path::Path};
 
+use anyhow::ensure;
 use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
@@ -10,6 +11,7 @@ use crate::support::{
     TestNode,
     duckdb::duckdb,
     ring::{POLL_INTERVAL, TIMEOUT},
+    wait_for,
 };
 
 const SITE: &str = "semicomplete.com";
@@ -92,8 +94,7 @@ fn columns_missing_from_placeholder(table: &str) -> String {
 
 /// Triggers archiving until everything is in the archive.
 async fn wait_until_fully_archived(node: &TestNode, token: &str) {
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         let (_, archived) = node
             .send(Method::POST, "/api/v1/archive/seal", Some(token), "{}")
             .await;
@@ -105,18 +106,19 @@ async fn wait_until_fully_archived(node: &TestNode, token: &str) {
             .unwrap()
             .iter()
             .all(|group| group["unsealed"].is_null());
-        if is_archived && archived["visits"] == json!(0) {
-            return;
-        }
-        assert!(started_at.elapsed() < TIMEOUT, "{archived} {archive:#}");
-        sleep(POLL_INTERVAL).await;
-    }
+        ensure!(
+            is_archived && archived["visits"] == json!(0),
+            "{archived} {archive:#}"
+        );
+        Ok(())
+    })
+    .await;
 }
 
 #[tokio::test]
 async fn sql_over_the_archive_matches_the_reports() {
     let fast_checkpoints = [("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")];
-    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &fast_checkpoints);
+    let node = TestNode::in_process_with(&fast_checkpoints);
     let token = node.token();
     node.admin(Method::POST, "/api/v1/sites", json!({"domain": SITE}))
         .await;

@@ -14,6 +14,7 @@ use ringtail_proto::{
     VisitTotals, VisitorId,
     stored::{EventBatch, SiteEvents, StoredEvent, site_command::Change},
 };
+use ringtail_testkit::{require, tools::PYTHON};
 use serde_json::{Value, json};
 
 use crate::common::log::{LogGenerator, NOON_MS, TestEntry, add};
@@ -208,7 +209,7 @@ async fn duckdb_finds_the_sums_that_were_written() {
     write_archive(directory.path(), &log).await;
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/duckdb/totals.py");
     let environment = concat!(env!("CARGO_TARGET_TMPDIR"), "/duckdb");
-    let output = Command::new("python3")
+    let output = Command::new(require(PYTHON))
         .args([script, environment])
         .arg(directory.path())
         .output()

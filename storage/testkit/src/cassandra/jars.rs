@@ -6,9 +6,10 @@ use std::{
     process::{self, Command, Stdio},
 };
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, ensure};
 
 use super::VERSION;
+use crate::{require, require_processes, stop, tools::MAVEN};
 
 /// The Maven plugin that fetches the jars, pinned for reproducibility.
 const PLUGIN: &str = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies";
@@ -16,9 +17,10 @@ const PLUGIN: &str = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:cop
 /// Returns the folder with all jars, fetching them first if necessary.
 ///
 /// # Errors
-/// Fails if Java 17 or Maven is missing, or the packages cannot be fetched.
+/// Fails if the packages cannot be fetched. Without Java 17 or Maven, it stops the test.
 pub(crate) fn folder() -> anyhow::Result<PathBuf> {
-    check_java()?;
+    require_processes();
+    check_java();
     let home = env::var_os("HOME").context("cannot locate the jar cache: HOME is not set")?;
     let cache = PathBuf::from(home).join(".cache/ringtail/cassandra");
     let folder = cache.join(VERSION);
@@ -52,7 +54,7 @@ fn fetch(cache: &Path, folder: &Path) -> anyhow::Result<()> {
 fn run_maven(partial: &Path) -> anyhow::Result<()> {
     let project = partial.join("pom.xml");
     fs::write(&project, project_text()).with_context(|| project.display().to_string())?;
-    let output = Command::new("mvn")
+    let output = Command::new(require(MAVEN))
         .args(["--quiet", "--batch-mode", PLUGIN, "-DincludeScope=runtime"])
         .arg(format!(
             "-DoutputDirectory={}",
@@ -61,7 +63,7 @@ fn run_maven(partial: &Path) -> anyhow::Result<()> {
         .current_dir(partial)
         .stdin(Stdio::null())
         .output()
-        .context("Maven is missing; on Debian: apt-get install maven")?;
+        .context("cannot start Maven")?;
     ensure!(
         output.status.success() && has_jars(&partial.join("jars")),
         "Maven cannot fetch Cassandra {VERSION}: {}",
@@ -83,20 +85,14 @@ fn project_text() -> String {
 }
 
 /// Cassandra 5.0 runs on Java 11 and 17; the flags here are those of 17.
-fn check_java() -> anyhow::Result<()> {
+fn check_java() {
     let output = Command::new("java")
         .arg("-version")
         .stdin(Stdio::null())
-        .output()
-        .context("Java 17 is missing; on Debian: apt-get install openjdk-17-jre-headless")?;
-    let version_output = String::from_utf8_lossy(&output.stderr);
-    if !is_java_17(&version_output) {
-        bail!(
-            "Cassandra requires Java 17, but `java -version` reports {}",
-            version_output.lines().next().unwrap_or_default()
-        );
+        .output();
+    if !output.is_ok_and(|output| is_java_17(&String::from_utf8_lossy(&output.stderr))) {
+        stop("needs Java 17");
     }
-    Ok(())
 }
 
 fn is_java_17(version_output: &str) -> bool {

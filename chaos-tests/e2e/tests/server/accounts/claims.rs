@@ -6,9 +6,10 @@ use std::{
 };
 
 use ringtail_harness::process::ServerProcess;
+use ringtail_testkit::{require, tools::DNSMASQ};
 use serde_json::{Value, json};
 
-use super::{SITES, TestNode, column, new_user, operator, start_with};
+use super::{SITES, TestNode, column, new_user, operator};
 use crate::{forecasts::receivers::SmtpServer, support::ring::wait_until};
 
 const CLAIMS: &str = "/api/v1/domain-claims";
@@ -16,7 +17,7 @@ const VERIFY: &str = "/api/v1/domain-claims/verify";
 
 /// Starts a DNS server with the TXT records of these claims.
 async fn serve_records(address: SocketAddr, claims: &[&Value]) -> ServerProcess {
-    let mut command = Command::new("/usr/sbin/dnsmasq");
+    let mut command = Command::new(require(DNSMASQ));
     command.args([
         "--no-daemon",
         "--conf-file=/dev/null",
@@ -49,7 +50,7 @@ async fn a_proved_domain_is_taken_from_another_claimant_without_its_data() {
         .local_addr()
         .unwrap();
     let (smtp, servers) = (SmtpServer::start("tls"), format!("[{dns}]"));
-    let node = start_with(
+    let node = TestNode::in_process_with(
         &[
             &smtp.environment()[..],
             &[
@@ -127,7 +128,7 @@ async fn a_proved_domain_is_taken_from_another_claimant_without_its_data() {
 
 #[tokio::test]
 async fn domains_cannot_be_claimed_unless_sign_up_is_open() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let user = new_user(&node, "jo@shop.test").await;
     assert_eq!(
         user.post(CLAIMS, json!({"domain": "shop.test"}))

@@ -1,20 +1,22 @@
 //! Tests of passwords, second factors and sessions on one node.
 
+use std::time::Duration;
+
 use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::{
     Browser, OTHER_PASSWORD, PASSWORD, SESSION, SIGN_IN, SITES, TestNode, cli_with_input, column,
-    enable_totp, new_user, operator, restart_later, signed_in, totp,
+    enable_totp, new_user, operator, signed_in, totp,
 };
-use crate::support::data_search::DataSearch;
+use crate::support::{data_search::DataSearch, http_client};
 
 const EMAIL: &str = "jo@shop.test";
 const SESSIONS: &str = "/api/v1/account/sessions";
 
 #[tokio::test]
 async fn a_script_adds_a_user_and_a_member_and_signs_in() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     assert!(node.cli(&["site", "add", "shop.test"]).status.success());
     let add = |email, input: &str| {
         cli_with_input(&node, &["user", "add", email, "--password-stdin"], input)
@@ -128,7 +130,7 @@ async fn the_cookie_is_no_key_and_no_file_contains_it_or_the_password() {
 
 #[tokio::test]
 async fn another_page_cannot_use_the_cookie_or_sign_in() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let browser = new_user(&node, EMAIL).await;
     for headers in [
         &[("sec-fetch-site", "cross-site")][..],
@@ -151,7 +153,7 @@ async fn another_page_cannot_use_the_cookie_or_sign_in() {
         );
     }
     // An old browser sends a form without saying where it comes from.
-    let client = reqwest::Client::builder().no_proxy().build().unwrap();
+    let client = http_client();
     for (path, status) in [("/api/v1/account/delete", 403), (SIGN_IN, 400)] {
         let form = client
             .post(format!("{}{path}", node.http))
@@ -166,7 +168,7 @@ async fn another_page_cannot_use_the_cookie_or_sign_in() {
 
 #[tokio::test]
 async fn sessions_are_listed_and_revoked_only_by_their_user() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let (first, other) = (
         new_user(&node, EMAIL).await,
         new_user(&node, "other@shop.test").await,
@@ -202,8 +204,9 @@ async fn sessions_are_listed_and_revoked_only_by_their_user() {
 
 #[tokio::test]
 async fn a_session_ends_after_a_week_without_use_and_after_thirty_days() {
-    let mut node = TestNode::start();
-    let (mut used, idle) = (new_user(&node, EMAIL).await, signed_in(&node, EMAIL).await);
+    let node = TestNode::in_process();
+    let mut today = 0;
+    let (used, idle) = (new_user(&node, EMAIL).await, signed_in(&node, EMAIL).await);
     for (day, expected) in [
         (6, [200, 200]),
         (12, [200, 401]),
@@ -211,8 +214,8 @@ async fn a_session_ends_after_a_week_without_use_and_after_thirty_days() {
         (24, [200, 401]),
         (30, [401, 401]),
     ] {
-        node = restart_later(node, &format!("+{day}d"), &[]).await;
-        used = used.at(&node);
+        node.advance(Duration::from_hours(24 * (day - today))).await;
+        today = day;
         assert_eq!(
             [
                 used.get(SESSION).await.status,
@@ -222,12 +225,11 @@ async fn a_session_ends_after_a_week_without_use_and_after_thirty_days() {
             "day {day}"
         );
     }
-    node.terminate().await;
 }
 
 #[tokio::test]
 async fn changing_the_password_needs_the_old_one_and_ends_other_sessions() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let (browser, other) = (new_user(&node, EMAIL).await, signed_in(&node, EMAIL).await);
     let change = async |old: Value, new| {
         browser
@@ -265,7 +267,7 @@ async fn changing_the_password_needs_the_old_one_and_ends_other_sessions() {
 
 #[tokio::test]
 async fn a_second_factor_is_required_and_each_code_works_once() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let (browser, earlier) = (new_user(&node, EMAIL).await, signed_in(&node, EMAIL).await);
     browser
         .post("/api/v1/account/totp", json!({}))
@@ -328,7 +330,7 @@ async fn a_second_factor_is_required_and_each_code_works_once() {
 
 #[tokio::test]
 async fn the_operator_disables_users_and_removes_a_lost_second_factor() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let (browser, operator) = (new_user(&node, EMAIL).await, operator(&node));
     let user = format!("/api/v1/users/{}", browser.user_id().await);
     enable_totp(&browser).await;

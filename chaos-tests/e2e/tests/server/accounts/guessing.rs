@@ -7,9 +7,11 @@ use tokio::{io::AsyncWriteExt as _, net::TcpStream};
 
 use super::{
     BEHIND_PROXY, Browser, PASSWORD, SIGN_IN, SITES, TestNode, enable_totp, new_user, operator,
-    start_with,
 };
-use crate::support::ring::{BROWSER, SITE, beacon, wait_for_count, wait_until};
+use crate::support::{
+    Host, http_client,
+    ring::{BROWSER, SITE, beacon, wait_for_count, wait_until},
+};
 
 const EMAIL: &str = "jo@shop.test";
 
@@ -30,14 +32,11 @@ async fn password_checks(node: &TestNode, outcome: &str) -> u64 {
 /// The `password_flood` benchmark measures the latency of beacons during such a flood.
 #[tokio::test]
 async fn ten_thousand_attempts_cost_few_hashes_and_lose_no_beacon() {
-    let node = start_with(&[BEHIND_PROXY]);
+    let node = TestNode::start_on(Host::Process, &[BEHIND_PROXY]);
     node.admin(Method::POST, SITES, json!({"domain": SITE}))
         .await;
     let signed_in = new_user(&node, EMAIL).await;
-    let (client, started) = (
-        reqwest::Client::builder().no_proxy().build().unwrap(),
-        std::time::Instant::now(),
-    );
+    let (client, started) = (http_client(), std::time::Instant::now());
     let attempts = stream::iter(0..10_000).map(|number| {
         let request = client
             .post(format!("{}{SIGN_IN}", node.http))
@@ -87,7 +86,7 @@ async fn ten_thousand_attempts_cost_few_hashes_and_lose_no_beacon() {
 
 #[tokio::test]
 async fn known_and_unknown_addresses_get_the_same_responses_and_work() {
-    let node = start_with(&[BEHIND_PROXY]);
+    let node = TestNode::start_on(Host::Process, &[BEHIND_PROXY]);
     new_user(&node, EMAIL).await;
     operator(&node)
         .post("/api/v1/users", json!({"email": "no-password@shop.test"}))
@@ -149,7 +148,7 @@ async fn an_attempt_counts_even_if_the_client_resets_its_connection() {
 
 #[tokio::test]
 async fn codes_cannot_be_guessed_from_many_addresses() {
-    let node = start_with(&[BEHIND_PROXY]);
+    let node = TestNode::in_process_with(&[BEHIND_PROXY]);
     enable_totp(&new_user(&node, EMAIL).await).await;
     for number in 0..12 {
         let guess = json!({"email": EMAIL, "password": PASSWORD, "totp": "1234567"});

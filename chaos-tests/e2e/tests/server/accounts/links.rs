@@ -1,12 +1,14 @@
 //! Tests of the links that work once: for the first operator, for signing up, for passwords and for invitations.
 
+use std::time::Duration;
+
 use futures::future::join_all;
 use ringtail_harness::process::ServerProcess;
 use serde_json::{Value, json};
 
 use super::{
     ACCEPT, Browser, INSPECT_LINK, OTHER_PASSWORD, PASSWORD, SESSION, SITES, TestNode, USE_LINK,
-    column, enable_totp, grant, new_user, operator, restart_later, start_with, token_in,
+    column, enable_totp, grant, new_user, operator, token_in,
 };
 use crate::{
     forecasts::receivers::SmtpServer,
@@ -30,7 +32,9 @@ fn start_and_read_link(data: tempfile::TempDir) -> (TestNode, Option<String>) {
 fn start_with_mail(sign_up: &str) -> (TestNode, SmtpServer) {
     let smtp = SmtpServer::start("starttls");
     (
-        start_with(&[&smtp.environment()[..], &[("RINGTAIL_SIGN_UP", sign_up)]].concat()),
+        TestNode::in_process_with(
+            &[&smtp.environment()[..], &[("RINGTAIL_SIGN_UP", sign_up)]].concat(),
+        ),
         smtp,
     )
 }
@@ -175,7 +179,7 @@ async fn open_sign_up_confirms_the_address_and_does_not_reveal_accounts() {
 
 #[tokio::test]
 async fn closed_sign_up_lets_only_existing_users_accept_invitations() {
-    let node = start_with(&[("RINGTAIL_SIGN_UP", "closed")]);
+    let node = TestNode::in_process_with(&[("RINGTAIL_SIGN_UP", "closed")]);
     let (owner, visitor) = (new_user(&node, EMAIL).await, Browser::new(&node));
     let team = owner.add_site("shop.test").await;
     visitor
@@ -319,7 +323,7 @@ async fn a_mailed_invitation_is_for_its_recipient_and_its_text_stays_text() {
 
 #[tokio::test]
 async fn a_copied_invitation_works_once_and_only_while_its_sender_is_an_owner() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let (owner, second) = (
         new_user(&node, EMAIL).await,
         new_user(&node, "second@shop.test").await,
@@ -393,7 +397,8 @@ async fn a_copied_invitation_works_once_and_only_while_its_sender_is_an_owner() 
 
 #[tokio::test]
 async fn every_link_expires() {
-    let (mut node, mut smtp) = start_with_mail("open");
+    let [minutes_31, hours_25, days_8] = [31, 25 * 60, 8 * 24 * 60].map(Duration::from_mins);
+    let (node, mut smtp) = start_with_mail("open");
     let owner = new_user(&node, EMAIL).await;
     let link = operator(&node)
         .post(
@@ -404,7 +409,7 @@ async fn every_link_expires() {
         .ok();
     let mut links = vec![
         (
-            "+8d",
+            days_8,
             owner
                 .invite(
                     &owner.add_site("shop.test").await,
@@ -412,25 +417,25 @@ async fn every_link_expires() {
                 )
                 .await,
         ),
-        ("+25h", token_in(link["url"].as_str().unwrap())),
+        (hours_25, token_in(link["url"].as_str().unwrap())),
     ];
     for (path, email) in [(RESETS, EMAIL), (SIGN_UP, "new@shop.test")] {
         owner.post(path, json!({"email": email})).await.ok();
-        links.push(("+31m", token_in(&next_mail(&mut smtp, email).await)));
+        links.push((minutes_31, token_in(&next_mail(&mut smtp, email).await)));
     }
-    let environment = [&smtp.environment()[..], &[("RINGTAIL_SIGN_UP", "open")]].concat();
-    for offset in ["+31m", "+25h", "+8d"] {
+    let mut age = Duration::ZERO;
+    for offset in [minutes_31, hours_25, days_8] {
         for (_, token) in &links {
             Browser::new(&node)
                 .post(INSPECT_LINK, json!({"token": token}))
                 .await
                 .ok();
         }
-        node = restart_later(node, offset, &environment).await;
+        node.advance(offset - age).await;
+        age = offset;
         while let Some((_, token)) = links.pop_if(|(expiry, _)| *expiry == offset) {
             assert_invalid(&node, &token).await;
         }
     }
     assert!(links.is_empty());
-    node.terminate().await;
 }

@@ -1,10 +1,12 @@
 //! Tries every route with every role, with a foreign site, and with ended sessions.
 
+use std::time::Duration;
+
 use reqwest::Method;
 use ringtail_api_model::{AccessPolicy, ApiRoute};
 use serde_json::{Value, json};
 
-use super::{Browser, Reply, SESSION, SITES, TestNode, grant, new_user, operator, restart_later};
+use super::{Browser, Reply, SESSION, SITES, TestNode, grant, new_user, operator};
 
 const SITE: &str = "shop.test";
 const SITE_PATH: &str = "/api/v1/sites/shop.test";
@@ -148,7 +150,7 @@ async fn restore(node: &TestNode, team: &str, members: &[(String, String, &str)]
 
 #[tokio::test]
 async fn every_route_admits_exactly_the_roles_of_its_policy() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let team = new_user(&node, "founder@shop.test")
         .await
         .add_site(SITE)
@@ -228,10 +230,10 @@ async fn every_route_admits_exactly_the_roles_of_its_policy() {
 
 #[tokio::test]
 async fn every_route_rejects_an_expired_revoked_or_forged_session() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let expired = new_user(&node, "owner@shop.test").await;
     let team = expired.add_site(SITE).await;
-    let node = restart_later(node, "+31d", &[]).await;
+    node.advance(Duration::from_hours(31 * 24)).await;
     let signed_out = super::signed_in(&node, "owner@shop.test").await;
     let revoked = signed_out.at(&node);
     signed_out.delete(SESSION).await.ok();
@@ -265,7 +267,6 @@ async fn every_route_rejects_an_expired_revoked_or_forged_session() {
             );
         }
     }
-    node.terminate().await;
 }
 
 fn protected_routes() -> impl Iterator<Item = ApiRoute> {

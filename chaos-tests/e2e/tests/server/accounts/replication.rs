@@ -7,11 +7,14 @@ use tokio::time::sleep;
 
 use super::{
     Browser, PASSWORD, SESSION, SIGN_IN, SITES, TestNode, column, enable_totp, grant, new_user,
-    operator, signed_in, sites::visit, start_with,
+    operator, signed_in, sites::visit,
 };
 use crate::{
     backup::{restore, url},
-    support::ring::{SITE, ring_of_three, wait_for_latest_features, wait_until},
+    support::{
+        Host,
+        ring::{SITE, ring_of_three, wait_for_latest_features, wait_until},
+    },
 };
 
 const EMAIL: &str = "jo@shop.test";
@@ -67,7 +70,7 @@ async fn committed_indexes(node: &TestNode) -> Value {
 
 #[tokio::test]
 async fn reading_pages_writes_nothing_to_any_log() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let browser = new_user(&node, EMAIL).await;
     browser.add_site("shop.test").await;
     let query = json!({"site_id": "shop.test", "metrics": ["visitors"], "date_range": "7d"});
@@ -94,7 +97,7 @@ async fn reading_pages_writes_nothing_to_any_log() {
 
 #[tokio::test]
 async fn accounts_and_link_passwords_wait_until_all_nodes_are_upgraded() {
-    let node = start_with(&[("RINGTAIL_FEATURE_LEVEL_MAX", "6")]);
+    let node = TestNode::start_on(Host::Process, &[("RINGTAIL_FEATURE_LEVEL_MAX", "6")]);
     operator(&node)
         .post(SITES, json!({"domain": "shop.test"}))
         .await

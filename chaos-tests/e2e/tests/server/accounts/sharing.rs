@@ -8,7 +8,7 @@ const SITE: &str = "/api/v1/sites/shop.test";
 
 #[tokio::test]
 async fn a_link_with_a_password_opens_only_with_it() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let (owner, guest, links) = (
         new_user(&node, "owner@shop.test").await,
         Browser::new(&node),
@@ -81,7 +81,7 @@ async fn a_link_with_a_password_opens_only_with_it() {
 
 #[tokio::test]
 async fn a_public_dashboard_shows_reports_and_nothing_about_people() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let (owner, visitor) = (
         new_user(&node, "owner@shop.test").await,
         Browser::with_key(&node, "public:shop.test"),
@@ -150,7 +150,7 @@ async fn a_public_dashboard_shows_reports_and_nothing_about_people() {
 
 #[tokio::test]
 async fn only_the_embedded_view_may_be_framed_and_only_by_the_named_origins() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let owner = new_user(&node, "owner@shop.test").await;
     owner.add_site("shop.test").await;
     for origin in [

@@ -3,7 +3,7 @@
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
-use super::{BEHIND_PROXY, Browser, TestNode, column, new_user, operator, start_with};
+use super::{BEHIND_PROXY, Browser, TestNode, column, new_user, operator};
 use crate::support::ring::{BROWSER, wait_until};
 
 const SITE: &str = "/api/v1/sites/shop.test";
@@ -29,7 +29,7 @@ pub(super) async fn visit(
 
 #[tokio::test]
 async fn the_overview_has_the_figures_and_the_tracking_state_of_each_site() {
-    let node = start_with(&[("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")]);
+    let node = TestNode::in_process_with(&[("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")]);
     let (owner, operator) = (new_user(&node, "owner@shop.test").await, operator(&node));
     // It is about noon in this zone, so no event below is near midnight.
     let zone = format!(
@@ -106,7 +106,7 @@ async fn the_overview_has_the_figures_and_the_tracking_state_of_each_site() {
 
 #[tokio::test]
 async fn excluded_and_misdirected_events_are_explained_by_the_check() {
-    let node = start_with(&[BEHIND_PROXY]);
+    let node = TestNode::in_process_with(&[BEHIND_PROXY]);
     let owner = new_user(&node, "owner@shop.test").await;
     owner.add_site("shop.test").await;
     for (name, entry) in [

@@ -3,9 +3,7 @@
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use super::{
-    ACCEPT, Browser, PASSWORD, SITES, TestNode, column, grant, new_user, operator, start_with,
-};
+use super::{ACCEPT, Browser, PASSWORD, SITES, TestNode, column, grant, new_user, operator};
 use crate::support::ring::TIMEOUT;
 
 const SITE: &str = "/api/v1/sites/shop.test";
@@ -17,7 +15,7 @@ async fn domains(browser: &Browser) -> Value {
 
 #[tokio::test]
 async fn the_higher_of_the_team_role_and_the_site_role_applies() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let (owner, member) = (
         new_user(&node, "owner@shop.test").await,
         new_user(&node, "member@shop.test").await,
@@ -93,7 +91,7 @@ async fn the_higher_of_the_team_role_and_the_site_role_applies() {
 
 #[tokio::test]
 async fn a_removed_owner_keeps_no_key_and_no_stream() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let (owner, leaver) = (
         new_user(&node, "owner@shop.test").await,
         new_user(&node, "leaver@shop.test").await,
@@ -149,7 +147,7 @@ async fn a_removed_owner_keeps_no_key_and_no_stream() {
 
 #[tokio::test]
 async fn a_site_is_transferred_only_by_an_owner_of_its_team() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let (agency, client) = (
         new_user(&node, "agency@shop.test").await,
         new_user(&node, "client@shop.test").await,
@@ -229,7 +227,7 @@ async fn a_site_is_transferred_only_by_an_owner_of_its_team() {
 
 #[tokio::test]
 async fn a_team_keeps_an_owner_and_an_account_is_deleted_with_its_empty_teams() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let (owner, member) = (
         new_user(&node, "owner@shop.test").await,
         new_user(&node, "member@shop.test").await,
@@ -305,7 +303,7 @@ async fn a_team_keeps_an_owner_and_an_account_is_deleted_with_its_empty_teams() 
 
 #[tokio::test]
 async fn one_user_cannot_exhaust_sites_teams_or_the_audit_log() {
-    let node = start_with(&[("RINGTAIL_SITES_PER_TEAM_MAX", "1")]);
+    let node = TestNode::in_process_with(&[("RINGTAIL_SITES_PER_TEAM_MAX", "1")]);
     let (user, operator) = (new_user(&node, "owner@shop.test").await, operator(&node));
     operator
         .patch("/api/v1/quota", json!({"audit_records": 5, "keys": 1}))
@@ -387,7 +385,7 @@ async fn all_pages(
 
 #[tokio::test]
 async fn lists_are_paged_and_searched() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let (owner, operator, mut team) = (
         new_user(&node, "owner@shop.test").await,
         operator(&node),

@@ -1,10 +1,11 @@
 //! Who may run analyses, and from which origins. `accounts/matrix.rs` covers the roles of accounts.
 
 use super::*;
+use crate::support::http_client;
 
 #[tokio::test]
 async fn guests_may_run_every_analysis_except_visits() {
-    let node = shop().await;
+    let node = shop(Host::InProcess).await;
     let link = cli(&node, &["link", "add", "board"]);
     let (_, link) = link.split_once("#token=").unwrap();
     node.admin(Method::PATCH, SITE_PATH, json!({"public": true}))
@@ -23,7 +24,7 @@ async fn guests_may_run_every_analysis_except_visits() {
         )
         .await;
     let key = key["secret"].as_str().unwrap();
-    let client = reqwest::Client::builder().no_proxy().build().unwrap();
+    let client = http_client();
     for name in AnalysisKind::ALL.iter().map(|kind| kind.name()) {
         let as_guest = if name == "visits" { 403 } else { 200 };
         for (secret, fields, status) in [

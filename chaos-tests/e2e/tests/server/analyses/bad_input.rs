@@ -12,7 +12,7 @@ fn nested(depth: usize) -> Value {
 
 #[tokio::test]
 async fn invalid_requests_are_rejected_with_their_cause() {
-    let node = shop().await;
+    let node = shop(Host::InProcess).await;
     let exploding = json!(["matches", "event:page", ["((a{1000}){1000}){1000}"]]);
     let common = json!([
         [{"colour": 1}, "unknown field `colour`"],
@@ -104,7 +104,7 @@ async fn analysis_stops_when_its_client_disconnects() {
             .collect();
         event(&number.to_string(), 1, &format!("/a{path}"), json!({}))
     });
-    let node = node_with(&events.collect::<Vec<_>>()).await;
+    let node = node_with(Host::Process, &events.collect::<Vec<_>>()).await;
     // The checkpoint at shutdown merges the late events.
     let node = TestNode::start_in(node.terminate().await, &[]);
     analyze(&node, "funnel", json!({"date_range": "all"})).await;

@@ -31,7 +31,7 @@ async fn assert_csv(node: &TestNode, name: &str, fields: Value, expected: Value)
 
 #[tokio::test]
 async fn csv_has_every_section_and_escapes_formulas() {
-    let node = shop().await;
+    let node = shop(Host::InProcess).await;
     let escaped = format!("'{HOSTILE}");
     let cases = json!([
         ["funnel", {"dimension": "visit:source", "interval": "day", "compare": "previous_period"}, [
@@ -71,7 +71,7 @@ async fn csv_has_every_section_and_escapes_formulas() {
 
 #[tokio::test]
 async fn every_command_prints_text_csv_and_json() {
-    let node = shop().await;
+    let node = shop(Host::InProcess).await;
     let range = period().join(",");
     for (command, expected) in [
         (
@@ -122,7 +122,7 @@ async fn every_command_prints_text_csv_and_json() {
 
 #[tokio::test]
 async fn visits_are_found_by_any_id_and_listed_in_pages() {
-    let node = shop().await;
+    let node = shop(Host::InProcess).await;
     let found = analyze(&node, "visits", json!({"visitor": "a"})).await;
     let visit = &found["visits"][0];
     assert_eq!(column(&visit["events"], "page"), ["/", "/cart", "/thanks"]);

@@ -30,7 +30,7 @@ async fn visits_name_the_built_in_rules_and_the_rules_of_the_site() {
     let events = arrivals.clone().map(|(visitor, [link, referrer, ..])| {
         event(&visitor.to_string(), 1, link, json!({"referrer": referrer}))
     });
-    let node = node_with(&events.collect::<Vec<_>>()).await;
+    let node = node_with(Host::InProcess, &events.collect::<Vec<_>>()).await;
     for (visitor, [_, _, source, channel]) in arrivals {
         assert_rule(&node, visitor, "source_rule", source).await;
         assert_rule(&node, visitor, "channel_rule", channel).await;
@@ -70,7 +70,7 @@ async fn visits_name_the_built_in_rules_and_the_rules_of_the_site() {
 
 #[tokio::test]
 async fn visits_list_dropped_events_with_the_time_that_they_cover() {
-    let node = shop().await;
+    let node = shop(Host::InProcess).await;
     let bot = event(
         "e",
         0,

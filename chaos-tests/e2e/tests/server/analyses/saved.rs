@@ -4,7 +4,7 @@ use super::*;
 
 #[tokio::test]
 async fn funnels_are_saved_run_replaced_and_removed() {
-    let node = shop().await;
+    let node = shop(Host::Process).await;
     let path = format!("{SITE_PATH}/funnels");
     let segment =
         json!({"name": "Search", "filters": [["is", "visit:source", ["Google"]], page("/")]});

@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 use tonic::{Code, Request, Response, transport::Channel};
 
 use super::{PROPERTY, Shop, add_property, named, printed, request};
+use crate::support::http_client;
 
 async fn grpc_client(shop: &Shop) -> BetaAnalyticsDataClient<Channel> {
     BetaAnalyticsDataClient::connect(shop.node.grpc.clone())
@@ -127,7 +128,7 @@ async fn all_methods_respond_alike_over_rest_and_grpc() {
         json!([{"name": "screenPageViews", "type": 1}])
     );
 
-    let client = reqwest::Client::builder().no_proxy().build().unwrap();
+    let client = http_client();
     let url = format!("{}/v1beta/{PROPERTY}:runReport", shop.node.http);
     let headers = "authorization,x-goog-api-client";
     let preflight = client

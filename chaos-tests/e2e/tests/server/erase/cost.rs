@@ -12,14 +12,14 @@ use super::{
 };
 use crate::backup::{restore, url};
 use crate::support::{
-    TestNode,
+    Host, TestNode,
     data_search::DataSearch,
     ring::{SITE, wait_for_count},
 };
 
 #[tokio::test]
 async fn erasure_touches_only_the_days_of_the_person_and_equals_a_reprocessing() {
-    let (node, token) = start().await;
+    let (node, token) = start(Host::Process).await;
     add_site(&node, SITE).await;
     import(&node, &Vec::from_iter(5..405));
     wait_for_rows(&node, &token, 400).await;
@@ -89,7 +89,7 @@ async fn erasure_touches_only_the_days_of_the_person_and_equals_a_reprocessing()
 
 /// Starts a node whose site has two imported visits and one by Jane.
 async fn start_with_janes_visit() -> (TestNode, String) {
-    let (node, token) = start().await;
+    let (node, token) = start(Host::Process).await;
     add_site(&node, SITE).await;
     import(&node, &[5, 6]);
     let janes = view(1, "/only-jane-read-this", "phone", JANE);

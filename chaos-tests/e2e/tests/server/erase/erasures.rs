@@ -2,12 +2,11 @@
 
 use std::process::Output;
 
+use anyhow::ensure;
 use reqwest::Method;
 use serde_json::Value;
-use tokio::time::{Instant, sleep};
 
-use super::TIMEOUT;
-use crate::support::{TestNode, ring::POLL_INTERVAL};
+use crate::support::{TestNode, wait_for};
 
 pub(crate) async fn erasure(node: &TestNode, token: &str, id: &str) -> Value {
     let path = format!("/api/v1/erasures/{id}");
@@ -22,19 +21,16 @@ pub(crate) async fn wait_for_state(
     id: &str,
     states: &[&str],
 ) -> Value {
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         let erasure = erasure(node, token, id).await;
         let state = erasure["state"].as_str().unwrap_or_default();
-        if states.contains(&state) {
-            return erasure;
-        }
-        assert!(
-            started_at.elapsed() < TIMEOUT,
+        ensure!(
+            states.contains(&state),
             "expected one of {states:?}: {erasure:#}"
         );
-        sleep(POLL_INTERVAL).await;
-    }
+        Ok(erasure)
+    })
+    .await
 }
 
 /// Runs a CLI command that must succeed, and returns its JSON output.

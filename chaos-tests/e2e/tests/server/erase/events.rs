@@ -1,14 +1,14 @@
 //! Page views for the erasure tests.
 
+use anyhow::ensure;
 use reqwest::{Method, StatusCode};
 use serde_json::json;
-use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
-use super::TIMEOUT;
 use crate::support::{
     TestNode,
-    ring::{BROWSER, POLL_INTERVAL, SITE},
+    ring::{BROWSER, SITE},
+    wait_for,
 };
 
 /// Jane's user id when she is signed in.
@@ -50,7 +50,6 @@ impl PageView {
 
 /// Retries until the event is accepted. The returned status shows whether it was counted or spooled.
 pub(crate) async fn send(node: &TestNode, token: &str, view: &PageView) -> StatusCode {
-    let started_at = Instant::now();
     let mut event = json!({
         "id": view.id(),
         "name": "pageview",
@@ -63,15 +62,16 @@ pub(crate) async fn send(node: &TestNode, token: &str, view: &PageView) -> Statu
         event["time"] = json!(time);
     }
     let body = json!({"site": view.site, "events": [event]}).to_string();
-    loop {
+    wait_for(async || {
         let path = "/api/v1/events";
         let (status, response) = node
             .send(Method::POST, path, Some(token), body.clone())
             .await;
-        if status == StatusCode::OK || status == StatusCode::ACCEPTED {
-            return status;
-        }
-        assert!(started_at.elapsed() < TIMEOUT, "{status} {response}");
-        sleep(POLL_INTERVAL).await;
-    }
+        ensure!(
+            status == StatusCode::OK || status == StatusCode::ACCEPTED,
+            "{status} {response}"
+        );
+        Ok(status)
+    })
+    .await
 }

@@ -2,16 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use anyhow::ensure;
 use bytes::Bytes;
 use reqwest::Method;
 use ringtail_checkpoint::{
     CheckpointStore as _, EmbeddedOptions, EmbeddedStore, GroupBatch, GroupKey,
 };
 use ringtail_proto::GroupId;
-use tokio::time::{Instant, sleep};
 
-use super::TIMEOUT;
-use crate::support::{TestNode, data_search::DataSearch, ring::POLL_INTERVAL};
+use crate::support::{TestNode, data_search::DataSearch, wait_for};
 
 /// Returns the matches, grouped by top-level folder of the data directory.
 pub(crate) fn matches_by_folder(
@@ -36,8 +35,7 @@ pub(crate) fn assert_clean(search: &DataSearch, node: &TestNode) {
 /// Waits until the archive, log and store of every node contain all searched values. Archiving is triggered on all
 /// nodes because only leaders archive.
 pub(crate) async fn wait_until_stored(search: &DataSearch, nodes: &[&TestNode], token: &str) {
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         for node in nodes {
             let path = "/api/v1/archive/seal";
             node.send(Method::POST, path, Some(token), "{}").await;
@@ -51,12 +49,10 @@ pub(crate) async fn wait_until_stored(search: &DataSearch, nodes: &[&TestNode], 
             let mut folders = ["archive", "log", "store"].into_iter();
             folders.all(|folder| found.get(folder).is_some_and(is_complete))
         });
-        if is_everywhere {
-            return;
-        }
-        assert!(started_at.elapsed() < TIMEOUT, "{found:?}");
-        sleep(POLL_INTERVAL).await;
-    }
+        ensure!(is_everywhere, "{found:?}");
+        Ok(())
+    })
+    .await;
 }
 
 #[test]

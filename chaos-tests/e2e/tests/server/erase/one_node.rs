@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
-use tokio::time::{Duration, sleep};
+use tokio::time::Duration;
 
 use super::{
     add_site,
@@ -15,8 +15,9 @@ use super::{
     start,
 };
 use crate::support::{
-    TestNode,
+    Host, TestNode,
     data_search::DataSearch,
+    http_client,
     ring::{BROWSER, SITE, visitor_of},
 };
 
@@ -24,7 +25,7 @@ const OTHER: &str = "other.test";
 
 #[tokio::test]
 async fn erased_people_and_a_deleted_site_leave_no_data_in_files() {
-    let (node, token) = start().await;
+    let (node, token) = start(Host::InProcess).await;
     add_site(&node, SITE).await;
     let before = add_site(&node, OTHER).await;
     for count in 0..10 {
@@ -75,6 +76,7 @@ async fn erased_people_and_a_deleted_site_leave_no_data_in_files() {
         erase("--visitor", &format!("{:016x}", visitors[1])),
         erase("--user", JANE),
     ];
+    pass_grace_period(&node).await;
     for id in &started {
         wait_for_state(&node, &token, id, &["done"]).await;
     }
@@ -91,7 +93,7 @@ async fn erased_people_and_a_deleted_site_leave_no_data_in_files() {
     };
     send(&node, &token, &late).await;
     assert_eq!(site_metrics(&node, &token, SITE).await.unwrap(), expected);
-    sleep(Duration::from_secs(4)).await;
+    node.advance(Duration::from_secs(4)).await;
     node.admin(Method::POST, "/api/v1/archive/seal", json!({}))
         .await;
     assert_eq!(site_metrics(&node, &token, SITE).await.unwrap(), expected);
@@ -111,7 +113,7 @@ async fn erased_people_and_a_deleted_site_leave_no_data_in_files() {
         Some(expected.clone())
     );
     let again = erase("--user", JANE);
-    // The erasure takes a minute, so test site deletion in the meantime.
+    pass_grace_period(&node).await;
     assert_site_deletion(&node, &token, &before["id"], &of_other).await;
     let report = wait_for_state(&node, &token, &again, &["done"]).await;
     assert_eq!(report["linked_visitors"], json!(2), "{report:#}");
@@ -119,6 +121,12 @@ async fn erased_people_and_a_deleted_site_leave_no_data_in_files() {
         assert_clean(search, &node);
     }
     wait_for_expected_metrics(&node, &token, &expected).await;
+}
+
+/// Lets the minute pass in which a new erasure waits for events that are on their way.
+async fn pass_grace_period(node: &TestNode) {
+    node.run_job("erasure").await;
+    node.advance(Duration::from_secs(70)).await;
 }
 
 async fn assert_site_deletion(node: &TestNode, token: &str, id: &Value, search: &DataSearch) {
@@ -153,7 +161,7 @@ async fn assert_site_deletion(node: &TestNode, token: &str, id: &Value, search: 
 /// Returns the response to a browser event for a site, with the domain removed from the body.
 async fn beacon(node: &TestNode, domain: &str) -> (StatusCode, String) {
     let event = json!({"domain": domain, "name": "pageview", "url": "https://other.test/"});
-    let sent = reqwest::Client::new()
+    let sent = http_client()
         .post(format!("{}/api/event", node.http))
         .header("user-agent", BROWSER)
         .body(event.to_string());
@@ -165,7 +173,7 @@ async fn beacon(node: &TestNode, domain: &str) -> (StatusCode, String) {
 #[tokio::test]
 async fn invalid_erasure_is_rejected_with_a_reason() {
     let none = [("RINGTAIL_ARCHIVE", "none")];
-    let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &none);
+    let node = TestNode::in_process_with(&none);
     add_site(&node, SITE).await;
     let user = ["--user", JANE];
     let of = |site| [&["erase", "--site", site][..], &user].concat();

@@ -1,14 +1,10 @@
 //! Helpers that query and compare a site's reports.
 
+use anyhow::ensure;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
 
-use super::TIMEOUT;
-use crate::support::{
-    TestNode,
-    ring::{POLL_INTERVAL, SITE},
-};
+use crate::support::{TestNode, ring::SITE, wait_for};
 
 pub(crate) fn query(site: &str, dimension: Option<&str>) -> Value {
     json!({
@@ -40,14 +36,11 @@ pub(crate) async fn site_metrics(
 }
 
 pub(crate) async fn wait_for_metrics(node: &TestNode, token: &str) -> (Value, Value) {
-    let started_at = Instant::now();
-    loop {
-        if let Some(numbers) = site_metrics(node, token, SITE).await {
-            return numbers;
-        }
-        assert!(started_at.elapsed() < TIMEOUT);
-        sleep(POLL_INTERVAL).await;
-    }
+    wait_for(async || {
+        let metrics = site_metrics(node, token, SITE).await;
+        metrics.ok_or_else(|| anyhow::anyhow!("the query fails"))
+    })
+    .await
 }
 
 /// Waits until both sites have `views` page views and identical metrics.
@@ -57,20 +50,17 @@ pub(crate) async fn wait_until_sites_match(
     sites: [&str; 2],
     views: u64,
 ) {
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         let one = site_metrics(node, token, sites[0]).await;
         let other = site_metrics(node, token, sites[1]).await;
         let counted = one.as_ref().map(|(total, _)| &total[0]["metrics"][2]);
-        if one == other && counted == Some(&json!(views)) {
-            return;
-        }
-        assert!(
-            started_at.elapsed() < TIMEOUT,
+        ensure!(
+            one == other && counted == Some(&json!(views)),
             "{views}: {one:#?} {other:#?}"
         );
-        sleep(POLL_INTERVAL).await;
-    }
+        Ok(())
+    })
+    .await;
 }
 
 pub(crate) async fn wait_for_expected_metrics(
@@ -78,13 +68,10 @@ pub(crate) async fn wait_for_expected_metrics(
     token: &str,
     expected: &(Value, Value),
 ) {
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         let found = site_metrics(node, token, SITE).await;
-        if found.as_ref() == Some(expected) {
-            return;
-        }
-        assert!(started_at.elapsed() < TIMEOUT, "{expected:#?} {found:#?}");
-        sleep(POLL_INTERVAL).await;
-    }
+        ensure!(found.as_ref() == Some(expected), "{expected:#?} {found:#?}");
+        Ok(())
+    })
+    .await;
 }

@@ -2,14 +2,14 @@
 
 use std::fs;
 
+use anyhow::ensure;
 use jiff::{SignedDuration, Timestamp};
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
 use tokio_postgres::{Client, NoTls};
 
 use super::{
-    LOCAL_ARCHIVE, TIMEOUT, add_site,
+    LOCAL_ARCHIVE, add_site,
     erasures::{assert_command_fails, cli, erasure, wait_for_state},
     events::{JANE, send, unrelated_view, view},
     files::{assert_clean, wait_until_stored},
@@ -17,12 +17,12 @@ use super::{
     start,
 };
 use crate::support::{
-    TestNode,
+    Host, TestNode,
     data_search::DataSearch,
     ring::{
-        BROWSER, POLL_INTERVAL, SITE, ring_of_three_with, wait_for_count, wait_for_latest_features,
-        wait_for_ring,
+        BROWSER, SITE, ring_of_three_with, wait_for_count, wait_for_latest_features, wait_for_ring,
     },
+    wait_for,
 };
 
 /// Imports one visit to `/order/AGE` for each age in days.
@@ -60,18 +60,18 @@ async fn connect(node: &TestNode, token: &str) -> Client {
 pub(super) async fn wait_for_rows(node: &TestNode, token: &str, count: i64) {
     let client = connect(node, token).await;
     let sql = "SELECT (SELECT count(*) FROM events) AS e, (SELECT count(*) FROM visits) AS v";
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         node.send(Method::POST, "/api/v1/archive/seal", Some(token), "{}")
             .await;
         let found = client.query_one(sql, &[]).await;
         let found = found.map(|row| [0, 1].map(|column| row.get::<usize, i64>(column)));
-        if found.as_ref().is_ok_and(|found| *found == [count; 2]) {
-            return;
-        }
-        assert!(started_at.elapsed() < TIMEOUT, "{found:?}");
-        sleep(5 * POLL_INTERVAL).await;
-    }
+        ensure!(
+            found.as_ref().is_ok_and(|found| *found == [count; 2]),
+            "{found:?}"
+        );
+        Ok(())
+    })
+    .await;
 }
 
 /// Returns the state hashes of a node's site generations.
@@ -84,7 +84,7 @@ pub(super) async fn hashes(node: &TestNode, token: &str) -> Vec<Value> {
 
 #[tokio::test]
 async fn retention_deletes_visits_and_their_totals_survive_reprocessing() {
-    let (node, token) = start().await;
+    let (node, token) = start(Host::Process).await;
     add_site(&node, SITE).await;
     import(&node, &[500, 100, 33, 29, 2]);
     wait_for_count(&node, &token, 5).await;
@@ -148,28 +148,26 @@ async fn archive_truncated_below_level_7_is_rebuilt_only_once_the_missing_days_h
     cli(&node, &["site", "set", SITE, "--archive-days", "400"]);
 
     let node = TestNode::start_with(node.terminate().await, &[], LOCAL_ARCHIVE);
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         let body = query(SITE, None).to_string();
         let (_, report) = node
             .send(Method::POST, "/api/v2/query", Some(&token), body)
             .await;
-        if report["meta"]["expired_before"].is_string() {
-            break;
-        }
-        assert!(started_at.elapsed() < TIMEOUT, "{report}");
-        sleep(POLL_INTERVAL).await;
-    }
+        ensure!(report["meta"]["expired_before"].is_string(), "{report}");
+        Ok(())
+    })
+    .await;
     let reprocess = ["reprocess", "--site", SITE];
     assert_command_fails(&node, &reprocess, "lacks the oldest events");
     cli(&node, &["site", "set", SITE, "--archive-days", "30"]);
-    while !node.cli(&reprocess).status.success() {
-        assert!(
-            started_at.elapsed() < TIMEOUT,
+    wait_for(async || {
+        ensure!(
+            node.cli(&reprocess).status.success(),
             "the archive stays truncated"
         );
-        sleep(5 * POLL_INTERVAL).await;
-    }
+        Ok(())
+    })
+    .await;
     cli(&node, &["reprocess", "switch", "--site", SITE]);
     assert_eq!(wait_for_metrics(&node, &token).await, expected);
 }
@@ -204,15 +202,12 @@ async fn erasure_keeps_expired_totals_and_continues_while_a_node_is_down() {
     let id = started["id"].as_str().unwrap();
     wait_for_state(&nodes[0], &token, id, &["clearing"]).await;
     wait_for_expected_metrics(&nodes[1], &token, &expected).await;
-    let started_at = Instant::now();
-    while nodes
-        .iter()
-        .any(|node| !jane.find(node.data.path()).is_empty())
-    {
-        let found = jane.find(nodes[0].data.path());
-        assert!(started_at.elapsed() < TIMEOUT, "{found:?}");
-        sleep(10 * POLL_INTERVAL).await;
-    }
+    wait_for(async || {
+        let found = Vec::from_iter(nodes.iter().flat_map(|node| jane.find(node.data.path())));
+        ensure!(found.is_empty(), "{found:?}");
+        Ok(())
+    })
+    .await;
     assert_eq!(erasure(&nodes[0], &token, id).await["state"], "clearing");
 
     nodes.push(TestNode::start_with(data, &[], LOCAL_ARCHIVE));

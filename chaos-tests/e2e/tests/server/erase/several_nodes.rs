@@ -13,7 +13,7 @@ use super::{
     start,
 };
 use crate::support::{
-    TestNode,
+    Host, TestNode,
     data_search::DataSearch,
     ring::{SITE, is_converged, visitor_of, wait_for_ring},
 };
@@ -37,7 +37,7 @@ async fn wait_until_converged(nodes: &[&TestNode], token: &str) {
 
 #[tokio::test]
 async fn user_is_erased_from_every_disk_despite_traffic_and_a_node_crash() {
-    let (first, token) = start().await;
+    let (first, token) = start(Host::Process).await;
     add_site(&first, SITE).await;
     add_site(&first, CONTROL_SITE).await;
     let (second, third) = (

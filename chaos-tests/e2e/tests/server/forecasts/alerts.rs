@@ -1,5 +1,6 @@
 //! Tests of alerts delivered to a webhook.
 
+use anyhow::ensure;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
@@ -7,11 +8,12 @@ use super::{
     ALERTS, FAST_ALERTS, cli, delivery, has_sent,
     receivers::WebhookServer,
     shop::{SITE, Shop},
-    start, wait_for_record, with_fields,
+    wait_for_record, with_fields,
 };
 use crate::support::{
-    TestNode,
-    ring::{TIMEOUT, is_converged, send_to, wait_for_ring},
+    Host, TestNode,
+    ring::{is_converged, send_to, wait_for_ring},
+    wait_for,
 };
 
 /// Returns a silence alert. It fires at once because the shop's last event was yesterday.
@@ -27,23 +29,27 @@ async fn wait_for_next_round(node: &TestNode, token: &str, name: &str) {
         silence(name, &witness.url()),
         json!({"filters": [["is", "event:page", ["/shoes"]]]}),
     );
-    let started_at = tokio::time::Instant::now();
-    loop {
+    wait_for(async || {
         let (status, response) = node
             .send(Method::POST, ALERTS, Some(token), alert.to_string())
             .await;
         // During an election the alert may be stored although the request fails.
-        if status.is_success() || status == StatusCode::CONFLICT {
-            break;
-        }
-        assert!(started_at.elapsed() < TIMEOUT, "{response}");
-    }
+        ensure!(
+            status.is_success() || status == StatusCode::CONFLICT,
+            "{response}"
+        );
+        Ok(())
+    })
+    .await;
     wait_for_record(node, token, ALERTS, name, has_sent).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn drop_alert_fires_once_with_its_reason_and_other_alerts_stay_quiet() {
-    let (node, mut hook) = (start(&FAST_ALERTS), WebhookServer::start(200).await);
+    let (node, mut hook) = (
+        TestNode::start_on(Host::Process, &FAST_ALERTS),
+        WebhookServer::start(200).await,
+    );
     let mut shop = Shop::recent(29, 120.0);
     shop.without_google = Some(shop.days_ago(1));
     shop.import_into(&node).await;
@@ -116,7 +122,10 @@ async fn drop_alert_fires_once_with_its_reason_and_other_alerts_stay_quiet() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn spike_alert_reports_start_and_end() {
-    let (node, mut hook) = (start(&FAST_ALERTS), WebhookServer::start(200).await);
+    let (node, mut hook) = (
+        TestNode::in_process_with(&FAST_ALERTS),
+        WebhookServer::start(200).await,
+    );
     let mut shop = Shop::recent(29, 120.0);
     shop.forum_spike = Some(shop.days_ago(1));
     shop.import_into(&node).await;
@@ -149,7 +158,10 @@ async fn spike_alert_reports_start_and_end() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn silence_alert_is_retried_can_be_muted_and_ends_with_an_event() {
-    let (node, mut hook) = (start(&FAST_ALERTS), WebhookServer::start(503).await);
+    let (node, mut hook) = (
+        TestNode::start_on(Host::Process, &FAST_ALERTS),
+        WebhookServer::start(503).await,
+    );
     Shop::recent(1, 60.0).import_into(&node).await;
     let token = node.token();
     let id = node
@@ -215,7 +227,10 @@ async fn silence_alert_is_retried_can_be_muted_and_ends_with_an_event() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn another_node_continues_delivery_after_the_sender_dies() {
-    let (first, mut hook) = (start(&FAST_ALERTS), WebhookServer::start(503).await);
+    let (first, mut hook) = (
+        TestNode::start_on(Host::Process, &FAST_ALERTS),
+        WebhookServer::start(503).await,
+    );
     Shop::recent(1, 60.0).import_into(&first).await;
     let token = first.token();
     let mut nodes = vec![
@@ -257,7 +272,10 @@ async fn another_node_continues_delivery_after_the_sender_dies() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_redirect_is_not_followed() {
-    let (node, mut hook) = (start(&FAST_ALERTS), WebhookServer::start(307).await);
+    let (node, mut hook) = (
+        TestNode::in_process_with(&FAST_ALERTS),
+        WebhookServer::start(307).await,
+    );
     Shop::recent(1, 60.0).import_into(&node).await;
     node.admin(Method::POST, ALERTS, silence("Moved", &hook.url()))
         .await;
@@ -280,7 +298,10 @@ async fn a_redirect_is_not_followed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn invalid_or_undeliverable_alerts_are_rejected() {
-    let (node, mut hook) = (start(&FAST_ALERTS[..1]), WebhookServer::start(200).await);
+    let (node, mut hook) = (
+        TestNode::in_process_with(&FAST_ALERTS[..1]),
+        WebhookServer::start(200).await,
+    );
     Shop::recent(1, 60.0).import_into(&node).await;
     let token = node.token();
     // This host name is checked when it is resolved. It points to the receiver above.

@@ -14,7 +14,6 @@ use serde_json::{Value, json};
 use super::{
     cli, forecast,
     shop::{SITE, Shop},
-    start,
 };
 use crate::support::{TestNode, ring::wait_for_latest_features};
 
@@ -102,7 +101,7 @@ fn check(scores: &[Score]) {
 
 #[tokio::test]
 async fn the_sample_log_is_forecast_better_than_naively() {
-    let node = start(&[]);
+    let node = TestNode::in_process();
     node.admin(Method::POST, "/api/v1/sites", json!({"domain": SITE}))
         .await;
     wait_for_latest_features(&node).await;
@@ -130,7 +129,7 @@ async fn the_sample_log_is_forecast_better_than_naively() {
 
 #[tokio::test]
 async fn a_generated_shop_is_forecast_better_than_naively() {
-    let node = start(&[]);
+    let node = TestNode::in_process();
     let shop = Shop {
         zone: "UTC".to_owned(),
         end: date(2025, 6, 2),
@@ -162,7 +161,7 @@ async fn a_generated_shop_is_forecast_better_than_naively() {
 #[tokio::test]
 async fn a_shift_in_the_generated_shop_is_detected_without_false_alarms() {
     const SHIFT_DAYS: i32 = 10;
-    let node = start(&[]);
+    let node = TestNode::in_process();
     let mut shop = Shop {
         zone: "UTC".to_owned(),
         end: date(2025, 6, 2),

@@ -1,5 +1,6 @@
 //! Tests of `POST /api/v1/forecast`.
 
+use anyhow::ensure;
 use jiff::{Timestamp, ToSpan as _, civil::date};
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
@@ -7,9 +8,9 @@ use serde_json::{Value, json};
 use super::{
     ALERTS, cli, forecast,
     shop::{SITE, Shop},
-    start, with_fields,
+    with_fields,
 };
-use crate::support::ring::{BROWSER, POLL_INTERVAL, TIMEOUT};
+use crate::support::{TestNode, ring::BROWSER, wait_for};
 
 fn times(buckets: &Value) -> Vec<&str> {
     let buckets = buckets.as_array().unwrap().iter();
@@ -20,7 +21,7 @@ fn times(buckets: &Value) -> Vec<&str> {
 
 #[tokio::test]
 async fn anomalies_are_found_and_explained_for_any_metric_and_segment() {
-    let node = start(&[]);
+    let node = TestNode::start();
     let shop = Shop {
         zone: "Europe/Berlin".to_owned(),
         end: date(2025, 11, 3),
@@ -145,7 +146,7 @@ async fn anomalies_are_found_and_explained_for_any_metric_and_segment() {
 
 #[tokio::test]
 async fn revenue_is_forecast_per_currency_and_averages_are_explained() {
-    let node = start(&[("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")]);
+    let node = TestNode::in_process_with(&[("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1")]);
     Shop::recent(1, 1.0).import_into(&node).await;
     let (now, mut events) = (Timestamp::now().as_second() / 3_600 * 3_600, Vec::new());
     let hour = |ago: i64| Timestamp::from_second(now).unwrap() - ago.hours();
@@ -178,11 +179,14 @@ async fn revenue_is_forecast_per_currency_and_averages_are_explained() {
     let filters = json!([["is", "event:goal", ["Purchase"]]]);
     let count =
         json!({"site_id": SITE, "metrics": ["events"], "date_range": "all", "filters": filters});
-    let started_at = tokio::time::Instant::now();
-    while node.metrics(count.clone()).await[0] != events.len() {
-        assert!(started_at.elapsed() < TIMEOUT, "late events are not merged");
-        tokio::time::sleep(POLL_INTERVAL).await;
-    }
+    wait_for(async || {
+        ensure!(
+            node.metrics(count.clone()).await[0] == events.len(),
+            "late events are not merged"
+        );
+        Ok(())
+    })
+    .await;
     let request = json!({"date_range": [hour(24), hour(0)], "interval": "hour", "filters": filters, "explain": true});
     for metric in ["total_revenue", "average_revenue"] {
         let euros = forecast(
@@ -217,7 +221,7 @@ async fn revenue_is_forecast_per_currency_and_averages_are_explained() {
 
 #[tokio::test]
 async fn forecasts_use_report_permissions_and_reject_invalid_queries() {
-    let node = start(&[]);
+    let node = TestNode::in_process();
     Shop::recent(1, 5.0).import_into(&node).await;
     node.admin(
         Method::POST,

@@ -8,10 +8,10 @@ use super::{
     ALERTS, REPORTS, cli, delivery, has_sent,
     receivers::SmtpServer,
     shop::{HOSTILE_PAGE, SITE, Shop},
-    start, wait_for_record,
+    wait_for_record,
 };
 use crate::{
-    support::{TestNode, serve},
+    support::{Host, TestNode, serve},
     tls::issue,
 };
 
@@ -31,7 +31,7 @@ fn bodies<'a>(mail: &'a Value, name: &str) -> [&'a str; 2] {
 #[tokio::test]
 async fn weekly_and_monthly_reports_are_sent_once_and_match_queries() {
     let mut smtp = SmtpServer::start("starttls");
-    let node = start(&smtp.environment());
+    let node = TestNode::start_on(Host::Process, &smtp.environment());
     let mut shop = Shop::recent(63, 70.0);
     let monday = shop.days_ago(7 + i32::from(shop.end.weekday().to_monday_zero_offset()));
     shop.forum_spike = Some(monday + 1.day());
@@ -116,7 +116,7 @@ async fn weekly_and_monthly_reports_are_sent_once_and_match_queries() {
 #[tokio::test]
 async fn alert_delivery_is_tracked_per_recipient() {
     let mut smtp = SmtpServer::start("tls");
-    let node = start(&smtp.environment());
+    let node = TestNode::in_process_with(&smtp.environment());
     let mut shop = Shop::recent(29, 120.0);
     shop.without_google = Some(shop.days_ago(1));
     shop.import_into(&node).await;
@@ -173,7 +173,9 @@ async fn untrusted_certificate_or_wrong_password_fails_delivery_with_a_reason() 
         ("RINGTAIL_SMTP_CA_FILE", other, "certificate"),
         ("RINGTAIL_SMTP_PASSWORD_FILE", wrong, "535"),
     ] {
-        let node = start(&[smtp.environment(), vec![(setting, file.to_str().unwrap())]].concat());
+        let node = TestNode::in_process_with(
+            &[smtp.environment(), vec![(setting, file.to_str().unwrap())]].concat(),
+        );
         Shop::recent(1, 60.0).import_into(&node).await;
         cli(
             &node,

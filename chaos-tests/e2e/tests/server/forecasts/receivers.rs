@@ -9,6 +9,7 @@ use std::{
     },
 };
 
+use ringtail_testkit::{require, tools::PYTHON};
 use serde_json::Value;
 use tokio::{
     io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _},
@@ -132,7 +133,7 @@ impl SmtpServer {
             env!("CARGO_MANIFEST_DIR"),
             "/tests/server/forecasts/smtp_server.py"
         );
-        let mut child = Command::new("python3")
+        let mut child = Command::new(require(PYTHON))
             .args([
                 script,
                 concat!(env!("CARGO_TARGET_TMPDIR"), "/aiosmtpd"),

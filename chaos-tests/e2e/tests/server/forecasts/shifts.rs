@@ -8,9 +8,9 @@ use super::{
     ALERTS, FAST_ALERTS, forecast, has_sent,
     receivers::{SmtpServer, WebhookServer},
     shop::{SITE, Shop},
-    start, wait_for_record, with_fields,
+    wait_for_record, with_fields,
 };
-use crate::support::ring::BROWSER;
+use crate::support::{TestNode, ring::BROWSER};
 
 fn sum(buckets: &Value, field: &str) -> f64 {
     let buckets = buckets.as_array().unwrap().iter();
@@ -19,7 +19,7 @@ fn sum(buckets: &Value, field: &str) -> f64 {
 
 #[tokio::test]
 async fn outage_older_than_the_history_is_not_expected() {
-    let node = start(&[]);
+    let node = TestNode::in_process();
     let shop = Shop {
         zone: "UTC".to_owned(),
         end: date(2024, 3, 4),
@@ -60,7 +60,10 @@ async fn outage_older_than_the_history_is_not_expected() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn drop_alert_fires_during_a_shift_and_does_not_end_in_the_night() {
-    let (node, mut hook) = (start(&FAST_ALERTS), WebhookServer::start(200).await);
+    let (node, mut hook) = (
+        TestNode::in_process_with(&FAST_ALERTS),
+        WebhookServer::start(200).await,
+    );
     let mut shop = Shop::recent(56, 60.0);
     shop.reduced = Some((shop.days_ago(9), 0.5));
     shop.import_into(&node).await;
@@ -95,7 +98,7 @@ async fn drop_alert_fires_during_a_shift_and_does_not_end_in_the_night() {
 #[tokio::test]
 async fn alert_email_names_the_country() {
     let mut smtp = SmtpServer::start("tls");
-    let node = start(&smtp.environment());
+    let node = TestNode::in_process_with(&smtp.environment());
     let shop = Shop::recent(21, 60.0);
     shop.import_into(&node).await;
     let time = shop.days_ago(1).at(12, 0, 0, 0).in_tz(&shop.zone).unwrap();

@@ -4,13 +4,16 @@ use futures::future::join_all;
 use reqwest::Method;
 use serde_json::json;
 
-use super::{REPORTS, receivers::SmtpServer, shop::SITE, start, wait_for_record};
-use crate::support::ring::{is_converged, wait_for_latest_features, wait_for_ring};
+use super::{REPORTS, receivers::SmtpServer, shop::SITE, wait_for_record};
+use crate::support::{
+    Host, TestNode, http_client,
+    ring::{is_converged, wait_for_latest_features, wait_for_ring},
+};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_click_removes_only_its_recipient_at_any_node() {
     let mut smtp = SmtpServer::start("starttls");
-    let first = start(&smtp.environment());
+    let first = TestNode::start_on(Host::Process, &smtp.environment());
     let token = first.token();
     let other = first.start_joining_with(&smtp.environment());
     first
@@ -53,7 +56,7 @@ async fn one_click_removes_only_its_recipient_at_any_node() {
         paths.push(link.strip_prefix("https://stats.test").unwrap().to_owned());
     }
     let click = async |path: &String| {
-        let request = reqwest::Client::new().post(format!("{}{path}", other.http));
+        let request = http_client().post(format!("{}{path}", other.http));
         let request = request.header("content-type", "application/x-www-form-urlencoded");
         request
             .body("List-Unsubscribe=One-Click")

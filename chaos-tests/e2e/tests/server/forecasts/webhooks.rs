@@ -13,9 +13,9 @@ use super::{
     cli, delivery,
     receivers::WebhookServer,
     shop::{SITE, Shop},
-    start, wait_for_record, with_fields,
+    wait_for_record, with_fields,
 };
-use crate::support::ring::wait_for_latest_features;
+use crate::support::{TestNode, ring::wait_for_latest_features};
 
 /// Verifies a request as a receiver that follows Standard Webhooks would.
 fn is_signed(post: &Value, alert: &Value) -> bool {
@@ -42,7 +42,10 @@ fn is_signed(post: &Value, alert: &Value) -> bool {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn notifications_and_tests_are_signed_and_retry_after_is_obeyed() {
-    let (node, mut hook) = (start(&FAST_ALERTS), WebhookServer::start(429).await);
+    let (node, mut hook) = (
+        TestNode::in_process_with(&FAST_ALERTS),
+        WebhookServer::start(429).await,
+    );
     Shop::recent(1, 60.0).import_into(&node).await;
     wait_for_latest_features(&node).await;
     let url = hook.url().replace("/hook", "/signed");
@@ -92,7 +95,10 @@ async fn notifications_and_tests_are_signed_and_retry_after_is_obeyed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn each_chat_service_gets_its_format_and_tests_are_limited() {
-    let (node, mut hook) = (start(&FAST_ALERTS), WebhookServer::start(200).await);
+    let (node, mut hook) = (
+        TestNode::in_process_with(&FAST_ALERTS),
+        WebhookServer::start(200).await,
+    );
     node.admin(Method::POST, "/api/v1/sites", json!({"domain": SITE}))
         .await;
     wait_for_latest_features(&node).await;

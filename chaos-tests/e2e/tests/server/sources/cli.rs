@@ -8,7 +8,7 @@ use std::{
 use serde_json::{Value, json};
 
 use super::{ONE, OTHER_SECRET, SECRET, node_with_two_sites, summary};
-use crate::support::{TestNode, binary};
+use crate::support::{Host, TestNode, binary};
 
 /// Runs `ringtail source` for the first site with `input` on standard input. `FILE` names a file with the same text.
 fn run(node: &TestNode, line: &str, input: &str) -> Output {
@@ -33,7 +33,7 @@ fn stdout(node: &TestNode, line: &str, input: &str) -> String {
 
 #[tokio::test]
 async fn the_cli_manages_sources_and_prints_instructions() {
-    let node = node_with_two_sites().await;
+    let node = node_with_two_sites(Host::InProcess).await;
     let input = format!("\u{feff}{SECRET}\r\n");
     let added = stdout(&node, "add posthog phc_1 --secret-stdin", &input);
     let expected = format!("posthog.init('phc_1', {{ api_host: '{}' }});", node.http);

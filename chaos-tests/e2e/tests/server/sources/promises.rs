@@ -8,7 +8,7 @@ use crate::{
     numbers::{FIREFOX, node_with_site},
     site_settings::rows,
     support::{
-        TestNode,
+        Host, TestNode,
         ring::{wait_for_latest_features, wait_until},
     },
 };
@@ -28,8 +28,8 @@ const VENDORS: [&str; 8] = [
     "umami",
 ];
 
-async fn node_with_sources() -> TestNode {
-    let node = node_with_site("UTC", &[]).await;
+async fn node_with_sources(host: Host) -> TestNode {
+    let node = node_with_site(host, "UTC", &[]).await;
     wait_for_latest_features(&node).await;
     for vendor in VENDORS {
         let source = json!({"vendor": vendor, "public_id": ID});
@@ -93,7 +93,7 @@ fn events_of_each_vendor(count: u64) -> Value {
 
 #[tokio::test]
 async fn an_acknowledged_event_survives_a_crash_and_its_retry_counts_once() {
-    let node = node_with_sources().await;
+    let node = node_with_sources(Host::Process).await;
     let earlier = Timestamp::now() - SignedDuration::from_mins(5);
     send_all(&node, earlier).await;
 
@@ -109,7 +109,7 @@ async fn an_acknowledged_event_survives_a_crash_and_its_retry_counts_once() {
 
 #[tokio::test]
 async fn the_setup_check_lists_events_that_are_too_late_or_over_the_quota() {
-    let node = node_with_sources().await;
+    let node = node_with_sources(Host::InProcess).await;
     send_all(&node, Timestamp::now() - SignedDuration::from_hours(73)).await;
     wait_until(async || ignored(&node, "too_late").await == VENDORS.len() as u64).await;
 
@@ -129,7 +129,7 @@ async fn the_setup_check_lists_events_that_are_too_late_or_over_the_quota() {
 
 #[tokio::test]
 async fn the_rate_limit_of_a_site_is_answered_with_503() {
-    let node = node_with_sources().await;
+    let node = node_with_sources(Host::InProcess).await;
     let quota = json!({"events_per_second": 1});
     node.admin(Method::PATCH, &format!("{SITE}/quota"), quota)
         .await;
@@ -142,7 +142,7 @@ async fn the_rate_limit_of_a_site_is_answered_with_503() {
 
 #[tokio::test]
 async fn neither_the_id_nor_the_secret_of_a_source_is_a_key() {
-    let node = node_with_sources().await;
+    let node = node_with_sources(Host::InProcess).await;
     let (id, secret) = ("phc_public", "a-secret-of-the-old-product");
     let source = json!({"vendor": "posthog", "public_id": id, "secret": secret});
     node.admin(Method::POST, &format!("{SITE}/sources"), source)
@@ -170,7 +170,7 @@ async fn neither_the_id_nor_the_secret_of_a_source_is_a_key() {
 
 #[tokio::test]
 async fn an_order_from_a_server_keeps_the_campaign_of_the_visit_before_the_login() {
-    let node = node_with_sources().await;
+    let node = node_with_sources(Host::InProcess).await;
     let landing = format!("{PAGE}?utm_source=radio");
     #[rustfmt::skip]
     let events = [

@@ -2,6 +2,10 @@
 
 use std::{path::Path, process::Command};
 
+use ringtail_testkit::{
+    require,
+    tools::{JAVAC, MAVEN, PSQL, PYTHON},
+};
 use serde_json::{Value, json};
 
 use super::{SAMPLE, connect, report_rows, rows};
@@ -34,7 +38,7 @@ fn run(node: &TestNode, client: &mut Command) -> String {
 }
 
 fn python(node: &TestNode, client: &str) -> Value {
-    let mut python = Command::new("python3");
+    let mut python = Command::new(require(PYTHON));
     python.args([
         "-B",
         &format!("{SCRIPT_DIRECTORY}/clients.py"),
@@ -85,11 +89,16 @@ pub(super) fn psycopg_sqlalchemy_and_adbc_see_the_numbers(node: &TestNode, mut e
     );
 }
 
+/// The Java clients are source files, so they need the launcher that comes with the compiler.
+fn java() -> Command {
+    Command::new(require(JAVAC).with_file_name("java"))
+}
+
 /// Returns the path of a library from Maven Central, which is downloaded on first use.
 fn jar(group: &str, artifact: &str, version: &str) -> String {
     let jar = format!("{TOOLS}/{artifact}-{version}.jar");
     if !Path::new(&jar).exists() {
-        let fetched = Command::new("mvn")
+        let fetched = Command::new(require(MAVEN))
             .args([
                 "--quiet",
                 "--batch-mode",
@@ -104,7 +113,7 @@ fn jar(group: &str, artifact: &str, version: &str) -> String {
 }
 
 pub(super) fn arrow_jdbc_driver_reads_all_metadata(node: &TestNode) {
-    let mut java = Command::new("java");
+    let mut java = java();
     java.args([
         "-XX:TieredStopAtLevel=1",
         "--add-opens=java.base/java.nio=ALL-UNNAMED",
@@ -126,7 +135,7 @@ pub(super) fn pgjdbc_lists_the_tables_and_sees_the_numbers(node: &TestNode, mut 
         ["created", "timestamptz"],
         ["is_paused", "bool"]
     ]);
-    let mut java = Command::new("java");
+    let mut java = java();
     java.args([
         "-XX:TieredStopAtLevel=1",
         "-Duser.timezone=Europe/Berlin",
@@ -151,7 +160,7 @@ fn psql_describes_tables_over_tls() {
         &["--tls-cert", certificate, "--tls-key", key],
     );
     let psql = |commands: &[&str]| {
-        let mut psql = Command::new("psql");
+        let mut psql = Command::new(require(PSQL));
         psql.args([
             "-XAt",
             "-v",

@@ -4,8 +4,8 @@ use arrow_flight::{decode::FlightRecordBatchStream, sql::client::FlightSqlServic
 use futures::TryStreamExt as _;
 use tonic::transport::{Channel, Endpoint};
 
-use super::{ENDLESS_ROWS, ENDLESS_SUM, start, wait_for_running_statements};
-use crate::support::TestNode;
+use super::{ENDLESS_ROWS, ENDLESS_SUM, wait_for_running_statements};
+use crate::support::{Host, TestNode};
 
 type Client = FlightSqlServiceClient<Channel>;
 
@@ -30,7 +30,7 @@ async fn count(response: FlightRecordBatchStream) -> Result<usize, String> {
 
 #[tokio::test]
 async fn stalled_client_releases_its_resources_at_the_timeout() {
-    let node = start(&[("RINGTAIL_SQL_SECONDS_MAX", "5")]);
+    let node = TestNode::start_on(Host::Process, &[("RINGTAIL_SQL_SECONDS_MAX", "5")]);
     let stalled = execute(&mut connect(&node).await, ENDLESS_ROWS).await;
     wait_for_running_statements(&node, 0).await;
     let message = count(stalled).await.unwrap_err();
@@ -42,7 +42,7 @@ async fn stalled_client_releases_its_resources_at_the_timeout() {
 
 #[tokio::test]
 async fn statement_ends_when_its_client_disconnects() {
-    let node = start(&[("RINGTAIL_SQL_SECONDS_MAX", "3600")]);
+    let node = TestNode::start_on(Host::Process, &[("RINGTAIL_SQL_SECONDS_MAX", "3600")]);
     let mut client = connect(&node).await;
     for sql in [ENDLESS_ROWS, ENDLESS_SUM] {
         let response = execute(&mut client, sql).await;
@@ -54,7 +54,7 @@ async fn statement_ends_when_its_client_disconnects() {
 
 #[tokio::test]
 async fn wrong_passwords_are_rejected_and_counted_without_a_lockout() {
-    let node = start(&[]);
+    let node = TestNode::start();
     let mut client = connect(&node).await;
     client.clear_token();
     for guess in 0..1_000 {

@@ -2,6 +2,7 @@
 
 use std::{fs, net::TcpListener, process::Command};
 
+use anyhow::ensure;
 use reqwest::Method;
 use serde_json::json;
 use tokio::{
@@ -13,9 +14,9 @@ use tokio_postgres::NoTls;
 
 use super::{
     ENDLESS_ROWS, ENDLESS_SUM, SHOP, assert_sql_error, command, connect, error_text, rows,
-    send_visits, start, try_to_connect, wait_for_running_statements,
+    send_visits, try_to_connect, wait_for_running_statements,
 };
-use crate::support::{TestNode, failed_start, ring::TIMEOUT};
+use crate::support::{Host, TestNode, failed_start, ring::TIMEOUT, wait_for};
 
 fn key(node: &TestNode, scope: &str, site: &str) -> String {
     command(node, &["key", "add", "--scope", scope, "--site", site])
@@ -62,7 +63,7 @@ async fn read_until_closed(mut socket: TcpStream) -> String {
 
 #[tokio::test]
 async fn sql_cannot_write_or_read_files_and_urls() {
-    let node = start(&[]);
+    let node = TestNode::in_process();
     let client = connect(&node, &node.token()).await;
     let (secret, written) = (node.path("secret.csv"), node.path("written.csv"));
     fs::write(&secret, "a\n1\n").unwrap();
@@ -98,7 +99,8 @@ async fn sql_cannot_write_or_read_files_and_urls() {
 async fn key_reads_only_its_own_site_until_it_is_revoked() {
     const OTHER: &str = "other.test";
     // With one partition, both sites' rows are in the same entries and objects.
-    let node = start(&[("RINGTAIL_PARTITIONS", "1"), super::FAST_CHECKPOINTS[0]]);
+    let node =
+        TestNode::in_process_with(&[("RINGTAIL_PARTITIONS", "1"), super::FAST_CHECKPOINTS[0]]);
     for site in [SHOP, OTHER] {
         command(&node, &["site", "add", site]);
         send_visits(&node, &node.token(), site, site).await;
@@ -172,10 +174,13 @@ async fn key_reads_only_its_own_site_until_it_is_revoked() {
 
 #[tokio::test]
 async fn statements_over_the_memory_limit_fail_without_allocating() {
-    let node = start(&[
-        ("RINGTAIL_SQL_MEMORY_BYTES_MAX", "16777216"),
-        ("RINGTAIL_SQL_ROWS_MAX", "1000"),
-    ]);
+    let node = TestNode::start_on(
+        Host::Process,
+        &[
+            ("RINGTAIL_SQL_MEMORY_BYTES_MAX", "16777216"),
+            ("RINGTAIL_SQL_ROWS_MAX", "1000"),
+        ],
+    );
     let client = connect(&node, &node.token()).await;
     let series = "FROM generate_series(1, 2000000000)";
     for sql in [
@@ -239,18 +244,18 @@ async fn statements_over_the_memory_limit_fail_without_allocating() {
 
 #[tokio::test]
 async fn stalled_client_releases_its_resources_at_the_timeout() {
-    let node = start(&[("RINGTAIL_SQL_SECONDS_MAX", "5")]);
+    let node = TestNode::start_on(Host::Process, &[("RINGTAIL_SQL_SECONDS_MAX", "5")]);
     let stalled = send_raw_query(&node, ENDLESS_ROWS).await;
     wait_for_running_statements(&node, 1).await;
     wait_for_running_statements(&node, 0).await;
-    let started_at = std::time::Instant::now();
-    while node.prometheus_value("ringtail_sql_connections").await > 0 {
-        assert!(
-            started_at.elapsed() < TIMEOUT,
+    wait_for(async || {
+        ensure!(
+            node.prometheus_value("ringtail_sql_connections").await == 0,
             "the connection was not closed"
         );
-        tokio::time::sleep(crate::support::ring::POLL_INTERVAL).await;
-    }
+        Ok(())
+    })
+    .await;
     assert!(
         !read_until_closed(stalled).await.contains("SELECT "),
         "the response looks complete"
@@ -259,7 +264,7 @@ async fn stalled_client_releases_its_resources_at_the_timeout() {
 
 #[tokio::test]
 async fn statement_ends_on_disconnect_cancel_or_timeout() {
-    let node = start(&[("RINGTAIL_SQL_SECONDS_MAX", "3600")]);
+    let node = TestNode::start_on(Host::Process, &[("RINGTAIL_SQL_SECONDS_MAX", "3600")]);
     let disconnecting = send_raw_query(&node, ENDLESS_SUM).await;
     wait_for_running_statements(&node, 1).await;
     drop(disconnecting);
@@ -288,7 +293,7 @@ async fn statement_ends_on_disconnect_cancel_or_timeout() {
 
 #[tokio::test]
 async fn cancel_request_at_another_node_reaches_the_statement() {
-    let node = start(&[("RINGTAIL_SQL_SECONDS_MAX", "30")]);
+    let node = TestNode::start_on(Host::Process, &[("RINGTAIL_SQL_SECONDS_MAX", "30")]);
     let other = node.start_joining();
     let client = connect(&node, &node.token()).await;
     let cancelling = async {
@@ -306,10 +311,13 @@ async fn cancel_request_at_another_node_reaches_the_statement() {
 
 #[tokio::test]
 async fn huge_joins_do_not_block_others_and_end_with_their_clients() {
-    let node = start(&[
-        ("RINGTAIL_SQL_SECONDS_MAX", "3600"),
-        ("RINGTAIL_THREADS", "1"),
-    ]);
+    let node = TestNode::start_on(
+        Host::Process,
+        &[
+            ("RINGTAIL_SQL_SECONDS_MAX", "3600"),
+            ("RINGTAIL_THREADS", "1"),
+        ],
+    );
     let client = connect(&node, &node.token()).await;
     let side = "(SELECT value % 2 AS half, value FROM generate_series(1, 300000))";
     let conditions = [
@@ -347,7 +355,7 @@ async fn huge_joins_do_not_block_others_and_end_with_their_clients() {
 
 #[tokio::test]
 async fn interruptible_join_keeps_null_semantics() {
-    let node = start(&[]);
+    let node = TestNode::in_process();
     let client = connect(&node, &node.token()).await;
     for (others, expected) in [("(2), (5)", "1"), ("(2), (NULL)", "0")] {
         let sql = format!(
@@ -359,7 +367,7 @@ async fn interruptible_join_keeps_null_semantics() {
 
 #[tokio::test]
 async fn prepared_statements_are_limited_to_a_thousand() {
-    let node = start(&[]);
+    let node = TestNode::in_process();
     let (mut reading, mut writing) = connect_raw(&node).await.into_split();
     let parse = |name: &str| message(b"P", format!("{name}\0SELECT 1\0\0\0").as_bytes());
     let sync = || message(b"S", b"");
@@ -388,7 +396,7 @@ async fn prepared_statements_are_limited_to_a_thousand() {
 
 #[tokio::test]
 async fn cursors_connections_and_messages_are_bounded() {
-    let node = start(&[]);
+    let node = TestNode::start();
     let key = node.token();
     let client = connect(&node, &key).await;
     // Cursors end with their transaction and release their slots.
@@ -445,7 +453,7 @@ async fn cursors_connections_and_messages_are_bounded() {
 
 #[tokio::test]
 async fn wrong_passwords_do_not_lock_out_a_key_from_the_same_address() {
-    let node = start(&[]);
+    let node = TestNode::start();
     for guess in 0..30 {
         let error = error_text(
             &try_to_connect(&node, &format!("guess-{guess}"))

@@ -6,9 +6,9 @@ use tokio_postgres::Client;
 
 use super::{
     FAST_CHECKPOINTS, SAMPLE, SHOP, assert_sql_error, command, connect, event, node_with_data,
-    report_rows, rows, send_visits, start,
+    report_rows, rows, send_visits,
 };
-use crate::support::{TestNode, WITHOUT_ARCHIVE};
+use crate::support::{Host, TestNode, WITHOUT_ARCHIVE};
 
 /// A report's dimension and metrics, and the equivalent SQL.
 const EQUIVALENT_QUERIES: [(&str, &[&str], &str); 10] = [
@@ -117,7 +117,7 @@ fn objects(node: &TestNode, table: &str) -> usize {
 async fn the_tables_agree_with_the_reports_in_log_and_archive() {
     // With one partition, both sites are in the same group.
     let environment = [FAST_CHECKPOINTS, &[("RINGTAIL_PARTITIONS", "1")]].concat();
-    let (node, _) = node_with_data(&environment).await;
+    let (node, _) = node_with_data(Host::Process, &environment).await;
     assert_eq!(objects(&node, "events"), 0);
     assert_both_sites_match("young", &node).await;
 
@@ -137,7 +137,7 @@ async fn the_tables_agree_with_the_reports_in_log_and_archive() {
 
 #[tokio::test]
 async fn revenue_belongs_to_the_source_of_its_visit() {
-    let node = start(FAST_CHECKPOINTS);
+    let node = TestNode::in_process_with(FAST_CHECKPOINTS);
     command(
         &node,
         &["site", "add", SHOP, "--timezone", "Asia/Kathmandu"],
@@ -204,7 +204,7 @@ async fn revenue_belongs_to_the_source_of_its_visit() {
 
 #[tokio::test]
 async fn a_reprocessed_site_is_read_by_its_new_rules() {
-    let (node, client) = node_with_data(FAST_CHECKPOINTS).await;
+    let (node, client) = node_with_data(Host::InProcess, FAST_CHECKPOINTS).await;
     let counts = "SELECT count(*), count(*) FILTER (WHERE page LIKE '/blog/%') FROM events WHERE site = 'semicomplete.com'";
     let before = rows(&client, counts).await;
     command(&node, &["archive", "seal"]);
@@ -238,7 +238,7 @@ async fn a_reprocessed_site_is_read_by_its_new_rules() {
 
 #[tokio::test]
 async fn an_erased_visitor_is_in_no_table() {
-    let (node, client) = node_with_data(FAST_CHECKPOINTS).await;
+    let (node, client) = node_with_data(Host::InProcess, FAST_CHECKPOINTS).await;
     let counts = "SELECT count(*), count(revenue) FROM events WHERE site = 'shop.test'";
     assert_eq!(rows(&client, counts).await, ["40 8"]);
     command(&node, &["archive", "seal"]);
@@ -251,7 +251,11 @@ async fn an_erased_visitor_is_in_no_table() {
 
 #[tokio::test]
 async fn without_an_archive_there_are_visits_and_metrics() {
-    let (node, client) = node_with_data(&[FAST_CHECKPOINTS, WITHOUT_ARCHIVE].concat()).await;
+    let (node, client) = node_with_data(
+        Host::InProcess,
+        &[FAST_CHECKPOINTS, WITHOUT_ARCHIVE].concat(),
+    )
+    .await;
     assert_matches_reports(
         "no archive",
         &node,
@@ -271,7 +275,7 @@ async fn without_an_archive_there_are_visits_and_metrics() {
 
 #[tokio::test]
 async fn site_and_time_pruning_skips_rows_without_losing_any() {
-    let (node, client) = node_with_data(FAST_CHECKPOINTS).await;
+    let (node, client) = node_with_data(Host::Process, FAST_CHECKPOINTS).await;
     report_rows(&node, &node.token(), SHOP, "time:day", &["events"]).await;
     command(&node, &["archive", "seal"]);
     let scanned = async |condition: &str| {

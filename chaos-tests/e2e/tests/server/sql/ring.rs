@@ -1,5 +1,6 @@
 //! Tests that every node of a ring returns the same results, using the other nodes as workers.
 
+use anyhow::ensure;
 use futures::TryStreamExt as _;
 use reqwest::Method;
 use serde_json::json;
@@ -13,6 +14,7 @@ use super::{
 use crate::support::{
     TestNode,
     ring::{is_converged, ring_of_three_with, wait_for_ring},
+    wait_for,
 };
 
 const SITES: u32 = 8;
@@ -171,27 +173,30 @@ async fn statement_survives_the_removal_of_a_worker_that_is_running_it() {
     let sql = format!("SELECT {} FROM events", Vec::from_iter(hashes).join(", "));
     let statement = rows(&client, &sql);
     let removal = async {
-        let started_at = std::time::Instant::now();
-        while nodes[2]
-            .prometheus_value("ringtail_sql_scanned_rows_total")
-            .await
-            == 0
-        {
-            assert!(started_at.elapsed() < crate::support::ring::TIMEOUT);
-            tokio::time::sleep(crate::support::ring::POLL_INTERVAL).await;
-        }
+        wait_for(async || {
+            ensure!(
+                nodes[2]
+                    .prometheus_value("ringtail_sql_scanned_rows_total")
+                    .await
+                    != 0
+            );
+            Ok(())
+        })
+        .await;
         nodes[2].freeze();
         let path = "/api/v1/ring/nodes/3/remove?force=true";
         // The request fails if the frozen node leads the metadata and no other node has taken over yet.
-        while !nodes[0]
-            .send(Method::POST, path, Some(&key), "")
-            .await
-            .0
-            .is_success()
-        {
-            assert!(started_at.elapsed() < crate::support::ring::TIMEOUT);
-            tokio::time::sleep(crate::support::ring::POLL_INTERVAL).await;
-        }
+        wait_for(async || {
+            ensure!(
+                nodes[0]
+                    .send(Method::POST, path, Some(&key), "")
+                    .await
+                    .0
+                    .is_success()
+            );
+            Ok(())
+        })
+        .await;
         drop(nodes.pop());
     };
     let (mut hashes, ()) = tokio::join!(statement, removal);

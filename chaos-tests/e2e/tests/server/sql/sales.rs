@@ -2,16 +2,18 @@
 
 use std::time::Instant;
 
+use anyhow::ensure;
 use jiff::{SignedDuration, Timestamp};
 use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 use tokio_postgres::Client;
 
-use super::{FAST_CHECKPOINTS, SHOP, command, connect, event, rows, send_visits, start};
+use super::{FAST_CHECKPOINTS, SHOP, command, connect, event, rows, send_visits};
 use crate::support::{
     TestNode,
     ring::{POLL_INTERVAL, TIMEOUT},
+    wait_for,
 };
 
 /// Statements about the events of [`fill_shop`], with their results. `$` stands for the site.
@@ -126,24 +128,21 @@ pub(super) async fn fill_shop(node: &TestNode, key: &str, site: &str) {
 
 /// Waits for the expected results, because late events join their visits at a checkpoint.
 pub(super) async fn wait_for_sales(client: &Client, site: &str) {
-    let started_at = Instant::now();
     for (sql, expected) in EXPECTED_RESULTS {
         let sql = sql.replace('$', &format!("'{site}'"));
-        loop {
+        wait_for(async || {
             let found = rows(client, &sql).await;
-            if found == expected {
-                break;
-            }
-            assert!(started_at.elapsed() < TIMEOUT, "{sql}: {found:?}");
-            sleep(POLL_INTERVAL).await;
-        }
+            ensure!(found == expected, "{sql}: {found:?}");
+            Ok(())
+        })
+        .await;
     }
 }
 
 #[tokio::test]
 async fn orders_agree_with_reports_in_the_log_in_the_archive_and_after_reprocessing() {
     // With one partition, both sites' rows are in the same objects.
-    let node = start(&[("RINGTAIL_PARTITIONS", "1"), FAST_CHECKPOINTS[0]]);
+    let node = TestNode::in_process_with(&[("RINGTAIL_PARTITIONS", "1"), FAST_CHECKPOINTS[0]]);
     let (token, sites) = (node.token(), [SHOP, "other.test"]);
     for site in sites {
         command(&node, &["site", "add", site]);

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{GREEDY, Tenants, revocation, secret};
+use crate::support::Host;
 
 async fn is_valid(tenants: &Tenants, key: &Value) -> bool {
     tenants
@@ -13,7 +14,7 @@ async fn is_valid(tenants: &Tenants, key: &Value) -> bool {
 
 #[tokio::test]
 async fn a_key_ends_with_its_creator() {
-    let tenants = Tenants::start().await;
+    let tenants = Tenants::start(Host::Process).await;
     let guest = tenants.add_key(&tenants.greedy, Some(2)).await;
     let sibling = tenants.add_key(&tenants.greedy, None).await;
     let child = tenants.add_key(&secret(&guest), None).await;
@@ -72,7 +73,7 @@ async fn a_key_ends_with_its_creator() {
 
 #[tokio::test]
 async fn a_site_at_its_quota_of_keys_must_revoke_one() {
-    let tenants = Tenants::start().await;
+    let tenants = Tenants::start(Host::InProcess).await;
     tenants.limit(json!({"keys": 2})).await;
     for _ in 0..3 {
         let key = tenants.add_key(&tenants.greedy, None).await;
@@ -102,7 +103,7 @@ async fn a_site_at_its_quota_of_keys_must_revoke_one() {
 
 #[tokio::test]
 async fn revocation_ends_open_cursors() {
-    let tenants = Tenants::start().await;
+    let tenants = Tenants::start(Host::InProcess).await;
     let key = tenants.add_key(&tenants.greedy, None).await;
     let client = tenants.connect_sql(&secret(&key)).await.unwrap();
     let open = "BEGIN; DECLARE c CURSOR FOR SELECT * FROM generate_series(1, 9); FETCH 1 FROM c";

@@ -3,12 +3,13 @@
 use serde_json::json;
 
 use super::Tenants;
+use crate::support::Host;
 
 const CHANGE: &str = "PATCH /api/v1/sites/greedy.test";
 
 #[tokio::test]
 async fn a_site_claims_only_its_own_subdomains_unless_the_operator_allows_more() {
-    let tenants = Tenants::start().await;
+    let tenants = Tenants::start(Host::InProcess).await;
     let (key, operator) = (&tenants.greedy, &tenants.node.token());
     let neighbours = ["quiet.test", "www.quiet.test", "WWW.Quiet.test"];
     for name in neighbours

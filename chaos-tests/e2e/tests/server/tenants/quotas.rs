@@ -7,7 +7,10 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use super::{GREEDY, QUIET, Tenants};
-use crate::support::ring::{BROWSER, POLL_INTERVAL, TIMEOUT};
+use crate::support::{
+    Host,
+    ring::{BROWSER, POLL_INTERVAL, TIMEOUT},
+};
 
 const QUOTA: &str = "/api/v1/sites/greedy.test/quota";
 
@@ -35,7 +38,7 @@ fn cli(tenants: &Tenants, line: &str) -> Value {
 
 #[tokio::test]
 async fn overrides_take_precedence_over_defaults_and_only_the_operator_sets_them() {
-    let tenants = Tenants::start().await;
+    let tenants = Tenants::start(Host::Process).await;
     cli(&tenants, "quota set retention_days=400 subscriptions=3");
     let quota = cli(
         &tenants,
@@ -103,7 +106,7 @@ async fn overrides_take_precedence_over_defaults_and_only_the_operator_sets_them
 
 #[tokio::test]
 async fn alerts_of_a_suspended_site_are_paused() {
-    let tenants = Tenants::start().await;
+    let tenants = Tenants::start(Host::InProcess).await;
     let path = format!("/api/v1/sites/{GREEDY}/alerts");
     let alert = json!({"name": "spike", "on": "spike", "webhook": tenants.node.http});
     tenants
@@ -122,7 +125,7 @@ async fn alerts_of_a_suspended_site_are_paused() {
 
 #[tokio::test]
 async fn a_suspended_site_loses_its_events_and_access_until_it_is_reinstated() {
-    let tenants = Tenants::start().await;
+    let tenants = Tenants::start(Host::InProcess).await;
     for (is_suspended, status) in [(false, 200), (true, 403), (false, 200)] {
         tenants.limit(json!({"suspended": is_suspended})).await;
         assert_eq!(
@@ -149,7 +152,7 @@ async fn a_suspended_site_loses_its_events_and_access_until_it_is_reinstated() {
 
 #[tokio::test]
 async fn events_are_limited_per_second_and_per_month() {
-    let tenants = Tenants::start().await;
+    let tenants = Tenants::start(Host::InProcess).await;
     tenants.limit(json!({"events_per_second": 1})).await;
     for (site, expected) in [(GREEDY, 200), (GREEDY, 429), (QUIET, 200), (QUIET, 200)] {
         assert_eq!(send(&tenants, site, 100).await.0, expected, "{site}");

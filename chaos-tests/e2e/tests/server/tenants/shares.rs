@@ -6,16 +6,16 @@ use serde_json::{Value, json};
 use tokio::{io::AsyncReadExt as _, net::TcpStream, time::timeout};
 
 use super::{GREEDY, QUIET, Tenants, revocation, secret};
-use crate::support::ring::TIMEOUT;
+use crate::support::{Host, http_client, ring::TIMEOUT};
 
 async fn open_stream(tenants: &Tenants, key: &str, path: &str) -> Response {
-    let request = reqwest::Client::new().get(format!("{}{path}", tenants.node.http));
+    let request = http_client().get(format!("{}{path}", tenants.node.http));
     request.bearer_auth(key).send().await.unwrap()
 }
 
 #[tokio::test]
 async fn all_keys_of_a_site_share_its_streams_and_connections() {
-    let tenants = Tenants::start().await;
+    let tenants = Tenants::start(Host::InProcess).await;
     tenants
         .limit(json!({"subscriptions": 2, "realtime_streams": 2, "sql_connections": 2}))
         .await;
@@ -58,7 +58,7 @@ async fn all_keys_of_a_site_share_its_streams_and_connections() {
 
 #[tokio::test]
 async fn statements_beyond_the_quota_wait_and_those_beyond_the_queue_fail() {
-    let tenants = Tenants::start().await;
+    let tenants = Tenants::start(Host::InProcess).await;
     tenants.limit(json!({"sql_statements": 1})).await;
     let running = tenants.connect_sql(&tenants.greedy).await.unwrap();
     // The statement runs for as long as its endless result is not read.
@@ -95,7 +95,7 @@ async fn statements_beyond_the_quota_wait_and_those_beyond_the_queue_fail() {
 
 #[tokio::test]
 async fn erasures_and_sign_in_links_are_limited_per_site() {
-    let tenants = Tenants::start().await;
+    let tenants = Tenants::start(Host::InProcess).await;
     tenants
         .limit(json!({"erasures": 3, "sign_in_links": 3}))
         .await;
@@ -135,7 +135,7 @@ async fn erasures_and_sign_in_links_are_limited_per_site() {
 
 #[tokio::test]
 async fn the_operator_deletes_a_site_although_the_ring_is_full_of_erasures() {
-    let tenants = Tenants::start().await;
+    let tenants = Tenants::start(Host::InProcess).await;
     let operator = tenants.node.token();
     let erase = async |user: u32| {
         let request = "POST /api/v1/sites/greedy.test/erasures";
@@ -156,7 +156,7 @@ async fn the_operator_deletes_a_site_although_the_ring_is_full_of_erasures() {
 
 #[tokio::test]
 async fn a_site_evicts_only_its_own_audit_records_and_is_slowed_down() {
-    let mut tenants = Tenants::start().await;
+    let mut tenants = Tenants::start(Host::Process).await;
     tenants.limit(json!({"audit_records": 5})).await;
     let audit = async |tenants: &Tenants, limit: usize| {
         let request = format!("GET /api/v1/audit?limit={limit}");
@@ -203,7 +203,7 @@ async fn a_site_evicts_only_its_own_audit_records_and_is_slowed_down() {
 
 #[tokio::test]
 async fn silent_postgres_connections_lock_out_no_key_and_are_closed() {
-    let tenants = Tenants::start().await;
+    let tenants = Tenants::start(Host::InProcess).await;
     let mut silent = Vec::new();
     for _ in 0..600 {
         silent.push(TcpStream::connect(&tenants.node.postgres).await.unwrap());
