@@ -20,6 +20,8 @@ mod skip;
 mod small_disk;
 pub mod tools;
 pub mod wire;
+mod wording;
 
 pub use skip::{require, require_processes, skip, stop};
 pub use small_disk::SmallDisk;
+pub use wording::assert_wording;

@@ -4,6 +4,7 @@ use std::{collections::BTreeSet, fs, path::Path};
 
 use anyhow::{bail, ensure};
 use reqwest::Method;
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
 use crate::support::{
@@ -227,7 +228,7 @@ async fn archive_of_another_ring_is_rejected() {
     assert!(printed.contains("cluster"), "{printed}");
     fs::write(&config, "archive = \"ftp://elsewhere\"\n").unwrap();
     let printed = failed_start_in(&data, &["--config", config.to_str().unwrap()]);
-    assert!(printed.contains("must be file: or s3:"), "{printed}");
+    assert_wording("archive_with_unknown_scheme", &printed);
 }
 
 #[tokio::test]
@@ -264,7 +265,7 @@ async fn node_without_an_archive_rejects_archive_commands() {
     let printed = node.cli(&["archive", "seal"]);
     assert!(!printed.status.success());
     let printed = String::from_utf8(printed.stderr).unwrap();
-    assert!(printed.contains("the archive is disabled"), "{printed}");
+    assert_wording("archive_disabled", &printed);
 }
 
 /// Returns the URL of an archive in the bucket served on this port.

@@ -11,6 +11,7 @@ use std::{
 use anyhow::{bail, ensure};
 use reqwest::{Method, StatusCode};
 use ringtail_archive::{BackupPart, BackupStore, StoreLocation};
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::{task::block_in_place, time::sleep};
@@ -392,7 +393,7 @@ async fn invalid_restore_is_rejected_and_leaves_no_data() {
         "{}",
         combined_output(&output)
     );
-    assert!(combined_output(&output).contains("is not empty"));
+    assert_wording("restore_into_used_directory", combined_output(&output));
     assert!(full.path().join("holiday.jpg").exists());
     restore(&from, &[]);
 }

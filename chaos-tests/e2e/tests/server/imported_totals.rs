@@ -3,6 +3,7 @@
 use std::fs;
 
 use reqwest::Method;
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
 use crate::support::{
@@ -109,7 +110,10 @@ async fn imported_totals_survive_rebuilds_until_they_are_undone() {
         &format!("{folder}/pages.csv"),
     ]);
     assert!(!rejected.status.success());
-    assert!(String::from_utf8_lossy(&rejected.stderr).contains("no column of days"));
+    assert_wording(
+        "totals_without_days",
+        String::from_utf8_lossy(&rejected.stderr),
+    );
     cli(&node, &["import", "plausible", folder, "--dry-run"]);
     assert_eq!(daily_visitors(&node), "");
     let receipt = cli_json(&node, &["import", "plausible", folder]);

@@ -7,6 +7,7 @@ use std::{
 
 use anyhow::ensure;
 use reqwest::Method;
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
 use crate::support::{TestNode, http_client, wait_for};
@@ -161,5 +162,5 @@ async fn order_number_deduplicates_and_finds_an_event() {
     assert!(found.contains("accepted"), "{found}");
     let nameless = node.cli(&look_up);
     let stderr = String::from_utf8(nameless.stderr).unwrap();
-    assert!(stderr.contains("name is required"), "{stderr}");
+    assert_wording("event_without_name", &stderr);
 }

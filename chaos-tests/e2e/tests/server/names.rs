@@ -1,6 +1,7 @@
 //! Tests of how the names of sites, pages and sources are normalized between a beacon and a report.
 
 use reqwest::{Method, StatusCode};
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
 use crate::support::{
@@ -96,7 +97,7 @@ async fn site_is_found_by_its_aliases_and_spellings() {
     wait_for_latest_features(&node).await;
     let added = node.cli(&["site", "add", "www.shop.test"]);
     let error = String::from_utf8_lossy(&added.stderr);
-    assert!(error.contains("already belongs to site 1"), "{added:?}");
+    assert_wording("taken_site_name", &error);
 }
 
 #[tokio::test]

@@ -3,6 +3,7 @@
 use std::net::TcpListener;
 
 use reqwest::{Method, StatusCode};
+use ringtail_testkit::assert_wording;
 use serde_json::json;
 use tokio::time::{sleep, timeout};
 
@@ -71,5 +72,5 @@ async fn single_node_catches_up_and_serves_metrics_only_on_their_own_address() {
 
     // A node with data must never tell the others that it has none.
     let error = failed_start_in(&node.terminate().await, &["--standby"]);
-    assert!(error.contains("contains a node's data"), "{error}");
+    assert_wording("standby_with_data", &error);
 }

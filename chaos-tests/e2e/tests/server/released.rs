@@ -11,6 +11,7 @@ use crate::support::{
 };
 use anyhow::ensure;
 use reqwest::Method;
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::time::{Instant, sleep};
@@ -336,7 +337,7 @@ async fn history_without_an_archive_is_not_backfilled() {
     })
     .await;
     let reason = rejected["sites"][0]["reason"].as_str().unwrap();
-    assert!(reason.contains("has no archive"), "{reason}");
+    assert_wording("backfill_without_archive", reason);
     let shown = String::from_utf8(node.cli(&["status"]).stdout).unwrap();
     assert!(shown.contains(reason), "{shown}");
     for site in SITES {

@@ -12,6 +12,7 @@ use ringtail_proto::{
         raft_client::RaftClient, ring_client::RingClient,
     },
 };
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::Code;
@@ -47,10 +48,7 @@ fn node_without_a_reachable_address_cannot_join_or_be_joined() {
         .unwrap();
     let printed = text(&wrong_address.stderr);
     assert_eq!(wrong_address.status.code(), Some(6), "{printed}");
-    assert!(
-        printed.contains("--join takes the peer address"),
-        "{printed}"
-    );
+    assert_wording("join_at_client_address", &printed);
     // The failed attempts did not use up the token.
     let second = TestNode::start_in(tempfile::tempdir().unwrap(), &join);
     drop(second);
@@ -59,10 +57,7 @@ fn node_without_a_reachable_address_cannot_join_or_be_joined() {
     let created = open.cli(&["token", "create"]);
     let printed = text(&created.stderr);
     assert!(!created.status.success());
-    assert!(
-        printed.contains("restart it with peer_advertised first"),
-        "{printed}"
-    );
+    assert_wording("join_of_unreachable_node", &printed);
 }
 
 #[tokio::test]
@@ -150,10 +145,7 @@ async fn invalid_tokens_write_no_log_entry_and_are_rate_limited() {
         let status = joining.join(request.clone()).await.unwrap_err();
         match status.code() {
             Code::PermissionDenied => {
-                assert!(
-                    status.message().contains("join token 1 is unknown"),
-                    "{status}"
-                );
+                assert_wording("unknown_join_token", status.message());
             }
             Code::ResourceExhausted => break,
             _ => panic!("{status}"),
@@ -351,10 +343,7 @@ async fn new_features_wait_until_all_nodes_are_upgraded() {
     let output = replicas();
     let printed = text(&output.stderr);
     assert!(!output.status.success());
-    assert!(
-        printed.contains("feature level 1 on all nodes"),
-        "{printed}"
-    );
+    assert_wording("feature_level_too_low", &printed);
     let data = timeout(TIMEOUT, second.terminate()).await.unwrap();
     let _second = TestNode::start_in(data, &[]);
     wait_for_ring(&first, &token, "at the newest level", |ring| {
@@ -372,10 +361,7 @@ fn node_of_one_ring_rejects_the_join_token_of_another() {
     let join = ["--join", &first.peer, "--token", &token];
     let data = TestNode::start().kill();
     let printed = failed_start_in(&data, &join);
-    assert!(
-        printed.contains("the join token is for another ring"),
-        "{printed}"
-    );
+    assert_wording("token_of_another_ring", &printed);
     // The node's data is unchanged and the token is still unused.
     let own = TestNode::start_in(data, &[]);
     let joined = TestNode::start_in(tempfile::tempdir().unwrap(), &join);

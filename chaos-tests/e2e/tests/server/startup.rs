@@ -4,6 +4,7 @@ use std::{fs, net::TcpListener, process::Child};
 
 use anyhow::ensure;
 use reqwest::{Method, StatusCode};
+use ringtail_testkit::assert_wording;
 use serde_json::json;
 
 use crate::support::{
@@ -45,10 +46,7 @@ async fn invalid_token_file_prevents_startup_and_an_empty_key_is_rejected() {
     for text in ["", "\n", "too short"] {
         fs::write(&file, text).unwrap();
         let stderr = failed_start_in(&data, &[]);
-        assert!(
-            stderr.contains("admin.token contains no valid token"),
-            "{stderr}"
-        );
+        assert_wording("invalid_admin_token_file", &stderr);
     }
     // A lost token can be replaced manually.
     fs::write(&file, "a long replacement admin token").unwrap();
@@ -121,10 +119,7 @@ async fn commands_use_the_node_named_by_the_data_directory_variable() {
     let named = [("RINGTAIL_DATA_DIRECTORY", missing.to_str().unwrap())];
     let output = ringtail(&["site", "list"], &named);
     let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert!(
-        stderr.contains("no node has been started with the data directory"),
-        "{stderr}"
-    );
+    assert_wording("command_without_node", &stderr);
 }
 
 #[tokio::test]
@@ -133,7 +128,7 @@ async fn missing_key_gives_a_hint_and_config_shows_the_source_of_settings() {
     let address = node.http.replace("http://", "");
     let output = ringtail(&["status", "--server", &address], &[]);
     let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert!(stderr.contains("--key or RINGTAIL_TOKEN"), "{stderr}");
+    assert_wording("command_without_key", &stderr);
 
     let arguments = ["config", "--http", "localhost:9"];
     let printed = ringtail(
@@ -188,10 +183,7 @@ async fn node_with_an_unmounted_disk_rejects_events_or_can_be_kept_from_starting
     let config = ["--config", config.to_str().unwrap()];
     let unmounted = tempfile::tempdir().unwrap();
     let stderr = failed_start_in(&unmounted, &config);
-    assert!(
-        stderr.contains("check that the disk is mounted"),
-        "{stderr}"
-    );
+    assert_wording("required_data_missing", &stderr);
     assert_eq!(fs::read_dir(unmounted.path()).unwrap().count(), 0);
     TestNode::start_in(node.terminate().await, &config);
 }

@@ -1,5 +1,7 @@
 //! The explanations in a list of visits.
 
+use ringtail_testkit::assert_wording;
+
 use super::*;
 
 /// The link, the referrer, and parts of the expected rules for the source and the channel.
@@ -96,10 +98,8 @@ async fn visits_list_dropped_events_with_the_time_that_they_cover() {
             .unwrap()
             .contains("whole history")
     );
-    assert!(
-        left_out[2]["explanation"]
-            .as_str()
-            .unwrap()
-            .contains("an hour without such events")
+    assert_wording(
+        "analysis_rule_for_visits",
+        left_out[2]["explanation"].as_str().unwrap(),
     );
 }

@@ -1,5 +1,7 @@
 //! Saved funnels, and segments in analyses.
 
+use ringtail_testkit::assert_wording;
+
 use super::*;
 
 #[tokio::test]
@@ -78,8 +80,5 @@ async fn funnels_are_saved_run_replaced_and_removed() {
     assert_eq!(visitors(&[&id]), [4, 3, 2]);
     cli(&node, &["funnel", "remove", &id]);
     let output = node.cli(&["funnel", "run", "Cart", "--site", SITE]);
-    assert!(
-        String::from_utf8_lossy(&output.stderr).contains("has no funnel \"Cart\""),
-        "{output:?}"
-    );
+    assert_wording("unknown_funnel", String::from_utf8_lossy(&output.stderr));
 }

@@ -2,6 +2,7 @@
 
 use anyhow::ensure;
 use reqwest::{Method, StatusCode};
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
 use super::{
@@ -108,12 +109,7 @@ async fn drop_alert_fires_once_with_its_reason_and_other_alerts_stay_quiet() {
     );
     assert!(cli(&node, &["alert", "log", &fired["id"].to_string()]).contains("webhook  sent   1"));
     let empty = wait_for_record(&node, &token, ALERTS, "Empty", |_| true).await;
-    assert!(
-        empty["problem"]
-            .as_str()
-            .unwrap()
-            .starts_with("no completed day has a value")
-    );
+    assert_wording("alert_without_history", empty["problem"].as_str().unwrap());
 
     let node = TestNode::start_with(node.kill(), &[], &FAST_ALERTS);
     wait_for_next_round(&node, &token, "Witness").await;
@@ -368,10 +364,7 @@ async fn invalid_or_undeliverable_alerts_are_rejected() {
     })
     .await;
     let error = delivery(&rejected)["error"].as_str().unwrap();
-    assert!(
-        error.starts_with("the host is not on the public internet"),
-        "{error}"
-    );
+    assert_wording("webhook_to_private_host", error);
     assert_eq!(hook.inbox.drain(), Vec::<Value>::new());
 
     // An alert whose segment was deleted reports a problem.

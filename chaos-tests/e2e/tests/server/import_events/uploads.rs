@@ -4,6 +4,7 @@ use std::{fs::File, io::Write as _, process::Command};
 
 use flate2::{Compression, write::GzEncoder};
 use reqwest::{Method, StatusCode};
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
 use super::{ImportSite, counts};
@@ -75,10 +76,9 @@ pub(super) async fn unreadable_files_store_nothing(site: ImportSite<'_>) {
         );
     }
     assert_eq!(site.json(&["import", "list"])["imports"], json!([]));
-    assert!(
-        site.run(&["import", "undo", "7"])
-            .unwrap_err()
-            .contains("there is no import")
+    assert_wording(
+        "unknown_import",
+        site.run(&["import", "undo", "7"]).unwrap_err(),
     );
     site.json(&[
         "import",

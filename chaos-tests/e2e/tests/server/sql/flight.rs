@@ -2,6 +2,7 @@
 
 use arrow_flight::{decode::FlightRecordBatchStream, sql::client::FlightSqlServiceClient};
 use futures::TryStreamExt as _;
+use ringtail_testkit::assert_wording;
 use tonic::transport::{Channel, Endpoint};
 
 use super::{ENDLESS_ROWS, ENDLESS_SUM, wait_for_running_statements};
@@ -34,10 +35,7 @@ async fn stalled_client_releases_its_resources_at_the_timeout() {
     let stalled = execute(&mut connect(&node).await, ENDLESS_ROWS).await;
     wait_for_running_statements(&node, 0).await;
     let message = count(stalled).await.unwrap_err();
-    assert!(
-        message.contains("must finish and its rows must be read within 5s"),
-        "{message}"
-    );
+    assert_wording("flight_statement_timeout", &message);
 }
 
 #[tokio::test]

@@ -4,6 +4,7 @@ use std::{fs, net::TcpListener, process::Command};
 
 use anyhow::ensure;
 use reqwest::Method;
+use ringtail_testkit::assert_wording;
 use serde_json::json;
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
@@ -165,10 +166,7 @@ async fn key_reads_only_its_own_site_until_it_is_revoked() {
         .collect();
     for secret in [key(&node, "write", SHOP), link] {
         let error = try_to_connect(&node, &secret).await.unwrap_err();
-        assert!(
-            error_text(&error).contains("a key with read access"),
-            "{error:?}"
-        );
+        assert_wording("sql_without_read_access", error_text(&error));
     }
 }
 
@@ -445,10 +443,7 @@ async fn cursors_connections_and_messages_are_bounded() {
         }
         assert!(open.len() < 64);
     };
-    assert!(
-        error.contains("this key already has 64 connections"),
-        "{error}"
-    );
+    assert_wording("sql_connections_of_key", &error);
 }
 
 #[tokio::test]
