@@ -45,7 +45,7 @@ features! {
         BackupRecords,
     }
     4 => {
-        /// The removal of a group's replica from a node that no longer hosts it.
+        /// The removal of a group's replica from a node that no longer hosts it. No code checks it, but it records the level.
         ReplicaRemoval,
     }
     5 => {

@@ -58,7 +58,8 @@ impl TestNode {
         }
     }
 
-    /// Moves the node's clock forward, and runs one round of every background job.
+    /// Moves the node's clock forward, and runs one round of the background jobs. The mirror and the sender of
+    /// alerts keep their own pace.
     pub async fn advance(&self, duration: Duration) {
         self.clock().advance(duration).await;
     }

@@ -28,7 +28,7 @@ use rustix::process::Signal;
 use serde_json::Value;
 
 pub use in_process::Host;
-pub use wait::{block_for, wait_for};
+pub use wait::{block_for, wait_for, wait_long_for};
 
 /// The environment of a node that keeps its log instead of archiving it.
 pub const WITHOUT_ARCHIVE: &[(&str, &str)] = &[("RINGTAIL_ARCHIVE", "none")];

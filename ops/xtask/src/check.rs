@@ -18,11 +18,22 @@ use crate::{
 };
 
 /// The files outside the crates that affect all of them.
-const WORKSPACE_FILES: [&str; 4] = [
+const WORKSPACE_FILES: [&str; 6] = [
     "Cargo.toml",
     "Cargo.lock",
     ".cargo/config.toml",
     ".clippy.toml",
+    "cluster/.clippy.toml",
+    ".rustfmt.toml",
+];
+
+/// The starts of paths that a crate reads from outside its folder, with that crate.
+const READERS: [(&str, &str); 5] = [
+    ("LICENSE", "ringtail"),
+    ("ops/deploy/haproxy/haproxy.cfg", "ringtail-gateway"),
+    ("ops/docs/reference/", "ringtail-api-model"),
+    ("ops/sample/", "ringtail-e2e"),
+    ("storage/testkit/src/tools.rs", "xtask"),
 ];
 
 /// The options of `cargo xtask check`.
@@ -47,11 +58,20 @@ pub(crate) fn check(workspace: &Workspace, options: &Options) -> anyhow::Result<
     children::adopt_orphans()?;
     let mut steps = Steps::new("check");
     steps.run("format", || verify::check_format(workspace));
+    steps.run("web files", || verify::check_web_files(workspace));
     match compile::step(workspace, &Scope::Packages(&packages), &mut steps) {
         Some(build) => {
             steps.run("lints", || build.check_lints());
+            let mut only = vec![Suite::Unit, Suite::Integration, Suite::E2e];
+            // The simulations take minutes, so they run only for changes to the layers that they exercise.
+            if changed
+                .iter()
+                .any(|path| path.starts_with("cluster/") || path.starts_with("chaos-tests/sim/"))
+            {
+                only.push(Suite::Sim);
+            }
             let selection = Selection {
-                only: vec![Suite::Unit, Suite::Integration, Suite::E2e],
+                only,
                 packages,
                 is_in_process_only: true,
                 ..Selection::default()
@@ -91,6 +111,17 @@ fn changed_paths(workspace: &Workspace, options: &Options) -> anyhow::Result<Vec
 fn affected(packages: &[Package], changed: &[String]) -> Vec<String> {
     let mut rebuilt: BTreeSet<&String> = BTreeSet::new();
     for path in changed {
+        let is_reader = |package: &&Package| {
+            READERS
+                .iter()
+                .any(|(start, name)| path.starts_with(start) && package.name == *name)
+        };
+        rebuilt.extend(
+            packages
+                .iter()
+                .filter(is_reader)
+                .map(|package| &package.name),
+        );
         let contains_path = |package: &&Package| path.starts_with(&format!("{}/", package.folder));
         if WORKSPACE_FILES.contains(&path.as_str()) {
             rebuilt.extend(packages.iter().map(|package| &package.name));
@@ -142,14 +173,16 @@ mod tests {
             package("node/query", &[], &["testkit"]),
             package("node/query/zones", &[], &[]),
             package("testkit", &[], &[]),
+            package("ringtail-e2e", &[], &[]),
         ];
-        let all = "server api api-model query zones testkit";
+        let all = "server api api-model query zones testkit ringtail-e2e";
         for (path, expected) in [
             ("node/query/src/lib.rs", "server api query"),
             ("node/api-model/Cargo.toml", "api-model"),
             ("node/query/zones/src/lib.rs", "zones"),
             ("testkit/src/lib.rs", "query testkit"),
             ("README.md", ""),
+            ("ops/sample/access.log.gz", "ringtail-e2e"),
             ("Cargo.lock", all),
         ] {
             assert_eq!(

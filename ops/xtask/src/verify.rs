@@ -53,7 +53,7 @@ pub(crate) fn verify(workspace: &Workspace, options: &Options) -> anyhow::Result
     steps.run("machine names", || {
         ensure_none(tracked::machine_names(root, &files)?)
     });
-    steps.run("web files", || ensure_none(web_files::violations(root)?));
+    steps.run("web files", || check_web_files(workspace));
     steps.run("links", || ensure_none(links::broken(root, &files)?));
     steps.run("tests cited by the manual", || {
         manual::check_cited_tests(&tracked::sources(root, &files)?)
@@ -89,6 +89,11 @@ pub(crate) fn verify(workspace: &Workspace, options: &Options) -> anyhow::Result
 /// Fails unless the Rust code is formatted.
 pub(crate) fn check_format(workspace: &Workspace) -> anyhow::Result<()> {
     run(&mut cargo(&workspace.root, &["fmt", "--all", "--check"]))
+}
+
+/// Fails if the committed web files are older than their sources.
+pub(crate) fn check_web_files(workspace: &Workspace) -> anyhow::Result<()> {
+    ensure_none(web_files::violations(&workspace.root)?)
 }
 
 /// Applies all automatic fixes.

@@ -17,9 +17,10 @@ use std::{
     sync::Mutex,
 };
 
+use hmac::{Hmac, KeyInit as _, Mac as _};
 use reqwest::{Method, StatusCode, header::SET_COOKIE};
-use ringtail_testkit::{require, tools::PYTHON};
 use serde_json::{Value, json};
+use sha1::Sha1;
 
 use crate::support::{TestNode, binary, http_client_builder};
 
@@ -267,13 +268,13 @@ fn cli_with_input(node: &TestNode, arguments: &[&str], input: &str) -> Output {
 
 /// Computes the TOTP code of a time step (RFC 6238), independently of the node's library.
 fn totp(secret: &Value, step: i64) -> String {
-    const SCRIPT: &str = "import base64, hmac, sys
-digest = hmac.digest(base64.b32decode(sys.argv[1]), int(sys.argv[2]).to_bytes(8, 'big'), 'sha1')
-print('%06d' % ((int.from_bytes(digest[digest[-1] & 15:][:4], 'big') & 0x7fffffff) % 10**6), end='')";
-    let output = Command::new(require(PYTHON))
-        .args(["-c", SCRIPT, secret.as_str().unwrap(), &step.to_string()])
-        .output();
-    String::from_utf8(output.unwrap().stdout).unwrap()
+    let alphabet = base32::Alphabet::Rfc4648 { padding: false };
+    let key = base32::decode(alphabet, secret.as_str().unwrap()).unwrap();
+    let mac = Hmac::<Sha1>::new_from_slice(&key).unwrap();
+    let digest = mac.chain_update(step.to_be_bytes()).finalize().into_bytes();
+    let offset = usize::from(digest[19] & 15);
+    let number = u32::from_be_bytes(digest[offset..offset + 4].try_into().unwrap());
+    format!("{:06}", (number & 0x7fff_ffff) % 1_000_000)
 }
 
 /// A second factor that a test has enabled.

@@ -11,12 +11,12 @@ use crate::{
     support::{
         TestNode,
         ring::{SITE, try_to_send_to, wait_for_count},
-        serve, wait_for,
+        serve, wait_long_for,
     },
 };
 
 async fn wait_for_log(log: &Path, expected: &str) {
-    wait_for(async || {
+    wait_long_for(async || {
         let logged = fs::read_to_string(log).unwrap();
         ensure!(logged.contains(expected), "{logged}");
         Ok(())

@@ -32,6 +32,7 @@ pub(super) fn cases(workspace: &Workspace) -> anyhow::Result<Vec<(Candidate, Cas
             None => command(&folder, "node", &["--test", &format!("{TESTS}/{file}")]),
         };
         process.envs(chromium.iter().map(|path| ("CHROMIUM", path)));
+        process.envs(DNSMASQ.find().map(|path| ("DNSMASQ", path)));
         let candidate = Candidate {
             suite: Suite::Browser,
             name: format!("browser {file}"),

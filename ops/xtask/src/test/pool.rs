@@ -24,6 +24,8 @@ use crate::{
 
 /// How often to check for stuck cases and interrupts.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// The exit code of a test program with a failed test.
+const TESTS_FAILED_CODE: i32 = 101;
 /// The interval between progress lines.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(30);
 
@@ -207,22 +209,8 @@ impl Pool {
             ..
         } = case;
         let output = String::from_utf8_lossy(&fs::read(&output_path)?).into_owned();
-        let after = |marker| {
-            output
-                .lines()
-                .find_map(|line| Some(line.split_once(marker)?.1.to_owned()))
-        };
-        let stop_reason = after(STOPPED_MARKER);
-        // A test that stops early exits like one that fails.
-        let status = status.map(|status| {
-            if stop_reason.is_some() {
-                ExitStatus::default()
-            } else {
-                status
-            }
-        });
+        let (status, skip_reason) = apply_markers(status, &output);
         let failure = failure(status, self.timeout, &left);
-        let skip_reason = stop_reason.or_else(|| after(SKIPPED_MARKER));
         if let Some(failure) = &failure {
             eprintln!(
                 "\n--- FAILED {package} {name}: {failure}\n{}\n--- rerun with: {rerun_command}\n",
@@ -248,6 +236,23 @@ fn output_file(folder: &Path, package: &str, name: &str) -> PathBuf {
     folder.join(format!("{name}.txt"))
 }
 
+/// Returns the status that counts, and the reason that the test gave for not running.
+///
+/// A test that stops early exits like one that fails. It has passed only if nothing else in its process has panicked.
+fn apply_markers(status: Option<ExitStatus>, output: &str) -> (Option<ExitStatus>, Option<String>) {
+    let after = |marker| {
+        output
+            .lines()
+            .find_map(|line| Some(line.split_once(marker)?.1.to_owned()))
+    };
+    let has_failed_quietly = status.and_then(|status| status.code()) == Some(TESTS_FAILED_CODE)
+        && !output.contains("panicked at");
+    match after(STOPPED_MARKER) {
+        Some(reason) if has_failed_quietly => (Some(ExitStatus::default()), Some(reason)),
+        _ => (status, after(SKIPPED_MARKER)),
+    }
+}
+
 fn failure(status: Option<ExitStatus>, timeout: Duration, left: &[String]) -> Option<String> {
     let exit_failure = match status {
         None => Some(format!("killed after running for {} s", timeout.as_secs())),
@@ -263,7 +268,7 @@ fn failure(status: Option<ExitStatus>, timeout: Duration, left: &[String]) -> Op
 
 #[cfg(test)]
 mod tests {
-    use std::process::Command;
+    use std::{os::unix::process::ExitStatusExt as _, process::Command};
 
     use super::*;
 
@@ -340,12 +345,22 @@ mod tests {
 
     #[test]
     fn only_a_test_that_stopped_may_exit_with_an_error() {
-        let cases = [STOPPED_MARKER, SKIPPED_MARKER]
-            .map(|marker| case("test", &format!("echo '{marker}needs psql'; exit 101")));
-        let results = run_pool(1, cases.into());
-        assert_eq!(results[0].skip_reason.as_deref(), Some("needs psql"));
-        assert_eq!(results[0].failure, None);
-        assert!(results[1].failure.is_some());
+        for (marker, code, rest, passes) in [
+            (STOPPED_MARKER, 101, "", true),
+            (
+                STOPPED_MARKER,
+                101,
+                "thread 'other' panicked at a.rs",
+                false,
+            ),
+            (STOPPED_MARKER, 1, "", false),
+            (SKIPPED_MARKER, 101, "", false),
+        ] {
+            let output = format!("{marker}needs psql\n{rest}");
+            let (status, reason) = apply_markers(Some(ExitStatus::from_raw(code << 8)), &output);
+            assert_eq!(status.unwrap().success(), passes, "{code} {rest}");
+            assert!(!passes || reason.unwrap() == "needs psql");
+        }
     }
 
     #[test]

@@ -25,7 +25,7 @@ impl Summary {
     pub(super) fn of_short_run(&self) -> String {
         let (passed, failed, skipped) = self.counts();
         format!(
-            "{passed} passed, {failed} failed; {skipped} need other processes and run in `cargo xtask test`"
+            "{passed} passed, {failed} failed; {skipped} need other processes or root, and are left to `cargo xtask test`"
         )
     }
 

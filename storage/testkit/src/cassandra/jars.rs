@@ -91,7 +91,7 @@ fn check_java() {
         .stdin(Stdio::null())
         .output();
     if !output.is_ok_and(|output| is_java_17(&String::from_utf8_lossy(&output.stderr))) {
-        stop("needs Java 17");
+        stop("needs Java 17 as the default `java`");
     }
 }
 

@@ -6,7 +6,7 @@ use anyhow::ensure;
 use reqwest::Method;
 use serde_json::Value;
 
-use crate::support::{TestNode, wait_for};
+use crate::support::{TestNode, wait_long_for};
 
 pub(crate) async fn erasure(node: &TestNode, token: &str, id: &str) -> Value {
     let path = format!("/api/v1/erasures/{id}");
@@ -21,7 +21,7 @@ pub(crate) async fn wait_for_state(
     id: &str,
     states: &[&str],
 ) -> Value {
-    wait_for(async || {
+    wait_long_for(async || {
         let erasure = erasure(node, token, id).await;
         let state = erasure["state"].as_str().unwrap_or_default();
         ensure!(

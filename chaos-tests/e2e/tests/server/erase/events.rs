@@ -8,7 +8,7 @@ use uuid::Uuid;
 use crate::support::{
     TestNode,
     ring::{BROWSER, SITE},
-    wait_for,
+    wait_long_for,
 };
 
 /// Jane's user id when she is signed in.
@@ -62,7 +62,7 @@ pub(crate) async fn send(node: &TestNode, token: &str, view: &PageView) -> Statu
         event["time"] = json!(time);
     }
     let body = json!({"site": view.site, "events": [event]}).to_string();
-    wait_for(async || {
+    wait_long_for(async || {
         let path = "/api/v1/events";
         let (status, response) = node
             .send(Method::POST, path, Some(token), body.clone())

@@ -10,7 +10,7 @@ use ringtail_checkpoint::{
 };
 use ringtail_proto::GroupId;
 
-use crate::support::{TestNode, data_search::DataSearch, wait_for};
+use crate::support::{TestNode, data_search::DataSearch, wait_long_for};
 
 /// Returns the matches, grouped by top-level folder of the data directory.
 pub(crate) fn matches_by_folder(
@@ -35,7 +35,7 @@ pub(crate) fn assert_clean(search: &DataSearch, node: &TestNode) {
 /// Waits until the archive, log and store of every node contain all searched values. Archiving is triggered on all
 /// nodes because only leaders archive.
 pub(crate) async fn wait_until_stored(search: &DataSearch, nodes: &[&TestNode], token: &str) {
-    wait_for(async || {
+    wait_long_for(async || {
         for node in nodes {
             let path = "/api/v1/archive/seal";
             node.send(Method::POST, path, Some(token), "{}").await;

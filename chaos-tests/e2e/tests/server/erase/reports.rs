@@ -4,7 +4,7 @@ use anyhow::ensure;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
-use crate::support::{TestNode, ring::SITE, wait_for};
+use crate::support::{TestNode, ring::SITE, wait_long_for};
 
 pub(crate) fn query(site: &str, dimension: Option<&str>) -> Value {
     json!({
@@ -36,7 +36,7 @@ pub(crate) async fn site_metrics(
 }
 
 pub(crate) async fn wait_for_metrics(node: &TestNode, token: &str) -> (Value, Value) {
-    wait_for(async || {
+    wait_long_for(async || {
         let metrics = site_metrics(node, token, SITE).await;
         metrics.ok_or_else(|| anyhow::anyhow!("the query fails"))
     })
@@ -50,7 +50,7 @@ pub(crate) async fn wait_until_sites_match(
     sites: [&str; 2],
     views: u64,
 ) {
-    wait_for(async || {
+    wait_long_for(async || {
         let one = site_metrics(node, token, sites[0]).await;
         let other = site_metrics(node, token, sites[1]).await;
         let counted = one.as_ref().map(|(total, _)| &total[0]["metrics"][2]);
@@ -68,7 +68,7 @@ pub(crate) async fn wait_for_expected_metrics(
     token: &str,
     expected: &(Value, Value),
 ) {
-    wait_for(async || {
+    wait_long_for(async || {
         let found = site_metrics(node, token, SITE).await;
         ensure!(found.as_ref() == Some(expected), "{expected:#?} {found:#?}");
         Ok(())

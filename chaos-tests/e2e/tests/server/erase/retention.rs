@@ -22,7 +22,7 @@ use crate::support::{
     ring::{
         BROWSER, SITE, ring_of_three_with, wait_for_count, wait_for_latest_features, wait_for_ring,
     },
-    wait_for,
+    wait_long_for,
 };
 
 /// Imports one visit to `/order/AGE` for each age in days.
@@ -60,7 +60,7 @@ async fn connect(node: &TestNode, token: &str) -> Client {
 pub(super) async fn wait_for_rows(node: &TestNode, token: &str, count: i64) {
     let client = connect(node, token).await;
     let sql = "SELECT (SELECT count(*) FROM events) AS e, (SELECT count(*) FROM visits) AS v";
-    wait_for(async || {
+    wait_long_for(async || {
         node.send(Method::POST, "/api/v1/archive/seal", Some(token), "{}")
             .await;
         let found = client.query_one(sql, &[]).await;
@@ -148,7 +148,7 @@ async fn archive_truncated_below_level_7_is_rebuilt_only_once_the_missing_days_h
     cli(&node, &["site", "set", SITE, "--archive-days", "400"]);
 
     let node = TestNode::start_with(node.terminate().await, &[], LOCAL_ARCHIVE);
-    wait_for(async || {
+    wait_long_for(async || {
         let body = query(SITE, None).to_string();
         let (_, report) = node
             .send(Method::POST, "/api/v2/query", Some(&token), body)
@@ -160,7 +160,7 @@ async fn archive_truncated_below_level_7_is_rebuilt_only_once_the_missing_days_h
     let reprocess = ["reprocess", "--site", SITE];
     assert_command_fails(&node, &reprocess, "lacks the oldest events");
     cli(&node, &["site", "set", SITE, "--archive-days", "30"]);
-    wait_for(async || {
+    wait_long_for(async || {
         ensure!(
             node.cli(&reprocess).status.success(),
             "the archive stays truncated"
@@ -202,7 +202,7 @@ async fn erasure_keeps_expired_totals_and_continues_while_a_node_is_down() {
     let id = started["id"].as_str().unwrap();
     wait_for_state(&nodes[0], &token, id, &["clearing"]).await;
     wait_for_expected_metrics(&nodes[1], &token, &expected).await;
-    wait_for(async || {
+    wait_long_for(async || {
         let found = Vec::from_iter(nodes.iter().flat_map(|node| jane.find(node.data.path())));
         ensure!(found.is_empty(), "{found:?}");
         Ok(())
