@@ -1,13 +1,14 @@
 //! `cargo xtask demo`: runs a node with data from a real web server's access log and from a generated shop.
 
+pub(crate) mod calendar;
 mod figures;
-mod shop;
+pub(crate) mod shop;
 
 use std::{
+    fs,
     net::TcpListener,
     path::Path,
     process::{Command, Stdio},
-    time::UNIX_EPOCH,
 };
 
 use anyhow::Context;
@@ -94,10 +95,11 @@ fn serve(node: &mut Node, interrupts: &Interrupts) -> anyhow::Result<()> {
     }
 }
 
-struct Demo<'a> {
-    workspace: &'a Workspace,
-    binary: &'a Path,
-    data_dir: &'a Path,
+/// A client of the running node that has the data directory `data_dir`.
+pub(crate) struct Demo<'a> {
+    pub(crate) workspace: &'a Workspace,
+    pub(crate) binary: &'a Path,
+    pub(crate) data_dir: &'a Path,
 }
 
 impl Demo<'_> {
@@ -108,7 +110,13 @@ impl Demo<'_> {
         }
         let counts = self.run_cli(&["import", "access-log", "--site", SITE, LOG])?;
         eprintln!("      {}", figures::import_summary(&counts));
-        self.import_shop()?;
+        eprintln!(
+            "[4/5] Importing {} days of {}, whose visits and orders are generated",
+            shop::DAYS,
+            shop::DOMAIN
+        );
+        self.import_shop(calendar::now()?)?;
+        self.print_sales()?;
         eprintln!("[5/5] Querying the results, as the dashboard does");
         let query = serde_json::json!({
             "site_id": SITE,
@@ -135,28 +143,30 @@ impl Demo<'_> {
         Ok(())
     }
 
-    fn import_shop(&self) -> anyhow::Result<()> {
+    /// Adds the shop unless it exists, and imports its events before `end`, a Unix time in seconds.
+    pub(crate) fn import_shop(&self, end: u64) -> anyhow::Result<()> {
         let domain = shop::DOMAIN;
-        eprintln!(
-            "[4/5] Importing {} days of {domain}, whose visits and orders are generated",
-            shop::DAYS
-        );
         if !figures::mentions(&self.run_cli(&["site", "list"])?, domain) {
-            self.run_cli(&["site", "add", domain, "--timezone", "UTC"])?;
-            self.run_cli(&["site", "set", domain, "--currency", "USD"])?;
+            self.run_cli(&["site", "add", domain, "--currency", "USD"])?;
             self.run_cli(&[
                 "goal", "add", "--site", domain, "Purchase", "--event", "purchase",
             ])?;
         }
-        let file = self.workspace.target.join("generated-shop.jsonl");
-        std::fs::write(&file, shop::events(UNIX_EPOCH.elapsed()?.as_secs()))?;
-        self.run_cli(&[
-            "import",
-            "events",
-            "--site",
-            domain,
-            &file.to_string_lossy(),
-        ])?;
+        let site = self.run_cli(&["site", "show", domain])?;
+        let added = site.get("created").and_then(Value::as_str);
+        let added_day = added
+            .and_then(calendar::day_of)
+            .with_context(|| format!("the site has no creation date: {site}"))?;
+        let file = std::path::absolute(self.data_dir.join("generated-shop.jsonl"))?;
+        fs::write(&file, shop::events(added_day, end))?;
+        let path = file.to_string_lossy();
+        let imported = self.run_cli(&["import", "events", "--site", domain, &path]);
+        fs::remove_file(&file)?;
+        imported.map(drop)
+    }
+
+    fn print_sales(&self) -> anyhow::Result<()> {
+        let domain = shop::DOMAIN;
         let totals = self.run_cli(&[
             "query",
             "--site",
@@ -178,7 +188,7 @@ impl Demo<'_> {
     }
 
     /// Runs a command of the binary and returns its JSON output. Progress goes to stderr.
-    fn run_cli(&self, arguments: &[&str]) -> anyhow::Result<Value> {
+    pub(crate) fn run_cli(&self, arguments: &[&str]) -> anyhow::Result<Value> {
         let mut client: Command = command(&self.workspace.root, self.binary, arguments);
         client
             .arg("--json")

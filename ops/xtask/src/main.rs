@@ -22,6 +22,7 @@ mod http;
 mod install;
 mod interrupts;
 mod lists;
+mod manual;
 mod node;
 mod package;
 mod prerequisites;
@@ -77,7 +78,7 @@ enum Command {
         #[arg(long)]
         check: bool,
     },
-    /// Starts a node, imports the sample access log and serves until ctrl-C.
+    /// Starts a node, imports a generated shop and the sample access log, and serves until ctrl-C.
     Demo {
         /// Stops after the import.
         #[arg(long)]
@@ -86,6 +87,8 @@ enum Command {
         #[arg(long, default_value = "ringtail-data")]
         data_dir: PathBuf,
     },
+    /// Runs the examples of the manual and compares their output with the pages.
+    Manual(manual::Options),
     /// Updates the lists of browsers, robots, spammers and countries from their packages. Requires network
     /// access.
     Lists,
@@ -170,6 +173,7 @@ fn run(command: Command) -> anyhow::Result<()> {
             Ok(())
         }
         Command::Demo { once, data_dir } => demo::demo(&workspace, &data_dir, once),
+        Command::Manual(options) => manual::manual(&workspace, &options),
         Command::Lists => lists::update(&workspace),
         Command::Ops { planted } => test::slow_checks(&workspace, test::Suite::Ops, planted),
         Command::Engines { planted } => {

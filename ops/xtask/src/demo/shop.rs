@@ -1,18 +1,21 @@
 //! A generated shop for the demo: visits of returning buyers, with orders, refunds, searches, Web Vitals and an A/B
 //! test.
 //!
-//! The events of a day depend only on its date, so a later demo imports only the new ones. The recent changes
-//! that the dashboard explains only omit events, so they keep this property.
+//! The events of a day depend only on its distance from the day on which the site was added. A new demo therefore has
+//! the manual's numbers on any date, and a later demo imports only the new events. The recent changes that the
+//! dashboard explains only omit events, so they keep this property.
 
 use serde_json::{Value, json};
 
-/// The name of the site, which tells its readers that the data is not real.
-pub(super) const DOMAIN: &str = "generated-shop.example";
+use super::calendar::DAY_SECONDS;
+
+pub(crate) const DOMAIN: &str = "shop.example";
 pub(super) const DAYS: u64 = 60;
-const DAY_SECONDS: u64 = 86_400;
+/// The number of the day on which the site was added. The ids of visits and the random seeds derive from it.
+const ADDED_DAY_NUMBER: u64 = 100;
 const VISITS_PER_DAY: u64 = 150;
 /// The number of people who come back throughout the period.
-const REGULARS: u64 = 400;
+const REGULARS: u64 = 200;
 /// For this many days, Google has sent fewer visitors and most payments on iPhones have failed.
 const INCIDENT_DAYS: u64 = 7;
 /// For this many days, the search campaign has had a smaller budget.
@@ -81,15 +84,16 @@ const COUNTRIES: [(&str, &str, f64); 4] = [
 ];
 const SEARCH_TERMS: [&str; 5] = ["wok", "knife", "gift", "apron", "sourdough basket"];
 
-/// Returns the events up to `now`, a Unix time in seconds, as JSON lines.
-pub(super) fn events(now: u64) -> String {
+/// Returns the events before `now`, a Unix time in seconds, as JSON lines. The site was added on `added_day`, counted
+/// from 1970.
+pub(super) fn events(added_day: u64, now: u64) -> String {
     let today = now / DAY_SECONDS;
     let mut lines = String::new();
     for day in today - DAYS..=today {
-        // Day 0 was a Thursday.
-        let weekend_visits = if matches!(day % 7, 2 | 3) { 30 } else { 0 };
-        for number in 0..VISITS_PER_DAY + weekend_visits + Random(day).below(20) {
-            let mut visit = Visit::new(day, number);
+        let day_number = day + ADDED_DAY_NUMBER - added_day.min(today);
+        let peak_visits = if day_number % 7 > 4 { 30 } else { 0 };
+        for number in 0..VISITS_PER_DAY + peak_visits + Random(day_number).below(20) {
+            let mut visit = Visit::new(day, day_number, number);
             visit.browse(today - day);
             let past = visit.events.iter().filter(|(time, _)| *time < now);
             lines.extend(past.map(|(_, event)| format!("{event}\n")));
@@ -135,11 +139,16 @@ struct Visit {
 }
 
 impl Visit {
-    fn new(day: u64, number: u64) -> Self {
-        let id = day * 1_000 + number;
+    fn new(day: u64, day_number: u64, number: u64) -> Self {
+        let id = day_number * 1_000 + number;
         let mut random = Random(id);
-        let person = if random.chance(30) {
+        let person = if random.chance(15) {
             random.below(REGULARS)
+        } else if random.chance(30) {
+            // Most people who return do so within a few days.
+            let days_max = 1 + random.below(35);
+            let days_ago = 1 + random.below(days_max);
+            (day_number - days_ago) * 1_000 + random.below(VISITS_PER_DAY)
         } else {
             id
         };
@@ -154,7 +163,8 @@ impl Visit {
             } else {
                 random.pick(&DEVICES)
             },
-            time: day * DAY_SECONDS + random.below(DAY_SECONDS / 2) + random.below(DAY_SECONDS / 2),
+            // Visits peak around noon and end before midnight.
+            time: day * DAY_SECONDS + random.below(42_000) + random.below(42_000),
             random,
             path: String::new(),
             events: Vec::new(),
@@ -178,7 +188,7 @@ impl Visit {
             return self.send("404", json!({"interactive": false}));
         }
         let (path, title) = self.random.pick(&[
-            ("/", "Generated shop"),
+            ("/", "Kitchen shop"),
             ("/gifts", "Gifts"),
             ("/blog/pan-care", "How to season a pan"),
         ]);
@@ -210,17 +220,21 @@ impl Visit {
             }
         }
         if !cart.is_empty() {
-            self.check_out(&cart, total, is_incident);
+            self.check_out(&cart, total, age_days);
         }
     }
 
-    fn check_out(&mut self, cart: &[Value], total: u64, is_incident: bool) {
+    fn check_out(&mut self, cart: &[Value], total: u64, age_days: u64) {
         let (variant, checkout_chance) = if self.person.is_multiple_of(2) {
             ("control", 60)
         } else {
             ("free-shipping-banner", 94)
         };
-        let is_failing = is_incident && self.device.1.contains("iPhone");
+        // A purchase links earlier visits to a user, which would make the numbers of past days depend on the hour.
+        if age_days == 0 && self.person != self.id {
+            return;
+        }
+        let is_failing = age_days < INCIDENT_DAYS && self.device.1.contains("iPhone");
         for (path, title, chance) in [
             ("/cart", "Cart", 85),
             ("/checkout/address", "Address", checkout_chance),
@@ -275,5 +289,28 @@ impl Visit {
         }
         self.events.push((self.time, event));
         self.time += 1;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::HashSet;
+
+    use super::*;
+
+    #[test]
+    fn a_later_demo_repeats_the_events_of_past_days() {
+        let midnight = 20_000 * DAY_SECONDS;
+        let first = events(20_000, midnight);
+        let first: HashSet<&str> = first.lines().collect();
+        let later = events(20_000, midnight + 3 * DAY_SECONDS);
+        let time = |line: &str| serde_json::from_str::<Value>(line).unwrap()["time"].as_u64();
+        let before_changes = midnight - SMALLER_BUDGET_DAYS * DAY_SECONDS;
+        let old = later
+            .lines()
+            .filter(|line| time(line) < Some(before_changes));
+        let old: Vec<&str> = old.collect();
+        assert!(old.len() > 10_000);
+        assert!(old.iter().all(|line| first.contains(line)));
     }
 }
