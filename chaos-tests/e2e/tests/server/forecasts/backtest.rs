@@ -1,6 +1,6 @@
 //! Compares the API's forecasts with the actual values and with the naive forecast (the value one season earlier).
 //!
-//! A range that ends in the past is forecast from its history alone. The results are listed in `ops/docs/forecasts.md`.
+//! A range that ends in the past is forecast from its history alone. The results are listed in `ops/docs/accuracy.md`.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Tests of outages, level shifts and recoveries. The printed figures are listed in `ops/docs/forecasts.md`.
+//! Tests of outages, level shifts and recoveries. The printed figures are listed in `ops/docs/accuracy.md`.
 
 #![allow(clippy::print_stderr)]
 
