@@ -44,13 +44,15 @@ use crate::{
     },
     interrupts::{Interrupted, Interrupts},
     node::{Addresses, Node, POLL_INTERVAL},
+    prerequisites,
     run::command,
+    tools::{CURL, JQ, PSQL},
     workspace::Workspace,
 };
 
 /// The programs that examples may call besides `ringtail`. No others are on their `PATH`, so a block that lacks its
 /// `skip` mark fails instead of changing the machine.
-pub(crate) const PROGRAMS: [&str; 9] = [
+const PROGRAMS: [&str; 9] = [
     "bash", "cat", "curl", "cut", "grep", "jq", "psql", "sed", "tail",
 ];
 const FOLDER: &str = "ops/docs";
@@ -88,12 +90,13 @@ pub(crate) fn manual(workspace: &Workspace, options: &Options) -> anyhow::Result
     }
 }
 
-/// Runs all examples with the binary that is already built. Requires [`PROGRAMS`].
+/// Runs all examples with the binary that is already built.
 pub(crate) fn check(workspace: &Workspace) -> anyhow::Result<()> {
     run_pages(workspace, &Options::default())
 }
 
 fn run_pages(workspace: &Workspace, options: &Options) -> anyhow::Result<()> {
+    prerequisites::require(&[CURL, JQ, PSQL])?;
     let pages = read_pages(&workspace.root, &options.pages)?;
     let run = Run::new(workspace)?;
     let outcome = run.pages(&pages, options.update);

@@ -120,6 +120,7 @@ pub const MAVEN: Tool = Tool::new(&["mvn"], "maven", "e2e, cassandra, sdk");
 pub const PSQL: Tool = Tool::new(&["psql"], "postgresql-client", "e2e, manual");
 pub const POSTGRES: Tool = Tool::new(&["postgres"], "postgresql", "e2e");
 pub const CURL: Tool = Tool::new(&["curl"], "curl", "manual");
+pub const JQ: Tool = Tool::new(&["jq"], "jq", "manual");
 pub const DNSMASQ: Tool = Tool::new(&["dnsmasq"], "dnsmasq-base", "e2e, browser");
 pub const FAKETIME: Tool = Tool::new(&["libfaketimeMT.so.1"], "faketime", "e2e, chaos");
 pub const IP: Tool = Tool::new(&["ip"], "iproute2", "chaos, package, ops, sdk");
@@ -134,8 +135,8 @@ pub const NGINX: Tool = Tool::new(&["nginx"], "nginx-light", "bench");
 
 /// The tools of `cargo xtask verify` and `cargo xtask test`.
 pub const FOR_DEFAULT_RUNS: &[Tool] = &[
-    NODE, NPM, PYTHON, CHROMIUM, JAVAC, MAVEN, PSQL, POSTGRES, CURL, DNSMASQ, FAKETIME, IP, MKFS,
-    DPKG, SYSTEMD, SHELLCHECK,
+    NODE, NPM, PYTHON, CHROMIUM, JAVAC, MAVEN, PSQL, POSTGRES, CURL, JQ, DNSMASQ, FAKETIME, IP,
+    MKFS, DPKG, SYSTEMD, SHELLCHECK,
 ];
 /// The further tools of `cargo xtask test --full` and `cargo xtask bench`.
 pub const FOR_FULL_RUNS: &[Tool] = &[HAPROXY, KEEPALIVED, PROMTOOL, NGINX];

@@ -7,7 +7,7 @@ use super::{
     selection::{Candidate, Suite},
 };
 use crate::{
-    build, install, package, prerequisites,
+    build, install, manual, package, prerequisites,
     run::{command, run},
     tools::{HAPROXY, KEEPALIVED, PROMTOOL, PYTHON},
     workspace::Workspace,
@@ -90,10 +90,11 @@ pub(super) const WEB_FILES: Check = check(
 /// The checks that run beside the Rust tests. They may use the development binary.
 #[rustfmt::skip]
 pub(super) const CHECKS: &[Check] = {
-    use {Suite::{Engines, Install, Ops, Package, Sdk, Web}, Tier::{InjectedFaults, Slow, Smoke}};
+    use {Suite::{Engines, Install, Manual, Ops, Package, Sdk, Web}, Tier::{InjectedFaults, Slow, Smoke}};
     &[
         check(Web, Smoke, "tracker", |workspace| npm_test(workspace, "node/tracker")),
         check(Web, Smoke, "dashboard", |workspace| npm_test(workspace, "node/interface/dashboard")),
+        check(Manual, Smoke, "examples", manual::check),
         check(Package, Smoke, "service file", package::check_service),
         check(Package, Slow, "installation with dpkg", package::check_installation),
         check(Package, Slow, "containers", package::check_containers),

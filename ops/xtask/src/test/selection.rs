@@ -18,6 +18,8 @@ pub(crate) enum Suite {
     Web,
     /// The dashboard and the tracker in Chromium.
     Browser,
+    /// The examples in the manual.
+    Manual,
     /// Whole nodes, in the test's process or in their own, alone and in rings.
     E2e,
     /// Real nodes under load and faults.
