@@ -84,7 +84,7 @@ impl Default for StepOptions {
 /// - One step never removes a majority of the connected voters, and always leaves a majority that is connected and
 ///   caught up.
 /// - A node becomes a voter only once it is initialized and caught up.
-/// - A connected voter is replaced, and a move ends, only once the target nodes have the archive. A vote that only adds
+/// - A connected node loses its vote, and then its replica, only once the target nodes have the archive. A vote that only adds
 ///   to the group's safety does not wait for it.
 /// - A leader that must step down transfers the leadership before any other step.
 #[must_use]
@@ -267,7 +267,12 @@ impl StepPlanner<'_> {
             return None;
         }
         let confirmation = ReconcileStep::ConfirmConverged(self.target_voters.clone());
-        self.await_archives().or(Some(confirmation))
+        // Without a host that is about to give up its files, waiting would only keep other groups from moving.
+        let mut leaving = self.observed.hosts.difference(&self.target_voters);
+        if leaving.any(|node| self.observed.is_up(*node)) {
+            return self.await_archives().or(Some(confirmation));
+        }
+        Some(confirmation)
     }
 
     fn prefer_leader(&self) -> Option<ReconcileStep> {

@@ -351,9 +351,15 @@ fn archives_are_awaited_before_a_connected_voter_leaves_and_before_a_move_ends()
     check(&arrive, "await archives on 1,2,4");
     let arrive_without_2 = |model: &mut Model| {
         arrive(model);
-        model.up = nodes([1, 4]);
+        model.up = nodes([1, 3, 4]);
     };
     check(&arrive_without_2, "await archives on 1,4");
+    // The replacement of a lost node must not hold up the repair of other groups.
+    let arrive_without_3 = |model: &mut Model| {
+        arrive(model);
+        model.up = nodes([1, 2, 4]);
+    };
+    check(&arrive_without_3, "confirm convergence on 1,2,4");
 }
 
 #[test]

@@ -32,7 +32,13 @@ pub(super) fn check_archive_loss(
     let mut warning = None;
     let others = cluster_status.nodes.iter().filter(|(id, _)| **id != node);
     for (other, response) in others {
-        let replicas = response.iter().flat_map(|status| &status.groups);
+        let Ok(status) = response else {
+            warning = Some(format!(
+                "node {other} is not responding and may still need archive files of node {node}; keep the data directory of node {node}"
+            ));
+            continue;
+        };
+        let replicas = status.groups.iter();
         for replica in replicas.filter(|replica| replica.group != METADATA_GROUP.0) {
             let Some(backlog) = replica.archive_backlog else {
                 warning = Some(format!(
@@ -50,7 +56,9 @@ pub(super) fn check_archive_loss(
             if is_forced {
                 return Ok(Some(loss));
             }
-            let message = format!("{loss}; wait until they are copied, or force the removal");
+            let message = format!(
+                "{loss}; wait until they are copied, see `ringtail status` if that takes long, or force the removal"
+            );
             return Err(ApiError::new(ErrorKind::Conflict, message));
         }
     }
