@@ -1,7 +1,7 @@
 //! The requests that the report engine runs, and their form between nodes.
 
 use bytes::Bytes;
-use ringtail_api_model::{AnalysisKind, AnalysisRequest, StatsRequest};
+use ringtail_api_model::{AnalysisKind, AnalysisRequest, StatsDimension, StatsRequest};
 use ringtail_proto::ErrorKind;
 use ringtail_query::{parse_analysis, parse_query};
 use serde::{Deserialize, Serialize};
@@ -65,10 +65,18 @@ impl ReadRequest {
     }
 }
 
-/// A node below feature level 7 rejects an analysis as an invalid report query. This makes that error retryable, so that
-/// the next replica is tried.
+/// An older node rejects an analysis, or a dimension that it does not know, as an invalid report query. This makes that
+/// error retryable, so that the next replica is tried.
 pub(super) fn skip_older_node(status: Status) -> Status {
-    if status.message().contains("unknown field `analysis`") {
+    let message = status.message();
+    let lacks_dimension = |dimension: &StatsDimension| {
+        message.contains(&format!("dimension {:?} is unknown", dimension.name()))
+    };
+    if message.contains("unknown field `analysis`")
+        || [StatsDimension::Weekday, StatsDimension::HourOfDay]
+            .iter()
+            .any(lacks_dimension)
+    {
         unsupported().into()
     } else {
         status
@@ -78,7 +86,7 @@ pub(super) fn skip_older_node(status: Status) -> Status {
 fn unsupported() -> ApiError {
     ApiError::new(
         ErrorKind::Unavailable,
-        "the node must be upgraded to run this analysis",
+        "the node must be upgraded to answer this query",
     )
 }
 
@@ -102,6 +110,18 @@ mod tests {
             serde_json::from_slice::<Value>(&forwarded).unwrap(),
             expected
         );
+    }
+
+    #[test]
+    fn node_that_lacks_a_dimension_is_skipped() {
+        let code = |name| {
+            skip_older_node(Status::invalid_argument(format!(
+                "dimension {name:?} is unknown"
+            )))
+            .code()
+        };
+        assert_eq!(code("time:weekday"), Code::Unavailable);
+        assert_eq!(code("time:wekday"), Code::InvalidArgument);
     }
 
     #[test]

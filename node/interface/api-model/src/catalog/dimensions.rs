@@ -68,7 +68,8 @@ dimensions! {
     Month = "time:month", "Month", scope: Time, values: Date;
     /// The day of the week, from 1 for Monday to 7 for Sunday. It can be combined with other time dimensions.
     Weekday = "time:weekday", "Weekday", scope: Time, values: Integer;
-    /// The hour on the local clock, from 0 to 23. It can be combined with other time dimensions.
+    /// The hour on the local clock, from 0 to 23. It can be combined with other time dimensions. Like the weekday, it cannot be
+    /// filtered on, and needs days that have not expired.
     HourOfDay = "time:hour_of_day", "Hour of day", scope: Time, values: Integer;
     /// The path of the page.
     Page = "event:page", "Page", scope: Event, values: Text;
