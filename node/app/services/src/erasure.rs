@@ -23,7 +23,7 @@ use crate::{
     mirror::MirrorService,
     quotas::{ResourceUse, SharePermit, SharedResource},
     reprocess::ReprocessService,
-    shared_sources::before_site_deletion,
+    shared_sources::end_defaults_of_site,
     wire::api_time,
 };
 
@@ -136,7 +136,7 @@ impl ErasureService {
             ));
         }
         let site = site.id;
-        before_site_deletion(&self.metadata, site, &caller.actor()).await?;
+        end_defaults_of_site(&self.metadata, site, &caller.actor()).await?;
         self.begin(caller, MetadataCommand::DeleteSite { site })
             .await
     }

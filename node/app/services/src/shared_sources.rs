@@ -3,7 +3,7 @@
 //! An event that does not identify its site goes to the site that had the id first. That ends while a site of another
 //! team has the id too. It ends for good when such a site gives the id up, because its clients keep sending.
 
-use ringtail_accounts::{Directory, Team};
+use ringtail_accounts::{Directory, Team, TeamSite};
 use ringtail_metadata::{
     Actor, ClusterRecord as _, Metadata, MetadataError, MetadataView, VendorSource,
 };
@@ -26,14 +26,19 @@ pub(crate) fn default_source(
         .then_some((source, first))
 }
 
-/// Returns true if there is a team that does not own the site.
+/// Returns true if there is a team that does not own the site, or if a team owns it and the operator has sites too.
 pub(crate) fn has_other_teams(view: &MetadataView, site: SiteId) -> bool {
-    let own = usize::from(team_of(view, site).is_some());
-    view.cluster_records().count(Team::KIND) > own
+    let records = view.cluster_records();
+    match team_of(view, site) {
+        Some(_) => {
+            records.count(Team::KIND) > 1 || view.site_count() > records.count(TeamSite::KIND)
+        }
+        None => records.count(Team::KIND) > 0,
+    }
 }
 
-/// Call this before a site is deleted. No other site then receives its events by default.
-pub(crate) async fn before_site_deletion(
+/// Keeps other sites from receiving the events of a site that is about to be deleted.
+pub(crate) async fn end_defaults_of_site(
     metadata: &Metadata,
     site: SiteId,
     actor: &Actor,
@@ -45,8 +50,8 @@ pub(crate) async fn before_site_deletion(
     Ok(())
 }
 
-/// Call this before a source is removed. No other team then receives its events by default.
-pub(crate) async fn before_source_removal(
+/// Keeps other teams from receiving the events of a source that is about to be removed.
+pub(crate) async fn end_default_of_source(
     metadata: &Metadata,
     source: &VendorSource,
     actor: &Actor,

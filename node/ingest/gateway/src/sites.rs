@@ -21,7 +21,7 @@ pub trait SiteLookup: Send + Sync + 'static {
     /// first, unless another team uses the id too.
     fn source(&self, vendor: Vendor, public_id: &str, site: Option<SiteId>) -> Option<SourceMatch>;
 
-    /// Returns true if there is a team that does not own this site.
+    /// Returns true if the server has another tenant than this site's team.
     fn has_other_teams(&self, site: SiteId) -> bool;
 
     /// Returns the site of the source with this secret. `public_id` matters only if the protocol sends both.
@@ -69,10 +69,10 @@ pub(crate) fn find_source(
     if let Some(source) = parent.and_then(|site| source_of(Some(site))) {
         return Some(source);
     }
-    // A page that is not the first site's may be that of a deleted site, or of one that has not added the id yet.
+    // An event without a page of the first site may be that of a deleted site, or of one that has not added the id yet.
     let first = source_of(None)?;
     let is_own_page = parent.is_none() && first.site.owns_host(&host.to_ascii_lowercase());
-    (host.is_empty() || is_own_page || !sites.has_other_teams(first.site.id())).then_some(first)
+    (is_own_page || !sites.has_other_teams(first.site.id())).then_some(first)
 }
 
 /// Returns the domains above a host, nearest first and without the top-level domain.

@@ -1,5 +1,6 @@
 //! Tests that a vendor's id which several sites have never delivers an event to another team.
 
+use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::{Browser, SITES, TestNode, new_user, operator};
@@ -44,7 +45,7 @@ async fn wait_for_hosts(node: &TestNode, site: &str, expected: &[&str]) {
 
 #[tokio::test]
 async fn teams_with_the_same_id_get_only_events_of_their_own_domains() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let baker = new_user(&node, "owner@bakery.test").await;
     let florist = new_user(&node, "owner@flowers.test").await;
     add_matomo_site(&baker, "bakery.test").await;
@@ -76,12 +77,24 @@ async fn teams_with_the_same_id_get_only_events_of_their_own_domains() {
     // The next site with the id does not inherit the pages of the deleted ones.
     baker.delete(&format!("{SITES}/bakery.test")).await.ok();
     add_matomo_site(&florist, "roses.test").await;
-    assert!(!is_accepted(&node, "bakery.test").await);
+    assert!(!is_accepted(&node, "bakery.test").await && !is_accepted(&node, "").await);
+}
+
+#[tokio::test]
+async fn the_only_team_gets_no_events_of_the_operators_sites() {
+    let node = TestNode::in_process();
+    let baker = new_user(&node, "owner@bakery.test").await;
+    add_matomo_site(&baker, "bakery.test").await;
+    assert!(is_accepted(&node, "").await);
+    node.admin(Method::POST, SITES, json!({"domain": "ops.test"}))
+        .await;
+    assert!(!is_accepted(&node, "checkout.ops.test").await && !is_accepted(&node, "").await);
+    assert!(is_accepted(&node, "order.bakery.test").await);
 }
 
 #[tokio::test]
 async fn first_site_gets_unidentified_events_until_another_team_has_the_id() {
-    let node = TestNode::start();
+    let node = TestNode::in_process();
     let agency = new_user(&node, "agency@shop.test").await;
     let first = add_matomo_site(&agency, "first.test").await;
     let second = add_matomo_site(&agency, "second.test").await;

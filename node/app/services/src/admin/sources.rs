@@ -13,7 +13,7 @@ use super::{AUDIT_REASON, AdminService};
 use crate::{
     access::ApiCaller,
     error::ApiError,
-    shared_sources::{before_source_removal, default_source},
+    shared_sources::{default_source, end_default_of_source},
     wire::api_time,
 };
 
@@ -102,7 +102,7 @@ impl AdminService {
         id: u64,
     ) -> Result<(), ApiError> {
         let source = self.controlled_source(caller, domain, id).await?;
-        before_source_removal(&self.metadata, &source.record, &caller.actor()).await?;
+        end_default_of_source(&self.metadata, &source.record, &caller.actor()).await?;
         Ok(self
             .metadata
             .remove_cluster_record::<VendorSource>(id, &caller.actor(), AUDIT_REASON)

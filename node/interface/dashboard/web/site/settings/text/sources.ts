@@ -106,7 +106,7 @@ export const sourcesText = localized(
     placeholder:
       "Replace `SECRET` with this source's secret or an access key that can send events. Use it only on servers. If the source has no secret, they can also keep their current value.",
     shared:
-      "Another site on this server has the same ID. It receives the events that have neither an address on your site nor your secret or access key. If you send such events, choose another ID.",
+      "Another site on this server has or had the same ID. Your site receives only events that have an address on it, your secret or your access key. If you send other events, choose another ID.",
     noCurrency: "Matomo sends no currency. Choose a reporting currency so that its revenue is counted.",
     chooseCurrency: "Choose currency",
     secret: "Secret",
@@ -130,7 +130,7 @@ export const sourcesText = localized(
     placeholder:
       "Ersetzen Sie `SECRET` durch das Secret dieser Datenquelle oder einen Zugangsschlüssel zum Senden. Verwenden Sie es nur auf Servern. Hat die Datenquelle kein Secret, können diese auch ihren bisherigen Wert behalten.",
     shared:
-      "Eine andere Website auf diesem Server hat dieselbe ID. Sie erhält die Ereignisse, die weder eine Adresse Ihrer Website noch Ihr Secret oder Ihren Zugangsschlüssel enthalten. Wenn Sie solche Ereignisse senden, wählen Sie eine andere ID.",
+      "Eine andere Website auf diesem Server hat oder hatte dieselbe ID. Ihre Website erhält nur Ereignisse, die eine ihrer Adressen, Ihr Secret oder Ihren Zugangsschlüssel enthalten. Wenn Sie andere Ereignisse senden, wählen Sie eine andere ID.",
     noCurrency: "Matomo sendet keine Währung. Wählen Sie eine Berichtswährung, damit sein Umsatz gezählt wird.",
     chooseCurrency: "Währung wählen",
     secret: "Secret",
