@@ -67,9 +67,7 @@ impl<'a> WrittenNumber<'a> {
         let (has_plus, before) = take(before, &['+']);
         let (has_final_minus, after) = take(after, &MINUS_SIGNS);
         // Accounting systems write `12,50-` for a credit, but on a receipt `¥1,200-` is a round sum.
-        let has_cents =
-            || (digits.rsplit_once(MARKS)).is_some_and(|(_, cents)| (1..=2).contains(&cents.len()));
-        let is_unclear = has_final_minus && unit != NumberUnit::Plain && !has_cents();
+        let is_unclear = has_final_minus && unit != NumberUnit::Plain && !has_cents(digits);
         let signs = [is_opened, has_minus, has_plus, has_final_minus];
         let is_valid = is_opened == is_closed
             && signs.into_iter().filter(|is_set| *is_set).count() <= 1
@@ -109,10 +107,20 @@ fn split_digits(text: &str) -> Option<(&str, &str, &str)> {
     Some((text.get(..start)?, text.get(start..end)?, text.get(end..)?))
 }
 
-/// Removes the final mark of `1.234.-`, where the same character also separates thousands.
+/// Removes the final mark of `1.234.-`, where the same character also separates thousands, and of `199.00,-`, which
+/// has its cents already.
 fn without_repeated_mark(digits: &str) -> &str {
     let (whole, mark) = digits.split_at(digits.len() - 1);
-    if whole.contains(mark) { whole } else { digits }
+    if whole.contains(mark) || has_cents(whole) {
+        whole
+    } else {
+        digits
+    }
+}
+
+fn has_cents(digits: &str) -> bool {
+    let cents = digits.rsplit_once(MARKS).map(|(_, cents)| cents.len());
+    matches!(cents, Some(1 | 2))
 }
 
 /// Removes one of the characters from either end, and returns whether there was one. The rest is trimmed.

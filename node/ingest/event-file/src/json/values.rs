@@ -98,10 +98,22 @@ pub(crate) fn read_item(
     item: JsonItem<'_>,
     currency: Option<CurrencyCode>,
 ) -> Result<EventItem, String> {
-    match item.read(|price| parse_price(&price.text()?, currency, parse_numeric_amount)) {
-        (item, None) => Ok(item),
-        (_, Some(field)) => Err(format!("the `{field}` of an item is not valid")),
+    let invalid = |field| format!("the `{field}` of an item is not valid");
+    let quantity = item.quantity.text().map_err(|_| invalid("quantity"))?;
+    let (mut item, invalid_field) =
+        item.read(|price| parse_price(&price.text()?, currency, parse_numeric_amount));
+    if let Some(field) = invalid_field {
+        return Err(invalid(field));
     }
+    if item.quantity == 0 {
+        // As in a table, a quantity may have thousands separators, and a fractional one omits only the item.
+        let thousandths = NOTATION.fixed(&quantity, 3).ok().filter(|it| *it >= 0);
+        let thousandths = thousandths.ok_or_else(|| invalid("quantity"))?;
+        if thousandths % 1_000 == 0 {
+            item.quantity = u32::try_from(thousandths / 1_000).map_err(|_| invalid("quantity"))?;
+        }
+    }
+    Ok(item)
 }
 
 pub(crate) fn read_items(
@@ -145,4 +157,24 @@ pub fn describe_json_error(error: &serde_json::Error) -> String {
         error.column(),
         preview(cause)
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_invalid_quantity_is_an_error() {
+        for (quantity, expected) in [
+            ("2", Some(2)),
+            (r#""1,000""#, Some(1_000)),
+            ("1.5", Some(0)),
+            ("-1", None),
+            (r#""some""#, None),
+        ] {
+            let text = format!(r#"{{"id": "M", "quantity": {quantity}}}"#);
+            let item = read_item(serde_json::from_str(&text).unwrap(), None);
+            assert_eq!(item.ok().map(|item| item.quantity), expected, "{quantity}");
+        }
+    }
 }

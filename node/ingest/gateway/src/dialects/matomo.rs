@@ -179,7 +179,7 @@ fn read(parameters: &Parameters<'_>, emit: Emit<'_>) {
             "e_v" => event.add_property("value", value),
             "idgoal" => goal = value,
             "ec_id" => event.shop.order_id = value,
-            "revenue" => event.shop.revenue = value.numeric(),
+            "revenue" => event.shop.revenue = value,
             "ec_items" => items = value,
             "link" | "download" => {
                 let name = if key == "link" {
@@ -236,7 +236,7 @@ fn item(line: Value<'_>) -> ItemFields<'_> {
         id,
         name,
         category,
-        price: price.numeric(),
+        price,
         quantity,
         ..ItemFields::default()
     }

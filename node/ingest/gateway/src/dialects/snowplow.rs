@@ -107,7 +107,7 @@ fn set_item_field<'a>(key: &str, value: Value<'a>, item: &mut ItemFields<'a>) {
         "ti_sk" => item.id = value,
         "ti_nm" | "ti_na" => item.name = value,
         "ti_ca" => item.category = value,
-        "ti_pr" => item.price = value.numeric(),
+        "ti_pr" => item.price = value,
         "ti_qu" => item.quantity = value,
         _ => {}
     }
@@ -153,7 +153,7 @@ fn read<'a>(
             "se_pr" => event.add_property("property", value),
             "se_va" => event.add_property("value", value),
             "tr_id" => event.shop.order_id = value,
-            "tr_tt" => event.shop.revenue = value.numeric(),
+            "tr_tt" => event.shop.revenue = value,
             "tr_cu" | "ti_cu" => event.shop.currency = value,
             "ti_id" => event.add_property("order_id", value),
             "ue_pr" | "ue_px" => encoded.event = value,

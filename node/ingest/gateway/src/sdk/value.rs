@@ -3,8 +3,7 @@
 use std::borrow::Cow;
 
 use ringtail_fields::{
-    InvalidValue, ItemValue, normalize_number, parse_amount, parse_flag, parse_numeric_amount,
-    parse_price,
+    InvalidValue, ItemValue, normalize_number, parse_flag, parse_numeric_amount, parse_price,
 };
 use ringtail_proto::CurrencyCode;
 
@@ -129,15 +128,8 @@ impl<'a> Value<'a> {
         number.filter(|number| number.is_finite())
     }
 
-    /// Marks the text of a field that the protocol defines as a number, as in a query string.
-    pub(crate) fn numeric(self) -> Self {
-        match self {
-            Self::String(text) if self.number().is_some() => Self::Literal(text.trim()),
-            other => other,
-        }
-    }
-
-    /// Returns an amount in millionths, which may be a number or any spelling in a string.
+    /// Returns an amount in millionths, which may be a number or any spelling in a string. The protocols define amounts
+    /// as numbers, so `"12.345"` has a decimal point in every currency.
     pub(crate) fn amount(
         self,
         currency: Option<CurrencyCode>,
@@ -145,7 +137,7 @@ impl<'a> Value<'a> {
         match self {
             Self::Literal(text) => parse_price(text, currency, parse_numeric_amount),
             Self::Array(_) | Self::Object(_) => Err(InvalidValue),
-            _ => parse_price(&self.text(), currency, parse_amount),
+            _ => parse_price(self.text().trim(), currency, parse_numeric_amount),
         }
     }
 

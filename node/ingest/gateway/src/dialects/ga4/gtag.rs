@@ -101,10 +101,7 @@ fn read(shared: &Query<'_>, line: &Query<'_>, number: usize, emit: Emit<'_>) {
             "_s" => stamp[1] = value.raw(),
             "tfd" => stamp[2] = value.raw(),
             _ => match key.split_once('.') {
-                Some(("ep", key)) => set_parameter(&mut event, Cow::Borrowed(key), value),
-                Some(("epn", key)) => {
-                    set_parameter(&mut event, Cow::Borrowed(key), value.numeric())
-                }
+                Some(("ep" | "epn", key)) => set_parameter(&mut event, Cow::Borrowed(key), value),
                 None if is_item(key) => items.push(split_item(value.raw())),
                 _ => {}
             },
@@ -184,6 +181,5 @@ fn item<'a>(fields: &'a [Cow<'a, str>]) -> ItemFields<'a> {
         };
         *field = value.into();
     }
-    item.price = item.price.numeric();
     item
 }

@@ -29,6 +29,7 @@ const AMOUNTS: &[(&str, &str, Expected)] = {
         ("19,90", "EUR", Amount(19.9)),
         ("120,-", "EUR", Amount(120.0)),
         ("120.\u{2013}", "CHF", Amount(120.0)),
+        ("199.00,-", "EUR", Amount(199.0)),
         ("kr 2.499,-", "NOK", Amount(2_499.0)),
         ("1.299,50 kr", "DKK", Amount(1_299.5)),
         ("R$ 12,50", "BRL", Amount(12.5)),
@@ -107,10 +108,10 @@ impl Input {
             (Expected::Amount(amount), _) => Some(amount),
             (Expected::Refused, _) | (_, Self::Csv) => None,
             (
-                Expected::Either { number, .. },
-                Self::Gtag | Self::Matomo | Self::Snowplow | Self::Export | Self::BigQuery,
-            ) => Some(number),
-            (Expected::Either { text, .. }, _) => Some(text),
+                Expected::Either { text, .. },
+                Self::Beacon | Self::Batch | Self::Grpc | Self::JsonFile,
+            ) => Some(text),
+            (Expected::Either { number, .. }, _) => Some(number),
         }
     }
 
@@ -349,7 +350,12 @@ async fn an_item_means_the_same_in_every_input() {
     let harness = TestGateway::new();
     for input in Input::WITH_OBJECTS {
         for case in cases.as_array().unwrap() {
-            let order = input.order(&harness, "1", "EUR", &case[0]).await.unwrap();
+            let order = input.order(&harness, "1", "EUR", &case[0]).await;
+            // A line of an export with an invalid quantity is refused, because it can be corrected.
+            let is_invalid = [json!(-1), json!("many")].contains(&case[0]["quantity"]);
+            let is_refused = is_invalid && matches!(input, Input::Export | Input::BigQuery);
+            assert_eq!(order.is_none(), is_refused, "{input:?} {case}");
+            let Some(order) = order else { continue };
             let item = first_item(&order).map(|it| {
                 json!([
                     it.id,
