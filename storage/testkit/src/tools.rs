@@ -37,7 +37,7 @@ impl Tool {
         used_by: &'static str,
     ) -> Self {
         Self {
-            name: files[0],
+            name: files.first().expect("a tool has a file name"),
             package,
             used_by,
             files,
