@@ -149,7 +149,7 @@ fn plan(
         candidates.push(WEB_FILES.candidate());
         others = browser::cases(workspace)?;
         for check in CHECKS {
-            others.push((check.candidate(), check.case(workspace)?));
+            others.push((check.candidate(), check.case(workspace)));
         }
     }
     for case in examples::cases(workspace, selection)? {

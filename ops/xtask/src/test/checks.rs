@@ -49,24 +49,22 @@ impl Check {
     }
 
     /// Returns a process that runs the check. Slow checks run alone, because they build or depend on timing.
-    pub(super) fn case(&self, workspace: &Workspace) -> anyhow::Result<Case> {
+    pub(super) fn case(&self, workspace: &Workspace) -> Case {
+        // The build has replaced the file of the running program, so `current_exe` no longer names one.
+        let xtask = workspace.target.join("debug/xtask");
         let Candidate {
             suite,
             name,
             is_slow,
         } = self.candidate();
-        Ok(Case {
+        Case {
             suite,
             package: "checks".to_owned(),
             is_alone: is_slow,
-            command: command(
-                &workspace.root,
-                std::env::current_exe()?,
-                &["run-check", &name],
-            ),
+            command: command(&workspace.root, xtask, &["run-check", &name]),
             rerun_command: format!("cargo xtask test '{name}'"),
             name,
-        })
+        }
     }
 }
 
