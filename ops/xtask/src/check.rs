@@ -41,7 +41,7 @@ const READERS: [(&str, &str); 5] = [
 pub(crate) struct Options {
     /// Takes these files or folders as the changes, such as `node/engine/query`.
     paths: Vec<String>,
-    /// Takes the changes since this commit. The default is what the upstream branch lacks, or what is not committed.
+    /// Takes the changes since this commit. The default is the upstream branch, or else `HEAD`.
     #[arg(long, value_name = "COMMIT", conflicts_with = "paths")]
     since: Option<String>,
 }

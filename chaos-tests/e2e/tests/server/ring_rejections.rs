@@ -48,7 +48,10 @@ fn node_without_a_reachable_address_cannot_join_or_be_joined() {
         .unwrap();
     let printed = text(&wrong_address.stderr);
     assert_eq!(wrong_address.status.code(), Some(6), "{printed}");
-    assert_wording("join_at_client_address", &printed);
+    assert!(
+        printed.contains("--join takes the peer address"),
+        "{printed}"
+    );
     // The failed attempts did not use up the token.
     let second = TestNode::start_in(tempfile::tempdir().unwrap(), &join);
     drop(second);
@@ -57,7 +60,10 @@ fn node_without_a_reachable_address_cannot_join_or_be_joined() {
     let created = open.cli(&["token", "create"]);
     let printed = text(&created.stderr);
     assert!(!created.status.success());
-    assert_wording("join_of_unreachable_node", &printed);
+    assert!(
+        printed.contains("restart it with peer_advertised first"),
+        "{printed}"
+    );
 }
 
 #[tokio::test]
@@ -361,7 +367,10 @@ fn node_of_one_ring_rejects_the_join_token_of_another() {
     let join = ["--join", &first.peer, "--token", &token];
     let data = TestNode::start().kill();
     let printed = failed_start_in(&data, &join);
-    assert_wording("token_of_another_ring", &printed);
+    assert!(
+        printed.contains("the join token is for another ring"),
+        "{printed}"
+    );
     // The node's data is unchanged and the token is still unused.
     let own = TestNode::start_in(data, &[]);
     let joined = TestNode::start_in(tempfile::tempdir().unwrap(), &join);

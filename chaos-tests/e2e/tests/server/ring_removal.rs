@@ -2,6 +2,7 @@
 
 use std::{fs, time::Duration};
 
+use anyhow::ensure;
 use futures::future::join_all;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
@@ -12,6 +13,7 @@ use crate::{
     support::{
         TestNode, http_client,
         ring::{BROWSER, SITE, TIMEOUT, beacon, send, wait_for_count, wait_for_ring, wait_until},
+        wait_for,
     },
 };
 
@@ -118,7 +120,18 @@ async fn drained_node_keeps_its_replica_until_the_new_one_has_the_archive() {
     sleep(Duration::from_secs(3)).await;
     let ring = old.admin(Method::GET, "/api/v1/ring", Value::Null).await;
     assert_eq!(ring["groups"][1]["voters"], json!([1]), "{ring:#}");
-    assert_eq!(old.cli(&["status"]).status.code(), Some(10));
+    // The exit code depends on whether the new node has already reported its failing writes too.
+    wait_for(async || {
+        let status = old.admin(Method::GET, "/api/v1/status", Value::Null).await;
+        let findings = &status["summary"]["findings"];
+        let is_copying = |finding: &Value| finding["kind"] == "archive_copying";
+        ensure!(
+            findings.as_array().unwrap().iter().any(is_copying),
+            "{findings}"
+        );
+        Ok(())
+    })
+    .await;
 
     fs::remove_dir(obstacle).unwrap();
     assert_command_succeeds(&old, &token, &["drain", "1"]);

@@ -1,4 +1,4 @@
-//! What a node gets from the process around it.
+//! The clock, the shutdown signal and the output that a process gives its node.
 
 use std::{
     io::{self, Write as _},

@@ -7,7 +7,7 @@ use anyhow::Context;
 use super::{case::Case, pool::CaseResult, selection::Suite};
 
 /// The number of slowest tests to list.
-const SLOWEST: usize = 150;
+const SLOWEST: usize = 20;
 
 /// Displays the tests that took the most processor time, and the totals per suite. On a machine with few cores, processor
 /// time decides the length of a run.
