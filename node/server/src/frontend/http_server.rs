@@ -26,6 +26,8 @@ use crate::exit::{ExitError, ExitKind};
 
 /// How long a client gets to acknowledge that its connection is closing.
 const DISCONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+/// The time limit for closing the connections that remain after the drain time.
+const FORCED_STOP_TIMEOUT: Duration = Duration::from_secs(2);
 /// One in this many connections is kept spare, so that actix can accept while evicted connections close.
 const SPARE_SHARE: usize = 16;
 
@@ -131,7 +133,8 @@ impl HttpServer {
         );
         let (_, ended) = stopped.await;
         if ended.is_err() {
-            self.handle.stop(false).await;
+            // A command that arrives just as the server exits is never answered.
+            let _ = timeout(FORCED_STOP_TIMEOUT, self.handle.stop(false)).await;
         }
     }
 
