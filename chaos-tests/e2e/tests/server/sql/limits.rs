@@ -164,9 +164,12 @@ async fn key_reads_only_its_own_site_until_it_is_revoked() {
         .chars()
         .take_while(|character| *character != '"')
         .collect();
-    for secret in [key(&node, "write", SHOP), link] {
+    for (name, secret) in [
+        ("sql_with_write_key", key(&node, "write", SHOP)),
+        ("sql_with_shared_link", link),
+    ] {
         let error = try_to_connect(&node, &secret).await.unwrap_err();
-        assert_wording("sql_without_read_access", error_text(&error));
+        assert_wording(name, error_text(&error));
     }
 }
 

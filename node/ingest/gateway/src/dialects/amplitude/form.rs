@@ -35,7 +35,7 @@ impl Dialect for AmplitudeFormDialect {
         let form = Query::parse(&body);
         let document = Document::parse("e", form.get("e").or(form.get("event")).raw())?;
         let events = intake.sdk_elements(document.root().one_or_many())?;
-        let shared = SdkEvent {
+        let batch_defaults = SdkEvent {
             sent_at: form
                 .get("upload_time")
                 .check_size_for_batch("upload_time", events.len())?,
@@ -48,7 +48,7 @@ impl Dialect for AmplitudeFormDialect {
             Vendor::Amplitude,
             &events,
             |_| Credential::token(key),
-            |event, emit| read(*event, &shared, emit),
+            |event, emit| read(*event, &batch_defaults, emit),
         )
     }
 
