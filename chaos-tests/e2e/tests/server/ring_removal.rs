@@ -2,7 +2,6 @@
 
 use std::{fs, time::Duration};
 
-use anyhow::ensure;
 use futures::future::join_all;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
@@ -13,7 +12,6 @@ use crate::{
     support::{
         TestNode, http_client,
         ring::{BROWSER, SITE, TIMEOUT, beacon, send, wait_for_count, wait_for_ring, wait_until},
-        wait_for,
     },
 };
 
@@ -120,18 +118,9 @@ async fn drained_node_keeps_its_replica_until_the_new_one_has_the_archive() {
     sleep(Duration::from_secs(3)).await;
     let ring = old.admin(Method::GET, "/api/v1/ring", Value::Null).await;
     assert_eq!(ring["groups"][1]["voters"], json!([1]), "{ring:#}");
-    // The exit code depends on whether the new node has already reported its failing writes too.
-    wait_for(async || {
-        let status = old.admin(Method::GET, "/api/v1/status", Value::Null).await;
-        let findings = &status["summary"]["findings"];
-        let is_copying = |finding: &Value| finding["kind"] == "archive_copying";
-        ensure!(
-            findings.as_array().unwrap().iter().any(is_copying),
-            "{findings}"
-        );
-        Ok(())
-    })
-    .await;
+    // The ring is converging, or at risk once the new node has reported its failing writes.
+    let status = old.cli(&["status"]);
+    assert!(matches!(status.status.code(), Some(10 | 11)), "{status:?}");
 
     fs::remove_dir(obstacle).unwrap();
     assert_command_succeeds(&old, &token, &["drain", "1"]);
