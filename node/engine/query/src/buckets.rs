@@ -39,6 +39,7 @@ pub(crate) const BUCKETS_MAX: usize = 10_000;
 
 /// Returns the interval that `time` means for this range, chosen as Plausible does.
 pub(crate) fn default_interval(range: &TimeRange) -> Interval {
+    const WEEK_MS: i64 = 7 * DAY_MS;
     let length = range.end.0 - range.start.0;
     if range.is_realtime || length <= 2 * HOUR_MS {
         Interval::Minute
@@ -46,7 +47,7 @@ pub(crate) fn default_interval(range: &TimeRange) -> Interval {
         Interval::Hour
     } else if length <= 40 * DAY_MS {
         Interval::Day
-    } else if length <= 52 * 7 * DAY_MS {
+    } else if length <= 52 * WEEK_MS {
         Interval::Week
     } else {
         Interval::Month
