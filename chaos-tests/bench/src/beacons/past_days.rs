@@ -3,16 +3,14 @@
 //! A node drops events that are over 72 hours old. It therefore runs once for each day, with its clock at the end of that
 //! day, and stores and archives the day's events before the next run.
 
-use std::{
-    fs,
-    time::{Duration, Instant},
-};
+use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use jiff::Timestamp;
 use rand::{Rng as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 use ringtail_proto::wire::v1::{CollectRequest, Event};
+use ringtail_testkit::tools::FAKETIME;
 
 use super::traffic::{self, Traffic};
 use crate::{Figure, fixture::NodeFixture, history::archive_all, load::send_closed, probe};
@@ -42,7 +40,11 @@ impl PastDays {
         sites: usize,
         traffic: &mut Traffic,
     ) -> anyhow::Result<(NodeFixture, Self)> {
-        let (started, library) = (Instant::now(), faketime_library()?);
+        let started = Instant::now();
+        let library = FAKETIME
+            .find()
+            .context("libfaketime is missing; on Debian: apt-get install faketime")?;
+        let library = library.display().to_string();
         let mut past = Self {
             events_by_site: vec![0; sites],
             took: Duration::ZERO,
@@ -145,13 +147,4 @@ fn events_of_day(
     }
     events.sort_by_key(|event| event.time_unix_ms);
     events
-}
-
-/// Returns the path of libfaketime in its Debian location.
-fn faketime_library() -> anyhow::Result<String> {
-    let folders = fs::read_dir("/usr/lib")?.flatten();
-    let mut paths = folders.map(|folder| folder.path().join("faketime/libfaketimeMT.so.1"));
-    let path = paths.find(|path| path.exists());
-    let path = path.context("libfaketime is missing; on Debian: apt-get install faketime")?;
-    Ok(path.display().to_string())
 }

@@ -16,9 +16,10 @@ use std::time::Duration;
 use async_trait::async_trait;
 use rand::Rng;
 use rand_chacha::ChaCha8Rng;
+use ringtail_testkit::tools::FAKETIME;
 use tokio::time::sleep;
 
-use super::{TestRing, sandbox, sandbox::Sandbox};
+use super::{TestRing, sandbox::Sandbox};
 
 /// A fault that is injected, held for a while and healed.
 #[async_trait]
@@ -201,7 +202,7 @@ impl FaultKind {
             Self::BucketRejects if sandbox != Sandbox::Loopback => {
                 Some("needs --loopback, where all nodes reach the same bucket")
             }
-            Self::ClockSkew if sandbox::faketime().is_none() => {
+            Self::ClockSkew if FAKETIME.find().is_none() => {
                 Some("needs libfaketime; on Debian: apt-get install libfaketime")
             }
             _ => None,

@@ -178,15 +178,6 @@ fn owner(folder: &Path) -> Option<u32> {
     pid.parse().ok()
 }
 
-/// Returns the path of libfaketime, which shifts a process's clock, in its Debian location.
-#[must_use]
-pub fn faketime() -> Option<PathBuf> {
-    let directories = fs::read_dir("/usr/lib").ok()?.flatten();
-    let directories =
-        directories.map(|directory| directory.path().join("faketime/libfaketimeMT.so.1"));
-    directories.into_iter().find(|library| library.exists())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -2,9 +2,9 @@
 
 use anyhow::Context;
 use async_trait::async_trait;
+use ringtail_testkit::tools::FAKETIME;
 
 use super::{RingFault, TestRing, pick};
-use crate::ring::sandbox::faketime;
 
 /// Restarts a node with a shifted wall clock. Its monotonic clock is unaffected.
 pub(super) struct ClockSkew {
@@ -43,7 +43,7 @@ impl ClockSkew {
 impl RingFault for ClockSkew {
     async fn inject(&mut self, ring: &mut TestRing) -> anyhow::Result<()> {
         let victim = pick(&ring.slots(), self.number)?;
-        let library = faketime().context("libfaketime is missing")?;
+        let library = FAKETIME.find().context("libfaketime is missing")?;
         let environment = [
             ("LD_PRELOAD", library.display().to_string()),
             ("FAKETIME", format!("{:+}m", self.minutes)),
