@@ -8,7 +8,7 @@ use serde::{
     de::{MapAccess, Visitor},
 };
 
-use crate::{InvalidValue, JsonValue};
+use crate::{DecimalMark, InvalidValue, JsonValue, NumberUnit, parse_fixed};
 
 /// A value of an item's field, in the representation of one parser. The default is an absent value.
 pub trait ItemValue<'a>: Copy + Default {
@@ -60,6 +60,38 @@ impl<'a, V: ItemValue<'a>> ItemFields<V> {
         self,
         read_price: impl FnOnce(V) -> Result<Option<i64>, InvalidValue>,
     ) -> (EventItem, Option<&'static str>) {
+        let quantity = match self.quantity.to_text().map(|text| Quantity::parse(&text)) {
+            Ok(Quantity::Plain(quantity)) => quantity,
+            _ => 0,
+        };
+        self.with_quantity(quantity, read_price)
+    }
+
+    /// Returns the item of a file. As in a table, its quantity may have thousands separators. A fractional quantity
+    /// becomes 0, which omits only the item.
+    ///
+    /// # Errors
+    ///
+    /// Returns the name of an invalid field.
+    pub fn read_strictly(
+        self,
+        read_price: impl FnOnce(V) -> Result<Option<i64>, InvalidValue>,
+    ) -> Result<EventItem, &'static str> {
+        let text = self.quantity.to_text().map_err(|_| "quantity")?;
+        let (quantity, invalid_quantity) = match Quantity::parse(&text) {
+            Quantity::Plain(quantity) | Quantity::Formatted(quantity) => (quantity, None),
+            Quantity::Fractional => (0, None),
+            Quantity::Invalid => (0, Some("quantity")),
+        };
+        let (item, invalid) = self.with_quantity(quantity, read_price);
+        invalid.or(invalid_quantity).map_or(Ok(item), Err)
+    }
+
+    fn with_quantity(
+        self,
+        quantity: u32,
+        read_price: impl FnOnce(V) -> Result<Option<i64>, InvalidValue>,
+    ) -> (EventItem, Option<&'static str>) {
         let price = read_price(self.price);
         let mut invalid = price.is_err().then_some("price");
         let mut text = |field, value: V| {
@@ -72,22 +104,42 @@ impl<'a, V: ItemValue<'a>> ItemFields<V> {
             category: text("category", self.category),
             variant: text("variant", self.variant),
             price_micros: price.unwrap_or_default(),
-            quantity: self
-                .quantity
-                .to_text()
-                .map_or(0, |text| parse_quantity(&text)),
+            quantity,
         };
         (item, invalid)
     }
 }
 
-fn parse_quantity(text: &str) -> u32 {
-    match text.trim() {
-        "" => 1,
-        // The cast saturates, and the pipeline rejects both ends of the range.
-        text => (text.parse::<f64>().ok())
-            .filter(|quantity| quantity.fract() == 0.0)
-            .map_or(0, |quantity| quantity as u32),
+/// The quantity of an item.
+enum Quantity {
+    /// A whole, positive number as programs write it. An absent quantity is 1.
+    Plain(u32),
+    /// Any other number that is whole when rounded to thousandths, such as `1,000` or 0.
+    Formatted(u32),
+    /// A positive number with a fraction, such as a weight.
+    Fractional,
+    /// A negative number, a formatted one that is too large, or not a number.
+    Invalid,
+}
+
+impl Quantity {
+    fn parse(text: &str) -> Self {
+        let trimmed = text.trim();
+        if trimmed.is_empty() {
+            return Self::Plain(1);
+        }
+        let number = trimmed.parse::<f64>().ok();
+        if let Some(whole) = number.filter(|number| *number >= 1.0 && number.fract() == 0.0) {
+            // The cast saturates, and the pipeline rejects the largest value.
+            return Self::Plain(whole as u32);
+        }
+        match parse_fixed(text, NumberUnit::Plain, DecimalMark::Point, 3) {
+            None | Some(..0) => Self::Invalid,
+            Some(thousandths) if thousandths % 1_000 != 0 => Self::Fractional,
+            Some(thousandths) => {
+                u32::try_from(thousandths / 1_000).map_or(Self::Invalid, Self::Formatted)
+            }
+        }
     }
 }
 

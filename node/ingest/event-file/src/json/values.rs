@@ -98,22 +98,8 @@ pub(crate) fn read_item(
     item: JsonItem<'_>,
     currency: Option<CurrencyCode>,
 ) -> Result<EventItem, String> {
-    let invalid = |field| format!("the `{field}` of an item is not valid");
-    let quantity = item.quantity.text().map_err(|_| invalid("quantity"))?;
-    let (mut item, invalid_field) =
-        item.read(|price| parse_price(&price.text()?, currency, parse_numeric_amount));
-    if let Some(field) = invalid_field {
-        return Err(invalid(field));
-    }
-    if item.quantity == 0 {
-        // As in a table, a quantity may have thousands separators, and a fractional one omits only the item.
-        let thousandths = NOTATION.fixed(&quantity, 3).ok().filter(|it| *it >= 0);
-        let thousandths = thousandths.ok_or_else(|| invalid("quantity"))?;
-        if thousandths % 1_000 == 0 {
-            item.quantity = u32::try_from(thousandths / 1_000).map_err(|_| invalid("quantity"))?;
-        }
-    }
-    Ok(item)
+    item.read_strictly(|price| parse_price(&price.text()?, currency, parse_numeric_amount))
+        .map_err(|field| format!("the `{field}` of an item is not valid"))
 }
 
 pub(crate) fn read_items(
@@ -169,7 +155,11 @@ mod tests {
             ("2", Some(2)),
             (r#""1,000""#, Some(1_000)),
             ("1.5", Some(0)),
+            ("0", Some(0)),
+            ("null", Some(1)),
             ("-1", None),
+            ("[2]", None),
+            (r#""5,000,000,000""#, None),
             (r#""some""#, None),
         ] {
             let text = format!(r#"{{"id": "M", "quantity": {quantity}}}"#);
