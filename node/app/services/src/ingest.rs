@@ -123,6 +123,11 @@ impl SiteLookup for MetadataSites {
         })
     }
 
+    fn first_site(&self, vendor: Vendor, public_id: &str) -> Option<SiteId> {
+        let records = self.metadata_view.cluster_records();
+        records.source(vendor, public_id).map(|(_, site)| site)
+    }
+
     fn has_other_teams(&self, site: SiteId) -> bool {
         has_other_teams(&self.metadata_view, site)
     }

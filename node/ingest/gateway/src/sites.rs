@@ -21,6 +21,9 @@ pub trait SiteLookup: Send + Sync + 'static {
     /// first, unless another team uses the id too.
     fn source(&self, vendor: Vendor, public_id: &str, site: Option<SiteId>) -> Option<SourceMatch>;
 
+    /// Returns the site that had this public id first, without checking which other sites use it.
+    fn first_site(&self, vendor: Vendor, public_id: &str) -> Option<SiteId>;
+
     /// Returns true if the server has another tenant than this site's team.
     fn has_other_teams(&self, site: SiteId) -> bool;
 
@@ -70,9 +73,13 @@ pub(crate) fn find_source(
         return Some(source);
     }
     // An event without a page of the first site may be that of a deleted site, or of one that has not added the id yet.
-    let first = source_of(None)?;
-    let is_own_page = parent.is_none() && first.site.owns_host(&host.to_ascii_lowercase());
-    (is_own_page || !sites.has_other_teams(first.site.id())).then_some(first)
+    let first = sites.rules_by_id(sites.first_site(vendor, public_id)?)?;
+    let is_own_page = parent.is_none() && first.owns_host(&host.to_ascii_lowercase());
+    if !is_own_page && sites.has_other_teams(first.id()) {
+        return None;
+    }
+    // This lookup comes last, because it scans all shared sources.
+    source_of(None).filter(|source| source.site.id() == first.id())
 }
 
 /// Returns the domains above a host, nearest first and without the top-level domain.

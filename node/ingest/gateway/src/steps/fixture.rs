@@ -142,6 +142,10 @@ impl SiteLookup for KnownSites {
         None
     }
 
+    fn first_site(&self, _: Vendor, _: &str) -> Option<SiteId> {
+        None
+    }
+
     fn has_other_teams(&self, _: SiteId) -> bool {
         false
     }

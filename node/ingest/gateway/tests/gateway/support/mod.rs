@@ -147,6 +147,10 @@ impl SiteLookup for TestSites {
         })
     }
 
+    fn first_site(&self, vendor: Vendor, public_id: &str) -> Option<SiteId> {
+        Some(self.source(vendor, public_id, None)?.site.id())
+    }
+
     fn has_other_teams(&self, _: SiteId) -> bool {
         false
     }
