@@ -26,7 +26,9 @@ use ringtail_partition::Partitions;
 use ringtail_proto::{ErrorKind, NodeId, SiteId};
 
 use self::{
-    archive_check::check_archive_loss, document::RingSnapshot, removal_check::RemovalCheck,
+    archive_check::{ArchivePoller, check_archive_loss},
+    document::RingSnapshot,
+    removal_check::RemovalCheck,
 };
 use super::reprocess::ActiveBuilds;
 use crate::{
@@ -147,7 +149,7 @@ impl RingAdminService {
 
     /// Returns the source from which the group reconciler learns whether a replica has its archive.
     pub fn replica_archives(&self) -> Arc<dyn ReplicaArchives> {
-        Arc::new(self.poller.clone())
+        Arc::new(ArchivePoller::new(self.poller.clone()))
     }
 
     /// Returns a warning if groups would lose replicas without the node. If the node still hosts replicas, this is an
