@@ -10,7 +10,6 @@ use actix_web::{
     dev::{AppConfig, Server, ServerHandle},
     web::ServiceConfig,
 };
-use futures::future::join;
 use ringtail_api::{DisconnectToken, TlsConnection, close_when_stopping, handle_head_and_compress};
 use ringtail_membership::NodeLifecycle;
 use tokio::{net::TcpStream, task::JoinHandle, time::timeout};
@@ -26,8 +25,6 @@ use crate::exit::{ExitError, ExitKind};
 
 /// How long a client gets to acknowledge that its connection is closing.
 const DISCONNECT_TIMEOUT: Duration = Duration::from_secs(1);
-/// The time limit for closing the connections that remain after the drain time.
-const FORCED_STOP_TIMEOUT: Duration = Duration::from_secs(2);
 /// One in this many connections is kept spare, so that actix can accept while evicted connections close.
 const SPARE_SHARE: usize = 16;
 
@@ -125,16 +122,15 @@ impl HttpServer {
         })
     }
 
-    /// Stops accepting connections and waits up to `drain` for in-flight requests.
-    pub(super) async fn stop(self, drain: Duration) {
-        let stopped = join(
-            timeout(drain, self.handle.stop(true)),
-            timeout(drain, self.task),
-        );
-        let (_, ended) = stopped.await;
-        if ended.is_err() {
-            // A command that arrives just as the server exits is never answered.
-            let _ = timeout(FORCED_STOP_TIMEOUT, self.handle.stop(false)).await;
+    /// Stops accepting connections, waits up to `drain` for in-flight requests, and drops those that remain.
+    pub(super) async fn stop(mut self, drain: Duration) {
+        // The command is sent without polling the future, and the end of the task implies its completion.
+        drop(self.handle.stop(true));
+        if timeout(drain, &mut self.task).await.is_err() {
+            // actix reads no command after the first stop, and one that is sent just as it exits is never answered.
+            // Dropping the server stops its workers and releases the address.
+            self.task.abort();
+            let _ = self.task.await;
         }
     }
 
@@ -148,12 +144,12 @@ impl HttpServer {
 
 #[cfg(test)]
 mod tests {
-    use std::future::pending;
+    use std::{future::pending, net::SocketAddr};
 
     use actix_web::{HttpRequest, web};
     use tokio::{
         io::{AsyncReadExt as _, AsyncWriteExt as _},
-        sync::mpsc::{self, UnboundedSender},
+        sync::mpsc::{self, UnboundedReceiver, UnboundedSender},
     };
 
     use super::*;
@@ -181,21 +177,21 @@ mod tests {
         done.unwrap_or("ended")
     }
 
-    #[tokio::test]
-    async fn request_is_cancelled_when_the_client_disconnects() {
+    /// Starts a server for `handler`. The receiver gets a message when a request starts and when it ends.
+    fn start() -> (HttpServer, SocketAddr, UnboundedReceiver<()>) {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
         let options = HttpOptions {
             threads: 1,
             connections_max: 8,
-            drain_seconds_max: 0,
+            drain_seconds_max: 600,
             limits: ClientLimits::default(),
             acceptor: ClientAcceptor {
                 proxies: ProxyProtocol::new(None),
                 tls: None,
             },
         };
-        let (tracker, mut steps) = mpsc::unbounded_channel::<()>();
+        let (tracker, steps) = mpsc::unbounded_channel::<()>();
         let routes: HttpRoutes = Arc::new(move |config| {
             let tracker = web::Data::new(tracker.clone());
             config
@@ -203,6 +199,33 @@ mod tests {
                 .route("/{more}", web::get().to(handler));
         });
         let server = HttpServer::start(listener, options, Arc::default(), routes).unwrap();
+        (server, address, steps)
+    }
+
+    #[tokio::test]
+    async fn stop_drops_the_requests_that_outlast_the_drain_time() {
+        // Without a drain time, the server may not have read the command to stop yet.
+        for drain in [Duration::ZERO, Duration::from_millis(20)] {
+            let (server, address, mut steps) = start();
+            let mut client = TcpStream::connect(address).await.unwrap();
+            let request = b"GET /true HTTP/1.1\r\nhost: node\r\n\r\n";
+            client.write_all(request).await.unwrap();
+            steps.recv().await.unwrap();
+            let mut response = String::new();
+            let closed = async {
+                server.stop(drain).await;
+                // A reset closes the connection too.
+                let _ = client.read_to_string(&mut response).await;
+            };
+            let closed = timeout(Duration::from_secs(30), closed).await;
+            assert!(closed.is_ok(), "the request outlasted {drain:?}");
+            assert_eq!(response, "");
+        }
+    }
+
+    #[tokio::test]
+    async fn request_is_cancelled_when_the_client_disconnects() {
+        let (server, address, mut steps) = start();
         for (more, expected) in [(false, "done"), (true, "ended")] {
             let mut client = TcpStream::connect(address).await.unwrap();
             let request = format!("GET /{more} HTTP/1.1\r\nhost: node\r\n\r\n");
