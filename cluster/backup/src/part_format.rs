@@ -181,15 +181,17 @@ mod tests {
         newer[4] = 2;
         let mut longer = good.to_vec();
         longer[5] = 1;
-        for (bytes, expect) in [
-            (&b""[..], "not a backup part"),
-            (b"PK\x03\x04", "not a backup part"),
-            (&newer, "version 2"),
-            (&longer, "exceeds the limit"),
-            (&good[..good.len() - 3], "damaged"),
+        let mut messages = Vec::new();
+        for (case, bytes) in [
+            ("empty", &b""[..]),
+            ("zip", b"PK\x03\x04"),
+            ("newer", &newer),
+            ("longer", &longer),
+            ("truncated", &good[..good.len() - 3]),
         ] {
             let error = unpack(&BackupPart::for_bytes(bytes), bytes).unwrap_err();
-            assert!(error.to_string().contains(expect), "{error}");
+            messages.push(format!("{case} => {error}"));
         }
+        ringtail_testkit::assert_wording("invalid_parts", messages.join("\n"));
     }
 }

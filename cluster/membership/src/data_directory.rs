@@ -628,16 +628,29 @@ mod tests {
 
     #[test]
     fn newer_damaged_and_foreign_directories_are_rejected() {
-        for (file, content, expected) in [
-            ("format", "ringtail 2\n", "has format 2"),
-            ("format", "ringtail x\n", "is damaged"),
-            ("holiday.jpg", "", "not a data directory"),
-        ] {
+        let open_with = |file: &str, content: &str| {
             let temporary = tempfile::tempdir().unwrap();
             fs::write(temporary.path().join(file), content).unwrap();
-            let error = open(temporary.path()).err().unwrap();
-            assert!(error.to_string().contains(expected), "{error}");
-        }
+            open(temporary.path()).err().unwrap()
+        };
+        let error = open_with("format", "ringtail 2\n");
+        assert!(
+            matches!(
+                error,
+                DataDirectoryError::UnsupportedFormat { found: 2, .. }
+            ),
+            "{error}"
+        );
+        let error = open_with("format", "ringtail x\n");
+        assert!(
+            matches!(error, DataDirectoryError::Damaged { .. }),
+            "{error}"
+        );
+        let error = open_with("holiday.jpg", "");
+        assert!(
+            matches!(error, DataDirectoryError::Foreign { .. }),
+            "{error}"
+        );
     }
 
     #[test]
@@ -654,9 +667,18 @@ mod tests {
         drop(survivor);
         // This is the only check that a binary without fences performs.
         let error = check_format(path, 1).unwrap_err();
-        assert!(error.to_string().contains("has format 2"), "{error}");
+        assert!(
+            matches!(
+                error,
+                DataDirectoryError::UnsupportedFormat { found: 2, .. }
+            ),
+            "{error}"
+        );
         let error = open(path).err().unwrap();
-        assert!(error.to_string().contains("was recovered from"), "{error}");
+        assert!(
+            matches!(error, DataDirectoryError::Recovered { cluster, .. } if cluster == fence.cluster),
+            "{error}"
+        );
         assert_eq!(SurvivorDirectory::open(path).unwrap().fence, Some(fence));
         write_format(path, FENCED_FORMAT + 1).unwrap();
         assert!(SurvivorDirectory::open(path).is_err());

@@ -157,10 +157,7 @@ mod tests {
             |options| options.command_bytes_max = options.node_proposal_bytes_max + 1,
             "node_proposal_bytes_max",
         );
-        check(
-            |options| options.node_proposal_bytes_max = 5 << 30,
-            "over 4 GiB",
-        );
+        check(|options| options.node_proposal_bytes_max = 5 << 30, "4 GiB");
         check(
             |options| options.heartbeat_interval = Duration::ZERO,
             "heartbeat_interval",

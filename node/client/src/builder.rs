@@ -226,9 +226,10 @@ mod tests {
     fn an_invalid_setting_is_named() {
         let with_node = |node: &str| Client::builder("example.org", [node]);
         let valid = || with_node("http://127.0.0.1:0");
+        let mut messages = Vec::new();
         for (builder, expected) in [
-            (Client::builder("", ["http://127.0.0.1:0"]), "site must not"),
-            (Client::builder("example.org", [""; 0]), "nodes must not"),
+            (Client::builder("", ["http://127.0.0.1:0"]), "site "),
+            (Client::builder("example.org", [""; 0]), "nodes "),
             (with_node("127.0.0.1:0"), "nodes has \"127.0.0.1:0\""),
             (with_node("ftp://127.0.0.1:0"), "nodes has"),
             (with_node("http://127.0.0.1:0/api"), "nodes has"),
@@ -244,7 +245,9 @@ mod tests {
         ] {
             let error = builder.start().unwrap_err().to_string();
             assert!(error.starts_with(expected), "{error}");
+            messages.push(error);
         }
+        ringtail_testkit::assert_wording("invalid_settings", messages.join("\n"));
         valid().start().unwrap().close(Duration::MAX).unwrap();
     }
 }

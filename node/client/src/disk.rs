@@ -182,9 +182,9 @@ mod tests {
         for (number, record) in [(9, "a"), (9, "b"), (10, "c")] {
             first.append(number, record.as_bytes()).unwrap();
         }
-        assert_eq!(error("a.example"), "another client uses it");
+        ringtail_testkit::assert_wording("queue_in_use", error("a.example"));
         first.unlock();
-        assert!(error("b.example").starts_with("it has \"format 1, site a.example\""));
+        assert!(error("b.example").contains("\"format 1, site a.example\""));
         let (mut second, batches) = open("a.example").unwrap();
         assert_eq!(batches, [(9, 2), (10, 1)]);
         assert_eq!(second.read(9).unwrap(), b"ab");

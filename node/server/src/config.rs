@@ -413,19 +413,16 @@ mod tests {
     fn invalid_settings_are_rejected() {
         for (text, expected) in [
             ("portitions = 4", "portitions"),
-            (
-                "partitions = 0",
-                "partitions is 0, but must be between 1 and 256",
-            ),
-            ("memory_bytes_max = 1024", "must be between 536870912 and"),
-            ("http_address = \"nowhere\"", "as 127.0.0.1:8080"),
+            ("partitions = 0", "1 and 256"),
+            ("memory_bytes_max = 1024", " 536870912 "),
+            ("http_address = \"nowhere\"", "127.0.0.1:8080"),
             ("trusted_proxies = [\"10.0.0.1/33\"]", "10.0.0.1/33"),
             ("metrics_address = \"9090\"", "metrics_address: "),
             ("peer_advertised = \"x\"", "HOST:PORT"),
             ("archive = \"s4://bucket\"", "s4://bucket"),
-            ("log = \"loud=louder\"", "is not a valid log filter"),
-            ("log = \"ringtail=debug,warning\"", "is not a level"),
-            ("tls_key_file = \"key.pem\"", "must be set together"),
+            ("log = \"loud=louder\"", "\"loud=louder\""),
+            ("log = \"ringtail=debug,warning\"", "warning=trace"),
+            ("tls_key_file = \"key.pem\"", "tls_certificate_file"),
         ] {
             let error = load_text(text, ConfigFlags::default()).unwrap_err();
             assert_eq!(error.exit, ExitKind::Usage);

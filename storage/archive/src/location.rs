@@ -298,8 +298,9 @@ mod tests {
         let message = credential_source(&builder, "events")
             .unwrap_err()
             .to_string();
-        let expect = "no keys for events: the environment has none; set AWS_ACCESS_KEY_ID and";
-        assert!(message.starts_with(expect), "{message}");
+        for name in ["events", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"] {
+            assert!(message.contains(name), "{message}");
+        }
     }
 
     #[test]

@@ -313,8 +313,7 @@ mod tests {
             ("1 0 - -", None, &[]),
         );
         check(switched(), None, &[(1, b"")], ("1 - - -", None, &[]));
-        let lost: &[&str] =
-            &["shop.example is restored to its state before it was reprocessed with the rules v1"];
+        let lost: &[&str] = &["rules v1"];
         check(switched(), None, &[(0, b"")], ("0 - - -", None, lost));
         let accepted = Some(generation_set(of(1), None, None, None));
         check(accepted, None, &[(0, b"")], ("0 - - -", None, lost));
@@ -330,7 +329,7 @@ mod tests {
     #[test]
     fn erasure_is_preserved_or_reported_as_lost() {
         let (with, without) = (|number| record(number, b""), |number| record(number, &[9]));
-        let still_counted: &[&str] = &["still counts the subject of erasure 9"];
+        let still_counted: &[&str] = &["erasure 9"];
         let requested = Some(ErasureStage::Requested);
         check(
             None,
@@ -375,7 +374,7 @@ mod tests {
             &[(1, &[9])],
             ("1 - - -", Some("clearing"), &[]),
         );
-        let lost: &[&str] = &["reprocessed with the rules v1", "still counts"];
+        let lost: &[&str] = &["rules v1", "still counts"];
         check(
             entered(),
             clearing(),

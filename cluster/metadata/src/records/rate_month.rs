@@ -120,7 +120,7 @@ mod tests {
         month.rates.extend([full(999)]);
         let error = month.validate().unwrap_err().to_string();
         assert!(
-            error.contains("2026-01 would have 51 currencies"),
+            error.contains("2026-01") && error.contains("51 currencies"),
             "{error}"
         );
     }

@@ -351,13 +351,10 @@ async fn isolated_node_fails_fast_for_interactive_requests_and_lets_background_j
 
     let before = ring.len();
     link.faults.lock().unwrap().extend([Fault::NotWritten; 99]);
-    for node in [&leader, &follower] {
+    for (role, node) in [("leader", &leader), ("follower", &follower)] {
         let (outcome, seconds) = execute(node).await;
         let message = outcome.unwrap_err().to_string();
-        assert!(
-            message.ends_with("and start them; nothing was changed"),
-            "{message}"
-        );
+        ringtail_testkit::assert_wording(&format!("no_majority_on_{role}"), message);
         assert_eq!((seconds, ring.len()), (2, before));
     }
     assert_eq!(execute(&nodes[1]).await.1, 4);
@@ -365,7 +362,7 @@ async fn isolated_node_fails_fast_for_interactive_requests_and_lets_background_j
     link.faults.lock().unwrap().push_front(Fault::ResponseLost);
     let error = execute(&follower).await.0.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::InDoubt);
-    assert!(error.to_string().ends_with("and start them"), "{error}");
+    ringtail_testkit::assert_wording("no_majority_in_doubt", error.to_string());
 }
 
 #[tokio::test(start_paused = true)]

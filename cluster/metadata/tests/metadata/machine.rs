@@ -675,17 +675,14 @@ async fn data_from_a_newer_binary_stops_the_group_and_changes_nothing() {
         },
         body: EntryBody::Command(bytes::Bytes::from_static(bytes)),
     };
-    for (bytes, expect) in [
-        (&b"\x02rest"[..], "version 2, but this binary supports 1"),
-        (b"", "it is empty"),
-        (b"\x01\xff\xff\xff\xff\xff\xff", "cannot be read"),
-    ] {
+    let mut messages = Vec::new();
+    for bytes in [&b"\x02rest"[..], b"", b"\x01\xff\xff\xff\xff\xff\xff"] {
         let error = machine
             .apply(vec![committed(bytes)])
             .await
             .unwrap_err()
             .to_string();
-        assert!(error.contains(expect), "{error}");
+        messages.push(format!("{bytes:?} => {error}"));
         assert_eq!(machine.current_durable_index().position, None);
     }
     let mut batch = ringtail_checkpoint::GroupBatch::new();
@@ -694,10 +691,11 @@ async fn data_from_a_newer_binary_stops_the_group_and_changes_nothing() {
     group.commit(batch).unwrap();
     let error = ringtail_metadata::MetadataMachine::open(std::sync::Arc::new(store))
         .err()
-        .unwrap()
-        .to_string();
-    assert_eq!(
-        error,
-        "head row cannot be read: it has version 2, but this binary supports 1"
+        .unwrap();
+    assert!(
+        matches!(&error, MetadataError::Unreadable { subject, .. } if subject == "head row"),
+        "{error}"
     );
+    messages.push(format!("newer head row => {error}"));
+    ringtail_testkit::assert_wording("unreadable_entries", messages.join("\n"));
 }

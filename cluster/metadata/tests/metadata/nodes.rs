@@ -114,17 +114,34 @@ fn placement_of(replica: &Replica, group: u32) -> GroupPlacement {
 }
 
 /// Asserts that each command is rejected with the given message and changes nothing but the audit log.
-fn assert_rejected(replica: &mut Replica, cases: &[(MetadataCommand, &str)]) {
+/// Runs a command that must fail without changing the state, and returns its error.
+#[track_caller]
+fn rejection(replica: &mut Replica, command: &MetadataCommand) -> MetadataError {
+    let seen = |replica: &Replica| {
+        let view = replica.view();
+        (view.nodes(), view.join_tokens(), view.placement())
+    };
+    let before = seen(replica);
+    let error = replica.run(command.clone()).unwrap_err();
+    assert_eq!(seen(replica), before, "{command}");
+    error
+}
+
+#[track_caller]
+fn assert_rejected(replica: &mut Replica, cases: &[(MetadataCommand, &MetadataError)]) {
     for (command, expect) in cases {
-        let seen = |replica: &Replica| {
-            let view = replica.view();
-            (view.nodes(), view.join_tokens(), view.placement())
-        };
-        let before = seen(replica);
-        let error = replica.run(command.clone()).unwrap_err();
-        assert_eq!(error.to_string(), *expect, "{command}");
-        assert_eq!(seen(replica), before, "{command}");
+        assert_eq!(rejection(replica, command), **expect, "{command}");
     }
+}
+
+/// Checks the field that an error names, and compares its message with a snapshot.
+#[track_caller]
+fn assert_invalid_field(error: &MetadataError, expect: &str, snapshot: &str) {
+    assert!(
+        matches!(error, MetadataError::InvalidField { field, .. } if field == expect),
+        "{error}"
+    );
+    ringtail_testkit::assert_wording(snapshot, error.to_string());
 }
 
 #[test]
@@ -192,12 +209,43 @@ fn used_expired_and_wrong_tokens_are_rejected() {
     assert_rejected(
         &mut replica,
         &[
-            (join(1, 1, 2, 3), "join token 1 was used by node 2"),
-            (join(2, 1, 1, 3), "join token 2 is unknown"),
-            (join(3, 3, 1, 3), "join token 3 is unknown"),
-            (join(4, 1, 1, 3), "join token 4 is unknown"),
-            (join(0, 1, 1, 3), "join token 0 is unknown"),
-            (revoke(3), "join token 3 is unknown"),
+            (
+                join(1, 1, 2, 3),
+                &MetadataError::JoinTokenUsed {
+                    token: JoinTokenId(1),
+                    node: NodeId(2),
+                },
+            ),
+            (
+                join(2, 1, 1, 3),
+                &MetadataError::UnknownJoinToken {
+                    token: JoinTokenId(2),
+                },
+            ),
+            (
+                join(3, 3, 1, 3),
+                &MetadataError::UnknownJoinToken {
+                    token: JoinTokenId(3),
+                },
+            ),
+            (
+                join(4, 1, 1, 3),
+                &MetadataError::UnknownJoinToken {
+                    token: JoinTokenId(4),
+                },
+            ),
+            (
+                join(0, 1, 1, 3),
+                &MetadataError::UnknownJoinToken {
+                    token: JoinTokenId(0),
+                },
+            ),
+            (
+                revoke(3),
+                &MetadataError::UnknownJoinToken {
+                    token: JoinTokenId(3),
+                },
+            ),
         ],
     );
     let late = replica.run_at(UnixMillis(HOUR), join(2, 2, 1, 3));
@@ -229,28 +277,28 @@ fn repeated_join_attempt_returns_the_same_node_until_it_is_active() {
     replica.run(set(2, NodeState::Active)).unwrap();
     assert_rejected(
         &mut replica,
-        &[(join(1, 1, 7, 2), "join token 1 was used by node 2")],
+        &[(
+            join(1, 1, 7, 2),
+            &MetadataError::JoinTokenUsed {
+                token: JoinTokenId(1),
+                node: NodeId(2),
+            },
+        )],
     );
 }
 
 #[test]
 fn tokens_have_limits() {
     let mut replica = ring_of_one();
-    assert_rejected(
-        &mut replica,
-        &[
-            (token(1, 0), "expires is not valid: it is in the past"),
-            (
-                token(1, JOIN_TOKEN_MS_MAX + HOUR),
-                "expires is not valid: it is more than 31 days ahead",
-            ),
-        ],
-    );
+    let error = rejection(&mut replica, &token(1, 0));
+    assert_invalid_field(&error, "expires", "token_expires_in_the_past");
+    let error = rejection(&mut replica, &token(1, JOIN_TOKEN_MS_MAX + HOUR));
+    assert_invalid_field(&error, "expires", "token_expires_too_late");
     for number in 0..JOIN_TOKENS_MAX {
         let token = token(number as u8, 100 * HOUR);
         replica.run_at(UnixMillis(1), token).unwrap();
     }
-    let full = "the ring has reached its limit of 256 join tokens; revoke one first";
+    let full = &MetadataError::TooManyJoinTokens { max: 256 };
     assert_rejected(&mut replica, &[(token(9, 100 * HOUR), full)]);
     // A used token is evicted.
     replica.run(join(5, 4, 1, 2)).unwrap();
@@ -270,9 +318,24 @@ fn peer_address_of_another_node_is_rejected() {
     assert_rejected(
         &mut replica,
         &[
-            (join(2, 9, 1, 2), "address 10.0.0.2:7000 belongs to node 2"),
-            (describe(1, 2, 1), "address 10.0.0.2:7000 belongs to node 2"),
-            (describe(3, 3, 1), "there is no node 3"),
+            (
+                join(2, 9, 1, 2),
+                &MetadataError::AddressTaken {
+                    address: "10.0.0.2:7000".into(),
+                    node: NodeId(2),
+                },
+            ),
+            (
+                describe(1, 2, 1),
+                &MetadataError::AddressTaken {
+                    address: "10.0.0.2:7000".into(),
+                    node: NodeId(2),
+                },
+            ),
+            (
+                describe(3, 3, 1),
+                &MetadataError::UnknownNode { node: NodeId(3) },
+            ),
         ],
     );
     // An address becomes available when its node moves or leaves the ring.
@@ -285,7 +348,10 @@ fn peer_address_of_another_node_is_rejected() {
     replica.run(describe(2, 2, 1)).unwrap();
     assert_rejected(
         &mut replica,
-        &[(describe(3, 3, 1), "node 3 has left the ring")],
+        &[(
+            describe(3, 3, 1),
+            &MetadataError::NodeLeft { node: NodeId(3) },
+        )],
     );
 }
 
@@ -321,10 +387,7 @@ fn number_of_nodes_is_limited() {
     replica.run(token(9, HOUR)).unwrap();
     assert_rejected(
         &mut replica,
-        &[(
-            join(2, 9, 1, 3),
-            "the ring has reached its limit of 2 nodes",
-        )],
+        &[(join(2, 9, 1, 3), &MetadataError::TooManyNodes { max: 2 })],
     );
     // Removed nodes do not count, and the token is still usable.
     replica.run(set(2, NodeState::Left)).unwrap();
@@ -344,13 +407,24 @@ fn invalid_node_state_transitions_are_rejected() {
         &[
             (
                 set(4, NodeState::Draining),
-                "node 4 is joining and cannot become draining",
+                &MetadataError::NodeStateUnreachable {
+                    node: NodeId(4),
+                    from: NodeState::Joining,
+                    to: NodeState::Draining,
+                },
             ),
             (
                 set(2, NodeState::Joining),
-                "node 2 is active and cannot become joining",
+                &MetadataError::NodeStateUnreachable {
+                    node: NodeId(2),
+                    from: NodeState::Active,
+                    to: NodeState::Joining,
+                },
             ),
-            (set(5, NodeState::Active), "there is no node 5"),
+            (
+                set(5, NodeState::Active),
+                &MetadataError::UnknownNode { node: NodeId(5) },
+            ),
         ],
     );
     for state in [NodeState::Draining, NodeState::Active, NodeState::Active] {
@@ -366,8 +440,11 @@ fn invalid_node_state_transitions_are_rejected() {
     assert_rejected(
         &mut replica,
         &[
-            (set(2, NodeState::Active), "node 2 has left the ring"),
-            (register, "node 2 has left the ring"),
+            (
+                set(2, NodeState::Active),
+                &MetadataError::NodeLeft { node: NodeId(2) },
+            ),
+            (register, &MetadataError::NodeLeft { node: NodeId(2) }),
         ],
     );
     assert_eq!(placement_of(&replica, 0).hosts, ids(&[1, 3, 4]));
@@ -376,7 +453,7 @@ fn invalid_node_state_transitions_are_rejected() {
 #[test]
 fn last_active_node_cannot_be_drained_or_removed() {
     let mut replica = ring_of_one();
-    let last = "node 1 is the last active node";
+    let last = &MetadataError::LastActiveNode { node: NodeId(1) };
     assert_rejected(
         &mut replica,
         &[
@@ -394,7 +471,12 @@ fn last_active_node_cannot_be_drained_or_removed() {
 fn node_with_groups_must_be_drained_before_removal() {
     let mut replica = ring_of(3);
     // Node 1 has the only replica of every group, so even a forced removal fails.
-    let quorum = "without node 1, 0 of 1 voters of group 0 would be left, fewer than a majority";
+    let quorum = &MetadataError::QuorumLost {
+        node: NodeId(1),
+        remaining: 0,
+        voters: 1,
+        group: GroupId(0),
+    };
     assert_rejected(
         &mut replica,
         &[
@@ -408,11 +490,20 @@ fn node_with_groups_must_be_drained_before_removal() {
             .run(confirm_converged(group, 1, &[1, 2, 3]))
             .unwrap();
     }
-    let holds = "node 3 still holds 17 groups, group 0 among them; drain it first";
+    let holds = &MetadataError::NodeHoldsGroups {
+        node: NodeId(3),
+        groups: 17,
+        first: GroupId(0),
+    };
     assert_rejected(&mut replica, &[(set(3, NodeState::Left), holds)]);
     // One dead node can be removed by force, because two of three voters remain. A second one cannot.
     replica.run(remove_by_force(3)).unwrap();
-    let quorum = "without node 2, 1 of 3 voters of group 0 would be left, fewer than a majority";
+    let quorum = &MetadataError::QuorumLost {
+        node: NodeId(2),
+        remaining: 1,
+        voters: 3,
+        group: GroupId(0),
+    };
     assert_rejected(
         &mut replica,
         &[
@@ -432,14 +523,22 @@ fn removal_during_a_move_must_keep_a_quorum_of_old_and_new_voters() {
             .unwrap();
     }
     replica.run(move_group(5, &[4])).unwrap();
-    let quorum = "without node 4, 0 of 1 voters of group 5 would be left, fewer than a majority";
+    let quorum = &MetadataError::QuorumLost {
+        node: NodeId(4),
+        remaining: 0,
+        voters: 1,
+        group: GroupId(5),
+    };
     assert_rejected(&mut replica, &[(remove_by_force(4), quorum)]);
     assert_eq!(placement_of(&replica, 5).hosts, ids(&[1, 2, 3, 4]));
     // After the group is redirected, node 4 may still have a partial replica.
     replica.run(move_group(5, &[1, 2, 3])).unwrap();
     assert_eq!(placement_of(&replica, 5).hosts, ids(&[1, 2, 3, 4]));
     assert!(!placement_of(&replica, 5).is_converged(GroupId(5)));
-    let diverted = "group 5 was redirected during a move and may need node 4; wait until the move has finished";
+    let diverted = &MetadataError::GroupDiverted {
+        group: GroupId(5),
+        node: NodeId(4),
+    };
     assert_rejected(
         &mut replica,
         &[
@@ -450,7 +549,12 @@ fn removal_during_a_move_must_keep_a_quorum_of_old_and_new_voters() {
     replica.run(confirm_converged(5, 3, &[1, 2, 3])).unwrap();
     // A move from three voters to one can pass through two voters, both of which are needed for a quorum.
     replica.run(move_group(5, &[4])).unwrap();
-    let quorum = "without node 1, 1 of 2 voters of group 5 would be left, fewer than a majority";
+    let quorum = &MetadataError::QuorumLost {
+        node: NodeId(1),
+        remaining: 1,
+        voters: 2,
+        group: GroupId(5),
+    };
     assert_rejected(&mut replica, &[(remove_by_force(1), quorum)]);
     replica.run(move_group(5, &[1, 2, 3])).unwrap();
     replica.run(confirm_converged(5, 5, &[1, 2, 3])).unwrap();
@@ -467,7 +571,10 @@ fn replication_factor_above_the_node_count_is_rejected() {
         &mut replica,
         &[(
             replication(5),
-            "5 replicas require as many active nodes, but the ring has 3",
+            &MetadataError::TooFewNodes {
+                replicas: 5,
+                nodes: 3,
+            },
         )],
     );
     for replicas in [1, 3, 3] {
@@ -478,13 +585,8 @@ fn replication_factor_above_the_node_count_is_rejected() {
     replica.run(raise).unwrap();
     replica.run(replication(5)).unwrap();
     replica.run(move_group(1, &[5, 4, 3, 2, 1])).unwrap();
-    assert_rejected(
-        &mut replica,
-        &[(
-            move_group(0, &[5, 4, 3, 2, 1]),
-            "target is not valid: 5 nodes are more than the ring keeps",
-        )],
-    );
+    let error = rejection(&mut replica, &move_group(0, &[5, 4, 3, 2, 1]));
+    assert_invalid_field(&error, "target", "too_many_target_nodes");
 }
 
 #[test]
@@ -494,27 +596,48 @@ fn groups_move_only_to_active_members() {
     assert_rejected(
         &mut replica,
         &[
-            (move_group(1, &[9]), "there is no node 9"),
+            (
+                move_group(1, &[9]),
+                &MetadataError::UnknownNode { node: NodeId(9) },
+            ),
             (
                 move_group(1, &[3]),
-                "node 3 is draining and cannot receive groups",
+                &MetadataError::NodeNotActive {
+                    node: NodeId(3),
+                    state: NodeState::Draining,
+                },
             ),
-            (move_group(17, &[1]), "there is no group 17"),
-            (confirm_converged(17, 0, &[1]), "there is no group 17"),
+            (
+                move_group(17, &[1]),
+                &MetadataError::UnknownGroup { group: GroupId(17) },
+            ),
+            (
+                confirm_converged(17, 0, &[1]),
+                &MetadataError::UnknownGroup { group: GroupId(17) },
+            ),
             (
                 confirm_converged(1, 0, &[2]),
-                "the move is outdated: group 1 is at placement revision 0",
+                &MetadataError::MoveOutdated {
+                    group: GroupId(1),
+                    revision: 0,
+                },
             ),
             (
                 confirm_converged(1, 1, &[1]),
-                "the move is outdated: group 1 is at placement revision 0",
+                &MetadataError::MoveOutdated {
+                    group: GroupId(1),
+                    revision: 0,
+                },
             ),
         ],
     );
     replica.run(set(3, NodeState::Left)).unwrap();
     assert_rejected(
         &mut replica,
-        &[(move_group(1, &[3]), "node 3 has left the ring")],
+        &[(
+            move_group(1, &[3]),
+            &MetadataError::NodeLeft { node: NodeId(3) },
+        )],
     );
 }
 
@@ -528,7 +651,10 @@ fn confirmation_of_an_earlier_move_does_not_complete_the_current_one() {
         &mut replica,
         &[(
             confirm_converged(2, 1, &[2]),
-            "the move is outdated: group 2 is at placement revision 3",
+            &MetadataError::MoveOutdated {
+                group: GroupId(2),
+                revision: 3,
+            },
         )],
     );
     assert_eq!(placement_of(&replica, 2).hosts, ids(&[1, 2, 3]));
@@ -561,7 +687,13 @@ fn feature_gate_rejects_older_binaries() {
     let raise = |level| MetadataCommand::RaiseFeatureGate { level };
     assert_rejected(
         &mut replica,
-        &[(raise(2), "node 2 only supports feature level 1")],
+        &[(
+            raise(2),
+            &MetadataError::FeatureGateTooHigh {
+                node: NodeId(2),
+                level: 1,
+            },
+        )],
     );
     replica.run(describe(2, 2, 2)).unwrap();
     assert_eq!(replica.view().feature_level(), 2);
@@ -569,7 +701,10 @@ fn feature_gate_rejects_older_binaries() {
     replica.run(raise(1)).unwrap();
     assert_eq!(replica.view().feature_gate(), 2);
     replica.run(token(9, HOUR)).unwrap();
-    let older = "the binary supports feature level 1, but the ring requires 2";
+    let older = &MetadataError::FeatureLevelTooLow {
+        level: 1,
+        needed: 2,
+    };
     assert_rejected(
         &mut replica,
         &[(join(2, 9, 1, 3), older), (describe(2, 2, 1), older)],
@@ -651,7 +786,10 @@ fn only_the_peer_address_must_be_unique() {
         &mut replica,
         &[(
             describe_at(2, addresses_with(2, "10.0.0.1:7000")),
-            "address 10.0.0.1:7000 belongs to node 1",
+            &MetadataError::AddressTaken {
+                address: "10.0.0.1:7000".into(),
+                node: NodeId(1),
+            },
         )],
     );
 }
@@ -662,14 +800,16 @@ fn wildcard_peer_address_is_allowed_only_in_a_single_node_ring() {
     let wildcard_v4 = describe_at(1, addresses_with(1, "0.0.0.0:7000"));
     replica.run(wildcard_v4.clone()).unwrap();
     replica.run(token(1, HOUR)).unwrap();
-    let reason =
-        "other nodes cannot connect to peer address 0.0.0.0:7000; set peer_advertised on that node";
+    let reason = &MetadataError::AddressUnreachable {
+        address: "0.0.0.0:7000".into(),
+    };
     assert_rejected(&mut replica, &[(join(1, 1, 1, 2), reason)]);
     replica.run(describe_at(1, addresses(1))).unwrap();
     replica.run(join(1, 1, 1, 2)).unwrap();
     let wildcard_v6 = describe_at(2, addresses_with(2, "[::]:7000"));
-    let other =
-        "other nodes cannot connect to peer address [::]:7000; set peer_advertised on that node";
+    let other = &MetadataError::AddressUnreachable {
+        address: "[::]:7000".into(),
+    };
     assert_rejected(&mut replica, &[(wildcard_v6, other), (wildcard_v4, reason)]);
 }
 
@@ -687,8 +827,20 @@ fn join_can_be_retried_from_another_address() {
     assert_rejected(
         &mut replica,
         &[
-            (join(1, 1, 7, 1), "address 10.0.0.1:7000 belongs to node 1"),
-            (join(1, 1, 8, 9), "join token 1 was used by node 2"),
+            (
+                join(1, 1, 7, 1),
+                &MetadataError::AddressTaken {
+                    address: "10.0.0.1:7000".into(),
+                    node: NodeId(1),
+                },
+            ),
+            (
+                join(1, 1, 8, 9),
+                &MetadataError::JoinTokenUsed {
+                    token: JoinTokenId(1),
+                    node: NodeId(2),
+                },
+            ),
         ],
     );
 }
@@ -713,14 +865,17 @@ fn command_is_rejected_until_the_feature_gate_allows_it() {
     let mut replica = ring_of(2);
     let newer = MetadataCommand::SetReplicationFactor { replicas_max: 1 };
     replica.run(describe(2, 2, 0)).unwrap();
-    let reason = "the command requires feature level 1 on all nodes, but the ring is at 0; upgrade all nodes first";
+    let reason = &MetadataError::FeatureNotReady { needed: 1, gate: 0 };
     assert_rejected(
         &mut replica,
         &[
             (newer.clone(), reason),
             (
                 MetadataCommand::RaiseFeatureGate { level: 1 },
-                "node 2 only supports feature level 0",
+                &MetadataError::FeatureGateTooHigh {
+                    node: NodeId(2),
+                    level: 0,
+                },
             ),
         ],
     );

@@ -99,31 +99,22 @@ async fn an_older_node_keeps_the_settings_that_it_does_not_know() {
 #[tokio::test(start_paused = true)]
 async fn an_invalid_patch_changes_nothing_and_names_the_setting() {
     let [node, ..] = ring_at_level(FEATURE_LEVEL).await;
+    let mut messages = Vec::new();
     for (invalid, expect) in [
-        (
-            json!({"label": "a", "typo": 1}),
-            "setting is not valid: \"typo\" is unknown",
-        ),
-        (
-            json!({"label": "a", "percent": "5"}),
-            "percent is not valid: invalid type",
-        ),
-        (
-            json!({"label": "a", "percent": 101}),
-            "percent is not valid: the limit is 100",
-        ),
-        (
-            json!({"label": "a".repeat(RECORD_BYTES_MAX)}),
-            "config is not valid",
-        ),
+        (json!({"label": "a", "typo": 1}), "setting"),
+        (json!({"label": "a", "percent": "5"}), "percent"),
+        (json!({"label": "a", "percent": 101}), "percent"),
+        (json!({"label": "a".repeat(RECORD_BYTES_MAX)}), "config"),
     ] {
-        let error = patch::<Newer>(&node, invalid)
-            .await
-            .unwrap_err()
-            .to_string();
-        assert!(error.starts_with(expect), "{error}");
+        let error = patch::<Newer>(&node, invalid).await.unwrap_err();
+        assert!(
+            matches!(&error, MetadataError::InvalidField { field, .. } if field == expect),
+            "{error}"
+        );
+        messages.push(error.to_string());
         assert_eq!(patch(&node, json!({})).await, Ok(Newer::default()));
     }
+    ringtail_testkit::assert_wording("invalid_site_config", messages.join("\n"));
 }
 
 #[tokio::test(start_paused = true)]

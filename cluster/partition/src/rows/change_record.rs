@@ -292,15 +292,11 @@ mod tests {
     #[test]
     fn invalid_change_records_are_rejected() {
         let newer = [VERSION + 1];
-        for (bytes, expect) in [
-            (&b""[..], "empty"),
-            (&newer, "version 2"),
-            (&[VERSION, 9], "cannot be read"),
-        ] {
-            let error = ChangeRecord::decode(bytes)
-                .expect_err("the record is invalid")
-                .to_string();
-            assert!(error.contains(expect), "{error}");
+        let mut messages = Vec::new();
+        for bytes in [&b""[..], &newer, &[VERSION, 9]] {
+            let error = ChangeRecord::decode(bytes).expect_err("the record is invalid");
+            messages.push(format!("{bytes:?} => {error}"));
         }
+        ringtail_testkit::assert_wording("invalid_change_records", messages.join("\n"));
     }
 }

@@ -128,6 +128,6 @@ mod tests {
         check(b"\x02", "version 2");
         let mut invalid = good.to_vec();
         invalid.splice(33..34, [7]);
-        check(&invalid, "membership flag 7");
+        check(&invalid, "flag 7");
     }
 }

@@ -33,14 +33,15 @@ fn invalid_snapshot_is_rejected_and_leaves_the_replica_unchanged() {
         let behind = joiner(&world);
         let lagging = behind.start().await;
         lagging.apply(behind.log.append_events(&[add(1, 7)])).await;
-        let check = async |rows: Vec<(Bytes, Bytes)>, expect: &str| {
+        let messages = std::cell::RefCell::new(Vec::new());
+        let check = async |rows: Vec<(Bytes, Bytes)>, case: &str| {
             for process in [&joined, &lagging] {
                 // Each row is sent in a separate part.
                 let parts = rows.iter().map(|row| SnapshotPart {
                     rows: vec![row.clone()],
                 });
                 let error = receive(process, parts.collect()).await.unwrap_err();
-                assert!(error.contains(expect), "{error}");
+                messages.borrow_mut().push(format!("{case} => {error}"));
             }
             assert!(!joined.partition.is_initialized());
             assert_eq!(
@@ -54,37 +55,30 @@ fn invalid_snapshot_is_rejected_and_leaves_the_replica_unchanged() {
             |key: &[u8], value: &[u8]| (Bytes::copy_from_slice(key), Bytes::copy_from_slice(value));
         let with = |extra: &[(Bytes, Bytes)]| [&good[..], extra].concat();
 
-        check(good[1..].to_vec(), "it has no durable index row").await;
-        check(Vec::new(), "it has no durable index row").await;
-        check(vec![row(&durable_index.0, b"\x09")], "version 9").await;
-        check(vec![row(&durable_index.0, b"")], "truncated").await;
-        check(with(&[row(b"\xffodd", b"x")]), "invalid row key").await;
-        check(with(&[row(b"", b"x")]), "invalid row key").await;
-        check(with(&[good[1].clone()]), "does not come after").await;
-        check(with(&[good.last().unwrap().clone()]), "does not come after").await;
+        check(good[1..].to_vec(), "first row missing").await;
+        check(Vec::new(), "no rows").await;
+        check(vec![row(&durable_index.0, b"\x09")], "newer version").await;
+        check(vec![row(&durable_index.0, b"")], "empty first row").await;
+        check(with(&[row(b"\xffodd", b"x")]), "unknown key").await;
+        check(with(&[row(b"", b"x")]), "empty key").await;
+        check(with(&[good[1].clone()]), "earlier row repeated").await;
+        check(with(&[good.last().unwrap().clone()]), "last row repeated").await;
         let mut swapped = good.clone();
         swapped.swap(1, 2);
-        check(swapped, "does not come after").await;
+        check(swapped, "swapped rows").await;
         let too_large = Bytes::from(vec![0; SNAPSHOT_PART_BYTES_MAX]);
-        check(
-            vec![(durable_index.0.clone(), too_large)],
-            "at most 1048576 are allowed",
-        )
-        .await;
+        check(vec![(durable_index.0.clone(), too_large)], "large part").await;
         // Chunks that are out of sequence, and a value that never ends.
         let last = good.last().unwrap().0.clone();
         check(
             with(&[(chunk_key(&last, 2), Bytes::new())]),
-            "invalid row key",
+            "chunk out of sequence",
         )
         .await;
         let chunk = Bytes::from(vec![0; 1 << 19]);
         let endless = (1..9).map(|number| (chunk_key(&last, number), chunk.clone()));
-        check(
-            with(&endless.collect::<Vec<_>>()),
-            "at most 3145728 are allowed",
-        )
-        .await;
+        check(with(&endless.collect::<Vec<_>>()), "endless value").await;
+        ringtail_testkit::assert_wording("malformed_snapshots", messages.take().join("\n"));
 
         receive(&joined, vec![SnapshotPart { rows: good.clone() }])
             .await
@@ -106,7 +100,7 @@ fn rows_of_a_site_in_another_group_are_rejected() {
         other.groups = 2;
         let joined = other.start().await;
         let error = receive(&joined, parts).await.unwrap_err();
-        assert!(error.contains("which is in group 2"), "{error}");
+        assert!(error.contains("group 2"), "{error}");
         assert!(!joined.partition.is_initialized());
     });
 }
@@ -120,7 +114,7 @@ fn snapshot_below_the_applied_index_is_rejected() {
         let (_, old) = snapshot_parts(&process).await;
         process.apply(world.log.append_events(&[add(1, 2)])).await;
         let error = receive(&process, old).await.unwrap_err();
-        assert!(error.contains("is below the applied position"), "{error}");
+        ringtail_testkit::assert_wording("snapshot_below_the_applied_index", error);
         assert_eq!(process.sum(1).await.sum, 3);
         world.advance_clock(20);
         assert_eq!(process.run_maintenance().await.checkpoints, 1);

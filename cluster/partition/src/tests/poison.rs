@@ -198,9 +198,10 @@ fn failed_persist_does_not_advance_the_durable_index() {
         world.memory.fail_with(Some(StoreError::Poisoned { cause }));
         assert!(process.node.failure.wait().now_or_never().is_none());
         process.maintenance.run_once(false).await.unwrap_err();
+        let cause = "disk".to_owned();
         assert_eq!(
             process.node.failure.wait().await,
-            "store rejects writes because an earlier one failed: disk"
+            StoreError::Poisoned { cause }.to_string()
         );
         assert_eq!(world.log.durable_index.load(Ordering::Relaxed), 0);
         assert_eq!(process.partition.durable_index(), None);
@@ -230,7 +231,10 @@ fn broken_entries_are_skipped_and_newer_ones_stop_the_partition() {
         let error = process.raft.apply(vec![newer]).await.unwrap_err();
         assert!(error.to_string().contains("version 99"), "{error}");
         let failure = process.node.failure.wait().await;
-        assert_eq!(failure, format!("partition 1 has stopped: {error}"));
+        assert!(
+            failure.starts_with("partition 1 ") && failure.ends_with(&error.to_string()),
+            "{failure}"
+        );
         let next = world.log.append_events(&[add(1, 2)]);
         process.raft.apply(vec![next]).await.unwrap_err();
         assert_eq!(

@@ -169,7 +169,7 @@ fn snapshot_creates_a_missing_durable_index_and_fails_without_state() {
         let world = World::new();
         let process = world.start().await;
         let error = process.raft.snapshot().await.err().unwrap();
-        assert_eq!(error.to_string(), "group 1 has no state on this node yet");
+        ringtail_testkit::assert_wording("snapshot_without_state", error.to_string());
         process.apply(world.log.append_events(&[add(1, 1)])).await;
         process.apply(world.log.append_events(&[add(2, 1)])).await;
         assert_eq!(process.partition.durable_index(), None);
@@ -355,7 +355,7 @@ fn entries_that_leave_a_gap_stop_the_partition() {
         let first = world.log.append_events(&[add(1, 1)]);
         let second = world.log.append_events(&[add(1, 2)]);
         let error = process.raft.apply(vec![second]).await.unwrap_err();
-        assert!(error.to_string().contains("does not follow"), "{error}");
+        ringtail_testkit::assert_wording("gap_in_the_log", error.to_string());
         assert!(
             process.raft.apply(vec![first]).await.is_err(),
             "it has stopped"

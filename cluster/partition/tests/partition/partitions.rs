@@ -69,7 +69,10 @@ async fn accessing_a_group_on_another_node_is_an_error() {
     let directory = tempfile::tempdir().unwrap();
     let node = PartitionNode::start(directory.path()).await;
     let error = node.partitions.leader_time(GroupId(9)).unwrap_err();
-    assert_eq!(error.to_string(), "group 9 is not on this node");
+    assert!(
+        matches!(error, PartitionError::NotHere(GroupId(9))),
+        "{error}"
+    );
     node.stop().await;
 }
 
@@ -135,7 +138,6 @@ async fn partitions_are_closed_and_opened_while_the_node_runs() {
             "{error}"
         );
         assert_eq!(error.kind(), ErrorKind::Unavailable);
-        assert_eq!(error.to_string(), "group 2 is not on this node");
         let again = partitions.close_replica(group, async { Ok(()) }).await;
         assert!(matches!(again, Err(PartitionError::NotHere(GroupId(2)))));
         assert_eq!(

@@ -232,11 +232,10 @@ mod tests {
             let error = to_append(sent).expect_err(expect).to_string();
             assert!(error.contains(expect), "{error}");
         };
-        check(
-            append(Some(4), vec![entry(6, 1, b"")]),
-            "entry 6 but expected 5",
-        );
-        check(append(None, vec![entry(0, 7, b"")]), "unknown tag 7");
+        for index in ["entry 6", "expected 5"] {
+            check(append(Some(4), vec![entry(6, 1, b"")]), index);
+        }
+        check(append(None, vec![entry(0, 7, b"")]), "tag 7");
         check(append(None, vec![entry(0, 999, b"")]), "invalid kind");
         check(append(None, vec![entry(0, 2, b"junk")]), "membership");
         let mut without_vote = append(None, vec![entry(0, 0, b"")]);

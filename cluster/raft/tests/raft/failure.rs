@@ -5,6 +5,7 @@ use std::time::Duration;
 use futures::FutureExt;
 use ringtail_log::FaultDisk;
 use ringtail_proto::GroupId;
+use ringtail_raft::RaftError;
 
 use crate::support::*;
 
@@ -24,7 +25,9 @@ async fn failed_group_is_reported_but_closed_group_is_not() {
     let proposal = group.propose(command(1)).await.unwrap();
     proposal.applied().await.unwrap_err();
     let failure = tokio::time::timeout(Duration::from_secs(30), node.failed()).await;
-    let failure = failure.unwrap().to_string();
-    let expect = format!("group {GROUP} has stopped: ");
-    assert!(failure.starts_with(&expect), "{failure}");
+    let error = failure.unwrap();
+    assert!(
+        matches!(error, RaftError::Stopped { group: GROUP, .. }),
+        "{error}"
+    );
 }

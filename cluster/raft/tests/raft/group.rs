@@ -164,9 +164,15 @@ async fn oversized_command_is_rejected_and_not_written() {
     let group = open_single(&node, &machine).await;
     let large = bytes::Bytes::from(vec![1; (16 << 20) + 1]);
     let error = group.propose(large).await.unwrap_err();
-    assert_eq!(
-        error.to_string(),
-        "command of 16777217 bytes is over the limit of 16777216"
+    assert!(
+        matches!(
+            error,
+            RaftError::CommandTooLarge {
+                bytes: 16_777_217,
+                bytes_max: 16_777_216
+            }
+        ),
+        "{error}"
     );
     assert!(!error.may_commit());
     assert_eq!(error.kind(), ErrorKind::TooLarge);
@@ -332,14 +338,14 @@ async fn group_is_opened_once_and_can_be_opened_again_after_a_failure() {
         .await
         .err()
         .unwrap();
-    assert_eq!(
-        error.to_string(),
-        "stored membership cannot be read: unknown version 9"
+    assert!(
+        matches!(&error, RaftError::Format { subject: "membership", reason } if reason.ends_with("version 9")),
+        "{error}"
     );
     let machine = TestMachine::open(&Store::default());
     open_single(&node, &machine).await;
     let error = node.open_group(GROUP, machine).await.err().unwrap();
-    assert_eq!(error.to_string(), "group 1 is already open");
+    assert!(matches!(error, RaftError::AlreadyOpen(GROUP)), "{error}");
     assert!(node.group(GROUP).is_some());
     assert!(node.group(GroupId(9)).is_none());
     node.shutdown().await.unwrap();

@@ -313,11 +313,9 @@ async fn machine_that_lost_its_state_is_rejected() {
     let node = start_node(&disk);
     let empty = TestMachine::open(&Store::default());
     let error = node.open_group(GROUP, empty).await.err().unwrap();
-    assert_eq!(
-        error.to_string(),
-        format!(
-            "state of group 1 is missing: log starts after {durable_index}, state ends at nothing"
-        )
+    assert!(
+        matches!(error, RaftError::StateMissing { group: GROUP, durable_index: None, purged } if purged == durable_index),
+        "{error}"
     );
     node.shutdown().await.unwrap();
 }

@@ -80,46 +80,28 @@ async fn invalid_entry_is_rejected_and_the_next_is_accepted() {
         })),
     };
     let cases = [
-        (1, Bytes::new(), "internal", "entry is empty"),
-        (
-            1,
-            vec![1, 0xff, 0xff].into(),
-            "internal",
-            "cannot be decoded",
-        ),
-        (1, vec![99].into(), "internal", "has version 99"),
-        (1, bodyless.to_log(), "internal", "has no body"),
-        (
-            1,
-            entry(site, 1, 5),
-            "internal",
-            "already has a leader timestamp",
-        ),
-        (
-            1,
-            entry(foreign, 1, 0),
-            "internal",
-            "does not belong to this group",
-        ),
-        (
-            1,
-            command.to_log(),
-            "internal",
-            "does not belong to this group",
-        ),
-        (1, entry(site, 11, 0), "too_large", "11 events"),
-        (9, entry(site, 1, 0), "internal", "group 9"),
-        (0, entry(site, 1, 0), "internal", "group 0"),
+        (1, Bytes::new(), "internal"),
+        (1, vec![1, 0xff, 0xff].into(), "internal"),
+        (1, vec![99].into(), "internal"),
+        (1, bodyless.to_log(), "internal"),
+        (1, entry(site, 1, 5), "internal"),
+        (1, entry(foreign, 1, 0), "internal"),
+        (1, command.to_log(), "internal"),
+        (1, entry(site, 11, 0), "too_large"),
+        (9, entry(site, 1, 0), "internal"),
+        (0, entry(site, 1, 0), "internal"),
     ];
     let sent = cases.iter().map(|case| (case.0, case.1.clone()));
     let sent = sent.chain([(1, entry(site, 10, 0))]).collect();
     let replies = forward(&ring, sent).await;
-    for ((_, _, kind, message), reply) in cases.iter().zip(&replies) {
+    let mut messages = Vec::new();
+    for ((_, _, kind), reply) in cases.iter().zip(&replies) {
         let rejected = rejection(reply);
         assert_eq!(rejected.kind, *kind, "{}", rejected.message);
-        assert!(rejected.message.contains(message), "{}", rejected.message);
+        messages.push(format!("{kind}: {}", rejected.message));
         assert!(!rejected.may_commit && rejected.leader.is_none());
     }
+    ringtail_testkit::assert_wording("invalid_entries", messages.join("\n"));
     let last = replies.last().unwrap();
     assert_eq!(last.answer, Some(Answer::Applied(vec![0; 10].into())));
     assert_eq!(ring.groups[0].entries(), 1);

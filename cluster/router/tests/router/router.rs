@@ -534,11 +534,13 @@ async fn invalid_options_and_slots_are_rejected_at_startup() {
         bytes_in_flight_max: 1,
         ..RouterOptions::default()
     };
-    let error = start(options, 1).await.err().unwrap().to_string();
-    assert_eq!(
-        error,
-        "router option bytes_in_flight_max is 1, but must be at least 4194304"
-    );
+    let error = start(options, 1).await.err();
+    let expect = RouteError::InvalidOption {
+        option: "bytes_in_flight_max",
+        value: 1,
+        minimum: 4 << 20,
+    };
+    assert_eq!(error, Some(expect));
     let router = start(RouterOptions::default(), 1).await.unwrap();
     assert!(router.shutdown(DEADLINE).await);
 }

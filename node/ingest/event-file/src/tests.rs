@@ -86,16 +86,34 @@ fn check(file: &str, expected: &[&str]) {
     assert_eq!(read_in_chunks(file.as_bytes(), usize::MAX), expected);
 }
 
+/// Like [`check`], but an expected record that ends with `...` is the start of a message, whose text is in the snapshot.
+#[track_caller]
+fn check_with_messages(snapshot: &str, file: &str, expected: &[&str]) {
+    let records = read_in_chunks(file.as_bytes(), usize::MAX);
+    assert_eq!(records.len(), expected.len(), "{records:?}");
+    let mut messages = Vec::new();
+    for (record, expected) in records.iter().zip(expected) {
+        if let Some(start) = expected.strip_suffix("...") {
+            assert!(record.starts_with(start), "{record}");
+            messages.push(record.as_str());
+        } else {
+            assert_eq!(record, expected);
+        }
+    }
+    ringtail_testkit::assert_wording(snapshot, messages.join("\n"));
+}
+
 #[test]
 fn shopify_rows_become_orders_with_items_and_refunds() {
-    check(
+    check_with_messages(
+        "invalid_quantity",
         SHOPIFY,
         &[
             "2 03-01 15:00 purchase #1 jo@x.test 45.5 USD 2xPan 🍳 1xLid",
             "2 03-01 15:00 refund #1 jo@x.test 10 USD",
             "5 cancelled_order",
             "6 03-02 15:00 purchase #3 9 EUR 1xLid 1xCup",
-            "9 column `Lineitem quantity`: `some` is not a valid number",
+            "9 column `Lineitem quantity`: `some`...",
         ],
     );
 }
@@ -125,13 +143,14 @@ fn order_amount_is_the_total_or_the_sum_of_the_rows() {
 fn orders_are_read_as_spreadsheets_save_them() {
     let file = "Sales\nOrder No.;Date;Time;Name;Total\n1;1.7.2024;12:00;Jo;1.234,50 €\n1;2.7.2024;12:00;Jo;-4,5 EUR\n\
                 2;2.7.2024;;Al;$3\n1,2E+15;2.7.2024;;Al;3";
-    check(
+    check_with_messages(
+        "invalid_spreadsheet_orders",
         file,
         &[
             "3 07-01 10:00 purchase 1 1234.5 EUR",
             "4 07-02 10:00 refund 1 -4.5 EUR",
-            "5 the amount has no currency; add a `currency` column or specify --currency",
-            "6 column `Order No.`: `1,2E+15` was rounded by a spreadsheet; format the column as text",
+            "5 ...",
+            "6 column `Order No.`: `1,2E+15`...",
         ],
     );
 }
@@ -142,11 +161,12 @@ fn rows_of_an_order_are_joined_unless_they_repeat_or_contradict_it() {
     let file = format!(
         "order,date,item,price,status\n{rows}2,2024-03-02,A,5,paid\n2,2024-03-02,B,5,refunded\n{rows}"
     );
-    check(
+    check_with_messages(
+        "contradicting_row",
         &file,
         &[
             "2 03-01 23:00 purchase 1 10 CHF 1xA 1xB",
-            "5 column `status`: `refunded` contradicts the order's first row",
+            "5 column `status`: `refunded`...",
             "6 03-01 23:00 purchase 1 10 CHF 1xA 1xB",
         ],
     );
@@ -154,14 +174,15 @@ fn rows_of_an_order_are_joined_unless_they_repeat_or_contradict_it() {
 
 #[test]
 fn ga4_rows_become_events_without_bookkeeping() {
-    check(
+    check_with_messages(
+        "invalid_ga4_timestamp",
         GA4,
         &[
             "1 bookkeeping",
             "2 03-01 10:00 pageview 1.2",
             "3 03-01 10:01 purchase T1 1.2 25 USD 2xPan",
             "4 no_visitor",
-            "5 `event_timestamp`: `soon` is not a valid date or time; write it as 2026-01-31 14:30:00",
+            "5 `event_timestamp`: `soon`...",
         ],
     );
 }
@@ -176,22 +197,22 @@ fn json_is_read_as_lines_arrays_and_request_bodies() {
     ] {
         check(file, &["2 {\"a\":1}", "3 {}"]);
     }
-    check(
+    check_with_messages(
+        "line_without_object",
         "1}\n{\"a\":1}",
-        &["1 the line is not a JSON object", "2 {\"a\":1}"],
+        &["1 ...", "2 {\"a\":1}"],
     );
-    check(
-        "[{},\n{\n\"a\" 1}]",
-        &["line 3: invalid JSON at column 5: expected `:`"],
-    );
-    check(
+    check_with_messages("invalid_json", "[{},\n{\n\"a\" 1}]", &["line 3: ..."]);
+    check_with_messages(
+        "incomplete_export",
         "{\"cursor\":\"x\"}\n{\"error\":\"no leader\"}",
-        &["1 cursor", "2 the export is incomplete: no leader"],
+        &["1 cursor", "2 ..."],
     );
     let long = format!("{{}}\n{{\"a\":\"{}\"}}", "x".repeat(200));
+    let error = &read_in_chunks(long.as_bytes(), 100)[1];
     assert!(
-        read_in_chunks(long.as_bytes(), 100)[1]
-            .starts_with("line 2: the record does not end within 100 bytes")
+        error.starts_with("line 2: ") && error.contains("100 bytes"),
+        "{error}"
     );
 }
 

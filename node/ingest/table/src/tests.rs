@@ -44,17 +44,25 @@ fn saved_forms_of_a_table_have_the_same_rows() {
 #[test]
 fn errors_name_the_line_and_do_not_hide_later_rows() {
     let rows = read(b"order_id,name\n1,\"a\nb\"\n2,\"open\n3,\"c\"\n4,1,5\n5,\"d");
-    assert_eq!(rows[1..3], ["line 4: a quote is not closed", "3|c"]);
-    assert!(rows[3].starts_with("line 6: the row has 3 cells, but the header has 2"));
-    assert_eq!(rows[4], "line 7: a quote is not closed");
-    assert_eq!(read(b""), ["line 1: the file is empty"]);
-    assert!(read(b"a,b\n1,2")[0].ends_with("starts with `a,b`"));
-    assert!(read(b"PK\x03\x04")[0].contains("workbook"));
+    assert_eq!(rows[2], "3|c");
     let long = format!("order_id,name\n1,{}\n2,b", "x".repeat(ROW_BYTES_MAX));
-    assert_eq!(
-        read(long.as_bytes()),
-        ["line 2: the row is larger than 1 MiB", "2|b"]
-    );
+    let (long, empty) = (read(long.as_bytes()), read(b""));
+    assert_eq!(long[1..], ["2|b"]);
+    assert_eq!(empty.len(), 1);
+    let errors = [
+        (&rows[1], 4),
+        (&rows[3], 6),
+        (&rows[4], 7),
+        (&empty[0], 1),
+        (&long[0], 2),
+    ];
+    for (error, line) in errors {
+        assert!(error.starts_with(&format!("line {line}: ")), "{error}");
+    }
+    let messages = errors.map(|(error, _)| error.as_str());
+    ringtail_testkit::assert_wording("invalid_rows", messages.join("\n"));
+    assert!(read(b"a,b\n1,2")[0].ends_with("`a,b`"));
+    assert!(read(b"PK\x03\x04")[0].contains("workbook"));
 }
 
 #[test]

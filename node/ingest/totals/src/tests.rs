@@ -180,24 +180,27 @@ fn saved_forms_of_a_file_are_the_same_import() {
 #[rustfmt::skip]
 fn errors_name_the_line_and_the_cause() {
     let dashboard = |dates: [&str; 2]| DASHBOARD.to_owned() + &dates.map(|date| format!("{date},1,1,1,1,0,0\n")).concat();
-    for (product, file, expected) in [
-        (Plausible, "date,visitors\n2024-01-01,-1", "line 2: column `visitors`: `-1` is not a whole number"),
-        (Plausible, "date,visitors\n01/02/2024,1", "line 2: column `date`: `01/02/2024` can have the day or the month first"),
-        (Plausible, "date,visitors\n2024-01-01,1,250", "line 2: the row has 3 cells"),
-        (Plausible, "date,visitors\n2042-01-01,1", "line 2: 2042-01-01 is before 2000-01-01 or in the future"),
-        (Plausible, &dashboard(["2024-01-01", "2024-02-01"]), "line 1: the rows are weeks or months"),
-        (Plausible, &dashboard(["2024-01-03", "2024-01-08"]), "line 1: the rows are weeks or months"),
-        (Plausible, &dashboard(["2024-01-01 09:00:00", "2024-01-01 10:00:00"]), "line 3: the row repeats the date"),
-        (Ga4, "Date,Segment,Views\n20240101,All,5\n20240101,Buyers,2", "line 3: the row repeats the date"),
-        (Ga4, "Nth day,Views\n0000,1", "line 1: `Nth day` requires"),
-        (Ga4, "# Start date: 20240101\nNth day,Views\n99999999999,1", "line 3: day 99999999999 is out of range"),
-        (Ga4, "Date,Sessions,Bounce rate\n20240101,5,40", "line 2: column `Bounce rate`: `40` is more than 100 %"),
-        (Ga4, &"Date,Views\nDate,Users\n".repeat(101), "line 201: the file has more than 200 tables"),
-        (Ga4, &format!("Date,Views\n1{}", ",".repeat(200)), "line 2: the row has more than 200 cells"),
+    let mut messages = Vec::new();
+    for (product, file, line) in [
+        (Plausible, "date,visitors\n2024-01-01,-1", 2),
+        (Plausible, "date,visitors\n01/02/2024,1", 2),
+        (Plausible, "date,visitors\n2024-01-01,1,250", 2),
+        (Plausible, "date,visitors\n2042-01-01,1", 2),
+        (Plausible, &dashboard(["2024-01-01", "2024-02-01"]), 1),
+        (Plausible, &dashboard(["2024-01-03", "2024-01-08"]), 1),
+        (Plausible, &dashboard(["2024-01-01 09:00:00", "2024-01-01 10:00:00"]), 3),
+        (Ga4, "Date,Segment,Views\n20240101,All,5\n20240101,Buyers,2", 3),
+        (Ga4, "Nth day,Views\n0000,1", 1),
+        (Ga4, "# Start date: 20240101\nNth day,Views\n99999999999,1", 3),
+        (Ga4, "Date,Sessions,Bounce rate\n20240101,5,40", 2),
+        (Ga4, &"Date,Views\nDate,Users\n".repeat(101), 201),
+        (Ga4, &format!("Date,Views\n1{}", ",".repeat(200)), 2),
     ] {
         let error = read(product, file).unwrap_err();
-        assert!(error.starts_with(expected), "{error}");
+        assert!(error.starts_with(&format!("line {line}: ")), "{error}");
+        messages.push(error);
     }
+    ringtail_testkit::assert_wording("invalid_tables", messages.join("\n"));
 }
 
 #[test]
@@ -234,20 +237,22 @@ fn damaged_and_oversized_archives_are_rejected() {
         archive
     };
     let stored = |files: &[(&str, &str)]| zip(files, CompressionMethod::STORE);
-    for (file, expected) in [
-        (archive[..60].to_vec(), "cannot be read"),
-        (with_size(20), "cannot be read"),
-        (with_size(1 << 30), "256 MiB"),
-        (stored(&[("a.csv", ""); 201]), "200 files"),
-        (stored(&[("xl/workbook.xml", "")]), "save the table as CSV"),
+    let mut messages = Vec::new();
+    for (case, file) in [
+        ("truncated", archive[..60].to_vec()),
+        ("understated size", with_size(20)),
+        ("1 GiB", with_size(1 << 30)),
+        ("201 files", stored(&[("a.csv", ""); 201])),
+        ("workbook", stored(&[("xl/workbook.xml", "")])),
         (
+            "invalid date",
             stored(&[("a.csv", "date,visitors\nsoon,1")]),
-            "a.csv: line 2",
         ),
     ] {
         let error = read(Plausible, file).unwrap_err();
-        assert!(error.contains(expected), "{error}");
+        messages.push(format!("{case} => {error}"));
     }
+    ringtail_testkit::assert_wording("invalid_archives", messages.join("\n"));
 }
 
 #[test]

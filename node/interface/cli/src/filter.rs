@@ -169,27 +169,24 @@ mod tests {
 
     #[test]
     fn invalid_filter_error_explains_the_syntax() {
-        let check = |text: &str, expected: &str| {
-            let error = parse(text).unwrap_err();
-            assert!(error.contains(expected), "{text}: {error}");
-        };
         let example = "'visit:source is Google,Bing'";
-        check(
-            "visit:source equals Google",
-            "\"equals\" is not an operator",
-        );
-        check("visit:source equals Google", example);
-        check("visit:source=Google", example);
-        check("", example);
-        check("has-done", example);
-        check("has-done has-done event:goal is x", example);
-        check("visit:source is", "a value is missing");
-        check("visit:source is Google,", "a value is missing");
-        check(
-            "visit:source is \"Google",
-            "closing quotation mark is missing",
-        );
-        check("visit:source is \"Google\" Bing", "without a comma");
-        check("[\"is\"", "not JSON");
+        let mut messages = Vec::new();
+        for (text, needs_example) in [
+            ("visit:source equals Google", true),
+            ("visit:source=Google", true),
+            ("", true),
+            ("has-done", true),
+            ("has-done has-done event:goal is x", true),
+            ("visit:source is", false),
+            ("visit:source is Google,", false),
+            ("visit:source is \"Google", false),
+            ("visit:source is \"Google\" Bing", false),
+            ("[\"is\"", false),
+        ] {
+            let error = parse(text).unwrap_err();
+            assert!(!needs_example || error.contains(example), "{text}: {error}");
+            messages.push(format!("{text:?} => {error}"));
+        }
+        ringtail_testkit::assert_wording("invalid_filters", messages.join("\n"));
     }
 }

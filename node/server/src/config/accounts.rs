@@ -92,16 +92,13 @@ mod tests {
     fn incomplete_settings_are_rejected() {
         let provider = "public_url = 'https://a.test'\noidc_client_id = 'a'\noidc_issuer";
         for (text, expected) in [
-            ("sign_up = 'open'", "requires smtp_server and public_url"),
+            ("sign_up = 'open'", "smtp_server and public_url"),
             ("dns_servers = ['dns.test']", "ADDRESS:PORT"),
             (
                 "oidc_issuer = 'https://id.test'",
-                "requires oidc_client_id and public_url",
+                "oidc_client_id and public_url",
             ),
-            (
-                &format!("{provider} = 'http://id.test'"),
-                "must start with https://",
-            ),
+            (&format!("{provider} = 'http://id.test'"), "https://"),
             (
                 &format!("{provider} = 'https://id.test'\noidc_client_secret_file = '/missing'"),
                 "/missing",

@@ -184,25 +184,18 @@ mod tests {
     fn altered_truncated_and_newer_manifests_are_rejected() {
         let written = manifest().encode().unwrap();
         let good = std::str::from_utf8(&written).unwrap();
-        for (text, expect) in [
-            (
-                good.replace("\"index\":9", "\"index\":8"),
-                "it was altered: its checksum does not match",
-            ),
-            (good.replace("\"format\":1", "\"format\":2"), "has format 2"),
-            (
-                good[..good.len() / 2].to_owned(),
-                "its checksum line is missing",
-            ),
-            (
-                good[..good.len() - 9].to_owned(),
-                "it was altered: its checksum does not match",
-            ),
-            (String::new(), "its checksum line is missing"),
+        let mut messages = Vec::new();
+        for (case, text) in [
+            ("altered", good.replace("\"index\":9", "\"index\":8")),
+            ("newer", good.replace("\"format\":1", "\"format\":2")),
+            ("first half", good[..good.len() / 2].to_owned()),
+            ("truncated checksum", good[..good.len() - 9].to_owned()),
+            ("empty", String::new()),
         ] {
             let error = BackupManifest::decode("c", text.as_bytes()).unwrap_err();
-            assert!(error.to_string().contains(expect), "{error}");
+            messages.push(format!("{case} => {error}"));
         }
+        ringtail_testkit::assert_wording("invalid_backup_manifests", messages.join("\n"));
     }
 
     #[test]

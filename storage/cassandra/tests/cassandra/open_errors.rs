@@ -33,27 +33,38 @@ fn initialize(
 pub(crate) fn reasons(server: &mut Server) {
     let options = with_keyspace(server, "reasons");
     let session = server.session();
-    let check = |options: &CassandraOptions, expect: &str| {
-        let error = open(server, options, CLUSTER).unwrap_err();
-        assert!(
-            error.to_string().contains(expect),
-            "{error} lacks {expect:?}"
-        );
+    let open_error = |options: &CassandraOptions| open(server, options, CLUSTER).unwrap_err();
+    let keyspace = || "reasons".to_owned();
+    let no_tables = |missing: &[&str]| MirrorError::NoTables {
+        keyspace: keyspace(),
+        missing: missing.iter().map(|&name| name.to_owned()).collect(),
     };
     let unreachable = CassandraOptions {
         nodes: vec!["127.0.0.1:1".to_owned()],
         ..options.clone()
     };
-    check(&unreachable, "no server is reachable at 127.0.0.1:1");
+    let error = open_error(&unreachable);
+    assert!(
+        matches!(&error, MirrorError::Unreachable { nodes, .. } if nodes == "127.0.0.1:1"),
+        "{error}"
+    );
     let unknown_datacenter = CassandraOptions {
         datacenter: Some("atlantis".to_owned()),
         ..options.clone()
     };
-    check(
-        &unknown_datacenter,
-        "no server is in data centre \"atlantis\"; known data centres: [\"datacenter1\"]",
+    assert_eq!(
+        open_error(&unknown_datacenter),
+        MirrorError::UnknownDatacenter {
+            datacenter: "atlantis".to_owned(),
+            known: vec!["datacenter1".to_owned()]
+        }
     );
-    check(&options, "keyspace reasons does not exist");
+    assert_eq!(
+        open_error(&options),
+        MirrorError::NoKeyspace {
+            keyspace: keyspace()
+        }
+    );
     let elsewhere = BTreeMap::from([("atlantis".to_owned(), 1)]);
     let elsewhere = Replication::Datacenters(elsewhere);
     let initialized = init(&options, &elsewhere, CLUSTER);
@@ -82,9 +93,9 @@ pub(crate) fn reasons(server: &mut Server) {
         &session,
         "CREATE KEYSPACE reasons WITH replication = {'class': 'NetworkTopologyStrategy', 'datacenter1': 1}",
     );
-    check(
-        &options,
-        "keyspace reasons lacks the tables [\"clusters\", \"checkpoints\"]",
+    assert_eq!(
+        open_error(&options),
+        no_tables(&["clusters", "checkpoints"])
     );
     initialize(server, &options, CLUSTER).unwrap();
     open(server, &options, CLUSTER).unwrap();
@@ -97,19 +108,24 @@ pub(crate) fn reasons(server: &mut Server) {
         server.run(&session, &text);
     };
     set(SCHEMA_VERSION + 1);
-    let newer = "this binary supports up to 2";
-    check(&options, newer);
-    let error = initialize(server, &options, CLUSTER).unwrap_err();
-    assert!(error.to_string().contains(newer), "{error}");
+    let newer = MirrorError::NewerSchema {
+        keyspace: keyspace(),
+        found: SCHEMA_VERSION + 1,
+        known: 2,
+    };
+    assert_eq!(open_error(&options), newer);
+    assert_eq!(initialize(server, &options, CLUSTER), Err(newer));
     set(SCHEMA_VERSION);
     server.run(&session, "DROP TABLE reasons.checkpoints");
-    check(
-        &options,
-        "keyspace reasons lacks the tables [\"checkpoints\"]",
-    );
+    assert_eq!(open_error(&options), no_tables(&["checkpoints"]));
     initialize(server, &options, CLUSTER).unwrap();
     server.run(&session, "TRUNCATE reasons.clusters");
-    check(&options, "keyspace reasons belongs to no cluster yet");
+    assert_eq!(
+        open_error(&options),
+        MirrorError::NotInitialized {
+            keyspace: keyspace()
+        }
+    );
     server.run(&session, "DROP KEYSPACE reasons");
 }
 

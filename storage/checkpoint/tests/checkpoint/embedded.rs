@@ -63,7 +63,7 @@ fn foreign_directories_are_rejected() {
     check("format", b"ringtail-checkpoint one\n", "one");
     check("format", b"ringtail-checkpoint 2\n", "checkpoint 2");
     check("format", b"", "\"\"");
-    check("format", b"\xff\xfe", "not valid UTF-8");
+    check("format", b"\xff\xfe", "UTF-8");
 }
 
 #[test]

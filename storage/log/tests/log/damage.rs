@@ -162,9 +162,10 @@ fn bit_flip_before_a_synced_record_of_an_unfinalized_segment_is_rejected() {
 fn corruption_error_names_segment_and_offset() {
     let disk = killed_disk();
     disk.flip_bit(&segment_path(1), 32 + 60, 0).unwrap();
-    assert_eq!(
-        open_error(&disk).to_string(),
-        "log segment 00000001 is damaged at byte 32: record fails its checksum"
+    let error = open_error(&disk);
+    assert!(
+        matches!(error, LogError::Corrupt { segment: SegmentId(1), offset: 32, reason } if reason.contains("checksum")),
+        "{error}"
     );
 }
 
@@ -179,9 +180,15 @@ fn missing_segment_is_rejected() {
             incomplete_disk.overwrite(&path, disk.read(&path).unwrap());
         }
     }
-    assert_eq!(
-        open_error(&incomplete_disk).to_string(),
-        "log segment 00000002 is missing"
+    let error = open_error(&incomplete_disk);
+    assert!(
+        matches!(
+            error,
+            LogError::MissingSegment {
+                segment: SegmentId(2)
+            }
+        ),
+        "{error}"
     );
     incomplete_disk.overwrite(&segment_path(2), bytes);
     open(&incomplete_disk);
@@ -224,7 +231,7 @@ fn segment_under_another_name_is_rejected() {
     disk.overwrite(&segment_path(1), bytes);
     let error = open_error(&disk);
     assert!(
-        error.to_string().contains("has the id of another segment"),
+        matches!(error, LogError::Corrupt { segment: SegmentId(1), reason, .. } if reason.contains("another segment")),
         "{error}"
     );
 }
@@ -238,9 +245,17 @@ fn newer_version_is_rejected_with_both_versions() {
     let crc = crc32c::crc32c(&bytes[..28]).to_le_bytes();
     bytes[28..32].copy_from_slice(&crc);
     disk.overwrite(&path, bytes);
-    assert_eq!(
-        open_error(&disk).to_string(),
-        "log segment 00000001 has format version 2, this binary reads up to 1"
+    let error = open_error(&disk);
+    assert!(
+        matches!(
+            error,
+            LogError::NewerVersion {
+                segment: SegmentId(1),
+                found: 2,
+                supported: 1
+            }
+        ),
+        "{error}"
     );
 }
 

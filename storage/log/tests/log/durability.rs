@@ -187,9 +187,15 @@ fn entry_over_the_limit_is_rejected_with_its_size() {
     let mut large = entry(1, 0);
     large.payload = vec![0; 101].into();
     let error = append(&group(&log, 1), vec![large]).unwrap_err();
-    assert_eq!(
-        error.to_string(),
-        "log entry of 101 bytes is over the limit of 100"
+    assert!(
+        matches!(
+            error,
+            LogError::EntryTooLarge {
+                bytes: 101,
+                bytes_max: 100
+            }
+        ),
+        "{error}"
     );
 }
 

@@ -100,17 +100,19 @@ fn change_during_a_write_is_included_in_the_next_write() {
 
 #[test]
 fn damaged_rows_are_rejected() {
-    let check = |name: &'static str, value: &'static [u8], expect: &str| {
+    let mut messages = Vec::new();
+    let mut check = |name: &'static str, value: &'static [u8]| {
         let rows = MemoryStore::new().group(GROUP).expect("open");
         let mut batch = GroupBatch::new();
         batch.put(&GroupKey::named(name), Bytes::from_static(value));
         rows.commit(batch).expect("commit");
         let error = GroupHistory::load(GROUP, &*rows.snapshot()).expect_err("damaged");
-        assert!(error.to_string().contains(expect), "{error}");
+        messages.push(format!("{name} {value:?} => {error}"));
     };
-    check("history", b"", "the row is empty");
-    check("history", b"\x09", "version 9");
-    check("history", b"\x01abc", "truncated");
-    check("generations/x", b"\x01", "does not name a site");
-    check("generations/7", b"\x01\xff", "history");
+    check("history", b"");
+    check("history", b"\x09");
+    check("history", b"\x01abc");
+    check("generations/x", b"\x01");
+    check("generations/7", b"\x01\xff");
+    ringtail_testkit::assert_wording("damaged_history_rows", messages.join("\n"));
 }

@@ -134,18 +134,20 @@ fn overlapping_objects_of_one_table_are_rejected() {
 
 #[test]
 fn damaged_rows_are_rejected() {
-    let check = |key: GroupKey, value: &'static [u8], expect: &str| {
+    let mut messages = Vec::new();
+    let mut check = |key: GroupKey, value: &'static [u8]| {
         let rows = MemoryStore::new().group(GROUP).expect("open");
         let mut batch = GroupBatch::new();
         batch.put(&key, Bytes::from_static(value));
         rows.commit(batch).expect("commit");
         let error = Manifest::load(GROUP, &*rows.snapshot()).expect_err("damaged");
-        assert!(error.to_string().contains(expect), "{error}");
+        messages.push(format!("{value:?} => {error}"));
     };
-    check(object_key(b"a"), b"", "the row is empty");
-    check(object_key(b"a"), b"\x09", "version 9");
-    check(ARCHIVED_KEY, b"\x01abc", "truncated");
-    check(START_KEY, b"\x01abc", "invalid length");
-    check(object_key(b"a"), b"\x01", "different path");
-    check(object_key(b"a"), b"\x01\xff", "history");
+    check(object_key(b"a"), b"");
+    check(object_key(b"a"), b"\x09");
+    check(ARCHIVED_KEY, b"\x01abc");
+    check(START_KEY, b"\x01abc");
+    check(object_key(b"a"), b"\x01");
+    check(object_key(b"a"), b"\x01\xff");
+    ringtail_testkit::assert_wording("damaged_manifest_rows", messages.join("\n"));
 }

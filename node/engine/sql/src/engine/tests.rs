@@ -29,69 +29,35 @@ fn statements_too_complex_to_plan_are_rejected() {
         (0..levels).fold("a".to_owned(), from)
     };
     let from = "FROM (SELECT 1 AS a) a";
-    for (sql, expected_text) in [
-        (
-            format!("SELECT 1 {from} GROUP BY CUBE(a{})", ", a".repeat(30)),
-            "10 terms in CUBE",
+    let mut messages = Vec::new();
+    for sql in [
+        format!("SELECT 1 {from} GROUP BY CUBE(a{})", ", a".repeat(30)),
+        format!("SELECT {} {from}", nested(10, "coalesce(_, a)")),
+        format!("SELECT {} {from}", nested(20, "(_ BETWEEN a AND a)")),
+        format!(
+            "WITH a AS (SELECT 1 AS a) SELECT * FROM {} WHERE a > 0",
+            nested(12, "(SELECT a + a + a + a AS a FROM _) t")
         ),
-        (
-            format!("SELECT {} {from}", nested(10, "coalesce(_, a)")),
-            "6 levels deep",
-        ),
-        (
-            format!("SELECT {} {from}", nested(20, "(_ BETWEEN a AND a)")),
-            "6 levels deep",
-        ),
-        (
-            format!(
-                "WITH a AS (SELECT 1 AS a) SELECT * FROM {} WHERE a > 0",
-                nested(12, "(SELECT a + a + a + a AS a FROM _) t")
-            ),
-            "columns are inlined",
-        ),
-        (
-            format!("SELECT {}", nested(22, "(SELECT _)")),
-            "6 levels deep",
-        ),
+        format!("SELECT {}", nested(22, "(SELECT _)")),
         // The parser would try millions of interpretations of each of these.
-        (
-            format!("SELECT {}", nested(40, "abs(_)")),
-            "nested too deeply",
+        format!("SELECT {}", nested(40, "abs(_)")),
+        format!("SELECT {}", nested(60, "CAST(_ AS int)")),
+        format!(
+            "SELECT * FROM {}",
+            nested(11, "(((SELECT * FROM _) t))")
+                .replace("FROM a", &format!("FROM a({})", "b,".repeat(5_000)))
         ),
-        (
-            format!("SELECT {}", nested(60, "CAST(_ AS int)")),
-            "nested too deeply",
-        ),
-        (
-            format!(
-                "SELECT * FROM {}",
-                nested(11, "(((SELECT * FROM _) t))")
-                    .replace("FROM a", &format!("FROM a({})", "b,".repeat(5_000)))
-            ),
-            "nested too deeply",
-        ),
-        (twice, "more than 256 tables"),
-        (
-            format!("SELECT 1{}", " UNION SELECT 1".repeat(6_000)),
-            "more than 256 tables",
-        ),
-        (
-            format!("SELECT 1{}", "+1".repeat(9_990)),
-            "nested more than 256 levels deep",
-        ),
-        (
-            format!("SELECT 1{}", "::int".repeat(9_990)),
-            "nested more than 256 levels deep",
-        ),
-        (
-            format!("SELECT {}1{}", "(".repeat(5_000), ")".repeat(5_000)),
-            "nested too deeply",
-        ),
-        (format!("SELECT 1{}", ",1".repeat(20_000)), "20000 tokens"),
-        ("SELEC 1".to_owned(), "42601"),
+        twice,
+        format!("SELECT 1{}", " UNION SELECT 1".repeat(6_000)),
+        format!("SELECT 1{}", "+1".repeat(9_990)),
+        format!("SELECT 1{}", "::int".repeat(9_990)),
+        format!("SELECT {}1{}", "(".repeat(5_000), ")".repeat(5_000)),
+        format!("SELECT 1{}", ",1".repeat(20_000)),
+        "SELEC 1".to_owned(),
     ] {
+        let start = format!("{sql:.40} ({} bytes)", sql.len());
         let error = plan_error(&states, sql);
-        let text = format!("{} {error}", error.kind.codes().1);
-        assert!(text.contains(expected_text), "{expected_text}: {text}");
+        messages.push(format!("{start} => {} {error}", error.kind.codes().1));
     }
+    ringtail_testkit::assert_wording("statements_too_complex", messages.join("\n"));
 }

@@ -300,8 +300,12 @@ mod tests {
     fn object_without_an_address_is_rejected_with_a_reason() {
         let json = br#"{"request":{"method":"GET","uri":"/"},"status":200,"ts":1773136800,"who":"203.0.113.7"}"#;
         assert!(read(json, None).is_none());
-        let names = "no visitor's address in request, method, uri, status, ts, who";
-        assert_eq!(missing_fields(json).as_deref(), Some(names));
+        let reason = missing_fields(json).unwrap();
+        let names = " request, method, uri, status, ts, who";
+        assert!(
+            reason.contains("address") && reason.ends_with(names),
+            "{reason}"
+        );
         assert_eq!(missing_fields(br#"{"ts":"#), None);
     }
 

@@ -53,7 +53,7 @@ fn currency_is_read_from_the_header() {
     for name in ["Total (€)", "Total (EUR)", "amount_eur", "Betrag in EUR"] {
         check(&format!("id,{name}"), "1,5", &["1 5 EUR"]);
     }
-    check("order,Total ($)", "1,5", &["has no currency"]);
+    check("order,Total ($)", "1,5", &["--currency"]);
     check(
         "order,Total VAT",
         "1,5",

@@ -306,27 +306,24 @@ mod tests {
     #[test]
     fn invalid_event_error_names_the_field() {
         let context = RequestContext::default();
-        let check = |json: &str, expected: &str| {
+        let mut messages = Vec::new();
+        let mut check = |json: &str, field: &str| {
             let event_error = hit(json, &context, true).map(drop).unwrap_err();
             assert_eq!(event_error.reason, DropReason::Malformed);
-            assert!(
-                event_error.error.starts_with(expected),
-                "{json}: {}",
-                event_error.error
-            );
+            let error = event_error.error;
+            assert!(error.starts_with(&format!("{field}: ")), "{json}: {error}");
+            messages.push(format!("{json} => {error}"));
         };
-        check("1", "event: invalid type");
-        check("null", "event: invalid type");
-        check(r#"{"vistor":1}"#, "event: unknown field `vistor`");
-        check(r#"{"name":[]}"#, "name: must be a string");
-        check(r#"{"visitor":{}}"#, "visitor: must be a string");
-        check(r#"{"time":"yesterday"}"#, "time: must be a time like");
-        check(
-            r#"{"time":"2026-11-21T09:30:00"}"#,
-            "time: must be a time like",
-        );
-        check(r#"{"time":1e300}"#, "time: must be a time like");
-        check(r#"{"ip":"300.1.1.1"}"#, "ip: must be an IP address");
+        check("1", "event");
+        check("null", "event");
+        check(r#"{"vistor":1}"#, "event");
+        check(r#"{"name":[]}"#, "name");
+        check(r#"{"visitor":{}}"#, "visitor");
+        check(r#"{"time":"yesterday"}"#, "time");
+        check(r#"{"time":"2026-11-21T09:30:00"}"#, "time");
+        check(r#"{"time":1e300}"#, "time");
+        check(r#"{"ip":"300.1.1.1"}"#, "ip");
+        ringtail_testkit::assert_wording("invalid_event_fields", messages.join("\n"));
     }
 
     #[test]

@@ -163,39 +163,45 @@ fn the_file_is_written_as_the_golden_one_and_read_back() {
 
 #[test]
 fn invalid_file_is_rejected_with_the_line_number() {
-    let check = |text: &str, expected: &str| {
+    let rejection = |text: &str| {
         let fixture = Fixture::at(MIDNIGHT);
         fs::write(fixture.path(), text).unwrap();
-        let message = fixture.open().map(|_| ()).unwrap_err().to_string();
-        assert!(message.ends_with(expected), "{message}");
+        let error = fixture.open().map(|_| ()).unwrap_err();
         assert_eq!(
             fs::read_to_string(fixture.path()).unwrap(),
             text,
             "a rejected file is not changed"
         );
+        error
     };
-    check("", "line 1: not a salt or a key");
-    check("something else\n", "line 1: not a salt or a key");
-    check(
-        "ringtail salts 2\nday x\n",
-        "has version 2, but this binary supports only up to 1",
+    let error = rejection("ringtail salts 2\nday x\n");
+    assert!(
+        matches!(error, SaltsError::Newer { found: 2, .. }),
+        "{error}"
     );
-    check(
-        "ringtail salts 1\nday 20778 abc\n",
-        "line 2: not a salt or a key",
-    );
-    check(
-        "ringtail salts 1\nday 20778 000102030405060708090a0b0c0d0e0f more\n",
-        "line 2: not a salt or a key",
-    );
-    check(
-        "ringtail salts 1\nnight 20778 000102030405060708090a0b0c0d0e0f\n",
-        "line 2: not a salt or a key",
-    );
-    check(
-        "ringtail salts 1\nday 20778 +00102030405060708090a0b0c0d0e0f\n",
-        "line 2: not a salt or a key",
-    );
+    for (text, expected) in [
+        ("", 1),
+        ("something else\n", 1),
+        ("ringtail salts 1\nday 20778 abc\n", 2),
+        (
+            "ringtail salts 1\nday 20778 000102030405060708090a0b0c0d0e0f more\n",
+            2,
+        ),
+        (
+            "ringtail salts 1\nnight 20778 000102030405060708090a0b0c0d0e0f\n",
+            2,
+        ),
+        (
+            "ringtail salts 1\nday 20778 +00102030405060708090a0b0c0d0e0f\n",
+            2,
+        ),
+    ] {
+        let error = rejection(text);
+        assert!(
+            matches!(error, SaltsError::Malformed { line, .. } if line == expected),
+            "{error}"
+        );
+    }
 }
 
 #[test]

@@ -6,22 +6,18 @@ use ringtail_gateway::CityDatabase;
 
 #[test]
 fn unsuitable_city_database_is_rejected_with_the_cause() {
-    let check = |path: &Path, expected: &str| {
-        let error = CityDatabase::open(path).err().unwrap().to_string();
-        assert!(error.contains(expected), "{error}");
-    };
+    let error = |path: &Path| CityDatabase::open(path).err().unwrap().to_string();
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("cities.mmdb");
-    check(&file, "cannot read the file");
-    check(folder.path(), "must be a regular file");
+    ringtail_testkit::assert_wording("missing_city_database", error(&file));
+    ringtail_testkit::assert_wording("city_database_is_a_folder", error(folder.path()));
     let compressed = include_bytes!("../../data/countries/dbip-country.mmdb.zst");
     let countries = zstd::decode_all(&compressed[..]).unwrap();
-    for (content, expected) in [
-        (&countries[..], "lists no cities"),
-        (&countries[..countries.len() / 2], "damaged"),
-        (&[], "damaged"),
-    ] {
+    fs::write(&file, &countries).unwrap();
+    ringtail_testkit::assert_wording("city_database_without_cities", error(&file));
+    for content in [&countries[..countries.len() / 2], &[]] {
         fs::write(&file, content).unwrap();
-        check(&file, expected);
+        let message = error(&file);
+        assert!(message.contains("damaged"), "{message}");
     }
 }

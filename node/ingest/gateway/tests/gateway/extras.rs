@@ -109,29 +109,35 @@ async fn invalid_and_surplus_items_do_not_affect_the_order() {
 async fn events_that_would_be_miscounted_are_rejected() {
     let gateway = TestGateway::new();
     let cases = json!([
-        [SHOP, {"order_id": {"id": 1}}, "order_id: must be a string or a number"],
-        [SHOP, {"order_id": true}, "order_id: must be"],
-        [SHOP, {"order_id": " "}, "order_id: must be"],
-        [SHOP, {"order_id": "undefined"}, "order_id: must be"],
-        [SHOP, {"order_id": "1".repeat(257)}, "order_id: is longer than 256 bytes"],
-        [SHOP, {"name": "refund", "order_id": 1, "revenue": {"amount": 5}}, "revenue: must have"],
-        [SHOP, {"name": "refund", "order_id": 1, "items": [7]}, "items: must all be valid"],
-        [SHOP, {"name": "refund", "order_id": 1, "items": [{}]}, "items: must all be valid"],
-        [SHOP, {"name": "identify", "user_id": {}}, "user_id: must be a string"],
-        ["older.example", {"order_id": 1}, "order_id: cannot be counted until all nodes are upgraded"],
-        ["older.example", {"name": "refund", "order_id": 1}, "order_id: cannot be counted"],
-        ["older.example", {"name": "identify", "user_id": 1}, "user_id: cannot be counted"],
+        [SHOP, {"order_id": {"id": 1}}, "order_id"],
+        [SHOP, {"order_id": true}, "order_id"],
+        [SHOP, {"order_id": " "}, "order_id"],
+        [SHOP, {"order_id": "undefined"}, "order_id"],
+        [SHOP, {"order_id": "1".repeat(257)}, "order_id"],
+        [SHOP, {"name": "refund", "order_id": 1, "revenue": {"amount": 5}}, "revenue"],
+        [SHOP, {"name": "refund", "order_id": 1, "items": [7]}, "items"],
+        [SHOP, {"name": "refund", "order_id": 1, "items": [{}]}, "items"],
+        [SHOP, {"name": "identify", "user_id": {}}, "user_id"],
+        ["older.example", {"order_id": 1}, "order_id"],
+        ["older.example", {"name": "refund", "order_id": 1}, "order_id"],
+        ["older.example", {"name": "identify", "user_id": 1}, "user_id"],
     ]);
     let cases: Vec<(String, Value, String)> = serde_json::from_value(cases).unwrap();
-    for (site, fields, expected) in cases {
+    let mut messages = Vec::new();
+    for (site, fields, field) in cases {
         for route in [Route::Beacon, Route::Batch] {
             let error = gateway
                 .deliver(route, &site, &[], &fields)
                 .await
                 .unwrap_err();
-            assert!(error.starts_with(&expected), "{route:?} {fields}: {error}");
+            assert!(
+                error.starts_with(&format!("{field}: ")),
+                "{route:?} {fields}: {error}"
+            );
+            messages.push(format!("{route:?} {site} => {error}"));
         }
     }
+    ringtail_testkit::assert_wording("miscounted_events", messages.join("\n"));
 }
 
 #[actix_web::test]

@@ -129,24 +129,14 @@ async fn a_batch_is_counted_and_its_drops_are_named() {
     let dropped: Vec<_> = response
         .dropped
         .iter()
-        .map(|drop| (drop.position, drop.reason.as_str(), drop.error.as_str()))
+        .map(|drop| (drop.position, drop.reason.as_str()))
         .collect();
     assert_eq!(
         dropped,
-        [
-            (
-                2,
-                "malformed",
-                "id: must be 16 bytes long or a UUID; send other text as id_text"
-            ),
-            (
-                3,
-                "absurd_time",
-                "time: is before 1995 or more than a day ahead"
-            ),
-            (4, "malformed", "ip: must be an IP address")
-        ]
+        [(2, "malformed"), (3, "absurd_time"), (4, "malformed")]
     );
+    let messages = Vec::from_iter(response.dropped.iter().map(|drop| drop.error.as_str()));
+    ringtail_testkit::assert_wording("dropped_grpc_events", messages.join("\n"));
     let ignored_fields = &response.left_out[0];
     assert_eq!(
         (ignored_fields.position, ignored_fields.parts.len()),

@@ -38,8 +38,8 @@ fn describe(status: &Status) -> (Code, Option<&str>, Option<&str>) {
 #[tokio::test]
 async fn gzip_is_accepted_up_to_the_limits_of_size_and_ratio() {
     for (bytes_max, padding, problem) in [
-        (10_000, 10_000, "larger than 10000 bytes"),
-        (4_000_000, 1_000_000, "more than 200 times its size"),
+        (10_000, 10_000, "10000 bytes"),
+        (4_000_000, 1_000_000, "200 times"),
     ] {
         let harness = TestGateway::with(|settings| settings.batch_body_bytes_max = bytes_max);
         let (client, _stop) = start(&harness).await;

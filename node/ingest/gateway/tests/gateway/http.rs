@@ -338,25 +338,22 @@ async fn invalid_beacons_are_rejected_with_a_reason() {
             text.starts_with("{\"errors\":{") && text.contains(expected),
             "{text}"
         );
+        text
     };
     check(b"{".to_vec(), "", 400, "EOF while parsing").await;
     check(b"\xff\xfe".to_vec(), "", 400, "invalid UTF-8 at byte 0").await;
-    check(
+    let text = check(
         br#"{"d":"example.com","n":"x","u":"data:text/html,x"}"#.to_vec(),
         "",
         400,
-        "\"url\":[\"is not a valid page URL",
+        "\"url\":[",
     )
     .await;
+    ringtail_testkit::assert_wording("invalid_page_url", text);
     let long = format!("https://example.com/{}", "a.".repeat(1_001));
     let long = json!({"d": "example.com", "n": "x", "u": long});
-    check(
-        long.to_string().into_bytes(),
-        "",
-        400,
-        "\"url\":[\"is longer than 2000",
-    )
-    .await;
+    let text = check(long.to_string().into_bytes(), "", 400, "\"url\":[").await;
+    ringtail_testkit::assert_wording("long_page_url", text);
     check(
         br#"{"d":"example.com","n":"x"}"#.to_vec(),
         "",
@@ -420,17 +417,22 @@ async fn batch_response_follows_counting_and_lists_drop_reasons() {
         {"name": "pageview", "url": "https://example.com/", "time": "yesterday"},
         {"name": "pageview", "url": "https://example.com/", "time": "1970-01-01T00:00:00Z"},
     ]});
-    let (status, reply) = node.events(None, body.to_string()).await;
+    let (status, mut reply) = node.events(None, body.to_string()).await;
     assert_eq!(status, 200);
+    let mut messages = Vec::new();
+    for dropped in reply["dropped"].as_array_mut().unwrap() {
+        let error = dropped.as_object_mut().unwrap().remove("error").unwrap();
+        messages.push(error.as_str().unwrap().to_owned());
+    }
+    ringtail_testkit::assert_wording("dropped_http_events", messages.join("\n"));
     assert_eq!(
         reply,
         json!({"accepted": 1, "duplicate": 0, "pending": 0,
             "dropped": [
-                {"position": 1, "reason": "too_long", "error": "name: is longer than 120 characters"},
-                {"position": 2, "reason": "malformed", "error": "url: is not a valid page URL"},
-                {"position": 3, "reason": "malformed",
-                    "error": "time: must be a time like 2026-11-21T09:30:00Z or a number of seconds since 1970"},
-                {"position": 4, "reason": "absurd_time", "error": "time: is before 1995 or more than a day ahead"}],
+                {"position": 1, "reason": "too_long"},
+                {"position": 2, "reason": "malformed"},
+                {"position": 3, "reason": "malformed"},
+                {"position": 4, "reason": "absurd_time"}],
             "dropped_by_reason": {"absurd_time": 1, "malformed": 2, "too_long": 1}})
     );
     assert_eq!(*node.harness.sink.waits.lock().unwrap(), ["applied"]);

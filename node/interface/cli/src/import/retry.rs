@@ -89,7 +89,7 @@ mod tests {
             .failing_since
             .set(Instant::now().checked_sub(RETRY_TIMEOUT));
         let message = fail(&policy, Some(503)).await.unwrap_err();
-        assert!(message.ends_with("to resume the import"), "{message}");
+        ringtail_testkit::assert_wording("import_retries_exhausted", message);
         policy.record_progress();
         assert_eq!(fail(&policy, Some(503)).await, Ok(()));
     }

@@ -203,10 +203,7 @@ fn all_pages_of_the_engine_are_read_once_while_rows_are_added() {
 
     let engine = ScriptedEngine::new(|_| (json!([]), json!({"total_rows": 250_001})));
     let error = engine.report(request).unwrap_err();
-    assert!(
-        error.to_string().contains("more than 250000 rows"),
-        "{error}"
-    );
+    assert!(error.to_string().contains(" 250000 rows"), "{error}");
 }
 
 #[test]

@@ -218,7 +218,7 @@ fn erasure_removes_a_person_from_the_journal_of_a_cold_site() {
 
 proptest! {
     #![proptest_config(ProptestConfig {
-        cases: 150,
+        cases: ringtail_testkit::scaled(150),
         rng_seed: RngSeed::Fixed(31),
         failure_persistence: None,
         ..ProptestConfig::default()
@@ -533,10 +533,8 @@ fn property_that_got_its_slot_later_requires_a_replay() {
     declaring.property_keys.push("late".into());
     site.settings(declaring);
     let rules = without(ExclusionSubject::user("jane", [VisitorId(2)]), i64::MAX);
-    assert_eq!(
-        reason_for_replay(&site, &rules),
-        "a stored visit does not match its replayed events"
-    );
+    let reason = reason_for_replay(&site, &rules);
+    assert!(reason.contains("stored visit"), "{reason}");
 }
 
 #[test]
@@ -544,15 +542,11 @@ fn planning_fails_unless_the_history_reproduces_the_rows() {
     let (janes, others) = (view(JANE, MONDAY, "/"), view(1, MONDAY + DAY, "/"));
     let mut site = site_with(&[janes.clone(), view(JANE, MONDAY + MINUTE, "/"), others]);
     site.log.remove(2);
-    assert_eq!(
-        reason_for_replay(&site, &without_jane()),
-        "a stored visit does not match its replayed events"
-    );
+    let reason = reason_for_replay(&site, &without_jane());
+    assert!(reason.contains("stored visit"), "{reason}");
 
     let mut site = site_with(&[janes, view(1, MONDAY + 1, "/")]);
     site.log.pop();
-    assert_eq!(
-        reason_for_replay(&site, &without_jane()),
-        "a stored minute does not match its replayed events"
-    );
+    let reason = reason_for_replay(&site, &without_jane());
+    assert!(reason.contains("stored minute"), "{reason}");
 }

@@ -102,10 +102,7 @@ fn invalid_bytes_are_rejected() {
         Err(RuleSetError::Malformed { .. })
     ));
     let newer = RuleSet::decode(&[&[4], &bytes[1..]].concat()).unwrap_err();
-    assert_eq!(
-        newer.to_string(),
-        "the rule set has version 4, but this binary supports versions up to 3"
-    );
+    assert_eq!(newer, RuleSetError::Newer { found: 4, known: 3 });
     assert!(CompiledRules::decode(&bytes).unwrap().is_some());
     assert!(
         CompiledRules::decode(&[]).unwrap().is_none(),
@@ -198,14 +195,66 @@ fn repeated_exclusion_keeps_the_latest_end_and_all_linked_visitors() {
     );
 }
 
+/// Compares two errors. A field of free text only has to contain the expected value.
+#[track_caller]
+fn assert_same_error(error: &RuleSetError, expect: &RuleSetError) {
+    let is_same = match (error, expect) {
+        (
+            RuleSetError::Pattern { path, message },
+            RuleSetError::Pattern {
+                path: expected_path,
+                message: value,
+            },
+        ) => path == expected_path && message.contains(value.as_str()),
+        (
+            RuleSetError::OutOfRange {
+                path,
+                found,
+                allowed,
+            },
+            RuleSetError::OutOfRange {
+                path: expected_path,
+                found: value,
+                allowed: limit,
+            },
+        ) => {
+            path == expected_path
+                && found.ends_with(value.as_str())
+                && allowed.contains(limit.as_str())
+        }
+        _ => error == expect,
+    };
+    assert!(is_same, "{error:?} differs from {expect:?}");
+}
+
 #[test]
 fn every_limit_error_names_the_offending_rule() {
-    let check = |change: &dyn Fn(&mut RuleSet), expect: &str| {
+    use RuleSetError::{Empty, OutOfRange, TooLong, TooMany};
+    let check = |change: &dyn Fn(&mut RuleSet), expect: RuleSetError| {
         let mut rules = full();
         change(&mut rules);
-        let error = rules.check().unwrap_err().to_string();
-        assert_eq!(error, expect);
+        assert_same_error(&rules.check().unwrap_err(), &expect);
         assert!(rules.encode().is_err());
+    };
+    let empty = |path: &str| Empty { path: path.into() };
+    let too_many = |path: &str, found, max| TooMany {
+        path: path.into(),
+        found,
+        max,
+    };
+    let too_long = |path: &str, found, max| TooLong {
+        path: path.into(),
+        found,
+        max,
+    };
+    let bad_pattern = |path: &str, message: &str| RuleSetError::Pattern {
+        path: path.into(),
+        message: message.into(),
+    };
+    let out_of_range = |path: &str, found: &str, allowed: &str| OutOfRange {
+        path: path.into(),
+        found: found.into(),
+        allowed: allowed.into(),
     };
     let bots = |are: Vec<Pattern>| {
         move |rules: &mut RuleSet| {
@@ -218,35 +267,35 @@ fn every_limit_error_names_the_offending_rule() {
     let substring = |text: &str| Pattern::Contains(text.to_owned());
     check(
         &bots(vec![substring("x"); 2_001]),
-        "bots.are has 2001 entries, at most 2000 are allowed",
+        too_many("bots.are", 2_001, 2_000),
     );
     check(
         &bots(vec![substring("x"), substring("")]),
-        "bots.are[1] is empty",
+        empty("bots.are[1]"),
     );
     check(
         &bots(vec![substring(&"x".repeat(1_001))]),
-        "bots.are[0] has 1001 bytes, at most 1000 are allowed",
+        too_long("bots.are[0]", 1_001, 1_000),
     );
     check(
         &bots(vec![substring("x"), Pattern::Regex("a(b".to_owned())]),
-        "bots.are[1]: unclosed group",
+        bad_pattern("bots.are[1]", "unclosed group"),
     );
     check(
         &|rules| rules.channels[0].channel.clear(),
-        "channels[0].channel is empty",
+        empty("channels[0].channel"),
     );
     check(
         &|rules| rules.channels[0].medium = vec![substring("x"); 101],
-        "channels[0].medium has 101 entries, at most 100 are allowed",
+        too_many("channels[0].medium", 101, 100),
     );
     check(
         &|rules| rules.channels = vec![rules.channels[0].clone(); 201],
-        "channels has 201 entries, at most 200 are allowed",
+        too_many("channels", 201, 200),
     );
     check(
         &|rules| rules.pages = vec![PageRewrite::LowerCase; 51],
-        "pages has 51 entries, at most 50 are allowed",
+        too_many("pages", 51, 50),
     );
     let replace = |pattern: &str, with: &str| PageRewrite::Replace {
         pattern: pattern.to_owned(),
@@ -254,61 +303,60 @@ fn every_limit_error_names_the_offending_rule() {
     };
     check(
         &|rules| rules.pages[1] = replace("(a)", "$1b"),
-        "pages[1].with: the expression has no group \"1b\"; write `${1}x` for group 1 before a letter, `$$` for a \
-         dollar sign",
+        bad_pattern("pages[1].with", "\"1b\""),
     );
     check(
         &|rules| rules.pages[1] = replace("(a)", &"x".repeat(501)),
-        "pages[1].with has 501 bytes, at most 500 are allowed",
+        too_long("pages[1].with", 501, 500),
     );
     check(
         &|rules| rules.pages[1] = replace("", "x"),
-        "pages[1].replace is empty",
+        empty("pages[1].replace"),
     );
     check(
         &|rules| rules.pages[1] = PageRewrite::DropPrefix("/".to_owned()),
-        "pages[1].drop_prefix is empty",
+        empty("pages[1].drop_prefix"),
     );
     check(
         &|rules| rules.settings.visit_timeout_minutes = Some(0),
-        "settings.visit_timeout_minutes is 0, expected 1 to 240",
+        out_of_range("settings.visit_timeout_minutes", "0", "1 to 240"),
     );
     check(
         &|rules| rules.settings.visit_timeout_minutes = Some(241),
-        "settings.visit_timeout_minutes is 241, expected 1 to 240",
+        out_of_range("settings.visit_timeout_minutes", "241", "1 to 240"),
     );
     let goals = |change: fn(&mut Vec<GoalRule>)| {
         move |rules: &mut RuleSet| change(rules.settings.goals.as_mut().unwrap())
     };
     check(
         &goals(|goals| goals[1].id = 1),
-        "settings.goals[1].id is 1, expected an id that no earlier goal uses",
+        out_of_range("settings.goals[1].id", "1", "earlier goal"),
     );
     check(
         &goals(|goals| goals[0].condition = GoalTrigger::PagePattern("thanks".to_owned())),
-        "settings.goals[0].page: \"thanks\" does not begin with / or *",
+        bad_pattern("settings.goals[0].page", "\"thanks\""),
     );
     check(
         &goals(|goals| goals[0].condition = GoalTrigger::EventName(String::new())),
-        "settings.goals[0].event is empty",
+        empty("settings.goals[0].event"),
     );
     let zone = |transitions: Vec<(i64, i32)>| {
         move |rules: &mut RuleSet| {
             rules.settings.zone.as_mut().unwrap().transitions = transitions.clone();
         }
     };
-    check(&zone(Vec::new()), "settings.zone.transitions is empty");
+    check(&zone(Vec::new()), empty("settings.zone.transitions"));
     check(
         &zone(vec![(1, 0), (1, 3_600)]),
-        "settings.zone.transitions is out of order, expected strictly ascending times",
+        out_of_range("settings.zone.transitions", "order", "ascending"),
     );
     check(
         &zone(vec![(0, 64_801)]),
-        "settings.zone.transitions is 64801 s, expected at most 18 hours from UTC",
+        out_of_range("settings.zone.transitions", "64801 s", "18 hours"),
     );
     check(
         &|rules| rules.exclusions = vec![rules.exclusions[0].clone(); 10_001],
-        "without has 10001 entries, at most 10000 are allowed",
+        too_many("without", 10_001, 10_000),
     );
 }
 

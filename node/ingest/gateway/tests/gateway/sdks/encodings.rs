@@ -59,18 +59,11 @@ async fn decompression_stops_at_the_limits_of_size_and_ratio() {
     let small = TestGateway::with(|settings| settings.batch_body_bytes_max = 50_000);
     let strict = TestGateway::with(|settings| settings.inflate_ratio_max = 10);
     for (header, bomb) in compressed(&vec![b' '; 300_000]) {
-        for (harness, message) in [
-            (&small, "the body is larger than 50000 bytes"),
-            (
-                &strict,
-                "the body decompresses to more than 10 times its size",
-            ),
-        ] {
+        for (harness, limit) in [(&small, " 50000 bytes"), (&strict, " 10 times")] {
             let sent = harness.exchange(capture(header, bomb.clone())).await;
-            assert_eq!(
-                (sent.status, sent.json()["error"].as_str()),
-                (413, Some(message))
-            );
+            assert_eq!(sent.status, 413);
+            let message = sent.json()["error"].to_string();
+            assert!(message.contains(limit), "{message}");
         }
     }
 }

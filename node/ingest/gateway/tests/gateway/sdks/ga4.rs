@@ -72,9 +72,9 @@ async fn a_gtag_body_has_at_most_100_lines() {
         .exchange(post(PAGE, "en=x\n".repeat(101)))
         .await;
     assert_eq!(sent.status, 413);
-    assert_eq!(
-        sent.json()["error"],
-        "the request has 101 events, but the limit is 100"
+    ringtail_testkit::assert_wording(
+        "too_many_ga4_events",
+        sent.json()["error"].as_str().unwrap(),
     );
 }
 

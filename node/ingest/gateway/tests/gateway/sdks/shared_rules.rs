@@ -197,12 +197,10 @@ async fn a_batch_may_have_five_times_the_events_of_a_native_one() {
     );
     assert_eq!(harness.sink.waits.lock().unwrap().len(), 5);
     let sent = harness.exchange(batch(&vec![track("{}"); 51])).await;
-    assert_eq!(
-        (sent.status, &sent.json()["error"]),
-        (
-            413,
-            &json!("the request has 51 events, but the limit is 50")
-        )
+    assert_eq!(sent.status, 413);
+    ringtail_testkit::assert_wording(
+        "too_many_sdk_events",
+        sent.json()["error"].as_str().unwrap(),
     );
 }
 
