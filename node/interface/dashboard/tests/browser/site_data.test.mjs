@@ -234,6 +234,15 @@ describe("the data of a site", () => {
     await serves(2);
     await confirm(page, en.reprocessing.accept, en.reprocessing.accept);
 
+    // Two events are counted faster than anyone can click, so the build is shown as unfinished until it is resumed.
+    let isResumed = false;
+    await page.route(/\/reprocess(\/pause|\/resume)?$/, async (route) => {
+      isResumed ||= route.request().url().endsWith("/resume");
+      if (isResumed) return route.fallback();
+      const response = await route.fetch();
+      const json = await response.json();
+      await route.fulfill({ response, json: { ...json, next: json.next && { ...json.next, is_complete: false } } });
+    });
     await button(en.reprocessing.start).click();
     await button(en.reprocessing.pause).click();
     await button(en.reprocessing.resume).click();
