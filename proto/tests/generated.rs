@@ -36,7 +36,10 @@ fn generated_code_matches_the_proto_files() {
     let tracked = root.join("src/generated");
     let fresh = tempfile::tempdir().unwrap();
     generate(root, fresh.path());
-    if std::env::var(WRITE).is_ok_and(|value| value == "1") {
+    // Rewriting equal files would make Cargo rebuild the whole workspace.
+    if std::env::var(WRITE).is_ok_and(|value| value == "1")
+        && files(&tracked) != files(fresh.path())
+    {
         fs::remove_dir_all(&tracked).unwrap();
         fs::create_dir(&tracked).unwrap();
         for (name, bytes) in files(fresh.path()) {
