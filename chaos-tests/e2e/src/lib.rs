@@ -28,7 +28,7 @@ use rustix::process::Signal;
 use serde_json::Value;
 
 pub use in_process::Host;
-pub use wait::{block_for, wait_for, wait_long_for};
+pub use wait::{block_for, wait_for, wait_long_for, wait_within};
 
 /// The environment of a node that keeps its log instead of archiving it.
 pub const WITHOUT_ARCHIVE: &[(&str, &str)] = &[("RINGTAIL_ARCHIVE", "none")];
@@ -40,14 +40,9 @@ pub const PARTITIONS: u32 = 4;
 /// The longest start, including a join or a restore on a busy machine.
 const READY_AFTER_MAX: Duration = Duration::from_secs(300);
 
-/// Returns the path of the binary under test.
-pub fn binary() -> PathBuf {
-    process::binary().unwrap()
-}
-
-/// Creates a command for the binary. Like [`http_client_builder`], it skips the system's root certificates.
-fn binary_command() -> Command {
-    let mut command = Command::new(binary());
+/// Creates a command for the binary under test. Like [`http_client_builder`], it skips the system's root certificates.
+pub fn binary_command() -> Command {
+    let mut command = Command::new(process::binary().unwrap());
     command
         .env("SSL_CERT_FILE", "/dev/null")
         .env_remove("SSL_CERT_DIR");
@@ -402,6 +397,13 @@ impl TestNode {
             .env("RINGTAIL_TOKEN", token.trim())
             .output()
             .unwrap()
+    }
+
+    /// Returns the id of the node's ring.
+    pub fn cluster_id(&self) -> String {
+        let output = self.cli(&["status", "--json"]);
+        let status: Value = serde_json::from_slice(&output.stdout).unwrap();
+        status["node"]["cluster"].as_str().unwrap().to_owned()
     }
 
     /// Returns the first value of a field in `/proc/PID/status`.

@@ -21,7 +21,8 @@ pub async fn wait_long_for<T>(attempt: impl AsyncFnMut() -> anyhow::Result<T>) -
     wait_within(LONG_TIMEOUT, attempt).await
 }
 
-async fn wait_within<T>(
+/// Like [`wait_for`], with the given time limit.
+pub async fn wait_within<T>(
     timeout: Duration,
     mut attempt: impl AsyncFnMut() -> anyhow::Result<T>,
 ) -> T {

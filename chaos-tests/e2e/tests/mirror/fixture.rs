@@ -1,13 +1,10 @@
 //! The Cassandra instance that the tests share, and helpers to start nodes that mirror to it.
 
-use std::{
-    process::{Command, Output},
-    time::Duration,
-};
+use std::{process::Output, time::Duration};
 
 use anyhow::ensure;
 use ringtail_cassandra::{CassandraOptions, Mirror};
-use ringtail_e2e::block_for;
+use ringtail_e2e::{binary_command, block_for};
 use ringtail_testkit::cassandra::{LocalCassandra, LocalCassandraOptions};
 use scylla::{client::session_builder::SessionBuilder, response::query_result::QueryResult};
 use serde_json::Value;
@@ -15,11 +12,6 @@ use tokio::runtime::Runtime;
 use uuid::Uuid;
 
 use crate::support::TestNode;
-
-/// Longer than any step takes on a slow, busy machine.
-pub(crate) const TIMEOUT: Duration = Duration::from_secs(240);
-/// The interval between two polls.
-pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 pub(crate) struct MirrorFixture {
     pub(crate) cassandra: LocalCassandra,
@@ -138,7 +130,7 @@ pub(crate) fn borrow_environment(environment: &Environment) -> Vec<(&'static str
 
 /// Runs `ringtail store init` for the node's ring.
 pub(crate) fn store_init(node: &TestNode, environment: &Environment) -> Output {
-    Command::new(crate::support::binary())
+    binary_command()
         .args(["store", "init", "--replication", "1", "--data-dir"])
         .arg(node.data.path())
         .envs(borrow_environment(environment))

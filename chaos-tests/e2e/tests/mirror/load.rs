@@ -1,10 +1,6 @@
 //! Generates sites and events, and compares their state on the nodes and in the mirror.
 
-use std::{
-    collections::BTreeMap,
-    thread,
-    time::{Instant, SystemTime},
-};
+use std::{collections::BTreeMap, time::SystemTime};
 
 use anyhow::ensure;
 use futures::TryStreamExt as _;
@@ -18,7 +14,7 @@ use ringtail_proto::{GroupId, SiteGeneration, SiteId};
 use serde_json::{Value, json};
 
 use crate::{
-    fixture::{MirrorFixture, POLL_INTERVAL, TIMEOUT},
+    fixture::MirrorFixture,
     support::{TestNode, ring::BROWSER},
 };
 
@@ -62,8 +58,7 @@ impl Load {
         while self.sent < end {
             let numbers = self.sent..end.min(self.sent + REQUEST_EVENTS);
             let body = self.request(numbers.clone());
-            let started_at = Instant::now();
-            loop {
+            block_for(|| {
                 let sent = node.send(
                     Method::POST,
                     "/api/v1/events",
@@ -71,13 +66,13 @@ impl Load {
                     body.clone(),
                 );
                 let (status, response) = fixture.runtime.block_on(sent);
-                if status == StatusCode::OK || status == StatusCode::ACCEPTED {
-                    break;
+                let is_accepted = status == StatusCode::OK || status == StatusCode::ACCEPTED;
+                if !is_accepted {
+                    self.retries += 1;
                 }
-                assert!(started_at.elapsed() < TIMEOUT, "{status} {response}");
-                self.retries += 1;
-                thread::sleep(POLL_INTERVAL);
-            }
+                ensure!(is_accepted, "{status} {response}");
+                Ok(())
+            });
             self.sent = numbers.end;
         }
     }

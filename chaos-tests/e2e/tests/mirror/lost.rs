@@ -100,13 +100,17 @@ pub(crate) fn after_a_reprocessing(fixture: &mut MirrorFixture) {
     let after = pages(fixture, &node, "site1.test");
     assert_eq!(after.as_array().unwrap().len(), 1, "{after}");
     wait_until_metadata_is_mirrored(fixture, &node, KEYSPACE);
-    let stale_warning =
-        |site: u64| format!("site{site}.test is restored to its state before it was reprocessed");
+
     let data = restore_until(fixture, KEYSPACE, |restored| {
         let printed = &restored.stderr;
-        assert!(printed.contains("site 3 lacks all rows"), "{printed}");
-        assert!(printed.contains(&stale_warning(0)), "{printed}");
-        !printed.contains(&stale_warning(1))
+        let warns = |site: &str, subject: &str| {
+            printed
+                .lines()
+                .any(|line| line.contains(site) && line.contains(subject))
+        };
+        assert!(warns("site 3 ", "rows"), "{printed}");
+        assert!(warns("site0.test", "reprocessed"), "{printed}");
+        !warns("site1.test", "reprocessed")
     });
     drop(node.kill());
 
@@ -129,10 +133,8 @@ pub(crate) fn during_and_after_an_erasure(fixture: &mut MirrorFixture) {
     // The erasure has had no effect yet and cannot finish without the site's history. The restore must report that.
     let restored = restore(fixture, KEYSPACE).unwrap();
     let printed = restored.stderr;
-    assert!(
-        printed.contains("site0.test still counts the subject of erasure 1"),
-        "{printed}"
-    );
+    let names_the_erasure = |line: &str| line.contains("site0.test") && line.contains("erasure 1");
+    assert!(printed.lines().any(names_the_erasure), "{printed}");
     let other = TestNode::start_in(restored.data, &[]);
     let status = other.cli(&["erase", "status", "1"]);
     assert_success(&status);

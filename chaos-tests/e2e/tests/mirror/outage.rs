@@ -9,8 +9,7 @@ use serde_json::{Value, json};
 use crate::{
     evicted::metric,
     fixture::{
-        MirrorFixture, TIMEOUT, assert_success, borrow_environment, start, start_joining,
-        store_init,
+        MirrorFixture, assert_success, borrow_environment, start, start_joining, store_init,
     },
     load::Load,
     support::{
@@ -163,14 +162,16 @@ fn provoke_write_timeouts(fixture: &mut MirrorFixture, load: &mut Load, nodes: &
             .map(|node| metric(fixture, node, TIMEOUTS_METRIC));
         failures.sum::<u64>()
     };
-    let (before, started_at) = (failures(fixture), Instant::now());
-    while failures(fixture) < before + 10 {
-        assert!(started_at.elapsed() < TIMEOUT, "no timeout was provoked");
+    let before = failures(fixture);
+    block_for(|| {
         fixture.cassandra.node(0).freeze().unwrap();
         send_without_an_error(fixture, load, nodes, 200);
         fixture.cassandra.node(0).thaw().unwrap();
         send_without_an_error(fixture, load, nodes, 200);
-    }
+        let timeouts = failures(fixture).saturating_sub(before);
+        ensure!(timeouts >= 10, "only {timeouts} timeouts were provoked");
+        Ok(())
+    });
     let server = fixture.cassandra.node(0);
     server.kill();
     server.set("write_request_timeout", None);

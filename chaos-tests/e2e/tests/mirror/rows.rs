@@ -1,12 +1,6 @@
 //! Compares a node's store with the mirror row by row.
 
-use std::{
-    collections::BTreeMap,
-    ops::ControlFlow,
-    path::Path,
-    thread,
-    time::{Duration, Instant},
-};
+use std::{collections::BTreeMap, ops::ControlFlow, path::Path};
 
 use bytes::Bytes;
 use futures::TryStreamExt as _;
@@ -14,7 +8,7 @@ use ringtail_cassandra::{Mirror, MirrorError, MirroredRow};
 use ringtail_checkpoint::{CheckpointStore as _, EmbeddedOptions, EmbeddedStore, GroupKey};
 use ringtail_proto::{GroupId, SiteGeneration, SiteId, SiteRow};
 
-use crate::fixture::{MirrorFixture, TIMEOUT};
+use crate::{fixture::MirrorFixture, support::block_for};
 
 type Rows = BTreeMap<Bytes, Bytes>;
 
@@ -25,18 +19,15 @@ pub(crate) fn wait_until_rows_match(
     mirror: &Mirror,
     sites: u64,
 ) -> usize {
-    let (ours, started_at) = (stored_rows(data), Instant::now());
-    loop {
+    let ours = stored_rows(data);
+    block_for(|| {
         let theirs = fixture
             .runtime
             .block_on(mirrored_rows(mirror, sites))
             .unwrap();
-        match compare(&ours, &theirs) {
-            Ok(()) => return ours.len(),
-            Err(different) => assert!(started_at.elapsed() < TIMEOUT, "{different}"),
-        }
-        thread::sleep(Duration::from_secs(1));
-    }
+        compare(&ours, &theirs).map_err(anyhow::Error::msg)
+    });
+    ours.len()
 }
 
 fn compare(ours: &Rows, theirs: &Rows) -> Result<(), String> {

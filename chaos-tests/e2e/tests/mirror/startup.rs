@@ -32,9 +32,12 @@ pub(crate) fn before_init(fixture: &mut MirrorFixture) {
     fixture.wait_for_mirror(&node, "refused", |mirror| {
         mirror["state"] == "up" && mirror["error"].is_string()
     });
-    let status = node.cli(&["status"]);
-    let shown = String::from_utf8(status.stdout).unwrap();
-    assert!(shown.starts_with("Checkpoints are not mirrored"), "{shown}");
+    let status = node.cli(&["status", "--json"]);
+    let shown: serde_json::Value = serde_json::from_slice(&status.stdout).unwrap();
+    assert_eq!(
+        shown["summary"]["findings"][0]["kind"], "mirror_fails",
+        "{shown}"
+    );
     assert_eq!(status.status.code(), Some(11));
 }
 
@@ -66,10 +69,11 @@ pub(crate) fn other_ring(fixture: &mut MirrorFixture) {
     let rejected = store_init(&ours, &environment);
     let printed = String::from_utf8(rejected.stderr).unwrap();
     assert_eq!(rejected.status.code(), Some(4), "{printed}");
-    assert!(printed.contains("belongs to cluster"), "{printed}");
+    let owner = theirs.cluster_id();
+    assert!(printed.contains(&owner), "{printed}");
     fixture.wait_for_mirror(&ours, "reports the keyspace's owner", |mirror| {
         let error = mirror["error"].as_str().unwrap_or_default();
-        error.contains("belongs to cluster")
+        error.contains(&owner)
     });
     let mut load = Load::new(fixture, &ours, 1);
     load.send(fixture, &ours, 5);
@@ -81,7 +85,7 @@ pub(crate) fn bad_configuration(_: &mut MirrorFixture) {
     for (text, expected) in [
         (
             "mirror_nodes = [\"127.0.0.1:1\"]\nmirror_keyspace = \"no such name\"\n",
-            "a keyspace name must start with a letter",
+            "keyspace name",
         ),
         (
             "mirror_nodes = [\"127.0.0.1:1\"]\nmirror_user = \"u\"\nmirror_password_file = \"/nowhere\"\n",

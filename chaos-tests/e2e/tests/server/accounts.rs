@@ -13,7 +13,7 @@ mod teams;
 
 use std::{
     io::Write as _,
-    process::{Command, Output, Stdio},
+    process::{Output, Stdio},
     sync::Mutex,
 };
 
@@ -22,7 +22,7 @@ use reqwest::{Method, StatusCode, header::SET_COOKIE};
 use serde_json::{Value, json};
 use sha1::Sha1;
 
-use crate::support::{TestNode, binary, http_client_builder};
+use crate::support::{TestNode, binary_command, http_client_builder};
 
 const PASSWORD: &str = "plum orbit lantern";
 const OTHER_PASSWORD: &str = "walnut harbor static";
@@ -246,7 +246,7 @@ fn column(list: &Value, field: &str) -> Value {
 
 /// Runs a command with this standard input.
 fn cli_with_input(node: &TestNode, arguments: &[&str], input: &str) -> Output {
-    let mut command = Command::new(binary());
+    let mut command = binary_command();
     command
         .args(arguments)
         .arg("--data-dir")

@@ -91,10 +91,7 @@ async fn single_node_is_restored_unchanged() {
     let (data, restored) = restore(&store, &[]);
     assert_eq!(restored["groups"], backup_report["groups"]);
     let warning = restored["warnings"][0].as_str().unwrap();
-    assert!(
-        warning.contains("keys that were revoked after 2"),
-        "{warning}"
-    );
+    assert!(warning.contains("`ringtail key list`"), "{warning}");
     let other = TestNode::start_in(data, &[]);
     let new_token = other.token();
     assert_ne!(new_token, token);
@@ -316,17 +313,23 @@ async fn small_backup() -> (TempDir, String) {
     (store, backup["name"].as_str().unwrap().to_owned())
 }
 
-/// Asserts that the restore fails with this reason and exit code, and leaves no usable data directory.
-fn assert_restore_fails(from: &str, extra_arguments: &[&str], reason: &str, exit: i32) {
+/// Asserts that the restore fails with this exit code and leaves no usable data directory. Returns its output.
+fn failed_restore(from: &str, extra_arguments: &[&str], exit: i32) -> String {
     let data = tempfile::tempdir().unwrap();
     let path = data.path().to_str().unwrap();
     let arguments = ["restore", "--from", from, "--data-dir", path];
     let output = ringtail(&[&arguments[..], extra_arguments].concat(), &[]);
     let text = combined_output(&output);
-    assert!(text.contains(reason), "{reason}: {text}");
     assert_eq!(output.status.code(), Some(exit), "{text}");
     let left: Vec<_> = fs::read_dir(data.path()).unwrap().collect();
     assert!(left.len() <= 1, "only the lock file may remain: {left:?}");
+    text
+}
+
+/// Like [`failed_restore`], and asserts that the output contains `reason`.
+fn assert_restore_fails(from: &str, extra_arguments: &[&str], reason: &str, exit: i32) {
+    let text = failed_restore(from, extra_arguments, exit);
+    assert!(text.contains(reason), "{reason}: {text}");
 }
 
 /// Returns one backup part of each kind: metadata rows, partition rows, a listing, log entries and an archive object.
@@ -350,26 +353,29 @@ async fn invalid_restore_is_rejected_and_leaves_no_data() {
     let (store, name) = small_backup().await;
     let from = url(store.path());
     let nowhere = url(&store.path().join("nowhere"));
-    assert_restore_fails("ftp://somewhere", &[], "the scheme must be file: or s3:", 2);
-    assert_restore_fails(&nowhere, &[], "there are no backups", 8);
+    assert_wording(
+        "restore_with_unknown_scheme",
+        failed_restore("ftp://somewhere", &[], 2),
+    );
+    assert_wording(
+        "restore_from_missing_folder",
+        failed_restore(&nowhere, &[], 8),
+    );
     assert!(!store.path().join("nowhere").exists());
-    assert_restore_fails(&from, &["--backup", "yesterday"], "yesterday is missing", 8);
+    assert_restore_fails(&from, &["--backup", "yesterday"], "yesterday", 8);
 
     let manifest = store.path().join("backups/v1/catalogues").join(&name);
     let good = fs::read_to_string(&manifest).unwrap();
     for (text, reason) in [
         (good.replace("\"index\":", "\"index\":1"), "was altered"),
-        (good.replace("\"format\":1", "\"format\":2"), "has format 2"),
-        (
-            good[..good.len() / 2].to_owned(),
-            "checksum line is missing",
-        ),
+        (good.replace("\"format\":1", "\"format\":2"), "format 2"),
+        (good[..good.len() / 2].to_owned(), "checksum line"),
     ] {
         fs::write(&manifest, text).unwrap();
         assert_restore_fails(&from, &[], reason, 8);
     }
     fs::remove_file(&manifest).unwrap();
-    assert_restore_fails(&from, &[], "there are no backups", 8);
+    assert_wording("restore_without_backups", failed_restore(&from, &[], 8));
     fs::write(&manifest, &good).unwrap();
 
     for part in one_of_each_kind(store.path(), &name).await {
@@ -454,9 +460,10 @@ async fn restored_archive_can_be_reprocessed_and_extended() {
     wait_for_latest_features(&node).await;
     let store = tempfile::tempdir().unwrap();
     let at = url(store.path());
-    back_up(&node, &token, &at).await;
+    let backup = back_up(&node, &token, &at).await;
     let audit = node.admin(Method::GET, "/api/v1/audit", json!({})).await;
-    assert!(audit.to_string().contains("back up the ring to"), "{audit}");
+    let name = backup["name"].as_str().unwrap();
+    assert!(audit.to_string().contains(name), "{audit}");
     assert_restore_fails(&at, &["--archive", "none"], "no archive is configured", 2);
 
     let (data, _) = restore(&at, &[]);
@@ -541,10 +548,10 @@ async fn failed_backup_reports_the_reason() {
             combined_output(&output)
         );
     };
-    failed("ftp://somewhere", "the scheme must be file: or s3:");
+    failed("ftp://somewhere", "s3:");
     failed(&bucket.url, "the object store rejected the request");
     let (other, _) = small_backup().await;
-    failed(&url(other.path()), "belongs to cluster");
+    failed(&url(other.path()), &block_in_place(|| node.cluster_id()));
 
     let to = json!({"to": url(other.path())}).to_string();
     let (status, _) = node

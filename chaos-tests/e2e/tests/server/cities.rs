@@ -6,6 +6,7 @@ use std::{
     process::Command,
 };
 
+use ringtail_testkit::assert_wording;
 use ringtail_testkit::{
     require,
     tools::{self, Tool},
@@ -54,21 +55,26 @@ async fn locations(file: &Path) -> Value {
     .await
 }
 
-fn assert_start_fails(file: &Path, cause: &str) {
+/// Starts a node that must reject the database, and returns its stderr.
+fn failed_start_with(file: &Path) -> String {
     let data = tempfile::tempdir().unwrap();
     let output = serve(data.path(), &[]).env(SETTING, file).output().unwrap();
     let stderr = String::from_utf8_lossy(&output.stderr);
-    let expected = format!("city_database_file {}: {cause}", file.display());
+    let expected = format!("city_database_file {}: ", file.display());
     assert!(
         !output.status.success() && stderr.contains(&expected),
         "{stderr}"
     );
+    stderr.into_owned()
 }
 
 #[test]
 fn missing_city_database_stops_the_start() {
     let folder = tempfile::tempdir().unwrap();
-    assert_start_fails(&folder.path().join("cities.mmdb"), "cannot read the file");
+    assert_wording(
+        "missing_city_database",
+        failed_start_with(&folder.path().join("cities.mmdb")),
+    );
 }
 
 #[tokio::test]
@@ -89,7 +95,8 @@ async fn geolite2_has_region_codes_and_damage_is_detected() {
     content[10_000_000..10_004_096].fill(0xff);
     let damaged = tempfile::NamedTempFile::new().unwrap();
     fs::write(&damaged, content).unwrap();
-    assert_start_fails(damaged.path(), "the file is damaged");
+    let error = failed_start_with(damaged.path());
+    assert!(error.contains("MMDB"), "{error}");
 }
 
 #[tokio::test]

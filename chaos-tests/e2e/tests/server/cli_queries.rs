@@ -3,6 +3,7 @@
 use std::process::Output;
 
 use reqwest::{Method, StatusCode};
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
 use crate::support::{
@@ -162,12 +163,10 @@ async fn segments_are_stored_and_queried_by_name() {
         "--filter",
         "visit:source is Google,Bing",
     ];
-    assert_eq!(stdout_of(segment(&searchers)), "added segment 1\n");
-    assert_failure(
-        segment(&searchers),
-        REJECTED_EXIT_CODE,
-        "already has this name",
-    );
+    assert_wording("segment_added", stdout_of(segment(&searchers)));
+    let taken = segment(&searchers);
+    assert_eq!(taken.status.code(), REJECTED_EXIT_CODE, "{taken:?}");
+    assert_wording("taken_segment_name", String::from_utf8_lossy(&taken.stderr));
     assert_failure(segment(&["add", "All"]), REJECTED_EXIT_CODE, "filters");
     let list = stdout_of(segment(&["list"]));
     let filters = r#"[["is","visit:source",["Google","Bing"]]]"#;
@@ -188,9 +187,9 @@ async fn segments_are_stored_and_queried_by_name() {
     assert_failure(
         run_query(&node, &["--segment", "Buyers"]),
         USAGE_EXIT_CODE,
-        "no segment \"Buyers\"",
+        "\"Buyers\"",
     );
-    assert_eq!(stdout_of(segment(&["remove", "1"])), "removed segment 1\n");
+    assert_wording("segment_removed", stdout_of(segment(&["remove", "1"])));
     assert_failure(segment(&["remove", "1"]), REJECTED_EXIT_CODE, "404");
     assert_failure(
         segment(&["remove", "Searchers"]),
@@ -207,15 +206,11 @@ async fn goal_applies_retroactively_until_it_is_removed() {
         node.cli(&[&goal[..], &arguments[1..]].concat())
     };
     let add = ["add", "Bought", "--event", "Purchase"];
-    assert_eq!(stdout_of(goal(&add)), "added goal Bought (1)\n");
+    assert_wording("goal_added", stdout_of(goal(&add)));
     let buyers = ["--filter", "event:goal is Bought"];
     assert_eq!(stdout_of(run_query(&node, &buyers)), "visitors\n1\n");
-    assert_eq!(stdout_of(goal(&["remove", "1"])), "removed goal 1\n");
-    assert_failure(
-        run_query(&node, &buyers),
-        REJECTED_EXIT_CODE,
-        "unknown goal \"Bought\"",
-    );
+    assert_wording("goal_removed", stdout_of(goal(&["remove", "1"])));
+    assert_failure(run_query(&node, &buyers), REJECTED_EXIT_CODE, "\"Bought\"");
     assert_failure(goal(&["remove", "1"]), REJECTED_EXIT_CODE, "404");
 }
 
@@ -227,7 +222,7 @@ async fn annotations_and_links_can_be_added_listed_and_removed() {
         node.cli(&[arguments, &site[..]].concat())
     };
     let sale = ["annotation", "add", "Winter sale", "--at", "2026-12-21"];
-    assert_eq!(stdout_of(run(&sale)), "added annotation 1\n");
+    assert_wording("annotation_added", stdout_of(run(&sale)));
     assert_failure(
         run(&["annotation", "add", "Sale", "--at", "soon"]),
         REJECTED_EXIT_CODE,
@@ -241,9 +236,9 @@ async fn annotations_and_links_can_be_added_listed_and_removed() {
     );
     let list = stdout_of(run(&["annotation", "list"]));
     assert!(list.contains("2026-12-21  Winter sale"), "{list}");
-    assert_eq!(
+    assert_wording(
+        "annotation_removed",
         stdout_of(run(&["annotation", "remove", "1"])),
-        "removed annotation 1\n"
     );
 
     let url = stdout_of(run(&["link", "add", "Investors", "--expires-days", "30"]));

@@ -2,6 +2,7 @@
 
 use reqwest::{Method, StatusCode};
 use ringtail_proto::wire::v1::{self, collector_client::CollectorClient};
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
 use crate::{
@@ -121,10 +122,7 @@ async fn orders_from_a_browser_a_server_and_an_app_count_once() {
 
     let response = collect(&node, vec![app_order("3"), app_order(&"4".repeat(257))]).await;
     assert_eq!(response.left_out[0].parts, ["items"]);
-    assert_eq!(
-        response.dropped[0].error,
-        "order_id: is longer than 256 bytes"
-    );
+    assert_wording("long_order_id", &response.dropped[0].error);
     assert_eq!(rows(&node, &[], "orders").await, json!([[3]]));
     assert_eq!(rows(&node, &[], "users").await, json!([[1]]));
     assert_eq!(

@@ -2,6 +2,7 @@
 
 use std::{cell::Cell, fs, path::PathBuf, time::Duration};
 
+use anyhow::ensure;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use tempfile::NamedTempFile;
@@ -16,7 +17,7 @@ use crate::support::{
         BROWSER, POLL_INTERVAL, SITE, TIMEOUT, count, is_converged, send, try_to_send_to,
         wait_for_count, wait_for_ring,
     },
-    serve,
+    serve, wait_for, wait_long_for, wait_within,
 };
 use ringtail_testkit::SmallDisk;
 
@@ -148,18 +149,20 @@ async fn disks_filling_during_flush_and_compaction_lose_no_node_and_no_event() {
     // The stores resume by themselves: each finishes a new table.
     disk.clear();
     let before: Vec<_> = nodes.iter().map(|node| tables(node).pop()).collect();
-    let written = async {
-        let started_at = Instant::now();
-        for (node, before) in nodes.iter().zip(before) {
+    let mut has_written = [false; 3];
+    let written = wait_within(2 * TIMEOUT, async || {
+        for (position, before) in before.iter().enumerate() {
             let is_new = |table: &Table| {
                 table.is_finished() && before.as_ref().is_none_or(|it| it.number < table.number)
             };
-            while !tables(node).iter().any(is_new) {
-                assert!(started_at.elapsed() < 2 * TIMEOUT, "no table is written");
-                sleep(POLL_INTERVAL).await;
-            }
+            has_written[position] |= tables(&nodes[position]).iter().any(is_new);
         }
-    };
+        ensure!(
+            has_written == [true; 3],
+            "some node has written no table: {has_written:?}"
+        );
+        Ok(())
+    });
     tokio::select! {
         () = written => {}
         never = keep_sending(&nodes[0], &token, &next) => never,
@@ -198,18 +201,15 @@ fn start_logged(disk: &SmallDisk, arguments: &[&str]) -> (TestNode, NamedTempFil
 }
 
 async fn wait_until_logged(log: &NamedTempFile, any: &[&str]) {
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         let printed = fs::read_to_string(log.path()).unwrap();
-        if any.iter().any(|words| printed.contains(words)) {
-            return;
-        }
-        assert!(
-            started_at.elapsed() < TIMEOUT,
+        ensure!(
+            any.iter().any(|words| printed.contains(words)),
             "none of {any:?} in:\n{printed}"
         );
-        sleep(POLL_INTERVAL).await;
-    }
+        Ok(())
+    })
+    .await;
 }
 
 async fn send_long_views(node: &TestNode, token: &str) {
@@ -286,6 +286,7 @@ async fn freeze_in_table(
         let newest = tables.split_last();
         newest.is_some_and(|(newest, older)| !newest.is_finished() && predicate(older.len()))
     };
+    // The pauses of `wait_for` are longer than the writing of a table.
     let started_at = Instant::now();
     loop {
         for position in among
@@ -310,17 +311,16 @@ async fn freeze_in_table(
 }
 
 async fn wait_until_rejected(node: &TestNode, token: &str, number: u64) {
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         let (status, response) = try_to_send_to(node, token, SITE, number).await;
-        if status == StatusCode::SERVICE_UNAVAILABLE
-            && response.to_string().contains("storage_full")
-        {
-            return;
-        }
-        assert!(started_at.elapsed() < TIMEOUT, "{status} {response}");
-        sleep(POLL_INTERVAL).await;
-    }
+        ensure!(
+            status == StatusCode::SERVICE_UNAVAILABLE
+                && response.to_string().contains("storage_full"),
+            "{status} {response}"
+        );
+        Ok(())
+    })
+    .await;
 }
 
 #[tokio::test]
@@ -341,28 +341,26 @@ async fn erasure_waits_for_disk_space_and_reports_it() {
     let path = format!("/api/v1/sites/{SITE}");
     let erasure = node.admin(Method::DELETE, &path, json!({})).await;
     let path = format!("/api/v1/erasures/{}", erasure["id"].as_str().unwrap());
-    let wait_for = async |description: &str, predicate: fn(&Value) -> bool| {
-        let started_at = Instant::now();
-        loop {
+    let wait_for_erasure = async |description: &str, predicate: fn(&Value) -> bool| {
+        wait_long_for(async || {
             let erasure = node.admin(Method::GET, &path, json!({})).await;
-            if predicate(&erasure) {
-                return;
-            }
-            assert!(
-                started_at.elapsed() < 4 * TIMEOUT,
+            ensure!(
+                predicate(&erasure),
                 "the erasure is not {description}: {erasure:#}"
             );
-            sleep(POLL_INTERVAL).await;
-        }
+            Ok(())
+        })
+        .await;
     };
-    wait_for("waiting", |erasure| {
+    wait_for_erasure("waiting", |erasure| {
         erasure["nodes"][0]["waits_for_free_bytes"].as_u64() > Some(150 << 20)
     })
     .await;
     let id = erasure["id"].as_str().unwrap();
     let status = node.cli(&["erase", "status", id]).stdout;
     let status = String::from_utf8(status).unwrap();
-    assert!(status.contains("node 1 is waiting for "), "{status}");
+    let names_the_space = |line: &str| line.contains("node 1") && line.contains(" MiB");
+    assert!(status.lines().any(names_the_space), "{status}");
     disk.clear();
-    wait_for("done", |erasure| erasure["state"] == "done").await;
+    wait_for_erasure("done", |erasure| erasure["state"] == "done").await;
 }

@@ -3,7 +3,7 @@
 use std::{
     fs,
     io::{BufRead as _, BufReader},
-    process::{Command, Stdio},
+    process::Stdio,
 };
 
 use reqwest::Method;
@@ -15,7 +15,7 @@ use tokio::{
 };
 
 use crate::support::{
-    TestNode, binary,
+    TestNode, binary_command,
     ring::{BROWSER, SITE, ring_of_three, wait_for_count},
     ringtail,
 };
@@ -118,7 +118,7 @@ async fn import_continues_within_a_partly_stored_chunk() {
 async fn import_waits_for_a_quorum() {
     let (nodes, token) = ring_of_three().await;
     nodes[1..].iter().for_each(TestNode::freeze);
-    let mut import = Command::new(binary())
+    let mut import = binary_command()
         .args([
             "import",
             "access-log",

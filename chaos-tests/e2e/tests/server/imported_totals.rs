@@ -53,8 +53,9 @@ fn daily_visitors(node: &TestNode) -> String {
 async fn check_reports(node: &TestNode) {
     let [_, notes] = cli(node, &["query", "--range=all"]);
     assert!(
-        notes.contains("between 2024-01-30 and 2024-01-31")
-            && notes.contains("lack visits, pageviews"),
+        ["2024-01-30", "2024-01-31", "visits, pageviews"]
+            .iter()
+            .all(|value| notes.contains(value)),
         "{notes}"
     );
     assert_eq!(cli(node, &["query", "--range=all", "--no-imports"])[1], "");

@@ -3,6 +3,7 @@
 use std::{io::Write as _, path::Path};
 
 use reqwest::{Method, StatusCode};
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
 use crate::support::TestNode;
@@ -321,7 +322,7 @@ async fn lines_of_other_hosts_are_skipped_and_reported() {
     let result = empty.run(&[&file]);
     assert_eq!(result.code, REJECTED_EXIT_CODE);
     assert!(
-        result.stderr.contains("no page views of empty.test"),
+        result.stderr.contains("empty.test") && result.stderr.contains("--all-hosts"),
         "{}",
         result.stderr
     );
@@ -345,11 +346,7 @@ async fn unrecognized_log_fails_and_can_be_imported_with_a_custom_format() {
     );
     assert!(result.stderr.contains("--format"), "{}", result.stderr);
     let result = fixture.run(&["--format", "%h", &file]);
-    assert!(
-        result.stderr.contains("the format has no time"),
-        "{}",
-        result.stderr
-    );
+    assert_wording("log_format_without_time", &result.stderr);
     let format = "%m|%U|%a|%{%FT%TZ}t|%{User-Agent}i";
     let trial = fixture.import(&["--dry-run", "--format", format, &file]);
     assert_eq!(
@@ -380,23 +377,17 @@ async fn overlong_lines_and_unreadable_files_are_reported() {
         (&counts["accepted"], &counts["dropped"]),
         (&json!(2), &json!({"too_long": 1}))
     );
-    for (name, bytes, expected) in [
-        ("zip", b"PK\x03\x04".as_slice(), "zip archive"),
-        (
-            "broken.gz",
-            b"\x1f\x8b\x08\x00 this is none",
-            "cannot be read",
-        ),
-        ("broken.xz", b"\xfd7zXZ\x00 this is none", "cannot be read"),
+    let mut errors = Vec::new();
+    for (name, bytes) in [
+        ("zip", b"PK\x03\x04".as_slice()),
+        ("broken.gz", b"\x1f\x8b\x08\x00 this is none"),
+        ("broken.xz", b"\xfd7zXZ\x00 this is none"),
     ] {
         let result = fixture.run(&[&fixture.write(name, bytes)]);
         assert_eq!(result.code, Some(8), "{name}: {}", result.stderr);
-        assert!(
-            result.stderr.contains(expected),
-            "{name}: {}",
-            result.stderr
-        );
+        errors.push(format!("{name} => {}", result.stderr));
     }
+    assert_wording("unreadable_logs", errors.concat());
     assert!(Path::new(&fixture.write("empty", "")).exists());
     assert_eq!(fixture.import(&[&fixture.write("empty", "")])["lines"], 0);
 }

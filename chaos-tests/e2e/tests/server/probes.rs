@@ -5,11 +5,10 @@ use std::net::TcpListener;
 use reqwest::{Method, StatusCode};
 use ringtail_testkit::assert_wording;
 use serde_json::json;
-use tokio::time::{sleep, timeout};
 
 use crate::support::{
     TestNode, failed_start_in, http_client,
-    ring::{POLL_INTERVAL, TIMEOUT, ring_of_three},
+    ring::{ring_of_three, wait_until},
 };
 
 const CAUGHT_UP: &str = "/health/caught-up";
@@ -19,12 +18,7 @@ async fn status(node: &TestNode, path: &str) -> StatusCode {
 }
 
 async fn wait_until_caught_up(node: &TestNode) {
-    let caught_up = async {
-        while status(node, CAUGHT_UP).await != StatusCode::OK {
-            sleep(POLL_INTERVAL).await;
-        }
-    };
-    timeout(TIMEOUT, caught_up).await.unwrap();
+    wait_until(async || status(node, CAUGHT_UP).await == StatusCode::OK).await;
 }
 
 #[tokio::test]

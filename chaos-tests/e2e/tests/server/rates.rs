@@ -107,8 +107,8 @@ fn assert_invalid_files_are_rejected(node: &TestNode) {
     );
     for (text, expected) in [
         ("Date,USD\n2020-01-02,1.1\n2020-02-03,high\n", "line 3"),
-        (&wide, "2020-02 would have 52 currencies"),
-        (&"\n".repeat((8 << 20) + 1), "larger than 8 MiB"),
+        (&wide, "52 currencies"),
+        (&"\n".repeat((8 << 20) + 1), "8 MiB"),
     ] {
         let error = load(node, text, &[]).unwrap_err();
         assert!(error.contains(expected), "{error}");

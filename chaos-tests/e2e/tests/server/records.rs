@@ -2,6 +2,7 @@
 
 use reqwest::{Method, StatusCode};
 use ringtail_proto::wire::v1::{self, admin_client::AdminClient, reports_client::ReportsClient};
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 use tonic::{Request, transport::Endpoint};
 
@@ -183,34 +184,28 @@ async fn segment_with_invalid_filters_is_rejected() {
         let body = json!({"name": name, "filters": [filter]}).to_string();
         node.send(method, path, Some(&token), body).await
     };
-    let rejection = async |method: Method, path: &str, filter: Value, expected: &str| {
-        let (status, response) = send(method, path, filter).await;
+    let rejection = async |method: Method, path: &str, filter: Value| {
+        let (status, response) = send(method, path, filter.clone()).await;
         assert_eq!(status, StatusCode::BAD_REQUEST, "{response}");
-        let error = response["error"].as_str().unwrap();
-        assert!(error.contains(expected), "{error}");
+        format!("{filter} => {}", response["error"].as_str().unwrap())
     };
-    let add = async |filter: Value, expected: &str| {
-        rejection(Method::POST, SEGMENTS, filter, expected).await;
-    };
-    add(
+    let mut errors = Vec::new();
+    for filter in [
         json!(["not", ["is", "visit:color", ["red"]]]),
-        "filters[0][1]: dimension \"visit:color\"",
-    )
-    .await;
-    add(
         json!(["equals", "visit:source", ["a"]]),
-        "filters[0]: unknown filter operator",
-    )
-    .await;
-    add(json!(["is", "event:goal", ["Buy"]]), "unknown goal \"Buy\"").await;
-    add(json!(["is", "segment", [7]]), "unknown segment 7").await;
+        json!(["is", "event:goal", ["Buy"]]),
+        json!(["is", "segment", [7]]),
+    ] {
+        errors.push(rejection(Method::POST, SEGMENTS, filter).await);
+    }
 
     let (_, first) = send(Method::POST, SEGMENTS, buyers()["filters"][0].clone()).await;
     let named = |segment: &Value| json!(["is", "segment", [segment["id"]]]);
     let (status, second) = send(Method::POST, SEGMENTS, named(&first)).await;
     assert_eq!(status, StatusCode::CREATED, "{second}");
     let one = format!("{SEGMENTS}/{}", first["id"]);
-    rejection(Method::PUT, &one, named(&second), "refers to itself").await;
+    errors.push(rejection(Method::PUT, &one, named(&second)).await);
+    assert_wording("invalid_segment_filters", errors.join("\n"));
 
     // A segment that was valid when saved is kept, so that it can be read and corrected.
     node.admin(Method::DELETE, &format!("{GOALS}/1"), json!({}))
@@ -228,7 +223,10 @@ async fn segment_with_invalid_filters_is_rejected() {
     );
     let (status, response) = request.await;
     assert_eq!(status, StatusCode::BAD_REQUEST, "{response}");
-    assert_eq!(response["error"], "unknown goal \"Purchase\"");
+    assert_wording(
+        "segment_with_removed_goal",
+        response["error"].as_str().unwrap(),
+    );
 }
 
 #[tokio::test]

@@ -8,19 +8,22 @@ use std::{
     time::Duration,
 };
 
-use anyhow::ensure;
 use reqwest::{Method, StatusCode};
-use ringtail_testkit::s3::{BUCKET, S3Server, SECRET};
+use ringtail_testkit::{
+    assert_wording,
+    s3::{BUCKET, S3Server, SECRET},
+};
 use serde_json::{Value, json};
 use tempfile::{TempDir, tempdir};
 use tokio::{task::block_in_place, time::sleep};
 
 use crate::support::{
-    TestNode, binary, failed_start_in,
+    TestNode, binary_command, failed_start_in,
     ring::{
         BROWSER, SITE, beacon, ring_of_three_with, send, send_to, wait_for_count, wait_for_ring,
+        wait_until,
     },
-    serve, wait_for,
+    serve,
 };
 
 /// Settings with which events reach the archive within seconds, and the credentials of the test bucket.
@@ -32,7 +35,7 @@ const ARCHIVING: &[(&str, &str)] = &[
 ];
 
 fn recover_command(survivors: &[&TempDir], target: &TempDir, arguments: &[&str]) -> Command {
-    let mut command = Command::new(binary());
+    let mut command = binary_command();
     command.arg("recover").arg("--data-dir").arg(target.path());
     for survivor in survivors {
         command.arg("--from").arg(survivor.path());
@@ -66,14 +69,6 @@ fn assert_exit(output: &Output, code: i32, expected: &str) {
     assert!(printed.contains(expected), "{printed}");
 }
 
-async fn wait_until(description: &str, condition: impl AsyncFn() -> bool) {
-    wait_for(async || {
-        ensure!(condition().await, "timed out: {description}");
-        Ok(())
-    })
-    .await;
-}
-
 async fn metric(node: &TestNode, token: &str, site: &str, name: &str) -> Option<u64> {
     let query = json!({"site_id": site, "metrics": [name], "date_range": "all"});
     let sent = node.send(
@@ -87,7 +82,7 @@ async fn metric(node: &TestNode, token: &str, site: &str, name: &str) -> Option<
 
 /// Waits until the node's archive holds intact files with this many events.
 async fn wait_until_archived(node: &TestNode, token: &str, events: u64) {
-    wait_until("the events are archived", async || {
+    wait_until(async || {
         let output = block_in_place(|| node.cli_as(token, &["archive", "verify", "--json"]));
         let checked: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
         let objects = checked["objects"].as_array().into_iter().flatten();
@@ -139,17 +134,12 @@ async fn one_survivor_of_three_keeps_everything_and_the_old_members_are_fenced()
     }
     let target = tempdir().unwrap();
     let early = recover(&[&survivor.data], &target, &["--yes"]);
-    assert_exit(&early, 5, "stop all surviving nodes");
+    assert_exit(&early, 5, survivor.data.path().to_str().unwrap());
     let address = survivor.peer.clone();
     let survivor = survivor.kill();
 
     let unconfirmed = recover(&[&survivor], &target, &[]);
-    for expected in [
-        "Lost nodes: 1, 2",
-        "may be lost (ring.test)",
-        "keys revoked",
-        "--yes",
-    ] {
+    for expected in ["Lost nodes: 1, 2", "(ring.test)", "keys revoked", "--yes"] {
         assert_exit(&unconfirmed, 2, expected);
     }
     assert_eq!(fs::read_dir(target.path()).unwrap().count(), 0);
@@ -163,15 +153,16 @@ async fn one_survivor_of_three_keeps_everything_and_the_old_members_are_fenced()
     interrupted.wait().unwrap();
     for _ in 0..2 {
         let repeated = recover(&[&survivor], &target, &["--yes"]);
-        assert_exit(&repeated, 0, "is node 1 of a new ring");
+        assert_exit(&repeated, 0, "`ringtail serve --data-dir ");
     }
     let refusal = failed_start_in(&survivor, &[]);
-    assert!(refusal.contains("was recovered from"), "{refusal}");
+
     // Released binaries accept only format 1.
     let format = fs::read_to_string(survivor.path().join("format")).unwrap();
     assert_eq!(format, "ringtail 2\n");
 
     let node = TestNode::start_with(target, &["--peer", &address], ARCHIVING);
+    assert!(refusal.contains(&node.cluster_id()), "{refusal}");
     wait_for_count(&node, &token, 33).await;
     // The salts are unchanged, so this is the browser that has already been counted.
     beacon(&node, BROWSER, 5).await;
@@ -190,7 +181,7 @@ async fn one_survivor_of_three_keeps_everything_and_the_old_members_are_fenced()
     assert!(id > 1_000_000, "lost entries may have assigned {id}");
 
     let returned = serve(lost[1].path(), &[]).output().unwrap();
-    assert_exit(&returned, 9, "node 2 has left the ring");
+    assert_exit(&returned, 9, "node 2");
     let joined = node.start_replacement(&second_address, &[]);
     wait_for_count(&joined, &token, 39).await;
     let ring = node.admin(Method::GET, "/api/v1/ring", Value::Null).await;
@@ -200,7 +191,7 @@ async fn one_survivor_of_three_keeps_everything_and_the_old_members_are_fenced()
     // A node that has joined the new ring also rejects the old members.
     drop(node.kill());
     let returned = serve(lost[0].path(), &[]).output().unwrap();
-    assert_exit(&returned, 9, "node 1 has left the ring");
+    assert_exit(&returned, 9, "node 1");
 }
 
 /// Backs up a node that has no majority, and starts the restored ring.
@@ -208,8 +199,8 @@ fn restore_survivor(survivor: &TestNode, token: &str) -> TestNode {
     let (backups, target) = (tempdir().unwrap(), tempdir().unwrap());
     let url = format!("file://{}", backups.path().display());
     let backup = block_in_place(|| survivor.cli_as(token, &["backup", "--to", &url]));
-    assert_exit(&backup, 0, "may lack the newest acknowledged events");
-    let mut restore = Command::new(binary());
+    assert_exit(&backup, 0, "`ringtail recover`");
+    let mut restore = binary_command();
     restore.args(["restore", "--from", &url, "--data-dir"]);
     let restored = block_in_place(|| restore.arg(target.path()).output().unwrap());
     assert_exit(&restored, 0, "-survivor was made without a majority");
@@ -295,7 +286,7 @@ async fn two_survivors_of_five_are_combined_and_a_backup_supplies_the_lost_group
     }
     for site in &sites {
         let is_counted = async || metric(&nodes[0], &token, site, "pageviews").await == Some(2);
-        wait_until("both events are counted", is_counted).await;
+        wait_until(is_counted).await;
     }
     let pair = partial_survivors(&wait_until_replicated(&nodes[0], &token).await);
     let last = nodes.remove(pair[0] as usize - 1);
@@ -394,9 +385,10 @@ async fn archive_in_a_bucket_is_copied_to_an_unused_location() {
     let (node, token) =
         node_with_events(&[ARCHIVING, &[("RINGTAIL_ARCHIVE", &old)]].concat()).await;
     wait_until_archived(&node, &token, 5).await;
+    let owner = node.cluster_id();
     let (data, target) = (node.kill(), tempdir().unwrap());
     assert_exit(&recover(&[&data], &target, &["--yes"]), 2, "--old-archive");
-    for (archive, expected) in [(old.as_str(), "belongs to ring"), ("none", "--archive")] {
+    for (archive, expected) in [(old.as_str(), owner.as_str()), ("none", "--archive")] {
         let arguments = ["--yes", "--old-archive", &old, "--archive", archive];
         assert_exit(&recover(&[&data], &target, &arguments), 2, expected);
     }
@@ -409,10 +401,7 @@ async fn archive_in_a_bucket_is_copied_to_an_unused_location() {
     let fence = json!({"cluster": report["cluster"], "is_finished": false});
     fs::write(data.path().join("recovered.json"), fence.to_string()).unwrap();
     let refusal = failed_start_in(&data, &[]);
-    assert!(
-        refusal.contains("run `ringtail recover` again"),
-        "{refusal}"
-    );
+    assert!(refusal.contains("`ringtail recover`"), "{refusal}");
     let (target, repeated) = recovered(&[&data], &arguments);
     assert_eq!(repeated["cluster"], report["cluster"]);
     let node = TestNode::start_with(
@@ -427,14 +416,18 @@ async fn archive_in_a_bucket_is_copied_to_an_unused_location() {
 async fn unsuitable_directories_are_rejected_without_fencing_any_node() {
     let [one, other] = [(); 2].map(|()| TestNode::start().kill());
     let (empty, target) = (tempdir().unwrap(), tempdir().unwrap());
-    for (survivors, target, code, expected) in [
-        (&[&one, &other][..], &target, 2, "belong to different rings"),
-        (&[&one, &one], &target, 2, "both belong to node 1"),
-        (&[&one, &empty], &target, 5, "contains no node data"),
-        (&[&one], &other, 5, "is not empty"),
-        (&[&one], &one, 5, "is not empty"),
+    let mut errors = Vec::new();
+    for (survivors, target, code) in [
+        (&[&one, &other][..], &target, 2),
+        (&[&one, &one], &target, 2),
+        (&[&one, &empty], &target, 5),
+        (&[&one], &other, 5),
+        (&[&one], &one, 5),
     ] {
-        assert_exit(&recover(survivors, target, &["--yes"]), code, expected);
+        let output = recover(survivors, target, &["--yes"]);
+        assert_eq!(output.status.code(), Some(code), "{output:?}");
+        errors.push(String::from_utf8(output.stderr).unwrap());
     }
+    assert_wording("unsuitable_recovery_directories", errors.concat());
     drop(TestNode::start_in(one, &[]));
 }

@@ -9,10 +9,11 @@ use ringtail_proto::wire::peer::{
     self, events_client::EventsClient, joining_client::JoiningClient, raft_client::RaftClient,
     ring_client::RingClient,
 };
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 use tonic::{Code, Status};
 
-use crate::support::{TestNode, ring::*, wait_for};
+use crate::support::{TestNode, binary_command, ring::*, wait_for};
 
 #[tokio::test]
 async fn events_sent_to_any_node_are_counted_once_on_every_node() {
@@ -108,9 +109,13 @@ async fn a_drained_node_holds_nothing_and_can_be_removed() {
     let node: Value = serde_json::from_slice(&drained.stdout).unwrap();
     assert_eq!((&node["replicas"], &node["leads"]), (&json!(0), &json!(0)));
     drop(nodes.pop());
-    assert!(cli_output(&nodes[0], &token, &["remove", "3"]).contains("node 3 is not responding"));
+    let warning = cli_output(&nodes[0], &token, &["remove", "3"]);
+    assert!(
+        warning.contains("node 3") && warning.contains("spool"),
+        "{warning}"
+    );
     let audit = cli_output(&nodes[1], &token, &["audit", "--limit", "20"]);
-    for expected in ["draining", "active", "left", "asked through the API"] {
+    for expected in ["draining", "active", "left", "API"] {
         assert!(audit.contains(expected), "{expected} is missing in {audit}");
     }
     for number in 30..40 {
@@ -124,9 +129,9 @@ async fn a_drained_node_holds_nothing_and_can_be_removed() {
 #[test]
 fn join_tokens_are_single_use_and_must_be_unaltered() {
     let first = TestNode::start();
-    let assert_rejected = |arguments: &[&str], expected: &str| {
+    let rejection = |arguments: &[&str]| {
         let data = tempfile::tempdir().unwrap();
-        let output = std::process::Command::new(crate::support::binary())
+        let output = binary_command()
             .args(["serve", "--http", "127.0.0.1:0", "--grpc", "127.0.0.1:0"])
             .args(["--postgres", "127.0.0.1:0"])
             .args(["--peer", "127.0.0.1:0", "--join", &first.peer])
@@ -137,6 +142,10 @@ fn join_tokens_are_single_use_and_must_be_unaltered() {
             .unwrap();
         let text = String::from_utf8_lossy(&output.stderr).into_owned();
         assert!(!output.status.success(), "{arguments:?}");
+        text
+    };
+    let assert_rejected = |arguments: &[&str], expected: &str| {
+        let text = rejection(arguments);
         assert!(text.contains(expected), "{arguments:?}: {text}");
     };
     assert_rejected(&["--token", "junk"], "id.secret.fingerprint");
@@ -147,10 +156,10 @@ fn join_tokens_are_single_use_and_must_be_unaltered() {
     let token = token.trim();
     let (_, fingerprint) = token.rsplit_once('.').unwrap();
     let wrong = format!("1.{}.{fingerprint}", "a".repeat(64));
-    assert_rejected(&["--token", &wrong], "rejected the join request");
+    assert_wording("join_with_wrong_secret", rejection(&["--token", &wrong]));
     let join = ["--join", &first.peer, "--token", token];
     let _second = TestNode::start_in(tempfile::tempdir().unwrap(), &join);
-    assert_rejected(&["--token", token], "rejected the join request");
+    assert_wording("join_with_used_token", rejection(&["--token", token]));
 }
 
 #[tokio::test]

@@ -18,7 +18,7 @@ use serde_json::json;
 use tokio::{
     io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _},
     net::TcpStream,
-    time::{Instant, timeout},
+    time::timeout,
 };
 use tonic::{Code, transport::Channel};
 
@@ -348,17 +348,16 @@ async fn expiring_certificate_is_renewed_without_a_restart() {
         due_seconds *= 2;
         assert!(due_seconds < 60, "the node does not use the certificate");
     };
-    let (started_at, old_expiry) = (
-        Instant::now(),
-        jiff::Timestamp::now().as_second() + 2 * 86_400,
-    );
-    while (metric_value(&node, EXPIRY).await as i64) < old_expiry {
-        assert!(
-            started_at.elapsed().as_secs() < 60,
-            "the certificate is not renewed"
+    let old_expiry = jiff::Timestamp::now().as_second() + 2 * 86_400;
+    wait_for(async || {
+        let expiry = metric_value(&node, EXPIRY).await as i64;
+        ensure!(
+            expiry >= old_expiry,
+            "the certificate still expires at {expiry}"
         );
-        tokio::time::sleep(std::time::Duration::from_millis(100)).await;
-    }
+        Ok(())
+    })
+    .await;
     assert_ne!(fs::read(node.path("tls/node.der")).unwrap(), before);
     let fake_peer = FakePeer::for_node(&node);
     let mut ring = RingClient::new(fake_peer.channel(&fake_peer.credentials()));

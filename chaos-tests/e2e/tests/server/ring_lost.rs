@@ -2,6 +2,7 @@
 
 use ringtail_peers::admission_channel;
 use ringtail_proto::wire::peer::{self, joining_client::JoiningClient};
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 use tonic::{Code, Status};
 
@@ -91,13 +92,10 @@ async fn address_of_a_healthy_or_recently_seen_node_cannot_be_taken() {
         }
     };
     assert_eq!(rejection.code(), Code::PermissionDenied);
-    assert!(
-        rejection.message().contains("node 2 is running"),
-        "{rejection}"
-    );
+    assert_wording("join_at_running_node", rejection.message());
     // The node that handles the request does not give up its own address either.
     let own = join_at(&nodes[0], &join_token, &nodes[0].peer).await;
-    assert!(own.unwrap_err().message().contains("node 1 is running"));
+    assert_wording("join_at_handling_node", own.unwrap_err().message());
     // A killed node gets a grace period, so that a restart is not treated as a loss.
     let address = nodes[2].peer.clone();
     drop(nodes.pop().unwrap().kill());
@@ -135,8 +133,5 @@ async fn only_holder_of_a_group_is_not_replaced() {
     let token = new_token(&first);
     let rejection = join_at(&first, &token, &first.peer).await.unwrap_err();
     assert_eq!(rejection.code(), Code::PermissionDenied, "{rejection}");
-    assert!(
-        rejection.message().contains("belongs to node 1"),
-        "{rejection}"
-    );
+    assert_wording("join_at_only_holder", rejection.message());
 }

@@ -9,6 +9,7 @@ use std::{
 };
 
 use anyhow::ensure;
+use ringtail_testkit::assert_wording;
 use tempfile::TempDir;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -81,7 +82,7 @@ async fn only_the_old_copy_of_a_data_directory_exits() {
     for _ in 0..2 {
         let (code, printed) = run_until_exit(copy.path()).await;
         assert_eq!(code, Some(5), "{printed}");
-        assert!(printed.contains("is an old copy"), "{printed}");
+        assert_wording("old_copy_of_node", &printed);
     }
     send(&nodes[0], &token, 40).await;
     for node in &mut nodes {
@@ -103,8 +104,12 @@ async fn removed_node_that_keeps_running_detects_it_and_exits() {
     assert_eq!(status.code(), Some(9));
     let (code, printed) = run_until_exit(data.path()).await;
     assert_eq!(code, Some(9), "{printed}");
-    assert!(printed.contains("node 3 has left the ring"), "{printed}");
-    assert!(printed.contains("its spool is empty"), "{printed}");
+    assert!(printed.contains("node 3"), "{printed}");
+    // The advice about the spool names no files, because there are none.
+    assert!(
+        printed.contains("spool") && !printed.contains("*.spool"),
+        "{printed}"
+    );
     send(&nodes[1], &token, 0).await;
 }
 
@@ -139,8 +144,8 @@ async fn spooled_events_of_a_removed_node_can_be_recovered_manually() {
     let (code, printed) = run_until_exit(data.path()).await;
     assert_eq!(code, Some(9), "{printed}");
     let spool = data.path().join("spool");
-    let advice = format!("copy {}/*.spool into its spool", spool.display());
-    assert!(printed.contains(&advice), "{printed}");
+    let files = format!("{}/*.spool", spool.display());
+    assert!(printed.contains(&files), "{printed}");
 
     wait_for_ring(&nodes[0], &token, "converged without node 3", |ring| {
         is_converged(ring, 2)

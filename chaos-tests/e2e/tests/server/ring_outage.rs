@@ -7,16 +7,16 @@ use reqwest::{Method, StatusCode};
 use serde_json::json;
 
 use crate::{
-    ring_replicas::wait_for_summary,
+    ring_replicas::{all_is_well, wait_for_finding},
     support::{
         TestNode,
-        ring::{SITE, try_to_send_to, wait_for_count},
-        serve, wait_long_for,
+        ring::{SITE, TIMEOUT, try_to_send_to, wait_for_count},
+        serve, wait_within,
     },
 };
 
 async fn wait_for_log(log: &Path, expected: &str) {
-    wait_long_for(async || {
+    wait_within(2 * TIMEOUT, async || {
         let logged = fs::read_to_string(log).unwrap();
         ensure!(logged.contains(expected), "{logged}");
         Ok(())
@@ -32,7 +32,7 @@ async fn status_reports_events_in_the_spool_of_another_node() {
         .admin(Method::POST, "/api/v1/sites", json!({"domain": SITE}))
         .await;
     let others = [spooling.start_joining(), spooling.start_joining()];
-    wait_for_summary(&spooling, &token, "All is well: 3 nodes, 3 replicas").await;
+    wait_for_finding(&spooling, &token, all_is_well(3, 3)).await;
     others.iter().for_each(TestNode::freeze);
     let (status, response) = try_to_send_to(&spooling, &token, SITE, 0).await;
     assert_eq!(status, StatusCode::ACCEPTED, "{response}");
@@ -49,15 +49,11 @@ async fn status_reports_events_in_the_spool_of_another_node() {
     wait_for_log(log.path(), "a spool file cannot be read now").await;
     others.iter().for_each(TestNode::thaw);
 
-    let expected = "Acknowledged events in 1 spool file on node 1 are not counted yet";
-    let summary = wait_for_summary(&others[0], &token, expected).await;
+    let spooled = json!({"kind": "spooled", "nodes": [1], "files": 1});
+    let summary = wait_for_finding(&others[0], &token, spooled).await;
     assert_eq!(summary["exit_code"], 10);
-    assert_eq!(
-        summary["findings"][0],
-        json!({"kind": "spooled", "nodes": [1], "files": 1})
-    );
     fs::rename(&saved, &file).unwrap();
-    wait_for_summary(&others[0], &token, "All is well").await;
+    wait_for_finding(&others[0], &token, all_is_well(3, 3)).await;
     wait_for_count(&others[0], &token, 1).await;
 }
 

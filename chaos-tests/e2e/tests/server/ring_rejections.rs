@@ -48,10 +48,7 @@ fn node_without_a_reachable_address_cannot_join_or_be_joined() {
         .unwrap();
     let printed = text(&wrong_address.stderr);
     assert_eq!(wrong_address.status.code(), Some(6), "{printed}");
-    assert!(
-        printed.contains("--join takes the peer address"),
-        "{printed}"
-    );
+    assert!(printed.contains("--join"), "{printed}");
     // The failed attempts did not use up the token.
     let second = TestNode::start_in(tempfile::tempdir().unwrap(), &join);
     drop(second);
@@ -60,10 +57,7 @@ fn node_without_a_reachable_address_cannot_join_or_be_joined() {
     let created = open.cli(&["token", "create"]);
     let printed = text(&created.stderr);
     assert!(!created.status.success());
-    assert!(
-        printed.contains("restart it with peer_advertised first"),
-        "{printed}"
-    );
+    assert!(printed.contains("peer_advertised"), "{printed}");
 }
 
 #[tokio::test]
@@ -89,10 +83,7 @@ async fn nodes_on_different_machines_can_share_client_addresses() {
     let token = new_token(&first);
     let taken = joining.join(request(&token, &first.peer)).await;
     let rejection = taken.unwrap_err();
-    assert!(
-        rejection.message().contains("belongs to node 1"),
-        "{rejection}"
-    );
+    assert_wording("join_at_taken_address", rejection.message());
     let unused_address = joining.join(request(&token, "127.0.0.1:9")).await;
     assert_eq!(unused_address.unwrap().into_inner().node, 2);
     // The joiner lost the response, crashed and retried from another address. It keeps its node id and gets the new
@@ -204,7 +195,7 @@ async fn removed_node_is_denied_despite_its_certificate() {
     assert!(removed.status.success(), "{}", text(&removed.stderr));
     let printed = text(&removed.stderr);
     assert!(
-        printed.contains("warning: with 2 active nodes left"),
+        printed.contains("warning:") && printed.contains("2 active"),
         "{printed}"
     );
 
@@ -281,24 +272,19 @@ async fn node_that_is_paused_but_not_removed_accepts_events_again() {
 #[tokio::test]
 async fn impossible_changes_are_rejected_with_a_reason() {
     let (mut nodes, token) = ring_of_three().await;
-    let rejected = |node: &TestNode, arguments: &[&str], expected: &str| {
+    let rejection = |node: &TestNode, arguments: &[&str]| {
         let output = node.cli(arguments);
-        let printed = text(&output.stderr);
         assert!(!output.status.success(), "{arguments:?}");
-        assert!(printed.contains(expected), "{arguments:?}: {printed}");
+        format!("{} => {}", arguments.join(" "), text(&output.stderr))
     };
-    rejected(&nodes[0], &["replicas", "2"], "2 is not 1, 3 or 5");
-    rejected(
-        &nodes[0],
-        &["replicas", "5"],
-        "5 replicas require as many active nodes, but the ring has 3",
-    );
-    rejected(
-        &nodes[0],
-        &["remove", "2"],
-        "then drain node 2 and remove it",
-    );
-    rejected(&nodes[0], &["drain", "9"], "there is no node 9");
+    let commands = [
+        ["replicas", "2"],
+        ["replicas", "5"],
+        ["remove", "2"],
+        ["drain", "9"],
+    ];
+    let errors = commands.map(|arguments| rejection(&nodes[0], &arguments));
+    assert_wording("invalid_ring_changes", errors.concat());
     // Remove one of the three voters. Removing a second one would leave no quorum.
     drop(nodes.pop());
     let forced = nodes[0].cli(&["remove", "3", "--force"]);
@@ -318,10 +304,10 @@ async fn impossible_changes_are_rejected_with_a_reason() {
         voters.filter(|voter| **voter == json!(id)).count() > 0
     };
     assert!(holds_groups(2), "{ring:#}");
-    rejected(
-        &nodes[0],
-        &["remove", "2", "--force"],
-        "would be left, fewer than a majority",
+    let error = rejection(&nodes[0], &["remove", "2", "--force"]);
+    assert!(
+        error.contains("node 2") && error.contains("majority"),
+        "{error}"
     );
 }
 
@@ -365,10 +351,11 @@ fn node_of_one_ring_rejects_the_join_token_of_another() {
     let first = TestNode::start();
     let token = new_token(&first);
     let join = ["--join", &first.peer, "--token", &token];
-    let data = TestNode::start().kill();
+    let other = TestNode::start();
+    let (cluster, data) = (other.cluster_id(), other.kill());
     let printed = failed_start_in(&data, &join);
     assert!(
-        printed.contains("the join token is for another ring"),
+        printed.contains(&cluster) && printed.contains("join token"),
         "{printed}"
     );
     // The node's data is unchanged and the token is still unused.

@@ -2,16 +2,18 @@
 
 use std::{fs, time::Duration};
 
+use anyhow::ensure;
 use futures::future::join_all;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
 
 use crate::{
-    ring_replicas::{assert_command_fails, assert_command_succeeds},
+    ring_replicas::{assert_command_succeeds, failed_command},
     support::{
         TestNode, http_client,
         ring::{BROWSER, SITE, TIMEOUT, beacon, send, wait_for_count, wait_for_ring, wait_until},
+        serve, wait_for,
     },
 };
 
@@ -52,7 +54,11 @@ async fn everything_that_a_removed_node_acknowledged_is_counted() {
     })
     .await;
     // A rejected removal does not interrupt the node.
-    assert_command_fails(&first, &token, &["remove", "2"], "fewer than a majority");
+    let error = failed_command(&first, &token, &["remove", "2"]);
+    assert!(
+        error.contains("node 2") && error.contains("majority"),
+        "{error}"
+    );
     beacon(&leaving, BROWSER, 0).await;
 
     assert_command_succeeds(&first, &token, &["drain", "2"]);
@@ -85,7 +91,16 @@ async fn drained_node_keeps_its_replica_until_the_new_one_has_the_archive() {
         ("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_MAX", "1"),
         ("RINGTAIL_ARCHIVE_SEAL_SECONDS_MAX", "1"),
     ];
-    let old = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &environment);
+    let (data, log) = (
+        tempfile::tempdir().unwrap(),
+        tempfile::NamedTempFile::new().unwrap(),
+    );
+    let mut command = serve(data.path(), &[]);
+    command
+        .envs(environment)
+        .env("RINGTAIL_LOG", "warn,ringtail_metadata=info")
+        .stderr(log.reopen().unwrap());
+    let old = TestNode::run(command, data);
     let token = old.token();
     old.admin(Method::POST, "/api/v1/sites", json!({"domain": SITE}))
         .await;
@@ -115,7 +130,14 @@ async fn drained_node_keeps_its_replica_until_the_new_one_has_the_archive() {
         ring["groups"][1]["replicas"][1]["lag"] == 0
     })
     .await;
-    sleep(Duration::from_secs(3)).await;
+    // The leader repeats this step when it has waited in vain.
+    wait_for(async || {
+        let logged = fs::read_to_string(log.path()).unwrap();
+        let waits = logged.matches("group=1 step=await archives on 2").count();
+        ensure!(waits >= 2, "{logged}");
+        Ok(())
+    })
+    .await;
     let ring = old.admin(Method::GET, "/api/v1/ring", Value::Null).await;
     assert_eq!(ring["groups"][1]["voters"], json!([1]), "{ring:#}");
     // The ring is converging, or at risk once the new node has reported its failing writes.

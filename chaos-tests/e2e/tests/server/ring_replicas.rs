@@ -4,6 +4,7 @@ use std::process::Output;
 
 use anyhow::ensure;
 use reqwest::{Method, StatusCode};
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
@@ -21,16 +22,16 @@ fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
-pub(crate) fn assert_command_fails(
-    node: &TestNode,
-    token: &str,
-    arguments: &[&str],
-    expected: &str,
-) {
+/// Runs a command that the node must reject, and returns its stderr.
+pub(crate) fn failed_command(node: &TestNode, token: &str, arguments: &[&str]) -> String {
     let output = node.cli_as(token, arguments);
     let printed = text(&output.stderr);
     assert_eq!(output.status.code(), Some(4), "{arguments:?}: {printed}");
-    assert!(printed.contains(expected), "{arguments:?}: {printed}");
+    printed
+}
+
+fn first_line(output: &Output) -> String {
+    text(&output.stdout).lines().next().unwrap().to_owned()
 }
 
 pub(crate) fn assert_command_succeeds(node: &TestNode, token: &str, arguments: &[&str]) {
@@ -69,18 +70,15 @@ pub(crate) async fn wait_until_converged(node: &TestNode, token: &str, voters: u
 async fn draining_one_of_three_requires_force_and_leaves_two_replicas() {
     let (nodes, token) = ring_of_three().await;
     let status = wait_for_status_code(&nodes[1], &token, 0).await;
-    let printed = text(&status.stdout);
-    let healthy = "All is well: 3 nodes, 3 replicas of each group.\n";
-    assert!(printed.starts_with(healthy), "{printed}");
+    assert_wording("status_of_healthy_ring", first_line(&status));
 
-    let cost = "with 2 active nodes left each group keeps 2 replicas instead of 3";
-    assert_command_fails(&nodes[1], &token, &["drain", "3"], cost);
-    assert_command_fails(&nodes[1], &token, &["drain", "3"], "add another node first");
-    assert_command_fails(
-        &nodes[1],
-        &token,
-        &["remove", "3"],
-        "add another node first",
+    assert_wording(
+        "drain_of_needed_node",
+        failed_command(&nodes[1], &token, &["drain", "3"]),
+    );
+    assert_wording(
+        "removal_of_needed_node",
+        failed_command(&nodes[1], &token, &["remove", "3"]),
     );
     // API clients that do not send `force` are rejected too.
     let path = "/api/v1/ring/nodes/3/drain";
@@ -89,12 +87,9 @@ async fn draining_one_of_three_requires_force_and_leaves_two_replicas() {
 
     assert_command_succeeds(&nodes[1], &token, &["drain", "3", "--force"]);
     wait_until_converged(&nodes[0], &token, 2).await;
-    let status = wait_for_status_code(&nodes[0], &token, AT_RISK).await;
-    let printed = text(&status.stdout);
-    assert!(
-        printed.contains("5 of 5 groups have too few replicas"),
-        "{printed}"
-    );
+    wait_for_status_code(&nodes[0], &token, AT_RISK).await;
+    let few_replicas = json!({"kind": "few_replicas", "groups": 5, "groups_all": 5});
+    wait_for_finding(&nodes[0], &token, few_replicas).await;
     assert_command_succeeds(&nodes[1], &token, &["activate", "3"]);
     wait_until_converged(&nodes[0], &token, 3).await;
     wait_for_status_code(&nodes[0], &token, 0).await;
@@ -110,9 +105,8 @@ async fn dead_node_causes_no_loss_of_live_replicas_and_can_rejoin() {
     .await;
     let data = nodes.pop().unwrap().kill();
     let status = wait_for_status_code(&nodes[1], &token, AT_RISK).await;
-    let advice = "1 of 3 nodes is not responding: one more failure will stop counting. Start node 3 or add another node.";
-    let printed = text(&status.stdout);
-    assert_eq!(printed.lines().next(), Some(advice), "{printed}");
+    let advice = first_line(&status);
+    assert_wording("status_with_dead_node", &advice);
     assert_eq!(text(&status.stderr), "");
     let json = nodes[1].cli_as(&token, &["status", "--json"]);
     let json: Value = serde_json::from_slice(&json.stdout).unwrap();
@@ -132,13 +126,14 @@ async fn dead_node_causes_no_loss_of_live_replicas_and_can_rejoin() {
     for group in ring["groups"].as_array().unwrap() {
         assert_eq!(group["lacks_replicas"], json!(true), "{group}");
     }
-    assert_command_fails(
-        &nodes[0],
-        &token,
-        &["remove", "3"],
-        "add another node first",
+    assert_wording(
+        "removal_of_dead_node",
+        failed_command(&nodes[0], &token, &["remove", "3"]),
     );
-    assert_command_fails(&nodes[0], &token, &["drain", "3"], "add another node first");
+    assert_wording(
+        "drain_of_dead_node",
+        failed_command(&nodes[0], &token, &["drain", "3"]),
+    );
 
     assert_command_succeeds(&nodes[0], &token, &["drain", "3", "--force", "--no-wait"]);
     wait_until_converged(&nodes[0], &token, 2).await;
@@ -185,18 +180,16 @@ async fn without_a_quorum_status_responds_quickly_and_results_are_marked_stale()
     drop(nodes.pop().unwrap().kill());
     drop(nodes.pop().unwrap().kill());
     let status = wait_for_status_code(&nodes[0], &token, STOPPED).await;
-    let printed = text(&status.stdout);
-    let expected = "2 of 3 nodes are not responding: counting has stopped and events are spooled to disk. Start node 2 or 3. After a permanent loss, use `ringtail recover`.";
-    assert_eq!(printed.lines().next(), Some(expected), "{printed}");
+    assert_wording("status_without_quorum", first_line(&status));
     let query = "query --site ring.test --metrics pageviews --range all";
     let query: Vec<&str> = query.split(' ').collect();
     for arguments in [&query[..], &[&query[..], &["--csv"]].concat()] {
         wait_for(async || {
             let output = nodes[0].cli(arguments);
             assert!(text(&output.stdout).contains("10"), "{output:?}");
+            let warning = text(&output.stderr);
             ensure!(
-                text(&output.stderr)
-                    .starts_with("warning: the results may be stale; they are as of 20"),
+                warning.starts_with("warning: ") && warning.contains("stale"),
                 "{output:?}"
             );
             Ok(())
@@ -220,23 +213,22 @@ async fn status_reports_a_full_disk_first() {
     let reserve = [("RINGTAIL_DISK_RESERVE_BYTES", "1000000000000000")];
     let node = TestNode::start_with(tempfile::tempdir().unwrap(), &[], &reserve);
     let status = wait_for_status_code(&node, &node.token(), STOPPED).await;
-    let printed = text(&status.stdout);
-    assert!(printed.starts_with("All disks are full"), "{printed}");
+    assert_wording("status_with_full_disk", first_line(&status));
 }
 
-/// Polls a node until the first line of its status starts with `expected`, and returns the summary.
-pub(crate) async fn wait_for_summary(node: &TestNode, token: &str, expected: &str) -> Value {
+/// Returns the finding of a healthy ring.
+pub(crate) fn all_is_well(nodes: usize, replicas: usize) -> Value {
+    json!({"kind": "well", "nodes": nodes, "replicas": replicas})
+}
+
+/// Polls a node until `expected` is the first finding of its status, and returns the summary.
+pub(crate) async fn wait_for_finding(node: &TestNode, token: &str, expected: Value) -> Value {
     wait_for(async || {
         let (_, status) = node
             .send(Method::GET, "/api/v1/status", Some(token), "")
             .await;
         let summary = &status["summary"];
-        ensure!(
-            summary["text"]
-                .as_str()
-                .is_some_and(|text| text.starts_with(expected)),
-            "{summary}"
-        );
+        ensure!(summary["findings"][0] == expected, "{summary}");
         Ok(summary.clone())
     })
     .await

@@ -6,7 +6,7 @@ use reqwest::Method;
 use serde_json::json;
 
 use crate::{
-    ring_replicas::{assert_command_succeeds, wait_for_summary, wait_until_converged},
+    ring_replicas::{all_is_well, assert_command_succeeds, wait_for_finding, wait_until_converged},
     support::{
         TestNode,
         ring::{SITE, is_converged, send, wait_for_count, wait_for_ring},
@@ -30,14 +30,14 @@ async fn replicas_spread_over_uneven_zones_and_five_of_them_survive_two_losses()
     for index in 1..3 {
         nodes.push(nodes[0].start_joining_with(&zone(index)));
     }
-    let risk = "Losing zone a would stop groups 0, 1, 2, 3, 4: add nodes in other zones.";
-    let summary = wait_for_summary(&nodes[0], &token, risk).await;
+    let risk = json!({"kind": "zone_risk", "zone": "a", "groups": [0, 1, 2, 3, 4]});
+    let summary = wait_for_finding(&nodes[0], &token, risk).await;
     assert_eq!(summary["exit_code"], 0);
 
     for index in 3..5 {
         nodes.push(nodes[0].start_joining_with(&zone(index)));
     }
-    wait_for_summary(&nodes[0], &token, "All is well: 5 nodes, 3 replicas").await;
+    wait_for_finding(&nodes[0], &token, all_is_well(5, 3)).await;
     let ring = wait_for_ring(&nodes[0], &token, "converged", |ring| is_converged(ring, 3)).await;
     for group in ring["groups"].as_array().unwrap() {
         let voters = group["voters"].as_array().unwrap().iter();
@@ -46,7 +46,7 @@ async fn replicas_spread_over_uneven_zones_and_five_of_them_survive_two_losses()
     }
 
     assert_command_succeeds(&nodes[0], &token, &["replicas", "5"]);
-    wait_for_summary(&nodes[0], &token, "All is well: 5 nodes, 5 replicas").await;
+    wait_for_finding(&nodes[0], &token, all_is_well(5, 5)).await;
     send(&nodes[1], &token, 0).await;
     wait_for_count(&nodes[1], &token, 1).await;
     // Both nodes were among the metadata's three voters.

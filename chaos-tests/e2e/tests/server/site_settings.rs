@@ -4,6 +4,7 @@ use std::io::Write as _;
 
 use anyhow::ensure;
 use reqwest::{Method, StatusCode};
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
 use crate::{
@@ -114,25 +115,21 @@ async fn excluded_paths_masking_and_referrers_follow_the_settings() {
         expected
     );
 
-    for (change, reason) in [
-        (json!({"excluded_paths": ["staff"]}), "not a path pattern"),
-        (json!({"excluded_paths": vec!["/a"; 51]}), "more than 50"),
-        (
-            json!({"excluded_paths": ["/a".repeat(101)]}),
-            "longer than 200",
-        ),
-        (
-            json!({"ignored_referrers": ["*.bank.example"]}),
-            "not a host name",
-        ),
-        (json!({"timezone": "Mars/Olympus"}), "IANA"),
+    let mut errors = Vec::new();
+    for change in [
+        json!({"excluded_paths": ["staff"]}),
+        json!({"excluded_paths": vec!["/a"; 51]}),
+        json!({"excluded_paths": ["/a".repeat(101)]}),
+        json!({"ignored_referrers": ["*.bank.example"]}),
+        json!({"timezone": "Mars/Olympus"}),
     ] {
         let (status, error) = node
             .send(Method::PATCH, SITE, Some(&node.token()), change.to_string())
             .await;
         assert_eq!(status, StatusCode::BAD_REQUEST, "{error}");
-        assert!(error.to_string().contains(reason), "{error}");
+        errors.push(format!("{change} => {}", error["error"].as_str().unwrap()));
     }
+    assert_wording("invalid_site_settings", errors.join("\n"));
 }
 
 #[tokio::test]

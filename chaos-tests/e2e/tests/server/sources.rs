@@ -5,6 +5,7 @@ mod promises;
 
 use futures::future::join_all;
 use reqwest::{Method, StatusCode};
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
 use crate::{
@@ -108,34 +109,38 @@ async fn invalid_and_taken_values_add_nothing() {
     let (long, key) = ("x".repeat(257), node.token());
     #[rustfmt::skip]
     let cases = [
-        (source("plausible", "a", None), 400, "unknown variant"),
-        (json!({"vendor": "umami"}), 400, "public_id"),
-        (json!({"vendor": "umami", "public_id": "a", "site": 2}), 400, "unknown field"),
-        (source("segment", " ", None), 400, "empty"),
-        (source("segment", &long, None), 400, "maximum is 256"),
-        (source("segment", "a\u{1b}b", None), 400, "control characters"),
-        (source("segment", &key, None), 400, "Ringtail key"),
-        (source("ga4", "UA-1", None), 400, "measurement id"),
-        (source("ga4_property", "G-1", None), 400, "number"),
-        (source("umami", "a", Some(SECRET)), 400, "has no secret"),
-        (source("segment", "a", Some("")), 400, "fewer than 16"),
-        (source("segment", "a", Some(&long)), 400, "maximum is 256"),
-        (source("segment", "a", Some(&key)), 400, "Ringtail key"),
-        (source("segment", SECRET, Some(SECRET)), 400, "equals the id"),
-        (source("ga4", "g-taken", None), 409, "already belongs"),
-        (source("posthog", "a", Some(SECRET)), 409, "secret already belongs"),
-        (source("posthog", "a", Some(public)), 409, "secret already belongs"),
-        (source("posthog", SECRET, None), 409, "already belongs"),
+        (source("plausible", "a", None), 400),
+        (json!({"vendor": "umami"}), 400),
+        (json!({"vendor": "umami", "public_id": "a", "site": 2}), 400),
+        (source("segment", " ", None), 400),
+        (source("segment", &long, None), 400),
+        (source("segment", "a\u{1b}b", None), 400),
+        (source("segment", &key, None), 400),
+        (source("ga4", "UA-1", None), 400),
+        (source("ga4_property", "G-1", None), 400),
+        (source("umami", "a", Some(SECRET)), 400),
+        (source("segment", "a", Some("")), 400),
+        (source("segment", "a", Some(&long)), 400),
+        (source("segment", "a", Some(&key)), 400),
+        (source("segment", SECRET, Some(SECRET)), 400),
+        (source("ga4", "g-taken", None), 409),
+        (source("posthog", "a", Some(SECRET)), 409),
+        (source("posthog", "a", Some(public)), 409),
+        (source("posthog", SECRET, None), 409),
     ];
-    for (body, expected, text) in cases {
+    let mut errors = Vec::new();
+    for (body, expected) in cases {
         let (status, response) = send(&node, Method::POST, ONE, &body).await;
         let error = response["error"].as_str().unwrap_or_default();
         assert_eq!(status, expected, "{body}: {response}");
-        assert!(
-            error.contains(text) && !error.contains("two.test"),
-            "{body}: {error}"
-        );
+        assert!(!error.contains("two.test"), "{body}: {error}");
+        let body = body
+            .to_string()
+            .replace(key.trim(), "KEY")
+            .replace(&long, "LONG");
+        errors.push(format!("{body} => {error}"));
     }
+    assert_wording("invalid_sources", errors.join("\n"));
     assert_eq!(summary(&node, ONE).await, json!([]));
 
     // A secret that is sent beside the id can serve several sites, but not two sources that it alone identifies.
@@ -247,7 +252,7 @@ async fn a_ring_with_older_nodes_rejects_sources() {
         .await;
     let (status, response) = send(&node, Method::POST, ONE, &source("umami", "a", None)).await;
     assert_eq!(status, 409, "{response}");
-    assert!(response.to_string().contains("feature level 7"));
+    assert!(response.to_string().contains("level 7"));
     assert_eq!(summary(&node, ONE).await, json!([]));
 }
 

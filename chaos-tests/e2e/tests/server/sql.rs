@@ -66,18 +66,20 @@ fn error_text(error: &Error) -> String {
     format!("{} {}", error.code().code(), error.message())
 }
 
-/// Asserts that the statement fails with the given text and that the connection remains usable.
-async fn assert_sql_error(client: &Client, sql: &str, expected_text: &str) {
+/// Returns the code and message of a statement that must fail and leave the connection usable.
+async fn sql_error(client: &Client, sql: &str) -> String {
     let short: String = sql.chars().take(200).collect();
     let Err(error) = client.simple_query(sql).await else {
         panic!("the statement succeeded: {short}");
     };
-    assert!(
-        error_text(&error).contains(expected_text),
-        "{short}: {}",
-        error_text(&error)
-    );
     assert_eq!(rows(client, "SELECT 1").await, ["1"]);
+    error_text(&error)
+}
+
+/// Like [`sql_error`], and asserts that the error contains the given text.
+async fn assert_sql_error(client: &Client, sql: &str, expected_text: &str) {
+    let error = sql_error(client, sql).await;
+    assert!(error.contains(expected_text), "{sql:.200}: {error}");
 }
 
 /// Returns a report over a site's whole history, formatted like [`rows`] and sorted.

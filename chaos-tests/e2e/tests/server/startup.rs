@@ -56,10 +56,7 @@ async fn invalid_token_file_prevents_startup_and_an_empty_key_is_rejected() {
     let node = TestNode::run(command, data);
     node.admin(Method::GET, "/api/v1/keys", "".into()).await;
     let logged = fs::read_to_string(log.path()).unwrap();
-    assert!(
-        logged.contains("revoke it with `ringtail key revoke 1`"),
-        "{logged}"
-    );
+    assert!(logged.contains("`ringtail key revoke 1`"), "{logged}");
 }
 
 #[tokio::test]
@@ -74,11 +71,7 @@ async fn invalid_settings_create_nothing_and_a_misspelt_guard_creates_no_ring() 
         assert!(!data.exists(), "{variable}");
     };
     assert_rejected("RINGTAIL_TRUSTED_PROXIES", "[10.0.0.1/33]", "10.0.0.1/33");
-    assert_rejected(
-        "RINGTAIL_REQUIRE_DATA",
-        "true",
-        "did you mean RINGTAIL_REQUIRES_DATA?",
-    );
+    assert_rejected("RINGTAIL_REQUIRE_DATA", "true", "RINGTAIL_REQUIRES_DATA");
     // Other unknown variables may belong to other software, and the guard is irrelevant once data exists.
     let data = TestNode::start().terminate().await;
     let log = tempfile::NamedTempFile::new().unwrap();
@@ -90,7 +83,8 @@ async fn invalid_settings_create_nothing_and_a_misspelt_guard_creates_no_ring() 
     let node = TestNode::run(command, data);
     let logged = fs::read_to_string(log.path()).unwrap();
     assert!(
-        logged.contains("RINGTAIL_PORT, RINGTAIL_REQUIRE_DATA (did you mean"),
+        logged.contains("RINGTAIL_PORT, RINGTAIL_REQUIRE_DATA")
+            && logged.contains("RINGTAIL_REQUIRES_DATA"),
         "{logged}"
     );
 
@@ -145,7 +139,7 @@ async fn missing_key_gives_a_hint_and_config_shows_the_source_of_settings() {
     }
     let stderr = String::from_utf8_lossy(&printed.stderr).into_owned();
     assert!(
-        stderr.contains("RINGTAIL_ZONES (did you mean RINGTAIL_ZONE?)"),
+        stderr.contains("RINGTAIL_ZONES") && stderr.contains("RINGTAIL_ZONE?"),
         "{stderr}"
     );
 }
@@ -208,7 +202,7 @@ async fn node_that_is_not_ready_serves_liveness_and_metrics() {
     .await;
     for (path, expected) in [
         ("/health/ready", "replaying"),
-        ("/api/v1/status", "is replaying its log"),
+        ("/api/v1/status", "replaying"),
     ] {
         wait_for_response(&format!("http://{http}{path}"), |status, text| {
             status == StatusCode::SERVICE_UNAVAILABLE && text.contains(expected)

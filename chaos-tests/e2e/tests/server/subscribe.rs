@@ -2,7 +2,7 @@
 
 use std::{
     io::{BufRead as _, BufReader},
-    process::{Command, Stdio},
+    process::Stdio,
 };
 
 use anyhow::ensure;
@@ -17,15 +17,12 @@ use ringtail_proto::{
 };
 use ringtail_ring::SlotTable;
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, timeout};
 use tonic::{Code, Request, Status, Streaming};
 
 use crate::support::{
-    PARTITIONS, TestNode,
-    ring::{
-        BROWSER, POLL_INTERVAL, SITE, TIMEOUT, is_converged, send, send_to, wait_for_count,
-        wait_for_ring,
-    },
+    PARTITIONS, TestNode, binary_command,
+    ring::{BROWSER, SITE, TIMEOUT, is_converged, send, send_to, wait_for_count, wait_for_ring},
     wait_for,
 };
 
@@ -299,14 +296,8 @@ async fn subscriptions_are_authorized_and_limited_per_key() {
     wait_for_subscriptions(&node, 9).await;
     drop((open, other));
     wait_for_subscriptions(&node, 0).await;
-    let started_at = Instant::now();
-    let mut stream = loop {
-        match subscribe(&node, reader, site_request(None)).await {
-            Ok(stream) => break stream,
-            Err(_) => assert!(started_at.elapsed() < TIMEOUT),
-        }
-        sleep(POLL_INTERVAL).await;
-    };
+    let mut stream =
+        wait_for(async || Ok(subscribe(&node, reader, site_request(None)).await?)).await;
     // An open subscription ends when its key is revoked, even if no events arrive.
     let keys = node
         .send(Method::GET, "/api/v1/keys", Some(&token), "")
@@ -434,7 +425,7 @@ async fn cli_prints_json_lines_and_resumes_from_a_cursor() {
         send(&node, &token, event).await;
     }
     let lines = |from: &str, count: usize| {
-        let mut child = Command::new(crate::support::binary())
+        let mut child = binary_command()
             .args(["subscribe", "--site", SITE, "--from", from, "--data-dir"])
             .arg(node.data.path())
             .stdout(Stdio::piped())

@@ -7,20 +7,13 @@ use hyper_util::rt::TokioIo;
 use reqwest::{Certificate, Method, StatusCode};
 use rustls::{ClientConfig, RootCertStore, crypto::ring, pki_types::ServerName};
 use serde_json::json;
-use tokio::{
-    net::TcpStream,
-    time::{Instant, sleep},
-};
+use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tonic::transport::{Endpoint, Uri};
 use tonic_health::pb::{HealthCheckRequest, health_client::HealthClient};
 use tower::service_fn;
 
-use crate::support::{
-    TestNode, failed_start,
-    ring::{POLL_INTERVAL, TIMEOUT},
-    ringtail,
-};
+use crate::support::{TestNode, failed_start, ringtail, wait_for};
 
 /// Writes a new certificate for localhost and its key, and returns the certificate as DER.
 pub(crate) fn issue(certificate: &Path, key: &Path) -> Vec<u8> {
@@ -94,11 +87,8 @@ async fn http_grpc_and_cli_use_tls_and_connections_survive_a_certificate_reload(
 
     let second = issue(&certificate, &key);
     node.hang_up();
-    let (new, started_at) = (client_trusting(&second), Instant::now());
-    while let Err(error) = new.get(&health).send().await {
-        assert!(started_at.elapsed() < TIMEOUT, "{error}");
-        sleep(POLL_INTERVAL).await;
-    }
+    let new = client_trusting(&second);
+    wait_for(async || Ok(new.get(&health).send().await?)).await;
     // The old connection is still open: a new one would fail certificate validation.
     assert_eq!(
         old.get(&health).send().await.unwrap().status(),

@@ -18,7 +18,7 @@ use tonic::{Request, Response, Status, transport::Server};
 
 use crate::support::{
     TestNode, http_client,
-    ring::{BROWSER, SITE, TIMEOUT, count, ring_of_three_with, send, wait_for_ring},
+    ring::{BROWSER, SITE, TIMEOUT, count, ring_of_three_with, send, wait_for_ring, wait_until},
 };
 
 /// All spans that were received so far.
@@ -133,15 +133,13 @@ async fn events_and_queries_are_followed_across_nodes() {
             .iter()
             .any(|span| path_to(spans, span) == ("query query".to_owned(), 2))
     };
-    let querying = async {
-        while !is_forwarded(&spans.borrow()) {
-            for node in &nodes {
-                count(node, &token).await;
-            }
-            tokio::time::sleep(crate::support::ring::POLL_INTERVAL).await;
+    wait_until(async || {
+        for node in &nodes {
+            count(node, &token).await;
         }
-    };
-    timeout(TIMEOUT, querying).await.unwrap();
+        is_forwarded(&spans.borrow())
+    })
+    .await;
 
     let exported = format!("{:?}", *spans.borrow());
     for private in ["private-page", "Chrome", "127.0.0.1", &token] {

@@ -5,14 +5,8 @@ use std::{collections::BTreeMap, fs, path::Path};
 use anyhow::ensure;
 use reqwest::Method;
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
 
-use crate::support::{
-    TestNode,
-    duckdb::duckdb,
-    ring::{POLL_INTERVAL, TIMEOUT},
-    wait_for,
-};
+use crate::support::{TestNode, duckdb::duckdb, wait_for};
 
 const SITE: &str = "semicomplete.com";
 
@@ -199,16 +193,16 @@ async fn assert_retention_keeps_reports(node: &TestNode, token: &str) {
     let before = report(node, "time:day", &["visits", "pageviews"]).await;
     let set = node.cli(&["site", "set", SITE, "--archive-days", "400"]);
     assert!(set.status.success());
-    let started_at = Instant::now();
-    loop {
+    wait_for(async || {
         let bytes = bytes_by_table(node, token).await;
-        if !bytes.contains_key("events") && !bytes.contains_key("visits") {
-            assert!(bytes.contains_key("changes"), "settings stay: {bytes:?}");
-            break;
-        }
-        assert!(started_at.elapsed() < TIMEOUT, "{bytes:?}");
-        sleep(POLL_INTERVAL).await;
-    }
+        ensure!(
+            !bytes.contains_key("events") && !bytes.contains_key("visits"),
+            "{bytes:?}"
+        );
+        assert!(bytes.contains_key("changes"), "settings stay: {bytes:?}");
+        Ok(())
+    })
+    .await;
     let after = report(node, "time:day", &["visits", "pageviews"]).await;
     assert_eq!(after, before);
     for step in [&["reprocess"][..], &["reprocess", "switch"]] {

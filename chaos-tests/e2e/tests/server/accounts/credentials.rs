@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use reqwest::Method;
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
 use super::{
@@ -26,15 +27,19 @@ async fn a_script_adds_a_user_and_a_member_and_signs_in() {
             .status
             .success()
     );
-    for (email, input, reason) in [
-        (EMAIL, PASSWORD, "already exists"),
-        ("new@shop.test", "", "8 to 256 characters"),
-        ("new@shop.test", "password1", "too easy to guess"),
-        ("shop.test", PASSWORD, "not an email address"),
+    let mut errors = Vec::new();
+    for (email, input) in [
+        (EMAIL, PASSWORD),
+        ("new@shop.test", ""),
+        ("new@shop.test", "password1"),
+        ("shop.test", PASSWORD),
     ] {
-        let error = String::from_utf8(add(email, input).stderr).unwrap();
-        assert!(error.contains(reason), "{error}");
+        let output = add(email, input);
+        assert!(!output.status.success(), "{output:?}");
+        let error = String::from_utf8(output.stderr).unwrap();
+        errors.push(format!("{email} {input:?} => {error}"));
     }
+    assert_wording("invalid_new_users", errors.concat());
     assert!(
         node.cli(&[
             "member",

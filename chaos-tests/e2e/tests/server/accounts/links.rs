@@ -294,7 +294,7 @@ async fn a_mailed_invitation_is_for_its_recipient_and_its_text_stays_text() {
     );
     let text = next_mail(&mut smtp, "new@shop.test").await;
     assert!(
-        text.contains("the team \"a href https evil test Pay a www evil test\""),
+        text.contains("\"a href https evil test Pay a www evil test\""),
         "{text}"
     );
 

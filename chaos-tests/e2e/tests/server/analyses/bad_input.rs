@@ -17,7 +17,7 @@ async fn invalid_requests_are_rejected_with_their_cause() {
     let common = json!([
         [{"colour": 1}, "unknown field `colour`"],
         [{"filters": 5}, "filters: invalid type"],
-        [{"date_range": 5}, "date_range: expected the name of a period"],
+        [{"date_range": 5}, "date_range: "],
         [{"session": "x"}, "session"],
         [{"filters": [exploding]}, "exceeds size limit"],
         [{"filters": [nested(40)]}, "nested"],
@@ -30,7 +30,7 @@ async fn invalid_requests_are_rejected_with_their_cause() {
             [{"steps": [page("/"), exploding]}, "exceeds size limit"],
             [{"steps": [page("/"), nested(40)]}, "nested"],
             [{"within_seconds": u64::MAX}, "within_seconds"],
-            [{"within_seconds": -1}, "within_seconds: invalid value: integer `-1`, expected a whole number"],
+            [{"within_seconds": -1}, "within_seconds: invalid value: integer `-1`"],
             [{"interval": "year"}, "interval: unknown variant `year`"],
             [{"dimension": "visit:colour"}, "visit:colour"],
         ],

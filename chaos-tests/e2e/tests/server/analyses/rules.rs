@@ -4,26 +4,26 @@ use ringtail_testkit::assert_wording;
 
 use super::*;
 
-/// The link, the referrer, and parts of the expected rules for the source and the channel.
+/// The link, the referrer and the channel or medium that the rule for the channel must name.
 #[rustfmt::skip]
-const ARRIVALS: [[&str; 4]; 8] = [
-    ["/", "", "no utm_source and no external referrer", "Direct applies"],
-    ["/", "https://www.google.de/", "google.de, which the list of known sources names Google", "Organic Search applies"],
-    ["/", "https://blog.example/post", "blog.example/post, which is not in the list", "Referral applies"],
-    ["/?utm_source=facebook&utm_medium=cpc", "https://www.google.de/", "utm_source “facebook”", "Paid Social applies"],
-    ["/?gclid=1", "https://www.google.de/", "The referrer was google.de", "implies the medium “cpc”"],
-    ["/?msclkid=1", "", "probably came from a click id", "Paid Search applies"],
-    ["/?dclid=1", "", "probably came from a click id", "implies the medium “display”"],
-    ["/?ref=newsletter", "", "probably came from the parameter “ref”", "Email applies"],
+const ARRIVALS: [[&str; 3]; 8] = [
+    ["/", "", "Direct"],
+    ["/", "https://www.google.de/", "Organic Search"],
+    ["/", "https://blog.example/post", "Referral"],
+    ["/?utm_source=facebook&utm_medium=cpc", "https://www.google.de/", "Paid Social"],
+    ["/?gclid=1", "https://www.google.de/", "“cpc”"],
+    ["/?msclkid=1", "", "Paid Search"],
+    ["/?dclid=1", "", "“display”"],
+    ["/?ref=newsletter", "", "Email"],
 ];
 
-async fn assert_rule(node: &TestNode, visitor: usize, field: &str, expected: &str) {
+/// Returns the rules for the source and the channel of a visitor's visit. The latter must name `expected`.
+async fn explain(node: &TestNode, visitor: usize, expected: &str) -> String {
     let list = analyze(node, "visits", json!({"visitor": visitor.to_string()})).await;
-    let rule = list["visits"][0][field].as_str();
-    assert!(
-        rule.is_some_and(|rule| rule.contains(expected)),
-        "{expected}: {list}"
-    );
+    let [source, channel] =
+        ["source_rule", "channel_rule"].map(|field| list["visits"][0][field].as_str().unwrap());
+    assert!(channel.contains(expected), "{expected}: {list}");
+    format!("{source} | {channel}")
 }
 
 #[tokio::test]
@@ -33,10 +33,12 @@ async fn visits_name_the_built_in_rules_and_the_rules_of_the_site() {
         event(&visitor.to_string(), 1, link, json!({"referrer": referrer}))
     });
     let node = node_with(Host::InProcess, &events.collect::<Vec<_>>()).await;
-    for (visitor, [_, _, source, channel]) in arrivals {
-        assert_rule(&node, visitor, "source_rule", source).await;
-        assert_rule(&node, visitor, "channel_rule", channel).await;
+    let mut explanations = Vec::new();
+    for (visitor, [link, referrer, channel]) in arrivals {
+        let explanation = explain(&node, visitor, channel).await;
+        explanations.push(format!("{link} {referrer:?} => {explanation}"));
     }
+    assert_wording("built_in_source_rules", explanations.join("\n"));
 
     let file = tempfile::NamedTempFile::new().unwrap();
     let rules = "[[channels]]\nchannel = 'Blogs'\nreferrer_host = 'blog.*'\n\
@@ -46,28 +48,16 @@ async fn visits_name_the_built_in_rules_and_the_rules_of_the_site() {
         &node,
         &["reprocess", "--rules", file.path().to_str().unwrap()],
     );
-    assert_rule(&node, 2, "channel_rule", "Referral applies").await;
+    explain(&node, 2, "Referral").await;
     wait_until(async || {
         node.cli(&["reprocess", "switch", "--site", SITE])
             .status
             .success()
     })
     .await;
-    assert_rule(&node, 1, "channel_rule", "Organic Search applies").await;
-    assert_rule(
-        &node,
-        2,
-        "channel_rule",
-        "Rule 1 of the site's own channel rules assigns “Blogs”",
-    )
-    .await;
-    assert_rule(
-        &node,
-        4,
-        "channel_rule",
-        "Rule 2 of the site's own channel rules assigns “Ads”",
-    )
-    .await;
+    explain(&node, 1, "Organic Search").await;
+    assert_wording("first_channel_rule", explain(&node, 2, "“Blogs”").await);
+    assert_wording("second_channel_rule", explain(&node, 4, "“Ads”").await);
 }
 
 #[tokio::test]

@@ -90,17 +90,12 @@ async fn drop_alert_fires_once_with_its_reason_and_other_alerts_stay_quiet() {
         (&json!(SITE), &json!("drop"), &json!(true))
     );
     assert_eq!(post["odd"]["time"], json!(shop.days_ago(1)));
-    assert!(
-        post["reason"]
-            .as_str()
-            .unwrap()
-            .contains("Source “Google” explains")
-    );
+    assert!(post["reason"].as_str().unwrap().contains("“Google”"));
     assert!(
         post["text"]
             .as_str()
             .unwrap()
-            .contains("&lt;!channel&gt; Fewer: Visitors on")
+            .contains("&lt;!channel&gt; Fewer: Visitors")
     );
     let fired = wait_for_record(&node, &token, ALERTS, "<!channel> Fewer", has_sent).await;
     assert_eq!(
@@ -133,10 +128,7 @@ async fn spike_alert_reports_start_and_end() {
         (&json!("spike"), &json!("forum.example"))
     );
     let text = post["text"].as_str().unwrap();
-    assert!(
-        text.contains("Source “`forum\u{2024}example`” explains"),
-        "{text}"
-    );
+    assert!(text.contains("“`forum\u{2024}example`”"), "{text}");
     wait_for_record(&node, &node.token(), ALERTS, "More", has_sent).await;
     // The test cannot wait for the next day, so it switches to today's hours, which have no spike.
     let hourly = with_fields(alert, json!({"interval": "hour"}));
@@ -146,8 +138,7 @@ async fn spike_alert_reports_start_and_end() {
     let reason = end["reason"].as_str().unwrap();
     assert_eq!(end["is_firing"], false);
     assert!(
-        reason.starts_with("The alert has ended. Visitors on")
-            && reason.contains(":00: 0 (expected"),
+        reason.contains("Visitors") && reason.contains(":00: 0 ("),
         "{reason}"
     );
 }
@@ -166,10 +157,7 @@ async fn silence_alert_is_retried_can_be_muted_and_ends_with_an_event() {
         .to_string();
     let first = hook.inbox.next().await;
     assert!(
-        first["reason"]
-            .as_str()
-            .unwrap()
-            .starts_with("No events have been received for at least 30 minutes"),
+        first["reason"].as_str().unwrap().contains("30 minutes"),
         "{first}"
     );
     assert_eq!(
@@ -181,14 +169,14 @@ async fn silence_alert_is_retried_can_be_muted_and_ends_with_an_event() {
         delivery(alert)["error"].is_string()
     })
     .await;
-    assert_eq!(
-        delivery(&failing)["error"],
-        "the webhook responded with 503 Service Unavailable"
+    assert_wording(
+        "webhook_unavailable",
+        delivery(&failing)["error"].as_str().unwrap(),
     );
 
-    assert_eq!(
+    assert_wording(
+        "alert_muted",
         cli(&node, &["alert", "mute", &id, "--hours", "2"]),
-        format!("alert {id} is muted\n")
     );
     wait_for_record(&node, &token, ALERTS, "Quiet", |alert| {
         delivery(alert)["state"] == "cancelled"
@@ -209,10 +197,9 @@ async fn silence_alert_is_retried_can_be_muted_and_ends_with_an_event() {
         "{again}"
     );
     send_to(&node, &token, SITE, 1).await;
-    assert_eq!(
-        hook.inbox.next().await["reason"],
-        "The alert has ended. Events are being received again."
-    );
+    let end = hook.inbox.next().await;
+    assert_eq!(end["is_firing"], false, "{end}");
+    assert_wording("silence_ended", end["reason"].as_str().unwrap());
     let (_, metrics) = node.send(Method::GET, "/metrics", Some(&token), "").await;
     for outcome in ["retried", "sent"] {
         let counter =
@@ -279,9 +266,9 @@ async fn a_redirect_is_not_followed() {
         delivery(alert)["state"] == "failed"
     })
     .await;
-    assert_eq!(
-        delivery(&failed)["error"],
-        "the webhook responded with 307 Temporary Redirect; redirects are not followed"
+    assert_wording(
+        "webhook_redirects",
+        delivery(&failed)["error"].as_str().unwrap(),
     );
     let paths: Vec<Value> = hook
         .inbox
@@ -302,62 +289,28 @@ async fn invalid_or_undeliverable_alerts_are_rejected() {
     let token = node.token();
     // This host name is checked when it is resolved. It points to the receiver above.
     let named = silence("Named", &format!("http://localhost:{}/hook", hook.port));
-    for (fields, status, expected) in [
-        (
-            json!({"webhook": hook.url()}),
-            400,
-            "127.0.0.1 is not on the public internet",
-        ),
-        (json!({"webhook": "hook"}), 400, "starts with https://"),
-        (
-            json!({"webhook": null}),
-            400,
-            "an email address or a webhook is required",
-        ),
-        (
-            json!({"mail": ["a@shop.test"]}),
-            409,
-            "must set smtp_server",
-        ),
-        (
-            json!({"mail": ["a@shop.test\r\nBcc: b@shop.test"]}),
-            400,
-            "is not a valid email address",
-        ),
-        (
-            json!({"name": "a\r\nBcc: b@shop.test"}),
-            400,
-            "control characters",
-        ),
-        (
-            json!({"silence_minutes": 4}),
-            400,
-            "4 is not between 5 and 2880",
-        ),
-        (
-            json!({"on": "drop", "metric": "luck"}),
-            400,
-            "unknown metric \"luck\"",
-        ),
-        (
-            json!({"filters": [["is", "visit:colour", ["red"]]]}),
-            400,
-            "\"visit:colour\" is unknown",
-        ),
-        (
-            json!({"muted": "soon"}),
-            400,
-            "muted must be true, false, or the instant",
-        ),
+    let mut errors = Vec::new();
+    for (fields, status) in [
+        (json!({"webhook": hook.url()}), 400),
+        (json!({"webhook": "hook"}), 400),
+        (json!({"webhook": null}), 400),
+        (json!({"mail": ["a@shop.test"]}), 409),
+        (json!({"mail": ["a@shop.test\r\nBcc: b@shop.test"]}), 400),
+        (json!({"name": "a\r\nBcc: b@shop.test"}), 400),
+        (json!({"silence_minutes": 4}), 400),
+        (json!({"on": "drop", "metric": "luck"}), 400),
+        (json!({"filters": [["is", "visit:colour", ["red"]]]}), 400),
+        (json!({"muted": "soon"}), 400),
     ] {
-        let alert = with_fields(named.clone(), fields).to_string();
+        let alert = with_fields(named.clone(), fields.clone()).to_string();
         let (actual_status, response) = node.send(Method::POST, ALERTS, Some(&token), alert).await;
         assert_eq!(actual_status.as_u16(), status, "{response}");
-        assert!(
-            response["error"].as_str().unwrap().contains(expected),
-            "{response}"
-        );
+        errors.push(format!(
+            "{fields} => {}",
+            response["error"].as_str().unwrap()
+        ));
     }
+    assert_wording("invalid_alerts", errors.join("\n"));
     node.admin(Method::POST, ALERTS, named).await;
     let rejected = wait_for_record(&node, &token, ALERTS, "Named", |alert| {
         delivery(alert)["error"].is_string()

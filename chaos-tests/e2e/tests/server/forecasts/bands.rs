@@ -3,6 +3,7 @@
 use anyhow::ensure;
 use jiff::{Timestamp, ToSpan as _, civil::date};
 use reqwest::{Method, StatusCode};
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
 use super::{
@@ -122,13 +123,10 @@ async fn anomalies_are_found_and_explained_for_any_metric_and_segment() {
     assert!(hours["past"][2]["value"].is_null() && hours["past"][3]["value"].is_number());
 
     let short_history = forecast_with(json!({"date_range": ["2025-09-29", "2025-10-03"]})).await;
-    let message = "too little history: 5 of the required 14 completed days";
-    assert_eq!(
-        (
-            &short_history["unavailable"]["message"],
-            &short_history["forecast"]
-        ),
-        (&json!(message), &json!([]))
+    assert_eq!(short_history["forecast"], json!([]));
+    assert_wording(
+        "forecast_with_short_history",
+        short_history["unavailable"]["message"].as_str().unwrap(),
     );
     let printed = cli(
         &node,
@@ -141,7 +139,7 @@ async fn anomalies_are_found_and_explained_for_any_metric_and_segment() {
         ],
     );
     eprintln!("{printed}");
-    assert!(printed.contains("\n2025-10-30  - ") && printed.contains("Source “Google” explains"));
+    assert!(printed.contains("\n2025-10-30  - ") && printed.contains("“Google”"));
 }
 
 #[tokio::test]
@@ -264,34 +262,27 @@ async fn forecasts_use_report_permissions_and_reject_invalid_queries() {
             "{secret}"
         );
     }
-    for (fields, expected) in [
-        (json!({"metric": "luck"}), "unknown metric \"luck\""),
-        (json!({"metric": "*"}), "cannot be forecast"),
-        (json!({"interval": "week"}), "expected `hour` or `day`"),
-        (json!({"horizon": 36}), "the maximum is 35 days"),
-        (json!({"date_range": "751d"}), "more than 750 days"),
-        (
-            json!({"date_range": "32d", "interval": "hour"}),
-            "more than 744 hours",
-        ),
-        (
-            json!({"filters": [["is", "segment", [9]]]}),
-            "unknown segment 9",
-        ),
-        (
-            json!({"explain": 1}),
-            "explain must be true, false or the time",
-        ),
-        (json!({"generation": 1}), "unknown field"),
+    let mut errors = Vec::new();
+    for fields in [
+        json!({"metric": "luck"}),
+        json!({"metric": "*"}),
+        json!({"interval": "week"}),
+        json!({"horizon": 36}),
+        json!({"date_range": "751d"}),
+        json!({"date_range": "32d", "interval": "hour"}),
+        json!({"filters": [["is", "segment", [9]]]}),
+        json!({"explain": 1}),
+        json!({"generation": 1}),
     ] {
-        let body = with_fields(request.clone(), fields).to_string();
+        let body = with_fields(request.clone(), fields.clone()).to_string();
         let (status, response) = node
             .send(Method::POST, "/api/v1/forecast", Some(&node.token()), body)
             .await;
         assert_eq!(status, StatusCode::BAD_REQUEST, "{response}");
-        assert!(
-            response["error"].as_str().unwrap().contains(expected),
-            "{response}"
-        );
+        errors.push(format!(
+            "{fields} => {}",
+            response["error"].as_str().unwrap()
+        ));
     }
+    assert_wording("invalid_forecasts", errors.join("\n"));
 }

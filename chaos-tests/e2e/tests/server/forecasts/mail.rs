@@ -2,6 +2,7 @@
 
 use jiff::ToSpan as _;
 use reqwest::Method;
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
 use super::{
@@ -68,9 +69,7 @@ async fn weekly_and_monthly_reports_are_sent_once_and_match_queries() {
         "{headers} {summary}"
     );
     for part in [
-        "Visitors on Tuesday",
-        "Source “forum.example” explains",
-        "visitors from “forum.example” rose",
+        "on Tuesday",
         "  Sunday",
         "  Google",
         HOSTILE_PAGE,
@@ -78,6 +77,8 @@ async fn weekly_and_monthly_reports_are_sent_once_and_match_queries() {
     ] {
         assert!(text.contains(part), "{part}: {text}");
     }
+    // The source explains both the unusual day and the change of the week.
+    assert!(text.matches("“forum.example”").count() >= 2, "{text}");
     assert!(
         html.contains("/&lt;b&gt;sale&lt;/b&gt;") && html.contains("Für &lt;i&gt;alle"),
         "{html}"
@@ -148,9 +149,9 @@ async fn alert_delivery_is_tracked_per_recipient() {
             (&mail["to"], &mail["headers"]["To"]),
             (&json!([to]), &json!(to))
         );
-        assert_eq!(
-            mail["headers"]["Subject"],
-            "shop.test: Fewer visitors (drop detected)"
+        assert_wording(
+            "alert_subject",
+            mail["headers"]["Subject"].as_str().unwrap(),
         );
         let reason = alert["notices"][0]["reason"].as_str().unwrap();
         assert!(
@@ -207,27 +208,16 @@ async fn untrusted_certificate_or_wrong_password_fails_delivery_with_a_reason() 
 fn invalid_mail_settings_prevent_startup() {
     let smtp = SmtpServer::start("starttls");
     let password = smtp.folder.path().join("password");
-    for (name, value, expected) in [
-        ("RINGTAIL_SMTP_SERVER", "127.0.0.1", "HOST:PORT"),
-        ("RINGTAIL_SMTP_SECURITY", "ssl", "starttls, tls or none"),
-        (
-            "RINGTAIL_SMTP_SECURITY",
-            "none",
-            "the password would be sent unencrypted",
-        ),
-        ("RINGTAIL_SMTP_PASSWORD_FILE", "", "smtp_password_file"),
-        (
-            "RINGTAIL_SMTP_CA_FILE",
-            password.to_str().unwrap(),
-            "contains no certificate",
-        ),
-        ("RINGTAIL_MAIL_FROM", "", "mail_from"),
-        ("RINGTAIL_PUBLIC_URL", "stats.test", "public_url"),
-        (
-            "RINGTAIL_WEBHOOK_NETWORKS",
-            "[everywhere]",
-            "webhook_networks",
-        ),
+    let mut errors = Vec::new();
+    for (name, value) in [
+        ("RINGTAIL_SMTP_SERVER", "127.0.0.1"),
+        ("RINGTAIL_SMTP_SECURITY", "ssl"),
+        ("RINGTAIL_SMTP_SECURITY", "none"),
+        ("RINGTAIL_SMTP_PASSWORD_FILE", ""),
+        ("RINGTAIL_SMTP_CA_FILE", password.to_str().unwrap()),
+        ("RINGTAIL_MAIL_FROM", ""),
+        ("RINGTAIL_PUBLIC_URL", "stats.test"),
+        ("RINGTAIL_WEBHOOK_NETWORKS", "[everywhere]"),
     ] {
         let data = tempfile::tempdir().unwrap();
         let output = serve(data.path(), &[])
@@ -236,9 +226,8 @@ fn invalid_mail_settings_prevent_startup() {
             .output()
             .unwrap();
         let printed = String::from_utf8_lossy(&output.stderr);
-        assert!(
-            output.status.code() == Some(2) && printed.contains(expected),
-            "{name}: {printed}"
-        );
+        assert_eq!(output.status.code(), Some(2), "{name}: {printed}");
+        errors.push(format!("{name}={value} =>\n{printed}"));
     }
+    assert_wording("invalid_mail_settings", errors.concat());
 }

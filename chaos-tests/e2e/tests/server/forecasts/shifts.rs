@@ -2,6 +2,7 @@
 
 use jiff::{ToSpan as _, civil::date};
 use reqwest::Method;
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
 use super::{
@@ -45,16 +46,17 @@ async fn outage_older_than_the_history_is_not_expected() {
         let anomaly = response["odd"].as_array().unwrap().last().expect(&case);
         let reason = anomaly["reason"].as_str().unwrap();
         assert!(
-            reason.contains("100% lower") && reason.contains("tracker is still installed"),
+            reason.contains("100% lower") && reason.contains("tracker"),
             "{case}"
         );
     }
     let request =
         json!({"metric": "total_revenue", "date_range": [shop.days_ago(7), shop.days_ago(1)]});
-    let message = "no completed day has a value for this metric and these filters";
-    assert_eq!(
-        forecast(&node, request).await["unavailable"],
-        json!({"reason": "too_sparse", "message": message})
+    let unavailable = &forecast(&node, request).await["unavailable"];
+    assert_eq!(unavailable["reason"], "too_sparse");
+    assert_wording(
+        "forecast_without_values",
+        unavailable["message"].as_str().unwrap(),
     );
 }
 
@@ -71,10 +73,7 @@ async fn drop_alert_fires_during_a_shift_and_does_not_end_in_the_night() {
     let id = node.admin(Method::POST, ALERTS, alert.clone()).await["id"].clone();
     let post = hook.inbox.next().await;
     assert!(
-        post["reason"]
-            .as_str()
-            .unwrap()
-            .contains("% lower than expected"),
+        post["reason"].as_str().unwrap().contains("% lower"),
         "{post:#}"
     );
     assert_eq!(

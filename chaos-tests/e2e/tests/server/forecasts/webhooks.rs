@@ -4,6 +4,7 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use jiff::Timestamp;
 use reqwest::Method;
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 use sha2::Sha256;
 
@@ -87,10 +88,7 @@ async fn notifications_and_tests_are_signed_and_retry_after_is_obeyed() {
         "{test}"
     );
     hook.respond_with(204);
-    assert_eq!(
-        cli(&node, &["alert", "test", &id]),
-        "the webhook accepted the test\n"
-    );
+    assert_wording("webhook_test_accepted", cli(&node, &["alert", "test", &id]));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -133,8 +131,9 @@ async fn each_chat_service_gets_its_format_and_tests_are_limited() {
             json!({"is_sent": true, "error": null})
         );
         let post = hook.inbox.next().await;
-        let expected = format!("{SITE}, {format}: This is a test. The alert has not fired.");
-        assert_eq!(post.pointer(pointer).unwrap(), &expected);
+        let text = post.pointer(pointer).unwrap().as_str().unwrap();
+        let message = text.strip_prefix(&format!("{SITE}, {format}: "));
+        assert_wording("webhook_test", message.expect(text));
         assert_eq!(post.get("reason").is_some(), has_own_fields, "{post}");
     }
     let token = node.token();

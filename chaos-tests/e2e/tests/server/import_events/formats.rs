@@ -1,6 +1,7 @@
 //! Each format yields the expected reports.
 
 use reqwest::Method;
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
 use super::{ImportSite, counts};
@@ -43,9 +44,14 @@ pub(super) async fn json_lines_count_like_live_events(site: ImportSite<'_>) {
 
     let receipt = site.import("events", &file);
     assert_eq!(counts(&receipt), [7, 0]);
+    let error = &receipt["errors"][0];
     assert_eq!(
-        receipt["errors"][0],
-        json!({"file": "events", "line": 7, "cause": "time: is required"})
+        (&error["file"], &error["line"]),
+        (&json!("events"), &json!(7))
+    );
+    assert_wording(
+        "imported_event_without_time",
+        error["cause"].as_str().unwrap(),
     );
     assert_eq!(
         [

@@ -1,6 +1,7 @@
 //! Undoing imports in a ring.
 
 use reqwest::Method;
+use ringtail_testkit::assert_wording;
 use serde_json::Value;
 use tokio_postgres::NoTls;
 
@@ -86,11 +87,7 @@ async fn undone_import_is_gone_everywhere_and_can_be_imported_again() {
         "undoing"
     );
     site.json(&["import", "undo", &ids[0], "--detach"]);
-    assert!(
-        site.run(&import_log)
-            .unwrap_err()
-            .contains("is being undone")
-    );
+    assert_wording("import_during_undo", site.run(&import_log).unwrap_err());
     for id in [&ids[3], &ids[0]] {
         site.json(&["import", "undo", id]);
     }

@@ -1,6 +1,6 @@
 //! Chunks, interruptions and unreadable files.
 
-use std::{fs::File, io::Write as _, process::Command};
+use std::{fs::File, io::Write as _};
 
 use flate2::{Compression, write::GzEncoder};
 use reqwest::{Method, StatusCode};
@@ -8,7 +8,7 @@ use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
 use super::{ImportSite, counts};
-use crate::support::binary;
+use crate::support::binary_command;
 
 async fn post(site: ImportSite<'_>, parameters: &str, body: &str) -> (StatusCode, Value) {
     let path = format!("/api/v1/imports/events?site={}&{parameters}", site.domain);
@@ -40,41 +40,32 @@ async fn upload(site: ImportSite<'_>, file: &str, chunks: usize) -> [u64; 2] {
 
 pub(super) async fn unreadable_files_store_nothing(site: ImportSite<'_>) {
     let ambiguous = "date,url\n01/02/2024,/";
-    for (parameters, file, expected) in [
-        ("", "", "line 1: the file is empty"),
-        ("", "a,b\n1,2", "line 1: no header"),
-        (
-            "",
-            ambiguous,
-            "line 2: column `date`: `01/02/2024` can have the day or the month first",
-        ),
-        ("", "{\"nmae\":\"a\"}", "unknown field `nmae`"),
-        ("", "date,url\n1980-01-01,/", "line 2: time: is before 1995"),
-        (
-            "",
-            "date,event\n2024-01-01,refund",
-            "line 2: the refund has no order id",
-        ),
+    let mut errors = Vec::new();
+    for (parameters, file) in [
+        ("", ""),
+        ("", "a,b\n1,2"),
+        ("", ambiguous),
+        ("", "{\"nmae\":\"a\"}"),
+        ("", "date,url\n1980-01-01,/"),
+        ("", "date,event\n2024-01-01,refund"),
         (
             "",
             &format!("date,url,city\n2024-01-01,/,{}", "x".repeat(2_001)),
-            "longer than 2000",
         ),
-        (
-            "",
-            &format!("date,url,props.{}", "x".repeat(2_001)),
-            "more than 2000 bytes",
-        ),
-        ("&cursor=abc", ambiguous, "the cursor is invalid"),
-        ("&date_order=ymd", ambiguous, "dmy or mdy"),
-        ("&currency=euro", ambiguous, "such as EUR"),
+        ("", &format!("date,url,props.{}", "x".repeat(2_001))),
+        ("&cursor=abc", ambiguous),
+        ("&date_order=ymd", ambiguous),
+        ("&currency=euro", ambiguous),
     ] {
         let (status, response) = post(site, &format!("last=true{parameters}"), file).await;
-        assert!(
-            status == 400 && response["error"].as_str().unwrap().contains(expected),
-            "{response}"
-        );
+        assert_eq!(status, 400, "{response}");
+        let start: String = file.chars().take(40).collect();
+        errors.push(format!(
+            "{start:?}{parameters} => {}",
+            response["error"].as_str().unwrap()
+        ));
     }
+    assert_wording("unreadable_uploads", errors.join("\n"));
     assert_eq!(site.json(&["import", "list"])["imports"], json!([]));
     assert_wording(
         "unknown_import",
@@ -128,7 +119,7 @@ pub(super) async fn compressed_input_is_read_in_chunks(site: ImportSite<'_>) {
     }
     // Only the second chunk shows the order of day and month.
     writeln!(file, "last,13/02/2024,Pan,1,").unwrap();
-    let output = Command::new(binary())
+    let output = binary_command()
         .args(["import", "events", "--site", site.domain, "-", "--data-dir"])
         .arg(site.node.data.path())
         .stdin(File::open(site.write("orders.gz", file.finish().unwrap())).unwrap())

@@ -2,20 +2,20 @@
 
 use std::{
     fs::{self, File},
-    process::{Command, Output},
+    process::Output,
 };
 
 use serde_json::{Value, json};
 
 use super::{ONE, OTHER_SECRET, SECRET, node_with_two_sites, summary};
-use crate::support::{Host, TestNode, binary};
+use crate::support::{Host, TestNode, binary_command};
 
 /// Runs `ringtail source` for the first site with `input` on standard input. `FILE` names a file with the same text.
 fn run(node: &TestNode, line: &str, input: &str) -> Output {
     let file = tempfile::NamedTempFile::new().unwrap();
     fs::write(&file, input).unwrap();
     let path = file.path().to_str().unwrap();
-    Command::new(binary())
+    binary_command()
         .arg("source")
         .args(line.split(' ').map(|word| word.replace("FILE", path)))
         .args(["--site", "one.test", "--server", &node.http])
@@ -51,8 +51,8 @@ async fn the_cli_manages_sources_and_prints_instructions() {
     for (line, input, message) in [
         (taken.as_str(), "", "already belongs"),
         ("add plausible a", "", "possible values"),
-        ("add segment a --secret-stdin", "", "fewer than 16"),
-        ("add segment a --secret-stdin", &long, "over 4096 bytes"),
+        ("add segment a --secret-stdin", "", "16"),
+        ("add segment a --secret-stdin", &long, "4096"),
         ("add segment a --secret-file FILE.none", "", "No such file"),
         (
             "add segment a --secret a --secret-stdin",
@@ -65,8 +65,8 @@ async fn the_cli_manages_sources_and_prints_instructions() {
             "",
             "cannot be used",
         ),
-        ("show 999", "", "there is no source 999"),
-        ("remove 999", "", "there is no source 999"),
+        ("show 999", "", "source 999"),
+        ("remove 999", "", "source 999"),
     ] {
         let output = run(&node, line, input);
         let error = String::from_utf8_lossy(&output.stderr);

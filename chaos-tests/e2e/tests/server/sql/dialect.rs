@@ -1,6 +1,8 @@
 //! Tests that statements have the same semantics as in Postgres.
 
-use super::{SAMPLE, assert_sql_error, connect, report_rows, rows};
+use ringtail_testkit::assert_wording;
+
+use super::{SAMPLE, assert_sql_error, connect, report_rows, rows, sql_error};
 use crate::support::TestNode;
 
 /// The first instant falls on a different day in New York than in UTC. The second is in daylight saving time.
@@ -112,12 +114,10 @@ pub(super) async fn statements_have_postgres_semantics(node: &TestNode) {
     )
     .await;
     assert_sql_error(&client, "SET TIME ZONE 'Mars/Olympus'", "Europe/Berlin").await;
-    assert_sql_error(
-        &client,
-        "SELECT to_char(day, 'YYYY-RM') FROM events",
-        "to_char does not support the pattern",
-    )
-    .await;
+    assert_wording(
+        "sql_unknown_date_pattern",
+        sql_error(&client, "SELECT to_char(day, 'YYYY-RM') FROM events").await,
+    );
     assert_sql_error(
         &client,
         "SELECT now() AT TIME ZONE 'Mars/Olympus'",
@@ -125,12 +125,10 @@ pub(super) async fn statements_have_postgres_semantics(node: &TestNode) {
     )
     .await;
     assert_sql_error(&client, "SELECT to_timestamp(1772939278000)", "too large").await;
-    assert_sql_error(
-        &client,
-        "SELECT 'abc' SIMILAR TO 'b'",
-        "SIMILAR TO is not supported",
-    )
-    .await;
+    assert_wording(
+        "sql_similar_to",
+        sql_error(&client, "SELECT 'abc' SIMILAR TO 'b'").await,
+    );
     // However a day is written, it is interpreted in the connection's time zone.
     let day = rows(
         &client,

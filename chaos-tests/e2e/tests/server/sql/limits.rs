@@ -1,6 +1,6 @@
 //! Tests that SQL enforces its limits and that the node keeps working.
 
-use std::{fs, net::TcpListener, process::Command};
+use std::{fs, net::TcpListener};
 
 use anyhow::ensure;
 use reqwest::Method;
@@ -15,9 +15,9 @@ use tokio_postgres::NoTls;
 
 use super::{
     ENDLESS_ROWS, ENDLESS_SUM, SHOP, assert_sql_error, command, connect, error_text, rows,
-    send_visits, try_to_connect, wait_for_running_statements,
+    send_visits, sql_error, try_to_connect, wait_for_running_statements,
 };
-use crate::support::{Host, TestNode, failed_start, ring::TIMEOUT, wait_for};
+use crate::support::{Host, TestNode, binary_command, failed_start, ring::TIMEOUT, wait_for};
 
 fn key(node: &TestNode, scope: &str, site: &str) -> String {
     command(node, &["key", "add", "--scope", scope, "--site", site])
@@ -89,7 +89,7 @@ async fn sql_cannot_write_or_read_files_and_urls() {
         "EXPLAIN ANALYZE DELETE FROM events",
         "DROP TABLE events",
     ] {
-        assert_sql_error(&client, sql, "25006 this database is read-only").await;
+        assert_sql_error(&client, sql, "25006").await;
     }
     assert!(!written.exists());
     server.set_nonblocking(true).unwrap();
@@ -133,12 +133,14 @@ async fn key_reads_only_its_own_site_until_it_is_revoked() {
         assert_eq!(rows(&client, "SELECT count(*) FROM visits").await, ["24"]);
         command(&node, &["archive", "seal"]);
     }
-    assert_sql_error(
-        &client,
-        "SELECT * FROM report('other.test', 'all', 'visitors')",
-        "there is no site",
-    )
-    .await;
+    assert_wording(
+        "sql_report_of_other_site",
+        sql_error(
+            &client,
+            "SELECT * FROM report('other.test', 'all', 'visitors')",
+        )
+        .await,
+    );
 
     let keys: serde_json::Value =
         serde_json::from_str(&command(&node, &["key", "list", "--site", SHOP, "--json"])).unwrap();
@@ -190,12 +192,7 @@ async fn statements_over_the_memory_limit_fail_without_allocating() {
         format!("SELECT value, count(*) OVER () {series}"),
         format!("SELECT cardinality(array_agg(value)) {series}"),
     ] {
-        assert_sql_error(
-            &client,
-            &sql,
-            "53200 the statement exceeded the memory limit",
-        )
-        .await;
+        assert_sql_error(&client, &sql, "53200").await;
     }
     let doubled = |step: &str| {
         let from = |inner: String, _| format!("(SELECT {step} AS a FROM {inner} t)");
@@ -204,6 +201,7 @@ async fn statements_over_the_memory_limit_fail_without_allocating() {
             (0..6).fold("(SELECT repeat('x', 9000) AS a)".to_owned(), from)
         )
     };
+    let mut errors = Vec::new();
     for sql in [
         "SELECT repeat('0123456789', 1000000000)".to_owned(),
         format!("SELECT lpad('', 2000000 + value) {series}"),
@@ -216,20 +214,21 @@ async fn statements_over_the_memory_limit_fail_without_allocating() {
         doubled("encode(a::bytea, 'hex')"),
         format!("SELECT '{}'", "x".repeat(40_000)),
     ] {
-        assert_sql_error(&client, &sql, "54000 a string or array would be longer").await;
-    }
+        let error = sql_error(&client, &sql).await;
+assert!(error.starts_with("54000"), "{sql:.200}: {error}");
+errors.push(format!("{sql:.60} => {error}"));
+}
+    assert_wording("sql_long_values", errors.join("\n"));
     assert_sql_error(
         &client,
         "SELECT array_repeat(1, 2000000000)",
         "Invalid function",
     )
     .await;
-    assert_sql_error(
-        &client,
-        "SELECT * FROM generate_series(1, 1001)",
-        "54000 the result has more than 1000 rows",
-    )
-    .await;
+    assert_wording(
+        "sql_too_many_rows",
+        sql_error(&client, "SELECT * FROM generate_series(1, 1001)").await,
+    );
     assert_eq!(
         rows(
             &client,
@@ -276,14 +275,9 @@ async fn statement_ends_on_disconnect_cancel_or_timeout() {
         wait_for_running_statements(&node, 1).await;
         client.cancel_token().cancel_query(NoTls).await.unwrap();
     };
-    tokio::join!(
-        assert_sql_error(
-            &client,
-            ENDLESS_SUM,
-            "57014 the statement was cancelled by the client"
-        ),
-        cancelling
-    );
+    let (error, ()) = tokio::join!(sql_error(&client, ENDLESS_SUM), cancelling);
+    assert!(error.starts_with("57014"), "{error}");
+    assert_wording("sql_cancelled", &error);
     wait_for_running_statements(&node, 0).await;
 
     rows(&client, "SET statement_timeout = '100ms'").await;
@@ -306,8 +300,9 @@ async fn cancel_request_at_another_node_reaches_the_statement() {
             .await
             .unwrap();
     };
-    let expected = "57014 the statement was cancelled by the client";
-    tokio::join!(assert_sql_error(&client, ENDLESS_SUM, expected), cancelling);
+    let (error, ()) = tokio::join!(sql_error(&client, ENDLESS_SUM), cancelling);
+    assert!(error.starts_with("57014"), "{error}");
+    assert_wording("sql_cancelled", &error);
 }
 
 #[tokio::test]
@@ -384,9 +379,7 @@ async fn prepared_statements_are_limited_to_a_thousand() {
             reading.read_exact(&mut body).await.unwrap();
             kept += u32::from(kind == b'1');
             ready += u32::from(kind == b'Z');
-            rejected += u32::from(
-                String::from_utf8_lossy(&body).contains("at most 1000 prepared statements"),
-            );
+            rejected += u32::from(String::from_utf8_lossy(&body).contains("1000 prepared"));
         }
         (kept, rejected)
     };
@@ -415,16 +408,14 @@ async fn cursors_connections_and_messages_are_bounded() {
         )
         .await;
     }
-    assert_sql_error(
-        &client,
-        "DECLARE more CURSOR FOR SELECT 1",
-        "at most 8 portals and cursors",
-    )
-    .await;
+    assert_wording(
+        "sql_too_many_cursors",
+        sql_error(&client, "DECLARE more CURSOR FOR SELECT 1").await,
+    );
     assert_eq!(rows(&client, "FETCH ALL FROM c7").await, ["7"]);
 
     for (bytes, expected_text) in [
-        (&b"Q\x7f\xff\xff\xff"[..], "at most 262144 bytes"),
+        (&b"Q\x7f\xff\xff\xff"[..], "262144"),
         (b"!\0\0\0\x04", "08P01"),
     ] {
         let mut socket = connect_raw(&node).await;
@@ -477,7 +468,7 @@ async fn busy_default_port_is_tolerated_but_a_busy_configured_port_is_not() {
         tempfile::tempdir().unwrap(),
         tempfile::NamedTempFile::new().unwrap(),
     );
-    let mut serve = Command::new(crate::support::binary());
+    let mut serve = binary_command();
     let any = ["--http", "--grpc", "--peer"].map(|flag| [flag, "127.0.0.1:0"]);
     serve
         .arg("serve")

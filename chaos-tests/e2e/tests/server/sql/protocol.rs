@@ -4,13 +4,14 @@ use std::error::Error;
 
 use bytes::BytesMut;
 use futures::TryStreamExt as _;
+use ringtail_testkit::assert_wording;
 use tokio_postgres::{
     Client,
     binary_copy::BinaryCopyOutStream,
     types::{Format, FromSql, IsNull, ToSql, Type, to_sql_checked},
 };
 
-use super::{SHOP, assert_sql_error, connect, rows};
+use super::{SHOP, assert_sql_error, connect, rows, sql_error};
 use crate::support::TestNode;
 
 pub(super) async fn parameters_take_the_type_of_their_position(node: &TestNode) {
@@ -225,15 +226,13 @@ pub(super) async fn copy_writes_each_format(node: &TestNode) {
     assert_eq!(hex::encode(&chunks.concat()[19..]), row.replace(' ', ""));
     for (sql, expected) in [
         ("COPY sites TO STDOUT (FORCE_QUOTE *)", "0A000"),
-        (
-            "COPY sites TO STDOUT DELIMITER 'ab'",
-            "one punctuation character",
-        ),
         ("COPY (DELETE FROM sites) TO STDOUT", "25006"),
         ("COPY sites TO 'stdout'", "25006"),
     ] {
         assert_sql_error(&client, sql, expected).await;
     }
+    let error = sql_error(&client, "COPY sites TO STDOUT DELIMITER 'ab'").await;
+    assert_wording("sql_long_delimiter", error);
 }
 
 pub(super) async fn settings_and_errors_behave_as_in_postgres(node: &TestNode) {

@@ -77,13 +77,15 @@ async fn ring_with_sites() -> (Vec<TestNode>, String) {
 async fn wait_for_count(nodes: &[TestNode], key: &str) {
     for node in nodes {
         for site in (0..SITES).map(site) {
-            let started_at = std::time::Instant::now();
-            while report_rows(node, key, &site, "event:name", &["events"]).await
-                != ["Purchase 8", "pageview 32"]
-            {
-                assert!(started_at.elapsed() < crate::support::ring::TIMEOUT);
-                tokio::time::sleep(crate::support::ring::POLL_INTERVAL).await;
-            }
+            wait_for(async || {
+                let counts = report_rows(node, key, &site, "event:name", &["events"]).await;
+                ensure!(
+                    counts == ["Purchase 8", "pageview 32"],
+                    "{site}: {counts:?}"
+                );
+                Ok(())
+            })
+            .await;
         }
     }
 }

@@ -1,20 +1,13 @@
 //! Tests that orders and items in SQL agree with reports.
 
-use std::time::Instant;
-
-use anyhow::ensure;
+use anyhow::{bail, ensure};
 use jiff::{SignedDuration, Timestamp};
 use reqwest::Method;
 use serde_json::{Value, json};
-use tokio::time::sleep;
 use tokio_postgres::Client;
 
 use super::{FAST_CHECKPOINTS, SHOP, command, connect, event, rows, send_visits};
-use crate::support::{
-    TestNode,
-    ring::{POLL_INTERVAL, TIMEOUT},
-    wait_for,
-};
+use crate::support::{TestNode, wait_for};
 
 /// Statements about the events of [`fill_shop`], with their results. `$` stands for the site.
 const EXPECTED_RESULTS: [(&str, &[&str]); 10] = [
@@ -174,14 +167,13 @@ async fn orders_agree_with_reports_in_the_log_in_the_archive_and_after_reprocess
 
 /// Seals the archive until it has this many objects of events.
 async fn seal(node: &TestNode, objects: usize) {
-    let started_at = Instant::now();
-    while command(node, &["archive", "ls", "--paths"])
-        .matches("table=events")
-        .count()
-        < objects
-    {
-        assert!(started_at.elapsed() < TIMEOUT, "expected {objects} objects");
-        sleep(POLL_INTERVAL).await;
-        command(node, &["archive", "seal"]);
-    }
+    wait_for(async || {
+        let paths = command(node, &["archive", "ls", "--paths"]);
+        if paths.matches("table=events").count() < objects {
+            command(node, &["archive", "seal"]);
+            bail!("expected {objects} objects: {paths}");
+        }
+        Ok(())
+    })
+    .await;
 }

@@ -1,5 +1,6 @@
 //! Tests of which domains a site may have.
 
+use ringtail_testkit::assert_wording;
 use serde_json::json;
 
 use super::Tenants;
@@ -18,14 +19,11 @@ async fn a_site_claims_only_its_own_subdomains_unless_the_operator_allows_more()
     {
         for change in [json!({"aliases": [name]}), json!({"domain": name})] {
             let (status, body) = tenants.call(key, CHANGE, change).await;
-            let expected = format!(
-                "domain {} is not available to this site",
-                name.to_lowercase()
-            );
-            assert!(
-                status == 409 && body["error"].as_str().unwrap().starts_with(&expected),
-                "{name}: {body}"
-            );
+            assert_eq!(status, 409, "{name}: {body}");
+            // One snapshot serves all names, because the message must not reveal which of them exist.
+            let error = body["error"].as_str().unwrap();
+            let masked = error.replacen(&name.to_lowercase(), "NAME", 1);
+            assert_wording("unavailable_domain", masked);
         }
     }
     let own = json!({"aliases": ["www.greedy.test", "shop.greedy.test"]});

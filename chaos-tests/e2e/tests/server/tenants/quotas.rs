@@ -4,12 +4,11 @@ use std::io::Write as _;
 
 use reqwest::Method;
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
 
 use super::{GREEDY, QUIET, Tenants};
 use crate::support::{
     Host,
-    ring::{BROWSER, POLL_INTERVAL, TIMEOUT},
+    ring::{BROWSER, wait_until},
 };
 
 const QUOTA: &str = "/api/v1/sites/greedy.test/quota";
@@ -169,12 +168,15 @@ async fn events_are_limited_per_second_and_per_month() {
     tenants
         .limit(json!({"events_per_second": null, "events_per_month": 105}))
         .await;
-    let (started, mut accepted) = (Instant::now(), 100);
-    while !is_dropped(&tenants, GREEDY, "over_quota").await {
-        assert!(started.elapsed() < TIMEOUT);
-        accepted += 1;
-        sleep(POLL_INTERVAL).await;
-    }
+    let mut accepted = 100;
+    wait_until(async || {
+        let is_over_quota = is_dropped(&tenants, GREEDY, "over_quota").await;
+        if !is_over_quota {
+            accepted += 1;
+        }
+        is_over_quota
+    })
+    .await;
     assert!(accepted >= 105, "{accepted}");
     tenants
         .status(

@@ -2,6 +2,7 @@
 
 use futures::{StreamExt as _, stream};
 use reqwest::Response;
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 use tokio::{io::AsyncReadExt as _, net::TcpStream, time::timeout};
 
@@ -49,9 +50,9 @@ async fn all_keys_of_a_site_share_its_streams_and_connections() {
         tenants.connect_sql(&keys[1]).await.unwrap(),
     );
     let error = tenants.connect_sql(&keys[2]).await.unwrap_err();
-    assert!(
-        format!("{error:?}").contains("this site already has 2 connections"),
-        "{error:?}"
+    assert_wording(
+        "sql_connections_of_site",
+        error.as_db_error().unwrap().message(),
     );
     tenants.connect_sql(&tenants.quiet).await.unwrap();
 }
@@ -79,9 +80,9 @@ async fn statements_beyond_the_quota_wait_and_those_beyond_the_queue_fail() {
         .unwrap()
         .unwrap()
         .unwrap_err();
-    assert!(
-        format!("{error:?}").contains("this site already has 16 running or queued statements"),
-        "{error:?}"
+    assert_wording(
+        "sql_statements_of_site",
+        error.as_db_error().unwrap().message(),
     );
     select(&tenants.quiet).await.unwrap();
     running
