@@ -7,7 +7,7 @@ mod rules;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use ringtail_api_model::{AnalysisKind, AnalysisOptions, VisitsResponse};
+use ringtail_api_model::{AnalysisKind, AnalysisOptions, AnalysisRequest, AnalysisResponse};
 use ringtail_gateway::hash_client_id;
 use ringtail_metadata::{Scope, Site};
 use ringtail_query::parse_analysis;
@@ -18,7 +18,7 @@ use self::{drops::GatewayDrops, rules::RuleExplainer};
 use crate::{
     access::ApiCaller,
     error::ApiError,
-    reports::{ReportService, traced},
+    reports::{ReadOutput, ReportService, traced},
     setup_check::SetupCheckService,
 };
 
@@ -43,47 +43,62 @@ impl AnalysisService {
         }
     }
 
-    /// Runs an analysis and returns the result as JSON. Dropping the future cancels it, including any work on other
-    /// nodes.
+    /// Runs an analysis. Dropping the future cancels it, including any work on other nodes.
     pub async fn analyze(
+        &self,
+        caller: &ApiCaller,
+        request: AnalysisRequest,
+    ) -> Result<AnalysisResponse, ApiError> {
+        self.analyze_as(caller, request).await
+    }
+
+    /// Like [`Self::analyze`], for a client that sends and receives JSON.
+    pub async fn analyze_json(
         &self,
         caller: &ApiCaller,
         kind: AnalysisKind,
         body: &[u8],
     ) -> Result<Bytes, ApiError> {
-        let reports = &self.reports;
-        let mut request = parse_analysis(kind, body)?;
-        let site = reports.authorize(caller, &request.scope.site_id, request.scope.generation)?;
-        if let AnalysisOptions::Visits(options) = &mut request.options {
-            // Viewers and guests may not see individuals.
-            reports
-                .access
-                .site(caller, Scope::Read, &request.scope.site_id)?;
-            if let Some(id) = &mut options.visitor {
-                let visitor = hash_client_id(site.id, site.settings.sketch_key, id);
-                *id = format!("{:016x}", visitor.0);
-            }
-        }
-        let response = traced(site.id, reports.analyze_internal(&site, request)).await?;
-        match kind {
-            AnalysisKind::Visits => self.explain_visits(site, response).await,
-            _ => Ok(response),
-        }
+        self.analyze_as(caller, parse_analysis(kind, body)?).await
     }
 
-    async fn explain_visits(&self, site: Arc<Site>, response: Bytes) -> Result<Bytes, ApiError> {
+    async fn analyze_as<T: ReadOutput>(
+        &self,
+        caller: &ApiCaller,
+        mut request: AnalysisRequest,
+    ) -> Result<T, ApiError> {
+        let reports = &self.reports;
+        let site = reports.authorize(caller, &request.scope.site_id, request.scope.generation)?;
+        let AnalysisOptions::Visits(options) = &mut request.options else {
+            return traced(site.id, reports.analyze_internal(&site, request)).await;
+        };
+        // Viewers and guests may not see individuals.
+        reports
+            .access
+            .site(caller, Scope::Read, &request.scope.site_id)?;
+        if let Some(id) = &mut options.visitor {
+            let visitor = hash_client_id(site.id, site.settings.sketch_key, id);
+            *id = format!("{:016x}", visitor.0);
+        }
+        let response = traced(site.id, reports.analyze_internal(&site, request)).await?;
+        self.explain_visits(site, response).await
+    }
+
+    async fn explain_visits<T: ReadOutput>(
+        &self,
+        site: Arc<Site>,
+        mut response: AnalysisResponse,
+    ) -> Result<T, ApiError> {
         let drops = self.drops.of_site(site.id).await;
         let rules = Arc::clone(&self.rules);
         // The response can have 20,000 events, and the site's rules may have to be compiled.
         let explained = spawn_blocking(move || {
-            let mut response: VisitsResponse =
-                serde_json::from_slice(&response).map_err(ApiError::internal)?;
-            response.result.left_out.extend(drops);
-            rules
-                .explain(&site, &mut response)
-                .map_err(ApiError::internal)?;
-            serde_json::to_vec(&response).map_err(ApiError::internal)
+            if let AnalysisResponse::Visits(visits) = &mut response {
+                visits.result.left_out.extend(drops);
+                rules.explain(&site, visits).map_err(ApiError::internal)?;
+            }
+            T::from_analysis(response)
         });
-        Ok(explained.await.map_err(ApiError::internal)??.into())
+        explained.await.map_err(ApiError::internal)?
     }
 }

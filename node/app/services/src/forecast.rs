@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use async_trait::async_trait;
 use ringtail_api_model::{
-    AnalysisRequest, ChangesResult, NodeFeature, StatsRequest, StatsResponse,
+    AnalysisRequest, AnalysisResponse, ChangesResult, NodeFeature, StatsRequest, StatsResponse,
 };
 use ringtail_forecast::{
     ForecastError, Forecaster, NotificationSender, ReportSource, SenderOptions,
@@ -108,9 +108,11 @@ impl ringtail_forecast::ReportProvider for ReportAdapter {
         site: &Site,
         request: AnalysisRequest,
     ) -> Result<ChangesResult, ForecastError> {
-        let json = self.reports.analyze_internal(site, request).await;
-        let result =
-            json.and_then(|json| serde_json::from_slice(&json).map_err(ApiError::internal));
+        let response = self.reports.analyze_internal(site, request).await;
+        let result = response.and_then(|response| match response {
+            AnalysisResponse::Changes(response) => Ok(response.result),
+            _ => Err(ApiError::internal("the analysis does not explain changes")),
+        });
         result.map_err(|error| ForecastError::new(error.kind, error.message))
     }
 

@@ -26,7 +26,7 @@ use ringtail_runtime::{
 };
 use tracing::Instrument as _;
 
-use self::{forwarder::ReportForwarder, output::ReadOutput};
+use self::forwarder::ReportForwarder;
 use crate::{
     access::{AccessControl, ApiCaller},
     admin::segment_filters,
@@ -34,7 +34,7 @@ use crate::{
     read_path::{Freshness, LocalReplicas, MergePolicy, PeerReplicas},
 };
 
-pub(crate) use self::{execution::ReadPolicy, request::ReadRequest};
+pub(crate) use self::{execution::ReadPolicy, output::ReadOutput, request::ReadRequest};
 
 /// Runs report queries.
 #[derive(Clone)]
@@ -120,12 +120,12 @@ impl ReportService {
         }
     }
 
-    /// Runs an analysis without authorization, and returns the result as JSON.
-    pub(crate) async fn analyze_internal(
+    /// Runs an analysis without authorization.
+    pub(crate) async fn analyze_internal<T: ReadOutput>(
         &self,
         site: &Site,
         mut request: AnalysisRequest,
-    ) -> Result<Bytes, ApiError> {
+    ) -> Result<T, ApiError> {
         self.health.require_ready()?;
         let records = self.access.metadata_view.records(site.id);
         resolve_analysis_segments(&mut request, &|id| segment_filters(&records, id))?;

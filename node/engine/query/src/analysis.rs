@@ -18,17 +18,15 @@ mod summary;
 mod visit_metric;
 mod visits;
 
-use ringtail_api_model::{AnalysisOptions, AnalysisRequest};
+use ringtail_api_model::{AnalysisOptions, AnalysisRequest, AnalysisResponse};
 use ringtail_proto::UnixMillis;
-use serde_json::Value;
 
 use self::context::AnalysisContext;
 pub use self::request::{check_funnel, parse_analysis, resolve_analysis_segments};
 use crate::{QueryError, ReplicaView, ReportEngine, SiteInfo};
 
 impl ReportEngine {
-    /// Runs an analysis whose segments are resolved, and returns the body of the response. The other arguments are those
-    /// of [`Self::query`].
+    /// Runs an analysis whose segments are resolved. The other arguments are those of [`Self::query`].
     ///
     /// # Errors
     ///
@@ -40,7 +38,7 @@ impl ReportEngine {
         replica: ReplicaView<'_>,
         now: UnixMillis,
         is_cancelled: &(dyn Fn() -> bool + Sync),
-    ) -> Result<Value, QueryError> {
+    ) -> Result<AnalysisResponse, QueryError> {
         let context = AnalysisContext::new(self, request, site, replica, now, is_cancelled)?;
         match &request.options {
             AnalysisOptions::Funnel(options) => {

@@ -13,8 +13,7 @@ mod segments;
 mod tables;
 mod visits;
 
-use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde::{Deserialize, Deserializer, Serialize};
 
 pub use self::{
     attribution::*, changes::*, funnel::*, journeys::*, retention::*, segments::*, tables::*,
@@ -101,6 +100,12 @@ pub enum AnalysisInterval {
     Month,
 }
 
+/// The result of an analysis for one period.
+pub trait AnalysisResult: Sized {
+    /// Returns the response that has this result for its main period.
+    fn into_response(self, comparison: Option<Self>, meta: AnalysisMetadata) -> AnalysisResponse;
+}
+
 /// Declares the request and response types of the analyses. A row has the form
 /// `Kind "name": Request(Options) -> Response(Result)`.
 macro_rules! analyses {
@@ -126,18 +131,36 @@ macro_rules! analyses {
             pub fn from_name(name: &str) -> Option<Self> {
                 Self::ALL.iter().copied().find(|kind| kind.name() == name)
             }
+        }
 
-            /// Converts a response of this kind to tables.
+        /// The response of any analysis. It serializes as the body of that analysis's response.
+        #[derive(Clone, Debug, PartialEq, Serialize)]
+        #[serde(untagged)]
+        pub enum AnalysisResponse {
+            $(#[doc = concat!("The response of `POST /api/v2/", $name, "`.")] $kind(Box<$response>),)+
+        }
+
+        impl AnalysisResponse {
+            /// Deserializes the body of a response, which does not name its own kind.
             ///
             /// # Errors
             ///
-            /// Fails if the response has another type.
-            pub fn tables(self, response: &Value) -> serde_json::Result<Vec<AnalysisTable>> {
+            /// Fails if the body is not a response of this kind.
+            pub fn deserialize_as<'de, D: Deserializer<'de>>(kind: AnalysisKind, body: D) -> Result<Self, D::Error> {
+                match kind { $(AnalysisKind::$kind => Box::deserialize(body).map(Self::$kind),)+ }
+            }
+
+            /// Returns the period and freshness.
+            #[must_use]
+            pub fn meta(&self) -> &AnalysisMetadata {
+                match self { $(Self::$kind(response) => &response.meta,)+ }
+            }
+
+            /// Converts the results of both periods to tables.
+            #[must_use]
+            pub fn tables(&self) -> Vec<AnalysisTable> {
                 match self {
-                    $(Self::$kind => {
-                        let response = $response::deserialize(response)?;
-                        Ok(of_periods(&response.result, response.comparison.as_ref()))
-                    })+
+                    $(Self::$kind(response) => of_periods(&response.result, response.comparison.as_ref()),)+
                 }
             }
         }
@@ -199,6 +222,12 @@ macro_rules! analyses {
                 pub comparison: Option<$result>,
                 /// The period and freshness.
                 pub meta: AnalysisMetadata,
+            }
+
+            impl AnalysisResult for $result {
+                fn into_response(self, comparison: Option<Self>, meta: AnalysisMetadata) -> AnalysisResponse {
+                    AnalysisResponse::$kind(Box::new($response { result: self, comparison, meta }))
+                }
             }
         )+
     };

@@ -7,10 +7,10 @@ mod render;
 use clap::{Args, builder::TypedValueParser};
 use reqwest::{Method, header::ACCEPT};
 use ringtail_api_model::{
-    AnalysisInterval, AnalysisKind, AnalysisMetadata, AnalysisOptions, AnalysisRequest,
-    AnalysisScope, DateRangeSpec, StatsFilter, VisitsResponse,
+    AnalysisInterval, AnalysisOptions, AnalysisRequest, AnalysisResponse, AnalysisScope,
+    DateRangeSpec, StatsFilter,
 };
-use serde::Deserialize;
+use serde::de::IgnoredAny;
 
 use crate::{
     choice::choice,
@@ -43,12 +43,6 @@ struct ScopeArguments {
     csv: bool,
 }
 
-/// The part that all responses have.
-#[derive(Deserialize)]
-struct AnyResponse {
-    meta: AnalysisMetadata,
-}
-
 impl ScopeArguments {
     /// Runs the analysis and prints its result.
     async fn run(
@@ -63,18 +57,14 @@ impl ScopeArguments {
             let request = client.request(Method::POST, &path).json(&request);
             return client.print(request.header(ACCEPT, "text/csv")).await;
         }
-        let reply = client.post::<AnyResponse>(&path, &request).await?;
-        warn_if_stale(reply.body.meta.is_fresh, &reply.body.meta.as_of);
-        let text = match kind {
-            AnalysisKind::Visits => {
-                VisitsResponse::deserialize(&reply.json).map(|response| render::visits(&response))
-            }
-            _ => kind
-                .tables(&reply.json)
-                .map(|tables| render::tables(&tables)),
-        };
-        let text = text.map_err(ExitError::failure)?;
-        output.show(&reply, |_| text)
+        let reply = client.post::<IgnoredAny>(&path, &request).await?;
+        let response =
+            AnalysisResponse::deserialize_as(kind, &reply.json).map_err(ExitError::failure)?;
+        warn_if_stale(response.meta().is_fresh, &response.meta().as_of);
+        output.show(&reply, |_| match &response {
+            AnalysisResponse::Visits(visits) => render::visits(visits),
+            _ => render::tables(&response.tables()),
+        })
     }
 
     async fn request(

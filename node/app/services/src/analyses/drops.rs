@@ -7,9 +7,8 @@ use std::time::Duration;
 
 use quick_cache::sync::Cache;
 use ringtail_analytics::SiteView;
-use ringtail_api_model::LeftOutCount;
+use ringtail_api_model::{LeftOutCount, VisitsResult};
 use ringtail_proto::{DropReason, SiteId};
-use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use crate::setup_check::SetupCheckService;
@@ -22,13 +21,12 @@ const WHOLE_HISTORY: &str = "The count covers the site's whole history, regardle
 const LATEST_SERIES: &str =
     "The count ignores the period, and resets after a restart or an hour without such events.";
 
-/// Adds the dropped events that reached the site's log to a response that has `left_out`.
-pub(crate) fn add_stored_drops(response: &mut Value, view: &SiteView) {
-    if let Some(Value::Array(left_out)) = response.get_mut("left_out") {
-        let drops = view.dropped().filter(|(_, events)| *events > 0);
-        left_out
-            .extend(drops.map(|(reason, events)| json!(describe(reason, events, WHOLE_HISTORY))));
-    }
+/// Adds the dropped events that reached the site's log.
+pub(crate) fn add_stored_drops(result: &mut VisitsResult, view: &SiteView) {
+    let drops = view.dropped().filter(|(_, events)| *events > 0);
+    result
+        .left_out
+        .extend(drops.map(|(reason, events)| describe(reason, events, WHOLE_HISTORY)));
 }
 
 /// The events that the gateways dropped without storing them.

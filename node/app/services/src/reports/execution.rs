@@ -2,6 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
+use ringtail_api_model::AnalysisResponse;
 use ringtail_proto::{ErrorKind, SiteGeneration};
 use ringtail_query::{ReadPosition, ReplicaView};
 use tokio::{
@@ -74,7 +75,12 @@ impl ReportService {
                 return Ok(report);
             }
             match self.forwarder.forward(query, policy, deadline).await {
-                Ok(json) => return T::from_json(json),
+                Ok(json) => {
+                    // A list of visits can have 20,000 events.
+                    let kind = query.request.analysis_kind();
+                    let output = spawn_blocking(move || T::from_json(json, kind));
+                    return output.await.map_err(ApiError::internal)?;
+                }
                 // Keep the first error, which comes from the replicas that should have responded.
                 Err(reason @ FailoverError::Exhausted(..)) => {
                     first_error.get_or_insert(reason);
@@ -167,12 +173,10 @@ impl ReportService {
                 ReadRequest::Analysis(request) => {
                     let mut response =
                         engine.analyze(request, site, replica, *now, &is_cancelled)?;
-                    add_stored_drops(&mut response, &replica_view.at.view);
-                    T::from_json(
-                        serde_json::to_vec(&response)
-                            .map_err(ApiError::internal)?
-                            .into(),
-                    )
+                    if let AnalysisResponse::Visits(visits) = &mut response {
+                        add_stored_drops(&mut visits.result, &replica_view.at.view);
+                    }
+                    T::from_analysis(response)
                 }
             }
         });

@@ -50,6 +50,13 @@ impl ReadRequest {
         json.map(Bytes::from).map_err(ApiError::internal)
     }
 
+    pub(super) const fn analysis_kind(&self) -> Option<AnalysisKind> {
+        match self {
+            Self::Report(_) => None,
+            Self::Analysis(request) => Some(request.kind()),
+        }
+    }
+
     pub(super) fn session(&self) -> Option<&str> {
         match self {
             Self::Report(request) => request.session.as_deref(),

@@ -1,4 +1,4 @@
-//! The site, periods and filters that all analyses share, and the envelope of their responses.
+//! The site, periods and filters that all analyses share, and the metadata of their responses.
 
 use std::sync::{
     Arc, OnceLock,
@@ -7,13 +7,11 @@ use std::sync::{
 
 use ringtail_analytics::TotalsCatalog;
 use ringtail_api_model::{
-    AnalysisInterval, AnalysisMetadata, AnalysisOptions, AnalysisRequest, DateRangeSpec, Metric,
-    MoneyCell, StatsFilter, StatsRequest, StatsResponse,
+    AnalysisInterval, AnalysisMetadata, AnalysisOptions, AnalysisRequest, AnalysisResponse,
+    AnalysisResult, DateRangeSpec, Metric, MoneyCell, StatsFilter, StatsRequest, StatsResponse,
 };
 use ringtail_proto::UnixMillis;
 use ringtail_scan::{Filter, Grouping, RevenueTotals, UserLinks};
-use serde::Serialize;
-use serde_json::{Value, json};
 
 use super::request::parse_condition;
 use crate::{
@@ -41,14 +39,6 @@ pub(super) struct AnalysisContext<'a> {
     pub(super) unlisted_events: AtomicU64,
     /// Loaded by the first run that needs them, and shared with the later runs of the request.
     pub(super) user_links: OnceLock<Arc<UserLinks>>,
-}
-
-#[derive(Serialize)]
-struct Envelope<T> {
-    #[serde(flatten)]
-    result: T,
-    comparison: Option<T>,
-    meta: AnalysisMetadata,
 }
 
 impl<'a> AnalysisContext<'a> {
@@ -86,10 +76,10 @@ impl<'a> AnalysisContext<'a> {
     }
 
     /// Computes a result for the period and for the comparison period, and returns the response.
-    pub(super) fn for_both_periods<T: Serialize>(
+    pub(super) fn for_both_periods<T: AnalysisResult>(
         &self,
         compute: impl Fn(&TimeRange) -> Result<T, QueryError>,
-    ) -> Result<Value, QueryError> {
+    ) -> Result<AnalysisResponse, QueryError> {
         let result = compute(&self.plan.main.range)?;
         let comparison = self
             .plan
@@ -100,7 +90,11 @@ impl<'a> AnalysisContext<'a> {
         Ok(self.respond(result, comparison))
     }
 
-    pub(super) fn respond<T: Serialize>(&self, result: T, comparison: Option<T>) -> Value {
+    pub(super) fn respond<T: AnalysisResult>(
+        &self,
+        result: T,
+        comparison: Option<T>,
+    ) -> AnalysisResponse {
         let (
             plan,
             ReplicaView {
@@ -119,11 +113,7 @@ impl<'a> AnalysisContext<'a> {
             comparison_date_range: plan.comparison.as_ref().map(|span| plan.bounds(span)),
             timezone: plan.calendar.name().to_owned(),
         };
-        json!(Envelope {
-            result,
-            comparison,
-            meta
-        })
+        result.into_response(comparison, meta)
     }
 
     /// Runs a report on the same state of the site.

@@ -443,8 +443,10 @@ impl TestSite {
             rows: &self.rows,
             position: self.position(),
         };
-        self.reports
-            .analyze(&request, &self.info, replica, self.now, is_cancelled)
+        let response =
+            self.reports
+                .analyze(&request, &self.info, replica, self.now, is_cancelled)?;
+        Ok(serde_json::to_value(response).unwrap())
     }
 
     /// Runs an analysis, by default for March 2026.

@@ -1,11 +1,10 @@
 //! The routes of analyses under `/api/v2`.
 
 use actix_web::{Error, HttpRequest, HttpResponse, Route, web};
-use ringtail_api_model::{AnalysisKind, AnalysisMetadata, AnalysisTable};
-use ringtail_query::named_cells_to_csv;
+use ringtail_api_model::{AnalysisKind, AnalysisTable};
+use ringtail_query::{named_cells_to_csv, parse_analysis};
 use ringtail_services::{ApiError, access::ApiCaller, analyses::AnalysisService};
-use serde::Deserialize as _;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::{
     HttpError, JSON_BYTES_MAX, cancel_on_disconnect, checked_body, json_response,
@@ -24,18 +23,16 @@ async fn analyze(
     body: Result<web::Bytes, Error>,
 ) -> Result<HttpResponse, HttpError> {
     let body = checked_body(body, JSON_BYTES_MAX)?;
-    let result = cancel_on_disconnect(&request, analyses.analyze(&caller, kind, &body)).await?;
     if !accepts_csv(&request) {
-        return Ok(json_response(result));
+        let json = analyses.analyze_json(&caller, kind, &body);
+        return Ok(json_response(cancel_on_disconnect(&request, json).await?));
     }
+    let analysis = parse_analysis(kind, &body).map_err(ApiError::from)?;
+    let response = cancel_on_disconnect(&request, analyses.analyze(&caller, analysis)).await?;
+    let meta = response.meta().clone();
     // A large result would hold up the other requests of this worker.
-    let converted = web::block(move || {
-        let result: Value = serde_json::from_slice(&result)?;
-        let meta = AnalysisMetadata::deserialize(result.get("meta").unwrap_or(&Value::Null))?;
-        kind.tables(&result).map(|tables| (meta, to_csv(tables)))
-    });
-    let converted = converted.await.map_err(ApiError::internal)?;
-    let (meta, csv) = converted.map_err(ApiError::internal)?;
+    let csv = web::block(move || to_csv(response.tables()));
+    let csv = csv.await.map_err(ApiError::internal)?;
     Ok(csv_response(csv, meta.is_fresh, &meta.as_of))
 }
 
