@@ -159,9 +159,7 @@ mod tests {
             assert_eq!(condition, GoalCondition::PagePattern(stored.to_owned()));
         }
         let error = page_condition("/pay?step=3&ok=1", &kept).unwrap_err();
-        assert!(
-            error.to_string().contains("\"ok\" is not stored"),
-            "{error}"
-        );
+        assert!(error.message.contains("\"ok\""), "{error}");
+        ringtail_testkit::assert_wording("goal_with_unstored_parameter", &error.message);
     }
 }

@@ -162,9 +162,9 @@ mod tests {
         );
         assert_eq!(called, [1]);
         let (called, response) = run_failover(&no, TIMEOUT).await;
-        let text = response.map_err(|reason| reason.to_string());
-        let expected = "no replica of partition 4 is available: node 1: no; node 2: no";
-        assert_eq!(text, Err(expected.to_owned()));
+        let reason = response.unwrap_err();
+        assert!(matches!(reason, FailoverError::Exhausted(..)), "{reason:?}");
+        ringtail_testkit::assert_wording("no_replica_available", reason.to_string());
         assert_eq!(called, [1, 2]);
     }
 }

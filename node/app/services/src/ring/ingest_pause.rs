@@ -172,20 +172,13 @@ mod tests {
             .map_err(|error| error.to_string())
         };
         assert_eq!(check(Ok((0, 0)), true, false), Ok(None));
-        for (response, error, warning) in [
-            (Ok((2, 0)), "2 files of acknowledged events", "2 files"),
-            (Ok((0, 7)), "7 events on node 3", "7 events"),
-            (
-                Err("no response within 1s"),
-                "try again",
-                "is not responding",
-            ),
-        ] {
+        let responses = [Ok((2, 0)), Ok((0, 7)), Err("no response within 1s")];
+        let messages = responses.map(|response| {
             let rejected = check(response, true, false).unwrap_err();
-            assert!(rejected.contains(error), "{rejected}");
             let forced = check(response, true, true).unwrap().unwrap();
-            assert!(forced.contains(warning), "{forced}");
-        }
+            format!("{response:?} => {rejected}\n{response:?}, forced => {forced}")
+        });
+        ringtail_testkit::assert_wording("undelivered_events", messages.join("\n"));
         assert!(
             check(Err("connection refused"), false, false)
                 .unwrap()

@@ -81,8 +81,8 @@ mod tests {
 
     use super::*;
 
-    /// Checks the advice for draining node 3, given the states of the nodes from 1 on and a group's replica count.
-    fn check(states: &[NodeState], unresponsive: &[u64], replicas: u64, expected: Option<&str>) {
+    /// Returns the advice for draining node 3, given the states of the nodes from 1 on and a group's replica count.
+    fn advice(states: &[NodeState], unresponsive: &[u64], replicas: u64) -> Option<String> {
         let node = |(state, id): (&NodeState, u64)| {
             Arc::new(Node {
                 id: NodeId(id),
@@ -110,43 +110,23 @@ mod tests {
             replicas_max: 3,
         };
         let loss = removal.replica_loss();
-        let advice = loss.map(|loss| removal.advice(&loss, NodeState::Draining));
-        assert_eq!(
-            advice.as_deref(),
-            expected,
-            "{states:?} {unresponsive:?} {replicas}"
-        );
+        loss.map(|loss| removal.advice(&loss, NodeState::Draining))
     }
 
     #[test]
     fn node_can_leave_if_the_others_can_hold_as_many_replicas() {
         use NodeState::{Active, Draining, Joining};
-        let third = "with 2 active nodes left each group keeps 2 replicas instead of 3: add another node first, or force it";
-        check(&[Active; 3], &[], 3, Some(third));
-        check(&[Active; 3], &[3], 3, Some(third));
-        check(&[Active, Active, Active, Joining], &[4], 3, Some(third));
-        check(&[Active; 4], &[], 3, None);
-        check(&[Active; 4], &[3], 3, None);
-        check(
-            &[Active; 4],
-            &[4],
-            3,
-            Some(
-                "with 2 active nodes left and responding, each group keeps 2 replicas instead of 3: start \
-                 node 4, or add another node first, or force it",
-            ),
-        );
-        check(&[Active, Active, Draining], &[], 3, None);
+        let third = advice(&[Active; 3], &[], 3);
+        assert_eq!(advice(&[Active; 3], &[3], 3), third);
+        assert_eq!(advice(&[Active, Active, Active, Joining], &[4], 3), third);
+        assert_eq!(advice(&[Active; 4], &[], 3), None);
+        assert_eq!(advice(&[Active; 4], &[3], 3), None);
+        let unresponsive = advice(&[Active; 4], &[4], 3);
+        assert_eq!(advice(&[Active, Active, Draining], &[], 3), None);
         // A ring that always had two nodes has one replica per group. One that shrank from three has two.
-        check(&[Draining, Active, Active], &[], 1, None);
-        check(
-            &[Draining, Active, Active],
-            &[],
-            2,
-            Some(
-                "with 1 active node left each group keeps only one replica, which is lost if its node fails, \
-                 instead of 2: add another node first, or force it",
-            ),
-        );
+        assert_eq!(advice(&[Draining, Active, Active], &[], 1), None);
+        let second = advice(&[Draining, Active, Active], &[], 2);
+        let messages = [third, unresponsive, second].map(Option::unwrap);
+        ringtail_testkit::assert_wording("removal_advice", messages.join("\n"));
     }
 }

@@ -6,6 +6,7 @@ use ringtail_api_model::AnalysisKind::{
     self, Attribution, Changes, Experiment, Funnel, FunnelSuggestion, Journeys, Retention, Visits,
 };
 use ringtail_query::QueryError;
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
 use crate::{
@@ -64,19 +65,24 @@ fn analyses_stop_when_cancelled_over_their_limit_or_expired() {
         assert!(matches!(result, Err(QueryError::TimedOut)), "{kind:?}");
         assert_eq!(polls.into_inner(), 31, "{kind:?}");
     }
-    let assert_rejected = |site: &TestSite, message: &str| {
-        for (kind, body) in requests() {
-            let error = site
-                .try_analysis(kind, body, &|| false)
-                .unwrap_err()
-                .to_string();
-            assert!(error.contains(message), "{kind:?}: {error}");
-        }
-    };
     site.reports.limit_scans(10_000, usize::MAX);
-    assert_rejected(&site, "too many events");
+    for (kind, body) in requests() {
+        let result = site.try_analysis(kind, body, &|| false);
+        assert!(
+            matches!(result, Err(QueryError::TooManyEvents)),
+            "{kind:?}: {result:?}"
+        );
+    }
     site.expire("2026-03-10T00:00:00Z");
-    assert_rejected(&site, "before 2026-03-10 were deleted");
+    let messages = requests().map(|(kind, body)| {
+        let error = site.try_analysis(kind, body, &|| false).unwrap_err();
+        assert!(
+            error.to_string().contains("2026-03-10"),
+            "{kind:?}: {error}"
+        );
+        format!("{kind:?} => {error}")
+    });
+    assert_wording("expired_analyses", messages.join("\n"));
 }
 
 #[test]
@@ -284,14 +290,13 @@ fn steps_are_found_at_any_position_of_a_long_visit() {
 
 #[test]
 fn a_cell_that_the_funnel_lacks_is_rejected() {
-    for (mut cell, message) in [
-        (json!({"bucket": 0}), "bucket must be"),
-        (json!({"value": "Google"}), "requires a dimension"),
-        (
-            json!({"value": "Google", "left_site": true}),
-            "cannot be combined",
-        ),
-    ] {
+    let cells = [
+        json!({"bucket": 0}),
+        json!({"value": "Google"}),
+        json!({"value": "Google", "left_site": true}),
+    ];
+    let messages = cells.map(|mut cell| {
+        let input = cell.to_string();
         (cell["report"], cell["step"], cell["options"]) = (
             "funnel".into(),
             0.into(),
@@ -300,6 +305,7 @@ fn a_cell_that_the_funnel_lacks_is_rejected() {
         let error = TestSite::new("UTC")
             .try_analysis(Visits, json!({"cell": cell}), &|| false)
             .unwrap_err();
-        assert!(error.to_string().contains(message), "{error}");
-    }
+        format!("{input} => {error}")
+    });
+    assert_wording("missing_funnel_cells", messages.join("\n"));
 }

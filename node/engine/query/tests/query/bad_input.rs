@@ -2,6 +2,7 @@
 
 use proptest::prelude::*;
 use ringtail_query::parse_query;
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
 use crate::site::{TestSite, hit};
@@ -12,195 +13,164 @@ fn site() -> TestSite {
     site
 }
 
-/// Replaces keys of a valid query and asserts that it is rejected with a message containing `expected`.
-fn check(changes: Value, expected: &str) {
+/// Replaces keys of a valid query and returns the message with which it is rejected.
+fn rejection(changes: &Value) -> String {
     let mut query = json!({"site_id": "example.com", "date_range": "day", "metrics": ["visitors"]});
     for (key, value) in changes.as_object().unwrap() {
         query[key] = value.clone();
     }
-    let rejection = site().rejection(query);
-    assert!(rejection.contains(expected), "{changes}: {rejection}");
+    site().rejection(query)
+}
+
+/// Asserts that each change to a valid query is rejected, and compares the messages with a snapshot.
+fn assert_rejected(snapshot: &str, cases: impl IntoIterator<Item = Value>) {
+    let line = |changes: Value| format!("{:.120} => {}", changes.to_string(), rejection(&changes));
+    assert_wording(
+        snapshot,
+        Vec::from_iter(cases.into_iter().map(line)).join("\n"),
+    );
+}
+
+fn with_filter(filter: Value) -> Value {
+    json!({"filters": Value::Array(vec![filter])})
 }
 
 #[test]
 fn errors_name_the_unknown_key_or_value() {
-    check(json!({"metric": ["visitors"]}), "unknown field `metric`");
-    check(
+    for (changes, name) in [
+        (json!({"metric": ["visitors"]}), "`metric`"),
+        (json!({"include": {"everything": true}}), "`everything`"),
+        (json!({"metrics": ["vistors"]}), "\"vistors\""),
+        (
+            json!({"dimensions": ["visit:shoe_size"]}),
+            "visit:shoe_size",
+        ),
+        (
+            json!({"order_by": [["events", "desc"]]}),
+            "order_by \"events\"",
+        ),
+        (
+            json!({"date_range": "yesterday"}),
+            "date_range \"yesterday\"",
+        ),
+        (
+            with_filter(json!(["equals", "visit:country", ["DE"]])),
+            "\"equals\"",
+        ),
+        (
+            with_filter(json!(["is", "visit:shoe_size", ["44"]])),
+            "visit:shoe_size",
+        ),
+        (with_filter(json!(["is", "segment", [7]])), "\"segment\""),
+    ] {
+        let message = rejection(&changes);
+        assert!(message.contains(name), "{changes}: {message}");
+    }
+}
+
+#[test]
+fn invalid_metrics_dimensions_and_orders_are_rejected() {
+    let cases = [
+        json!({"metric": ["visitors"]}),
         json!({"include": {"everything": true}}),
-        "unknown field `everything`",
-    );
-    check(json!({"metrics": []}), "metrics must not be empty");
-    check(json!({"metrics": ["vistors"]}), "\"vistors\"");
-    check(json!({"metrics": ["visitors", "visitors"]}), "listed twice");
-    check(json!({"metrics": "visitors"}), "expected a sequence");
-    check(
-        json!({"dimensions": ["visit:shoe_size"]}),
-        "visit:shoe_size",
-    );
-    check(json!({"dimensions": ["event:props:"]}), "requires a name");
-    check(
-        json!({"order_by": [["events", "desc"]]}),
-        "order_by \"events\"",
-    );
-    check(json!({"order_by": [["visitors", "down"]]}), "asc or desc");
-    check(
+        json!({"metrics": []}),
+        json!({"metrics": ["visitors", "visitors"]}),
+        json!({"metrics": "visitors"}),
+        json!({"dimensions": ["event:props:"]}),
+        json!({"order_by": [["visitors", "down"]]}),
         json!({"order_by": [["visitors", "asc"], ["visitors", "desc"]]}),
-        "twice",
-    );
+    ];
+    assert_rejected("invalid_keys", cases);
 }
 
 #[test]
 fn invalid_ranges_are_rejected() {
-    check(
-        json!({"date_range": "yesterday"}),
-        "unknown date_range \"yesterday\"",
+    let names = [
+        "yesterday",
+        "0d",
+        "5001d",
+        "101mo",
+        "99999999999d",
+        "d",
+        "7w",
+        "-7d",
+    ];
+    assert_rejected(
+        "unknown_ranges",
+        names.map(|name| json!({"date_range": name})),
     );
-    for range in ["0d", "5001d", "101mo", "99999999999d", "d", "7w", "-7d"] {
-        check(json!({"date_range": range}), "unknown date_range");
-    }
-    check(json!({"date_range": 7}), "date_range must be a name");
-    check(json!({"date_range": ["2026-11-21"]}), "two dates");
-    for compare in [json!(7), json!(["2026-11-21"]), json!("yesterday")] {
-        check(
-            json!({"include": {"compare": compare}}),
-            "include.compare must",
-        );
-    }
-    check(
+    let cases = [
+        json!({"date_range": 7}),
+        json!({"date_range": ["2026-11-21"]}),
+        json!({"include": {"compare": 7}}),
+        json!({"include": {"compare": ["2026-11-21"]}}),
+        json!({"include": {"compare": "yesterday"}}),
         json!({"date_range": ["2026-11-21", "2026-11-20"]}),
-        "before it starts",
-    );
-    check(
         json!({"date_range": ["2026-02-30", "2026-03-01"]}),
-        "neither two dates",
-    );
-    check(
         json!({"date_range": ["2026-11-21T00:00:00Z", "2026-11-20T00:00:00Z"]}),
-        "before it starts",
-    );
-    check(json!({"date": "21.11.2026"}), "is not a date");
-    check(
+        json!({"date": "21.11.2026"}),
         json!({"date_range": ["-9999-01-01", "9999-12-31"]}),
-        "neither two dates",
-    );
-    check(
         json!({"date_range": ["0001-01-01", "9999-12-31"]}),
-        "out of range",
-    );
-    check(
         json!({"date_range": ["0001-01-01", "9000-12-30"], "dimensions": ["time:day"]}),
-        "more than 10000 buckets",
-    );
+    ];
+    assert_rejected("invalid_ranges", cases);
 }
 
 #[test]
 fn incompatible_combinations_are_rejected_as_in_plausible() {
-    for metric in [
+    let of_visits = [
         "bounce_rate",
         "views_per_visit",
         "visit_duration",
         "engaged_visits",
-    ] {
-        check(
-            json!({"metrics": [metric], "dimensions": ["event:name"]}),
-            "except event:page",
-        );
-    }
-    check(
+    ]
+    .map(|metric| json!({"metrics": [metric], "dimensions": ["event:name"]}));
+    let others = [
         json!({"metrics": ["scroll_depth"]}),
-        "requires dimension event:page",
-    );
-    check(
         json!({"metrics": ["time_on_page"], "dimensions": ["visit:source"]}),
-        "requires dimension event:page",
-    );
-    check(
         json!({"metrics": ["conversion_rate"]}),
-        "requires dimension event:goal",
-    );
-    check(json!({"metrics": ["percentage"]}), "requires a dimension");
-    check(
+        json!({"metrics": ["percentage"]}),
         json!({"dimensions": ["time:day", "time:hour"]}),
-        "only one time dimension",
-    );
-    check(
         json!({"include": {"compare": "previous_period"}, "date_range": "all"}),
-        "cannot be used with",
+    ];
+    assert_rejected(
+        "incompatible_combinations",
+        of_visits.into_iter().chain(others),
     );
 }
 
 #[test]
 fn malformed_filters_are_rejected() {
-    let assert_rejected =
-        |filter: Value, expected: &str| check(json!({"filters": [filter]}), expected);
-    assert_rejected(
+    let filters = [
         json!("DE"),
-        "must have the form [operator, dimension, [values]]",
-    );
-    assert_rejected(
         json!([]),
-        "must have the form [operator, dimension, [values]]",
-    );
-    assert_rejected(
         json!(["is"]),
-        "must have the form [\"is\", dimension, [values]]",
-    );
-    assert_rejected(
         json!(["equals", "visit:country", ["DE"]]),
-        "unknown filter operator \"equals\"",
-    );
-    assert_rejected(
         json!(["is", "visit:country", "DE"]),
-        "must have the form [\"is\", dimension, [values]]",
-    );
-    assert_rejected(json!(["is", "visit:country", []]), "1 to 5000 values");
-    assert_rejected(
+        json!(["is", "visit:country", []]),
         json!(["is", "visit:country", [{"code": "DE"}]]),
-        "is not a string",
-    );
-    assert_rejected(json!(["is", "visit:shoe_size", ["44"]]), "visit:shoe_size");
-    assert_rejected(
         json!(["is", "time:day", ["2026-11-21"]]),
-        "use date_range instead",
-    );
-    assert_rejected(
         json!(["is", "visit:country", ["DE"], {"case": false}]),
-        "case_sensitive",
-    );
-    assert_rejected(json!(["and", []]), "requires a list of filters");
-    assert_rejected(
+        json!(["and", []]),
         json!(["not", ["is", "visit:country", ["DE"]], 1]),
-        "requires exactly one filter",
-    );
-    assert_rejected(
         json!(["has_done", ["is", "visit:country", ["DE"]]]),
-        "requires a filter on events",
-    );
-    assert_rejected(json!(["is", "segment", [7]]), "\"segment\"");
+    ];
+    assert_rejected("malformed_filters", filters.map(with_filter));
 }
 
 #[test]
 fn filters_have_limits() {
     let leaf = || json!(["is", "visit:country", ["DE"]]);
-    let assert_rejected =
-        |filter: Value, expected: &str| check(json!({"filters": [filter]}), expected);
-    let deep = (0..30).fold(leaf(), |inner, _| json!(["not", inner]));
-    assert_rejected(deep, "nested more than 16 levels deep");
-    assert_rejected(json!(["or", vec![leaf(); 1_000]]), "more than 200 filters");
     let many: Vec<String> = (0..10_000).map(|n| n.to_string()).collect();
-    assert_rejected(json!(["is", "event:page", many]), "1 to 5000 values");
-    assert_rejected(
+    let filters = [
+        (0..30).fold(leaf(), |inner, _| json!(["not", inner])),
+        json!(["or", vec![leaf(); 1_000]]),
+        json!(["is", "event:page", many]),
         json!(["matches", "event:page", ["(".repeat(10)]]),
-        "invalid pattern in a filter",
-    );
-    assert_rejected(
         json!(["matches", "event:page", ["(a{1000}){1000}"]]),
-        "invalid pattern in a filter",
-    );
-    assert_rejected(
         json!(["matches", "event:page", vec!["a"; 101]]),
-        "more than 100 patterns",
-    );
+    ];
+    assert_rejected("filter_limits", filters.map(with_filter));
 }
 
 #[test]
@@ -216,15 +186,20 @@ fn patterns_match_in_linear_time() {
 
 #[test]
 fn unsupported_metric_is_reported() {
-    check(json!({"metrics": ["exit_rate"]}), "not supported yet");
+    assert_rejected("unsupported_metric", [json!({"metrics": ["exit_rate"]})]);
 }
 
 #[test]
 fn pagination_has_limits() {
-    for pagination in [json!({"limit": 0}), json!({"limit": 10_001})] {
-        check(json!({"pagination": pagination}), "from 1 to 10000");
-    }
-    check(json!({"pagination": {"offset": -1}}), "invalid query");
+    let cases = [
+        json!({"limit": 0}),
+        json!({"limit": 10_001}),
+        json!({"offset": -1}),
+    ];
+    assert_rejected(
+        "pagination_limits",
+        cases.map(|pagination| json!({"pagination": pagination})),
+    );
 }
 
 #[test]
@@ -249,10 +224,7 @@ fn very_deep_filters_report_the_depth_limit() {
     let filters = "[\"not\",".repeat(1_000);
     let query = r#"{"site_id": "example.com", "metrics": ["visitors"], "filters": ["#;
     let error = parse_query(format!("{query}{filters}").as_bytes()).unwrap_err();
-    assert_eq!(
-        error.to_string(),
-        "invalid query: filters are nested more than 16 levels deep"
-    );
+    assert_wording("very_deep_filters", error.to_string());
 }
 
 fn any_json() -> impl Strategy<Value = Value> {

@@ -1,5 +1,6 @@
 //! Breakdowns by dimension value.
 
+use ringtail_testkit::assert_wording;
 use serde_json::json;
 
 use crate::site::{TestSite, hit, rows};
@@ -478,11 +479,9 @@ fn meta_describes_the_state_that_was_read() {
     assert!(meta.get("notes").is_none());
     let mut week = breakdown_query("event:page", &["visitors"]);
     week["date_range"] = json!("7d");
-    assert!(
-        site.query(week)["meta"]["notes"]
-            .to_string()
-            .contains("sum of days")
-    );
+    let notes = &site.query(week)["meta"]["notes"];
+    assert!(notes.is_array(), "{notes}");
+    assert_wording("visitors_of_several_days", notes.to_string());
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! Comparisons between two ranges.
 
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
 use crate::site::{TestSite, hit};
@@ -74,9 +75,9 @@ fn compares_with_previous_year_and_explicit_dates() {
         site.table(query(json!(["2026-11-19", "2026-11-19"]), json!([]))),
         ": 4 100 (was 2 100, change 100.0 0.0)\n"
     );
-    assert!(
-        site.rejection(query(json!(["2026-11-19", "2026-11-18"]), json!([])))
-            .contains("the earlier one first")
+    assert_wording(
+        "reversed_comparison",
+        site.rejection(query(json!(["2026-11-19", "2026-11-18"]), json!([]))),
     );
     assert!(
         site.rejection(query(json!("last_week"), json!([])))

@@ -1,5 +1,6 @@
 //! Reports on days of which only totals remain.
 
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
 use crate::site::{TestSite, hit};
@@ -71,36 +72,41 @@ fn reports_that_need_expired_visits_are_rejected() {
     let one_order = json!([["is", "event:page", ["/order/3"]]]);
     let hours = json!(["2026-10-05T13:00:00+05:30", "2026-10-05T15:00:00+05:30"]);
     let minutes = json!(["2026-11-19T23:45:00+05:30", "2026-11-19T23:55:00+05:30"]);
-    for report in [
+    let reports = [
         query(&all, &["visit:country"], &one_order),
         query(&all, &["time:hour"], &one_order),
         query(&all, &["event:page", "visit:country"], &none),
         query(&all, &["event:page", "time:hour"], &none),
         query(&hours, &["event:page"], &none),
         query(&minutes, &[], &none),
-    ] {
-        let reason = site.rejection(report);
-        assert!(
-            reason.contains("before 2026-11-20 were deleted"),
-            "{reason}"
-        );
-    }
+    ];
+    let reasons = reports.map(|report| {
+        let reason = site.rejection(report.clone());
+        assert!(reason.contains("2026-11-20"), "{reason}");
+        format!(
+            "{} by {} => {reason}",
+            report["date_range"], report["dimensions"]
+        )
+    });
+    assert_wording("expired_visits", reasons.join("\n"));
 }
 
 #[test]
 fn response_says_when_totals_replace_visits() {
     let mut site = site();
     site.expire(KEPT);
-    let meta = |range: &str, dimensions: &[&str]| {
+    let mut notes = Vec::new();
+    let mut is_exact = |range: &str, dimensions: &[&str]| {
         let meta = &site.query(query(&json!(range), dimensions, &json!([])))["meta"];
         assert_eq!(meta["expired_before"], "2026-11-20T00:00:00+05:30");
-        let has_note = meta["notes"].to_string().contains("only totals remain");
-        (has_note, meta["is_exact"] == true)
+        notes.push(format!("{range} by {dimensions:?} => {}", meta["notes"]));
+        meta["is_exact"] == true
     };
-    assert_eq!(meta("day", &["event:page"]), (false, true));
-    assert_eq!(meta("all", &[]), (true, true));
-    assert_eq!(meta("all", &["event:page", "time:day"]), (true, true));
-    assert_eq!(meta("all", &["event:page"]), (true, false));
+    assert!(is_exact("day", &["event:page"]));
+    assert!(is_exact("all", &[]));
+    assert!(is_exact("all", &["event:page", "time:day"]));
+    assert!(!is_exact("all", &["event:page"]));
+    assert_wording("notes_on_expired_days", notes.join("\n"));
     // Visitor 2 came from France on an expired day and on a kept day.
     let countries = site.table(query(&json!("all"), &["visit:country"], &json!([])));
     assert!(countries.contains("FR: 2 2 2 2"), "{countries}");

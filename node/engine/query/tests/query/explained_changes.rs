@@ -1,6 +1,7 @@
 //! Tests of the search for the causes of a change.
 
 use ringtail_api_model::AnalysisKind::Changes;
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
 use crate::{
@@ -54,14 +55,8 @@ fn fewer_visitors_and_failing_payments_are_separate_causes() {
             "{metric}"
         );
     }
-    let summary = explain(&site, "total_revenue", &json!([]))["summary"].to_string();
-    for part in [
-        "Revenue fell by",
-        "visitors from “Google” fell from",
-        "purchases on “iPhone” fell from",
-    ] {
-        assert!(summary.contains(part), "{summary}");
-    }
+    let response = explain(&site, "total_revenue", &json!([]));
+    assert_wording("two_causes", response["summary"].as_str().unwrap());
 }
 
 #[test]
@@ -69,10 +64,7 @@ fn an_ordinary_segment_explains_no_ratio_and_missing_history_is_no_growth() {
     let site = shop(9, lose_google_and_iphone_orders);
     assert_eq!(causes(&site, "bounce_rate"), [""; 0]);
     let response = site.analysis(Changes, json!({"date_range": ["2026-03-02", "2026-03-15"]}));
-    assert_eq!(
-        response["summary"],
-        "Visitors cannot be compared, because visits are stored only from 2026-03-02 on."
-    );
+    assert_wording("missing_history", response["summary"].as_str().unwrap());
 }
 
 #[test]
@@ -97,17 +89,20 @@ fn a_new_source_that_bounces_changes_the_mix_and_no_rate() {
 
 #[test]
 fn noise_and_a_uniform_drop_have_no_cause() {
+    let mut summaries = Vec::new();
     for comes in [1.0, 0.5] {
         let site = shop(3, |shopper| shopper.comes = comes);
         for metric in METRICS {
-            let summary = explain(&site, metric, &json!([]))["summary"].to_string();
-            assert!(summary.contains("Nothing stands out"), "{summary}");
+            let response = explain(&site, metric, &json!([]));
+            assert_eq!(response["causes"], json!([]), "{response}");
+            summaries.push(format!("{comes} {metric} => {}", response["summary"]));
         }
         assert_eq!(
             explain(&site, "visitors", &json!([]))["is_significant"],
             comes < 1.0
         );
     }
+    assert_wording("no_cause", summaries.join("\n"));
 }
 
 #[test]

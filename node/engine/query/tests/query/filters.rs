@@ -2,6 +2,7 @@
 
 use ringtail_api_model::StatsFilter;
 use ringtail_query::{QueryError, check_segment, parse_query, resolve_segments};
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
 use crate::site::{Hit, TestSite, hit};
@@ -351,7 +352,7 @@ fn data_without_individual_events_supports_only_some_filters() {
     assert!(
         by_page
             .to_string()
-            .contains("events before 2026-11-21T11:00:00+00:00"),
+            .contains("before 2026-11-21T11:00:00+00:00"),
         "{by_page}"
     );
     // A filter on a single value can be answered from the sums.
@@ -393,10 +394,14 @@ fn segment_expands_to_its_filters() {
         ": 2 4\n"
     );
     assert_eq!(resolved_table(json!([])), ": 2 4\n");
-    let rejected = |filters: Value| run(filters).unwrap_err().to_string();
-    assert!(rejected(json!([["is", "segment", [9]]])).contains("unknown segment 9"));
-    assert!(rejected(json!([["is", "segment", [3]]])).contains("3 refers to itself"));
-    assert!(rejected(json!([["contains", "segment", [1]]])).contains("requires the operator"));
+    let cases = [
+        json!([["is", "segment", [9]]]),
+        json!([["is", "segment", [3]]]),
+        json!([["contains", "segment", [1]]]),
+    ];
+    let messages =
+        cases.map(|filters| format!("{filters} => {}", run(filters.clone()).unwrap_err()));
+    assert_wording("invalid_segment_references", messages.join("\n"));
 }
 
 #[test]
@@ -446,9 +451,11 @@ fn invalid_segment_is_rejected_with_the_filter_path() {
             &find,
         )
     };
-    let rejected = |filters: Value, expected: &str| {
+    let mut messages = Vec::new();
+    let mut rejected = |filters: Value, position: &str| {
         let error = check(filters.clone()).unwrap_err().to_string();
-        assert!(error.starts_with(expected), "{filters}: {error}");
+        assert!(error.starts_with(position), "{filters}: {error}");
+        messages.push(format!("{filters} => {error}"));
     };
     let google = json!(["is", "visit:source", ["Google"]]);
     let color = json!(["is", "visit:color", ["red"]]);
@@ -459,30 +466,23 @@ fn invalid_segment_is_rejected_with_the_filter_path() {
     .unwrap();
     rejected(
         json!([google, ["and", [google, ["not", color]]]]),
-        "filters[1][1][1][1]: dimension \"visit:color\" is unknown",
+        "filters[1][1][1][1]: ",
     );
     rejected(
         json!([["equals", "visit:source", ["Google"]]]),
-        "filters[0]: unknown filter operator \"equals\"",
+        "filters[0]: ",
     );
-    rejected(
-        json!([["is", "event:goal", ["Buy"]]]),
-        "filters[0]: unknown goal \"Buy\"",
-    );
+    rejected(json!([["is", "event:goal", ["Buy"]]]), "filters[0]: ");
     // The error is inside another segment.
-    rejected(
-        json!([["not", ["is", "segment", [1]]]]),
-        "filters[0][1]: dimension \"visit:color\"",
-    );
-    rejected(
-        json!([["is", "segment", [3]]]),
-        "segment 3 refers to itself",
-    );
-    rejected(json!([["is", "segment", [9]]]), "unknown segment 9");
-    rejected(
-        json!([["is", "segment", []]]),
-        "a segment filter must have the form",
-    );
+    rejected(json!([["not", ["is", "segment", [1]]]]), "filters[0][1]: ");
+    for ids in [json!([3]), json!([9]), json!([])] {
+        let filters = json!([["is", "segment", ids]]);
+        messages.push(format!(
+            "{filters} => {}",
+            check(filters.clone()).unwrap_err()
+        ));
+    }
+    assert_wording("invalid_segments", messages.join("\n"));
 }
 
 #[test]
@@ -507,15 +507,15 @@ fn goal_matches_its_name_or_its_plausible_name() {
             "{filter}"
         );
     }
-    for filter in [
+    let unknown = [
         json!(["is", "event:goal", ["Buy"]]),
         json!(["is_not", "event:goal", ["Docs", "Buy"]]),
         json!(["has_not_done", ["is", "event:goal", ["Buy"]]]),
-    ] {
-        assert_eq!(site.rejection(run(filter)), "unknown goal \"Buy\"");
-    }
-    let page = site.rejection(run(json!(["is", "event:goal", ["Visit /docs"]])));
-    assert_eq!(page, "unknown goal \"Visit /docs\"");
+        json!(["is", "event:goal", ["Visit /docs"]]),
+    ];
+    let messages =
+        unknown.map(|filter| format!("{filter} => {}", site.rejection(run(filter.clone()))));
+    assert_wording("unknown_goals", messages.join("\n"));
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 use ringtail_query::QueryError;
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
 use crate::site::{TestSite, hit, rows};
@@ -26,14 +27,17 @@ fn pages_by_source() -> Value {
 
 #[test]
 fn oversized_query_is_rejected_with_advice() {
-    let check = |bytes_max, rows_max, expected: &str| {
+    let error = |bytes_max, rows_max| {
         let mut site = site();
         site.reports.limit_scans(bytes_max, rows_max);
-        let message = site.rejection(pages_by_source());
-        assert!(message.contains(expected), "{message}");
+        let error = site.try_query(&pages_by_source()).unwrap_err();
+        assert_eq!(error.kind().http_status(), 400, "{error}");
+        error
     };
-    check(usize::MAX, 2, "more than 2 rows; narrow the range");
-    check(10, usize::MAX, "too many events to scan; narrow the range");
+    let (rows, events) = (error(usize::MAX, 2), error(10, usize::MAX));
+    assert!(matches!(rows, QueryError::TooManyRows(2)), "{rows}");
+    assert!(matches!(events, QueryError::TooManyEvents), "{events}");
+    assert_wording("oversized_queries", format!("{rows}\n{events}"));
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! Resolution of named date ranges.
 
+use ringtail_testkit::assert_wording;
 use serde_json::json;
 
 use crate::site::{TestSite, hit};
@@ -104,10 +105,7 @@ fn date_parameter_replaces_today() {
         range("month"),
         json!(["2026-02-01T00:00:00+00:00", "2026-03-01T00:00:00+00:00"])
     );
-    assert!(
-        site.rejection(query("24h"))
-            .contains("date can only be used with")
-    );
+    assert_wording("date_with_rolling_range", site.rejection(query("24h")));
 }
 
 #[test]

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use ringtail_analytics::ReportingCurrency;
 use ringtail_proto::{CurrencyCode, ExchangeRate, RateTable};
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
 use crate::site::{Hit, TestSite, hit, in_march, rows};
@@ -179,7 +180,7 @@ fn amounts_are_converted_at_the_rate_of_the_order_or_listed_apart() {
         ": [\"$77.50\",\"€100.00\"] $75.00\n"
     );
     let notes = site.query(in_march(&metrics, &[], json!([])))["meta"]["notes"].to_string();
-    assert!(notes.contains("without an exchange rate"), "{notes}");
+    assert_wording("missing_exchange_rate", notes);
 }
 
 #[test]
@@ -212,7 +213,8 @@ fn expired_orders_are_refused_but_their_later_refunds_remain() {
     site.checkpoint();
     site.expire("2026-03-10T00:00:00Z");
     let message = site.rejection(in_march(&["orders"], &[], json!([])));
-    assert!(message.contains("orders before 2026-03-10"), "{message}");
+    assert!(message.contains("2026-03-10"), "{message}");
+    assert_wording("expired_orders", message);
     let mut query = in_march(&["refunds"], &[], json!([]));
     query["date_range"][0] = json!("2026-03-10");
     assert_eq!(

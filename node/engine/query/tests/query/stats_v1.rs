@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use ringtail_query::{QueryError, StatsV1, StatsV1Endpoint};
+use ringtail_testkit::assert_wording;
 use serde_json::{Value, json};
 
 use crate::site::{TestSite, hit};
@@ -235,41 +236,44 @@ fn current_visitors_are_one_number() {
 #[test]
 fn invalid_or_unsupported_parameter_is_named_in_the_error() {
     let site = site();
-    let assert_rejected = |endpoint, text: &str, expected: &str| {
+    let mut messages = Vec::new();
+    let mut assert_rejected = |endpoint, text: &str, expected: &str| {
         let error = try_query_v1(&site, endpoint, text).unwrap_err();
         assert_eq!(error.kind().http_status(), 400, "{text}");
         assert!(error.to_string().contains(expected), "{text}: {error}");
+        messages.push(format!("{text} => {error}"));
     };
     let aggregate = StatsV1Endpoint::Aggregate;
-    assert_rejected(aggregate, "period=day", "site_id is missing");
+    assert_rejected(aggregate, "period=day", "site_id");
     for (text, expected) in [
-        ("period=yesterday", "unknown date_range \"yesterday\""),
+        ("period=yesterday", "\"yesterday\""),
         ("period=custom", "date=2024-01-01,2024-01-31"),
-        ("date=tomorrow", "is not a date"),
+        ("date=tomorrow", "date"),
         ("metrics=led_zeppelin", "led_zeppelin"),
         ("compare=next_period", "next_period"),
         ("filters=visit:source~Google", "invalid filter"),
         ("filters=Google", "invalid filter"),
-        ("filters=event:goal==Buy", "unknown goal \"Buy\""),
-        ("filters=event:goal!=Buy*", "unknown goal \"Buy*\""),
+        ("filters=event:goal==Buy", "\"Buy\""),
+        ("filters=event:goal!=Buy*", "\"Buy*\""),
     ] {
         assert_rejected(aggregate, &format!("site_id=example.com&{text}"), expected);
     }
     let breakdown = StatsV1Endpoint::Breakdown;
     for (text, expected) in [
-        ("period=day", "property is missing"),
+        ("period=day", "property"),
         ("property=badproperty", "badproperty"),
-        ("property=event:page&limit=0", "1 to 1000"),
-        ("property=event:page&limit=1001", "1 to 1000"),
-        ("property=event:page&page=0", "page must be at least 1"),
+        ("property=event:page&limit=0", "1000"),
+        ("property=event:page&limit=1001", "1000"),
+        ("property=event:page&page=0", "page"),
     ] {
         assert_rejected(breakdown, &format!("site_id=example.com&{text}"), expected);
     }
     assert_rejected(
         StatsV1Endpoint::Timeseries,
         "site_id=example.com&interval=hourly",
-        "day or month",
+        "month",
     );
+    assert_wording("invalid_v1_parameters", messages.join("\n"));
 }
 
 #[test]

@@ -41,13 +41,14 @@ fn all_ways_of_saving_a_file_give_the_same_rates() {
 #[test]
 fn errors_name_the_line_and_the_cause() {
     let wide = format!("Date{}\n", ",USD".repeat(COLUMNS_MAX + 1));
+    let mut messages = Vec::new();
     for (file, line, cause) in [
         ("", 1, "Date,USD,JPY"),
         ("<html>", 1, "Date,USD,JPY"),
         ("PK\x03\x04", 1, "unzip"),
-        (&wide, 1, "more than 200 currencies"),
+        (&wide, 1, "200"),
         ("Date,USD\n2026-12-24,N/A", 1, "no rates"),
-        ("Rates\nDate,USD,Pound\n", 2, "`Pound` is not a currency"),
+        ("Rates\nDate,USD,Pound\n", 2, "`Pound`"),
         ("Date,USD\n2026-02-30,1.1", 2, "2026-02-30"),
         ("Date,USD\n2026-12-29,1.1", 2, "and today"),
         ("Date,USD\n03/04/2026,1.1", 2, "--date-order"),
@@ -55,20 +56,21 @@ fn errors_name_the_line_and_the_cause() {
         ("Date,USD\n2026-12-24,high", 2, "high"),
         ("Date,USD\n2026-12-24,0", 2, "above 0"),
         ("Date,USD\n2026-12-24,-1.1", 2, "above 0"),
-        ("Date,USD\n2026-12-24,100000001", 2, "at most 100000000"),
+        ("Date,USD\n2026-12-24,100000001", 2, "100000000"),
         ("Date,EUR\n2026-12-24,0.91", 2, "one euro"),
         ("Date,USD,\n2026-12-24,1,0939,", 2, "cells"),
-        ("Date,JPY,USD,\n2026-12-24,17", 2, "has 2 cells"),
-        (
-            "Date,USD\n2026-12-24,1.1\n2026-12-24,1.2",
-            3,
-            "two different rates",
-        ),
+        ("Date,JPY,USD,\n2026-12-24,17", 2, "2 cells"),
+        ("Date,USD\n2026-12-24,1.1\n2026-12-24,1.2", 3, "USD"),
     ] {
         let error = read(file).expect_err(file);
         assert!(
             error.line == line && error.cause.contains(cause),
             "{file}: {error}"
         );
+        messages.push(format!(
+            "{:.60} => {error}",
+            file.escape_debug().to_string()
+        ));
     }
+    ringtail_testkit::assert_wording("invalid_rate_files", messages.join("\n"));
 }
