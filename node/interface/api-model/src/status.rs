@@ -123,6 +123,20 @@ pub enum HealthFindingDocument {
         /// The number of spool files.
         files: u64,
     },
+    /// Replicas are incomplete until some nodes have copied archive files.
+    ArchiveCopying {
+        /// The ids of those nodes.
+        nodes: Vec<u64>,
+        /// The number of files.
+        files: u64,
+    },
+    /// Some nodes need archive files that no node has.
+    ArchiveLost {
+        /// The ids of those nodes.
+        nodes: Vec<u64>,
+        /// The number of files.
+        files: u64,
+    },
     /// Losing one zone would stop some groups. Only a ring with several zones reports this, and the condition is not
     /// affected.
     ZoneRisk {

@@ -875,6 +875,14 @@ export type HealthFindingDocument = {
   kind: "spooled";
   nodes: number[];
 } | {
+  files: number;
+  kind: "archive_copying";
+  nodes: number[];
+} | {
+  files: number;
+  kind: "archive_lost";
+  nodes: number[];
+} | {
   groups: number[];
   kind: "zone_risk";
   zone: string;

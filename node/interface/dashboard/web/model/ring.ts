@@ -50,6 +50,7 @@ function stepsOf(finding: Finding, nodes: RingNode[], server: string): Step[] {
         ...drained.map(({ id }) => ({ label: ringText.steps.activate(id), command: `ringtail activate ${id} --server ${server}` })),
       ];
     }
+    case "archive_copying":
     case "spooled":
     case "unsettled":
       return [{ label: ringText.steps.wait, command: `until ringtail status --server ${server} > /dev/null; do sleep 1; done` }];

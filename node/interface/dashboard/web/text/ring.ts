@@ -127,6 +127,10 @@ export const de: typeof en = {
         return `${finding.groups} ${plural(finding.groups, "Gruppe zieht um oder wählt", "Gruppen ziehen um oder wählen")} einen Leiter: Halten Sie noch keinen Server an.`;
       case "spooled":
         return `Bestätigte Ereignisse auf Server ${finding.nodes.join(" und ")} sind noch nicht gezählt: Halten Sie noch keinen Server an.`;
+      case "archive_copying":
+        return `Server ${finding.nodes.join(" und ")} fehlen noch Dateien des Archivs: Halten Sie noch keinen Server an.`;
+      case "archive_lost":
+        return `Kein Server hat ${finding.files} der Archivdateien: Führen Sie „ringtail archive verify“ auf Server ${finding.nodes.join(" oder ")} aus.`;
       case "zone_risk":
         return `Fällt Zone ${finding.zone} aus, ${plural(finding.groups.length, "steht Gruppe", "stehen die Gruppen")} ${finding.groups.join(", ")} still: Nehmen Sie Server in anderen Zonen auf.`;
       case "mirror_fails":
