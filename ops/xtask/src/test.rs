@@ -24,7 +24,7 @@ use crate::{
     compile::{self, Build},
     interrupts::Interrupts,
     steps::{Skipped, Steps},
-    tools::{IN_PROCESS_ONLY, SKIPPED_MARKER},
+    tools::{FULL_SIZE, IN_PROCESS_ONLY, SKIPPED_MARKER},
     workspace::{FRONT_ENDS, Workspace},
 };
 use case::Case;
@@ -178,6 +178,9 @@ fn plan(
         case.command.env("RINGTAIL_BIN", workspace.binary("debug"));
         if selection.is_in_process_only {
             case.command.env(IN_PROCESS_ONLY, "1");
+        }
+        if selection.full {
+            case.command.env(FULL_SIZE, "1");
         }
     }
     Ok((candidates, cases))

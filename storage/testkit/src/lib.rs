@@ -16,12 +16,14 @@ pub mod faults;
 #[cfg(feature = "archive")]
 pub mod s3;
 pub mod shared_server;
+mod size;
 mod skip;
 mod small_disk;
 pub mod tools;
 pub mod wire;
 mod wording;
 
+pub use size::scaled;
 pub use skip::{require, require_processes, skip, stop};
 pub use small_disk::SmallDisk;
 pub use wording::assert_wording;

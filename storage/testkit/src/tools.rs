@@ -14,6 +14,8 @@ pub const SKIPPED_MARKER: &str = "TEST SKIPPED: ";
 pub const STOPPED_MARKER: &str = "TEST STOPPED: ";
 /// If this variable is set, a test stops when it asks for a tool or for a node in a process of its own.
 pub const IN_PROCESS_ONLY: &str = "TESTS_IN_PROCESS_ONLY";
+/// If this variable is set, expensive tests run at their full size.
+pub const FULL_SIZE: &str = "TESTS_FULL_SIZE";
 
 /// A program or library from outside the workspace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

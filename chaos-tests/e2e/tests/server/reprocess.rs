@@ -636,9 +636,7 @@ async fn kill_leader_during_build(
 
 #[tokio::test]
 async fn unchanged_rules_reproduce_the_same_state_on_every_replica() {
-    // The default is small because each site is built on three nodes that share the machine with other tests.
-    let sites: usize =
-        std::env::var("RINGTAIL_REPROCESSED_SITES").map_or(100, |sites| sites.parse().unwrap());
+    let sites = ringtail_testkit::scaled(100) as usize;
     let first = start(Host::Process);
     let token = first.token();
     for site in 0..sites {

@@ -566,6 +566,8 @@ fn a_ring_grows_to_three_and_shrinks_again() {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig::with_cases(ringtail_testkit::scaled(256)))]
+
     #[test]
     fn ring_converges_after_any_sequence_of_events(events in events()) {
         let mut world = World::new();

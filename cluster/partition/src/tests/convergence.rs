@@ -110,7 +110,7 @@ async fn check_convergence(entries: Vec<Vec<(u64, u64, u32)>>, steps: Vec<Step>)
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(96))]
+    #![proptest_config(ProptestConfig::with_cases(ringtail_testkit::scaled(96)))]
 
     #[test]
     fn replicas_at_the_same_index_have_equal_hashes(

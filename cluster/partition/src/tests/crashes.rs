@@ -153,7 +153,7 @@ async fn check_history(steps: Vec<Step>) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(192))]
+    #![proptest_config(ProptestConfig::with_cases(ringtail_testkit::scaled(192)))]
 
     #[test]
     fn acknowledged_events_count_exactly_once_after_any_crash(

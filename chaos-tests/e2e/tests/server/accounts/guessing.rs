@@ -31,13 +31,14 @@ async fn password_checks(node: &TestNode, outcome: &str) -> u64 {
 
 /// The `password_flood` benchmark measures the latency of beacons during such a flood.
 #[tokio::test]
-async fn ten_thousand_attempts_cost_few_hashes_and_lose_no_beacon() {
+async fn thousands_of_attempts_cost_few_hashes_and_lose_no_beacon() {
     let node = TestNode::start_on(Host::Process, &[BEHIND_PROXY]);
     node.admin(Method::POST, SITES, json!({"domain": SITE}))
         .await;
     let signed_in = new_user(&node, EMAIL).await;
     let (client, started) = (http_client(), std::time::Instant::now());
-    let attempts = stream::iter(0..10_000).map(|number| {
+    let attempt_count = u64::from(ringtail_testkit::scaled(10_000));
+    let attempts = stream::iter(0..attempt_count).map(|number| {
         let request = client
             .post(format!("{}{SIGN_IN}", node.http))
             .header("x-forwarded-for", format!("192.0.2.{}", number % 200));
@@ -58,7 +59,7 @@ async fn ten_thousand_attempts_cost_few_hashes_and_lose_no_beacon() {
         "{hashed}"
     );
     let count = |status| statuses.iter().filter(|found| **found == status).count() as u64;
-    assert_eq!((count(401), count(429)), (hashed, 10_000 - hashed));
+    assert_eq!((count(401), count(429)), (hashed, attempt_count - hashed));
     wait_for_count(&node, &node.token(), 50).await;
     assert_eq!(signed_in.status().await, 200);
 

@@ -128,6 +128,7 @@ fn closed_weekends_trends_and_a_fading_launch_are_not_shifts() {
 }
 
 #[test]
+#[ignore = "slow: fits about 1,000 models"]
 fn daily_shifts_are_detected() {
     const SEEDS: u64 = 60;
     for (mean, factor, week_share_min, share_min) in [
@@ -179,6 +180,7 @@ fn halved_hours_are_detected_within_three_days() {
 }
 
 #[test]
+#[ignore = "slow: fits 118 long series"]
 fn stationary_series_have_almost_no_shifts() {
     let mut failures = Vec::new();
     for (per_day, mean, length, seeds, buckets_per_shift_min) in [

@@ -158,7 +158,7 @@ fn query_by_page(filter: Filter) -> ScanQuery {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 32, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: ringtail_testkit::scaled(32), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn sums_and_events_give_the_same_result(

@@ -294,7 +294,7 @@ fn step() -> impl Strategy<Value = Step> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 48, rng_seed: RngSeed::Fixed(32), failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: ringtail_testkit::scaled(48), rng_seed: RngSeed::Fixed(32), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn cold_site_equals_a_replica_that_keeps_its_hot_state(
