@@ -37,6 +37,8 @@ use times::Times;
 
 /// Tests spend most of their time waiting for elections, timers and disks.
 const TESTS_PER_CORE: usize = 2;
+/// While the CPUs are idle, this many times more tests may start. The slowest tests start first, and most of them only wait.
+const IDLE_FACTOR: usize = 3;
 /// Several times the duration of the slowest test on two cores.
 const TEST_TIMEOUT: Duration = Duration::from_secs(40 * 60);
 
@@ -199,7 +201,7 @@ fn run_all(workspace: &Workspace, mut cases: Vec<Case>) -> anyhow::Result<Vec<Ca
     let concurrency = TESTS_PER_CORE * thread::available_parallelism()?.get();
     let pool = Pool {
         concurrency,
-        extra_when_idle: concurrency,
+        extra_when_idle: IDLE_FACTOR * concurrency,
         timeout: TEST_TIMEOUT,
         folder: workspace.target.join("test-output"),
     };

@@ -14,7 +14,7 @@ use serde_json::Value;
 static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
 
 /// Enough lines for a snapshot to have several chunks, but few enough for a development build.
-const HISTORY_LINES: &str = "20000";
+const HISTORY_LINES: u32 = 20_000;
 /// A generous limit, because timing is measured only in the long runs.
 const LIVE_SECONDS_MAX: &str = "60";
 
@@ -27,7 +27,10 @@ fn run_chaos(extra_arguments: &[&str], faults: &[&str]) -> Value {
         .args(["--once", "--json", "--partitions", "4", "--seed", &seed])
         .args(["--batches-per-second", "20"])
         .args(["--live-seconds-max", LIVE_SECONDS_MAX])
-        .args(["--history-lines", HISTORY_LINES])
+        .arg(format!(
+            "--history-lines={}",
+            ringtail_testkit::scaled(HISTORY_LINES)
+        ))
         .args(extra_arguments)
         .env("RINGTAIL_BIN", binary().unwrap());
     for fault in faults {
