@@ -14,7 +14,7 @@ use serde::de::IgnoredAny;
 
 use crate::{
     choice::choice,
-    client::Client,
+    client::{Client, unreadable_response},
     exit::ExitError,
     filter::{Filters, segment_filter},
     output::Output,
@@ -59,7 +59,7 @@ impl ScopeArguments {
         }
         let reply = client.post::<IgnoredAny>(&path, &request).await?;
         let response =
-            AnalysisResponse::deserialize_as(kind, &reply.json).map_err(ExitError::failure)?;
+            AnalysisResponse::deserialize_as(kind, &reply.json).map_err(unreadable_response)?;
         warn_if_stale(response.meta().is_fresh, &response.meta().as_of);
         output.show(&reply, |_| match &response {
             AnalysisResponse::Visits(visits) => render::visits(visits),

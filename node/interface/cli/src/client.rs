@@ -48,11 +48,7 @@ pub(super) struct Reply<T> {
 
 impl<T: DeserializeOwned> Reply<T> {
     pub(super) fn parse(json: Value) -> Result<Self, ExitError> {
-        let body = T::deserialize(&json).map_err(|error| {
-            ExitError::failure(format!(
-                "cannot read the server's response: {error}; use a ringtail binary of the server's version"
-            ))
-        })?;
+        let body = T::deserialize(&json).map_err(unreadable_response)?;
         Ok(Self { json, body })
     }
 
@@ -60,6 +56,13 @@ impl<T: DeserializeOwned> Reply<T> {
     pub(super) fn raw(&self, field: &str) -> &Value {
         self.json.get(field).unwrap_or(&Value::Null)
     }
+}
+
+/// Explains a response that does not have the expected type.
+pub(super) fn unreadable_response(error: impl std::fmt::Display) -> ExitError {
+    ExitError::failure(format!(
+        "cannot read the server's response: {error}; use a ringtail binary of the server's version"
+    ))
 }
 
 /// A request that did not succeed.
