@@ -105,11 +105,7 @@ async fn removed_node_that_keeps_running_detects_it_and_exits() {
     let (code, printed) = run_until_exit(data.path()).await;
     assert_eq!(code, Some(9), "{printed}");
     assert!(printed.contains("node 3"), "{printed}");
-    // The advice about the spool names no files, because there are none.
-    assert!(
-        printed.contains("spool") && !printed.contains("*.spool"),
-        "{printed}"
-    );
+    assert!(printed.trim_end().ends_with("empty"), "{printed}");
     send(&nodes[1], &token, 0).await;
 }
 

@@ -130,7 +130,7 @@ async fn drained_node_keeps_its_replica_until_the_new_one_has_the_archive() {
         ring["groups"][1]["replicas"][1]["lag"] == 0
     })
     .await;
-    // The leader repeats this step when it has waited in vain.
+    // The leader repeats this step when its wait has timed out.
     wait_for(async || {
         let logged = fs::read_to_string(log.path()).unwrap();
         let waits = logged.matches("group=1 step=await archives on 2").count();

@@ -113,7 +113,6 @@ fn placement_of(replica: &Replica, group: u32) -> GroupPlacement {
     replica.view().placement()[&GroupId(group)].clone()
 }
 
-/// Asserts that each command is rejected with the given message and changes nothing but the audit log.
 /// Runs a command that must fail without changing the state, and returns its error.
 #[track_caller]
 fn rejection(replica: &mut Replica, command: &MetadataCommand) -> MetadataError {

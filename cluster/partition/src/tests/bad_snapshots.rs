@@ -68,6 +68,8 @@ fn invalid_snapshot_is_rejected_and_leaves_the_replica_unchanged() {
         check(swapped, "swapped rows").await;
         let too_large = Bytes::from(vec![0; SNAPSHOT_PART_BYTES_MAX]);
         check(vec![(durable_index.0.clone(), too_large)], "large part").await;
+        let names_limit = |bytes: &str| messages.borrow().last().unwrap().contains(bytes);
+        assert!(names_limit("1048576"), "{messages:?}");
         // Chunks that are out of sequence, and a value that never ends.
         let last = good.last().unwrap().0.clone();
         check(
@@ -78,6 +80,7 @@ fn invalid_snapshot_is_rejected_and_leaves_the_replica_unchanged() {
         let chunk = Bytes::from(vec![0; 1 << 19]);
         let endless = (1..9).map(|number| (chunk_key(&last, number), chunk.clone()));
         check(with(&endless.collect::<Vec<_>>()), "endless value").await;
+        assert!(names_limit("3145728"), "{messages:?}");
         ringtail_testkit::assert_wording("malformed_snapshots", messages.take().join("\n"));
 
         receive(&joined, vec![SnapshotPart { rows: good.clone() }])

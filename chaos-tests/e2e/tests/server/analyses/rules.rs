@@ -56,8 +56,8 @@ async fn visits_name_the_built_in_rules_and_the_rules_of_the_site() {
     })
     .await;
     explain(&node, 1, "Organic Search").await;
-    assert_wording("first_channel_rule", explain(&node, 2, "“Blogs”").await);
-    assert_wording("second_channel_rule", explain(&node, 4, "“Ads”").await);
+    assert_wording("first_channel_rule", explain(&node, 2, "Rule 1").await);
+    assert_wording("second_channel_rule", explain(&node, 4, "Rule 2").await);
 }
 
 #[tokio::test]

@@ -215,9 +215,9 @@ async fn statements_over_the_memory_limit_fail_without_allocating() {
         format!("SELECT '{}'", "x".repeat(40_000)),
     ] {
         let error = sql_error(&client, &sql).await;
-assert!(error.starts_with("54000"), "{sql:.200}: {error}");
-errors.push(format!("{sql:.60} => {error}"));
-}
+        assert!(error.starts_with("54000"), "{sql:.200}: {error}");
+        errors.push(format!("{sql:.60} => {error}"));
+    }
     assert_wording("sql_long_values", errors.join("\n"));
     assert_sql_error(
         &client,
@@ -225,10 +225,9 @@ errors.push(format!("{sql:.60} => {error}"));
         "Invalid function",
     )
     .await;
-    assert_wording(
-        "sql_too_many_rows",
-        sql_error(&client, "SELECT * FROM generate_series(1, 1001)").await,
-    );
+    let error = sql_error(&client, "SELECT * FROM generate_series(1, 1001)").await;
+    assert!(error.starts_with("54000"), "{error}");
+    assert_wording("sql_too_many_rows", error);
     assert_eq!(
         rows(
             &client,

@@ -96,16 +96,17 @@ fn response_says_when_totals_replace_visits() {
     let mut site = site();
     site.expire(KEPT);
     let mut notes = Vec::new();
-    let mut is_exact = |range: &str, dimensions: &[&str]| {
+    let mut meta = |range: &str, dimensions: &[&str]| {
         let meta = &site.query(query(&json!(range), dimensions, &json!([])))["meta"];
         assert_eq!(meta["expired_before"], "2026-11-20T00:00:00+05:30");
         notes.push(format!("{range} by {dimensions:?} => {}", meta["notes"]));
-        meta["is_exact"] == true
+        let has_note = meta["notes"].to_string().contains("totals");
+        (has_note, meta["is_exact"] == true)
     };
-    assert!(is_exact("day", &["event:page"]));
-    assert!(is_exact("all", &[]));
-    assert!(is_exact("all", &["event:page", "time:day"]));
-    assert!(!is_exact("all", &["event:page"]));
+    assert_eq!(meta("day", &["event:page"]), (false, true));
+    assert_eq!(meta("all", &[]), (true, true));
+    assert_eq!(meta("all", &["event:page", "time:day"]), (true, true));
+    assert_eq!(meta("all", &["event:page"]), (true, false));
     assert_wording("notes_on_expired_days", notes.join("\n"));
     // Visitor 2 came from France on an expired day and on a kept day.
     let countries = site.table(query(&json!("all"), &["visit:country"], &json!([])));

@@ -56,8 +56,14 @@ fn statements_too_complex_to_plan_are_rejected() {
         "SELEC 1".to_owned(),
     ] {
         let start = format!("{sql:.40} ({} bytes)", sql.len());
+        let expected_code = if sql.starts_with("SELEC ") {
+            "42601"
+        } else {
+            "54000"
+        };
         let error = plan_error(&states, sql);
-        messages.push(format!("{start} => {} {error}", error.kind.codes().1));
+        assert_eq!(error.kind.codes().1, expected_code, "{start}: {error}");
+        messages.push(format!("{start} => {expected_code} {error}"));
     }
     ringtail_testkit::assert_wording("statements_too_complex", messages.join("\n"));
 }

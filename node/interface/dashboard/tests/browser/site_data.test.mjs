@@ -234,7 +234,7 @@ describe("the data of a site", () => {
     await serves(2);
     await confirm(page, en.reprocessing.accept, en.reprocessing.accept);
 
-    // Two events are counted faster than anyone can click, so the build is shown as unfinished until it is resumed.
+    // A build of two events can finish before the click, so it is shown as unfinished until it is resumed.
     let isResumed = false;
     await page.route(/\/reprocess(\/pause|\/resume)?$/, async (route) => {
       isResumed ||= route.request().url().endsWith("/resume");

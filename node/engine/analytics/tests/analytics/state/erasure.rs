@@ -534,7 +534,7 @@ fn property_that_got_its_slot_later_requires_a_replay() {
     site.settings(declaring);
     let rules = without(ExclusionSubject::user("jane", [VisitorId(2)]), i64::MAX);
     let reason = reason_for_replay(&site, &rules);
-    assert!(reason.contains("stored visit"), "{reason}");
+    assert!(reason.starts_with("a stored visit"), "{reason}");
 }
 
 #[test]
@@ -543,7 +543,7 @@ fn planning_fails_unless_the_history_reproduces_the_rows() {
     let mut site = site_with(&[janes.clone(), view(JANE, MONDAY + MINUTE, "/"), others]);
     site.log.remove(2);
     let reason = reason_for_replay(&site, &without_jane());
-    assert!(reason.contains("stored visit"), "{reason}");
+    assert!(reason.starts_with("a stored visit"), "{reason}");
 
     let mut site = site_with(&[janes, view(1, MONDAY + 1, "/")]);
     site.log.pop();
