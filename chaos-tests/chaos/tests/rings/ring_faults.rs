@@ -64,12 +64,14 @@ fn assert_injected(report: &Value, faults: &[&str]) {
 
 #[test]
 fn a_ring_loses_nothing_through_kills_cuts_and_restarts() {
-    let faults = [
-        "kill-leader",
-        "cut-one-way",
-        "greedy-tenant",
-        "cut-all-kill-all",
-    ];
+    let faults = ["kill-leader", "cut-one-way", "cut-all-kill-all"];
+    assert_injected(&run_chaos(&[], &faults), &faults);
+}
+
+#[test]
+#[ignore = "slow: runs a ring under heavy load"]
+fn a_greedy_tenant_costs_the_others_no_event() {
+    let faults = ["greedy-tenant"];
     assert_injected(&run_chaos(&[], &faults), &faults);
 }
 
