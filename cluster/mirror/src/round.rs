@@ -219,6 +219,7 @@ impl MirrorRound<'_> {
             writer: self.writer.clone(),
             checkpointed: self.input.checkpointed_index(changes.site),
             recorded_since: leader_state.recorded_since,
+            mirrored: self.input.mirrored,
             layout: leader_state.layout(changes.site),
             is_new: !leader_state.unknown.contains(&changes.site),
             batch_bytes_max: self.options.batch_bytes_max,

@@ -43,7 +43,7 @@ pub(crate) enum Remainder {
 impl SiteRows {
     /// Selects all mirrored rows of a site. Day and month rollups are excluded, because they are derived from hourly
     /// rollups.
-    pub(crate) fn all(reader: SiteReader) -> Self {
+    fn all(reader: SiteReader) -> Self {
         let ranges = [HOT, HOURS, IDS, OTHERS].into();
         Self {
             reader,
@@ -53,15 +53,25 @@ impl SiteRows {
         }
     }
 
+    /// Selects all mirrored rows, and the removed ones among those that changed.
+    pub(crate) fn changed_and_all(
+        reader: SiteReader,
+        changed: &BTreeSet<Bytes>,
+    ) -> Result<Self, StoreError> {
+        Ok(Self {
+            changed: mirrored_rows(changed)?,
+            ..Self::all(reader)
+        })
+    }
+
     /// Selects the rows that changed.
     pub(crate) fn changed(
         reader: SiteReader,
         changed: &BTreeSet<Bytes>,
     ) -> Result<Self, StoreError> {
         Ok(Self {
-            changed: mirrored_rows(changed)?,
             ranges: VecDeque::new(),
-            ..Self::all(reader)
+            ..Self::changed_and_all(reader, changed)?
         })
     }
 
@@ -83,6 +93,22 @@ impl SiteRows {
         let rows: Vec<_> = rows.filter(|row| !self.changed.contains(row)).collect();
         self.changed.extend(rows);
         self
+    }
+
+    /// Also selects those of the mirror's rows that this replica lacks, so that they are removed.
+    pub(crate) async fn with_stale_rows(
+        mut self,
+        mirrored: Vec<SiteRow>,
+    ) -> Result<Self, MirroringError> {
+        let read = spawn_blocking(move || {
+            for row in mirrored {
+                if self.reader.get(row)?.is_none() {
+                    self.changed.push_back(row);
+                }
+            }
+            Ok::<_, RowReadError>(self)
+        });
+        Ok(read.await.map_err(|_| MirroringError::Stopping)??)
     }
 
     /// Reads the next batch of rows. The site row is returned with the last batch, so most sites need only one blocking
@@ -269,6 +295,22 @@ mod tests {
             (SiteRow::IdFilter(HOUR), true),
         ];
         assert_eq!(read(|| SiteRows::all(reader())), expect);
+    }
+
+    #[tokio::test]
+    async fn full_read_removes_the_rows_that_this_replica_lacks() {
+        let (recorded, stale) = (SiteRow::Order(1), SiteRow::Sales(HOUR));
+        let rows = SiteRows::changed_and_all(reader(), &changed(&[recorded]))
+            .expect("the keys are valid")
+            .with_stale_rows(vec![SiteRow::Rows(HOUR), stale]);
+        let mut rows = rows.await.expect("the in-memory store cannot fail");
+        let found = rows
+            .read(u64::MAX)
+            .expect("the in-memory store cannot fail");
+        let (removed, kept): (Vec<_>, Vec<_>) =
+            found.into_iter().partition(|(_, value)| value.is_none());
+        assert_eq!(removed, [(recorded, None), (stale, None)]);
+        assert_eq!(kept.len(), 5);
     }
 
     #[test]

@@ -1,14 +1,18 @@
 //! The write of one site to the mirror. The task owns all its inputs, so it can continue in the background.
 
+use futures::{StreamExt as _, TryStreamExt as _, future::ready};
 use ringtail_cassandra::{MirrorReader, MirrorWriter};
 use ringtail_checkpoint::SiteReader;
-use ringtail_proto::{Generation, HourStart, LogIndex};
+use ringtail_proto::{Generation, HourStart, LogIndex, SiteRow};
 
 use crate::{
     MirroringError,
     change_records::SiteChanges,
     site_rows::{Remainder, SiteRows},
 };
+
+/// The number of the mirror's rows that are looked up in the store at once.
+const LOOKUP_ROWS: usize = 1024;
 
 /// The inputs for writing one site.
 pub(crate) struct SiteTask {
@@ -21,6 +25,8 @@ pub(crate) struct SiteTask {
     /// written beyond it, so it serves as the write's timestamp.
     pub(crate) checkpointed: LogIndex,
     pub(crate) recorded_since: Option<LogIndex>,
+    /// The mirror is known to have all changes of the group up to this index.
+    pub(crate) mirrored: Option<LogIndex>,
     /// The layout of the hot rows in the mirror, if it is known.
     pub(crate) layout: Option<HotRowLayout>,
     /// True if the site had no rows when this node became leader. Such a site is small, and little or none of it is in
@@ -78,7 +84,7 @@ impl SiteTask {
             WriteScope::Nothing => return Ok((false, HotRowLayout::Foreign)),
             WriteScope::Changes => SiteRows::changed(rows, changed)?,
             WriteScope::ChangesAndHotRows => SiteRows::changed_and_hot(rows, changed)?,
-            WriteScope::AllRows => SiteRows::all(rows),
+            WriteScope::AllRows => self.all_rows().await?,
         };
         if scope != WriteScope::Changes {
             // The hot rows of an earlier leader would otherwise keep visits after they are erased or expired.
@@ -102,6 +108,28 @@ impl SiteTask {
         Ok((true, layout))
     }
 
+    /// Selects all rows of the site, and the removal of those that only the mirror has. The change records do not list
+    /// all of those, because a site that is written in full may have changed without records.
+    async fn all_rows(&self) -> Result<SiteRows, MirroringError> {
+        let mut rows = SiteRows::changed_and_all(self.rows.clone(), &self.changes.changed)?;
+        let mirrored = self.reader.site(self.rows.site()).map_ok(|found| found.row);
+        // Hot rows are compared separately, and event ids expire by themselves.
+        let mut chunks = mirrored
+            .try_filter(|row| {
+                ready(!matches!(
+                    row,
+                    SiteRow::Site | SiteRow::Hot(_) | SiteRow::Ids(..)
+                ))
+            })
+            .try_chunks(LOOKUP_ROWS);
+        while let Some(chunk) = chunks.next().await {
+            rows = rows
+                .with_stale_rows(chunk.map_err(|error| error.1)?)
+                .await?;
+        }
+        Ok(rows)
+    }
+
     /// Determines which of the site's rows the mirror lacks.
     async fn scope(&self) -> Result<WriteScope, MirroringError> {
         match self.layout {
@@ -117,7 +145,10 @@ impl SiteTask {
         let known = self.reader.written_index(site).await?;
         Ok(match (known, self.recorded_since) {
             (Some(known), Some(since)) if known >= since => match self.changes.entries {
-                Some((_, last)) if last > known => WriteScope::ChangesAndHotRows,
+                // Removals follow the site row, so `known` does not prove that an interrupted write made them.
+                Some((_, last)) if last > known || Some(last) > self.mirrored => {
+                    WriteScope::ChangesAndHotRows
+                }
                 _ => WriteScope::Nothing,
             },
             _ => WriteScope::AllRows,

@@ -43,6 +43,10 @@ const SLOW_TESTS: &[SharedTest<MirrorFixture>] = &[
         equal::three_nodes,
     ),
     (
+        "rows_removed_while_the_mirror_was_off_are_removed_from_it",
+        equal::after_a_pause,
+    ),
+    (
         "cassandra_outage_loses_no_event_and_the_mirror_catches_up",
         outage::under_load,
     ),
