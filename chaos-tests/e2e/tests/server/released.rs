@@ -22,6 +22,8 @@ const FAST_CHECKPOINTS: &[(&str, &str)] = &[("RINGTAIL_CHECKPOINT_DIRTY_SECONDS_
 const FIRST_DAY: &str = "2026-12-14";
 /// The release that stored only totals, which an upgrade backfills.
 const WITHOUT_STORED_EVENTS: &str = "76d935e";
+/// The releases that gave 0 instead of null as the mean of no visits.
+const WITH_ZERO_MEANS: [&str; 2] = [WITHOUT_STORED_EVENTS, "1be716b"];
 const SITES: [&str; 2] = ["shop.example", "log.example"];
 /// The numbers of the events that are looked up by id.
 const EVENTS: &[u32] = &[1, 23];
@@ -173,6 +175,9 @@ async fn check_responses(release: &Release, name: &str, node: &TestNode, events:
     let expected: BTreeMap<String, Value> =
         serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
     let has_only_totals = release.folder.ends_with(WITHOUT_STORED_EVENTS);
+    let has_zero_means = WITH_ZERO_MEANS
+        .iter()
+        .any(|name| release.folder.ends_with(name));
     for (request_name, expected) in expected {
         // Goals added after their events, and events without a property, are counted only after a backfill.
         if has_only_totals && expected == json!([]) && request_name.contains(" event:") {
@@ -182,7 +187,7 @@ async fn check_responses(release: &Release, name: &str, node: &TestNode, events:
             continue;
         }
         let found = restrict_to_expected_fields(&expected, &found[&request_name]);
-        let expected = if has_only_totals {
+        let expected = if has_zero_means {
             with_undefined_visit_metrics(expected)
         } else {
             expected
