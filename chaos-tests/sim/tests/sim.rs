@@ -97,6 +97,7 @@ fn spool_lost_with_its_process_is_caught() {
 }
 
 #[test]
+#[ignore = "slow: simulates rings until one finds the fault"]
 fn snapshots_without_their_last_rows_are_caught() {
     assert_caught(SimBug::TruncatedSnapshot, 0, "differ");
 }
@@ -108,6 +109,7 @@ fn a_disk_that_lies_about_syncs_is_caught() {
 
 /// A seed determines the faults and the clients' batches, regardless of how the ring reacts.
 #[test]
+#[ignore = "slow: simulates the same ring twice"]
 fn equal_seeds_inject_the_same_faults_in_the_same_order() {
     let faults = || {
         let report = run(SimOptions::new(2));

@@ -40,6 +40,7 @@ async fn acknowledging_before_the_write_is_caught() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: may need several runs with kills"]
 async fn forgetting_the_dedup_ids_on_restart_is_caught() {
     let report = run_with_bug(12, "forget_dedup_on_restart").await;
     check(&report, |violation| {

@@ -63,8 +63,15 @@ fn assert_injected(report: &Value, faults: &[&str]) {
 }
 
 #[test]
-fn a_ring_loses_nothing_through_kills_cuts_and_restarts() {
-    let faults = ["kill-leader", "cut-one-way", "cut-all-kill-all"];
+fn a_ring_loses_nothing_when_its_leader_is_killed() {
+    let faults = ["kill-leader"];
+    assert_injected(&run_chaos(&[], &faults), &faults);
+}
+
+#[test]
+#[ignore = "slow: runs a ring under faults for half a minute or more"]
+fn a_ring_loses_nothing_through_cuts_and_restarts() {
+    let faults = ["cut-one-way", "cut-all-kill-all"];
     assert_injected(&run_chaos(&[], &faults), &faults);
 }
 

@@ -157,7 +157,7 @@ fn assert_rows_hold_everything(replica: &mut Replica) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(128))]
+    #![proptest_config(ProptestConfig::with_cases(ringtail_testkit::scaled(128)))]
 
     #[test]
     fn state_does_not_depend_on_batching(bodies in bodies(), cuts in vec(1..8usize, 1..60)) {

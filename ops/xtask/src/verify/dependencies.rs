@@ -66,7 +66,7 @@ const OWNERS: [(&str, &[&str]); 17] = [
 
 /// The name of the folders whose crates only tests may import.
 const TESTKIT: &str = "/testkit";
-/// The fixtures that the tests of every crate above `proto` may use.
+/// The fixtures that the tests of the pure core may use.
 const STORAGE_TESTKIT: &str = "storage/testkit";
 
 /// The crates of the pure core, each with the only workspace crates that it may use. The replicated state in
@@ -135,7 +135,7 @@ fn check_internal(package: &Package, target: &Package) -> Option<String> {
     }
     if let Some(allowed) = only_imports(from)
         && !allowed.contains(&to.as_str())
-        && to != STORAGE_TESTKIT
+        && (to != STORAGE_TESTKIT || from.starts_with("ops/"))
     {
         let allowed = allowed.join(" and ");
         return Some(format!(

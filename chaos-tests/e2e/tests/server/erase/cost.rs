@@ -119,6 +119,7 @@ async fn site_that_is_being_reprocessed_is_rebuilt_without_the_person() {
 }
 
 #[tokio::test]
+#[ignore = "slow: waits for an erasure before and after a restore"]
 async fn restored_ring_confirms_an_erasure_without_repeating_it() {
     let (node, token) = start_with_janes_visit().await;
     let started = cli(

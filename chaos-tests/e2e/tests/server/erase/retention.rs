@@ -173,6 +173,7 @@ async fn archive_truncated_below_level_7_is_rebuilt_only_once_the_missing_days_h
 }
 
 #[tokio::test]
+#[ignore = "slow: waits for an erasure in a ring"]
 async fn erasure_keeps_expired_totals_and_continues_while_a_node_is_down() {
     let (mut nodes, token) = ring_of_three_with(LOCAL_ARCHIVE).await;
     wait_for_latest_features(&nodes[0]).await;

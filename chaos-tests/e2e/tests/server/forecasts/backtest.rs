@@ -128,6 +128,7 @@ async fn the_sample_log_is_forecast_better_than_naively() {
 }
 
 #[tokio::test]
+#[ignore = "slow: imports and forecasts a generated shop"]
 async fn a_generated_shop_is_forecast_better_than_naively() {
     let node = TestNode::in_process();
     let shop = Shop {

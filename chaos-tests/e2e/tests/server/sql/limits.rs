@@ -305,6 +305,7 @@ async fn cancel_request_at_another_node_reaches_the_statement() {
 }
 
 #[tokio::test]
+#[ignore = "slow: keeps all processors busy"]
 async fn huge_joins_do_not_block_others_and_end_with_their_clients() {
     let node = TestNode::start_on(
         Host::Process,

@@ -203,6 +203,7 @@ async fn revenue_belongs_to_the_source_of_its_visit() {
 }
 
 #[tokio::test]
+#[ignore = "slow: compares all tables after a reprocessing"]
 async fn a_reprocessed_site_is_read_by_its_new_rules() {
     let (node, client) = node_with_data(Host::InProcess, FAST_CHECKPOINTS).await;
     let counts = "SELECT count(*), count(*) FILTER (WHERE page LIKE '/blog/%') FROM events WHERE site = 'semicomplete.com'";

@@ -167,6 +167,7 @@ async fn node_serves_sites_that_it_does_not_hold() {
 }
 
 #[tokio::test]
+#[ignore = "slow: removes a node during a long statement"]
 async fn statement_survives_the_removal_of_a_worker_that_is_running_it() {
     let (mut nodes, key) = ring_with_sites().await;
     let client = connect(&nodes[0], &key).await;

@@ -60,7 +60,7 @@ fn query_rows(site: &TestSite, [from, to]: [UnixMillis; 2]) -> Vec<String> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(48))]
+    #![proptest_config(ProptestConfig::with_cases(ringtail_testkit::scaled(48)))]
 
     #[test]
     fn equal_versions_have_equal_results(arriving in prop::collection::vec((hit(), arrival()), 1..30)) {

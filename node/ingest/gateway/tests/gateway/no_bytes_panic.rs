@@ -85,7 +85,7 @@ fn no_dialect_panics_on_arbitrary_bytes() {
         App::new().configure(|config| configure(config, gateway)),
     ));
     let site = harness.gateway.site("example.com").unwrap();
-    proptest!(ProptestConfig::with_cases(2_000), |(bytes in bytes(), is_trusted in any::<bool>())| {
+    proptest!(ProptestConfig::with_cases(ringtail_testkit::scaled(2_000)), |(bytes in bytes(), is_trusted in any::<bool>())| {
         // The other paths have their own inputs in `sdks::fuzz`.
         for path in collect_paths().filter(|path| vendor_paths().all(|other| other != *path)) {
             for (method, encoding) in [(Method::POST, "identity"), (Method::POST, "gzip"), (Method::GET, "")] {

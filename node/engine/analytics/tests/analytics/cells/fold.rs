@@ -136,7 +136,7 @@ fn engagement_alone_counts_no_visitor_or_visit() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(32))]
+    #![proptest_config(ProptestConfig::with_cases(ringtail_testkit::scaled(32)))]
 
     #[test]
     fn merging_folded_halves_equals_folding_all_rows(rows in any_rows(), cut in 0_usize..400) {

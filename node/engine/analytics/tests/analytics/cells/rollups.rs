@@ -116,7 +116,7 @@ fn rollup_of_one_visit_is_small() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(32))]
+    #![proptest_config(ProptestConfig::with_cases(ringtail_testkit::scaled(32)))]
 
     #[test]
     fn hour_rollup_round_trips(rows in any_rows()) {

@@ -52,7 +52,7 @@ fn check_against_reference(site: &TestSite, hits: &[Hit], settings: &SiteSetting
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 48, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: ringtail_testkit::scaled(48), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn any_arrival_order_gives_the_cells_of_the_reference(

@@ -105,7 +105,7 @@ fn ledger_rows(site: &TestSite) -> Vec<&[u8]> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 96, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: ringtail_testkit::scaled(96), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn any_arrival_order_gives_the_same_state(

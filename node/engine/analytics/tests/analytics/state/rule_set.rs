@@ -433,7 +433,7 @@ fn maximum_number_of_patterns_compiles() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 64, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: ringtail_testkit::scaled(64), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn decoding_altered_bytes_never_panics(

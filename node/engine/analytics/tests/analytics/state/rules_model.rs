@@ -163,7 +163,7 @@ impl Plan {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 96, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: ringtail_testkit::scaled(96), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn state_under_rules_matches_the_model(

@@ -123,7 +123,7 @@ fn mutated_requests_are_stored_within_the_limits_or_refused() {
             "the seed of {path} is not valid"
         );
     }
-    proptest!(ProptestConfig::with_cases(1_000), |(of_query in mutations(), of_body in mutations())| {
+    proptest!(ProptestConfig::with_cases(ringtail_testkit::scaled(1_000)), |(of_query in mutations(), of_body in mutations())| {
         for [path, query, body] in SEEDS {
             let request = request_of(path, &mutate(query.into(), &of_query), mutate(body.into(), &of_body));
             let (status, events) = send(request);
