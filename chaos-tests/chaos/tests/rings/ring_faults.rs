@@ -46,7 +46,12 @@ fn run_chaos(extra_arguments: &[&str], faults: &[&str]) -> Value {
 fn assert_injected(report: &Value, faults: &[&str]) {
     eprintln!("{report}");
     assert_eq!(report["rounds"], 1);
-    assert!(report["acknowledged"].as_u64().unwrap() > 200, "{report}");
+    // The load lasts as long as the faults, and a single kill is over after about 200 events.
+    let acknowledged_min = (50 * faults.len() as u64).min(200);
+    assert!(
+        report["acknowledged"].as_u64().unwrap() > acknowledged_min,
+        "{report}"
+    );
     assert!(report["reads"].as_u64().unwrap() > 50, "{report}");
     let injected: Vec<&str> = report["faults"]
         .as_array()
