@@ -8,6 +8,7 @@ use std::sync::Arc;
 use ringtail_proto::GroupId;
 
 use crate::disk::{Disk, DiskFile};
+use crate::durable_end::LogEnd;
 use crate::error::LogError;
 use crate::group_head::GroupHead;
 use crate::record::{LogRecord, RECORD_HEADER_BYTES, RecordLocation};
@@ -155,6 +156,14 @@ impl ActiveSegment {
     /// Returns true if all written data is durable.
     pub(crate) const fn is_synced(&self) -> bool {
         self.synced_up_to == self.bytes
+    }
+
+    /// Returns the place up to which the log is durable.
+    pub(crate) const fn durable_end(&self) -> LogEnd {
+        LogEnd {
+            segment: self.id,
+            bytes: self.synced_up_to,
+        }
     }
 
     /// Writes the end marker, which records that all earlier data is durable and that nothing follows.

@@ -30,6 +30,14 @@ pub enum LogError {
         /// The missing segment.
         segment: SegmentId,
     },
+    /// The log was once longer.
+    #[error("the log has lost its end: it reached byte {bytes} of segment {segment}")]
+    LostEnd {
+        /// The last segment that is known to have existed.
+        segment: SegmentId,
+        /// The length of that segment that is known to have been durable.
+        bytes: u64,
+    },
     /// A newer version of Ringtail wrote the segment.
     #[error(
         "log segment {segment} has format version {found}, this binary reads up to {supported}"
@@ -89,6 +97,19 @@ pub enum LogError {
 }
 
 impl LogError {
+    /// Returns true if an error of [`SegmentLog::open`](crate::SegmentLog::open) means that durable data is damaged or
+    /// missing.
+    #[must_use]
+    pub const fn is_damage(&self) -> bool {
+        matches!(
+            self,
+            Self::Corrupt { .. }
+                | Self::MissingSegment { .. }
+                | Self::LostEnd { .. }
+                | Self::Hole { .. }
+        )
+    }
+
     pub(crate) fn io(action: &'static str, path: &Path, source: io::Error) -> Self {
         let kinds = [io::ErrorKind::StorageFull, io::ErrorKind::QuotaExceeded];
         if kinds.contains(&source.kind()) || is_file_limit(&source) {
@@ -134,6 +155,7 @@ impl From<LogError> for io::Error {
             }
             LogError::Corrupt { .. }
             | LogError::MissingSegment { .. }
+            | LogError::LostEnd { .. }
             | LogError::NewerVersion { .. }
             | LogError::Hole { .. } => io::ErrorKind::InvalidData,
         };

@@ -9,8 +9,8 @@
 //!   disk fails.
 //! - After a failed write or sync the log rejects all writes ([`SegmentLog::failed`]), because the state of the disk is
 //!   unknown. A full disk is not a failure: writes wait until there is space ([`SegmentLog::is_full`]).
-//! - Opening either recovers every entry whose callback got `Ok`, or fails. It truncates a tail only if no later record
-//!   proves that the tail was once durable.
+//! - Opening either recovers every entry whose callback got `Ok`, or fails. It truncates a tail only if neither a later
+//!   record nor the file `end` proves that the tail was once durable.
 //! - A purge is durable before the first segment is moved.
 //!
 //! This crate does not interpret entries, authorize writers, implement consensus or lock the directory (the server
@@ -19,6 +19,7 @@
 mod active_segment;
 mod disk;
 mod driver;
+mod durable_end;
 mod error;
 mod failure;
 mod fault_disk;
@@ -31,6 +32,7 @@ mod position;
 mod queue;
 mod record;
 mod recovery;
+mod replacement;
 mod segment;
 mod segment_log;
 mod segments;
@@ -46,5 +48,6 @@ pub use options::LogOptions;
 pub use position::{GroupLogEntry, Position, Vote};
 pub use queue::OnDurable;
 pub use recovery::{RecoveryReport, TornTail};
+pub use replacement::{Promises, replace_log};
 pub use segment::SegmentId;
 pub use segment_log::SegmentLog;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
 use std::io::IoSlice;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -11,6 +11,7 @@ use ringtail_proto::{GroupId, LogIndex};
 
 use crate::active_segment::ActiveSegment;
 use crate::disk::{Disk, DiskFile};
+use crate::durable_end::LogEnd;
 use crate::error::LogError;
 use crate::group_head::GroupHead;
 use crate::group_state::{GroupState, Location};
@@ -72,43 +73,79 @@ pub(crate) struct RecoveredLog {
     unread: HashMap<GroupId, LogIndex>,
 }
 
-/// Reads all segments of the directory and deletes unfinished ones. Only the last segment is modified: a torn tail is
-/// truncated, data that may not be durable is rewritten, and a missing end marker is added.
+/// Reads all segments of the directory. Files are changed only after all checks have passed.
 pub(crate) fn recover(disk: &dyn Disk, directory: &Path) -> Result<RecoveredLog, LogError> {
-    let ids = list_segments(disk, directory)?;
+    let ids = segment_ids(disk, directory)?;
     let mut recovered = RecoveredLog::default();
-    let mut previous: Option<SegmentId> = None;
+    let mut last: Option<ReadSegment> = None;
     for id in &ids {
-        if let Some(previous) = previous
-            && previous.next() != *id
+        if let Some(previous) = last.take()
+            && previous.id.next() != *id
         {
             return Err(LogError::MissingSegment {
-                segment: previous.next(),
+                segment: previous.id.next(),
             });
         }
-        previous = Some(*id);
-        recovered.read_segment(disk, directory, *id, ids.last() == Some(id))?;
+        last = Some(recovered.read_segment(disk, directory, *id, ids.last() == Some(id))?);
+    }
+    let reached = last.as_ref().map(|last| LogEnd {
+        segment: last.id,
+        bytes: last.good_bytes as u64,
+    });
+    if let Some(end @ LogEnd { segment, bytes }) = LogEnd::read(disk, directory)?
+        && reached < Some(end)
+    {
+        return Err(LogError::LostEnd { segment, bytes });
     }
     recovered.check_unread()?;
+    remove_unfinished(disk, directory)?;
+    if let Some(last) = last {
+        recovered.finish_last(last)?;
+    }
+    let sizes = recovered.segments.values().map(|segment| segment.bytes);
+    recovered.report.log_bytes = sizes.sum();
+    recovered.report.segments = ids.len() as u64;
     Ok(recovered)
 }
 
-fn list_segments(disk: &dyn Disk, directory: &Path) -> Result<Vec<SegmentId>, LogError> {
-    let names = disk
-        .list_files(directory)
-        .map_err(|error| LogError::io("list", directory, error))?;
-    let mut ids = Vec::new();
-    for name in names {
-        if let Some(id) = SegmentId::from_file_name(&name) {
-            ids.push(id);
-        } else if segment::is_unfinished(&name) {
+fn file_names(disk: &dyn Disk, directory: &Path) -> Result<Vec<String>, LogError> {
+    disk.list_files(directory)
+        .map_err(|error| LogError::io("list", directory, error))
+}
+
+/// Returns the segments of a directory in order.
+pub(crate) fn segment_ids(disk: &dyn Disk, directory: &Path) -> Result<Vec<SegmentId>, LogError> {
+    let names = file_names(disk, directory)?;
+    let ids = names
+        .iter()
+        .filter_map(|name| SegmentId::from_file_name(name));
+    let mut ids: Vec<SegmentId> = ids.collect();
+    ids.sort_unstable();
+    Ok(ids)
+}
+
+fn remove_unfinished(disk: &dyn Disk, directory: &Path) -> Result<(), LogError> {
+    for name in file_names(disk, directory)? {
+        if segment::is_unfinished(&name) {
             let path = directory.join(name);
             disk.remove(&path)
                 .map_err(|error| LogError::io("remove", &path, error))?;
         }
     }
-    ids.sort_unstable();
-    Ok(ids)
+    Ok(())
+}
+
+/// A segment whose records have been replayed.
+struct ReadSegment {
+    id: SegmentId,
+    path: PathBuf,
+    file: Arc<dyn DiskFile>,
+    bytes: Bytes,
+    /// The length without a torn tail.
+    good_bytes: usize,
+    /// The length that the segment's records prove to be durable.
+    synced_up_to: usize,
+    is_finalized: bool,
 }
 
 impl RecoveredLog {
@@ -118,7 +155,7 @@ impl RecoveredLog {
         directory: &Path,
         id: SegmentId,
         is_last: bool,
-    ) -> Result<(), LogError> {
+    ) -> Result<ReadSegment, LogError> {
         let path = directory.join(id.file_name());
         let file = disk
             .open(&path)
@@ -131,7 +168,7 @@ impl RecoveredLog {
         };
         let (end, synced_up_to) = self.replay_records(&bytes, id, &mut info)?;
         let good_bytes = match end {
-            SegmentEnd::Finalized => bytes.len() as u64,
+            SegmentEnd::Finalized => bytes.len(),
             SegmentEnd::Open if !is_last => {
                 return Err(LogError::Corrupt {
                     segment: id,
@@ -139,7 +176,7 @@ impl RecoveredLog {
                     reason: "segment has no end marker but is not the last one",
                 });
             }
-            SegmentEnd::Open => bytes.len() as u64,
+            SegmentEnd::Open => bytes.len(),
             SegmentEnd::Bad { offset, reason } => {
                 let is_torn = is_last && proven_durable(&bytes, id, offset, synced_up_to) <= offset;
                 if !is_torn {
@@ -149,34 +186,57 @@ impl RecoveredLog {
                         reason,
                     });
                 }
-                self.report.torn_tail = Some(TornTail {
-                    segment: id,
-                    offset: offset as u64,
-                    bytes: (bytes.len() - offset) as u64,
-                });
-                file.truncate(offset as u64)
-                    .map_err(|error| LogError::io("cut", &path, error))?;
-                offset as u64
+                offset
             }
         };
-        if is_last {
-            // If a sync failed before the restart, the data just read may exist only in the page cache, marked as
-            // clean. It is trusted from now on, so write it again.
-            let unproven = synced_up_to.min(good_bytes as usize);
-            let tail = bytes.get(unproven..good_bytes as usize).unwrap_or_default();
-            file.write_all_at(&mut [IoSlice::new(tail)], unproven as u64)
-                .map_err(|error| LogError::io("write", &path, error))?;
-            file.sync_data()
-                .map_err(|error| LogError::io("sync", &path, error))?;
-        }
-        if !matches!(end, SegmentEnd::Finalized) {
-            let mut active = ActiveSegment::recovered(id, file, path, good_bytes);
-            active.finalize()?;
-            info.bytes = active.bytes;
-        }
-        self.report.segments += 1;
-        self.report.log_bytes += info.bytes;
         self.segments.insert(id, info);
+        Ok(ReadSegment {
+            id,
+            path,
+            file,
+            bytes,
+            good_bytes,
+            synced_up_to,
+            is_finalized: matches!(end, SegmentEnd::Finalized),
+        })
+    }
+
+    /// Truncates the torn tail of the last segment, rewrites data that may not be durable, and adds a missing end
+    /// marker.
+    fn finish_last(&mut self, last: ReadSegment) -> Result<(), LogError> {
+        let ReadSegment {
+            id,
+            path,
+            file,
+            bytes,
+            good_bytes,
+            synced_up_to,
+            is_finalized,
+        } = last;
+        if good_bytes < bytes.len() {
+            self.report.torn_tail = Some(TornTail {
+                segment: id,
+                offset: good_bytes as u64,
+                bytes: (bytes.len() - good_bytes) as u64,
+            });
+            file.truncate(good_bytes as u64)
+                .map_err(|error| LogError::io("cut", &path, error))?;
+        }
+        // If a sync failed before the restart, the data just read may exist only in the page cache, marked as clean. It
+        // is trusted from now on, so write it again.
+        let unproven = synced_up_to.min(good_bytes);
+        let tail = bytes.get(unproven..good_bytes).unwrap_or_default();
+        file.write_all_at(&mut [IoSlice::new(tail)], unproven as u64)
+            .map_err(|error| LogError::io("write", &path, error))?;
+        file.sync_data()
+            .map_err(|error| LogError::io("sync", &path, error))?;
+        if !is_finalized {
+            let mut active = ActiveSegment::recovered(id, file, path, good_bytes as u64);
+            active.finalize()?;
+            if let Some(info) = self.segments.get_mut(&id) {
+                info.bytes = active.bytes;
+            }
+        }
         Ok(())
     }
 
@@ -362,11 +422,8 @@ fn read_file(file: &dyn DiskFile, path: &Path) -> Result<Bytes, LogError> {
 
 /// Returns the total size of the files in the directory of purged segments.
 pub(crate) fn kept_bytes(disk: &dyn Disk, kept_directory: &Path) -> Result<u64, LogError> {
-    let names = disk
-        .list_files(kept_directory)
-        .map_err(|error| LogError::io("list", kept_directory, error))?;
     let mut total = 0;
-    for name in names {
+    for name in file_names(disk, kept_directory)? {
         let path = kept_directory.join(name);
         let file: Arc<dyn DiskFile> = disk
             .open(&path)

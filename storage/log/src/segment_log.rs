@@ -13,6 +13,7 @@ use ringtail_proto::GroupId;
 use crate::active_segment::ActiveSegment;
 use crate::disk::Disk;
 use crate::driver::LogDriver;
+use crate::durable_end::EndFile;
 use crate::error::LogError;
 use crate::failure::FailureLatch;
 use crate::group_log::GroupLog;
@@ -26,7 +27,7 @@ use crate::segments::{RetentionPlan, SegmentInfo, Segments};
 use crate::writer::LogWriter;
 
 /// The subdirectory for purged segments.
-const KEPT_DIRECTORY: &str = "kept";
+pub(crate) const KEPT_DIRECTORY: &str = "kept";
 
 /// The log of a node, shared by all its groups and written by one thread.
 ///
@@ -211,7 +212,9 @@ fn open_shared(
     let next = segments
         .last_key_value()
         .map_or(SegmentId(1), |(last, _)| last.next());
+    let end = EndFile::open(disk.as_ref(), directory)?;
     let active = ActiveSegment::create(disk.as_ref(), directory, next, &recovered.heads)?;
+    end.record_durably(active.durable_end())?;
     let info = SegmentInfo {
         file: active.file.clone(),
         bytes: active.bytes,
@@ -238,7 +241,7 @@ fn open_shared(
         kept_bytes: AtomicU64::new(kept_bytes),
     });
     shared.measure_segments();
-    let mut writer = LogWriter::new(shared.clone(), active, recovered.heads);
+    let mut writer = LogWriter::new(shared.clone(), active, end, recovered.heads);
     // A crash may have occurred between a durable purge record and the removal of the segments that it freed.
     writer.retire_segments();
     Ok((shared, writer, recovered.report))

@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering;
 use ringtail_proto::GroupId;
 
 use crate::active_segment::ActiveSegment;
+use crate::durable_end::EndFile;
 use crate::error::LogError;
 use crate::group_head::GroupHead;
 use crate::group_state::Location;
@@ -18,6 +19,7 @@ use crate::segments::{self, RetentionPlan, SegmentInfo};
 pub(crate) struct LogWriter {
     pub(crate) shared: Arc<SharedLogState>,
     active: ActiveSegment,
+    end: EndFile,
     /// The on-disk metadata of each group, which becomes the heads of the next segment.
     heads: BTreeMap<GroupId, GroupHead>,
     /// The last attempt to retire segments failed.
@@ -28,11 +30,13 @@ impl LogWriter {
     pub(crate) fn new(
         shared: Arc<SharedLogState>,
         active: ActiveSegment,
+        end: EndFile,
         heads: BTreeMap<GroupId, GroupHead>,
     ) -> Self {
         Self {
             shared,
             active,
+            end,
             heads,
             is_retire_failing: false,
         }
@@ -91,6 +95,7 @@ impl LogWriter {
         let records: Vec<&LogRecord> = batch.iter().flat_map(|request| &request.records).collect();
         let offsets = self.retry_while_full(|writer| writer.active.write(&records))?;
         self.active.sync()?;
+        self.end.record(self.active.durable_end())?;
         self.shared.count_commit(records.len(), batch_bytes);
         self.publish(batch, offsets);
         Ok(())
@@ -197,6 +202,7 @@ impl LogWriter {
             let shared = &writer.shared;
             ActiveSegment::create(shared.disk.as_ref(), &shared.directory, next, &writer.heads)
         })?;
+        self.end.record_durably(active.durable_end())?;
         let mut segments = self.shared.segments.lock();
         if let Some(info) = segments.get_mut(&self.active.id) {
             info.bytes = self.active.bytes;

@@ -6,5 +6,6 @@ mod damage;
 mod driver;
 mod durability;
 mod golden;
+mod lost_end;
 mod retention;
 mod support;

@@ -130,7 +130,7 @@ pub(crate) fn kept(disk: &FaultDisk) -> Vec<String> {
 fn files_in(disk: &FaultDisk, directory: &Path) -> Vec<String> {
     disk.files()
         .iter()
-        .filter(|path| path.parent() == Some(directory))
+        .filter(|path| path.parent() == Some(directory) && !path.ends_with("end"))
         .map(|path| path.file_name().unwrap().to_str().unwrap().to_owned())
         .collect()
 }
