@@ -7,10 +7,12 @@ mod engine;
 mod full_disk;
 mod generations;
 mod group;
+mod missing_files;
 mod purge;
 mod replacement;
 
 use std::{
+    collections::BTreeSet,
     path::{Path, PathBuf},
     sync::{
         Arc, OnceLock, Weak,
@@ -75,6 +77,8 @@ struct SharedStoreState {
     free_space: Arc<dyn FreeSpace>,
     /// The keyspace that currently holds each group's rows.
     generations: KeyspaceGenerations,
+    /// The keyspaces in which a read has found damage, by group and generation.
+    damaged: RwLock<BTreeSet<(GroupId, u64)>>,
     written_bytes: AtomicU64,
     /// The disk was full, so commits stay in memory until the engine is reopened.
     is_waiting: AtomicBool,
@@ -106,6 +110,7 @@ impl EmbeddedStore {
             options,
             free_space,
             generations,
+            damaged: RwLock::default(),
             written_bytes: AtomicU64::new(0),
             is_waiting: AtomicBool::new(false),
             unexplained_failures: AtomicU32::new(0),
@@ -129,6 +134,12 @@ impl CheckpointStore for EmbeddedStore {
     }
 
     fn replace_group(&self, group: GroupId) -> Result<Box<dyn GroupReplacement>, StoreError> {
+        // The rows of an interrupted attempt may occupy the space that this one needs.
+        let engine = self.shared.engine()?;
+        self.shared
+            .generations
+            .delete_leftovers(&engine.database, |other| other == group)?;
+        drop(engine);
         let replacement = EmbeddedReplacement::begin(self.shared.clone(), group)?;
         Ok(Box::new(replacement))
     }
@@ -150,6 +161,23 @@ impl CheckpointStore for EmbeddedStore {
 
     fn purge_removed(&self, groups: &[GroupId]) -> Result<bool, StoreError> {
         self.shared.purge_removed(groups)
+    }
+
+    fn delete_leftovers(&self) -> Result<(), StoreError> {
+        let engine = self.shared.engine()?;
+        self.shared
+            .generations
+            .delete_leftovers(&engine.database, |_| true)
+    }
+
+    fn is_damaged(&self, group: GroupId) -> bool {
+        let shared = &self.shared;
+        // Every query calls this, and the generations stay locked while a switch waits for the disk.
+        if shared.damaged.read().is_empty() {
+            return false;
+        }
+        let generation = shared.generations.current_generation(group);
+        shared.damaged.read().contains(&(group, generation))
     }
 
     fn written_bytes(&self) -> u64 {
@@ -210,7 +238,7 @@ impl SharedStoreState {
         Ok(())
     }
 
-    /// Deletes an unused keyspace. If that fails, the next open deletes it.
+    /// Deletes an unused keyspace. If that fails, it is a leftover at the next start.
     fn drop_rows(&self, group: GroupId, generation: u64) {
         let deleted = match self.engine() {
             Ok(engine) => engine.delete(group, generation).map_err(read_error),

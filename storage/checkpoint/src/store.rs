@@ -46,6 +46,20 @@ pub trait CheckpointStore: Send + Sync {
     /// Returns [`StoreError::Full`] with the required space, or another error if the disk cannot be written.
     fn purge_removed(&self, groups: &[GroupId]) -> Result<bool, StoreError>;
 
+    /// Deletes the rows that an interrupted replacement or removal left behind. Call this only once the store is known
+    /// to match the log. In a store that has lost its latest changes, current rows look like such leftovers.
+    ///
+    /// # Errors
+    /// Fails if the disk cannot be written.
+    fn delete_leftovers(&self) -> Result<(), StoreError> {
+        Ok(())
+    }
+
+    /// Returns true if a read has found damage in a group's current rows since the store was opened.
+    fn is_damaged(&self, _group: GroupId) -> bool {
+        false
+    }
+
     /// Returns the total size of the values written since the store was opened, for computing write amplification.
     fn written_bytes(&self) -> u64;
 

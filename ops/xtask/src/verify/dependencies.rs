@@ -38,11 +38,12 @@ impl Package {
 const LAYERS: [&str; 4] = ["proto", "storage", "cluster", "node"];
 
 /// The heavy dependencies and the directories that may use them.
-const OWNERS: [(&str, &[&str]); 17] = [
+const OWNERS: [(&str, &[&str]); 18] = [
     ("openraft", &["cluster/raft"]),
     ("openraft-rt-tokio", &["cluster/raft"]),
     ("actix", &["cluster/partition", "cluster/router"]),
     ("fjall", &["storage/checkpoint"]),
+    ("lsm-tree", &["storage/checkpoint"]),
     ("scylla", &["storage/cassandra"]),
     ("parquet", &["storage/archive"]),
     ("object_store", &["storage/archive"]),

@@ -8,7 +8,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::io_error;
+use super::{io_error, missing_files};
 use crate::StoreError;
 
 /// The file that records the directory's format version.
@@ -17,11 +17,11 @@ const MARKER_NEW: &str = "format.new";
 /// The engine's own directory.
 const ENGINE: &str = "engine";
 /// The engine's directory of keyspaces, with one subdirectory each.
-const ENGINE_KEYSPACES: &str = "keyspaces";
+pub(super) const ENGINE_KEYSPACES: &str = "keyspaces";
 /// The directory of a keyspace's tables.
 const ENGINE_TABLES: &str = "tables";
 /// The file that the engine writes last when it is created. No data is stored before it exists.
-const ENGINE_COMPLETE: &str = "version";
+pub(super) const ENGINE_COMPLETE: &str = "version";
 
 /// The suffix of the engine's journal files.
 const ENGINE_JOURNAL: &str = ".jnl";
@@ -47,6 +47,7 @@ pub(super) fn prepare(path: &Path) -> Result<PathBuf, StoreError> {
         Err(error) => return Err(io_error(&error)),
     }
     let engine = path.join(ENGINE);
+    missing_files::check(path, &engine)?;
     remove_incomplete_engine(&engine).map_err(|error| io_error(&error))?;
     Ok(engine)
 }

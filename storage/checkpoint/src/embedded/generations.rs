@@ -29,10 +29,12 @@ pub(super) struct KeyspaceGenerations {
     current: RwLock<BTreeMap<GroupId, u64>>,
     /// Greater than the generation of every current or deleted keyspace.
     next: AtomicU64,
+    /// The names of the keyspaces that were unused when the store was opened.
+    leftovers: Vec<(GroupId, String)>,
 }
 
 impl KeyspaceGenerations {
-    /// Reads the generations and deletes unused keyspaces, which a crash during a replacement leaves behind.
+    /// Reads the generations and finds unused keyspaces, which a crash during a replacement leaves behind.
     pub(super) fn open(path: &Path, database: &Database) -> Result<Self, StoreError> {
         let mut current = BTreeMap::new();
         if database.keyspace_exists(REPLICAS) {
@@ -46,21 +48,40 @@ impl KeyspaceGenerations {
             }
         }
         let mut highest = current.values().copied().max().unwrap_or_default();
+        let mut leftovers = Vec::new();
         for name in database.list_keyspace_names() {
             let Some((group, generation)) = parse_name(&name) else {
                 continue;
             };
             highest = highest.max(generation);
             if current.get(&group).copied().unwrap_or_default() != generation {
-                tracing::info!(%name, "checkpoint: deleting an unfinished or unused keyspace");
-                delete_keyspace(database, &name).map_err(read_error)?;
+                leftovers.push((group, name.to_string()));
             }
         }
         Ok(Self {
             path: path.into(),
             current: RwLock::new(current),
             next: AtomicU64::new(highest + 1),
+            leftovers,
         })
+    }
+
+    /// Deletes the keyspaces of some groups that were unused when the store was opened. Their generations are never
+    /// allocated again.
+    pub(super) fn delete_leftovers(
+        &self,
+        database: &Database,
+        is_selected: impl Fn(GroupId) -> bool,
+    ) -> Result<(), StoreError> {
+        let selected = self
+            .leftovers
+            .iter()
+            .filter(|(group, _)| is_selected(*group));
+        for (_, name) in selected.filter(|(_, name)| database.keyspace_exists(name)) {
+            tracing::info!(%name, "checkpoint: deleting an unfinished or unused keyspace");
+            delete_keyspace(database, name).map_err(read_error)?;
+        }
+        Ok(())
     }
 
     /// Returns the store's directory.

@@ -1,6 +1,7 @@
 //! One group's keyspace.
 
 use std::{
+    io,
     ops::{Bound, ControlFlow},
     sync::{Arc, atomic::Ordering},
 };
@@ -8,6 +9,7 @@ use std::{
 use bytes::Bytes;
 use fjall::Readable;
 use ringtail_proto::GroupId;
+use rustix::io::Errno;
 
 use super::{SharedStoreState, engine::KeyspaceView, read_error};
 use crate::{GroupBatch, GroupKey, GroupSnapshot, GroupStore, RawRow, StoreError};
@@ -49,7 +51,9 @@ impl GroupStore for EmbeddedGroup {
         let view = engine.and_then(|engine| engine.view(self.group, self.generation));
         Arc::new(EmbeddedSnapshot {
             view,
-            _shared: self.shared.clone(),
+            shared: self.shared.clone(),
+            group: self.group,
+            generation: self.generation,
         })
     }
 
@@ -89,12 +93,36 @@ struct EmbeddedSnapshot {
     /// An error if the keyspace was deleted.
     view: Result<KeyspaceView, StoreError>,
     /// A reader keeps the store open.
-    _shared: Arc<SharedStoreState>,
+    shared: Arc<SharedStoreState>,
+    group: GroupId,
+    generation: u64,
 }
 
 impl EmbeddedSnapshot {
     fn view(&self) -> Result<&KeyspaceView, StoreError> {
         self.view.as_ref().map_err(StoreError::clone)
+    }
+
+    /// Converts the error of a read, and records it if it reveals damage.
+    fn failed(&self, error: fjall::Error) -> StoreError {
+        let group = self.group;
+        if is_damage(&error) && self.shared.damaged.write().insert((group, self.generation)) {
+            tracing::error!(%group, %error, "checkpoint: the rows of a group are damaged");
+        }
+        read_error(error)
+    }
+}
+
+/// Returns false for an error that may pass, such as too many open files.
+fn is_damage(error: &fjall::Error) -> bool {
+    match error {
+        fjall::Error::Io(error) | fjall::Error::Storage(fjall::LsmError::Io(error)) => {
+            use io::ErrorKind::{InvalidData, NotFound, UnexpectedEof};
+            matches!(error.kind(), InvalidData | NotFound | UnexpectedEof)
+                || Errno::from_io_error(error) == Some(Errno::IO)
+        }
+        fjall::Error::Storage(_) => true,
+        _ => false,
     }
 }
 
@@ -102,7 +130,7 @@ impl GroupSnapshot for EmbeddedSnapshot {
     fn get(&self, key: &GroupKey) -> Result<Option<Bytes>, StoreError> {
         let view = self.view()?;
         let value = view.snapshot.get(&view.keyspace, key.encode());
-        Ok(value.map_err(read_error)?.map(Bytes::from))
+        Ok(value.map_err(|error| self.failed(error))?.map(Bytes::from))
     }
 
     fn range(
@@ -118,7 +146,7 @@ impl GroupSnapshot for EmbeddedSnapshot {
         let view = self.view()?;
         let range = from.encode()..=to.encode();
         for row in view.snapshot.range(&view.keyspace, range) {
-            let (key, value) = row.into_inner().map_err(read_error)?;
+            let (key, value) = row.into_inner().map_err(|error| self.failed(error))?;
             if visit(GroupKey::decode(&key)?, Bytes::from(value)).is_break() {
                 break;
             }
@@ -133,7 +161,7 @@ impl GroupSnapshot for EmbeddedSnapshot {
         let mut bytes = 0;
         let view = self.view()?;
         for row in view.snapshot.range::<&[u8], _>(&view.keyspace, range) {
-            let (key, value) = row.into_inner().map_err(read_error)?;
+            let (key, value) = row.into_inner().map_err(|error| self.failed(error))?;
             bytes += (key.len() + value.len()) as u64;
             if bytes > bytes_max && !rows.is_empty() {
                 break;

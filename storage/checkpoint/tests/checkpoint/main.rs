@@ -3,6 +3,7 @@
 #![allow(clippy::indexing_slicing, clippy::print_stderr, clippy::unwrap_used)]
 
 mod conformance;
+mod damage;
 mod embedded;
 mod full_disk;
 mod keys;
