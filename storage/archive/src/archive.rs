@@ -9,15 +9,14 @@ use std::{
 
 use bytes::{Bytes, BytesMut};
 use futures::{Stream, StreamExt, TryStreamExt, stream};
-use object_store::{
-    GetOptions, GetRange, ObjectStore, ObjectStoreExt, PutMode, PutOptions, PutPayload, path::Path,
-};
+use object_store::{ObjectStore, ObjectStoreExt, PutMode, PutOptions, PutPayload, path::Path};
 use quick_cache::{Weighter, sync::Cache};
 use ringtail_proto::{UnixMillis, stored::ArchiveObject};
 use ringtail_runtime::boxed;
 use tokio::{sync::watch, time::timeout};
 
 use crate::{
+    checked_ranges::ChecksumCache,
     cluster_file,
     error::ArchiveError,
     health::{HealthAspect, StoreHealth},
@@ -27,6 +26,7 @@ use crate::{
     object_writer::BuiltObject,
     retry::{StoreRetryPolicy, lacks_conditional_writes, with_retries},
     scan::FooterCache,
+    unreadable::UnreadableObjects,
     upload::upload,
 };
 
@@ -90,6 +90,8 @@ pub struct Archive {
     /// Verified objects, keyed by hash so that a cached object always matches the request.
     verified_cache: Cache<Bytes, Bytes, SizeWeighter>,
     pub(crate) footers: FooterCache,
+    pub(crate) checksums: ChecksumCache,
+    pub(crate) unreadable: UnreadableObjects,
     health: StoreHealth,
     /// A file whose presence shows that the disk of a local archive is mounted. Unset until a cluster has claimed the
     /// location.
@@ -210,6 +212,8 @@ impl Archive {
             options,
             verified_cache,
             footers: FooterCache::default(),
+            checksums: ChecksumCache::default(),
+            unreadable: UnreadableObjects::default(),
             health: StoreHealth::default(),
             mount_marker: OnceLock::new(),
         }
@@ -219,6 +223,12 @@ impl Archive {
     #[must_use]
     pub const fn options(&self) -> &ArchiveOptions {
         &self.options
+    }
+
+    /// Returns the objects that readers have found damaged or missing.
+    #[must_use]
+    pub const fn unreadable(&self) -> &UnreadableObjects {
+        &self.unreadable
     }
 
     /// Returns a receiver of the store's current failure. It is set by the second failed attempt and cleared by the
@@ -270,9 +280,23 @@ impl Archive {
     /// [`ArchiveError::Unavailable`], but it is not read unless a log entry references it.
     #[boxed]
     pub async fn put(&self, built: &BuiltObject) -> Result<(), ArchiveError> {
-        let path = path_of(&built.object)?;
-        check(&built.object, &built.bytes)?;
-        self.write(path, &built.bytes).await
+        self.write_object(&built.object, &built.bytes).await
+    }
+
+    async fn write_object(
+        &self,
+        object: &ArchiveObject,
+        content: &Bytes,
+    ) -> Result<(), ArchiveError> {
+        check(object, content)?;
+        self.write(path_of(object)?, content).await?;
+        self.record_intact(object, content);
+        Ok(())
+    }
+
+    fn record_intact(&self, object: &ArchiveObject, content: &[u8]) {
+        self.checksums.insert(object, content);
+        self.unreadable.remove(object);
     }
 
     /// Reads an object and verifies it against the manifest.
@@ -281,6 +305,12 @@ impl Archive {
     /// Returns [`ArchiveError::Missing`] or [`ArchiveError::Damaged`], or fails if the store stays unavailable.
     #[boxed]
     pub async fn get(&self, object: &ArchiveObject) -> Result<Bytes, ArchiveError> {
+        let read = self.read_verified(object).await;
+        read.inspect(|content| self.record_intact(object, content))
+            .inspect_err(|error| self.unreadable.record(object, error))
+    }
+
+    async fn read_verified(&self, object: &ArchiveObject) -> Result<Bytes, ArchiveError> {
         let path = path_of(object)?;
         self.check_size(path, object.bytes)?;
         let bytes = self.read(path, object.bytes).await?;
@@ -369,9 +399,7 @@ impl Archive {
             }
             content.extend_from_slice(&chunk);
         }
-        let content = content.freeze();
-        check(object, &content)?;
-        self.write(path, &content).await
+        self.write_object(object, &content.freeze()).await
     }
 
     /// Deletes the object at a path below the archive's prefix. A missing object is not an error.
@@ -497,34 +525,31 @@ impl Archive {
         };
         self.request(expected, "read", path, attempt)
             .await?
-            .map_err(|size| {
-                ArchiveError::damaged(path, format!("it has {size} bytes instead of {limit}"))
-            })
+            .map_err(|size| ArchiveError::wrong_size(path, size, limit))
     }
 
-    /// Reads the last bytes of an object without verifying them. They may only be used to locate data.
-    pub(crate) async fn read_end(
+    /// Reads ranges of an object without verifying them. Only `checked_ranges` may use the result.
+    pub(crate) async fn read_unverified(
         &self,
         object: &ArchiveObject,
-        bytes: u64,
-    ) -> Result<Bytes, ArchiveError> {
-        let path = path_of(object)?;
-        let full = self.full_path(path);
-        let end = GetOptions::new().with_range(Some(GetRange::Suffix(bytes)));
-        let attempt = || async { self.store.get_opts(&full, end.clone()).await?.bytes().await };
-        self.request(bytes, "read", path, attempt).await
-    }
-
-    /// Reads ranges of an object without verifying them.
-    pub(crate) async fn read_ranges(
-        &self,
-        path: &str,
         ranges: &[std::ops::Range<u64>],
     ) -> Result<Vec<Bytes>, ArchiveError> {
+        let path = path_of(object)?;
         let full = self.full_path(path);
         let bytes = ranges.iter().map(|range| range.end - range.start).sum();
-        let attempt = || self.store.get_ranges(&full, ranges);
-        self.request(bytes, "read", path, attempt).await
+        let attempt = || async {
+            let error = match self.store.get_ranges(&full, ranges).await {
+                Ok(contents) => return Ok(Ok(contents)),
+                Err(error) => error,
+            };
+            // A range beyond the end of a truncated object looks like a transient failure.
+            match self.store.head(&full).await {
+                Ok(found) if found.size != object.bytes => Ok(Err(found.size)),
+                _ => Err(error),
+            }
+        };
+        let read = self.request(bytes, "read", path, attempt).await?;
+        read.map_err(|size| ArchiveError::wrong_size(path, size, object.bytes))
     }
 
     pub(crate) async fn size(&self, path: &str) -> Result<u64, ArchiveError> {
@@ -602,8 +627,11 @@ pub(crate) fn path_of(object: &ArchiveObject) -> Result<&str, ArchiveError> {
 fn check(object: &ArchiveObject, bytes: &[u8]) -> Result<(), ArchiveError> {
     let path = path_of(object)?;
     if bytes.len() as u64 != object.bytes {
-        let message = format!("it has {} bytes instead of {}", bytes.len(), object.bytes);
-        return Err(ArchiveError::damaged(path, message));
+        return Err(ArchiveError::wrong_size(
+            path,
+            bytes.len() as u64,
+            object.bytes,
+        ));
     }
     if blake3::hash(bytes).as_bytes().as_slice() != object.hash.as_ref() {
         return Err(ArchiveError::damaged(path, "its hash does not match"));

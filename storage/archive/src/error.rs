@@ -216,6 +216,10 @@ impl ArchiveError {
         }
     }
 
+    pub(crate) fn wrong_size(path: &str, found: u64, expected: u64) -> Self {
+        Self::damaged(path, format!("it has {found} bytes instead of {expected}"))
+    }
+
     pub(crate) fn encode(error: impl std::fmt::Display) -> Self {
         Self::Encode {
             message: error.to_string(),

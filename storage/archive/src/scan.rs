@@ -1,6 +1,4 @@
 //! Column scans for a query engine, which fetch only the pages that may hold selected rows.
-//!
-//! Scans do not verify the object's hash, because that needs all of its bytes. [`crate::verify`] does.
 
 use std::{fmt::Debug, ops::Range, sync::Arc};
 
@@ -78,8 +76,9 @@ impl Archive {
         selection: ArchiveSelection,
         columns: Vec<&'static str>,
     ) -> Result<Vec<RowGroup>, ArchiveError> {
-        let path: Arc<str> = path_of(&object)?.into();
+        let path = path_of(&object)?.to_owned();
         let footer = self.footer(table, &object).await?;
+        let object = Arc::new(object);
         let pruning = Pruner {
             metadata: footer.metadata(),
             table,
@@ -98,10 +97,10 @@ impl Archive {
                 .with_row_selection(pruning.pages(&[group]))
                 .build();
             let decoder = decoder.map_err(|error| ArchiveError::damaged(&path, error))?;
-            let state = (Arc::clone(&self), Arc::clone(&path), decoder);
-            let batches = stream::try_unfold(state, |(archive, path, mut decoder)| async {
-                let batch = archive.decode(&path, &mut decoder).await?;
-                Ok(batch.map(|batch| (batch, (archive, path, decoder))))
+            let state = (Arc::clone(&self), Arc::clone(&object), decoder);
+            let batches = stream::try_unfold(state, |(archive, object, mut decoder)| async {
+                let batch = archive.decode(&object, &mut decoder).await?;
+                Ok(batch.map(|batch| (batch, (archive, object, decoder))))
             });
             Ok(batches
                 .map(move |batch: Result<_, ArchiveError>| layout.conform(batch?))
@@ -137,7 +136,7 @@ impl Archive {
         let mut decoder = ParquetMetaDataPushDecoder::try_new(object.bytes)
             .map_err(damaged)?
             .with_page_index_policy(PageIndexPolicy::Required);
-        let footer = self.decode(path, &mut decoder).await?;
+        let footer = self.decode(object, &mut decoder).await?;
         let footer = footer.ok_or_else(|| ArchiveError::damaged(path, "it has no footer"))?;
         check_file_metadata(path, table, &footer)?;
         let schema = ObjectLayout::of_footer(table, &footer).schema();
@@ -150,9 +149,10 @@ impl Archive {
     /// Fetches the ranges that a decoder requests until it yields an item. Returns `None` at the end.
     async fn decode<D: PushDecoder>(
         &self,
-        path: &str,
+        object: &ArchiveObject,
         decoder: &mut D,
     ) -> Result<Option<D::Item>, ArchiveError> {
+        let path = path_of(object)?;
         let damaged = |error| ArchiveError::damaged(path, error);
         loop {
             let ranges = match decoder.decode().map_err(damaged)? {
@@ -160,7 +160,7 @@ impl Archive {
                 DecodeResult::Finished => return Ok(None),
                 DecodeResult::NeedsData(ranges) => ranges,
             };
-            let bytes = self.read_ranges(path, &ranges).await?;
+            let bytes = self.read_ranges(object, &ranges).await?;
             decoder.push(ranges, bytes).map_err(damaged)?;
         }
     }

@@ -13,7 +13,6 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::{
     Archive, ArchiveError, TableKind,
-    archive::path_of,
     event::columns::{DictionaryColumn, primitive, u32s, u64s},
 };
 
@@ -165,7 +164,7 @@ impl Archive {
         };
         let starts = keys.iter().map(|key| offset + key.0 % blocks * BLOCK_BYTES);
         let ranges: Vec<_> = starts.map(|start| start..start + BLOCK_BYTES).collect();
-        let found = self.read_ranges(path_of(object)?, &ranges).await?;
+        let found = self.read_ranges(object, &ranges).await?;
         let mut probes = keys.iter().zip(&found);
         Ok(found.len() != keys.len() || probes.any(|(key, block)| may_have(block, *key, blocks)))
     }

@@ -4,6 +4,7 @@
 
 mod backups;
 mod common;
+mod damage;
 mod duckdb;
 mod extras;
 mod faults;
