@@ -24,6 +24,19 @@ pub trait Clock: Send + Sync + 'static {
         self.elapsed().as_millis() as u64
     }
 
+    /// Returns true while the system's clock shows a time that [`Self::now`] has not accepted yet.
+    fn is_jump_pending(&self) -> bool {
+        false
+    }
+
+    /// Returns the time since [`Self::now`] last jumped forward, or `None` if it never did.
+    fn time_since_jump(&self) -> Option<Duration> {
+        None
+    }
+
+    /// Records a forward jump that the caller has detected, such as one in an earlier run of the process.
+    fn record_jump(&self, _ago: Duration) {}
+
     /// Waits for `duration`.
     fn sleep(&self, duration: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         Box::pin(tokio::time::sleep(duration))

@@ -10,6 +10,7 @@ mod clock;
 mod job_clock;
 mod jobs;
 mod priority;
+mod steady_clock;
 pub mod trace;
 
 use std::{
@@ -38,6 +39,7 @@ pub use clock::{Clock, FixedClock, SystemClock};
 pub use job_clock::{AdjustableClock, JobTimer};
 pub use jobs::{JobRunner, ticker};
 pub use priority::{pause_for_urgent, run_urgent};
+pub use steady_clock::SteadyClock;
 
 /// The nice increment of background threads. It gives them about a tenth of the normal scheduler weight.
 const NICENESS: i32 = 10;
