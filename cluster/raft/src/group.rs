@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -23,9 +24,11 @@ use crate::convert;
 use crate::error::RaftError;
 use crate::leader_liveness::LeaderLiveness;
 use crate::leadership::LeadershipWatch;
+use crate::log_tail::LogTail;
 use crate::machine::LogPosition;
 use crate::options::RaftOptions;
 use crate::proposal::Proposal;
+use crate::raft_node::SharedByGroups;
 use crate::replay_progress;
 use crate::types::{Command, Raft};
 
@@ -49,6 +52,8 @@ struct Inner {
     options: Arc<RaftOptions>,
     leader_liveness: LeaderLiveness,
     candidacy: Arc<Candidacy>,
+    tail: Arc<Mutex<LogTail>>,
+    spare_bytes: Arc<AtomicU64>,
     /// Limits the number of this group's in-flight proposals.
     proposals: Arc<Semaphore>,
     /// Limits the bytes of this group's in-flight proposals, so that a slow group leaves capacity for the others.
@@ -85,12 +90,17 @@ impl Group {
     pub(crate) fn new(
         group: GroupId,
         raft: Raft,
-        log: Arc<SegmentLog>,
         state: Arc<Mutex<AppliedState>>,
-        options: Arc<RaftOptions>,
-        candidacy: Arc<Candidacy>,
-        node_bytes: Arc<Semaphore>,
+        tail: Arc<Mutex<LogTail>>,
+        shared: SharedByGroups,
     ) -> Self {
+        let SharedByGroups {
+            options,
+            log,
+            candidacy,
+            proposal_bytes,
+            spare_bytes,
+        } = shared;
         let group_bytes = Arc::new(Semaphore::new(options.group_proposal_bytes_max()));
         let proposals = Arc::new(Semaphore::new(options.group_proposals_max));
         Self {
@@ -102,9 +112,11 @@ impl Group {
                 options,
                 leader_liveness: LeaderLiveness::default(),
                 candidacy,
+                tail,
+                spare_bytes,
                 proposals,
                 group_bytes,
-                node_bytes: (group != METADATA).then_some(node_bytes),
+                node_bytes: (group != METADATA).then_some(proposal_bytes),
             }),
         }
     }
@@ -200,11 +212,13 @@ impl Group {
                 .map_err(|error| self.stopped_error(error))?;
             let reached = snapshots.wait_until_ge(&target);
             match timeout(SNAPSHOT_RETRY_INTERVAL, reached).await {
-                Ok(Ok(_)) => return Ok(()),
+                Ok(Ok(_)) => break,
                 Ok(Err(error)) => return Err(self.stopped_error(error)),
                 Err(_elapsed) => {}
             }
         }
+        self.inner.tail.lock().release(durable_index.index);
+        self.purge_log().await
     }
 
     /// Waits until the state machine has applied the entry. Fails if the entry was not submitted to it.
@@ -389,6 +403,18 @@ impl Group {
         self.inner.log.group(self.inner.group)
     }
 
+    pub(crate) fn tail(&self) -> &Mutex<LogTail> {
+        &self.inner.tail
+    }
+
+    pub(crate) fn options(&self) -> &RaftOptions {
+        &self.inner.options
+    }
+
+    pub(crate) fn spare_bytes(&self) -> &AtomicU64 {
+        &self.inner.spare_bytes
+    }
+
     /// Returns the id of this node.
     #[must_use]
     pub fn node(&self) -> NodeId {
@@ -400,12 +426,17 @@ impl Group {
         self.inner.candidacy.is_withdrawn()
     }
 
-    /// Returns true if this node is allowed to become the leader: it is not shutting down and, if it has rejoined the
-    /// group, it has recovered all entries that it had acknowledged. Until then, its log is no valid basis for a vote,
-    /// for itself or for others.
-    pub(crate) fn may_lead(&self) -> bool {
+    /// Returns false while this replica lacks entries that it may have acknowledged before its log was discarded. Until
+    /// then, its log is no valid basis for a vote, for itself or for others.
+    #[must_use]
+    pub fn is_complete(&self) -> bool {
         let log = self.log();
-        !self.has_withdrawn() && log.last() >= log.forgotten()
+        log.last() >= log.forgotten()
+    }
+
+    /// Returns true if this node is allowed to become the leader.
+    pub(crate) fn may_lead(&self) -> bool {
+        !self.has_withdrawn() && self.is_complete()
     }
 
     /// Enables openraft's election timeout if this node is allowed to lead, and disables it otherwise.

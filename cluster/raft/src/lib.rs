@@ -9,7 +9,8 @@
 //!   ([`RaftError::may_commit`]).
 //! - A state machine sees every committed entry after its durable index exactly once and in order, even across
 //!   restarts.
-//! - The log is purged only up to an index that the state machine has declared durable.
+//! - The log is purged only up to an index that the state machine has declared durable. A leader keeps more for
+//!   members that lag; see [`TailLimits`].
 //! - Leaders are never restored without an election; see `options`.
 //!
 //! This crate does not interpret commands, choose group members or resolve node addresses. The caller provides a
@@ -26,11 +27,13 @@ mod heartbeat;
 mod leader_liveness;
 mod leadership;
 mod log_store;
+mod log_tail;
 mod machine;
 mod machine_adapter;
 mod membership;
 mod options;
 mod proposal;
+mod purge;
 mod raft_node;
 mod read_entries;
 mod replay_progress;
@@ -46,6 +49,7 @@ mod types;
 pub use error::RaftError;
 pub use group::{Group, GroupMetrics};
 pub use leadership::{Leadership, LeadershipWatch};
+pub use log_tail::TailLimits;
 pub use machine::{CommittedEntry, DurableIndex, EntryBody, LogPosition, Machine, MachineError};
 pub use membership::Members;
 pub use options::RaftOptions;

@@ -7,6 +7,7 @@ use openraft::{Config, SnapshotPolicy};
 use ringtail_proto::NodeId;
 
 use crate::error::RaftError;
+use crate::log_tail::TailLimits;
 
 /// Timings and limits of a node's groups. The defaults are based on measurements of failover time and idle cost.
 #[derive(Clone, Debug)]
@@ -26,6 +27,8 @@ pub struct RaftOptions {
     /// The maximum bytes of in-flight proposals across all groups; further proposals wait. One group can use a quarter
     /// of this. The metadata group has an additional quarter of its own. Default 64 MiB.
     pub node_proposal_bytes_max: usize,
+    /// The limits on the entries that a leader keeps for members that lack them. By default it keeps none.
+    pub tail: TailLimits,
     /// Lets a restarted leader continue in its old term. This injected fault loses acknowledged entries and exists only
     /// to test the checkers. Default false.
     pub restores_leaders: bool,
@@ -43,6 +46,7 @@ impl RaftOptions {
             command_bytes_max: 16 << 20,
             group_proposals_max: 1024,
             node_proposal_bytes_max: 64 << 20,
+            tail: TailLimits::default(),
             restores_leaders: false,
         }
     }
@@ -97,12 +101,11 @@ impl RaftOptions {
             heartbeat_interval: milliseconds(self.append_timeout()),
             election_timeout_min: milliseconds(self.election_timeout_min),
             election_timeout_max: milliseconds(self.election_timeout_max),
-            // A snapshot is built when the durable index advances, and the log is purged up to it immediately.
+            // A snapshot is built when the durable index advances. The log is purged only on request; see `purge`.
             snapshot_policy: SnapshotPolicy::Never,
-            max_in_snapshot_log_to_keep: 0,
-            purge_batch_size: 1,
-            // A follower that has lost acknowledged entries, for example by starting from an old disk copy, must not
-            // crash its leader.
+            max_in_snapshot_log_to_keep: u64::MAX,
+            // A damaged replica discards its log and needs the entries again. It votes only for candidates that have
+            // them; see `Group::is_complete`.
             allow_log_reversion: Some(true),
             install_snapshot_timeout: 10_000,
             api_channel_size: Some(4096),

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use crate::candidacy::Candidacy;
 use openraft::Config;
@@ -21,9 +22,11 @@ use crate::failure::{self, FirstFailure};
 use crate::group::Group;
 use crate::heartbeat;
 use crate::log_store::{LogStore, durably};
+use crate::log_tail::LogTail;
 use crate::machine::Machine;
 use crate::machine_adapter::MachineAdapter;
 use crate::options::RaftOptions;
+use crate::purge;
 use crate::replay_progress;
 use crate::snapshot::{SnapshotPrefetch, SnapshotStaging};
 use crate::transport::{self, Channels, HasQuorum, Links, Network, RaftService, no_channels};
@@ -31,17 +34,25 @@ use crate::types::Raft;
 
 /// All Raft groups of this process: one log, one heartbeat timer, one connection to each other node.
 pub struct RaftNode {
-    options: Arc<RaftOptions>,
+    shared: SharedByGroups,
     config: Arc<Config>,
-    log: Arc<SegmentLog>,
     groups: Arc<Groups>,
-    candidacy: Arc<Candidacy>,
     links: Arc<Links>,
     staging: Option<SnapshotStaging>,
-    proposal_bytes: Arc<Semaphore>,
     tasks: Vec<JoinHandle<()>>,
     stopped: watch::Sender<bool>,
     failure: FirstFailure,
+}
+
+/// The parts of a node to which each of its groups has a handle.
+#[derive(Clone)]
+pub(crate) struct SharedByGroups {
+    pub(crate) options: Arc<RaftOptions>,
+    pub(crate) log: Arc<SegmentLog>,
+    pub(crate) candidacy: Arc<Candidacy>,
+    pub(crate) proposal_bytes: Arc<Semaphore>,
+    /// See [`RaftNode::set_spare_bytes`].
+    pub(crate) spare_bytes: Arc<AtomicU64>,
 }
 
 /// The resources that groups need to replicate to other nodes.
@@ -83,13 +94,20 @@ impl RaftNode {
         let detector =
             transport::detect_failures(options.node, groups.clone(), opened, failover_timeout);
         Ok(Self {
-            proposal_bytes: Arc::new(Semaphore::new(options.node_proposal_bytes_max)),
-            options: Arc::new(options),
+            shared: SharedByGroups {
+                proposal_bytes: Arc::new(Semaphore::new(options.node_proposal_bytes_max)),
+                options: Arc::new(options),
+                log,
+                candidacy: Arc::default(),
+                spare_bytes: Arc::new(AtomicU64::new(u64::MAX)),
+            },
             config,
-            log,
-            tasks: vec![tokio::spawn(heartbeats), tokio::spawn(detector)],
+            tasks: vec![
+                tokio::spawn(heartbeats),
+                tokio::spawn(detector),
+                tokio::spawn(purge::run(groups.clone())),
+            ],
             groups,
-            candidacy: Arc::default(),
             links,
             staging: peer_transport.staging,
             stopped: watch::Sender::new(false),
@@ -116,8 +134,26 @@ impl RaftNode {
     /// Prevents this node from becoming a leader, by election or by transfer. It continues to lead its current groups
     /// until another node takes over.
     pub fn withdraw_candidacy(&self) {
-        self.candidacy.withdraw();
+        self.shared.candidacy.withdraw();
         self.groups().iter().for_each(Group::update_election_timer);
+    }
+
+    /// Sets the free disk space beyond the node's reserve. No entries are kept for lagging members while the log is
+    /// larger than this.
+    pub fn set_spare_bytes(&self, bytes: u64) {
+        self.shared.spare_bytes.store(bytes, Ordering::Relaxed);
+    }
+
+    /// Purges the entries that are kept only for lagging members, which then need a snapshot.
+    ///
+    /// # Errors
+    /// Fails if a group has stopped.
+    #[boxed]
+    pub async fn purge_tails(&self) -> Result<(), RaftError> {
+        for group in self.groups() {
+            group.purge_tail().await?;
+        }
+        Ok(())
     }
 
     /// Closes the streams to nodes that have left the ring.
@@ -144,7 +180,7 @@ impl RaftNode {
         Ok(())
     }
 
-    /// Discards the log of a closed group that was removed from this node. The vote and the last position are kept: a
+    /// Discards the log of a closed group that is damaged or has left this node. The vote and the last position are kept: a
     /// node that rejoins must not vote twice in a term, or for a candidate that lacks entries this node helped to
     /// commit.
     ///
@@ -156,7 +192,7 @@ impl RaftNode {
         if self.groups.lock().contains_key(&group) {
             return Err(RaftError::AlreadyOpen(group));
         }
-        let log = self.log.group(group);
+        let log = self.shared.log.group(group);
         Ok(durably(|on_durable| log.forget(on_durable)).await?)
     }
 
@@ -201,18 +237,20 @@ impl RaftNode {
         group: GroupId,
         machine: Arc<dyn Machine>,
     ) -> Result<Group, RaftError> {
-        let log = self.log.group(group);
+        let log = self.shared.log.group(group);
         let adapter = MachineAdapter::open(log.clone(), machine, self.staging.clone()).await?;
         let state = adapter.state().clone();
         check_log_matches_state(&log, &state)?;
+        let tail = Arc::new(Mutex::new(LogTail::default()));
         let opening = Raft::new(
-            self.options.node.0,
+            self.shared.options.node.0,
             self.config.clone(),
             Network::new(
-                self.options.node,
+                self.shared.options.node,
                 group,
                 self.links.clone(),
                 self.quorum_check(),
+                tail.clone(),
             ),
             LogStore::new(log.clone()),
             adapter,
@@ -222,15 +260,7 @@ impl RaftNode {
             group,
             cause: error.to_string(),
         })?;
-        let opened = Group::new(
-            group,
-            raft,
-            self.log.clone(),
-            state,
-            self.options.clone(),
-            self.candidacy.clone(),
-            self.proposal_bytes.clone(),
-        );
+        let opened = Group::new(group, raft, state, tail, self.shared.clone());
         if opened.may_lead() && opened.is_single_voter().await? {
             opened.elect().await?;
         }
@@ -239,7 +269,10 @@ impl RaftNode {
 
     /// Returns a check for whether a quorum has acknowledged this node's leadership within the lease duration.
     fn quorum_check(&self) -> HasQuorum {
-        let (groups, lease) = (self.groups.clone(), self.options.election_timeout_max);
+        let (groups, lease) = (
+            self.groups.clone(),
+            self.shared.options.election_timeout_max,
+        );
         Arc::new(move |group| {
             let age = find_group(&groups, group).and_then(|group| group.leader_contact_age());
             age.is_some_and(|age| age < lease)
@@ -276,7 +309,7 @@ impl RaftNode {
     /// Returns the log that the groups share.
     #[must_use]
     pub fn log(&self) -> &Arc<SegmentLog> {
-        &self.log
+        &self.shared.log
     }
 
     /// Deletes the files left by a group's interrupted snapshot transfers, so that the next transfer starts from
@@ -303,7 +336,7 @@ impl RaftNode {
             result = result.and(group.shut_down().await);
         }
         self.groups.lock().clear();
-        let log = self.log.clone();
+        let log = self.shared.log.clone();
         let closed = spawn_blocking(move || log.close()).await;
         result.and(closed.map_err(|_| RaftError::Log(LogError::Closed)))
     }

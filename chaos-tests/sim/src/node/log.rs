@@ -5,7 +5,7 @@ use std::{path::Path, sync::Arc, time::Duration};
 use anyhow::Context as _;
 use ringtail_log::{LogDriver, LogOptions, SegmentLog};
 use ringtail_proto::NodeId;
-use ringtail_raft::{PeerTransport, RaftNode, RaftOptions, SnapshotStaging};
+use ringtail_raft::{PeerTransport, RaftNode, RaftOptions, SnapshotStaging, TailLimits};
 use tokio::{task::JoinHandle, time::sleep};
 
 use crate::{host::SimHost, peers::SimPeers, ring::SimRing};
@@ -13,6 +13,11 @@ use crate::{host::SimHost, peers::SimPeers, ring::SimRing};
 /// The interval at which the writer checks a full disk for free space.
 const SPACE_RETRY_INTERVAL: Duration = Duration::from_millis(250);
 const SEGMENT_BYTES_MAX: u64 = 32 << 10;
+/// Short enough that an absent node sometimes gets entries and sometimes a snapshot.
+const TAIL: TailLimits = TailLimits {
+    age_max: Duration::from_secs(2),
+    log_bytes_max: u64::MAX,
+};
 
 pub(super) fn start_raft(
     ring: &SimRing,
@@ -35,7 +40,10 @@ pub(super) fn start_raft(
         channels: peers.channels(),
         staging: Some(SnapshotStaging::open(disk, Path::new("/snapshots"))?),
     };
-    let options = ring.bug.fault().raft_options(RaftOptions::new(node));
+    let options = ring.bug.fault().raft_options(RaftOptions {
+        tail: TAIL,
+        ..RaftOptions::new(node)
+    });
     let raft = RaftNode::start(options, log, transport)?;
     Ok((Arc::new(raft), writing))
 }

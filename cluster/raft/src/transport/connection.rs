@@ -19,6 +19,7 @@ use openraft::raft::{
     TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::{AnyError, EmptyNode, OptionalSend};
+use parking_lot::Mutex;
 use ringtail_proto::wire::peer::{self, raft_client::RaftClient};
 use ringtail_proto::{GroupId, NodeId};
 use tonic::transport::Channel;
@@ -28,11 +29,22 @@ use super::pipe::{AppendSession, Pipe, ResponseReceiver};
 use super::wire::{
     MESSAGE_BYTES_MAX, SessionResponse, from_append, from_log_id, from_vote, to_log_id, to_vote,
 };
+use crate::error::RaftError;
+use crate::log_tail::LogTail;
 use crate::snapshot::{SnapshotData, send_snapshot};
 use crate::types::{Snapshot, TypeConfig, Vote};
 
 /// Pause between attempts to reach a peer.
 const BACKOFF: Duration = Duration::from_millis(50);
+/// The additional pause after failed snapshots, each of which may have read many rows.
+const SNAPSHOT_BACKOFF: ringtail_runtime::Backoff =
+    ringtail_runtime::Backoff::new(BACKOFF, Duration::from_secs(10));
+
+/// The number of failed snapshots after which further attempts no longer count as progress. A member that can never
+/// install one would otherwise keep the leader's log from being purged.
+const FRUITLESS_SNAPSHOTS_MAX: u32 = 10;
+/// A snapshot that fails after this time has made progress, from which the next attempt resumes.
+const FRUITFUL_SNAPSHOT_TIME_MIN: Duration = Duration::from_secs(60);
 
 type RpcError = RPCError<TypeConfig>;
 
@@ -45,6 +57,7 @@ pub(crate) struct Network {
     group: GroupId,
     links: Arc<Links>,
     has_quorum: HasQuorum,
+    tail: Arc<Mutex<LogTail>>,
 }
 
 impl Network {
@@ -53,12 +66,14 @@ impl Network {
         group: GroupId,
         links: Arc<Links>,
         has_quorum: HasQuorum,
+        tail: Arc<Mutex<LogTail>>,
     ) -> Self {
         Self {
             node,
             group,
             links,
             has_quorum,
+            tail,
         }
     }
 
@@ -70,7 +85,8 @@ impl Network {
             links: self.links.clone(),
             has_quorum: self.has_quorum.clone(),
             is_for_heartbeats,
-            is_failure_logged: false,
+            tail: self.tail.clone(),
+            snapshot_failures: 0,
         }
     }
 }
@@ -95,9 +111,9 @@ pub(crate) struct Connection {
     links: Arc<Links>,
     has_quorum: HasQuorum,
     is_for_heartbeats: bool,
-    /// A snapshot for an unreachable peer is retried twenty times per second, so only the first failure is logged as a
-    /// warning.
-    is_failure_logged: bool,
+    tail: Arc<Mutex<LogTail>>,
+    /// The number of consecutive snapshots that have failed.
+    snapshot_failures: u32,
 }
 
 impl Connection {
@@ -330,22 +346,50 @@ impl NetSnapshot<TypeConfig> for Connection {
         _option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
         let client = self.client().map_err(StreamingError::Unreachable)?;
-        tokio::select! {
-            closed = cancel => Err(StreamingError::Closed(closed)),
-            sent = send_snapshot(client, self.group, vote, snapshot) => match sent {
-                Ok(vote) => Ok(SnapshotResponse::new(vote)),
-                Err(error) => {
-                    let (group, target) = (self.group, self.target);
-                    if self.is_failure_logged {
-                        tracing::debug!(%group, %target, %error, "snapshot transfer failed");
-                    } else {
-                        tracing::warn!(%group, %target, %error, "snapshot transfer failed; retrying");
-                        self.is_failure_logged = true;
-                    }
-                    Err(StreamingError::Unreachable(self.unreachable(error)))
-                }
+        let sent = tokio::select! {
+            closed = cancel => return Err(StreamingError::Closed(closed)),
+            sent = self.send_when_reachable(client, vote, snapshot) => sent,
+        };
+        let error = match sent {
+            Ok(vote) => {
+                self.snapshot_failures = 0;
+                return Ok(SnapshotResponse::new(vote));
             }
+            Err(error) => error,
+        };
+        let (group, target) = (self.group, self.target);
+        if self.snapshot_failures == 0 {
+            tracing::warn!(%group, %target, %error, "snapshot transfer failed; retrying");
+        } else {
+            tracing::debug!(%group, %target, %error, "snapshot transfer failed");
         }
+        self.snapshot_failures = self.snapshot_failures.saturating_add(1);
+        Err(StreamingError::Unreachable(self.unreachable(error)))
+    }
+}
+
+impl Connection {
+    /// Backs off after earlier failures, waits until the peer is connected, and then sends a snapshot.
+    async fn send_when_reachable(
+        &mut self,
+        client: RaftClient<Channel>,
+        vote: Vote,
+        snapshot: Snapshot,
+    ) -> Result<Vote, RaftError> {
+        if self.snapshot_failures > 0 {
+            tokio::time::sleep(SNAPSHOT_BACKOFF.after(self.snapshot_failures)).await;
+        }
+        let mut is_up = self.links.link(self.target).appends.watch();
+        // If the link is closed instead, the transfer fails with a better message.
+        let _ = is_up.wait_for(|is_up| *is_up).await.map(drop);
+        let is_promising = self.snapshot_failures < FRUITLESS_SNAPSHOTS_MAX;
+        let _transfer = is_promising.then(|| self.tail.lock().begin_transfer(self.target));
+        let started = tokio::time::Instant::now();
+        let sent = send_snapshot(client, self.group, vote, snapshot).await;
+        if started.elapsed() >= FRUITFUL_SNAPSHOT_TIME_MIN {
+            self.snapshot_failures = 0;
+        }
+        sent
     }
 }
 
@@ -383,7 +427,14 @@ mod tests {
 
     fn connection() -> Connection {
         let (links, _opened) = Links::new(Arc::new(|_| None));
-        Network::new(NodeId(1), GroupId(1), links, Arc::new(|_| true)).connection(2, false)
+        Network::new(
+            NodeId(1),
+            GroupId(1),
+            links,
+            Arc::new(|_| true),
+            Arc::default(),
+        )
+        .connection(2, false)
     }
 
     #[tokio::test]

@@ -13,7 +13,7 @@ use ringtail_proto::{
 };
 use ringtail_raft::{
     Channels, Group, LeadershipWatch, LogPosition, PeerTransport, RaftError, RaftNode, RaftOptions,
-    SnapshotStaging,
+    SnapshotStaging, TailLimits,
 };
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
@@ -30,6 +30,7 @@ type ChannelMap = Arc<Mutex<BTreeMap<NodeId, Channel>>>;
 /// Nodes that know each other's addresses.
 struct Ring {
     election_timeout: Duration,
+    tail: TailLimits,
     channels: ChannelMap,
     nodes: BTreeMap<u64, Node>,
 }
@@ -53,6 +54,7 @@ impl Ring {
     fn with_election_timeout(election_timeout: Duration) -> Self {
         Self {
             election_timeout,
+            tail: TailLimits::default(),
             channels: ChannelMap::default(),
             nodes: BTreeMap::new(),
         }
@@ -74,6 +76,7 @@ impl Ring {
         let options = RaftOptions {
             election_timeout_min: self.election_timeout,
             election_timeout_max: self.election_timeout + ELECTION_TIMEOUT / 3,
+            tail: self.tail,
             ..RaftOptions::new(NodeId(id))
         };
         let raft = RaftNode::start(options, open_log(&disk), peer_transport).unwrap();
@@ -414,6 +417,38 @@ async fn replica_behind_the_log_receives_a_snapshot() {
     apply_range(ring.group(1), 310..320).await;
     ring.wait_until_all_applied(1).await;
     assert_eq!(ring.nodes[&2].machine.commands().len(), 320);
+    ring.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn returning_voter_needs_a_snapshot_only_if_its_entries_could_not_be_kept() {
+    let tail = TailLimits {
+        age_max: Duration::from_secs(3_600),
+        log_bytes_max: u64::MAX,
+    };
+    let ring = Ring {
+        tail,
+        ..Ring::default()
+    };
+    let mut ring = ring.with_added_voters([2, 3]).await;
+    for (first, is_disk_short) in [(0, false), (20, true)] {
+        ring.transfer_leadership_to(1).await;
+        let (disk, store) = ring.kill(3).await;
+        apply_range(ring.group(1), first..first + 20).await;
+        let durable_index = ring.nodes[&1].machine.save();
+        let advanced = ring.group(1).advance_durable_index(durable_index.unwrap());
+        advanced.await.unwrap();
+        let is_purged = |ring: &Ring| ring.group(1).metrics().purged == durable_index;
+        if is_disk_short {
+            ring.nodes[&1].raft.set_spare_bytes(0);
+            wait_until(|| is_purged(&ring)).await;
+        }
+        ring.start_on(3, disk, store).await;
+        ring.wait_until_all_applied(1).await;
+        let has_snapshot = ring.group(3).metrics().durable_index.is_some();
+        assert_eq!(has_snapshot, is_disk_short);
+        wait_until(|| is_purged(&ring)).await;
+    }
     ring.stop().await;
 }
 
