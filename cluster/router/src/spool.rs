@@ -15,7 +15,10 @@ mod receive_time;
 use std::{path::PathBuf, sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use futures::{FutureExt as _, future::BoxFuture};
+use futures::{
+    FutureExt as _,
+    future::{BoxFuture, join_all},
+};
 use hashbrown::HashMap;
 use parking_lot::Mutex;
 use ringtail_log::Disk;
@@ -41,8 +44,9 @@ pub use merge::MergedSpools;
 
 /// How long a node is skipped after it failed to store a copy.
 const HOLDER_COOLDOWN: Duration = Duration::from_secs(2);
-/// The maximum number of nodes that are tried for one copy. If all are in other zones, one more is tried in this zone.
-const HOLDERS_TRIED_MAX: usize = 2;
+/// The number of nodes that are tried one at a time for a copy. If they fail, all others are tried at once, so that the
+/// wait is bounded in a large ring. Surplus copies are removed like any other.
+const SINGLE_ATTEMPTS: usize = 2;
 
 /// The location of the spool's files.
 #[derive(Clone)]
@@ -90,7 +94,7 @@ impl Spool {
         let metrics = SpoolMetrics::new();
         for key in found.damaged {
             metrics.damaged();
-            index.mark_lost(key);
+            index.skip_number(key);
         }
         let spool = Self {
             node,
@@ -202,30 +206,47 @@ impl Spool {
 
     /// Stores a copy on another node and returns that node.
     async fn store_remote_copy(&self, key: FileKey, content: Bytes) -> Option<NodeId> {
-        let wait = Duration::from_millis(self.options.spool_copy_wait_ms_max);
-        for holder in self.candidate_holders(key.file) {
-            let stored = timeout(
-                wait,
-                self.link.store_copy(holder, key.file, content.clone()),
-            )
-            .await;
-            let is_stored = matches!(stored, Ok(Ok(())));
-            if let Ok(Err(error)) = stored {
-                tracing::debug!(%holder, %error, "route: could not store a copy of a spool file");
-            }
-            let now = self.clock.elapsed();
-            if let Some(breaker) = self.holders.lock().get_mut(&holder) {
-                if is_stored {
-                    breaker.succeeded()
-                } else {
-                    breaker.failed(now, 0.0)
-                }
-            }
-            if is_stored {
+        let candidates = self.candidate_holders(key.file);
+        let mut available = candidates.into_iter().filter(|peer| self.admits(*peer));
+        for _ in 0..SINGLE_ATTEMPTS {
+            if let Some(holder) = self.try_holder(available.next()?, key, &content).await {
                 return Some(holder);
             }
         }
-        None
+        let attempts: Vec<_> = available
+            .map(|holder| self.try_holder(holder, key, &content))
+            .collect();
+        join_all(attempts).await.into_iter().flatten().next()
+    }
+
+    /// Returns the node if it has stored the copy.
+    async fn try_holder(&self, holder: NodeId, key: FileKey, content: &Bytes) -> Option<NodeId> {
+        let wait = Duration::from_millis(self.options.spool_copy_wait_ms_max);
+        let storing = self.link.store_copy(holder, key.file, content.clone());
+        let stored = timeout(wait, storing).await;
+        let is_stored = matches!(stored, Ok(Ok(())));
+        if let Ok(Err(error)) = stored {
+            tracing::debug!(%holder, %error, "route: could not store a copy of a spool file");
+        }
+        let now = self.clock.elapsed();
+        if let Some(breaker) = self.holders.lock().get_mut(&holder) {
+            if is_stored {
+                breaker.succeeded()
+            } else {
+                breaker.failed(now, 0.0)
+            }
+        }
+        is_stored.then_some(holder)
+    }
+
+    /// Returns false while a node is skipped because it failed to store a copy.
+    fn admits(&self, peer: NodeId) -> bool {
+        let cooldown = Backoff::new(HOLDER_COOLDOWN, HOLDER_COOLDOWN);
+        let mut holders = self.holders.lock();
+        let breaker = holders
+            .entry(peer)
+            .or_insert_with(|| Breaker::new(1, cooldown, HOLDER_COOLDOWN));
+        breaker.admit(self.clock.elapsed()).is_ok()
     }
 
     /// Returns the nodes to try as holders of a copy, rotated by file number. Nodes in other zones come first, so that
@@ -235,26 +256,8 @@ impl Spool {
         peers.sort_unstable();
         let rotation = file as usize % peers.len().max(1);
         peers.rotate_left(rotation);
-        let (other_zones, own_zone): (Vec<_>, Vec<_>) = peers
-            .into_iter()
-            .partition(|peer| self.link.is_in_other_zone(*peer));
-        let now = self.clock.elapsed();
-        let mut holders = self.holders.lock();
-        let mut is_available = |peer: &NodeId| {
-            let breaker = holders.entry(*peer).or_insert_with(|| {
-                Breaker::new(
-                    1,
-                    Backoff::new(HOLDER_COOLDOWN, HOLDER_COOLDOWN),
-                    HOLDER_COOLDOWN,
-                )
-            });
-            breaker.admit(now).is_ok()
-        };
-        let preferred = other_zones.into_iter().filter(&mut is_available);
-        let mut candidates: Vec<NodeId> = preferred.take(HOLDERS_TRIED_MAX).collect();
-        let fallbacks = (HOLDERS_TRIED_MAX - candidates.len()).max(1);
-        candidates.extend(own_zone.into_iter().filter(is_available).take(fallbacks));
-        candidates
+        peers.sort_by_key(|peer| !self.link.is_in_other_zone(*peer));
+        peers
     }
 
     /// Removes files whose events are in their logs.
@@ -270,6 +273,7 @@ impl Spool {
             let mut index = self.index.lock();
             for key in keys {
                 index.remove(key);
+                index.mark_finished(key);
             }
         }
         self.update_metrics();
@@ -281,9 +285,7 @@ impl Spool {
         if let Err(error) = blocking(move || directory.set_aside(key)).await {
             tracing::error!(%error, "route: a spool file could not be set aside");
         }
-        let mut index = self.index.lock();
-        index.remove(key);
-        index.mark_lost(key);
+        self.index.lock().remove(key);
     }
 
     fn update_metrics(&self) {

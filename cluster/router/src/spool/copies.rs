@@ -11,6 +11,7 @@ use super::{
     Spool, SpooledEntry,
     directory::FileKey,
     file::{FileError, Header},
+    index::OwnFileState,
 };
 use crate::SpoolFileStates;
 
@@ -107,10 +108,10 @@ impl Spool {
         let index = self.index.lock();
         let mut states = SpoolFileStates::default();
         for file in files {
-            match index.is_lost(*file) {
-                None => states.done.push(*file),
-                Some(true) => states.lost.push(*file),
-                Some(false) => {}
+            match index.own_state(*file) {
+                OwnFileState::Finished => states.done.push(*file),
+                OwnFileState::Unknown => states.lost.push(*file),
+                OwnFileState::Pending => {}
             }
         }
         states

@@ -7,7 +7,7 @@ use ringtail_proto::GroupId;
 use ringtail_runtime::Backoff;
 use tokio::time::{sleep, timeout};
 
-use super::{Spool, SpooledEntry, blocking, directory::FileKey};
+use super::{Spool, SpooledEntry, blocking, directory::FileKey, index::OwnFileState};
 use crate::{RouteError, Router, retry::RetryReason};
 
 /// The number of groups whose files are forwarded concurrently.
@@ -169,7 +169,7 @@ async fn notify_holders(spool: &Spool, forwarded: Vec<FileKey>) {
     {
         let mut index = spool.index.lock();
         for key in forwarded {
-            let is_done = index.is_lost(key.file).is_none();
+            let is_done = index.own_state(key.file) == OwnFileState::Finished;
             if let Some(holder) = index.take_holder(key).filter(|_| is_done) {
                 files.entry(holder).or_default().push(key.file);
             }

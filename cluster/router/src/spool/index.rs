@@ -7,6 +7,21 @@ use ringtail_proto::{GroupId, NodeId, UnixMillis};
 
 use super::{directory::FileKey, file::Header};
 
+/// The maximum number of finished files that are remembered. The copy of a forgotten one is merely forwarded again.
+const FINISHED_MAX: usize = 100_000;
+
+/// What the owner of a file knows about it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum OwnFileState {
+    /// The owner has yet to forward the file.
+    Pending,
+    /// The events are in their log, or were never acknowledged.
+    Finished,
+    /// The file is damaged or missing, or was finished before the owner's last start. Only a copy can make sure that
+    /// its events are counted.
+    Unknown,
+}
+
 /// The number and total size of either own files or copies.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Usage {
@@ -40,8 +55,8 @@ pub(crate) struct SpoolIndex {
     copies: Usage,
     /// Own files that are being written. A holder that polls in the meantime must retain its copy.
     writing: HashSet<u64>,
-    /// Own files that were damaged. The holder of a copy forwards it.
-    lost: HashSet<u64>,
+    /// Own files whose copies are known to be unnecessary.
+    finished: BTreeSet<u64>,
     /// The node that holds the copy of each own file.
     holders: HashMap<u64, NodeId>,
     next_file: u64,
@@ -56,7 +71,7 @@ impl SpoolIndex {
             own: Usage::default(),
             copies: Usage::default(),
             writing: HashSet::new(),
-            lost: HashSet::new(),
+            finished: BTreeSet::new(),
             holders: HashMap::new(),
             next_file: 1,
         }
@@ -100,6 +115,7 @@ impl SpoolIndex {
         if self.is_own(key) {
             self.writing.remove(&key.file);
         }
+        self.mark_finished(key);
         self.release(key, bytes);
     }
 
@@ -140,21 +156,30 @@ impl SpoolIndex {
         Some(file.events)
     }
 
-    pub(crate) fn mark_lost(&mut self, key: FileKey) {
+    /// Records that the copy of a file is no longer needed.
+    pub(crate) fn mark_finished(&mut self, key: FileKey) {
+        if self.is_own(key) && self.finished.insert(key.file) && self.finished.len() > FINISHED_MAX
+        {
+            self.finished.pop_first();
+        }
+    }
+
+    /// Keeps the number of a damaged file from being allocated again.
+    pub(crate) fn skip_number(&mut self, key: FileKey) {
         if self.is_own(key) {
-            self.lost.insert(key.file);
             self.next_file = self.next_file.max(key.file.saturating_add(1));
         }
     }
 
-    /// Returns `Some(true)` if an own file was lost, `Some(false)` if it is pending, and `None` if its events are in
-    /// their log.
-    pub(crate) fn is_lost(&self, file: u64) -> Option<bool> {
+    pub(crate) fn own_state(&self, file: u64) -> OwnFileState {
         let owner = self.node;
         if self.writing.contains(&file) || self.files.contains_key(&FileKey { owner, file }) {
-            return Some(false);
+            OwnFileState::Pending
+        } else if self.finished.contains(&file) {
+            OwnFileState::Finished
+        } else {
+            OwnFileState::Unknown
         }
-        self.lost.contains(&file).then_some(true)
     }
 
     pub(crate) fn set_holder(&mut self, key: FileKey, holder: NodeId) {
@@ -256,17 +281,19 @@ mod tests {
     fn copy_is_needed_from_reservation_until_events_are_logged() {
         let mut index = SpoolIndex::new(NODE);
         let key = index.next_file(UnixMillis(100));
-        assert_eq!(index.is_lost(key.file), None);
+        assert_eq!(index.own_state(key.file), OwnFileState::Unknown);
         index.reserve(key, header().file_bytes());
         assert_eq!(
-            index.is_lost(key.file),
-            Some(false),
+            index.own_state(key.file),
+            OwnFileState::Pending,
             "the local write is still in progress"
         );
         index.insert(key, header());
-        assert_eq!(index.is_lost(key.file), Some(false));
+        assert_eq!(index.own_state(key.file), OwnFileState::Pending);
         assert_eq!(index.remove(key), Some(2));
-        assert_eq!(index.is_lost(key.file), None);
+        assert_eq!(index.own_state(key.file), OwnFileState::Unknown);
+        index.mark_finished(key);
+        assert_eq!(index.own_state(key.file), OwnFileState::Finished);
         assert_eq!(index.own(), Usage::default());
     }
 
@@ -276,7 +303,7 @@ mod tests {
         let key = index.next_file(UnixMillis(100));
         index.reserve(key, 50);
         index.cancel_reservation(key, 50);
-        assert_eq!(index.is_lost(key.file), None);
+        assert_eq!(index.own_state(key.file), OwnFileState::Finished);
         assert_eq!(index.own(), Usage::default());
     }
 }

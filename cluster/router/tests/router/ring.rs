@@ -267,6 +267,27 @@ async fn a_damaged_file_is_set_aside_and_its_copy_is_forwarded() {
 }
 
 #[actix_rt::test]
+async fn copy_of_a_missing_file_is_forwarded() {
+    let mut ring = Ring::start(RouterOptions {
+        spool_adopt_seconds_min: 4,
+        ..short_timeouts()
+    })
+    .await;
+    let site = ring.site_of(1);
+    ring.groups[0].set_leader(None);
+    let submission = ring.router(2).submit(site, events(0..4), None).unwrap();
+    assert_eq!(submission.applied().await, Ok(Applied::Pending));
+    drop(ring.crash(2, 1).await);
+    ring.start_node(2, ringtail_log::FaultDisk::new()).await;
+    ring.groups[0].set_leader(Some(1));
+    until("the holder forwarded the copy", || {
+        ring.accepted() == (0..4).collect()
+    })
+    .await;
+    ring.stop().await;
+}
+
+#[actix_rt::test]
 async fn full_spool_rejects_events_and_forwards_the_stored_ones() {
     let options = RouterOptions {
         spool_bytes_max: 400,
